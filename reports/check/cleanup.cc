@@ -34,8 +34,9 @@ void Cleanup::build() {
     if (index == 0) index = timeline.owner_of(event.token);
     if (index == 0) index = timeline.latest_before(event.actor, lock, i);
     const Grant& grant = context_.grant(index);
-    if (grant.actor == event.actor && grant.lock == lock)
+    if (grant.actor == event.actor && grant.lock == lock) {
       last_commands_[index * nodes + event.node] = i;
+    }
   }
 
   index_outages();
@@ -117,8 +118,9 @@ bool Cleanup::release_reached(const KeySpan& key) {
   const auto is_own = [&](EventIndex i) { return context_.event(i).token == key.token; };
   if (context_.event(last.event).changed_key() &&
       std::any_of(std::ranges::lower_bound(renewals, grant.called.event),
-                  std::ranges::lower_bound(renewals, last.event), is_own))
+                  std::ranges::lower_bound(renewals, last.event), is_own)) {
     return false;
+  }
 
   const TokenId token = context_.event(last.event).token;
   return token == 0 || token == key.token;
@@ -136,10 +138,12 @@ bool Cleanup::is_excused(const KeySpan& key, Nanos due) {
     if (event.at > due) break;
 
     // The key moved to another node. The redirect of a release may arrive after its timeout.
-    if (event.is(Kind::slot_moved) && timeline.lock_of(event.resource) == key.lock && may_be_lost)
+    if (event.is(Kind::slot_moved) && timeline.lock_of(event.resource) == key.lock && may_be_lost) {
       return true;
-    if (event.is(Kind::master_changed) && event.address() == timeline.address_of(key.node))
+    }
+    if (event.is(Kind::master_changed) && event.address() == timeline.address_of(key.node)) {
       return true;
+    }
 
     // The other excuses must concern the key's node, or the owner's link to it.
     if (event.node != key.node || (event.actor != grant.actor && event.actor != 0)) continue;

@@ -32,8 +32,9 @@ void count_grants(CheckContext& context) {
 
   for (const GrantIndex index : timeline.acquired) {
     const Grant& grant = grants[index];
-    if (active.overlaps(grant.lock, active_interval(timeline, grant), grant.actor))
+    if (active.overlaps(grant.lock, active_interval(timeline, grant), grant.actor)) {
       ++context.result.contended_grants;
+    }
   }
 }
 
@@ -49,8 +50,9 @@ void find_unserved(CheckContext& context) {
     const Grant& next = context.grant(i + 1 < calls.size() ? calls[i + 1] : 0);
     served = served || grant.acquired;
     if (next.actor == grant.actor && next.lock == grant.lock) continue;
-    if (!served)
+    if (!served) {
       context.result.unserved.push_back({grant.actor, context.lock(grant.lock).resource});
+    }
     served = false;
   }
 }

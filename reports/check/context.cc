@@ -46,8 +46,9 @@ void CheckContext::keep_earliest(std::vector<Witness>& witnesses) {
   std::ranges::sort(witnesses, {}, [](const Witness& witness) {
     return std::tie(witness.overlap.begin, witness.events);
   });
-  for (; witnesses.size() > kMaxWitnesses; witnesses.pop_back())
+  for (; witnesses.size() > kMaxWitnesses; witnesses.pop_back()) {
     spare_.push_back(std::move(witnesses.back()));
+  }
 }
 
 // Appends an empty witness to the current finding.

@@ -28,8 +28,9 @@ class OverlapIndex {
 
   // Sorts the entries, and turns the end of each into the running maximum that Entry describes.
   void build() {
-    if (!std::is_sorted(entries_.begin(), entries_.end()))
+    if (!std::is_sorted(entries_.begin(), entries_.end())) {
       std::sort(entries_.begin(), entries_.end());
+    }
 
     for (std::size_t i = 1; i < entries_.size(); ++i) {
       Entry& entry = entries_[i];

@@ -115,8 +115,9 @@ bool Reachability::apply_role(const Event& event) {
       }
 
       // Every client has yet to discover this node.
-      for (std::size_t at = event.node; at < undiscovered_.size(); at += nodes_)
+      for (std::size_t at = event.node; at < undiscovered_.size(); at += nodes_) {
         undiscovered_[at] = 1;
+      }
       return true;
     default:
       return false;

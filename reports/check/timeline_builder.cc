@@ -180,8 +180,9 @@ void TimelineBuilder::on_process(const Event& event, Moment now) {
   if (event.disrupts_process()) disruptions.push_back(now.event);
 
   if (event.is(Kind::process_started)) {
-    if (event.incarnation() > 0)
+    if (event.incarnation() > 0) {
       actor.incarnation = static_cast<std::uint32_t>(event.incarnation());
+    }
     actor.over = -1;
   } else if (event.is(Kind::process_crashed)) {
     on_crash(event.actor, now);
@@ -616,8 +617,9 @@ void TimelineBuilder::on_run(const Event& event, Moment now) {
     const auto number = static_cast<std::size_t>(event.fault_number());
     if (number < first.size() && !first[number].happened()) first[number] = now;
   }
-  if (event.is(Kind::environment_failed))
+  if (event.is(Kind::environment_failed)) {
     environment_failed = std::min(environment_failed, now.event);
+  }
   if (event.is(Kind::run_ended)) out_of_budget = event.run_end() == history::RunEnd::out_of_budget;
 }
 

@@ -75,8 +75,9 @@ std::string note_suffix(const History& h, const Event& e) {
 std::string_view why_not_acquired(const History& h, const Event& e) {
   if (!h.setup.claims_of(e.actor).records_requests) return "the library gave up";
   // A client that runs a protocol file knows only whether a reply was the expected one.
-  if (e.acquire_outcome() == history::AcquireOutcome::taken && !h.setup.claims.tracks_leases())
+  if (e.acquire_outcome() == history::AcquireOutcome::taken && !h.setup.claims.tracks_leases()) {
     return "taken, or the reply did not match the protocol file";
+  }
   return acquire_outcome_name(e.acquire_outcome());
 }
 
@@ -111,8 +112,9 @@ std::string describe_client(const History& h, const Event& e) {
       return fmt::format("{}'s lease on {} is valid until {}", client, lock,
                          seconds(e.validity_end()));
     case Kind::loss_notified:
-      if (!h.setup.claims_of(e.actor).records_requests)
+      if (!h.setup.claims_of(e.actor).records_requests) {
         return fmt::format("{}'s library reported the loss of {}", client, lock);
+      }
       return fmt::format("{} was notified that it had lost {} ({})", client, lock,
                          loss_reason_name(e.loss_reason()));
     case Kind::held_returned:
@@ -207,8 +209,9 @@ std::string impaired(const History& h, const Event& e) {
   const std::string node = node_name(h, e.node);
   const std::string target = e.actor == 0 ? "" : " to " + actor_name(h, e.actor);
   if (!e.impaired()) return fmt::format("{} started replying{} normally again", node, target);
-  if (!e.delay_only())
+  if (!e.delay_only()) {
     return fmt::format("{} started replying{} with errors or not at all", node, target);
+  }
   return e.actor == 0
              ? fmt::format("{} started replying late", node)
              : fmt::format("traffic between {} and {} was delayed", actor_name(h, e.actor), node);
@@ -254,8 +257,9 @@ std::string describe_run(const History& h, const Event& e) {
     case Kind::fault_ended:
       return fmt::format("F{} ended", e.fault_number());
     case Kind::run_ended:
-      if (e.run_end() == history::RunEnd::clients_done)
+      if (e.run_end() == history::RunEnd::clients_done) {
         return "the run ended: all clients finished";
+      }
       if (e.run_end() == history::RunEnd::time_limit) return "the run ended: time limit reached";
       return "the run ended: simulation budget exhausted";
     default:

@@ -71,8 +71,9 @@ Chain trace_violation(const Record& record, Invariant invariant, const Witness& 
   // Faults that had ended before the witness's earliest acquire call are irrelevant.
   EventIndex first_call = kNoEvent;
   for (const history::GrantId id : {witness.first_grant, witness.second_grant}) {
-    if (const Grant* grant = record.grant(id))
+    if (const Grant* grant = record.grant(id)) {
       first_call = std::min(first_call, grant->called.event);
+    }
   }
   Chain chain(record, redundant_faults, first_call == kNoEvent ? 0 : first_call);
 
@@ -176,8 +177,9 @@ std::string also_text(const Explanation& explanation, const Explanation::Also& a
   if (also.cause.text.empty()) return also.sentence;
   const auto& causes = explanation.causes;
   const auto step = std::ranges::find(causes, also.cause.event, &Cause::event);
-  if (step != causes.end() && step->text == also.cause.text)
+  if (step != causes.end() && step->text == also.cause.text) {
     return fmt::format("{} (cause {})", also.sentence, step - causes.begin() + 1);
+  }
   return fmt::format("{} (cause: at {} {})", also.sentence, seconds(also.cause.at),
                      also.cause.text);
 }

@@ -76,8 +76,9 @@ std::string describe_sentinels(const std::set<std::string>& names) {
 EventIndex next_promotion(const Record& record, const std::vector<NodeId>& nodes,
                           EventIndex index) {
   EventIndex first = kNoEvent;
-  for (const NodeId node : nodes)
+  for (const NodeId node : nodes) {
     first = std::min(first, record.next({Kind::node_promoted, 0, node}, index));
+  }
   return first;
 }
 

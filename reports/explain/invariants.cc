@@ -240,8 +240,9 @@ void trace_non_owner_write(Chain& chain, const Record& record, const Witness& wi
 
   // If the change removed the victim's key, add it, and any client that then acquired the lock.
   if (victim != nullptr) add_key_loss(chain, record, *victim, {e.node}, change + 1);
-  if (const Grant* next = next_holder(record, witness, change))
+  if (const Grant* next = next_holder(record, witness, change)) {
     chain.add(next->returned.event, weight::kAcquire);
+  }
   if (writer == nullptr) return;
   add_acquired(chain, record, *writer, weight::kIndirect);
 
@@ -314,8 +315,9 @@ void trace_key_deadlines(Chain& chain, const Record& record, const Witness& witn
 
   const EventIndex violation = violation_index(record, witness);
   for (const StoredKey& key : record.keys) {
-    if (key.grant != grant->index || !record.was_master(*grant->setup, key.node, violation))
+    if (key.grant != grant->index || !record.was_master(*grant->setup, key.node, violation)) {
       continue;
+    }
     const std::string node = record.node(key.node);
     const std::string client = record.actor(key.setter);
 
@@ -491,8 +493,9 @@ Summary summarize_truthful_outcome(const Record& record, const Witness& witness)
   const std::string lock = lock_name(record, witness);
   const EventIndex returned =
       witness_event(record, witness, Kind::release_returned, Kind::acquire_returned);
-  if (returned == kNoEvent)
+  if (returned == kNoEvent) {
     return {fmt::format("{} received an incorrect result for {}", client, lock)};
+  }
 
   const Event& event = record.event(returned);
   const bool release = event.kind == Kind::release_returned;

@@ -69,8 +69,9 @@ TtlCommand last_ttl_command(const Record& record, const StoredKey& key) {
   bool found = false;
   for (EventIndex i = 0; i < index; ++i) {
     const Event& e = record.event(i);
-    if (!e.is(Kind::key_set, Kind::key_ttl_changed) || e.actor == 0 || e.token != change.token)
+    if (!e.is(Kind::key_set, Kind::key_ttl_changed) || e.actor == 0 || e.token != change.token) {
       continue;
+    }
     const bool not_replicated = comparable && e.deadline() > change.deadline() + kDeadlineTolerance;
     if (found && not_replicated) continue;
     command = {i, e.at, e.is(Kind::key_ttl_changed)};
@@ -118,8 +119,9 @@ bool is_same_loss(const Record& record, const KeyLoss& loss, const StoredKey* ke
   if (key == nullptr || loss.keys.empty()) return key == nullptr && loss.keys.empty();
   const Event& a = record.event(loss.event);
   const Event& b = record.event(key->removed.event);
-  if (a.kind != b.kind || a.actor != b.actor || std::abs(a.at - b.at) >= kSameLossWindow)
+  if (a.kind != b.kind || a.actor != b.actor || std::abs(a.at - b.at) >= kSameLossWindow) {
     return false;
+  }
   return !a.is(Kind::key_dropped) || a.drop_cause() == b.drop_cause();
 }
 
@@ -301,8 +303,9 @@ void add_slow_clock(Chain& chain, const Record& record, const Grant& grant, Even
     // Consider each slowdown of the owner's clock that lasted into the lease.
     const Event& e = record.event(i);
     const bool on_owner = e.actor != 0 && e.actor == grant.actor;
-    if (!e.is(Kind::clock_rate) || !on_owner || end_of_effect(record, i) < grant.returned.event)
+    if (!e.is(Kind::clock_rate) || !on_owner || end_of_effect(record, i) < grant.returned.event) {
       continue;
+    }
 
     // Ignore a drift that, over one TTL, explains at most half of the difference.
     const history::Nanos lag = grant.setup->ttl / 1'000'000 * -e.drift_ppm();
@@ -328,8 +331,9 @@ ExpiryReason trace_missing_renewal(Chain& chain, const Record& record, const Gra
       renewing ? Mechanism::expired_during_outage : Mechanism::expired_during_work;
 
   // The renewals had stopped for good.
-  if (reached_max_hold(record, grant, loss.event))
+  if (reached_max_hold(record, grant, loss.event)) {
     return {usual, "; max_hold had ended its renewals"};
+  }
   const EventIndex crash =
       record.next({Kind::process_crashed, grant.actor}, loss.keys.front()->set.event);
   if (crash < loss.event) return {usual, fmt::format("; {} had crashed", client)};
@@ -503,8 +507,9 @@ void add_drop(Chain& chain, const Record& record, const Grant& grant, const KeyL
   // Otherwise, it is the loss itself.
   Mechanism mechanism = Mechanism::evicted;
   if (cause == DropCause::restart) mechanism = Mechanism::lost_in_restart;
-  if (cause == DropCause::resync || cause == DropCause::failover)
+  if (cause == DropCause::resync || cause == DropCause::failover) {
     mechanism = Mechanism::lost_in_failover;
+  }
   chain.mark_decisive(mechanism, loss.event);
   chain.add_effects(
       {loss.event}, weight::kKeyLoss,
@@ -600,8 +605,9 @@ void add_possible_causes(Chain& chain, const Record& record, const Grant& grant,
 void add_key_loss(Chain& chain, const Record& record, const Grant& grant,
                   const std::vector<NodeId>& nodes, EventIndex index) {
   HOLDFAST_CHECK(index <= record.history.events.size());
-  if (!record.history.setup.evidence.server_keys)
+  if (!record.history.setup.evidence.server_keys) {
     return add_possible_causes(chain, record, grant, index);
+  }
 
   // If the TTL ran out anywhere, it does not matter that other servers lacked the key even earlier.
   std::vector<KeyLoss> losses = key_losses(record, grant, nodes, index);

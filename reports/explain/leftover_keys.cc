@@ -108,8 +108,9 @@ void add_leftover_key(Chain& chain, const Record& record, const StoredKey& key, 
   // Add the commands that prolonged the key or failed to delete it, and the faults on its owner and
   // its server.
   add_foreign_extension(chain, record, key, end);
-  if (const Grant* owner = record.grant_at(key.grant))
+  if (const Grant* owner = record.grant_at(key.grant)) {
     add_owner_commands(chain, record, key, *owner, end);
+  }
   add_effects(chain, record, {.actors = {key.setter}, .nodes = {key.node}, .to = end},
               weight::kFault);
 
@@ -161,8 +162,9 @@ void trace_leftover_keys(Chain& chain, const Record& record, const check::Witnes
       index_after(record, is_leak ? witness.overlap.begin : witness.overlap.end - 1);
   for (const history::NodeSetup& node : record.history.setup.nodes) {
     if (is_leak && node.node != witness.node) continue;
-    if (const StoredKey* key = record.held_at(node.node, lock, end))
+    if (const StoredKey* key = record.held_at(node.node, lock, end)) {
       add_leftover_key(chain, record, *key, end);
+    }
   }
 }
 

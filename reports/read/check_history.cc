@@ -24,8 +24,10 @@ void explain_excerpt(ViolationRun& run) {
     witness.events.push_back(i);
     witness.resource = event.resource;
     (event.grant == kEarlierGrant ? witness.first_actor : witness.second_actor) = event.actor;
-    if (event.grant == kViolatingGrant && event.is(Kind::acquire_returned, Kind::release_returned))
+    if (event.grant == kViolatingGrant &&
+        event.is(Kind::acquire_returned, Kind::release_returned)) {
       witness.overlap = {event.at, event.at};
+    }
     if (event.is(Kind::section_left)) first_exit = std::min(first_exit, event.at);
     run.explanation.causes.push_back({event.at, describe(excerpt, event), i});
   }
@@ -49,8 +51,9 @@ void check_own_history(LineReader& lines, ScenarioResult& result) {
     const check::Finding& finding = run.check_result[invariant];
     if (finding.applies) add_verdict(result, invariant, finding.violations > 0, finding.why);
   }
-  if (run.check_result.verdict == check::RunVerdict::violated)
+  if (run.check_result.verdict == check::RunVerdict::violated) {
     result.violations.push_back(std::move(run));
+  }
 }
 
 }  // namespace

@@ -104,8 +104,9 @@ constexpr auto kHeaderFields = [](auto& io, auto& history) {
   int version = kHistoryVersion;
   io.require("holdfast-history");
   io.field("holdfast-history", version);
-  if (version != kHistoryVersion)
+  if (version != kHistoryVersion) {
     throw FormatError("the history has version {}; expected {}", version, kHistoryVersion);
+  }
   io.table("actors", history.actors, UINT16_MAX);
   io.table("nodes", history.nodes, UINT16_MAX);
   io.table("resources", history.resources, UINT16_MAX);
@@ -154,8 +155,9 @@ struct FieldReader {
     known.reserve(json.size());
     fields(*this, value);
     for (auto it = json.begin(); it != json.end(); ++it) {
-      if (std::ranges::count(known, it.key()) == 0)
+      if (std::ranges::count(known, it.key()) == 0) {
         throw FormatError("unknown field \"{}\"", it.key());
+      }
     }
   }
   // Returns true if the object has the field, and marks the field as known.
@@ -171,14 +173,16 @@ struct FieldReader {
   void duration(const char* key, Nanos& value) {
     constexpr Nanos kTenYears = 315'360'000'000'000'000;
     field(key, value);
-    if (value < 0 || value > kTenYears)
+    if (value < 0 || value > kTenYears) {
       throw FormatError("\"{}\" is not between 0 and ten years", key);
+    }
   }
   void hex(const char* key, std::uint64_t& value) {
     const std::string text = take(key) ? value_of<std::string>(json[key], key) : "0";
     const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), value, 16);
-    if (error != std::errc() || *end != 0)
+    if (error != std::errc() || *end != 0) {
       throw FormatError("\"{}\" is not a hexadecimal number", key);
+    }
   }
   template <typename Enum>
   void word(const char* key, Enum& value, const auto& words) {
@@ -205,8 +209,9 @@ struct FieldReader {
   }
   void table(const char* key, Names& all, std::size_t limit) {
     for (const std::string& text : strings(key, limit)) {
-      if (const std::uint32_t next = all.size(); all.intern(text) != next)
+      if (const std::uint32_t next = all.size(); all.intern(text) != next) {
         throw FormatError("\"{}\" must contain unique, non-empty names", key);
+      }
     }
   }
   void object(const char* key, auto& value, auto fields) {
@@ -270,18 +275,22 @@ History read_history(LineReader& lines) {
   History history;
   FieldReader{history, lines.json()}.read(history, kHeaderFields);
   const std::string& invariant = history.setup.excerpt_of;
-  if (!invariant.empty() && check::find_invariant(invariant) == check::kInvariants)
+  if (!invariant.empty() && check::find_invariant(invariant) == check::kInvariants) {
     throw FormatError("unknown invariant \"{}\"", invariant);
+  }
   if (history.setup.locks.size() >= UINT16_MAX) throw FormatError("\"locks\" has too many entries");
   for (Nanos previous = 0; lines.next(); previous = history.events.back().at) {
     history::Event& event = history.events.emplace_back();
     FieldReader{history, lines.json()}.read(event, kEventFields);
-    if (event.at < 0 || event.at > kLatestTime)
+    if (event.at < 0 || event.at > kLatestTime) {
       throw FormatError("\"at\" is not between 0 and 73 years");
-    if (event.at < previous)
+    }
+    if (event.at < previous) {
       throw FormatError("\"at\" is earlier than the previous event; sort events by time");
-    if (event.note >= history.notes.size())
+    }
+    if (event.note >= history.notes.size()) {
       throw FormatError("\"note\": the header has no such note");
+    }
   }
   if (history.events.empty()) throw FormatError("the history has no events");
   return history;

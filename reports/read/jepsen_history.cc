@@ -36,8 +36,9 @@ class EdnReader {
   std::string form(std::string text) {
     std::string closers;
     for (std::string part = text;; part = token(), text += " " + part) {
-      if (part.empty())
+      if (part.empty()) {
         throw FormatError("the file ends inside an operation; remove that operation");
+      }
       if (const auto kind = kOpeners.find(part[0]); kind != kOpeners.npos) {
         closers += kClosers[kind];
       } else if (kClosers.find(part[0]) != kClosers.npos) {
@@ -115,8 +116,9 @@ struct JepsenHistory {
   static std::int64_t integer(const std::string& key, const std::string& text) {
     std::int64_t value = -1;
     const char* end = std::from_chars(text.data(), text.data() + text.size(), value).ptr;
-    if (value < 0 || (*end != 0 && *end != 'N'))
+    if (value < 0 || (*end != 0 && *end != 'N')) {
       throw FormatError("{} is {:.60}; expected an integer of 0 or more", key, text);
+    }
     return value;
   }
 
@@ -155,17 +157,19 @@ struct JepsenHistory {
 
   void add(Entry entry) {
     if (!entries.empty()) {
-      if (entry.index <= entries.back().index)
+      if (entry.index <= entries.back().index) {
         throw FormatError(":index {} follows {}; sort by :index", entry.index,
                           entries.back().index);
+      }
       entry.time = std::max(entry.time, entries.back().time);
     }
     const auto here = static_cast<std::uint32_t>(entries.size());
     const auto [open, was_idle] = invocations.emplace(entry.process, here);
     if (entry.type != Type::invoke) {
-      if (was_idle || entries[open->second].release != entry.release)
+      if (was_idle || entries[open->second].release != entry.release) {
         throw FormatError("{} completes an operation that it did not invoke",
                           processes[entry.process]);
+      }
       entry.partner = open->second;
       entry.lock = entries[entry.partner].lock;
       entries[entry.partner].partner = here;
@@ -262,9 +266,10 @@ void check_jepsen_history(LineReader& lines, ScenarioResult& result) {
   for (; token == "{"; token = edn.next()) history.read(edn, lines.number);
   const bool closed = token == closer;
   if (closed) token = edn.next();
-  if (!token.empty())
+  if (!token.empty()) {
     throw FormatError("unexpected '{:.60}'; expected JSON lines, or Jepsen operations in EDN",
                       token);
+  }
   if (history.entries.empty()) throw FormatError("the history has no client operations");
   result.world = history::World::jepsen;
   result.description =

@@ -30,8 +30,9 @@ Nanos parse_timestamp(const std::string& text) {
   Nanos fraction = 0;
   if (*rest == '.') {
     ++rest;
-    for (Nanos unit = kLogSecond / 10; *rest >= '0' && *rest <= '9'; unit /= 10, ++rest)
+    for (Nanos unit = kLogSecond / 10; *rest >= '0' && *rest <= '9'; unit /= 10, ++rest) {
       fraction += (*rest - '0') * unit;
+    }
   }
   if (strptime(rest, "%z", &zone) != text.data() + text.size()) return -1;
   const int day = time.tm_mday;  // timegm() changes a day that the month does not have.
@@ -93,12 +94,14 @@ struct LockLog {
     const auto event = value_of<std::string>(required_field(json, "event"), "event");
     entry.line = line;
     entry.released = event == "released";
-    if (!entry.released && event != "acquired")
+    if (!entry.released && event != "acquired") {
       throw FormatError(R"("event" is "{:.60}"; expected "acquired" or "released")", event);
+    }
     if (const auto token = json.find("fencing_token"); token != json.end() && !token->is_null()) {
       entry.token = value_of<std::int64_t>(*token, "fencing_token");
-      if (entry.token < 0)
+      if (entry.token < 0) {
         throw FormatError("\"fencing_token\" is {}; expected 0 or more", entry.token);
+      }
     }
     entries.push_back(entry);
   }
@@ -178,8 +181,9 @@ struct LockLog {
   // Lost or repeated lines look like nesting, so a `damaged` log must also conflict without it.
   void check_exclusion(bool damaged, std::string doubt = "") {
     check::OverlapIndex index;
-    for (const auto& [begin, end] : sections)
+    for (const auto& [begin, end] : sections) {
       index.add(begin->lock, {begin->at, end->at}, begin->client);
+    }
     index.build();
 
     // Find the earliest section that conflicts with another client's.
@@ -190,8 +194,9 @@ struct LockLog {
       shared = shared || (end->at - begin->at > skew &&
                           index.overlaps(begin->lock, {-1, INT64_MAX}, begin->client));
       if (first != nullptr && first->begin->at <= begin->at) continue;
-      if (index.overlaps(begin->lock, {begin->at + skew, end->at - skew}, begin->client))
+      if (index.overlaps(begin->lock, {begin->at + skew, end->at - skew}, begin->client)) {
         first = &section;
+      }
     }
 
     if (first != nullptr && damaged) {

@@ -188,8 +188,9 @@ std::string located(const std::string& file, const std::string& text, std::size_
 
 std::variant<Report, ReportError> read_report(const std::string& dir) {
   std::error_code error;
-  if (!fs::is_directory(dir, error))
+  if (!fs::is_directory(dir, error)) {
     return ReportError{dir, "expected an output folder of `holdfast run`"};
+  }
   const std::string path = (fs::path(dir) / "report.json").string();
   std::ifstream file = open_output(path);
   if (!file) {

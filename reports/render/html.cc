@@ -51,8 +51,9 @@ Html fix_items(const std::vector<TestedFix>& fixes) {
 Html verdict_badge(const ScenarioResult& scenario, const ViolationRun& run) {
   const check::RunVerdict verdict = run.check_result.verdict;
   if (scenario.world == history::World::serve) return html_badge("warn", "POSSIBLE OVERLAP");
-  if (verdict == check::RunVerdict::violated)
+  if (verdict == check::RunVerdict::violated) {
     return html_badge("bad", fmt::format("{} violated", check::name(run.explanation.invariant)));
+  }
   return html_badge(verdict == check::RunVerdict::no_violation ? "good" : "warn", name(verdict));
 }
 
@@ -65,8 +66,9 @@ std::string render_html(const ScenarioResult& scenario, const ViolationRun& run,
   const Explanation& why = run.explanation;
   const bool is_simulated = scenario.world == history::World::sim;
   Html also;
-  for (const Explanation::Also& other : why.also)
+  for (const Explanation::Also& other : why.also) {
     also += html("<p><b>{}</b>: {}</p>\n", check::name(other.invariant), also_text(why, other));
+  }
   const auto [rerun_label, rerun_note] = rerun_hint(scenario, run);
   const std::string_view subject = run.is_trace ? "trace" : check::name(why.invariant);
   return html_page(

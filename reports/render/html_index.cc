@@ -35,9 +35,10 @@ Html invariant_counts(const ScenarioResult& scenario) {
     Html text = html("{}: held in {}", check::name(count.invariant), grouped(count.held));
     if (count.violated > 0) text += html(", violated in {}", grouped(count.violated));
     if (count.first_violated_seed) text += html(" (seed {})", *count.first_violated_seed);
-    if (count.not_checked > 0)
+    if (count.not_checked > 0) {
       text +=
           html(", not checked in {} ({})", grouped(count.not_checked), count.not_checked_reason);
+    }
     out += count.met ? html("<li>{}</li>", text) : html(R"(<li class="bad">{}</li>)", text);
   }
   return out;
@@ -119,15 +120,18 @@ std::string render_index(const Report& report) {
                     {"headline", headline(report)},
                     {"interruption", interruption(report)},
                     {"runs", grouped(runs)}};
-  for (const char* status : {"unmet", "expected", "clean"})
+  for (const char* status : {"unmet", "expected", "clean"}) {
     fields[status] = grouped(counts[status]);
+  }
 
   Html& columns = fields["worlds"];
-  for (const history::World world : worlds)
+  for (const history::World world : worlds) {
     columns += html("<th>{}</th>", world == history::World::sim ? "simulated" : world_name(world));
+  }
   Html& options = fields["topics"];
-  for (const std::string& topic : topics)
+  for (const std::string& topic : topics) {
     options += html(R"(<option value="topic-{}">{}</option>)", file_name(topic), topic);
+  }
 
   Html& bodies = fields["groups"];
   for (const auto& [group, members] : groups) {

@@ -36,10 +36,12 @@ Html invariant_rows(const check::CheckResult& result) {
 // Lists the clients and servers for the event filter. The values match the tags of event_rows().
 Html filter_options(const History& history) {
   Html out;
-  for (const history::ActorId actor : history.setup.clients)
+  for (const history::ActorId actor : history.setup.clients) {
     out += html(R"(<option value="a{}">{}</option>)", actor, actor_name(history, actor));
-  for (const history::NodeSetup& node : history.setup.nodes)
+  }
+  for (const history::NodeSetup& node : history.setup.nodes) {
     out += html(R"(<option value="n{}">{}</option>)", node.node, node_name(history, node.node));
+  }
   return out;
 }
 
@@ -179,17 +181,20 @@ Html lock_rows(const History& history) {
 Html fault_rows(const ViolationRun& run) {
   std::map<std::size_t, std::vector<Nanos>> injections;
   for (const Event& e : run.history.events) {
-    if (e.is(Kind::fault_fired))
+    if (e.is(Kind::fault_fired)) {
       injections[static_cast<std::size_t>(e.fault_number())].push_back(e.at);
+    }
   }
   Html out;
   for (std::size_t i = 1; i < run.history.fault_text.size(); ++i) {
-    if (i > kMaxSettingRows && std::ranges::count(run.explanation.causes, i, &Cause::fault) == 0)
+    if (i > kMaxSettingRows && std::ranges::count(run.explanation.causes, i, &Cause::fault) == 0) {
       continue;
+    }
     const std::vector<Nanos>& times = injections[i];
     std::string fired = times.empty() ? "not in this run" : seconds(times.front());
-    if (times.size() > 1)
+    if (times.size() > 1) {
       fired += fmt::format(" to {}, {} times", seconds(times.back()), grouped(times.size()));
+    }
     out += html_row(html("F{}", i), run.history.fault_text[i], fired);
   }
   return out;

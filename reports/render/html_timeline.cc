@@ -18,8 +18,9 @@ double percent_of_plot(Tenths x) { return static_cast<double>(x) * 100 / kPlotWi
 Axis axis_of(const Picture& picture) {
   std::vector<Nanos> interest;
   const auto add = [&](const Shape& shape) {
-    for (const Nanos at : {shape.time.begin, shape.time.end})
+    for (const Nanos at : {shape.time.begin, shape.time.end}) {
       interest.push_back(std::clamp(at, picture.shown.begin, picture.shown.end));
+    }
   };
   for (const Lane& lane : picture.lanes) std::ranges::for_each(lane.shapes, add);
   for (const Arrow& arrow : picture.arrows) {
@@ -36,8 +37,9 @@ std::string colour_class(int colour) {
 
 Html shape_element(const Axis& axis, const Shape& shape, const std::string& style = "",
                    const Html& link = {}, Html content = {}) {
-  if (!shape.label.empty())
+  if (!shape.label.empty()) {
     content += html("<{0}>{1}</{0}>", shape.floats ? "b" : "i", shape.label);
+  }
   return html(R"(<a class="{}{}" data-ns="{} {}" style="--a:{};--b:{}{}" title="{}"{}>{}</a>)"
               "\n",
               shape.classes(), colour_class(shape.colour), shape.time.begin, shape.time.end,
@@ -103,8 +105,9 @@ Html ruler_elements(const Axis& axis) {
 Html html_timeline(const Picture& picture, const Excerpt& rows) {
   const Axis axis = axis_of(picture);
   Html scale = html("[{},0]", picture.shown.begin);
-  for (const Axis::Piece& piece : axis.pieces())
+  for (const Axis::Piece& piece : axis.pieces()) {
     scale += html(",[{},{}]", piece.to, percent_of_plot(piece.x1));
+  }
 
   Html heights, lanes, arrows;
   for (std::size_t i = 0; i < picture.lanes.size(); ++i) {

@@ -219,8 +219,9 @@ OrderedJson scenario_json(const ScenarioResult& s) {
     one["held"] = count.held;
     one["violated"] = count.violated;
     one["not_checked"] = count.not_checked;
-    if (!count.not_checked_reason.empty())
+    if (!count.not_checked_reason.empty()) {
       one["not_checked_reason"] = valid_utf8(count.not_checked_reason);
+    }
     if (count.first_violated_seed) one["first_violated_seed"] = *count.first_violated_seed;
     json["invariants"].push_back(std::move(one));
   }

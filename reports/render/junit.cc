@@ -28,8 +28,9 @@ std::string message(const ScenarioResult& scenario) {
   if (scenario.interrupted) return "interrupted";
   if (is_error(scenario)) return scenario.environment_failure;
   if (!scenario.not_met_reason.empty()) return scenario.not_met_reason;
-  if (!scenario.vacuous_reason.empty())
+  if (!scenario.vacuous_reason.empty()) {
     return "the scenario did not run as intended: " + scenario.vacuous_reason;
+  }
   return scenario.verdict_text;
 }
 
@@ -63,10 +64,12 @@ std::string details(const ScenarioResult& scenario) {
       const Cause& cause = run.explanation.causes[i];
       text += fmt::format("  {}. {}: {}\n", i + 1, seconds(cause.at), cause.text);
     }
-    if (!run.explanation.other_faults.empty())
+    if (!run.explanation.other_faults.empty()) {
       text += "     " + run.explanation.other_faults + "\n";
-    if (!run.reproduce.empty())
+    }
+    if (!run.reproduce.empty()) {
       text += fmt::format("{}: {}\n", rerun_hint(scenario, run).label, run.reproduce);
+    }
     if (!run.html_path.empty()) text += fmt::format("page: {}\n", run.html_path);
   }
   return text;

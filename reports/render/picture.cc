@@ -88,8 +88,9 @@ check::Interval narrowed(const Record& record, check::Interval range, Nanos focu
 // Builds all lanes, without the shapes outside `shown`.
 Picture picture_of_lanes(const Record& record, const ViolationRun& run, check::Interval shown) {
   Picture picture{.shown = shown, .lanes = {cause_lane(run.explanation), fault_lane(record)}};
-  for (const auto build : {client_lanes, resource_lanes, server_lanes})
+  for (const auto build : {client_lanes, resource_lanes, server_lanes}) {
     std::ranges::move(build(record, shown), std::back_inserter(picture.lanes));
+  }
   if (const check::Witness* witness = explained_witness(run)) {
     Lane lane = mark_violation(picture, *witness, run.explanation.invariant);
     picture.lanes.insert(picture.lanes.begin() + 2, std::move(lane));
@@ -130,8 +131,9 @@ void limit_lanes(Picture& picture, const ViolationRun& run) {
     --count[lane->kind];
     lane = picture.lanes.erase(lane);
   }
-  if (picture.lanes.size() < all)
+  if (picture.lanes.size() < all) {
     picture.caption += fmt::format(" Lanes omitted: {}.", all - picture.lanes.size());
+  }
 }
 
 // Numbers the clients that have a lane. The keys and writes of other clients stay grey.
@@ -167,8 +169,9 @@ const check::Witness* explained_witness(const ViolationRun& run) {
 Picture make_picture(const Record& record, const ViolationRun& run) {
   const check::Witness* witness = explained_witness(run);
   check::Interval shown{0, std::max<Nanos>(record.end, 1)};
-  if (witness != nullptr && !run.is_trace)
+  if (witness != nullptr && !run.is_trace) {
     shown = relevant_range(record, run.explanation, *witness);
+  }
   shown = narrowed(record, shown, witness == nullptr ? 0 : witness->overlap.begin);
   Picture picture = picture_of_lanes(record, run, shown);
   picture.caption = fmt::format("{} to {} of a {} run.", seconds(shown.begin), seconds(shown.end),

@@ -58,16 +58,18 @@ std::vector<Arrow> message_arrows(const Record& record, const Picture& picture) 
 
   for (const history::Message& message : record.history.messages) {
     // A message that was sent just before the end of the run is neither delivered nor lost.
-    if (message.arrived >= 0 || message.overdue)
+    if (message.arrived >= 0 || message.overdue) {
       add(message_arrow(picture, message), message.client);
+    }
   }
 
   // Both worlds record the writes to guarded resources. Equal pending writes cannot be matched.
   using Write = std::tuple<history::ActorId, history::ResourceId, std::int64_t>;
   std::multimap<Write, history::Nanos> pending;
   for (const history::Event& e : record.history.events) {
-    if (e.is(history::Kind::write_sent))
+    if (e.is(history::Kind::write_sent)) {
       pending.emplace(Write(e.actor, e.resource, e.value()), e.at);
+    }
     if (!e.is(history::Kind::access_executed) || !e.is_write()) continue;
     const Write write(e.actor, e.resource, e.value());
     if (pending.count(write) != 1) continue;

@@ -164,15 +164,17 @@ void add_grant(Lane& lane, const Record& record, const Grant& grant, check::Inte
   // The key may outlast the critical section by one TTL.
   if (from > shown.end || std::max(to, grant.section.end) + grant.lease < shown.begin) return;
   const std::string lock = resource_name(record.history, grant.resource);
-  if (grant.called.happened())
+  if (grant.called.happened()) {
     add_bar(lane, "waiting", {from, to}, "waiting for " + lock, grant.called.event);
+  }
   if (!grant.acquired || grant.outer != grant.index) return;
   add_bar(lane, "section", grant.section,
           grant.fencing_token == 0 ? fmt::format("holding {}", lock)
                                    : fmt::format("holding {}, token {}", lock, grant.fencing_token),
           grant.returned.event);
-  if (!grant.window.empty() && record.history.setup.excerpt_of.empty())
+  if (!grant.window.empty() && record.history.setup.excerpt_of.empty()) {
     add_bar(lane, "window", grant.window, "valid lease on " + lock, grant.returned.event);
+  }
   add_backed(lane, record, grant);
 }
 
@@ -233,13 +235,15 @@ std::vector<Lane> server_lanes(const Record& record, check::Interval shown) {
     if (setup.guarded) continue;
     Lane server{
         .kind = "server", .title = node_name(record.history, setup.node), .node = setup.node};
-    if (setup.replica_of != 0)
+    if (setup.replica_of != 0) {
       server.subtitle = "replica of " + node_name(record.history, setup.replica_of);
+    }
     add_states(server, record);
     std::map<history::ResourceId, Lane> locks;
     for (const StoredKey& key : record.keys) {
-      if (key.node != setup.node || key.removed.at < shown.begin || key.set.at > shown.end)
+      if (key.node != setup.node || key.removed.at < shown.begin || key.set.at > shown.end) {
         continue;
+      }
       const history::ResourceId lock = record.history.setup.locks[key.lock].resource;
       add_key(locks.try_emplace(lock, server).first->second, record, key);
     }

@@ -65,8 +65,9 @@ void append_fixes(Lines& lines, const std::vector<TestedFix>& fixes, std::size_t
       append_labelled(lines, std::exchange(label, ""), fix.text(), columns);
     }
   }
-  if (!useless.empty())
+  if (!useless.empty()) {
     append_labelled(lines, label, "tested without success: " + listed(useless), columns);
+  }
 }
 
 }  // namespace

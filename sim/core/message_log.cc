@@ -51,18 +51,21 @@ std::vector<history::Message> MessageLog::finish(Duration max_latency) {
 
 std::string message_text(const Command& command) {
   std::string text;
-  for (std::size_t i = 0; i < command.size(); ++i)
+  for (std::size_t i = 0; i < command.size(); ++i) {
     text += (i == 0 ? "" : " ") + abbreviated(command[i], kMaxValueBytes);
+  }
   return abbreviated(text, kMaxTextBytes);
 }
 
 std::string message_text(const Reply& reply) {
   if (reply.is_nil()) return "nil";
-  if (reply.type == Reply::Type::integer || reply.type == Reply::Type::boolean)
+  if (reply.type == Reply::Type::integer || reply.type == Reply::Type::boolean) {
     return std::to_string(reply.integer);
+  }
   std::string text = reply.text;
-  for (const Reply& element : reply.elements)
+  for (const Reply& element : reply.elements) {
     text += (text.empty() ? "" : ", ") + message_text(element);
+  }
   return text.empty() ? "(empty)" : abbreviated(text, kMaxTextBytes);
 }
 

@@ -66,8 +66,9 @@ bool Network::handshake_bypasses_faults(const Link& link) { return !is_node_acto
 
 template <class Content>
 std::uint32_t Network::log_sent(const Link& link, const Content& content) {
-  if (kernel_.message_log() == nullptr || is_node_actor(link.client)) [[likely]]
+  if (kernel_.message_log() == nullptr || is_node_actor(link.client)) [[likely]] {
     return 0;
+  }
   return kernel_.message_log()->sent({.client = link.client,
                                       .node = link.node,
                                       .is_reply = std::is_same_v<Content, Reply>,
@@ -427,8 +428,9 @@ void Network::finish_dropping(Connection& connection) {
   for (std::size_t i = 0; i < allocated_; ++i) {
     if (pool_[i]->link == &link && pool_[i]->dropping_replies) return;
   }
-  for (const Action& callback : std::exchange(link.on_drops_finished, {}))
+  for (const Action& callback : std::exchange(link.on_drops_finished, {})) {
     callback.run(callback.self, callback.argument);
+  }
 }
 
 }  // namespace holdfast::sim

@@ -30,8 +30,9 @@ struct AtFork::Registry {
       std::this_thread::sleep_for(std::chrono::microseconds(100));
       get().mutex.lock();
     }
-    for (auto one = get().instances.rbegin(); one != get().instances.rend(); ++one)
+    for (auto one = get().instances.rbegin(); one != get().instances.rend(); ++one) {
       (*one)->mutex_.lock();
+    }
   }
   static void parent() {
     for (AtFork* one : get().instances) one->mutex_.unlock();

@@ -19,8 +19,9 @@ Client::~Client() {
 
 std::optional<Holder> Client::holder(const std::string& key, Duration timeout) {
   std::string reason = validate_options(key, LockOptions(), core_->node_count());
-  if (timeout <= Duration::zero())
+  if (timeout <= Duration::zero()) {
     reason = "the timeout must be positive, not " + std::to_string(timeout.count()) + " ns";
+  }
   if (!reason.empty()) throw LockError(LockErrc::invalid, detail::describe_error({key}, reason));
 
   const auto core = core_;  // Another thread may destroy the Client during the call.

@@ -184,8 +184,9 @@ NodeList read_nodes(const ClientOptions& options) {
     }
     list.endpoints.push_back(std::move(endpoint));
   }
-  if (const std::string twice = find_duplicate_endpoint(list.endpoints); !twice.empty())
+  if (const std::string twice = find_duplicate_endpoint(list.endpoints); !twice.empty()) {
     throw_invalid(twice);
+  }
   const std::size_t count = list.endpoints.size();
   if (count % 2 == 0) {
     const std::string fewer = std::to_string(count - 1);

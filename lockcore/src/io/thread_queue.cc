@@ -24,8 +24,9 @@ Instant AcquireDeadline::end() const {
 }
 
 Instant AcquireDeadline::outage_deadline() const {
-  if (!unavailable_timeout_ || !state_.last_failure || !state_.last_failure->unavailable_since)
+  if (!unavailable_timeout_ || !state_.last_failure || !state_.last_failure->unavailable_since) {
     return Instant::max();
+  }
   return std::max(started_at_, *state_.last_failure->unavailable_since) +
          std::min(*unavailable_timeout_, kForever);
 }
@@ -48,8 +49,9 @@ bool AcquireDeadline::on_failed_attempt(AcquireOutcome outcome, std::string text
 
 QueuedThread::~QueuedThread() {
   std::erase(state_.waiters, &wakeup_);
-  if (!finished_waiting_ && state_.owner == 0 && !state_.waiters.empty())
+  if (!finished_waiting_ && state_.owner == 0 && !state_.waiters.empty()) {
     state_.waiters.front()->notify_one();
+  }
 }
 
 bool QueuedThread::can_proceed() const {

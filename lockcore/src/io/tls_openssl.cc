@@ -155,8 +155,9 @@ class OpenSslContext final : public TlsContext {
     const std::string& file = options.ca_file;
     const std::string& folder = options.ca_folder;
     if (file.empty() && folder.empty()) {
-      if (SSL_CTX_set_default_verify_paths(context_.get()) != 1)
+      if (SSL_CTX_set_default_verify_paths(context_.get()) != 1) {
         throw_tls_error("cannot load the system's CAs");
+      }
       return;
     }
     if (!file.empty() &&

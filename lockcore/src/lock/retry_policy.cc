@@ -30,8 +30,9 @@ bool is_refusal(const NodeReply& reply) {
 bool is_permanent_failure(const NodeReply& reply) {
   const std::string& text = reply.text;
   if (text == kClusterInQuorum || text == kClusterNotDurable || text == kNotACluster ||
-      text == kMayBeProxy || text.starts_with("CROSSSLOT "))
+      text == kMayBeProxy || text.starts_with("CROSSSLOT ")) {
     return true;
+  }
   if (!is_script_error(reply)) return reply.kind == ReplyKind::refused && is_permanent_error(text);
   return is_access_denied(text) || text.find("WRONGTYPE ") != text.npos ||
          text.find("value is not an integer") != text.npos;

@@ -171,8 +171,9 @@ Task<Vote<NodeReply>> Round::request_vote(std::shared_ptr<Round> round, std::siz
   if (written_in_time) link.end_call(call_id);
   update_script_cache(link, round->kind_, written.result);
   vote.value = round->parse(std::move(written));
-  if (!lease.context->is_cluster())
+  if (!lease.context->is_cluster()) {
     add_proxy_hint(lease.context->endpoints()[node], link, vote.value.text);
+  }
   Instant now = lease.env().now();
   const Duration round_trip = now - sent;
   if (written_in_time) link.round_trip = round_trip;
@@ -270,8 +271,9 @@ Task<void> Round::verify_late_reply(std::shared_ptr<Round> round, std::size_t no
 // that a slow INFO reply cannot make it fail.
 bool Round::is_identified(std::size_t node) const {
   // A cluster node checks its own role, so a cluster is identified only once.
-  if (lease_->context->is_cluster() && lease_->context->servers().is_cluster_node(node))
+  if (lease_->context->is_cluster() && lease_->context->servers().is_cluster_node(node)) {
     return true;
+  }
   const Link& link = *lease_->link(node);
   return kind_ == Kind::renewal ? link.is_identified() : link.is_identified(sent_);
 }
@@ -317,8 +319,9 @@ NodeReply Round::parse(WriteResult written) {
     }
     if (written.result.status == ExecutionStatus::not_executed) {
       answer.kind = is_redis_error(answer.text) ? ReplyKind::refused : ReplyKind::not_sent;
-      if (lease_->node_count() > 1 && answer.text.starts_with("MOVED "))
+      if (lease_->node_count() > 1 && answer.text.starts_with("MOVED ")) {
         answer.text = kClusterInQuorum;
+      }
     }
     return answer;
   }

@@ -50,8 +50,9 @@ std::string crc_padding(std::string_view prefix, std::string_view key) {
     const std::string digits = std::to_string(number);
     const unsigned bytes = crc16(digits, prefix_crc) ^ wanted;
     const std::string pair = {static_cast<char>(bytes >> 8), static_cast<char>(bytes & 0xFFU)};
-    if (std::ranges::all_of(pair, [](char ch) { return ch >= 'a' && ch <= 'z'; }))
+    if (std::ranges::all_of(pair, [](char ch) { return ch >= 'a' && ch <= 'z'; })) {
       return digits + pair;
+    }
   }
 }
 

@@ -157,8 +157,9 @@ Task<void> MasterConnection::send_to_last_master(std::shared_ptr<MasterConnectio
     const DuringDiscovery during_discovery = entry->exchange->during_discovery;
     if (during_discovery == DuringDiscovery::wait && self->failover_suspected_) co_return;
     const Exchange* earlier = nullptr;
-    if (during_discovery == DuringDiscovery::send_in_order)
+    if (during_discovery == DuringDiscovery::send_in_order) {
       earlier = self->find_blocker(entry, self->env_.now());
+    }
     if (earlier == nullptr) co_return self->send(entry);
     at = earlier->deadline;
   }
@@ -172,8 +173,9 @@ const Exchange* MasterConnection::find_blocker(std::list<QueuedCall>::const_iter
     const Exchange& exchange = *earlier->exchange;
     const auto is_probe = [](const Command& one) { return one[0] == "INFO" || one[0] == "ROLE"; };
     if (std::ranges::all_of(exchange.commands, is_probe)) continue;
-    if (exchange.during_discovery == DuringDiscovery::wait && exchange.deadline > now)
+    if (exchange.during_discovery == DuringDiscovery::wait && exchange.deadline > now) {
       return &exchange;
+    }
   }
   return nullptr;
 }

@@ -143,8 +143,9 @@ void Sentinels::Sentinel::connected() { pubsub->send_pubsub({"SUBSCRIBE", kSwitc
 
 void Sentinels::Sentinel::pushed(const Reply& message) {
   if (message.elements.size() < 3 || message.elements[1].text != kSwitch) return;
-  if (message.elements[0].text == "message")
+  if (message.elements[0].text == "message") {
     group.on_switch_master(*this, message.elements[2].text);
+  }
 }
 
 }  // namespace holdfast

@@ -122,8 +122,9 @@ IneligibleReason Servers::ineligible_reason(std::size_t node, std::optional<Dura
   if (!server.master) return IneligibleReason::not_a_master;
   if (!longest_lease) return IneligibleReason::none;
   if (!server.info_error.empty()) return IneligibleReason::unidentified;
-  if (server.incarnation > 0 && now - server.up_since < *longest_lease)
+  if (server.incarnation > 0 && now - server.up_since < *longest_lease) {
     return IneligibleReason::recently_started;
+  }
   return IneligibleReason::none;
 }
 

@@ -61,22 +61,25 @@ void check_lease_calls(CheckContext& context) {
     if (context.grant(index).records_requests) continue;
     if (event.is(Kind::renewal_sent, Kind::held_called)) pending[index] = {event.at, i};
     if (!event.is(Kind::renewed, Kind::renewal_failed, Kind::held_returned)) continue;
-    if (const auto call = pending.extract(index))
+    if (const auto call = pending.extract(index)) {
       check_call(context, index,
                  {call.mapped(), {event.at, i}, context.grant(index).acquire_bound});
+    }
   }
 
   // These calls never returned.
-  for (const auto& [index, called] : pending)
+  for (const auto& [index, called] : pending) {
     check_call(context, index, {called, {}, context.grant(index).acquire_bound});
+  }
 }
 
 }  // namespace
 
 // Checks the acquire and the release of every grant.
 void check_bounded_calls(CheckContext& context) {
-  if (!context.history.setup.all_claim(&history::LockClaims::records_requests))
+  if (!context.history.setup.all_claim(&history::LockClaims::records_requests)) {
     check_lease_calls(context);
+  }
 
   bool any = false;
   const auto count = static_cast<GrantIndex>(context.timeline.grants.size());

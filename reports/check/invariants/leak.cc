@@ -62,8 +62,9 @@ struct Leftovers {
   }
   std::string reason() const {
     if (unbounded) return "a key with an unknown expiry time outlasted the run";
-    if (beyond > 0)
+    if (beyond > 0) {
       return "the time bound of " + format_seconds(beyond) + " extends past the end of the run";
+    }
     return any ? "" : "every lock key was still in use at the end";
   }
 };
@@ -88,8 +89,9 @@ void check_driver_leftover(CheckContext& context, Cleanup& cleanup, const KeySpa
   const Nanos from =
       cleanup.execution_deadline(grant, span.node, {std::max(end.at, last.at), span.to});
   const bool removed = span.closed != kNoEvent && context.event(span.closed).actor == grant.actor;
-  if (from < span.to && !removed && !cleanup.is_excused(span, from))
+  if (from < span.to && !removed && !cleanup.is_excused(span, from)) {
     report_leak(context, span, {from, span.to}, end.event);
+  }
 }
 
 // Checks rule 1: finds the time `from` by which the owner should have removed the key, and reports
@@ -184,8 +186,9 @@ void check_missing_ttl(CheckContext& context, const KeySpan& span, Leftovers& le
   if (!idle.happened()) return;
 
   const bool releases = grant.release_called.happened();
-  if (check_idle_interval(context, span, idle, releases ? grant.release_called.at : span.to))
+  if (check_idle_interval(context, span, idle, releases ? grant.release_called.at : span.to)) {
     return;
+  }
   if (!releases) return;
   idle = grant.release_returned.happened() ? grant.release_returned : grant.crashed;
   if (idle.happened()) check_idle_interval(context, span, idle, span.to);

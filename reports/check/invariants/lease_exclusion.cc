@@ -26,8 +26,9 @@ void report_leases(CheckContext& context, GrantIndex first, GrantIndex second) {
   add_event(witness, a.window_end);
   add_event(witness, b.window_end);
 
-  if (context.history.setup.world == history::World::serve)
+  if (context.history.setup.world == history::World::serve) {
     return;  // The critical sections are unknown.
+  }
   witness.blame = overlap(a.section, b.section) ? Blame::lock_unsafe : Blame::only_leases_overlap;
 }
 

@@ -23,8 +23,9 @@ constexpr Nanos kNotificationDelay = 1'000'000;
 Moment lease_end(const CheckContext& context, const Grant& grant, const Event& result,
                  bool requested) {
   if (!grant.acquired || !grant.window_known) return {};
-  if (grant.belief != Belief::until_release && grant.records_requests)
+  if (grant.belief != Belief::until_release && grant.records_requests) {
     return {grant.window.end, grant.window_end};
+  }
 
   // This lock does not track its lease. It is wrong only if the application asked after the
   // declared lease had elapsed, and then from when the grant's last key disappeared.
@@ -98,8 +99,9 @@ bool check_notification(CheckContext& context, GrantIndex index) {
 
 void check_loss_notification(CheckContext& context) {
   bool any = check_held_calls(context);
-  for (const GrantIndex index : context.timeline.acquired)
+  for (const GrantIndex index : context.timeline.acquired) {
     any = check_notification(context, index) || any;
+  }
   context.finish(any ? "" : "no lease was lost");
 }
 

@@ -46,11 +46,13 @@ bool is_contended(const CheckContext& context) {
   held.clear();
   const auto add = [&](const Grant& holder, Interval time) {
     if (time.empty()) return;
-    for (const ResourceId resource : guarded_by(context.lock(holder.lock)))
+    for (const ResourceId resource : guarded_by(context.lock(holder.lock))) {
       held.add(resource, time, holder.owner());
+    }
   };
-  for (const GrantIndex index : timeline.acquired)
+  for (const GrantIndex index : timeline.acquired) {
     add(context.grant(index), active_interval(timeline, context.grant(index)));
+  }
   for (const KeySpan& key : timeline.key_spans) {
     if (key.grant != 0) add(context.grant(key.grant), {key.from, key.to});
   }

@@ -78,8 +78,9 @@ class Progress {
     const Nanos rounds = std::max(kRounds * round_, kReconnect + round_);
     bound_ = setup_.poll + rounds + context.history.setup.slack;
     if (setup_.replicas > 0) bound_ += kReplicaResync;
-    if (setup_.restart_delay > 0)
+    if (setup_.restart_delay > 0) {
       restart_delay_ = setup_.restart_delay + setup_.restart_delay / 50 + kUptimeError;
+    }
   }
 
   // Returns false if no client requested the lock. Fills `events` if it is empty and needed.
@@ -139,8 +140,9 @@ class Progress {
 bool Progress::check(EventsByLock& events) {
   const LockTimeline& lock = timeline_.of_lock[lock_];
   if (lock.grants.empty() || !context_.grant(lock.grants[0]).window_known) return false;
-  if (lock.acquired.empty())
+  if (lock.acquired.empty()) {
     reason_ = "no client acquired the lock, and no wait reached the time bound";
+  }
   find_long_gaps();
   if (!gaps_.empty()) replay(relevant_events(events));
   return true;
@@ -164,8 +166,9 @@ void Progress::find_long_gaps() {
   // A gap lasts from the end of all earlier validity windows to the next acquire.
   Nanos free = 0;
   const auto add_gap = [&](Nanos end) {
-    if (end - free > bound_ && waits.latest_end(0, end - bound_) > free + bound_)
+    if (end - free > bound_ && waits.latest_end(0, end - bound_) > free + bound_) {
       gaps_.push_back({free, end});
+    }
   };
   for (const GrantIndex index : timeline_.of_lock[lock_].acquired) {
     const Grant& holder = context_.grant(index);
@@ -328,8 +331,9 @@ void Progress::apply_actor(const Event& event) {
 void Progress::stop_timers() {
   if (!timing_) return;
   timing_ = false;
-  for (auto& [actor, waiter] : waiters_)
+  for (auto& [actor, waiter] : waiters_) {
     waiter = {.grant = waiter.grant, .last_attempt = waiter.last_attempt};
+  }
 }
 
 // Restarts the timers of waiters that may need the changed node, such as a Sentinel or a cluster's
@@ -375,8 +379,9 @@ bool Progress::is_leftover(const KeySpan& span, Nanos now) const {
   // The watchdog renews a granted lease even if the caller is paused before acquire returns.
   if (applied_ < owner.returned.event && !reach_.runs(owner.actor)) return true;
   // It also renews the first keys of a set while the server of the next key is unreachable.
-  if (applied_ < owner.returned.event && group_.size() > 1 && !reaches_group(owner.actor))
+  if (applied_ < owner.returned.event && group_.size() > 1 && !reaches_group(owner.actor)) {
     return true;
+  }
 
   // Any other key is a leftover, unless a client renewed it more than one lease duration after the
   // lock became free.

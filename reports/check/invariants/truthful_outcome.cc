@@ -133,8 +133,9 @@ class Outcomes {
                         outcome == AcquireOutcome::unreachable ||
                         outcome == AcquireOutcome::refused;
 
-    if (!failed || !context_.history.setup.low_latency || context_.timeline.had_disruption)
+    if (!failed || !context_.history.setup.low_latency || context_.timeline.had_disruption) {
       return false;
+    }
     if (first_fault_ != kNoEvent && first_fault_ < grant.returned.event) return false;
     return !held_by_others(index, call, 1) && !others_called(index);
   }

@@ -53,8 +53,9 @@ void check_validity(CheckContext& context) {
     // Apply the key changes before this computation. For a plain TTL, ignore the removals.
     for (; next < changes.size() && changes[next].event < check; ++next) {
       const CellChange& change = changes[next];
-      if (change.span != 0 || context.history.setup.claims.tracks_leases())
+      if (change.span != 0 || context.history.setup.claims.tracks_leases()) {
         cells[change.cell] = change.span;
+      }
     }
 
     // A computation that found no time left claims nothing, unless the acquire succeeded anyway.

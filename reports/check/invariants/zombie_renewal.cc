@@ -95,8 +95,9 @@ void check_ttl_changes(CheckContext& context) {
 
     // Only the owner's renewals after a successful release are suspect.
     const Grant& grant = context.grant(owner);
-    if (grant.actor != event.actor || grant.release_outcome != history::ReleaseOutcome::released)
+    if (grant.actor != event.actor || grant.release_outcome != history::ReleaseOutcome::released) {
       continue;
+    }
     if (grant.release_returned.event > write.event) continue;
 
     const Nanos due = release_due(context, cleanup, owner, write.event, nth);
@@ -118,8 +119,9 @@ void check_zombie_renewal(CheckContext& context) {
     const Event& event = context.event(renewal);
     const GrantIndex index = context.timeline.find(event.actor, event.grant);
     if (index == 0) continue;
-    if (renewal < context.grant(index).release_called.event)
+    if (renewal < context.grant(index).release_called.event) {
       context.workspace.lists[index].push_back(renewal);
+    }
     const EventIndex end = ended_before(context.grant(index), renewal);
     if (end != kNoEvent) report_renewal(context, index, renewal, end);
   }

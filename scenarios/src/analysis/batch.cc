@@ -78,8 +78,9 @@ report::ViolationRun record_violation(const model::Scenario& scenario, std::uint
   const check::CheckResult& result = violation.check_result;
   const std::size_t worst = report::most_severe(result);
   history::Nanos focus = 0;
-  if (worst != check::kInvariants && !result.findings[worst].witnesses.empty())
+  if (worst != check::kInvariants && !result.findings[worst].witnesses.empty()) {
     focus = report::primary_witness(result, static_cast<check::Invariant>(worst)).overlap.begin;
+  }
 
   // Repeat the run in a new world. Equal fingerprints confirm that it is deterministic.
   simulated::SimRun again(scenario);

@@ -13,8 +13,9 @@ void for_each_index(std::size_t count, unsigned jobs,
   };
 
   std::vector<std::future<void>> others;
-  for (unsigned job = 1; job < jobs && job < count; ++job)
+  for (unsigned job = 1; job < jobs && job < count; ++job) {
     others.push_back(std::async(std::launch::async, take_work));
+  }
   take_work();
   for (auto& other : others) other.get();
 }

@@ -258,8 +258,9 @@ struct Classifier {
       const bool overdue =
           unaware.end - unaware.begin > lock.ttl || granted_after_expiry(witness(invariant));
       if (!claims.answers_held && overdue) return unreported_loss();
-      if (!claims.records_requests && cause == Mechanism::other)
+      if (!claims.records_requests && cause == Mechanism::other) {
         return unclaimed_overlap(witness(invariant), cause);
+      }
       if (is_expiry(cause) || cause == Mechanism::other) return outlived(cause);
     }
 
@@ -284,13 +285,15 @@ struct Classifier {
     }
 
     if (!history.setup.all_claim(&LockClaims::records_requests) &&
-        witness(invariant).blame == check::Blame::none)
+        witness(invariant).blame == check::Blame::none) {
       return unclaimed_overlap(witness(invariant), mechanism(invariant));
+    }
 
     // These two overlaps are bugs under every fault.
     if (tracks_leases && (any_witness(invariant, &Classifier::granted_lost_lease) ||
-                          any_witness(invariant, &Classifier::released_early)))
+                          any_witness(invariant, &Classifier::released_early))) {
       return {};
+    }
 
     return outlived(mechanism(invariant));
   }
@@ -359,8 +362,9 @@ struct Classifier {
   // Returns a name for the bug, so that runs with the same mistake are grouped together.
   std::string bug_name(Invariant invariant) const {
     if (invariant == Invariant::lease_exclusion && !scenario.faults.empty() &&
-        any_witness(invariant, &Classifier::ignored_key_loss))
+        any_witness(invariant, &Classifier::ignored_key_loss)) {
       return "renewal-ignores-lost-key";
+    }
 
     // How the lease ended does not matter if the lock reacts to that wrongly.
     if (tracks_leases &&
@@ -376,8 +380,9 @@ struct Classifier {
     }
 
     // What the holder was doing at the time does not distinguish bugs.
-    if (is_expiry(cause) || (cause == Mechanism::other && invariant == Invariant::validity))
+    if (is_expiry(cause) || (cause == Mechanism::other && invariant == Invariant::validity)) {
       return "held-without-key";
+    }
     return std::string(cause == Mechanism::other ? check::name(invariant) : report::name(cause));
   }
 };

@@ -119,8 +119,9 @@ bool is_checked_enough(const Scenario& scenario, const RunStatistics::Count& cou
 
 // Returns true for a workload invariant that no guarded resource declares.
 bool is_undeclared(const Scenario& scenario, Invariant invariant) {
-  if (invariant == check::Invariant::library_crash)
+  if (invariant == check::Invariant::library_crash) {
     return !uses_drivers(scenario) && !scenario.expect.contains(std::string(name(invariant)));
+  }
   if (!check::info(invariant).needs(check::kDeclaration)) return false;
   return std::ranges::none_of(scenario.guarded, [&](const auto& guarded) {
     return std::ranges::count(guarded.checked_by, name(invariant)) > 0;
@@ -164,8 +165,9 @@ InvariantCount count_of(const Scenario& scenario, Invariant invariant, const Bat
 bool lacks_required_effect(const Scenario& scenario, std::size_t index,
                            const RunStatistics& statistics) {
   const model::FaultSpec& fault = scenario.faults[index];
-  if (!fault.in_trace)
+  if (!fault.in_trace) {
     return fault.when.probability_ppm && !statistics.random_faults.contains(index);
+  }
 
   // A trace is reported once, at its first fault.
   for (std::size_t i = 0; i < scenario.faults.size(); ++i) {
@@ -191,11 +193,12 @@ void evaluate_expectations(const Scenario& scenario, const BatchResult& batch,
     std::string why =
         fmt::format("only {} of {} runs checked", statistics.checked, statistics.runs);
     if (statistics.vacuous > 0) why += ": " + batch.vacuous_reason;
-    if (statistics.out_of_budget > 0)
+    if (statistics.out_of_budget > 0) {
       why += fmt::format(
           ", {} out of budget (more than {} events, or a loop in which no time passes; shorten the "
           "scenario or raise --max-events)",
           statistics.out_of_budget, grouped(scenario.max_events));
+    }
     fail(why);
   }
 

@@ -104,8 +104,9 @@ std::optional<std::string> milestone_lost_at_scale(const Scenario& scenario, dou
   }
 
   for (const auto& [promotion, milestone] : original.promotions) {
-    if (is_lost(milestone.seeds, shortened.promotions[promotion].seeds))
+    if (is_lost(milestone.seeds, shortened.promotions[promotion].seeds)) {
       return milestone.description;
+    }
   }
   return std::nullopt;
 }
@@ -116,8 +117,9 @@ std::optional<std::string> missing_promotion(const Scenario& scenario,
   const std::map<Promotion, std::string> happened = promotions(scenario, history);
   for (const auto& [promotion, milestone] : sample_milestones(scenario).promotions) {
     if (promotion.inside.empty() && is_under_every_seed(milestone.seeds) &&
-        !happened.contains(promotion))
+        !happened.contains(promotion)) {
       return milestone.description;
+    }
   }
   return std::nullopt;
 }

@@ -49,8 +49,9 @@ void scale_step_ttls(std::vector<model::Step>& steps, int numerator, int denomin
 std::string use_fencing(Scenario& scenario) {
   const auto fenced = [](const auto& resource) { return resource.fencing && resource.fence_reads; };
   if (!worlds::all_claim(scenario, &history::LockClaims::can_fence) ||
-      std::ranges::all_of(scenario.guarded, fenced))
+      std::ranges::all_of(scenario.guarded, fenced)) {
     return "";
+  }
   scenario.lock.options.fencing = true;
   for (auto& resource : scenario.guarded) resource.fencing = resource.fence_reads = true;
   return "on reads and writes";
@@ -101,8 +102,9 @@ std::string use_wait(Scenario& scenario) {
 std::string use_aof_always(Scenario& scenario) {
   constexpr auto kAlways = model::Persistence::aof_always;
   bool changed = false;
-  for (ServerSpec& server : scenario.servers)
+  for (ServerSpec& server : scenario.servers) {
     changed |= std::exchange(server.persistence, kAlways) != kAlways;
+  }
 
   // A crash or restart must not override that setting.
   for (model::FaultSpec& fault : scenario.faults) {
@@ -116,8 +118,9 @@ std::string use_aof_always(Scenario& scenario) {
 std::string use_restart_delay(Scenario& scenario) {
   model::LockSpec& lock = scenario.lock;
   if (!lock.is_built_in() || scenario.cluster ||
-      !lock.options.durable_nodes.value_or(lock.nodes.size() == 1))
+      !lock.options.durable_nodes.value_or(lock.nodes.size() == 1)) {
     return "";
+  }
   lock.options.durable_nodes = false;
   return "durable_nodes: false";
 }
@@ -139,8 +142,9 @@ std::string use_redlock(Scenario& scenario) {
   for (int number = 2; lock.nodes.size() < 3; ++number) {
     const std::string name = fmt::format("n{}", number);
     if (find_server(scenario, name) != nullptr || is_client(scenario, name) ||
-        is_sentinel(scenario, name))
+        is_sentinel(scenario, name)) {
       continue;
+    }
     scenario.servers.push_back({name, first.version, first.persistence});
     lock.nodes.push_back(name);
   }
@@ -202,8 +206,9 @@ std::set<std::int64_t> effective_faults(const history::History& history, history
   std::set<std::int64_t> fired, verified;
   for (const history::Event& e : history.events) {
     if (e.is(Kind::fault_fired) && e.at <= end) fired.insert(e.fault_number());
-    if (e.is(Kind::fault_verified) && fired.contains(e.fault_number()))
+    if (e.is(Kind::fault_verified) && fired.contains(e.fault_number())) {
       verified.insert(e.fault_number());
+    }
   }
   return verified;
 }
@@ -274,8 +279,9 @@ class FixTrial {
         after.grants < before_.grants
             ? fmt::format("acquisitions drop from {} to {}", before_.grants, after.grants)
             : "";
-    if (!fewer.empty() && became_unavailable(run.history()))
+    if (!fewer.empty() && became_unavailable(run.history())) {
       return {FixOutcome::blocks_lock, fewer};
+    }
     if (!gap.empty()) return {FixOutcome::inconclusive, gap};
 
     // A library's delay can be what made the clients contend. quorum-backed needs no contention.
@@ -289,8 +295,9 @@ class FixTrial {
 
     // The violation must not return with other timing.
     for (std::uint64_t i = 1; i < seeds_; ++i) {
-      if (recurs(run, seed_ + i))
+      if (recurs(run, seed_ + i)) {
         return {FixOutcome::moves_window, fmt::format("it returns with seed {}", seed_ + i)};
+      }
     }
     if (recurs_when_slower(fixed)) {
       return {FixOutcome::moves_window,
@@ -303,8 +310,9 @@ class FixTrial {
 
     // The fix works, but it may break an invariant that held before.
     for (const check::Invariant other : check::kBySeverity) {
-      if (after[other].state != State::violated || before_[other].state == State::violated)
+      if (after[other].state != State::violated || before_[other].state == State::violated) {
         continue;
+      }
       return {FixOutcome::prevents, fmt::format("but {} is violated instead", check::name(other)),
               /*violates_another=*/true};
     }
@@ -387,8 +395,9 @@ std::vector<Fix> applicable_fixes(const Scenario& scenario) {
     fix.change = remedy.apply(fix.scenario);
     if (fix.change.empty()) continue;
     const model::LockSpec& lock = fix.scenario.lock;
-    if (lock.is_built_in() && !validate_options("key", lock.options, lock.nodes.size()).empty())
+    if (lock.is_built_in() && !validate_options("key", lock.options, lock.nodes.size()).empty()) {
       continue;
+    }
 
     // `requires` describes the way to the violation, which a fix may rightly block.
     fix.scenario.required_facts.clear();

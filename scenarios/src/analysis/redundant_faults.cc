@@ -83,8 +83,9 @@ class CauseSearch {
         replays_left_(
             std::clamp<std::uint64_t>(kReplayEvents / (run.history.kernel_events + 1), 4, 200)) {
     for (const auto& lock : run.history.setup.locks) poll_ = std::min(poll_, lock.poll);
-    for (const auto clock : report::initial_clocks(report::Record(run.history)))
+    for (const auto clock : report::initial_clocks(report::Record(run.history))) {
       suspects_.push_back({.clocks = {clock}});
+    }
     group_faults();
   }
 
@@ -168,8 +169,9 @@ class CauseSearch {
   // Returns true if the same violation occurs without these faults and clock errors.
   bool reproduces(const Redundancy& without) const {
     Scenario variant = scenario_;
-    for (const std::uint32_t clock : without.clocks)
+    for (const std::uint32_t clock : without.clocks) {
       correct_clock(variant, run_.history.events[clock]);
+    }
     std::vector<std::size_t> omitted = later_;
     for (const std::uint32_t number : without.faults) omitted.push_back(number - 1);
 

@@ -104,8 +104,9 @@ void RunStatistics::add(const history::History& history, const check::CheckResul
   for (const auto& [actor, lock] : check_result.unserved) {
     std::string label = history.resources[lock];
     if (!history.setup.all_claim(&history::LockClaims::records_requests) &&
-        (check_result.grants == 0 || history.setup.world != history::World::sim))
+        (check_result.grants == 0 || history.setup.world != history::World::sim)) {
       label += last_acquire_text(history, actor, lock);  // Shows the driver's exception.
+    }
     ++unserved[{label, history.actors[actor]}];
   }
   if (!check_result.unserved.empty()) {
@@ -155,8 +156,9 @@ void RunStatistics::add(const RunStatistics& other) {
   for (const auto& [subject, count] : other.unserved) unserved[subject] += count;
   for (const auto& [client, count] : other.timed_out) timed_out[client] += count;
   for (const auto& [fault, count] : other.random_faults) random_faults[fault] += count;
-  for (const auto& [node, count] : other.down_without_failover)
+  for (const auto& [node, count] : other.down_without_failover) {
     down_without_failover[node] += count;
+  }
   for (const auto& [node, count] : other.promoted_with_key) promoted_with_key[node] += count;
 
   for (std::size_t i = 0; i < check::kInvariants; ++i) {

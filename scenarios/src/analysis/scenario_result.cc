@@ -65,8 +65,9 @@ report::ScenarioResult simulated_result(const model::Scenario& scenario, const R
 report::ViolationRun as_trace(report::ViolationRun run) {
   run.is_trace = true;
   run.reproduce += " --trace";
-  if (run.explanation.sentence.empty())
+  if (run.explanation.sentence.empty()) {
     run.explanation = report::explain(run.history, run.check_result);
+  }
   return run;
 }
 

@@ -35,8 +35,9 @@ std::optional<history::Nanos> read_clock_skew(const po::variables_map& values) {
   if (!values.contains("clock-skew")) return std::nullopt;
   const auto& text = values["clock-skew"].as<std::string>();
   const auto skew = model::parse_duration(text);
-  if (!skew || *skew < Duration())
+  if (!skew || *skew < Duration()) {
     bad_input("check: --clock-skew " + text + ": expected 0s or more, as in 50ms");
+  }
   return skew->count();
 }
 
@@ -59,14 +60,17 @@ int check_command(const Arguments& arguments) {
   if (!file) bad_input("check: cannot open " + files[0]);
   std::error_code missing;
   if (files[0].ends_with(".history.jsonl") &&
-      equivalent(absolute(path).parent_path(), out, missing))
+      equivalent(absolute(path).parent_path(), out, missing)) {
     bad_input("check: the new report would delete " + files[0] + "; choose another --out");
+  }
 
-  for (const int stop : {SIGINT, SIGTERM})
+  for (const int stop : {SIGINT, SIGTERM}) {
     std::signal(stop, SIG_DFL);  // There are no partial results.
+  }
   auto checked = report::check_history(file, skew);
-  if (const auto* error = std::get_if<report::HistoryError>(&checked))
+  if (const auto* error = std::get_if<report::HistoryError>(&checked)) {
     bad_input(fmt::format("{}:{}: {}", files[0], error->line, error->message));
+  }
 
   report::Report report{HOLDFAST_VERSION, {}};
   auto& result = report.scenarios.emplace_back(std::get<0>(std::move(checked)));

@@ -64,8 +64,9 @@ std::string lock_setup_text(const model::Scenario& cell) {
   const external::Description& declared = external::describe(cell, *cell.lock.driver());
   constexpr std::array kClaims = {"none", "valid until a deadline", "held until reported lost"};
   Arguments versions;
-  for (const auto& [name, version] : declared.versions)
+  for (const auto& [name, version] : declared.versions) {
     versions.push_back(fmt::format("{} {}", name, version));
+  }
   return fmt::format("{} Claim: {}. Versions: {}.", text,
                      kClaims[static_cast<std::size_t>(declared.claim)], fmt::join(versions, ", "));
 }
@@ -112,15 +113,17 @@ compare::Matrix plan_matrix(const Arguments& locks, const Arguments& faults, boo
   for (const compare::StandardFault& fault : columns) {
     const bool is_figure = fault.measure.has_value();
     if (!is_figure) known.push_back(fault.name);
-    if (is_figure || faults.empty() || std::ranges::count(faults, fault.name) > 0)
+    if (is_figure || faults.empty() || std::ranges::count(faults, fault.name) > 0) {
       matrix.faults.push_back(fault);
+    }
   }
   for (const std::string& name : faults) require_standard("fault", name, known);
 
   // Select the rows. Without arguments, a lock that cannot be simulated needs --alternatives.
   known.clear();
-  for (const auto& row : std::filesystem::directory_iterator(rows))
+  for (const auto& row : std::filesystem::directory_iterator(rows)) {
     known.push_back(row.path().stem());
+  }
   std::ranges::sort(known);
   for (const std::string& name : locks.empty() ? known : locks) {
     const bool is_file = !alternatives && name.ends_with(".json");
@@ -151,8 +154,9 @@ void run_cell(const compare::Matrix& matrix, compare::LockRow& row, std::size_t 
   result.description = scenario.description;  // Omit the long list of overrides.
   matrix.alternatives ? evaluate_alternative(matrix, row, column, result, run)
                       : evaluate(cell, result);
-  if (!result.server.empty() && row.servers.insert(result.server).second)
+  if (!result.server.empty() && row.servers.insert(result.server).second) {
     row.setup += " Server: " + result.server + ".";
+  }
 
   // The cell links to its worst violation, or else to the index of its reports.
   exit_on_error(report::check_no_links(out, scenario.name));
@@ -168,8 +172,9 @@ int compare_command(const Arguments& arguments) {
   const po::variables_map& values = parsed.values;
   auto matrix = plan_matrix(parsed.positional, values["fault"].as<Arguments>(),
                             values.contains("alternatives"));
-  if (matrix.alternatives && !values["seeds"].defaulted())
+  if (matrix.alternatives && !values["seeds"].defaulted()) {
     bad_input("compare: --alternatives runs each cell once, live; remove --seeds");
+  }
   matrix.seeds = *read_count(values, "seeds", 1);
 
   const std::filesystem::path root = read_out(values);

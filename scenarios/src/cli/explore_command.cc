@@ -203,8 +203,9 @@ void print_search_plan(const ExploreOptions& options) {
 int explore_command(const Arguments& arguments, Sharding& sharding) {
   const auto options = parse_explore_options(arguments, sharding);
   const std::string folder = std::filesystem::path(options.out) / "findings";
-  if (const auto problem = report::create_folder(options.out, "findings"))
+  if (const auto problem = report::create_folder(options.out, "findings")) {
     bad_input("--out: " + *problem);
+  }
   print_search_plan(options);
 
   // The last quarter of a time budget is for shrinking and for testing fixes. Drivers need half.

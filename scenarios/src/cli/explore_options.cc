@@ -114,15 +114,17 @@ ExploreOptions parse_explore_options(const Arguments& arguments, Sharding& shard
     const auto folder = values["baseline"].as<std::string>();
     std::string problem = explore::read_baseline(folder, options.baseline.emplace());
     const auto findings = std::filesystem::absolute(options.out) / "findings";
-    if (problem.empty() && *std::filesystem::relative(findings, folder).begin() != "..")
+    if (problem.empty() && *std::filesystem::relative(findings, folder).begin() != "..") {
       problem = "the search would add its findings to this folder; choose another --out";
+    }
     if (!problem.empty()) bad_input("--baseline " + folder + ": " + problem);
   }
   read_search_options(values, sharding.is_sharded(), options);
   read_subject(parsed, options);
   if (values.count("faults")) read_fault_filter(values["faults"].as<std::string>(), options);
-  if (values["budget"].defaulted() && uses_drivers(options.subject.scenario))
+  if (values["budget"].defaulted() && uses_drivers(options.subject.scenario)) {
     options.time = std::chrono::minutes(1);
+  }
   return options;
 }
 

@@ -16,22 +16,25 @@ namespace {
 
 // Writes a starter driver and a scenario that uses it to the working directory. Overwrites nothing.
 int write_driver_starter(const std::string& name, const std::string& language) {
-  if (language != "node" && language != "python")
+  if (language != "node" && language != "python") {
     bad_input("new: --driver " + language + ": expected node or python");
+  }
 
   const std::string extension = language == "node" ? ".js" : ".py";
   const std::string code = name + extension;
   const std::string json = name + ".json";
   for (const std::string& file : {code, json}) {
-    if (exists(std::filesystem::symlink_status(file)))
+    if (exists(std::filesystem::symlink_status(file))) {
       bad_input("new: " + file + " already exists; choose another name");
+    }
   }
 
   std::filesystem::copy_file(external::drivers_folder() / language / ("starter" + extension), code);
   exit_on_error(report::write_file(json, model::starter_scenario(name, code)));
   print(fmt::format("Wrote {} and {}. Put your lock into the first, then try:\n", code, json));
-  for (const char* command : {"run", "explore"})
+  for (const char* command : {"run", "explore"}) {
     print(fmt::format("  {} {} {} --allow-exec\n", program_name, command, json));
+  }
   return kOk;
 }
 
@@ -59,8 +62,9 @@ int new_command(const Arguments& arguments) {
     bad_input("new: '" + name + "': expected a name of letters, digits, '-', '_' and '.'");
   }
 
-  if (values.contains("driver"))
+  if (values.contains("driver")) {
     return write_driver_starter(name, values["driver"].as<std::string>());
+  }
   print(model::starter_scenario(name));
   return kOk;
 }

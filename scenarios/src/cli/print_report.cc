@@ -36,8 +36,9 @@ void print_line(const report::ScenarioResult& result, std::size_t name_width) {
 }
 
 void print_violations(const report::ScenarioResult& result) {
-  for (const auto& violation : result.violations)
+  for (const auto& violation : result.violations) {
     print(render_violation(result, violation, use_colour(), terminal_columns()) + "\n");
+  }
 }
 
 void print_report(const report::Report& report, bool explain) {

@@ -212,8 +212,9 @@ std::optional<std::string> check_copy_path(const std::filesystem::path& path,
 // Writes the report files, prints the summary and returns the exit code.
 int write_results(report::Report& report, const RunOptions& options) {
   bool failed = print_error(report::write_reports(report, options.out));
-  if (!options.junit.empty())
+  if (!options.junit.empty()) {
     failed |= print_error(write_copy(options.junit, render_junit(report)));
+  }
   if (!options.json.empty()) failed |= print_error(write_copy(options.json, render_json(report)));
   print_report(report, options.explain);
   return exit_code(report, failed);

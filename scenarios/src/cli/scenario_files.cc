@@ -14,8 +14,9 @@ namespace fs = std::filesystem;
 // Returns the error for an argument that matches nothing. Suggests a similar catalogue name.
 std::string unknown_scenario(const std::string& name) {
   const std::string folder = model::data_path("catalogue");
-  if (!fs::exists(folder))
+  if (!fs::exists(folder)) {
     return name + ": no such file, and " + folder + " is missing; reinstall or set HOLDFAST_DATA";
+  }
 
   std::vector<std::string> names;
   for (const std::string& file : model::catalogue_files(folder)) {

@@ -129,8 +129,9 @@ struct ShardSet {
     if (!by_number.empty()) {
       const auto& [first_path, first] = by_number.begin()->second;
       const std::string why = shard_mismatch(*shard, first);
-      if (!why.empty())
+      if (!why.empty()) {
         return fmt::format("does not match {}: {}; rerun or remove one", first_path, why);
+      }
     }
 
     const std::uint64_t number = shard->holdfast_shard;
@@ -204,8 +205,9 @@ Sharding Sharding::from_folders(const std::vector<std::string>& folders) {
   for (std::uint64_t number = 1; number <= first.of; ++number) {
     if (!shards.by_number.contains(number)) missing.push_back(number);
   }
-  for (auto& entry : shards.by_number)
+  for (auto& entry : shards.by_number) {
     sharding.saved_results_.push_back(std::move(entry.second.second.result));
+  }
   if (missing.empty()) return sharding;
   bad_input(fmt::format("merge: missing shards: {0} (of {1}); run each with --shard K/{1}",
                         fmt::join(missing, ","), first.of));
@@ -215,8 +217,9 @@ std::size_t Sharding::inputs_hash(std::span<const model::Scenario> inputs) {
   std::string all;
   for (const model::Scenario& input : inputs) {
     all += input.text + '\0';
-    for (const auto& file : input.included_files)
+    for (const auto& file : input.included_files) {
       all += model::read_text_file(file).value_or("") + '\0';
+    }
   }
   return hash_of(all);
 }

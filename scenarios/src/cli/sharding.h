@@ -77,8 +77,9 @@ class Sharding {
       return results;
     }
 
-    for (std::size_t i = 0; i < results.size(); ++i)
+    for (std::size_t i = 0; i < results.size(); ++i) {
       results[i] = compute(i, shard_.value_or(analysis::Share()));
+    }
     if (shard_) save_and_exit(results, hash, out);
     return results;
   }

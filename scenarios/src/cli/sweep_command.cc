@@ -64,8 +64,9 @@ void load_variants(const std::string& file, const po::variables_map& values, swe
 
     auto parsed = model::parse_file(file, overrides, model::Worlds::sim_only);
     if (const auto* errors = std::get_if<std::vector<model::ParseError>>(&parsed)) {
-      for (const auto& error : *errors)
+      for (const auto& error : *errors) {
         print_all({{error.origin, fmt::format("{} (with {})", error.with_advice(), assignment)}});
+      }
       throw Exit{kBadInput};
     }
     auto& variant = sweep.scenarios.emplace_back(std::get<model::Scenario>(std::move(parsed)));
@@ -92,8 +93,9 @@ sweep::Sweep plan_sweep(const ParsedArguments& parsed) {
   sweep.parameter = std::get<sweep::Parameter>(parameter);
 
   if (values.contains("target")) sweep.target = values["target"].as<double>();
-  if (sweep.target && !(sweep.target >= 1e-9 && sweep.target <= 1e9))
+  if (sweep.target && !(sweep.target >= 1e-9 && sweep.target <= 1e9)) {
     bad_input(fmt::format("--target {}: expected 1e-9 to 1e9", *sweep.target));
+  }
   sweep.invariant = read_invariant(values).value_or(sweep.invariant);
   sweep.run_options = allow_exec_option();
   load_variants(files.front(), values, sweep);

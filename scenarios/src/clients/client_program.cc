@@ -359,8 +359,9 @@ class ClientProgram::Interpreter {
     access.grant = credential.grant;
     access.fencing_token = credential.fencing_token;
     access.fenced = guarded.fencing && (guarded.fence_reads || access.write);
-    if (access.write)
+    if (access.write) {
       access.value = step.add ? last_read.value_or(0) + *step.add : next_value(step);
+    }
     Event sent{.kind = access.write ? Kind::write_sent : Kind::read_sent, .grant = access.grant};
     if (access.write) sent.set_value(access.value);
     record(sent.set_fencing_token(access.fencing_token), step.target);
@@ -527,8 +528,9 @@ class ClientProgram::Interpreter {
   // Returns the step's value. The default is 1000 times the client's id plus a counter.
   std::int64_t next_value(const Step& step) {
     std::int64_t value = std::int64_t{1000} * setup_.actor + ++writes_;
-    if (step.value)
+    if (step.value) {
       std::from_chars(step.value->data(), step.value->data() + step.value->size(), value);
+    }
     return value;
   }
 

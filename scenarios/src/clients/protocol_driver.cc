@@ -19,8 +19,9 @@ namespace {
 
 // Reads the clock that the protocol uses to measure elapsed time.
 Duration clock_of(ProtocolContext& context) {
-  if (context.protocol.clock == ProtocolClock::wall)
+  if (context.protocol.clock == ProtocolClock::wall) {
     return context.env.wall_now().time_since_epoch();
+  }
   return context.env.now().time_since_epoch();
 }
 

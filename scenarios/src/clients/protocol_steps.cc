@@ -122,8 +122,9 @@ StepResult majority_result(const Tally<StepResult>& tally) {
   }
 
   // A failure without any error reply was caused by timeouts.
-  if (result.status == StepStatus::error && result.error.empty())
+  if (result.status == StepStatus::error && result.error.empty()) {
     result.status = StepStatus::unknown;
+  }
   return result;
 }
 

@@ -18,8 +18,9 @@ std::string find_slot_owner(const Administrator& admin, const std::string& key) 
   const Command empty_write = {"DEL", name_in_same_slot(key, ":unused")};
   std::vector<std::string> owners;
   for (const model::ServerSpec& server : admin.scenario.servers) {
-    if (admin.call(server.name, {"CLUSTER", "NODES"}).text.find(open_slot) != std::string::npos)
+    if (admin.call(server.name, {"CLUSTER", "NODES"}).text.find(open_slot) != std::string::npos) {
       return {};
+    }
     if (!admin.call(server.name, empty_write).is_error()) owners.push_back(server.name);
   }
   return owners.size() == 1 ? owners[0] : std::string();
@@ -82,8 +83,9 @@ Injection Administrator::inject(const model::MigrateSlot& migration) const {
   const std::string& target = fault.target;
   const std::string slot = std::to_string(slot_of(migration.key));
   const std::string source = find_slot_owner(*this, migration.key);
-  if (source.empty())
+  if (source.empty()) {
     return {Outcome::no_effect, "slot " + slot + " is unavailable or already migrating"};
+  }
   if (active.partition({.target = source, .peer = target}).any()) {
     return {Outcome::no_effect, source + " cannot reach " + target};
   }
@@ -93,8 +95,9 @@ Injection Administrator::inject(const model::MigrateSlot& migration) const {
     return std::string(
         info_field(call(node, {"CLUSTER", "INFO"}).text, "cluster_current_epoch").value_or(""));
   };
-  if (epoch(source) != epoch(target))
+  if (epoch(source) != epoch(target)) {
     return {Outcome::no_effect, source + " and " + target + " disagree about the cluster's epoch"};
+  }
 
   // Let both nodes accept the migration.
   const auto id = [this](const std::string& node) { return call(node, {"CLUSTER", "MYID"}).text; };

@@ -13,13 +13,15 @@ namespace {
 
 // Returns the part of the fault that only Redis supports, or an empty string.
 std::string redis_only_part(const Scenario& scenario, const FaultSpec& fault) {
-  if (fault.when.on && fault.when.on->point == Failpoint::command_sent)
+  if (fault.when.on && fault.when.on->point == Failpoint::command_sent) {
     return "failpoint \"command_sent\"";
+  }
 
   // The guarded resources are always on Redis.
   if (fault.involves(scenario.guarded_server.name)) return "";
-  if (!fault.is<Pause, Crash, Restart, Partition, Reset, Delay, Promote>())
+  if (!fault.is<Pause, Crash, Restart, Partition, Reset, Delay, Promote>()) {
     return fmt::format("the fault \"{}\"", kind_of(fault).name());
+  }
 
   const auto* const crash = fault.as<Crash>();
   const auto* const restart = fault.as<Restart>();
@@ -79,8 +81,9 @@ void check_backend(const Value& document, const Scenario& scenario, Errors& erro
   // The keys of these backends are not observed, so an expectation about them cannot be met.
   for (const check::InvariantInfo& invariant : check::kRegistry) {
     const std::string name(invariant.name);
-    if (invariant.needs(check::kServerKeys) && scenario.expect.contains(name))
+    if (invariant.needs(check::kServerKeys) && scenario.expect.contains(name)) {
       reject(document.find("expect")->find(name)->origin, "the invariant \"" + name + '"');
+    }
   }
 }
 

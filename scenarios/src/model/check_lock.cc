@@ -47,8 +47,9 @@ struct LockCheck {
     const std::size_t count = lock.nodes.size();
     if (count == 0) {
       // The default is all masters, so an earlier error in "servers" may be the real cause.
-      if (fields.has("nodes") || fields.errors().empty())
+      if (fields.has("nodes") || fields.errors().empty()) {
         fields.error("nodes", "the lock has no nodes; list at least one master in \"nodes\"");
+      }
     } else if (count == 1 && lock.algorithm == Algorithm::redlock) {
       fields.error("nodes",
                    "algorithm \"redlock\" needs more than one node; list three or five independent "

@@ -133,8 +133,9 @@ class TreeBuilder final : public Json::json_sax_t {
     if (contains("unexpected '}'; expected string") || contains("value - unexpected ']'")) {
       return "; is there a trailing comma before it?";
     }
-    if (contains("expected '}'") || contains("expected ']'"))
+    if (contains("expected '}'") || contains("expected ']'")) {
       return "; is a comma missing before it?";
+    }
     return "";
   }
 
@@ -215,8 +216,9 @@ std::string to_json(const Value& value) {
   // An array has only items, and an object has only members.
   std::string parts;
   for (const Value& item : value.items) parts += to_json(item) + ',';
-  for (const Member& one : value.members)
+  for (const Member& one : value.members) {
     parts += Json(one.key).dump() + ':' + to_json(one.value) + ',';
+  }
   if (!parts.empty()) parts.pop_back();
   return value.type == array ? '[' + parts + ']' : '{' + parts + '}';
 }

@@ -82,8 +82,9 @@ class FactParser {
   void parse_times(Fact& fact) {
     fact.times = take_if("least") ? parse_number<std::uint64_t>(take()).value_or(0) : 0;
     const bool has_unit = take_if("times") || (fact.times == 1 && take_if("time"));
-    if (fact.times == 0 || !has_unit)
+    if (fact.times == 0 || !has_unit) {
       fail("expected \"at least N times\", where N is a positive integer");
+    }
     if (fact.never) fail("\"never\" cannot be combined with \"at least\"");
   }
 

@@ -241,8 +241,9 @@ struct FaultOptionReader {
     // The target must be a Sentinel. "master" is optional if it monitors only one.
     std::vector<std::string> monitored;
     for (const ServerSpec& one : scenario.servers) {
-      if (std::ranges::count(one.monitor.sentinels, fault.target) > 0)
+      if (std::ranges::count(one.monitor.sentinels, fault.target) > 0) {
         monitored.push_back(one.name);
+      }
     }
     reject_if(monitored.empty(), "failover",
               "must name a Sentinel or a Redis Cluster replica; otherwise use \"promote\"");
@@ -350,8 +351,9 @@ struct FaultDescriber {
   }
   std::string operator()(const Promote&) const { return "promote " + target + " to master"; }
   std::string operator()(const Failover& failover) const {
-    if (!failover.master.empty())
+    if (!failover.master.empty()) {
       return fmt::format("fail over {} through {}", failover.master, target);
+    }
     return "fail over to " + target + (failover.mode.empty() ? "" : " by " + failover.mode);
   }
   std::string operator()(const MigrateSlot& migration) const {

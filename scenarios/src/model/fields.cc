@@ -23,8 +23,9 @@ std::string misplaced_key_hint(std::string_view key, const ObjectKeys& keys) {
   const bool protocol_file = own != all.end() && own->protocol_file;
   std::vector<std::string_view> locations;
   for (const auto& [in_protocol, object] : all) {
-    if (in_protocol == protocol_file && std::ranges::count(object->keys, key) > 0)
+    if (in_protocol == protocol_file && std::ranges::count(object->keys, key) > 0) {
       locations.push_back(object->what);
+    }
   }
 
   if (locations.empty() || locations.size() > kMax) return "";
@@ -150,8 +151,9 @@ bool check_array(const Value& value, std::string_view what, Errors& errors) {
 
 void report_unknown_kind(const Value& value, std::string_view noun,
                          const std::vector<std::string>& kinds, Errors& errors) {
-  if (value.type != Value::Type::object)
+  if (value.type != Value::Type::object) {
     return errors.add(value.origin, "{} must be an object, not {}", noun, describe(value));
+  }
   const bool empty = value.members.empty();
   const std::string nearest = nearest_name(empty ? "" : value.members.front().key, kinds);
   errors.add(empty ? value.origin : value.members.front().origin, "{} must be one of {}{}", noun,

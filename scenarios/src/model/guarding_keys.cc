@@ -78,8 +78,9 @@ void follow_held_keys(const std::vector<Step>& steps, bool reentrant, Keys& held
     if (step.kind == Step::Kind::release_all) std::ranges::for_each(step.keys, release);
 
     // A second round of a loop starts with the keys that the first one left held.
-    for (int round = 0; round < std::min(step.times, 2); ++round)
+    for (int round = 0; round < std::min(step.times, 2); ++round) {
       follow_held_keys(step.steps, reentrant, held, visit);
+    }
   }
 }
 

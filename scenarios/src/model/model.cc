@@ -36,8 +36,9 @@ bool is_driver_failpoint(Failpoint point) {
 }
 
 std::string_view driver_language(std::string_view file) {
-  for (const char* extension : {".js", ".cjs", ".mjs", ".ts"})
+  for (const char* extension : {".js", ".cjs", ".mjs", ".ts"}) {
     if (file.ends_with(extension)) return "node";
+  }
   if (file.ends_with(".py")) return "python";
   if (file.ends_with(".java")) return "java";
   return file.ends_with(".php") ? "php" : "";

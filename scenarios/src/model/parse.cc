@@ -45,8 +45,9 @@ bool read_backend(Fields& fields, Scenario& scenario, Worlds worlds) {
   fields.read("backend", scenario.backend);
   if (scenario.is_redis()) return true;
   if (!check_known(scenario.backend, {"redis", "etcd", "zookeeper", "postgresql"}, "backend",
-                   fields.origin("backend"), fields.errors()))
+                   fields.origin("backend"), fields.errors())) {
     return false;
+  }
 
   if (scenario.sim || worlds == Worlds::sim_only) {
     fields.error("backend", "{} cannot be simulated; {}use holdfast run --world live",
@@ -70,8 +71,9 @@ void read_head(Fields& fields, Scenario& scenario) {
   fields.read("until", scenario.until, LowerBound::above_zero);
   fields.read("min_checked", scenario.min_checked, 0, 1);
   fields.read("seeds", scenario.seeds, 1, 1'000'000);
-  if (fields.has("live_scale"))
+  if (fields.has("live_scale")) {
     fields.read("live_scale", scenario.live_scale.emplace(1), kMinScale, kMaxScale);
+  }
   read_worlds(fields, scenario);
 }
 
@@ -124,8 +126,9 @@ void read_sections(Fields& fields, const std::string& folder, Scenario& scenario
   }
 
   if (const Value* value = fields.find("requires")) read_requires(*value, scenario, errors);
-  if (const Value* value = fields.find("negative_controls"))
+  if (const Value* value = fields.find("negative_controls")) {
     read_negative_controls(*value, scenario, errors);
+  }
   if (const Value* value = fields.find("expect")) read_expect(*value, scenario, errors);
   if (errors.empty()) check_driver_features(scenario, errors);
 }

@@ -184,8 +184,9 @@ class StepReader {
     if (fields.has("value")) step.value = std::to_string(read("value"));
     if (fields.has("add")) step.add = read("add");
     if (fields.has("if_above")) step.if_above = read("if_above");
-    if (step.add && step.value)
+    if (step.add && step.value) {
       fields.error("add", "a write step accepts \"value\" or \"add\", not both");
+    }
 
     // "add" and "if_above" refer to the value that the client last read.
     const std::string& target = fields.find("write")->text;
@@ -227,8 +228,9 @@ std::vector<ClientSpec> expand_count(ClientSpec client, Fields& fields) {
   std::int64_t count = 1;
   fields.read("count", count, 1, kMaxClients);
   if (!fields.has("count")) {
-    if (fields.has("distinct_keys"))
+    if (fields.has("distinct_keys")) {
       fields.error("distinct_keys", "\"distinct_keys\" requires the key \"count\"");
+    }
     return {client};
   }
 
@@ -239,8 +241,9 @@ std::vector<ClientSpec> expand_count(ClientSpec client, Fields& fields) {
     ClientSpec& copy = copies.emplace_back(client);
     copy.group = client.name;
     copy.name += std::to_string(i + 1);
-    if (client.distinct_keys > 0)
+    if (client.distinct_keys > 0) {
       append_to_keys(copy.steps, fmt::format(":{}", i % client.distinct_keys + 1));
+    }
   }
   return copies;
 }
@@ -267,8 +270,9 @@ std::vector<ClientSpec> read_client(const Member& member, bool abort_on_loss,
       client.driver = read_driver(*lock, scenario, errors);
 
       // Without a scenario-wide driver to inherit from, the watchdog defaults to off.
-      if (client.driver && (own.has("watchdog") || !scenario.lock.driver()))
+      if (client.driver && (own.has("watchdog") || !scenario.lock.driver())) {
         own.read("watchdog", client.driver->watchdog.emplace());
+      }
     }
 
     if (const Value* value = fields.find("steps")) client.steps = steps.read(*value);

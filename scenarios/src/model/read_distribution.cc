@@ -149,8 +149,9 @@ void include_sample_files(Value& value, Scenario& scenario, Errors& errors) {
   for (Value& item : value.items) include_sample_files(item, scenario, errors);
   for (Member& member : value.members) include_sample_files(member.value, scenario, errors);
   Value* const name = value.find("samples");
-  if (name != nullptr && name->type == Value::Type::string)
+  if (name != nullptr && name->type == Value::Type::string) {
     include_sample_file(*name, scenario, errors);
+  }
 }
 
 }  // namespace holdfast::model

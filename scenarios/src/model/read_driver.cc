@@ -19,8 +19,9 @@ void reject_for_driver(const Origin& origin, std::string_view feature, Errors& e
 
 void check_driver_steps(const std::vector<Step>& steps, Errors& errors) {
   for (const Step& step : steps) {
-    if (step.kind == Step::Kind::acquire_all)
+    if (step.kind == Step::Kind::acquire_all) {
       reject_for_driver(step.origin, "\"acquire_all\"", errors);
+    }
     if (step.ttl) reject_for_driver(step.origin, "a per-step \"ttl\"", errors);
     check_driver_steps(step.steps, errors);
   }
@@ -38,8 +39,9 @@ void check_driver_fault(const Scenario& scenario, const FaultSpec& fault, Errors
   const auto& on = fault.when.on;
   if (!on) return;
   if (!has_driver(scenario, on->client)) {
-    if (on->point == Failpoint::command_sent)
+    if (on->point == Failpoint::command_sent) {
       errors.add(fault.origin, "failpoint \"command_sent\" requires a lock with a \"driver\"");
+    }
   } else if (!is_driver_failpoint(on->point)) {
     errors.add(fault.origin, "a driver never hits failpoint \"{}\"; use \"command_sent\"",
                kFailpointNames.word(on->point));
@@ -60,15 +62,17 @@ std::optional<DriverSpec> read_driver(const Value& lock, const Scenario& scenari
                                                "wait",   "retry",   "watchdog", "guards"};
   for (const Member& member : lock.members) {
     const bool known = std::ranges::count(keys::lock.keys, member.key) > 0;
-    if (known && !supported.contains(member.key))
+    if (known && !supported.contains(member.key)) {
       errors.add(member.origin, "\"{}\" is up to the driver; remove it", member.key);
+    }
   }
 
   DriverSpec driver{.origin = value->origin};
   if (options != nullptr) {
     driver.options = to_json(*options);
-    if (options->type != Value::Type::object)
+    if (options->type != Value::Type::object) {
       errors.add(options->origin, "\"options\" must be an object, not " + describe(*options));
+    }
   }
 
   // An array is a command, which runs in the scenario's folder.
@@ -86,8 +90,9 @@ std::optional<DriverSpec> read_driver(const Value& lock, const Scenario& scenari
   driver.name = string_of(*value, "\"driver\"", errors).value_or("");
   if (driver_language(driver.name).empty()) return driver;
   driver.file = folder / driver.name;
-  if (!is_file(driver.file))
+  if (!is_file(driver.file)) {
     errors.add(value->origin, "the driver file \"{}\" does not exist", driver.file);
+  }
   return driver;
 }
 

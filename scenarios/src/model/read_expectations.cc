@@ -75,8 +75,9 @@ void read_requires(const Value& facts, Scenario& scenario, Errors& errors) {
 
 void read_negative_controls(const Value& negative_controls, Scenario& scenario, Errors& errors) {
   if (!check_array(negative_controls, "\"negative_controls\"", errors)) return;
-  for (const Value& value : negative_controls.items)
+  for (const Value& value : negative_controls.items) {
     scenario.negative_controls.push_back(read_negative_control(value, scenario, errors));
+  }
 }
 
 void read_expect(const Value& expect, Scenario& scenario, Errors& errors) {

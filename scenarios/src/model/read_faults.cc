@@ -42,8 +42,9 @@ bool check_fault_target(const Value& name, FaultTarget type, const Scenario& sce
 
   // Each type allows the names of the previous one and more: server, node, process.
   std::vector<std::string> known = server_names(scenario);
-  if (type == FaultTarget::server)
+  if (type == FaultTarget::server) {
     return check_known(name.text, known, "server", name.origin, errors);
+  }
 
   known.insert(known.end(), scenario.sentinels.begin(), scenario.sentinels.end());
   if (!scenario.guarded.empty()) known.push_back(scenario.guarded_server.name);
@@ -61,8 +62,9 @@ void order_link_ends(FaultSpec& fault, const Scenario& scenario) {
     if (is_sentinel(scenario, end)) return 1;
     return find_server(scenario, end)->replica_of == other ? 3 : 2;
   };
-  if (rank(fault.peer, fault.target) < rank(fault.target, fault.peer))
+  if (rank(fault.peer, fault.target) < rank(fault.target, fault.peer)) {
     std::swap(fault.target, fault.peer);
+  }
 }
 
 // Returns why the fault cannot apply between its two ends, or an empty string if it can.

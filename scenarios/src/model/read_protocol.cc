@@ -16,8 +16,9 @@ void check_variables(std::string_view text, const Origin& origin, Errors& errors
   const auto is_letter = [](unsigned char c) { return std::isalpha(c) != 0; };
   for (auto at = text.find('$'); at < text.size(); at = text.find('$', at + 1)) {
     std::string_view rest = text.substr(at);
-    if (take_variable(rest) && (rest.empty() || !is_letter(static_cast<unsigned char>(rest[0]))))
+    if (take_variable(rest) && (rest.empty() || !is_letter(static_cast<unsigned char>(rest[0])))) {
       continue;
+    }
 
     // Report the word after the "$". A "$" without a word is an ordinary character.
     rest = text.substr(at + 1);

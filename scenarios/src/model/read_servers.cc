@@ -113,8 +113,9 @@ ServerSpec read_server(const Member& member, Errors& errors) {
   fields.read("replica_of", server.replica_of);
   fields.read("synchronous", server.synchronous);
 
-  if (fields.has("synchronous") && !fields.has("replica_of"))
+  if (fields.has("synchronous") && !fields.has("replica_of")) {
     fields.error("synchronous", "\"synchronous\" requires \"replica_of\" on the same server");
+  }
 
   if (const Value* clock = fields.find("clock")) {
     read_clock(*clock, server.clock_offset, server.clock_ppm, errors);

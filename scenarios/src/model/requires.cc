@@ -45,10 +45,12 @@ std::optional<std::string> check_subject(const std::string& subject, bool allows
   const bool server = find_server(scenario, subject) != nullptr;
   if ((client && allows_client) || (server && allows_server)) return std::nullopt;
 
-  if (client)
+  if (client) {
     return fmt::format("{} applies only to a server, but \"{}\" is a client", what, subject);
-  if (server)
+  }
+  if (server) {
     return fmt::format("{} applies only to a client, but \"{}\" is a server", what, subject);
+  }
 
   std::vector<std::string> known = client_names(scenario);
   for (const ServerSpec& one : scenario.servers) known.push_back(one.name);

@@ -141,8 +141,9 @@ std::optional<ParseError> validate_scale(const Scenario& scenario, double scale)
 
   const Duration lease = times(lock.options.ttl, scale);
   Duration shortest = lock.options.ttl;
-  for (const Step* step : all_steps(scenario))
+  for (const Step* step : all_steps(scenario)) {
     shortest = std::min(shortest, step->ttl.value_or(shortest));
+  }
   if (times(shortest, scale) < kShortestLiveLease) {
     return ParseError{
         lock.origin,

@@ -65,8 +65,9 @@ Trigger read_trigger(Fields& fault, const Scenario& scenario) {
   fault.read("after", trigger.after, LowerBound::zero);
   fault.read("within", trigger.within, LowerBound::above_zero);
 
-  if (fault.has("on"))
+  if (fault.has("on")) {
     trigger.on = read_failpoint_trigger(*fault.find("on"), scenario, fault.errors());
+  }
 
   // "probability" and "every" count from "at", which defaults to the start of the run.
   if (fault.has("probability")) {

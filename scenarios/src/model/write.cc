@@ -126,10 +126,12 @@ struct StepWriter {
   Written operand(const Step& step) const {
     using enum Step::Kind;
     if (step.kind == read || step.kind == write) return step.target;
-    if (step.kind == work || step.kind == sleep)
+    if (step.kind == work || step.kind == sleep) {
       return written_time(step.duration, step.random_duration);
-    if (step.kind == repeat)
+    }
+    if (step.kind == repeat) {
       return step.times == Step::kForever ? Written("forever") : Written(step.times);
+    }
     if (step.keys.empty()) return lock_key(step.target);
 
     Written list;
@@ -165,13 +167,15 @@ Written write_client(const Scenario& scenario, const ClientSpec& client, bool al
   if (!client.group.empty()) {
     entry["count"] = std::ranges::count(scenario.clients, client.group, &ClientSpec::group);
   }
-  if (client.wall_offset != Duration::zero())
+  if (client.wall_offset != Duration::zero()) {
     entry["clock"]["offset"] = written_time(client.wall_offset);
+  }
   if (client.clock_ppm != 0) entry["clock"]["rate_ppm"] = client.clock_ppm;
   if (const auto& driver = client.driver) {
     entry["lock"] = {{"driver", write_driver(*driver)}};
-    if (driver->options != DriverSpec().options)
+    if (driver->options != DriverSpec().options) {
       entry["lock"]["options"] = Written::parse(driver->options);
+    }
     if (driver->watchdog) entry["lock"]["watchdog"] = *driver->watchdog;
   }
 

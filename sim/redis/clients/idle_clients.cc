@@ -30,8 +30,9 @@ void IdleClients::on_too_many(void* self, std::uint64_t packed) {
 }
 
 void IdleClients::schedule_check() {
-  if (server_.config().number(Setting::timeout) == 0 || server_.sessions().open_count() == 0)
+  if (server_.config().number(Setting::timeout) == 0 || server_.sessions().open_count() == 0) {
     return;
+  }
   const SimTime next = process_.next_cron_tick(process_.kernel().now());
   timer_.arm(process_.kernel(), next, {&IdleClients::on_check, this, generation_, kIdleClients});
 }

@@ -22,8 +22,9 @@ void Watches::add(SessionId id, KeyView key) {
   const bool dead = entry != nullptr && entry->present() && data_.is_expired(*entry);
   watched.push_back({{key.database, std::string(key.name)}, dead});
   auto it = watchers_.find(key);
-  if (it == watchers_.end())
+  if (it == watchers_.end()) {
     it = watchers_.emplace(watched.back().key, std::vector<SessionId>()).first;
+  }
   it->second.push_back(id);
 }
 

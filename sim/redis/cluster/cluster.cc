@@ -56,8 +56,9 @@ void Cluster::crash() {
   ++generation_;
   timer_.stop(process_.kernel());
   for (const auto& link : links_) link->close();
-  if (manual_.replica != kNoMember)
+  if (manual_.replica != kNoMember) {
     process_.observer().refuses_writes(process_.options().node, false);
+  }
   manual_ = {};
 }
 

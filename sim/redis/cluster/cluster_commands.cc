@@ -141,12 +141,15 @@ void setslot(Execution& run, Cluster& cluster) {
   ClusterMap& map = cluster.map();
   if (!map.own().is_master()) return run.error("ERR You can use SETSLOT only with masters.");
   const Slot slot = read_slot(run, 2, kBadSlot);
-  if (run.size() == 5 && equals_lowercase(run[3], "migrating"))
+  if (run.size() == 5 && equals_lowercase(run[3], "migrating")) {
     return start_migrating(run, cluster, slot);
-  if (run.size() == 5 && equals_lowercase(run[3], "importing"))
+  }
+  if (run.size() == 5 && equals_lowercase(run[3], "importing")) {
     return start_importing(run, cluster, slot);
-  if (run.size() == 5 && equals_lowercase(run[3], "node"))
+  }
+  if (run.size() == 5 && equals_lowercase(run[3], "node")) {
     return assign_to_node(run, cluster, slot);
+  }
   if (run.size() != 4 || !equals_lowercase(run[3], "stable")) {
     return run.error("ERR Invalid CLUSTER SETSLOT action or number of arguments. Try CLUSTER HELP");
   }

@@ -136,8 +136,9 @@ std::string Cluster::redirection(const Session& session, const CommandSpec& spec
 // Returns true if a "#!lua" script without allow-cross-slot-keys accesses a second slot.
 bool Cluster::script_crosses_slots(Slot slot) {
   const std::uint32_t flags = server_.scripts().flags();
-  if (slot == kNoSlot || (flags & kHasShebang) == 0 || (flags & kAllowsCrossSlot) != 0)
+  if (slot == kNoSlot || (flags & kHasShebang) == 0 || (flags & kAllowsCrossSlot) != 0) {
     return false;
+  }
   const std::uint32_t command = server_.data().command();
   if (std::exchange(script_command_, command) != command) script_slot_ = slot;
   return slot != script_slot_;

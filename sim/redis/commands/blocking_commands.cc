@@ -58,8 +58,9 @@ void blocking_pop(Execution& run, End end) {
     run.element(end_item(entry, end));
     drop_end(entry, end);
     run.data.collection_modified(entry, EventClass::list, pop_event(end));
-    if (Command* effect = run.propagate_as())
+    if (Command* effect = run.propagate_as()) {
       effect->add(end == End::tail ? "RPOP" : "LPOP").add(key);
+    }
   });
 }
 void blpop(Execution& run) { blocking_pop(run, End::head); }

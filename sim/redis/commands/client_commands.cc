@@ -121,8 +121,9 @@ void setinfo(Execution& run) {
 
 // Accepts CLIENT NO-TOUCH but ignores the setting.
 void no_touch(Execution& run) {
-  if (!equals_lowercase(run[2], "on") && !equals_lowercase(run[2], "off"))
+  if (!equals_lowercase(run[2], "on") && !equals_lowercase(run[2], "off")) {
     return run.syntax_error();
+  }
   run.ok();
 }
 

@@ -25,8 +25,9 @@ void del(Execution& run) {
 
 void exists(Execution& run) {
   std::int64_t count = 0;
-  for (std::size_t i = 1; i < run.size(); ++i)
+  for (std::size_t i = 1; i < run.size(); ++i) {
     count += run.data.read_no_touch(run[i]) != nullptr ? 1 : 0;
+  }
   run.number(count);
 }
 
@@ -55,8 +56,9 @@ void scan(Execution& run) {
     const Entry* entry =
         options.has_type ? run.data.read_no_touch(name) : run.data.find_no_touch(name);
     if (entry == nullptr) return true;
-    if (options.has_type && !equals_lowercase(options.type, type_name(entry->value.type)))
+    if (options.has_type && !equals_lowercase(options.type, type_name(entry->value.type))) {
       return true;
+    }
     found.elements.push_back(Reply::bulk(entry->name));
     return true;
   };

@@ -25,8 +25,9 @@ class Confirmations {
       run_.reply.elements.push_back(std::move(confirmation));
       return;
     }
-    if (!run_.reply.elements.empty())
+    if (!run_.reply.elements.empty()) {
       run_.server.replies().push(run_.session, std::move(run_.reply));
+    }
     run_.reply = std::move(confirmation);
   }
 

@@ -96,8 +96,9 @@ void failover(Execution& run) {
     return run.ok();
   }
   if (manual.on()) return run.error("ERR FAILOVER already in progress.");
-  if (!run.data.is_master())
+  if (!run.data.is_master()) {
     return run.error("ERR FAILOVER is not valid when server is a replica.");
+  }
   if (run.server.replication().replicas().empty()) {
     return run.error("ERR FAILOVER requires connected replicas.");
   }

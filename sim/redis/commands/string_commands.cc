@@ -131,8 +131,9 @@ void getex(Execution& run) {
     run.data.signal_modified(*entry, EventClass::generic, "expire");
     if (Command* effect = run.propagate_as()) {
       effect->add("PEXPIREAT").add(run[1]).add(IntegerText(deadline_ms).view());
-      if (run.process.version().replicates_relative_ttl)
+      if (run.process.version().replicates_relative_ttl) {
         run.data.propagation().replicate_instead(run.command);
+      }
     }
   } else if (options.is(SetOptions::kPersist) && entry->deadline_ms != kNoDeadline) {
     run.data.set_deadline(*entry, kNoDeadline);

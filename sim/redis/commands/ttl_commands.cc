@@ -67,8 +67,9 @@ void expire_generic(Execution& run, std::int64_t base, Unit unit) {
     run.data.set_deadline(*entry, when);
     run.data.signal_modified(*entry, EventClass::generic, "expire");
     propagate_deadline(run, when);
-    if (run.process.version().replicates_relative_ttl)
+    if (run.process.version().replicates_relative_ttl) {
       run.data.propagation().replicate_instead(run.command);
+    }
   }
   run.number(1);
 }

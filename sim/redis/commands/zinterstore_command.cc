@@ -98,8 +98,9 @@ SortedSet intersect(Intersection& query) {
     }
     result.set(name, total);
   };
-  for (std::size_t at = 0; const auto* member = smallest->set.next(at);)
+  for (std::size_t at = 0; const auto* member = smallest->set.next(at);) {
     add_if_in_all(member->name);
+  }
   for (std::size_t i = 0; i < smallest->sorted.size(); ++i) add_if_in_all(smallest->sorted[i].name);
   return result;
 }

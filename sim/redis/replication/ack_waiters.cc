@@ -67,14 +67,16 @@ void AckWaiters::arm(Waiter& waiter) {
   Kernel& kernel = process_.kernel();
   kernel.cancel(waiter.timeout);
   const auto end = server_.data().wall().when(waiter.until, kernel.now());
-  if (end)
+  if (end) {
     waiter.timeout = kernel.at(*end, {&AckWaiters::on_timeout, this, generation_, kWaitEnds});
+  }
 }
 
 void AckWaiters::on_timeout(void* self, std::uint64_t generation) {
   auto& waiting = *static_cast<AckWaiters*>(self);
-  if (generation == waiting.generation_ && !waiting.process_.busy())
+  if (generation == waiting.generation_ && !waiting.process_.busy()) {
     waiting.server_.dispatcher().end_overdue_waits();
+  }
 }
 
 void AckWaiters::check() {

@@ -60,8 +60,10 @@ void Replication::promote() {
 Duration Replication::down_for() const { return process_.kernel().now() - link_changed_; }
 
 void Replication::connect() {
-  if (!process_.running() || process_.paused() || is_link_broken() || !master_->process_.running())
+  if (!process_.running() || process_.paused() || is_link_broken() ||
+      !master_->process_.running()) {
     return;
+  }
   handshake_held_ = is_held() || are_acks_held();
   if (handshake_held_) return;
   inbox_.clear();

@@ -212,8 +212,9 @@ std::string FunctionLibraries::install(lua_State* lua, FunctionLibrary library, 
     for (const auto& [other, existing] : libraries_) {
       if (replace && other == name) continue;
       for (const auto& [existing_name, existing_script] : existing.functions) {
-        if (equals_ignore_case(existing_name, function))
+        if (equals_ignore_case(existing_name, function)) {
           error = "ERR Function " + function + " already exists";
+        }
       }
     }
   }

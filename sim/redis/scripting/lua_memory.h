@@ -76,8 +76,9 @@ class LuaMemory {
         class_of(old_size) == class_of(size)) {
       return block;
     }
-    if (old_size > kMaxSmallBlock && size > kMaxSmallBlock)
+    if (old_size > kMaxSmallBlock && size > kMaxSmallBlock) {
       return resize_large(block, old_size, size);
+    }
     // Lua assumes that shrinking a block never fails.
     const std::size_t limit = std::exchange(limit_, size < old_size ? kUnbounded : limit_);
     void* moved = allocate_block(size);

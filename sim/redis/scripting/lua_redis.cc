@@ -121,8 +121,9 @@ int raise_usage_error(lua_State* lua, std::string_view function, std::string_vie
 
 int redis_log(lua_State* lua) {
   constexpr lua_Number kWarning = 3;
-  if (lua_gettop(lua) < 2)
+  if (lua_gettop(lua) < 2) {
     return raise_usage_error(lua, ".log()", " requires two arguments or more.");
+  }
   if (lua_isnumber(lua, 1) == 0) {
     return raise_error(lua, "First argument must be a number (log level).");
   }

@@ -43,8 +43,9 @@ CharSet parse_set(std::string_view set) {
     if (set[i] == '%' && i + 1 < set.size()) {
       characters |= parse_class(set[++i]);
     } else if (i + 2 < set.size() && set[i + 1] == '-') {
-      for (std::size_t one = byte_of(set[i]); one <= byte_of(set[i + 2]); ++one)
+      for (std::size_t one = byte_of(set[i]); one <= byte_of(set[i + 2]); ++one) {
         characters.set(one);
+      }
       i += 2;
     } else {
       characters.set(byte_of(set[i]));

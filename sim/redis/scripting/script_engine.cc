@@ -176,8 +176,9 @@ bool ScriptEngine::may_run_long(const Command& command) {
   const std::string_view word = command[1];
   if (equals_lowercase(command[0].substr(0, 5), "fcall")) return functions_->find(word) != nullptr;
   const bool by_sha = equals_lowercase(command[0].substr(0, 7), "evalsha");
-  if (const Script* script = by_sha ? find_known(word) : find_body(word))
+  if (const Script* script = by_sha ? find_known(word) : find_body(word)) {
     return script->may_run_long;
+  }
   return !by_sha && may_loop(word);
 }
 

@@ -94,8 +94,9 @@ void check_quorum(Execution& run) {
                       " usable Sentinels. Quorum and failover authorization can be reached");
   }
   std::string text = "NOQUORUM " + std::to_string(usable) + " usable Sentinels. ";
-  if (!quorum)
+  if (!quorum) {
     text += "Not enough available Sentinels to reach the specified quorum for this master";
+  }
   if (!majority) {
     text += quorum ? "" : ". ";
     text += "Not enough available Sentinels to reach the majority and authorize a failover";

@@ -39,8 +39,9 @@ std::uint32_t flags_with_queue(Instance& server, const Session& session, const C
 
 std::string protected_command(const AdmissionRequest& request) {
   if (!request.is(kProtected) ||
-      request.server.config().text(Setting::enable_debug_command) != "no")
+      request.server.config().text(Setting::enable_debug_command) != "no") {
     return {};
+  }
   return "ERR DEBUG command not allowed. If the enable-debug-command option is set to \"local\", "
          "you can run it from a local connection, otherwise you need to set this option in the "
          "configuration file, and then restart the server.";
@@ -94,8 +95,9 @@ std::string read_only(const AdmissionRequest& request) {
 }
 
 std::string only_pubsub(const AdmissionRequest& request) {
-  if (!request.session.is(kSubscribed) || request.session.resp3 || request.is(kAllowSubscribed))
+  if (!request.session.is(kSubscribed) || request.session.resp3 || request.is(kAllowSubscribed)) {
     return {};
+  }
   return "ERR Can't execute '" + std::string(request.spec.name) +
          "': only (P|S)SUBSCRIBE / (P|S)UNSUBSCRIBE / PING / QUIT / RESET are allowed in this "
          "context";
@@ -202,8 +204,9 @@ Admission::Outcome Admission::admit(SessionId id, const CommandSpec& spec, const
 
   if (session.is(kInMulti) && (spec.flags & kNotQueued) == 0) {
     // Do not store the command if EXEC is already certain to fail.
-    if (!session.is(kDirtyExec | kDirtyCas))
+    if (!session.is(kDirtyExec | kDirtyCas)) {
       session.ensure_extras().queue.push_back({&spec, command});
+    }
     result = Reply::status("QUEUED");
     return Outcome::replied;
   }
@@ -284,8 +287,9 @@ std::string_view Admission::script_write_error(const CommandSpec& spec) {
 
 std::string_view Admission::disk_error() {
   if (!server_.disk().saves_may_fail() || !server_.disk().has_save_points() ||
-      !server_.data().is_master())
+      !server_.data().is_master()) {
     return {};
+  }
   if (server_.config().text(Setting::stop_writes_on_bgsave_error) == "no" ||
       !server_.disk().last_save_failed()) {
     return {};

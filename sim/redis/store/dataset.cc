@@ -21,8 +21,9 @@ std::string_view only_field(const Value& value) {
 // Releases a large, mostly unused buffer. Small buffers are kept for reuse.
 void shrink_if_oversized(std::string& text) {
   constexpr std::size_t kMaxRetainedBytes = 1 << 20;
-  if (text.capacity() > kMaxRetainedBytes && text.capacity() / 2 > text.size())
+  if (text.capacity() > kMaxRetainedBytes && text.capacity() / 2 > text.size()) {
     text.shrink_to_fit();
+  }
 }
 }  // namespace
 
@@ -159,8 +160,9 @@ Entry& Dataset::prepare_overwrite(std::string_view key) {
   Entry& entry = intern(key);
   previous_value_.clear();
   if (!entry.present()) notify_event(entry, EventClass::added, "new");
-  if (is_observed(entry) && entry.present() && !is_expired(entry))
+  if (is_observed(entry) && entry.present() && !is_expired(entry)) {
     previous_value_.swap(entry.value.text);
+  }
   entry.expiry_reported = false;
   entry.last_access_ms = now_ms_;
   entry.changed_by = command_;
@@ -348,8 +350,9 @@ void Dataset::replace(const Databases& all, history::DropCause cause) {
     entry.value.copy_from(fresh.value);
     entry.deadline_ms = fresh.deadline_ms;
     entry.expiry_reported = is_expired(entry);
-    if (is_observed(entry) && !entry.expiry_reported)
+    if (is_observed(entry) && !entry.expiry_reported) {
       observer_.key_set(describe(entry, text_of(entry)), {});
+    }
     schedule_expiry(entry);
   });
 }

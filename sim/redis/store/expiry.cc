@@ -132,8 +132,9 @@ void Dataset::delete_sampled(std::size_t cycles) {
   }
   std::size_t left = expired_candidates_.size();
   for (const ExpiredKey& expired : expired_candidates_) {
-    if (sampled < volatile_keys_ && distance(expired) >= sampled && left * 10 <= volatile_keys_)
+    if (sampled < volatile_keys_ && distance(expired) >= sampled && left * 10 <= volatile_keys_) {
       break;
+    }
     report_expired(*expired.entry);
     delete_expired(*expired.entry);
     --left;

@@ -66,8 +66,9 @@ class MemberTable {
   }
   void copy_from(const MemberTable& other) {
     clear();
-    for (std::size_t at = 0; const Member* member = other.next(at);)
+    for (std::size_t at = 0; const Member* member = other.next(at);) {
       set(member->name, member->value);
+    }
   }
   bool equals(const MemberTable& other) const {
     if (size_ != other.size_) return false;

@@ -30,10 +30,12 @@ std::string Value::flatten() const {
   const auto add = [&all](std::string_view word) { all.append(word).push_back(' '); };
   for (std::size_t i = 0; i < list.size(); ++i) add(list[i]);
   for (std::size_t at = 0; const auto* member = set.next(at);) add(member->name);
-  for (std::size_t at = 0; const auto* field = fields.next(at);)
+  for (std::size_t at = 0; const auto* field = fields.next(at);) {
     add(field->name + " " + field->value);
-  for (std::size_t i = 0; i < sorted.size(); ++i)
+  }
+  for (std::size_t i = 0; i < sorted.size(); ++i) {
     add(sorted[i].name + " " + std::to_string(sorted[i].value));
+  }
   return all;
 }
 

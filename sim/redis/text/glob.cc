@@ -32,10 +32,11 @@ bool in_set(std::string_view& pattern, char character) {
 // Consumes a literal, a '?' or a set from the pattern. Returns true if it matches `character`.
 bool match_character(std::string_view& pattern, char character) {
   if (pattern.front() == '[') return in_set(pattern, character);
-  if (pattern.front() == '\\' && pattern.size() > 1)
+  if (pattern.front() == '\\' && pattern.size() > 1) {
     pattern.remove_prefix(1);
-  else if (pattern.front() == '?')
+  } else if (pattern.front() == '?') {
     character = '?';
+  }
   const bool same = pattern.front() == character;
   pattern.remove_prefix(1);
   return same;

@@ -158,8 +158,9 @@ report::ScenarioResult live_result(const model::Scenario& scenario, const RunPla
 
     batch.add(run.history, run.check_result);
     if (failed) batch.environment_failure = run.environment_failure;
-    if (batch.statistics.first_vacuous_seed == options.seed)
+    if (batch.statistics.first_vacuous_seed == options.seed) {
       first_vacuous_reason = run.check_result.vacuous_reason;
+    }
     if (server.empty()) server = run.history.setup.server;
 
     if (last != nullptr) *last = run.history;

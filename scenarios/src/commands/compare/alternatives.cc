@@ -99,8 +99,9 @@ void evaluate_alternative(const Matrix& matrix, LockRow& row, std::size_t column
   }
 
   for (std::size_t i = 0; i < matrix.faults.size(); ++i) {
-    if (matrix.faults[i].measured_in == fault.name)
+    if (matrix.faults[i].measured_in == fault.name) {
       row.cells[i].figure = figure(matrix.faults[i], run);
+    }
   }
 }
 

@@ -75,8 +75,9 @@ void evaluate_without_violation(Cell& cell, const report::ScenarioResult& result
     cell.verdict = Verdict::stall;
     cell.detail = fmt::format("{} of {} runs miss a requirement: \"{}\".", result.vacuous,
                               result.runs, result.unmet_requirement);
-    if (result.world == history::World::sim)
+    if (result.world == history::World::sim) {
       cell.fixes = fixes_for_stall(*cell.scenario, result.runs);
+    }
   } else {
     cell.verdict = Verdict::unchecked;
     cell.detail = report::capitalized(report::full_verdict(result)) + ".";
@@ -94,8 +95,9 @@ std::string violation_text(const analysis::Violation& worst, const report::Scena
                   count->violated, result.runs, why.sentence);
   if (text.back() != '.') text += '.';
 
-  if (why.mechanism != report::Mechanism::other)
+  if (why.mechanism != report::Mechanism::other) {
     return fmt::format("{} Mechanism: {}.", text, name(why.mechanism));
+  }
   return worst.is_bug() ? text : fmt::format("{} {}.", text, worst.limit_text());
 }
 
@@ -160,8 +162,9 @@ void evaluate(Cell& cell, report::ScenarioResult& result) {
   cell.verdict = verdict_of(worst);
   cell.detail = violation_text(worst, result);
 
-  if (result.world == history::World::sim)
+  if (result.world == history::World::sim) {
     run.fixes = analysis::test_fixes(*cell.scenario, run.seed, worst.invariant);
+  }
   for (const report::TestedFix& fix : run.fixes) {
     if (!is_remedy(fix)) continue;
     cell.fixes.push_back(fmt::format("{} ({}){}", fix.name, fix.change,

@@ -66,8 +66,9 @@ Section legend(const Matrix& matrix) {
 std::vector<Section> sections(const Matrix& matrix) {
   std::vector<Section> all{legend(matrix),
                            {"Faults", "All locks get the same workload and timing."}};
-  for (const StandardFault& fault : matrix.faults)
+  for (const StandardFault& fault : matrix.faults) {
     all.back().terms.emplace_back(fault.name, fault.description);
+  }
 
   for (const LockRow& lock : matrix.locks) {
     all.push_back({lock.name, lock.setup});
@@ -75,8 +76,9 @@ std::vector<Section> sections(const Matrix& matrix) {
       const Cell& cell = lock.cells[i];
       if (cell.detail.empty()) continue;
       std::string text = cell.detail;
-      if (!cell.fixes.empty())
+      if (!cell.fixes.empty()) {
         text += fmt::format(" Prevented by {}.", fmt::join(cell.fixes, "; or by "));
+      }
       all.back().terms.emplace_back(matrix.faults[i].name + ", " + label(cell), text);
     }
   }
@@ -132,16 +134,18 @@ std::string render_markdown(const Matrix& matrix) {
   for (const Section& section : sections(matrix)) {
     out += fmt::format("\n## {}\n\n{}\n\n", escape_markdown(section.title),
                        escape_markdown(section.text));
-    for (const auto& [term, text] : section.terms)
+    for (const auto& [term, text] : section.terms) {
       out += fmt::format("- **{}**: {}\n", term, escape_markdown(text));
+    }
   }
   return out;
 }
 
 std::string render_html(const Matrix& matrix) {
   report::Html faults, locks, texts;
-  for (const StandardFault& fault : matrix.faults)
+  for (const StandardFault& fault : matrix.faults) {
     faults += html(R"(<th title="{}">{}</th>)", fault.description, fault.name);
+  }
 
   for (const LockRow& lock : matrix.locks) {
     report::Html cells;
@@ -157,8 +161,9 @@ std::string render_html(const Matrix& matrix) {
 
   for (const Section& section : sections(matrix)) {
     report::Html terms;
-    for (const auto& [term, text] : section.terms)
+    for (const auto& [term, text] : section.terms) {
       terms += html("<dt>{}</dt><dd>{}</dd>\n", term, text);
+    }
     texts +=
         html(R"(<section class="card"><h2>{}</h2><p>{}</p><dl class="facts">{}</dl></section>)",
              section.title, section.text, terms);

@@ -83,13 +83,15 @@ void repeat_on_added_masters(const Scenario& found, const Finding& finding,
       const bool loses_keys =
           fault.is<model::Evict, model::Flush, model::ClockChange, model::Crash, model::Restart>();
       if (!loses_keys || fault.target != nodes.front()) continue;
-      for (std::size_t i = 1; i < nodes.size(); ++i)
+      for (std::size_t i = 1; i < nodes.size(); ++i) {
         changed.scenario.faults.emplace_back(fault).target = nodes[i];
+      }
     }
     simulated::SimRun run(changed.scenario);
     for (std::uint64_t i = 0; i < kSeedsPerFinding; ++i) {
-      if (run.run(finding.seed + i)[finding.violation.invariant].state != check::State::violated)
+      if (run.run(finding.seed + i)[finding.violation.invariant].state != check::State::violated) {
         continue;
+      }
       fix.outcome = report::FixOutcome::moves_window;
       fix.detail = "it returns if the same faults also hit the added masters";
       return;
@@ -106,8 +108,9 @@ void add_tested_fixes(const Subject& subject, const Scenario& found, const Searc
     if (tested == finding.fixes.end() || tested->outcome != report::FixOutcome::prevents) continue;
     const Subject fixed{.scenario = std::move(fix.scenario), .workload = subject.workload};
     search_again(fixed, found, finding.violation, options, *tested);
-    if (tested->outcome != report::FixOutcome::moves_window)
+    if (tested->outcome != report::FixOutcome::moves_window) {
       repeat_on_added_masters(found, finding, *tested);
+    }
   }
 }
 

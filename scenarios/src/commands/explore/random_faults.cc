@@ -313,8 +313,9 @@ void step_server_clocks(FaultList& faults) {
 }
 
 void disturb_server_clock(FaultList& faults) {
-  if (faults.scenario.lock.nodes.size() > 1 && faults.draw.one_in(3))
+  if (faults.scenario.lock.nodes.size() > 1 && faults.draw.one_in(3)) {
     return step_server_clocks(faults);
+  }
 
   const bool sentinel = !faults.scenario.sentinels.empty() && faults.draw.one_in(3);
   const std::string target =

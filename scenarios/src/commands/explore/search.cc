@@ -66,8 +66,9 @@ SearchResult run_swarm(const Subject& subject, const SearchOptions& options,
                        analysis::Share share) {
   // Drivers are too slow to hit a narrow race by chance, so they also get placed faults.
   std::vector<Trial> placed;
-  if (uses_drivers(subject.scenario) && options.filter.max_faults > 0)
+  if (uses_drivers(subject.scenario) && options.filter.max_faults > 0) {
     placed = client_interruptions(subject, options.filter);
+  }
 
   // The odd numbers go to the placed trials while those last. All other numbers go to random ones.
   SearchResult result;

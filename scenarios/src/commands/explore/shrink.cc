@@ -85,8 +85,9 @@ class Shrinker {
     auto found = reproduce(seed);
     // Removing a client changes the random latencies of the others, so a race may need a new seed.
     if (!found && scenario->clients.size() < size_.second) {
-      for (seed = 0; !found && seed < kSeedsPerFinding && !should_stop_();)
+      for (seed = 0; !found && seed < kSeedsPerFinding && !should_stop_();) {
         found = reproduce(++seed);
+      }
     }
     if (!found) return false;
     const bool robust = run.run(seed + 1)[found->invariant].state == check::State::violated &&

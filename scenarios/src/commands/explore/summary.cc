@@ -34,8 +34,9 @@ std::string fixes_text(const Finding& finding) {
     for (const report::TestedFix& fix : finding.fixes) {
       if (fix.outcome == outcome) names.push_back(fix.name);
     }
-    if (!names.empty())
+    if (!names.empty()) {
       sentences.push_back(fmt::format("{}: {}.", heading, fmt::join(names, ", ")));
+    }
   };
   add(FixOutcome::prevents, "Prevented by");
   add(FixOutcome::moves_window, "Only moves the window");
@@ -107,8 +108,9 @@ std::string render_findings(const std::vector<Finding>& findings) {
     limits += row("", fixes_text(finding));
     if (!finding.live.empty()) limits += row("", "Real Redis: " + finding.live + ".");
   }
-  if (!limits.empty())
+  if (!limits.empty()) {
     text += "\nDesign limits, which a correct lock of this kind shares:\n" + limits;
+  }
   if (!std::ranges::all_of(findings, &Finding::complete)) {
     text += "\nThe search ended before every finding was shrunk and its fixes were tested.\n";
   }
@@ -167,8 +169,9 @@ std::map<std::string, std::string> render_pages(const std::string& subject,
   const std::size_t limits = findings.size() - bugs;
   std::string headline = fmt::format("Found {} and {}", counted(bugs, "implementation bug"),
                                      counted(limits, "design limit"));
-  if (findings.empty() && (result.grants == 0 || result.checked.empty()))
+  if (findings.empty() && (result.grants == 0 || result.checked.empty())) {
     headline = "Nothing was tested";
+  }
   pages["index.html"] = report::html_page(subject + ": exploration", "explore.html",
                                           {{"name", subject},
                                            {"headline", headline},

@@ -83,8 +83,9 @@ Steps random_steps(const Scenario& scenario, const Workload& workload, bool star
   const std::int64_t ttl = to_ms(scenario.lock.options.ttl);
   const bool has_several_keys = workload.keys.size() > 1;
   const bool locks_all = has_several_keys && !draw.one_in(3);
-  if (has_several_keys && !locks_all && draw.coin())
+  if (has_several_keys && !locks_all && draw.coin()) {
     return competitor_steps(workload.keys.back(), ttl, draw);
+  }
   Section section =
       locks_all ? multi_key_section(workload.keys, draw) : single_key_section(scenario, draw);
 

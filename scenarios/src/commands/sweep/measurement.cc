@@ -20,8 +20,9 @@ class HistoryScanner {
   HistoryScanner(const history::Setup& setup, Measurement& measurement, Measurement::Run& run)
       : measurement_(measurement), run_(run) {
     for (const history::LockSetup& lock : setup.locks) {
-      for (const history::NodeId address : lock.nodes)
+      for (const history::NodeId address : lock.nodes) {
         locks_[lock.resource].masters[address] = address;
+      }
     }
   }
 
@@ -172,10 +173,12 @@ void Measurement::measure(simulated::SimRun& simulator, std::uint64_t seed,
   runs.push_back(run);
 
   // Note what the numbers alone would hide.
-  if (run.checked == 0)
+  if (run.checked == 0) {
     ++remarks[fmt::format("{} was not checked ({})", name(invariant), finding.why)];
-  if (!result.vacuous_reason.empty())
+  }
+  if (!result.vacuous_reason.empty()) {
     ++remarks["a fault had no effect or a required fact did not occur"];
+  }
   for (const check::Invariant other : check::kBySeverity) {
     if (other == invariant || result[other].state != check::State::violated) continue;
     ++remarks[fmt::format("{} was violated", name(other))];

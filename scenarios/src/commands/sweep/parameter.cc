@@ -41,12 +41,14 @@ std::string expand_range(std::string_view range, std::vector<std::string>& value
   const auto from = parse_amount(first, is_duration);
   const auto to = parse_amount(last, is_duration);
   const auto step = has_step ? parse_amount(rest.substr(last.size() + 1), is_duration) : 1;
-  if (!from || !to || !step)
+  if (!from || !to || !step) {
     return "a range needs only durations or only whole numbers, as in 1s..60s or 10..50:5";
+  }
   if (*from >= *to) return fmt::format("the start ({}) must be below the end ({})", first, last);
   if (*step <= 0) return "the step must be above zero";
-  if (*from <= 0 && !has_step)
+  if (*from <= 0 && !has_step) {
     return fmt::format("a range from {} needs a step; append :STEP", first);
+  }
 
   // Stop after one value too many, which the caller reports.
   for (std::int64_t amount = *from; values.size() <= kMaxValues;) {
@@ -76,8 +78,9 @@ std::variant<Parameter, std::string> parse_parameter(std::string_view text) {
     }
   }
 
-  if (parameter.values.size() > kMaxValues)
+  if (parameter.values.size() > kMaxValues) {
     return fmt::format("more than {} values; use a larger step", kMaxValues);
+  }
   return parameter;
 }
 

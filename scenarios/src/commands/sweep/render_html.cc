@@ -36,8 +36,9 @@ struct ValueAxis {
     if (high > 2 * power) step = power;
     if (high > 5 * power) step = 2 * power;
     ticks.push_back(logarithmic ? power : 0);
-    while (ticks.back() < high)
+    while (ticks.back() < high) {
       ticks.push_back(logarithmic ? ticks.back() * 10 : ticks.back() + step);
+    }
   }
 
   // Returns the SVG coordinate of a value.
@@ -70,8 +71,9 @@ Html chart(const Column& column, const Parameter& parameter) {
   for (std::size_t i = 0; i < count; ++i) {
     const double x =
         std::lerp(kLeft, kRight, (static_cast<double>(i) + 0.5) / static_cast<double>(count));
-    if (i % ((count - 1) / kMaxLabels + 1) == 0)
+    if (i % ((count - 1) / kMaxLabels + 1) == 0) {
       svg += svg_label(x, kBottom + 17, "middle", parameter.values[i]);
+    }
     const std::optional<Cell>& cell = column.cells[i];
     if (!cell) continue;
     const bool is_bound = cell->is_lower_bound || (column.unit == Unit::rate && cell->value == 0);

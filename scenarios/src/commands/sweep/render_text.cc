@@ -53,8 +53,9 @@ std::string render_csv(const Table& table) {
       const std::optional<Cell>& cell = column.cells[i];
       csv << ',' << std::setprecision(column.unit == Unit::count ? 15 : 6);
       if (cell) csv << (cell->is_lower_bound ? ">" : "") << cell->value;
-      if (column.unit == Unit::rate)
+      if (column.unit == Unit::rate) {
         csv << (cell ? fmt::format(",{:g},{:g}", cell->low, cell->high) : ",,");
+      }
     }
   }
   return csv.str() + '\n';

@@ -71,11 +71,13 @@ class ClusterRouting {
   void append(Event event) {
     if (event.is(Kind::node_promoted) && std::exchange(nodes_[event.node].is_master, true)) return;
     if (event.is(Kind::master_changed) &&
-        std::exchange(masters_[event.address()], event.node) == event.node)
+        std::exchange(masters_[event.address()], event.node) == event.node) {
       return;
+    }
     if (event.is(Kind::slot_moved) &&
-        std::exchange(locks_[event.resource].address, event.address()) == event.address())
+        std::exchange(locks_[event.resource].address, event.address()) == event.address()) {
       return;
+    }
 
     if (event.is(Kind::node_demoted)) nodes_[event.node].is_master = false;
     event.seq = static_cast<std::uint32_t>(events_.size());

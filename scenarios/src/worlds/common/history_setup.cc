@@ -38,8 +38,9 @@ void join_locks(const std::vector<std::string>& keys, History& history) {
 // Returns the driver's name, the versions of its libraries, and its options.
 std::string driver_description(const Scenario& scenario, const model::DriverSpec& spec) {
   std::string text = "driver " + spec.name;
-  for (const auto& [package, version] : external::describe(scenario, spec).versions)
+  for (const auto& [package, version] : external::describe(scenario, spec).versions) {
     text.append(", ").append(package).append(" ").append(version);
+  }
   return spec.options == "{}" ? text : text + ", options " + spec.options;
 }
 

@@ -153,10 +153,12 @@ class LockKeys::Resolver {
     }
 
     for (const Event& event : history_.events) {
-      if (!event.is(Kind::acquire_returned) || !event.acquired() || !hides_attempts(event))
+      if (!event.is(Kind::acquire_returned) || !event.acquired() || !hides_attempts(event)) {
         continue;
-      if (event.token == 0 || !stored.contains(event.token))
+      }
+      if (event.token == 0 || !stored.contains(event.token)) {
         add_gap(event.resource, "was acquired, but no key holds a token that the driver reported");
+      }
     }
   }
 
@@ -167,8 +169,9 @@ class LockKeys::Resolver {
     std::vector<bool> releasing(history_.actors.size());
     for (const Event& event : history_.events) {
       // Follow what each client is doing.
-      if (event.is(Kind::acquire_called, Kind::release_called))
+      if (event.is(Kind::acquire_called, Kind::release_called)) {
         releasing[event.actor] = event.is(Kind::release_called);
+      }
       if (starts_attempt(event)) {
         lock_of_token[event.token] = event.resource;
         last_attempt[event.actor] = event;
@@ -238,8 +241,9 @@ class LockKeys::Resolver {
     if (event.is(Kind::key_set, Kind::key_revived)) return translate_write(event, key, copy);
 
     if (event.is(Kind::command_executed)) {
-      if (copy.unclear)
+      if (copy.unclear) {
         add_gap(key.lock, "has no single owner; store exactly one token in its key");
+      }
       event.token = owners_[event.token];
       return emit(event);
     }

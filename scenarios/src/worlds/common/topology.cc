@@ -58,8 +58,9 @@ sim::redis::SentinelOptions sentinel_options(const Scenario& scenario, const std
       if (server.replica_of == master.name) monitor.replicas.push_back(address(server.name));
     }
     for (const std::string& other : master.monitor.sentinels) {
-      if (other != sentinel)
+      if (other != sentinel) {
         monitor.known_sentinels.push_back({address(other), id_of(scenario, other)});
+      }
     }
   }
   return options;

@@ -53,17 +53,20 @@ struct LiveInjector::Mechanism {
           fault.describe());
     }
 
-    if (fault.link == LinkType::cluster)
+    if (fault.link == LinkType::cluster) {
       return cluster.mesh()->links_between(fault.target, fault.peer);
+    }
 
     // The target of a replication link is the master, but the replica opens the connection.
     if (cluster.sentinels() == nullptr) return {&backend.replication_link(fault.peer)};
-    if (fault.link == LinkType::replication)
+    if (fault.link == LinkType::replication) {
       return {&cluster.link_between(fault.peer, fault.target)};
+    }
 
     std::vector<ProxyLink*> links{&cluster.link_between(fault.target, fault.peer)};
-    if (cluster.is_sentinel(fault.peer))
+    if (cluster.is_sentinel(fault.peer)) {
       links.push_back(&cluster.link_between(fault.peer, fault.target));
+    }
     return links;
   }
 
@@ -89,8 +92,9 @@ struct LiveInjector::Mechanism {
     if (on_client) client().expect_kill();
     const util::FaultEvidence evidence =
         on_client ? client().process().kill_hard() : server().kill_hard();
-    if (!on_client && on_redis && !cluster.is_sentinel(fault.target))
+    if (!on_client && on_redis && !cluster.is_sentinel(fault.target)) {
       cluster.stop_monitor(fault.target);
+    }
     return began(evidence, evidence.begun);
   }
 

@@ -199,8 +199,9 @@ class LiveRun final : faults::FaultHost {
     const auto gate = std::make_shared<RequestGate>();
     for (const auto& fault : scenario_.faults) {
       const auto& on = fault.when.on;
-      if (on && on->client == client && on->point == Failpoint::command_sent)
+      if (on && on->client == client && on->point == Failpoint::command_sent) {
         gate->stops.insert(on->nth);
+      }
     }
     if (gate->stops.empty()) return;
 
@@ -214,8 +215,9 @@ class LiveRun final : faults::FaultHost {
     };
 
     for (const auto& address : cluster_.addresses(client)) {
-      if (address.name != scenario_.guarded_server.name)
+      if (address.name != scenario_.guarded_server.name) {
         cluster_.link(client, address.name).set_gate(gate);
+      }
     }
     gates_[client] = gate;
   }
@@ -230,8 +232,9 @@ class LiveRun final : faults::FaultHost {
     if (client.process().running()) {
       // The client does not see this failpoint, so it cannot stop or kill itself.
       for (const auto& fault : scenario_.faults) {
-        if (fault.when.on == hit && fault.is_self_injected())
+        if (fault.when.on == hit && fault.is_self_injected()) {
           kill(-client.process().pid(), fault.is<model::Crash>() ? SIGKILL : SIGSTOP);
+        }
       }
       scheduler_.on_failpoint(client.actor(), hit.point, hit.nth, util::host_now());
       run_timers(util::host_now());

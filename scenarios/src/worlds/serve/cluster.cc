@@ -82,8 +82,9 @@ Cluster::Cluster(const model::Scenario& scenario, const std::vector<std::uint16_
     const auto number = static_cast<NodeId>(nodes_.size() + 1);
     nodes_.push_back(std::make_unique<Node>(*this, spec, number, observer, seed));
     servers.push_back(&nodes_.back()->server);
-    if (scenario.cluster || number > scenario.servers.size())
+    if (scenario.cluster || number > scenario.servers.size()) {
       callers.push_back(sim::node_actor(number));
+    }
   }
   node_network_.reset(callers, {servers.begin(), servers.end()}, latency_, seed);
 

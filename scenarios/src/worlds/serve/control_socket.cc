@@ -117,12 +117,14 @@ ControlSocket::ControlSocket(uv_loop_t& loop, std::string path, Handler handler)
   const bool fits = path_.size() < sizeof(sockaddr_un::sun_path);
   int status = fits ? uv_pipe_bind(listener_.get(), path_.c_str()) : UV_ENAMETOOLONG;
   if (status == 0 && chmod(path_.c_str(), S_IRUSR | S_IWUSR) != 0) status = -errno;
-  if (status == 0)
+  if (status == 0) {
     status = uv_listen(reinterpret_cast<uv_stream_t*>(listener_.get()), SOMAXCONN, on_connection);
+  }
 
-  if (status != 0)
+  if (status != 0) {
     throw std::system_error(-status, std::generic_category(),
                             "cannot create the control socket " + path_);
+  }
 }
 
 ControlSocket::~ControlSocket() {

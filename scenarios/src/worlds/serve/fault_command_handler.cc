@@ -167,8 +167,9 @@ void FaultCommandHandler::fail_over(const Command& command) {
   for (NodeId node = 1; node <= cluster_.size(); ++node) {
     const sim::RedisServer& server = cluster_.server(node);
     const bool follows = node == from || server.master() == master;
-    if (follows && server.running() && !server.paused())
+    if (follows && server.running() && !server.paused()) {
       injector_.replicate(node, cluster_.name(to));
+    }
   }
 }
 
@@ -195,8 +196,9 @@ void FaultCommandHandler::heal(const Command& command) {
 
 void FaultCommandHandler::advance(const Command& command) {
   const Duration by = model::parse_duration(command[1]).value_or(Duration::zero());
-  if (by <= Duration::zero())
+  if (by <= Duration::zero()) {
     reject("expected a positive duration such as 30s, not '{}'", command[1]);
+  }
   frontend_.skip(by);
   log_(command_text(command));
 }
@@ -218,8 +220,9 @@ NodeId FaultCommandHandler::only_server(std::string_view role,
   for (NodeId node = 1; node <= cluster_.size() && !cluster_.is_sentinel(node); ++node) {
     if (cluster_.server(node).master() == master) found.push_back(node);
   }
-  if (found.size() != 1)
+  if (found.size() != 1) {
     reject("found {}; name the {} to use", pluralize(found.size(), role), role);
+  }
   return found.front();
 }
 
@@ -273,8 +276,9 @@ std::string FaultCommandHandler::status_line(NodeId node) {
   const Duration true_wall = cluster_.wall_epoch() + cluster_.now().time_since_epoch();
   const auto ahead = std::chrono::duration_cast<std::chrono::milliseconds>(wall - true_wall);
   if (ahead != Duration::zero()) text += fmt::format(", clock {:+} ms", ahead.count());
-  if (server.wall().rate_ppm() != 0)
+  if (server.wall().rate_ppm() != 0) {
     text += fmt::format(", rate {:+} ppm", server.wall().rate_ppm());
+  }
   if (server.wall().frozen()) text += ", clock frozen";
 
   if (listener.refused) text += ", clients refused";

@@ -216,8 +216,9 @@ void LockMonitor::record(const Key& key, Event event) {
 
   history_.prune([this](const LeaseHistory::KeyValue& old) {
     for (NodeId node = 1; node <= static_cast<NodeId>(patterns_.size()); ++node) {
-      if (tracker(old.first.database).is_active(node, old.first.key, old.second, now()))
+      if (tracker(old.first.database).is_active(node, old.first.key, old.second, now())) {
         return true;
+      }
     }
     return false;
   });
@@ -290,8 +291,9 @@ void LockMonitor::on_disconnect(const Connection& client, NodeId node) {
 
 void LockMonitor::apply_all(std::vector<KeyChange> changes, ClientNumber client, NodeId node,
                             Delivery delivery) {
-  for (const KeyChange& change : changes)
+  for (const KeyChange& change : changes) {
     history_.attribute({change.name, change.holder}, node, client);
+  }
   drop_reverted_changes(changes);
   for (const KeyChange& change : changes) apply(change, client, node, delivery);
 }

@@ -83,8 +83,9 @@ std::vector<std::string> Service::startup_lines() {
   for (std::size_t i = 0; i < scenario_.faults.size(); ++i) {
     const model::FaultSpec& fault = scenario_.faults[i];
     std::string reason = injector_.supports(fault).reason;
-    if (reason.empty() && fault.when.on)
+    if (reason.empty() && fault.when.on) {
       reason = fmt::format("needs a client failpoint; use 'inject F{}'", i + 1);
+    }
     if (reason.empty()) continue;
     lines.push_back(fmt::format("F{} is skipped ({}): {}", i + 1, reason, fault.describe()));
   }
@@ -110,8 +111,9 @@ std::vector<std::string> Service::summary() const {
   }
 
   if (record_) lines.push_back("record: " + record_->path());
-  if (!flush_record())
+  if (!flush_record()) {
     lines.emplace_back("the record is incomplete because a write failed; check the disk space");
+  }
   return lines;
 }
 
@@ -131,11 +133,12 @@ report::ScenarioResult Service::result() const {
                      pluralize(acquisitions(), "lock acquisition");
 
   run.met = overlaps_.empty();
-  if (!run.met)
+  if (!run.met) {
     run.invariants.push_back({.invariant = check::Invariant::lease_exclusion,
                               .expected = "holds",
                               .violated = 1,
                               .met = false});
+  }
   for (const PossibleOverlap& overlap : overlaps_) run.violations.push_back(overlap.run);
   return run;
 }
@@ -201,8 +204,9 @@ void Service::record(const history::Event& event, Instant /*at*/, std::string_vi
   locks_.lease_history().add_node_event(timed);
 
   if (event.is(history::Kind::fault_fired, history::Kind::fault_verified,
-               history::Kind::fault_ended))
+               history::Kind::fault_ended)) {
     return;  // See log().
+  }
 
   if (record_) record_->add_event(event);
 }

@@ -39,8 +39,9 @@ bool FaultCoverage::needs_tracking(const FaultSpec& fault) const {
 
   if (fault.is<Partition, Delay>()) return on_client;
   // Such a fault has no effect if nothing connects to its server.
-  if (fault.is<Crash, Restart, ClockChange>())
+  if (fault.is<Crash, Restart, ClockChange>()) {
     return !on_client && !is_used(scenario_, fault.target);
+  }
   return fault.is<ErrorReply>();
 }
 

@@ -359,8 +359,9 @@ SimRun::SimRun(const Scenario& scenario) : impl_(std::make_unique<Impl>(scenario
 SimRun::~SimRun() = default;
 const check::CheckResult& SimRun::run(std::uint64_t seed, const std::vector<std::size_t>& without) {
   const check::CheckResult& result = impl_->run(seed, without);
-  if (!history().setup.drivers.empty() && impl_->is_new_violation(result))
+  if (!history().setup.drivers.empty() && impl_->is_new_violation(result)) {
     replay_in_new_processes(without);
+  }
   return result;
 }
 

@@ -25,8 +25,9 @@ constexpr auto kServerTimeout = 90s;  // Three JVMs start slowly on a busy host.
 void await(const std::string& what, const std::atomic<bool>& interrupted, const auto& condition) {
   const Instant end = util::host_now() + kServerTimeout;
   while (!condition()) {
-    if (interrupted || util::host_now() > end)
+    if (interrupted || util::host_now() > end) {
       throw util::EnvironmentFailure("gave up waiting for " + what);
+    }
     std::this_thread::sleep_for(100ms);
   }
 }
@@ -142,8 +143,9 @@ class ScriptedBackend final : public Backend {
     }
 
     for (const auto& client : scenario.clients) {
-      for (const auto& name : scenario.lock.nodes)
+      for (const auto& name : scenario.lock.nodes) {
         links_.push_back({client.name, name, &open_link(client.name, name), name});
+      }
     }
   }
 
@@ -158,9 +160,11 @@ class ScriptedBackend final : public Backend {
     auto found = servers_.end();
     await(scenario_.backend + " to elect a leader", interrupted_, [&] {
       // A majority of the three servers must be up.
-      if (std::ranges::count_if(servers_, [](auto& one) { return one.second.is_responsive(); }) < 2)
+      if (std::ranges::count_if(servers_, [](auto& one) { return one.second.is_responsive(); }) <
+          2) {
         throw util::EnvironmentFailure(
             "two servers are down, so there is no \"leader\"; name a server");
+      }
       found =
           std::ranges::find_if(servers_, [](auto& one) { return one.second.role() == "leader"; });
       return found != servers_.end();

@@ -250,8 +250,9 @@ int run_live_client(int events) {
   loop.on_failpoint([&](Failpoint point) { return watch.hit_failpoint(point); });
 
   clients::ClientSetup setup = client_setup(scenario, *spec, *config, recorder);
-  if (driver_of(scenario, *spec) != nullptr)
+  if (driver_of(scenario, *spec) != nullptr) {
     setup.external_lock = start_live_driver(*env, setup, *config);
+  }
 
   // A client without a start time reports that it is ready, and then waits for the time.
   if (config->start_at == 0) recorder.record({}, {}, {});

@@ -31,8 +31,9 @@ ProxyLink& Network::link(std::string_view from, std::string_view to, std::uint16
 std::vector<ProxyLink*> Network::links_between(std::string_view one, std::string_view other) const {
   std::vector<ProxyLink*> links;
   for (const Route& route : routes_) {
-    if ((route.from == one && route.to == other) || (route.from == other && route.to == one))
+    if ((route.from == one && route.to == other) || (route.from == other && route.to == one)) {
       links.push_back(route.link);
+    }
   }
   return links;
 }

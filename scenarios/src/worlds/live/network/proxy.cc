@@ -64,9 +64,10 @@ class Link final : public ProxyLink {
     // Verify the fault with a test connection. On a busy host that may time out, so retry.
     const Instant timeout = util::host_now() + 2s;
     while (!refuses(SocketAddress::loopback(port_), 200ms)) {
-      if (util::host_now() > timeout)
+      if (util::host_now() > timeout) {
         throw util::EnvironmentFailure("link " + name_ +
                                        " still accepts connections after being partitioned");
+      }
     }
 
     evidence.observation += ", connect: Connection refused";

@@ -115,8 +115,9 @@ void ProxyPipe::received(Stream& stream, std::string_view bytes) {
     if (length == 0 || length == RespScanner::kMalformed) break;
 
     begin += length;
-    if (&stream == &to_server_ && link_.gate && link_.gate->matches(rest.substr(0, length)))
+    if (&stream == &to_server_ && link_.gate && link_.gate->matches(rest.substr(0, length))) {
       ++link_.gate->count;
+    }
     if (!drop_reply(stream)) enqueue(stream, {std::string(rest.substr(0, length))});
   }
   if (closing_) return;

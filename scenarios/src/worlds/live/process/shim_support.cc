@@ -11,9 +11,10 @@ namespace holdfast::live {
 std::filesystem::path find_near_executable(const std::string& file) {
   const auto directory = std::filesystem::read_symlink("/proc/self/exe").parent_path();
   const auto installed = directory.parent_path() / "lib/holdfast";
-  if (installed.string().find_first_of(" :") != std::string::npos)
+  if (installed.string().find_first_of(" :") != std::string::npos) {
     throw util::EnvironmentFailure("LD_PRELOAD allows no space or colon; move " +
                                    directory.string());
+  }
 
   for (const auto& folder : {directory, installed, directory.parent_path()}) {
     if (std::filesystem::exists(folder / file)) return folder / file;

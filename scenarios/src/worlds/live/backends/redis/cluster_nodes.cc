@@ -49,8 +49,9 @@ bool is_cluster_up(RedisProcess& node) {
 void wait_for_cluster(RedisProcess& node) {
   const Instant end = util::host_now() + 20s;
   while (!is_cluster_up(node)) {
-    if (util::host_now() > end)
+    if (util::host_now() > end) {
       throw util::EnvironmentFailure(node.name() + " did not reach cluster_state:ok within 20 s");
+    }
     std::this_thread::sleep_for(10ms);
   }
 }

@@ -35,8 +35,9 @@ std::string new_prefix() {
 
 // Returns why `fault` cannot be injected with --redis, or an empty string if it can.
 std::string unsupported_reason(const Scenario& scenario, const FaultSpec& fault, bool tls) {
-  if (tls && fault.is<model::DropReply>())
+  if (tls && fault.is<model::DropReply>()) {
     return "replies cannot be dropped from a TLS connection; use redis:// or a partition";
+  }
   if (is_client(scenario, fault.target) && !fault.is<model::ClockChange>()) return {};
   return "this fault targets a server; with --redis, faults can target only clients and their "
          "links";
@@ -44,8 +45,9 @@ std::string unsupported_reason(const Scenario& scenario, const FaultSpec& fault,
 
 // Adds an error for each feature that needs servers which Holdfast starts and configures itself.
 void validate_servers(const Scenario& scenario, std::vector<ParseError>& errors) {
-  if (scenario.cluster)
+  if (scenario.cluster) {
     errors.push_back({scenario.cluster->origin, "Redis Cluster is not supported with --redis"});
+  }
 
   for (const auto& server : scenario.servers) {
     if (!server.replica_of.empty()) {
@@ -63,8 +65,9 @@ void validate_servers(const Scenario& scenario, std::vector<ParseError>& errors)
 // Adds an error if the lock could affect other data on the user's servers: it is a driver, an
 // untrusted protocol, or a protocol whose keys cannot be given the run's prefix.
 void validate_protocol(const Scenario& scenario, std::vector<ParseError>& errors) {
-  if (uses_drivers(scenario))
+  if (uses_drivers(scenario)) {
     errors.push_back({scenario.lock.origin, "drivers are not supported with --redis"});
+  }
   if (!scenario.lock.protocol()) return;
   const auto& protocol = *scenario.lock.protocol();
   if (!model::is_exec_allowed() &&

@@ -272,8 +272,9 @@ void RedisProcess::wait_for_replicas(int count, Duration timeout) {
   call({"PUBLISH", "holdfast:in-step", ""});
 
   // A cluster node does not replicate PUBLISH, but it replicates a flush even if it has no keys.
-  if (info("cluster", "cluster_enabled") == "1" && call({"DBSIZE"}).is_integer(0))
+  if (info("cluster", "cluster_enabled") == "1" && call({"DBSIZE"}).is_integer(0)) {
     call({"FLUSHALL"});
+  }
   call({"PING"});  // WAIT uses the replication offset as of this connection's last command.
 
   const Reply reply =

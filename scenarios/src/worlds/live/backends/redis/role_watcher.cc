@@ -109,8 +109,9 @@ void RoleWatcher::update_cluster_role(Watched& server) {
   // A restarted replica reports the master role until its first cron run.
   if (master.empty() && !server.master.empty() &&
       cluster_.server(server.name).call({"CLUSTER", "NODES"}).text.find("myself,slave") !=
-          std::string::npos)
+          std::string::npos) {
     return;
+  }
 
   if (std::exchange(server.master, master) == master) return;
   server.syncing = !master.empty();

@@ -51,8 +51,9 @@ void read_version(ServerBinary& binary) {
 }  // namespace
 
 std::string find_program(const std::string& name) {
-  if (name.find('/') != std::string::npos)
+  if (name.find('/') != std::string::npos) {
     return is_executable(name) ? fs::absolute(name).string() : "";
+  }
 
   const char* const configured = getenv("PATH");  // NOLINT(concurrency-mt-unsafe): never modified
   std::istringstream folders(configured == nullptr ? "" : configured);
@@ -68,15 +69,17 @@ ServerVersion parse_server_version(std::string_view info) {
   const std::string number = valkey.empty() ? info_field(info, "redis_version") : valkey;
   ServerVersion version{(valkey.empty() ? "Redis " : "Valkey ") + number, redis_6_2};
   std::pair release{0, 0};
-  if (std::sscanf(number.c_str(), "%d.%d", &release.first, &release.second) != 2)
+  if (std::sscanf(number.c_str(), "%d.%d", &release.first, &release.second) != 2) {
     return {"an unknown version", redis_7_0};
+  }
 
   // The last condition that holds selects the family.
   if (release.first >= 7) version.family = redis_7_0;
   if (release >= std::pair{7, 2}) version.family = redis_7_2;
   if (release >= std::pair{8, 4}) version.family = redis_8_4;
-  if (!valkey.empty() && release.first >= 8)
+  if (!valkey.empty() && release.first >= 8) {
     version.family = release.first == 8 ? valkey_8 : valkey_9;
+  }
   return version;
 }
 

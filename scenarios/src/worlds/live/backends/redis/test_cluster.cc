@@ -294,9 +294,10 @@ void TestCluster::stop_sentinels() { sentinels_.reset(); }
 RedisProcess& TestCluster::server(const std::string& name) {
   if (is_sentinel(name)) return *sentinels_->find(name);
   Server& one = find(name);
-  if (one.process == nullptr)
+  if (one.process == nullptr) {
     throw util::EnvironmentFailure(
         name + " is an existing server (--redis) and cannot be the target of a fault");
+  }
   return *one.process;
 }
 
@@ -349,8 +350,9 @@ void TestCluster::snapshot_keys(const std::string& name, history::DropCause drop
 
   // A cluster node refuses reads while the cluster is down, as it is just after a restart.
   const auto allow_reads_when_down = [&](const char* value) {
-    if (scenario_.cluster)
+    if (scenario_.cluster) {
       one.process->call({"CONFIG", "SET", "cluster-allow-reads-when-down", value});
+    }
   };
   allow_reads_when_down("yes");
   KeySnapshot snapshot = take_snapshot(*one.process, drop_cause);
@@ -423,8 +425,9 @@ history::ActorId TestCluster::actor_of(const std::string& client_address) const 
                   port);
 
   for (const auto& one : links_) {
-    if (one.link->source_ports().contains(static_cast<std::uint16_t>(port)))
+    if (one.link->source_ports().contains(static_cast<std::uint16_t>(port))) {
       return static_cast<history::ActorId>(names_.actors.find(one.client));
+    }
   }
   return 0;
 }
@@ -471,8 +474,9 @@ void TestCluster::record_server_events(LiveHistory& history, worlds::LockKeys& i
   for (auto& one : servers_) {
     if (one->monitor) one->segments.push_back({one->monitor->lines(), {}});
     if (one->name == clients::kGuardedServer) {
-      for (const auto& segment : one->segments)
+      for (const auto& segment : one->segments) {
         record_accesses(segment.lines, *one->times, history);
+      }
       continue;
     }
 
