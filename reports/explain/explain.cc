@@ -49,9 +49,10 @@ std::string full_blame_text(const Record& record, const check::CheckResult& chec
   // world, and the option abort_on_loss.
   const IgnoredLoss ignored = ignored_loss(record, *holder);
   if (ignored.written != kNoEvent) {
-    text = fmt::format("{}; the client ignored the loss notification at {}{}", text,
-                       seconds(record.event(ignored.notified).at),
-                       record.history.setup.world.empty() ? "" : " (abort_on_loss is off)");
+    text = fmt::format(
+        "{}; the client ignored the loss notification at {}{}", text,
+        seconds(record.event(ignored.notified).at),
+        record.history.setup.world == history::World::unknown ? "" : " (abort_on_loss is off)");
     if (ignored.refused) text += "; fencing rejected its write";
   }
 

@@ -182,8 +182,8 @@ class Lock {
 //   std::jthread worker([guard = std::move(guard)] { work(guard.fencing_token()); });
 //
 // The Lock's queries and on_lost() describe the guard's lease. A thread that locks the same key
-// waits for the guard, even if it created that guard. The constructors throw LockError (invalid)
-// for a Lock::recursive().
+// waits for the guard, even if it created that guard or the lease is lost, so call release() before
+// locking again. The constructors throw LockError (invalid) for a Lock::recursive().
 class LockGuard {
  public:
   LockGuard() noexcept = default;
@@ -207,6 +207,7 @@ class LockGuard {
   bool extend();
   bool held() const noexcept;
   std::int64_t fencing_token() const noexcept;
+  std::int64_t fencing_token(std::string_view key) const noexcept;
   std::stop_token lost() const;
 
  private:

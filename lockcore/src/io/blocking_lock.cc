@@ -175,15 +175,16 @@ Outcome acquire(const std::shared_ptr<LockState>& state, const LockOptions& opti
   return outcome;
 }
 
+std::int64_t fencing_token_of(const LockState& state, std::string_view key) noexcept {
+  const auto found = std::find(state.keys.begin(), state.keys.end(), key);
+  if (found == state.keys.end()) return 0;
+  return state.fencing_tokens[static_cast<std::size_t>(found - state.keys.begin())];
+}
+
 // Takes local ownership, then acquires the keys in Redis. Both steps share `options.wait`.
 Outcome enter_and_acquire(const std::shared_ptr<LockState>& state, LockOptions options,
                           const std::stop_token& stop) {
   if (state->core->forked()) return forked_outcome();
-  // The callback takes the mutex, so it must be registered and removed without it.
-  const std::stop_callback wake_queue(stop, [&state] {
-    const std::lock_guard lock(state->mutex);
-    for (auto* waiter : state->waiters) waiter->notify_one();
-  });
   AcquireDeadline deadline(*state, options);
   std::unique_lock lock(state->mutex);
   std::optional<Outcome> outcome = enter(*state, lock, deadline, stop);
@@ -384,9 +385,7 @@ Duration Lock::valid_for() const noexcept { return validity_of(*state_); }
 std::int64_t Lock::fencing_token() const noexcept { return state_->fencing_tokens[0]; }
 
 std::int64_t Lock::fencing_token(std::string_view key) const noexcept {
-  const auto found = std::find(state_->keys.begin(), state_->keys.end(), key);
-  if (found == state_->keys.end()) return 0;
-  return state_->fencing_tokens[static_cast<std::size_t>(found - state_->keys.begin())];
+  return fencing_token_of(*state_, key);
 }
 
 std::string Lock::holder_id() const {
@@ -459,6 +458,9 @@ bool LockGuard::extend() { return state_ && extend_leases(state_); }
 bool LockGuard::held() const noexcept { return state_ && validity_of(*state_) > Duration::zero(); }
 std::int64_t LockGuard::fencing_token() const noexcept {
   return state_ ? state_->fencing_tokens[0].load() : 0;
+}
+std::int64_t LockGuard::fencing_token(std::string_view key) const noexcept {
+  return state_ ? fencing_token_of(*state_, key) : 0;
 }
 std::stop_token LockGuard::lost() const { return state_ ? loss_token(*state_) : std::stop_token(); }
 

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "lockcore/src/async/sleep.h"
 #include "lockcore/src/io/loop_core.h"
 
 namespace holdfast::detail {
@@ -60,10 +61,13 @@ bool QueuedThread::can_proceed() const {
 
 bool QueuedThread::await(std::unique_lock<std::mutex>& lock, const AcquireDeadline& deadline,
                          const std::stop_token& stop) {
+  // Poll for a stop. A std::stop_callback would be on this thread's stack, which a forked child can
+  // reuse before it requests the stop. A wait longer than kForever would overflow.
+  const Duration longest = stop.stop_possible() ? kStopPollInterval : kForever;
   while (!can_proceed() && !stop.stop_requested()) {
     const Duration left = deadline.end() - boottime_now();
     if (left <= Duration::zero()) break;
-    wakeup_.wait_for(lock, std::min(left, kForever));  // A longer wait would overflow.
+    wakeup_.wait_for(lock, std::min(left, longest));
   }
   finished_waiting_ = true;
   return can_proceed();

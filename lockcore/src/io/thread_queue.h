@@ -50,7 +50,7 @@ class QueuedThread {
   ~QueuedThread();
 
   // Waits until this thread may own the Lock or the client is closed. Returns false on timeout or
-  // if a stop is requested. The caller must arrange for that request to wake the queued threads.
+  // if a stop is requested.
   bool await(std::unique_lock<std::mutex>& lock, const AcquireDeadline& deadline,
              const std::stop_token& stop);
 

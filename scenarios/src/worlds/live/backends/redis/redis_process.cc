@@ -108,7 +108,8 @@ void RedisProcess::write_acl_file() const {
   file << "user " << kAdminUser << " on >" << options_.admin_password << " ~* &* +@all\n"
        << "user default on nopass ~* resetchannels &[^_]* &_[^_]* -@all +@keyspace +@string +@hash"
           " +@list +@set +@sortedset +@bitmap +@stream +@pubsub +@transaction +@connection"
-          " -@dangerous +keys +info +role +time +eval +evalsha +script|load +script|exists";
+          " -@dangerous +keys +info +role +time +eval +evalsha +script|load +script|exists"
+          " +client|setname +client|id";
   if (binary_.major >= 7) {
     file << " +eval_ro +evalsha_ro +fcall +fcall_ro +function|load +cluster|slots";
   }
