@@ -1,6 +1,7 @@
 #include "scenarios/src/analysis/witness_runs.h"
 
 #include <algorithm>
+#include <iterator>
 #include <utility>
 
 #include "reports/explain/explain.h"
@@ -42,8 +43,12 @@ std::vector<Example> examples(const report::ScenarioResult& result) {
     all.push_back({invariant, Blame::none, *count->first_violated_seed, count->met});
   }
 
-  std::ranges::stable_sort(all, {}, &Example::expected);
-  return all;
+  std::vector<Example> worst_first;
+  for (const bool expected : {false, true}) {
+    std::copy_if(all.begin(), all.end(), std::back_inserter(worst_first),
+                 [expected](const Example& one) { return one.expected == expected; });
+  }
+  return worst_first;
 }
 
 // Returns true if `run` already shows the kind of violation that `example` stands for.
