@@ -37,12 +37,14 @@ using std::chrono::steady_clock;
 // every ten seconds.
 class SearchProgress {
  public:
+  // Counts a finished run. Any thread may call this.
   void add(const std::optional<analysis::Violation>& violation) {
     const std::lock_guard lock(mutex_);
     ++runs_;
     const bool new_bug =
         violation && violation->is_bug() && bugs_.insert(violation->group()).second;
     if (violation && !violation->is_bug()) limits_.insert(violation->group());
+
     const auto now = steady_clock::now();
     if (!new_bug && now - shown_ < std::chrono::milliseconds(terminal_ ? 100 : 10'000)) return;
     shown_ = now;
@@ -63,10 +65,13 @@ class SearchProgress {
 bool confirm_live(const explore::Subject& subject, explore::Finding& finding) {
   const model::LockSpec& lock = subject.scenario.lock;
   std::map<std::string, std::string> set{{"/worlds", R"(["live"])"}};
+
+  // A live run needs an explicit request timeout, so pass the one that the simulation used.
   if (!lock.options.request_timeout && !lock.driver()) {
     set["/lock/request_timeout"] =
         fmt::format(R"("{}ns")", clients::request_timeout(lock.options).count());
   }
+
   // Freshly started nodes must be able to vote. That changes nothing else unless a node restarts.
   const bool restarts = std::ranges::any_of(finding.faults, [](const model::FaultSpec& fault) {
     return fault.is<model::Restart>() || fault.restart_after();
@@ -74,6 +79,7 @@ bool confirm_live(const explore::Subject& subject, explore::Finding& finding) {
   if (lock.algorithm == model::LockSpec::Algorithm::redlock && !restarts) {
     set["/lock/durable_nodes"] = "true";
   }
+
   const auto parsed = model::parse_text(finding.text, finding.name, set);
   if (const auto* errors = std::get_if<std::vector<model::ParseError>>(&parsed)) {
     finding.live = "not run: " + errors->front().message;  // The advice is for a file's author.
@@ -87,6 +93,7 @@ bool confirm_live(const explore::Subject& subject, explore::Finding& finding) {
     finding.live = std::string("not run: ") + error.what();
     return true;
   }
+
   const bool confirmed = std::ranges::any_of(result.invariants, [&](const auto& count) {
     return count.invariant == finding.violation.invariant && count.violated > 0;
   });
@@ -103,25 +110,29 @@ int print_findings(const ExploreOptions& options, const explore::SearchResult& r
   const auto bugs = std::ranges::count_if(
       findings, [](const explore::Finding& finding) { return finding.violation.is_bug(); });
   const auto limits = std::ssize(findings) - bugs;
+
   const bool none_finished = result.unfinished == result.runs;
   const bool untested =
       findings.empty() && (none_finished || result.grants == 0 || result.checked.empty());
   if (untested && none_finished) {
     text += "\nNothing was tested: no run finished.\n";
+  } else if (untested && result.grants == 0) {
+    text += "\nNothing was tested: no client acquired the lock. `run` shows why.\n";
   } else if (untested) {
-    text += result.grants == 0
-                ? "\nNothing was tested: no client acquired the lock. `run` shows why.\n"
-                : "\nNothing was tested: no run could check the invariant.\n";
+    text += "\nNothing was tested: no run could check the invariant.\n";
   } else {
     text += fmt::format("\nFound {} implementation bug{} and {} design limit{}.\n", bugs,
                         bugs == 1 ? "" : "s", limits, limits == 1 ? "" : "s");
   }
+
   if (!findings.empty()) {
     text += fmt::format(
         "Each is a scenario in {0}. To see the first step by step:\n  {1} run {0}/{2}.json "
         "--explain{3}\n",
         folder, program_name, findings.front().name, allow_exec_option());
   }
+
+  // A new bug fails the command. With --strict, a new design limit does, too.
   bool failed = untested;
   for (const explore::Finding& finding : findings) {
     const bool known = options.baseline && !is_new(finding, *options.baseline);
@@ -154,8 +165,10 @@ int conclude_search(const ExploreOptions& options, const explore::SearchResult& 
   if (was_interrupted) deadline = steady_clock::now() + std::chrono::seconds(2);
   explore::SearchOptions search = options.search;
   search.should_stop = [&] { return interrupted || steady_clock::now() >= deadline; };
+
   show_status("shrinking the findings and testing fixes");
   auto findings = make_findings(options.subject, result, search);
+
   archive_findings(options.subject, folder);
   bool failed = false;
   for (explore::Finding& finding : findings) {
@@ -164,18 +177,21 @@ int conclude_search(const ExploreOptions& options, const explore::SearchResult& 
         fmt::format("{} run {} --explain{}", program_name, file, allow_exec_option());
     failed |= print_error(report::write_file(file, finding.text));
   }
+
   for (explore::Finding& finding : findings) {
     if (!options.confirm_live || was_interrupted || interrupted) break;
     show_status("replaying " + finding.name + " on real Redis");
     if (!confirm_live(options.subject, finding)) failed = true;
   }
   show_status("");
+
   const int code = print_findings(options, result, findings, folder);
   failed |= print_error(write_pages(options, result, findings));
   if (was_interrupted || interrupted) return kInterrupted;
   return failed ? kEnvironmentFailure : code;
 }
 
+// Says what the search will do, and warns about settings that make it slow.
 void print_search_plan(const ExploreOptions& options) {
   const explore::Subject& subject = options.subject;
   print(fmt::format("Exploring {} with {}.\n", report::escape_terminal(subject.scenario.name),
@@ -183,6 +199,7 @@ void print_search_plan(const ExploreOptions& options) {
   if (!subject.ignored.empty()) {
     print("The search replaces the file's " + report::listed(subject.ignored) + ".\n");
   }
+
   const LockOptions& lock = subject.scenario.lock.options;
   if (const auto retries = lock.ttl / lock.retry; retries > 1'000) {
     print(fmt::format(
@@ -190,6 +207,7 @@ void print_search_plan(const ExploreOptions& options) {
         "lock.retry with --set.\n",
         retries));
   }
+
   if (options.search.exhaustive) {
     print("At every command and failpoint of a CLIENT, it tries these faults:\n");
     for (const model::FaultSpec& fault : fault_menu(subject, options.search.filter)) {
@@ -211,8 +229,9 @@ int explore_command(const Arguments& arguments, Sharding& sharding) {
   // The last quarter of a time budget is for shrinking and for testing fixes. Drivers need half.
   const auto start = steady_clock::now();
   const auto deadline = options.time ? start + *options.time : steady_clock::time_point::max();
-  const auto search_end = deadline - options.time.value_or(Duration()) /
-                                         (uses_drivers(options.subject.scenario) ? 2 : 4);
+  const int parts = uses_drivers(options.subject.scenario) ? 2 : 4;
+  const auto search_end = deadline - options.time.value_or(Duration()) / parts;
+
   const auto compute = [&](std::size_t, analysis::Share share) {
     SearchProgress progress;
     explore::SearchOptions search = options.search;

@@ -45,17 +45,20 @@ po::options_description explore_options_description() {
 
 void read_search_options(const po::variables_map& values, bool sharded, ExploreOptions& options) {
   explore::SearchOptions& search = options.search;
+
+  // The budget is a count, such as 10000runs, or a time. Shards of a timed search would not repeat.
   const auto budget = values["budget"].as<std::string>();
   std::int64_t runs = 0;
   const char* unit = std::from_chars(budget.data(), budget.data() + budget.size(), runs).ptr;
   options.time = model::parse_duration(budget);
   if (runs > 0 && std::string_view(unit) == "runs") {
     search.runs = static_cast<std::uint64_t>(runs);
-  } else if (options.time <= Duration::zero()) {
+  } else if (!options.time || *options.time <= Duration::zero()) {
     bad_input("--budget " + budget + ": expected a positive time (30s) or count (10000runs)");
   } else if (sharded) {
     bad_input("--budget " + budget + ": --shard needs a count, such as 10000runs");
   }
+
   const auto strategy = values["strategy"].as<std::string>();
   search.exhaustive = strategy == "exhaustive";
   if (!search.exhaustive && strategy != "swarm") {
@@ -63,17 +66,21 @@ void read_search_options(const po::variables_map& values, bool sharded, ExploreO
   }
   if (search.exhaustive && values.count("seed")) bad_input("--seed needs --strategy swarm");
   search.seed = read_count(values, "seed").value_or(search.seed);
+
+  // The default for a swarm is also the upper limit.
   std::size_t& most = search.filter.max_faults;
   most = read_count(values, "max-faults", 0, most).value_or(search.exhaustive ? 2 : most);
   search.jobs = read_jobs(values);
   search.invariant = read_invariant(values);
 }
 
+// Parses the one scenario file, or prints its errors and throws Exit.
 void read_subject(const ParsedArguments& parsed, ExploreOptions& options) {
   const auto& files = parsed.positional;
   if (files.size() != 1) bad_input("explore needs one scenario; see holdfast explore --help");
   const auto text = model::read_text_file(files.front());
   if (!text) bad_input(files.front() + ": the file cannot be read");
+
   auto subject = explore::parse_subject(*text, files.front(), read_overrides(parsed.values));
   if (const auto* errors = std::get_if<std::vector<model::ParseError>>(&subject)) {
     print_all(*errors);
@@ -83,6 +90,8 @@ void read_subject(const ParsedArguments& parsed, ExploreOptions& options) {
   print_all(options.subject.scenario.warnings);
 }
 
+// Reads --faults, a comma-separated list. Accepts only the kinds that the strategy can inject into
+// the subject.
 void read_fault_filter(const std::string& list, ExploreOptions& options) {
   std::vector<std::string> usable;
   for (const model::FaultKind& kind : model::fault_kinds()) {
@@ -91,6 +100,8 @@ void read_fault_filter(const std::string& list, ExploreOptions& options) {
                                                    : has_random_faults(options.subject, filter);
     if (applies) usable.emplace_back(kind.name());
   }
+
+  // The extra comma turns an empty list or a trailing comma into an empty name, which is an error.
   std::istringstream names(list + ",");
   for (std::string name; std::getline(names, name, ',');) {
     if (std::ranges::count(usable, name) == 0) {
@@ -110,15 +121,19 @@ ExploreOptions parse_explore_options(const Arguments& arguments, Sharding& shard
   options.out = read_out(values);
   options.strict = values["strict"].as<bool>() || values.count("invariant");
   options.confirm_live = values["confirm-live"].as<bool>();
+
   if (values.count("baseline")) {
     const auto folder = values["baseline"].as<std::string>();
     std::string problem = explore::read_baseline(folder, options.baseline.emplace());
+
+    // A baseline that contains the output would accept every finding in the next search.
     const auto findings = std::filesystem::absolute(options.out) / "findings";
     if (problem.empty() && *std::filesystem::relative(findings, folder).begin() != "..") {
       problem = "the search would add its findings to this folder; choose another --out";
     }
     if (!problem.empty()) bad_input("--baseline " + folder + ": " + problem);
   }
+
   read_search_options(values, sharding.is_sharded(), options);
   read_subject(parsed, options);
   if (values.count("faults")) read_fault_filter(values["faults"].as<std::string>(), options);

@@ -35,32 +35,38 @@ std::string finding_prefix(const Subject& subject) {
 Json observed_expectations(const Scenario& scenario, std::uint64_t seeds) {
   const std::atomic<bool> never{false};
   const auto statistics = analysis::run_seeds(scenario, kTrialSeed, seeds, 1, never).statistics;
+
   Json keys = {{"seeds", seeds}};
   for (const check::InvariantInfo& invariant : check::kRegistry) {
     const auto& count = statistics.invariants[static_cast<std::size_t>(invariant.id)];
     if (count.violated == 0) continue;
     const bool always = count.violated == seeds && statistics.violated_vacuous == 0;
     keys["expect"][std::string(invariant.name)] = always ? "violated" : "can-be-violated";
+
+    // Unchecked runs must not make the finding fail.
     if (statistics.checked < seeds || count.not_checked > 0) keys["min_checked"] = 0;
   }
   return keys;
 }
 
-// Searches for the same violation under a fix, with the finding's kinds of faults and partitions.
+// Searches for the same violation under a fix that prevented one run, and updates `fix` with the
+// result. The search uses the finding's kinds of faults, and partitions.
 void search_again(const Subject& fixed, const Scenario& found, const analysis::Violation& violation,
                   const SearchOptions& options, report::TestedFix& fix) {
   SearchOptions again{.invariant = violation.invariant, .seed = options.seed, .runs = options.runs};
   for (const auto& fault : found.faults) again.filter.kinds.emplace(kind_of(fault).name());
   if (options.filter.allows({model::Partition{}})) again.filter.kinds.emplace("partition");
   again.filter.max_faults = found.faults.empty() ? 0 : options.filter.max_faults;
-  bool returned = false;
-  again.should_stop = [&] { return returned || options.should_stop(); };
+
+  bool recurred = false;
+  again.should_stop = [&] { return recurred || options.should_stop(); };
   again.on_run = [&](const std::optional<analysis::Violation>& other) {
-    returned = other && other->group() == violation.group() && other->limits == violation.limits;
+    recurred = other && other->group() == violation.group() && other->limits == violation.limits;
   };
   const SearchResult result = search(fixed, again);
+
   const std::string runs = report::grouped(result.runs);
-  if (returned) {
+  if (recurred) {
     fix.outcome = report::FixOutcome::moves_window;
     fix.detail = fmt::format("a new search found it again in run {}", runs);
   } else if (result.runs < again.runs || result.checked.empty()) {
@@ -72,13 +78,17 @@ void search_again(const Subject& fixed, const Scenario& found, const analysis::V
 }
 
 // Repeats the faults that took the key from the lock's server on the masters that a fix adds.
-// A short random search rarely hits a quorum of them during one lease.
+// A short random search rarely hits a quorum of them during one lease. Updates `fix` if the
+// violation returns.
 void repeat_on_added_masters(const Scenario& found, const Finding& finding,
                              report::TestedFix& fix) {
+  // Independent masters have no failover to repeat.
   if (finding.violation.limits[static_cast<std::size_t>(analysis::Limit::failover)]) return;
+
   for (analysis::Fix& changed : analysis::applicable_fixes(found)) {
     const std::vector<std::string>& nodes = changed.scenario.lock.nodes;
     if (changed.name != fix.name || nodes == found.lock.nodes) continue;
+
     for (const model::FaultSpec& fault : found.faults) {
       const bool loses_keys =
           fault.is<model::Evict, model::Flush, model::ClockChange, model::Crash, model::Restart>();
@@ -87,6 +97,7 @@ void repeat_on_added_masters(const Scenario& found, const Finding& finding,
         changed.scenario.faults.emplace_back(fault).target = nodes[i];
       }
     }
+
     simulated::SimRun run(changed.scenario);
     for (std::uint64_t i = 0; i < kSeedsPerFinding; ++i) {
       if (run.run(finding.seed + i)[finding.violation.invariant].state != check::State::violated) {
@@ -99,13 +110,16 @@ void repeat_on_added_masters(const Scenario& found, const Finding& finding,
   }
 }
 
+// Tests each fix on the finding itself, and then tries to defeat those that prevent it.
 void add_tested_fixes(const Subject& subject, const Scenario& found, const SearchOptions& options,
                       Finding& finding) {
   finding.fixes =
       analysis::test_fixes(found, finding.seed, finding.violation.invariant, options.should_stop);
+
   for (analysis::Fix& fix : analysis::applicable_fixes(subject.scenario)) {
     const auto tested = std::ranges::find(finding.fixes, fix.name, &report::TestedFix::name);
     if (tested == finding.fixes.end() || tested->outcome != report::FixOutcome::prevents) continue;
+
     const Subject fixed{.scenario = std::move(fix.scenario), .workload = subject.workload};
     search_again(fixed, found, finding.violation, options, *tested);
     if (tested->outcome != report::FixOutcome::moves_window) {
@@ -114,6 +128,7 @@ void add_tested_fixes(const Subject& subject, const Scenario& found, const Searc
   }
 }
 
+// Fills in a shrunk finding: its explanation, its tested fixes and the text of its file.
 void complete_finding(const Subject& subject, const SearchOptions& options, Finding& finding) {
   const auto found = subject.parse(finding.trial);
   HOLDFAST_CHECK(found.has_value());
@@ -124,6 +139,8 @@ void complete_finding(const Subject& subject, const SearchOptions& options, Find
   finding.name = finding_prefix(subject) + violation.group();
   finding.clients = found->clients.size();
   finding.faults = found->faults;
+
+  // Without time, run only the seeds up to the one that has the violation, and test no fixes.
   const bool has_time = !options.should_stop();
   Json keys = observed_expectations(*found, has_time ? kSeedsPerFinding : finding.seed);
   keys["name"] = finding.name;
@@ -133,6 +150,7 @@ void complete_finding(const Subject& subject, const SearchOptions& options, Find
   if (has_time) add_tested_fixes(subject, *found, options, finding);
   if (options.should_stop()) finding.complete = false;
 
+  // The file starts with a comment that explains it.
   const auto comment = [&](const std::string& text) {
     for (const std::string& line : report::wrap(text, 97)) finding.text += "// " + line + "\n";
   };
@@ -154,7 +172,8 @@ std::vector<Finding> make_findings(const Subject& subject, const SearchResult& r
     findings[i] = {shrink(subject, examples[i], options.should_stop)};
   });
 
-  // Shrinking can move an example to another group.
+  // Shrinking can move an example to another group. Sort by the number of failed assumptions, by
+  // severity and by size, and keep the first finding of each group.
   std::ranges::sort(findings, {}, [](const Finding& finding) {
     const analysis::Violation& violation = finding.violation;
     return std::tuple(violation.limits.count(), violation.limits.to_ulong(),
@@ -164,6 +183,7 @@ std::vector<Finding> make_findings(const Subject& subject, const SearchResult& r
   std::erase_if(findings,
                 [&](const Finding& one) { return !groups.insert(one.violation.group()).second; });
 
+  // A finding has several fixes, so each new search gets only a small share of the runs.
   SearchOptions per_fix = options;
   per_fix.runs = std::min(result.runs, std::clamp<std::uint64_t>(result.runs / 40, 200, 5'000));
   analysis::for_each_index(findings.size(), options.jobs,
@@ -178,6 +198,8 @@ std::string read_baseline(const std::string& folder, Baseline& baseline) {
       const auto json = Json::parse(model::read_text_file(file).value_or(""), nullptr,
                                     /*allow_exceptions=*/true, /*ignore_comments=*/true);
       const std::string name = json.at("name");
+
+      // Accept each invariant that the file expects to be violated, always or sometimes.
       const auto expect = json.value("expect", Json::object());
       for (const check::InvariantInfo& invariant : check::kRegistry) {
         const auto expected =

@@ -15,7 +15,7 @@ namespace {
 using Json = nlohmann::ordered_json;
 using Path = Json::json_pointer;
 
-// Returns `value` rounded to fewer significant digits, coarsest first.
+// Returns `value` rounded to fewer significant digits, coarsest first: 200, 100, 130, 120 for 123.
 std::vector<std::int64_t> roundings(std::int64_t value) {
   std::vector<std::int64_t> rounded;
   for (std::int64_t unit = 10; unit <= std::abs(value); unit *= 10) {
@@ -47,17 +47,20 @@ void use_single_keys(Json& value) {
     step.update(value);
     value = std::move(step);
   }
+
   for (Json& child : value) use_single_keys(child);
 }
 
+// Edits the JSON form of a trial, so that the parser rejects each edit that makes it invalid.
 class Shrinker {
  public:
   Shrinker(const Subject& subject, const Example& example, const ShouldStop& should_stop)
       : subject_(subject), should_stop_(should_stop), violation_{example.invariant} {
-    violation_.limits.set();
+    violation_.limits.set();  // Any failed assumptions are acceptable at first.
     if (!accept(Json::parse(example.trial))) throw NotReproducible();
   }
 
+  // Repeats all simplifications until none succeeds.
   Shrunk run() {
     for (Json before; before != best_;) {
       before = best_;
@@ -65,35 +68,44 @@ class Shrinker {
       for (const auto& client : before["clients"].items()) remove_client(client.key());
       attempt(Path("/clients"), use_single_keys);
       simplify(Path("/clients"));
-      simplify(Path());
+      simplify(Path());  // The faults and the other keys.
     }
     return {best_.dump(), violation_, !stopped_, seed_};
   }
 
  private:
-  // Adopts `candidate` if it has the violation, under at least as many seeds as the best trial.
+  // Simulates one seed. Returns its violation if that is the same bug as the best trial has, or,
+  // for a design limit, if it needs no additional failed assumption.
+  std::optional<analysis::Violation> reproduce(const model::Scenario& scenario,
+                                               simulated::SimRun& run, std::uint64_t seed) const {
+    auto found = analysis::classify(scenario, run.history(), run.run(seed), violation_.invariant);
+    if (!found || (found->limits & ~violation_.limits).any()) return std::nullopt;
+    if (violation_.is_bug() && found->title != violation_.title) return std::nullopt;
+    return found;
+  }
+
+  // Makes `candidate` the best trial if it is valid and still has the violation.
   bool accept(Json candidate) {
     const auto scenario = subject_.parse(candidate.dump());
     if (!scenario) return false;
+
     simulated::SimRun run(*scenario);
-    const auto reproduce = [&](std::uint64_t with) -> std::optional<analysis::Violation> {
-      auto one = analysis::classify(*scenario, run.history(), run.run(with), violation_.invariant);
-      if (!one || (one->limits & ~violation_.limits).any()) return std::nullopt;
-      return violation_.is_bug() && one->group() != violation_.group() ? std::nullopt : one;
-    };
     std::uint64_t seed = seed_;
-    auto found = reproduce(seed);
+    auto found = reproduce(*scenario, run, seed);
     // Removing a client changes the random latencies of the others, so a race may need a new seed.
     if (!found && scenario->clients.size() < size_.second) {
-      for (seed = 0; !found && seed < kSeedsPerFinding && !should_stop_();) {
-        found = reproduce(++seed);
-      }
+      for (seed = 0; !found && seed < kSeedsPerFinding && !should_stop_();)
+        found = reproduce(*scenario, run, ++seed);
     }
     if (!found) return false;
+
+    // A violation that also occurs with other seeds is worth more than a rounder number, but less
+    // than the removal of a fault or a client.
     const bool robust = run.run(seed + 1)[found->invariant].state == check::State::violated &&
                         run.run(seed + 2)[found->invariant].state == check::State::violated;
     const auto size = std::pair(scenario->faults.size(), scenario->clients.size());
     if (robust_ && !robust && size == size_) return false;
+
     robust_ = robust;
     size_ = size;
     seed_ = seed;
@@ -110,12 +122,15 @@ class Shrinker {
     edit(candidate[path]);
     return candidate != best_ && accept(std::move(candidate));
   }
+
+  // Tries to remove the elements [begin, end) of the array at `path`.
   bool remove_range(const Path& path, std::size_t begin, std::size_t end) {
     return attempt(path, [&](Json& array) {
       for (std::size_t i = std::min(end, array.size()); i > begin; --i) array.erase(i - 1);
     });
   }
 
+  // Tries to remove all faults, then each half, each quarter, and so on down to single faults.
   void remove_faults() {
     for (std::size_t chunk = best_["faults"].size(); chunk > 0; chunk /= 2) {
       for (std::size_t i = 0; i < best_["faults"].size();) {
@@ -124,12 +139,15 @@ class Shrinker {
     }
   }
 
-  // Also moves the faults that the client triggers to the time at which they fired.
+  // Tries to remove a client. The faults that it triggered get the times at which they fired.
   void remove_client(const std::string& name) {
     attempt(Path(), [&](Json& trial) {
       const auto scenario = subject_.parse(trial.dump());
       trial["clients"].erase(name);
+
+      // If the parser derived a fault, the history numbers the faults differently from the text.
       if (!scenario || scenario->faults.size() != trial["faults"].size()) return;
+
       simulated::SimRun run(*scenario);
       run.run(seed_);
       for (const history::Event& event : run.history().events) {
@@ -148,10 +166,15 @@ class Shrinker {
   void remove_steps(const Path& path) {
     for (std::size_t i = best_[path].size(); i-- > 0;) {
       const Json steps = best_[path];
+
+      // Find the end of the step, or of the critical section that it starts.
       std::size_t end = i + 1;
       int depth = nesting_change(steps[i]);
       while (depth > 0 && end < steps.size()) depth += nesting_change(steps[end++]);
-      if (depth != 0 || remove_range(path, i, end) || !steps[i].contains("steps")) continue;
+      if (depth != 0) continue;  // A release, or an acquire that this list does not release.
+      if (remove_range(path, i, end) || !steps[i].contains("steps")) continue;
+
+      // The loop is needed, but one round may be enough. Replace it by its body.
       attempt(path, [&](Json& array) {
         const Json& body = steps[i]["steps"];
         array.insert(array.erase(array.begin() + static_cast<std::ptrdiff_t>(i)), body.begin(),
@@ -160,9 +183,12 @@ class Shrinker {
     }
   }
 
+  // Returns replacements for the value of `key`, simplest first: smaller counts, or rounder rates
+  // and durations.
   static std::vector<Json> simpler_values(const std::string& key, const Json& value) {
     std::vector<Json> values;
     if (value.is_number_integer() && is_one_of(key, {"repeat", "nth", "count"})) {
+      // For 8, try 4, 6 and 7.
       for (auto less = value.get<std::int64_t>() / 2; less > 0; less /= 2) {
         values.emplace_back(value.get<std::int64_t>() - less);
       }
@@ -178,10 +204,14 @@ class Shrinker {
     return values;
   }
 
+  // Tries to remove the steps and options below `path`, and to simplify the values that remain.
+  // Enters "clients" only if `path` names it.
   void simplify(const Path& path) {
     const bool has_steps = best_[path].is_array() &&
                            (path.back() == "steps" || path.parent_pointer() == Path("/clients"));
     if (has_steps) remove_steps(path);
+
+    // Iterate over a copy, because each successful attempt replaces best_.
     const Json parent = best_[path];
     for (const auto& item : parent.items()) {
       const std::string& key = item.key();
@@ -189,6 +219,7 @@ class Shrinker {
         if (key != "clients") simplify(path / key);
         continue;
       }
+
       const bool optional =
           is_one_of(key, {"abort_on_loss", "until", "on_failure", "ttl", "after", "nth", "count",
                           "thread", "power_loss", "restart_after", "direction", "mode", "reset",
@@ -206,7 +237,8 @@ class Shrinker {
   Json best_;
   std::pair<std::size_t, std::size_t> size_;  // The numbers of faults and clients in `best_`.
   std::uint64_t seed_ = kTrialSeed;
-  bool robust_ = false, stopped_ = false;
+  bool robust_ = false;  // `best_` also has the violation with the two seeds after `seed_`.
+  bool stopped_ = false;
 };
 
 }  // namespace

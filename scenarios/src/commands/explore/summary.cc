@@ -27,6 +27,7 @@ std::string row(std::string_view label, const std::string& text) {
   return lines;
 }
 
+// Returns one sentence for each outcome, such as "Prevented by: fencing, longer TTL."
 std::string fixes_text(const Finding& finding) {
   std::vector<std::string> sentences;
   const auto add = [&](FixOutcome outcome, const std::string& heading) {
@@ -38,6 +39,7 @@ std::string fixes_text(const Finding& finding) {
       sentences.push_back(fmt::format("{}: {}.", heading, fmt::join(names, ", ")));
     }
   };
+
   add(FixOutcome::prevents, "Prevented by");
   add(FixOutcome::moves_window, "Only moves the window");
   add(FixOutcome::blocks_lock, "Only blocks the lock");
@@ -46,6 +48,7 @@ std::string fixes_text(const Finding& finding) {
   return fmt::format("{}", fmt::join(sentences, " "));
 }
 
+// Returns the same HTML report that `holdfast run` writes for a violation.
 std::string finding_page(const Finding& finding) {
   report::ScenarioResult result;
   result.name = finding.name;
@@ -53,12 +56,14 @@ std::string finding_page(const Finding& finding) {
   result.met = true;
   result.description =
       finding.violation.is_bug() ? "An implementation bug" : finding.violation.limit_text();
+
   report::ViolationRun run = finding.run;
   run.explanation = finding.explanation;
   run.fixes = finding.fixes;
   return report::render_html(result, run, finding.text);
 }
 
+// Returns the finding's entry in index.html, which links to `page`.
 report::Html finding_row(const Finding& finding, const std::string& page) {
   const bool is_bug = finding.violation.is_bug();
   report::Html faults;
@@ -76,6 +81,7 @@ report::Html finding_row(const Finding& finding, const std::string& page) {
        {"fixes", fixes_text(finding)}});
 }
 
+// Describes a bug for a terminal: what it violates, what it needs, and how it unfolds.
 std::string render_bug(const Finding& bug) {
   const check::Invariant invariant = bug.violation.invariant;
   std::string text = fmt::format("\nBUG: {}\n", bug.violation.title);
@@ -85,6 +91,7 @@ std::string render_bug(const Finding& bug) {
                                    bug.faults.empty() ? "no fault"
                                                       : counted(bug.faults.size(), "fault") + ":"));
   for (const model::FaultSpec& fault : bug.faults) text += row("", fault.describe());
+
   for (const report::Cause& cause : bug.explanation.causes) {
     text += row(fmt::format("{:>12}", report::seconds(cause.at)), cause.text);
   }
@@ -108,7 +115,8 @@ std::string render_findings(const std::vector<Finding>& findings) {
     limits += row("", fixes_text(finding));
     if (!finding.live.empty()) limits += row("", "Real Redis: " + finding.live + ".");
   }
-  if (!limits.empty()) {
+
+  if (!limits.empty())
     text += "\nDesign limits, which a correct lock of this kind shares:\n" + limits;
   }
   if (!std::ranges::all_of(findings, &Finding::complete)) {
@@ -121,6 +129,7 @@ std::string render_coverage(const SearchResult& result, const SearchOptions& opt
   std::string text =
       fmt::format("\nCovered {} with {}, {} of them contended:\n", counted(result.runs, "run"),
                   counted(result.grants, "acquisition"), report::grouped(result.contended_grants));
+
   std::vector<std::string> kinds;
   std::uint64_t fired = 0;
   for (const auto& [kind, count] : result.faults) {
@@ -130,6 +139,7 @@ std::string render_coverage(const SearchResult& result, const SearchOptions& opt
   text += row(
       "faults",
       fired == 0 ? "none" : fmt::format("{} ({})", report::grouped(fired), fmt::join(kinds, ", ")));
+
   if (options.exhaustive) {
     const std::size_t depth = result.incomplete_depth;
     text += row("placements",
@@ -137,11 +147,13 @@ std::string render_coverage(const SearchResult& result, const SearchOptions& opt
                     ? "all with up to " + counted(options.filter.max_faults, "fault")
                     : "incomplete: only some with " + counted(depth, "fault") + ", all with fewer");
   }
+
+  // Name the invariants that the user could expect, but that no run checked.
   std::vector<std::string> missed;
   for (const check::InvariantInfo& invariant : check::kRegistry) {
-    const bool wanted = options.invariant ? options.invariant == invariant.id
-                                          : !invariant.needs(check::kDeclaration) &&
-                                                invariant.id != check::Invariant::library_crash;
+    const bool applies_to_all =
+        !invariant.needs(check::kDeclaration) && invariant.id != check::Invariant::library_crash;
+    const bool wanted = options.invariant ? options.invariant == invariant.id : applies_to_all;
     if (wanted && !result.checked.contains(std::string(invariant.name))) {
       missed.emplace_back(invariant.name);
     }
@@ -149,6 +161,7 @@ std::string render_coverage(const SearchResult& result, const SearchOptions& opt
   text += row("invariants",
               fmt::format("{} checked{}{}", result.checked.size(),
                           missed.empty() ? "" : "; not checked: ", fmt::join(missed, ", ")));
+
   if (result.unfinished == 0) return text;
   return text + row("unfinished", counted(result.unfinished, "run") + " (invalid or too long)");
 }
@@ -166,12 +179,13 @@ std::map<std::string, std::string> render_pages(const std::string& subject,
     rows += finding_row(finding, page);
     if (finding.violation.is_bug()) ++bugs;
   }
+
   const std::size_t limits = findings.size() - bugs;
   std::string headline = fmt::format("Found {} and {}", counted(bugs, "implementation bug"),
                                      counted(limits, "design limit"));
   if (findings.empty() && (result.grants == 0 || result.checked.empty())) {
     headline = "Nothing was tested";
-  }
+
   pages["index.html"] = report::html_page(subject + ": exploration", "explore.html",
                                           {{"name", subject},
                                            {"headline", headline},
