@@ -157,8 +157,10 @@ TEST_F(MultiKeyLock, HasOneFencingTokenPerKey) {
   EXPECT_EQ(all.fencing_token("a"), 1);
   EXPECT_EQ(all.fencing_token("b"), 2);
   EXPECT_EQ(all.fencing_token("c"), 0);
+  LockGuard guard(all, std::adopt_lock);
+  EXPECT_EQ(guard.fencing_token("b"), 2);
   EXPECT_EQ(all.fencing_token(), 1);
-  all.unlock();
+  guard.release();
   EXPECT_EQ(all.fencing_token("b"), 0);
 }
 

@@ -94,8 +94,9 @@ class Shrinker {
     auto found = reproduce(*scenario, run, seed);
     // Removing a client changes the random latencies of the others, so a race may need a new seed.
     if (!found && scenario->clients.size() < size_.second) {
-      for (seed = 0; !found && seed < kSeedsPerFinding && !should_stop_();)
+      for (seed = 0; !found && seed < kSeedsPerFinding && !should_stop_();) {
         found = reproduce(*scenario, run, ++seed);
+      }
     }
     if (!found) return false;
 
