@@ -119,12 +119,11 @@ std::string render_findings(const std::vector<Finding>& findings) {
   if (!limits.empty()) {
     text += "\nDesign limits, which a correct lock of this kind shares:\n" + limits;
   }
+  if (!std::ranges::all_of(findings, &Finding::complete)) {
+    text += "\nThe search ended before every finding was shrunk and its fixes were tested.\n";
+  }
+  return text;
 }
-if (!std::ranges::all_of(findings, &Finding::complete)) {
-  text += "\nThe search ended before every finding was shrunk and its fixes were tested.\n";
-}
-return text;
-}  // namespace holdfast::explore
 
 std::string render_coverage(const SearchResult& result, const SearchOptions& options) {
   std::string text =
@@ -186,17 +185,18 @@ std::map<std::string, std::string> render_pages(const std::string& subject,
                                      counted(limits, "design limit"));
   if (findings.empty() && (result.grants == 0 || result.checked.empty())) {
     headline = "Nothing was tested";
-
-    pages["index.html"] = report::html_page(subject + ": exploration", "explore.html",
-                                            {{"name", subject},
-                                             {"headline", headline},
-                                             {"bugs", report::grouped(bugs)},
-                                             {"limits", report::grouped(limits)},
-                                             {"runs", report::grouped(result.runs)},
-                                             {"grants", report::grouped(result.grants)},
-                                             {"findings", rows},
-                                             {"coverage", render_coverage(result, options)}});
-    return pages;
   }
+
+  pages["index.html"] = report::html_page(subject + ": exploration", "explore.html",
+                                          {{"name", subject},
+                                           {"headline", headline},
+                                           {"bugs", report::grouped(bugs)},
+                                           {"limits", report::grouped(limits)},
+                                           {"runs", report::grouped(result.runs)},
+                                           {"grants", report::grouped(result.grants)},
+                                           {"findings", rows},
+                                           {"coverage", render_coverage(result, options)}});
+  return pages;
+}
 
 }  // namespace holdfast::explore
