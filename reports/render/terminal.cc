@@ -56,8 +56,12 @@ std::string render_details(const Report& report, bool colour) {
         fmt::format("{} ({}): {}", scenario.name, world_text(scenario), scenario.description);
     out += painted(escape_terminal(title), scenario.met ? "1" : "1;31", colour) + "\n";
     out += "  expect: " + escape_terminal(scenario.expectation_text) + "\n";
-    std::istringstream verdict("result: " + full_verdict(scenario));  // May include a stack trace.
-    for (std::string line; std::getline(verdict, line);) out += "  " + escape_terminal(line) + "\n";
+    // The verdict may quote a stack trace or a script's error. Mark its further lines as quoted.
+    std::istringstream verdict(full_verdict(scenario));
+    const char* prefix = "  result: ";
+    for (std::string line; std::getline(verdict, line); prefix = "  | ") {
+      out += prefix + escape_terminal(line) + "\n";
+    }
     for (const ViolationRun& run : scenario.violations) {
       if (!run.html_path.empty()) out += "  report: " + escape_terminal(run.html_path) + "\n";
     }

@@ -106,6 +106,18 @@ TEST_F(HostileFile, FolderSearchFollowsNoLinkOutOfTheFolder) {
   expect_refused({"run", "suite"}, "links to a file outside its folder");
 }
 
+TEST_F(HostileFile, BaselineIsOnlyData) {
+  const Words explore{"explore", "s.json", "--budget=1runs", "--baseline=known"};
+  std::ofstream(victim_) << '"' << kSecret;
+  link("known/a.json", victim_);
+  expect_refused(explore, "--allow-exec");
+
+  fs::remove(sandbox_.work() / "known/a.json");
+  const std::string deep = std::string(200'000, '[') + std::string(200'000, ']');
+  sandbox_.write("known/a.json", R"({"expect":)" + deep + R"(,"name":"a"})");
+  expect_refused(explore, "is not a finding");
+}
+
 TEST_F(HostileFile, SentinelNameCannotBeAPath) {
   scenario_["servers"] = Json::parse(
       R"({ "n1": { "sentinels": ["../../s1", "s2", "s3"] }, "r1": { "replica_of": "n1" } })");

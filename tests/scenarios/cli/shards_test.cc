@@ -139,10 +139,12 @@ TEST_F(Shards, ForgedResultsAreRejected) {
   expect_rejected({"merge", "a"}, "damaged");
 
   ASSERT_EQ(run({"explore", "s.json", "--budget=2runs", "--shard=1/1", "--out=a"}).code, 0);
-  for (const int invariant : {0, 200}) {
+  const std::string deep = std::string(200'000, '[') + std::string(200'000, ']');
+  for (const auto& example :
+       std::vector<std::pair<std::string, int>>{{"{}", 0}, {"{}", 200}, {deep, 0}}) {
     forge([&](nlohmann::json& file) {
       file["result"][0]["examples"]["bug-x"] = {
-          {"trial", "{}"}, {"invariant", invariant}, {"rank", {0, 0, 0, 0, 0}}};
+          {"trial", example.first}, {"invariant", example.second}, {"rank", {0, 0, 0, 0, 0}}};
     });
     expect_rejected({"merge", "a"}, "damaged");
   }

@@ -17,8 +17,10 @@
 #include "scenarios/src/analysis/batch.h"
 #include "scenarios/src/analysis/fixes.h"
 #include "scenarios/src/model/catalogue_files.h"
+#include "scenarios/src/model/document.h"
 #include "scenarios/src/model/fault_kinds.h"
 #include "scenarios/src/model/file_text.h"
+#include "scenarios/src/model/trust.h"
 #include "scenarios/src/worlds/simulated/sim_run.h"
 
 namespace holdfast::explore {
@@ -194,20 +196,22 @@ std::vector<Finding> make_findings(const Subject& subject, const SearchResult& r
 std::string read_baseline(const std::string& folder, Baseline& baseline) {
   if (!std::filesystem::is_directory(folder)) return "expected a folder of findings";
   for (const std::string& file : model::catalogue_files(folder)) {
-    try {
-      const auto json = Json::parse(model::read_text_file(file).value_or(""), nullptr,
-                                    /*allow_exceptions=*/true, /*ignore_comments=*/true);
-      const std::string name = json.at("name");
+    model::Errors errors;
+    const auto text = model::read_included_file(file, folder, {}, errors);
+    if (!text) return errors.sorted().front().message;
+    const auto document = model::read_document(*text, file, errors);
+    const model::Value* const name = document ? document->find("name") : nullptr;
+    if (name == nullptr || name->text.empty())
+      return file + " is not a finding; repair or remove it";
 
-      // Accept each invariant that the file expects to be violated, always or sometimes.
-      const auto expect = json.value("expect", Json::object());
-      for (const check::InvariantInfo& invariant : check::kRegistry) {
-        const auto expected =
-            model::kExpectationNames.find(expect.value(std::string(invariant.name), ""));
-        if (expected && expected != model::Expectation::holds) baseline.emplace(name, invariant.id);
-      }
-    } catch (const Json::exception& error) {
-      return file + " is not a finding; repair or remove it: " + error.what();
+    // Accept each invariant that the file expects to be violated, always or sometimes.
+    const model::Value* const expect = document->find("expect");
+    for (const check::InvariantInfo& invariant : check::kRegistry) {
+      const model::Value* const word = expect != nullptr ? expect->find(invariant.name) : nullptr;
+      if (word == nullptr) continue;
+      const auto expected = model::kExpectationNames.find(word->text);
+      if (expected && expected != model::Expectation::holds)
+        baseline.emplace(name->text, invariant.id);
     }
   }
   return "";

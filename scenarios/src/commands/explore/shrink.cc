@@ -57,7 +57,10 @@ class Shrinker {
   Shrinker(const Subject& subject, const Example& example, const ShouldStop& should_stop)
       : subject_(subject), should_stop_(should_stop), violation_{example.invariant} {
     violation_.limits.set();  // Any failed assumptions are acceptable at first.
-    if (!accept(Json::parse(example.trial))) throw NotReproducible();
+    // A forged trial may nest deeply enough to overflow the stack. Only our parser limits the
+    // depth.
+    if (!subject.parse(example.trial) || !accept(Json::parse(example.trial)))
+      throw NotReproducible();
   }
 
   // Repeats all simplifications until none succeeds.
