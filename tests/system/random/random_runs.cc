@@ -14,7 +14,7 @@ namespace {
 using check::State;
 
 using analysis::FaultClass;
-using explore::kAll;
+using analysis::kAll;
 
 // The position of a run in the table of guarantees.
 struct Conditions {

@@ -16,7 +16,7 @@ using analysis::Deployment;
 using analysis::Guarantees;
 using analysis::kDeployments;
 using analysis::kGuaranteeTable;
-using explore::Row;
+using analysis::Row;
 
 struct Violation {
   std::uint64_t seed = 0;
