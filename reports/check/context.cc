@@ -128,7 +128,9 @@ std::string format_instant(history::Nanos at) {
 }
 
 std::string format_seconds(history::Nanos length) {
-  std::string digits = std::to_string((length + 999'999'999) / 1'000'000'000);
+  constexpr history::Nanos kSecond = 1'000'000'000;
+  // Rounds up without overflow, because a history file may contain any number.
+  std::string digits = std::to_string(length / kSecond + (length % kSecond > 0 ? 1 : 0));
   for (std::size_t at = digits.size(); at > 3;) digits.insert(at -= 3, ",");
   return digits + " s";
 }

@@ -124,15 +124,20 @@ Findings bad_awaits(const SourceFile& file) {
 }
 
 Findings nondeterminism(const SourceFile& file) {
-  static constexpr std::array<std::string_view, 9> kExemptFolders{"lockcore/src/io/",
-                                                                  "scenarios/src/worlds/live/",
-                                                                  "scenarios/src/worlds/serve/",
-                                                                  "scenarios/src/clients/external/",
-                                                                  "scenarios/src/util/",
-                                                                  "scenarios/src/analysis/live/",
-                                                                  "scenarios/src/commands/explore/",
-                                                                  "scenarios/src/cli/",
-                                                                  "tests/"};
+  // The three files of analysis/ divide whole runs among threads, and time them for the report.
+  static constexpr std::array<std::string_view, 12> kExemptPaths{
+      "lockcore/src/io/",
+      "scenarios/src/worlds/live/",
+      "scenarios/src/worlds/serve/",
+      "scenarios/src/clients/external/",
+      "scenarios/src/util/",
+      "scenarios/src/analysis/live/",
+      "scenarios/src/analysis/batch.cc",
+      "scenarios/src/analysis/batch_runner.cc",
+      "scenarios/src/analysis/scenario_result.cc",
+      "scenarios/src/commands/explore/",
+      "scenarios/src/cli/",
+      "tests/"};
   static const std::regex tokens(
       R"(\b(system_clock|steady_clock|high_resolution_clock)\s*::\s*now|\brandom_device\b)"
       R"(|\bmt19937|\bstd::(uniform_|normal_|exponential_)\w+|\bclock_gettime\b|\bgettimeofday\b)"
@@ -147,7 +152,7 @@ Findings nondeterminism(const SourceFile& file) {
                        [line](auto hint) { return line.find(hint) != line.npos; });
   };
   Findings findings;
-  if (std::any_of(kExemptFolders.begin(), kExemptFolders.end(),
+  if (std::any_of(kExemptPaths.begin(), kExemptPaths.end(),
                   [&](auto folder) { return under(file, folder); })) {
     return findings;
   }

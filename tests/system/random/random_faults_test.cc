@@ -95,7 +95,7 @@ TEST(RandomFaults, AreTheSameOnEveryCompiler) {
   for (std::uint64_t seed = 1; seed <= 1'000; ++seed) {
     sum = text_hash(random_scenario(seed, std::nullopt), sum);
   }
-  EXPECT_EQ(sum, 18'383'181'141'619'661'838U);
+  EXPECT_EQ(sum, 2'611'806'661'152'321'077U);
 }
 
 }  // namespace

@@ -125,7 +125,8 @@ TEST(TrialText, KeepsEveryOption) {
                { "acquire_all": ["y", "x"], "on_failure": "stop" },
                { "work": { "exponential": "1s" } }, { "release_all": ["x", "y"] } ] } ] } },
     "faults": [
-      { "crash": "each w", "restart_after": { "uniform": ["1s", "2s"] }, "at": "0s", "every": "9s" },
+      { "crash": "each w", "restart_after": { "uniform": ["1s", "2s"] },
+        "at": "0s", "every": "9s" },
       { "delay": ["each w", "n1"], "by": "1s", "for": "1s", "at": "1s", "every": "9s" },
       { "clock": "n1", "slew": "-7ns", "rate_ppm": 999999, "at": "1s" },
       { "promote": "n1r", "old_master_returns_after": "1s", "at": "2s" },

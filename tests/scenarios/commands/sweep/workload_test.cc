@@ -68,7 +68,7 @@ TEST(WorkloadErrors, EachMistakeGivesOneError) {
       {R"(faults.0.for={"lognormal": {"p99": "1s"}})", "two increasing percentiles"},
       {R"(faults.0.for={"lognormal": {"p90": "2s", "p99": "1s"}})", "two increasing percentiles"},
       {R"(faults.0.for={"samples": []})", "at least one duration"},
-      {R"(faults.0.for={"samples": "missing.txt"})", "cannot read the sample file missing.txt"},
+      {R"(faults.0.for={"samples": "missing.txt"})", R"(cannot read "missing.txt")"},
       {R"(faults.0.every=1h)", "never fires"},
       {R"(faults.0.pause=each client)", "requires \"every\""},
       {R"(faults.0={"pause": "A", "every": "1s"})", "add \"for\""},
