@@ -237,10 +237,10 @@ TEST(ExitCode, IsThreeImmediatelyIfOutputIsNotWritable) {
     EXPECT_EQ(outcome.out, "");
   };
   refused({"--out", "taken"}, "cannot create the folder taken: Not a directory");
-  refused({"--out", "/proc/x"}, "folder /proc/x: No such file");
+  refused({"--out", "/proc/x"}, "cannot create the folder /proc/x: No such file or directory");
   refused({"--out", "folder", "--junit", "missing/junit.xml"},
           "cannot write missing/junit.xml: No such file or directory");
-  refused({"--out", "folder", "--json", "folder"}, "write folder: Is a directory");
+  refused({"--out", "folder", "--json", "folder"}, "cannot write folder: Is a directory");
   EXPECT_EQ(sandbox.files(), files);
   EXPECT_TRUE(fs::is_empty(sandbox.work() / "folder"));
   EXPECT_EQ(contents(sandbox.work() / "taken"), "a file in place of the folder");

@@ -38,8 +38,9 @@ TEST(EncodedLocks, AreCheckedAndRemovedOnAnExistingServer) {
   server->call({"CONFIG", "SET", "notify-keyspace-events", "KA"});
   const Encoding encoding{kDataTypes[1], "$key", "'app:' .. KEYS[1]", "ARGV[1]", 2};
   sandbox.write("leak.json", encoded_lock(kLockCases[2], encoding).dump());
-  const Outcome outcome = run_program(sandbox, {"run", "leak.json", "--world", "live", "--redis",
-                                                "127.0.0.1:" + std::to_string(server->port())});
+  const Outcome outcome =
+      run_program(sandbox, {"run", "leak.json", "--allow-exec", "--world", "live", "--redis",
+                            "127.0.0.1:" + std::to_string(server->port())});
   EXPECT_EQ(outcome.code, 0) << outcome.out << outcome.err;
   EXPECT_EQ(server->info("keyspace", "db2"), "");
 }

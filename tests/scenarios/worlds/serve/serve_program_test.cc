@@ -1,10 +1,12 @@
 // Tests `holdfast serve` and `holdfast fault` as separate processes, with redis-cli as the client.
 #include <gtest/gtest.h>
+#include <sys/resource.h>
 #include <sys/socket.h>
 #include <sys/un.h>
 
 #include <array>
 #include <chrono>
+#include <csignal>
 #include <cstdio>
 #include <cstdlib>
 #include <memory>
@@ -116,11 +118,26 @@ TEST_F(ServeProgram, ExitsWithZeroWithoutOverlaps) {
   EXPECT_NE(outcome.out.find("0 possible overlaps"), std::string::npos) << outcome.out;
 }
 
-TEST_F(ServeProgram, FailsIfTheRecordCannotBeWritten) {
+TEST_F(ServeProgram, RecordReplacesASymbolicLink) {
   std::filesystem::create_directories(place_.work() / "record");
   std::filesystem::create_symlink("/dev/full", place_.work() / "record" / "traffic.jsonl");
   serve({catalogue("gc-pause"), "--out", "record"});
-  EXPECT_EQ(redis_cli("ping"), "PONG\n");
+  EXPECT_EQ(interrupt().code, 0);
+  EXPECT_FALSE(std::filesystem::is_symlink(place_.work() / "record" / "traffic.jsonl"));
+}
+
+TEST_F(ServeProgram, FailsIfTheRecordCannotBeWritten) {
+  // The program inherits a limit on the size of its files, and ignores the signal for exceeding it.
+  rlimit usual{};
+  getrlimit(RLIMIT_FSIZE, &usual);
+  const rlimit small{50'000, usual.rlim_max};
+  const auto handler = std::signal(SIGXFSZ, SIG_IGN);
+  setrlimit(RLIMIT_FSIZE, &small);
+  serve({catalogue("gc-pause"), "--out", "record"});
+  setrlimit(RLIMIT_FSIZE, &usual);
+  std::signal(SIGXFSZ, handler);
+
+  EXPECT_EQ(redis_cli("exists " + std::string(60'000, 'k')), "0\n");
   const Outcome outcome = interrupt();
   EXPECT_EQ(outcome.code, 3) << outcome.err;
   EXPECT_NE(outcome.out.find("the record is incomplete"), std::string::npos) << outcome.out;
