@@ -63,7 +63,7 @@ class SentinelTopology final : public Topology {
       servers_.push_back({spec.name, std::make_unique<live::RedisProcess>(binary, options)});
     }
     servers_[0].process->wait_for_replicas(2, 10s);
-    sentinels_ = std::make_unique<live::Sentinels>(scenario_, mesh_, binary, setup.folder);
+    sentinels_ = std::make_unique<live::Sentinels>(scenario_, mesh_, binary, setup.folder, "");
     master_ = scenario_.servers[0].name;
     for (const auto& name : scenario_.sentinels) views_.emplace_back(name, master_);
     schedule_fault();
