@@ -24,5 +24,15 @@ TEST(LibraryWatchdog, ExpiryIsAttributedToWhatStoppedTheRenewals) {
             report::Mechanism::expired_during_pause);
 }
 
+TEST(DriverHistory, EndsWithTheRunWhileRepliesAreBeingDropped) {
+  const auto scenario = std::get<model::Scenario>(model::parse_text(R"({
+      "holdfast": 1, "name": "s", "description": "d", "servers": { "n1": {} }, "until": "3s",
+      "lock": { "driver": "redis-py", "ttl": "2s" },
+      "clients": { "A": [ { "acquire": "job" }, { "work": "2500ms" }, { "release": "job" } ] },
+      "faults": [ { "drop_reply": ["A", "n1"], "at": "2400ms" } ] })",
+                                                                    "s.json"));
+  EXPECT_EQ(record_violation(scenario, 1, "").history.events.back().kind, history::Kind::run_ended);
+}
+
 }  // namespace
 }  // namespace holdfast::analysis

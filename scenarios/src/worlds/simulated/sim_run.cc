@@ -314,7 +314,11 @@ struct SimRun::Impl final : sim::ProcessHooks, faults::FaultHost {
     history.fingerprint = world.kernel().fingerprint();
     history.kernel_events = world.kernel().events();
 
-    if (!history.setup.drivers.empty()) world.end_processes();  // Frees the drivers for other runs.
+    // Free the drivers for other runs. Closing their connections can end a drop_reply fault, but
+    // run_ended must stay the last event.
+    const std::size_t recorded = history.events.size();
+    if (!history.setup.drivers.empty()) world.end_processes();
+    history.events.resize(recorded);
     if (drivers.failure) std::rethrow_exception(std::exchange(drivers.failure, nullptr));
     return checker.check(history, unmet_requires());
   }
