@@ -31,8 +31,9 @@ int write_new_file(const fs::path& path, std::string_view text) {
 std::optional<std::string> check_no_links(const fs::path& out, const fs::path& below) {
   fs::path path = out;
   for (const fs::path& part : below) {
+    path /= part;
     std::error_code missing;
-    if (fs::is_symlink(path /= part, missing)) {
+    if (fs::is_symlink(path, missing)) {
       return path.string() + " is a symbolic link; remove it or choose another --out";
     }
   }
