@@ -201,8 +201,9 @@ std::string read_baseline(const std::string& folder, Baseline& baseline) {
     if (!text) return errors.sorted().front().message;
     const auto document = model::read_document(*text, file, errors);
     const model::Value* const name = document ? document->find("name") : nullptr;
-    if (name == nullptr || name->text.empty())
+    if (name == nullptr || name->text.empty()) {
       return file + " is not a finding; repair or remove it";
+    }
 
     // Accept each invariant that the file expects to be violated, always or sometimes.
     const model::Value* const expect = document->find("expect");
@@ -210,8 +211,9 @@ std::string read_baseline(const std::string& folder, Baseline& baseline) {
       const model::Value* const word = expect != nullptr ? expect->find(invariant.name) : nullptr;
       if (word == nullptr) continue;
       const auto expected = model::kExpectationNames.find(word->text);
-      if (expected && expected != model::Expectation::holds)
+      if (expected && expected != model::Expectation::holds) {
         baseline.emplace(name->text, invariant.id);
+      }
     }
   }
   return "";

@@ -59,8 +59,9 @@ class Shrinker {
     violation_.limits.set();  // Any failed assumptions are acceptable at first.
     // A forged trial may nest deeply enough to overflow the stack. Only our parser limits the
     // depth.
-    if (!subject.parse(example.trial) || !accept(Json::parse(example.trial)))
+    if (!subject.parse(example.trial) || !accept(Json::parse(example.trial))) {
       throw NotReproducible();
+    }
   }
 
   // Repeats all simplifications until none succeeds.
