@@ -111,6 +111,7 @@ struct ScenarioResult {
   std::string expectation_text;       // For example, "stale-write violated".
   std::string verdict_text;           // For example, "violated in 1,000 of 1,000".
   bool met = false;
+  bool starved = false;  // No run had a violation, but a client starved in one.
   // True if a signal ended the scenario early. It then counts as neither passed nor failed.
   bool interrupted = false;
   std::string not_met_reason = {};

@@ -141,10 +141,13 @@ target_link_libraries(holdfast_fingerprints PRIVATE holdfast_warnings holdfast_a
 target_compile_definitions(holdfast_fingerprints PRIVATE HOLDFAST_SOURCE_DIR="${PROJECT_SOURCE_DIR}")
 
 # Real lock libraries.
-holdfast_tests(drivers drivers holdfast_explore)
+holdfast_tests(drivers drivers holdfast_random_runs)
 foreach(world sim live)
   holdfast_command_test("libraries: every ${world} scenario meets its expectations" drivers
     holdfast run scenarios/comparisons/libraries --world ${world} --out ${CMAKE_CURRENT_BINARY_DIR}/libraries-${world})
+  holdfast_command_test("regressions: every ${world} scenario with a driver meets its expectations" drivers
+    holdfast run tests/drivers/regressions --allow-exec --world ${world}
+      --out ${CMAKE_CURRENT_BINARY_DIR}/driver-regressions-${world})
 endforeach()
 holdfast_command_test("libraries: the documented matrix is current" drivers
   bash scenarios/comparisons/update_docs.sh $<TARGET_FILE:holdfast> --check)

@@ -83,6 +83,8 @@ struct CheckResult {
     history::ResourceId lock = 0;
   };
   std::vector<Unserved> unserved = {};
+  // The clients that waited for over 2.5 TTLs in vain, whether or not the lock is to blame. Sorted.
+  std::vector<history::ActorId> starved = {};
 
   const Finding& operator[](Invariant invariant) const {
     return findings[static_cast<std::size_t>(invariant)];

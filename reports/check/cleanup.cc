@@ -27,11 +27,10 @@ void Cleanup::build() {
     const Event& event = context_.event(i);
     if (event.kind != Kind::command_executed) continue;
 
-    // Identify the command's grant by its id, or else by its token, or else as the client's latest
-    // acquire call.
+    // Identify the command's grant by its token, or else as the client's latest acquire call.
     const LockIndex lock = timeline.lock_of(event.resource);
-    GrantIndex index = timeline.find(event.actor, event.grant);
-    if (index == 0) index = timeline.owner_of(event.token);
+    GrantIndex index = timeline.owner_of(event.token);
+    if (index == 0) index = timeline.find(event.actor, event.grant);
     if (index == 0) index = timeline.latest_before(event.actor, lock, i);
     const Grant& grant = context_.grant(index);
     if (grant.actor == event.actor && grant.lock == lock) {

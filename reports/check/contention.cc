@@ -15,6 +15,13 @@ Interval active_interval(const Timeline& timeline, const Grant& grant) {
   return {grant.called.at, until()};
 }
 
+bool has_starved(const Timeline& timeline, const Grant& grant) {
+  const bool was_stopped = grant.acquire_outcome == history::AcquireOutcome::cancelled ||
+                           (!grant.returned.happened() && grant.crashed.happened());
+  const Nanos waited = grant.time_of(grant.returned, timeline.end) - grant.called.at;
+  return !grant.acquired && !was_stopped && grant.lease > 0 && waited > longest_stall(*grant.setup);
+}
+
 // Counts the successful acquires, and those that overlapped with another client's use of the lock.
 void count_grants(CheckContext& context) {
   const Timeline& timeline = context.timeline;
@@ -41,6 +48,8 @@ void count_grants(CheckContext& context) {
 // Lists each pair of a client and a lock for which no acquire call succeeded.
 void find_unserved(CheckContext& context) {
   context.result.unserved.clear();
+  std::vector<ActorId>& starved = context.result.starved;
+  starved.clear();
 
   // The calls of one pair are adjacent. Decide at the last of them.
   const auto& calls = context.timeline.calls;
@@ -48,6 +57,9 @@ void find_unserved(CheckContext& context) {
   for (std::size_t i = 0; i < calls.size(); ++i) {
     const Grant& grant = context.grant(calls[i]);
     const Grant& next = context.grant(i + 1 < calls.size() ? calls[i + 1] : 0);
+    const bool is_listed = !starved.empty() && starved.back() == grant.actor;
+    if (!is_listed && has_starved(context.timeline, grant)) starved.push_back(grant.actor);
+
     served = served || grant.acquired;
     if (next.actor == grant.actor && next.lock == grant.lock) continue;
     if (!served) {

@@ -27,9 +27,6 @@ void CheckContext::run(const InvariantInfo& invariant) {
     skip();
   } else if (setup.world == history::World::serve && invariant.id != Invariant::lease_exclusion) {
     finish("the clients were not observed");
-  } else if (invariant.needs(kRequests) &&
-             !setup.all_claim(&history::LockClaims::records_requests)) {
-    finish("a driver does not report its library's attempts and renewals");
   } else if (invariant.needs(kServerKeys) && !setup.evidence.server_keys) {
     finish(setup.evidence.key_gap);
   } else if (invariant.needs(kLeaseEvents) && !setup.evidence.handle) {
@@ -112,6 +109,41 @@ void CheckContext::skip() {
   Finding& finding = result[current_->id];
   finish("not declared");
   finding.applies = finding.state == State::violated;
+}
+
+const Calm& CheckContext::calm() {
+  if (!calm_) calm_.emplace(history);
+  return *calm_;
+}
+
+Nanos CheckContext::held_until(const Grant& asking, Nanos at) {
+  if (!holds_) {
+    holds_.emplace();
+    for (const GrantIndex index : timeline.acquired) {
+      const Grant& holder = grant(index);
+      const Nanos end =
+          std::max(holder.time_of(holder.release_called, timeline.end), holder.section.end);
+      holds_->add(group_of(holder.lock), {holder.returned.at, end});
+    }
+    holds_->build();
+  }
+  return holds_->latest_end(group_of(asking.lock), at);
+}
+
+bool CheckContext::is_in_use(ActorId client, LockIndex index, Nanos at, Nanos grace) {
+  const auto key = [this](ActorId actor, LockIndex of) {
+    return OverlapIndex::key_of(history.setup.process_of(actor), of);
+  };
+  if (!uses_) {
+    uses_.emplace();
+    for (const GrantIndex call : timeline.calls) {
+      const Grant& user = grant(call);
+      uses_->add(key(user.actor, user.lock),
+                 {user.called.at, user.time_of(user.finished(), timeline.end)});
+    }
+    uses_->build();
+  }
+  return uses_->latest_end(key(client, index), at + 1) >= at - grace;
 }
 
 void add_event(Witness& witness, EventIndex event) {

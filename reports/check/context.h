@@ -2,10 +2,12 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
 
+#include "reports/check/calm.h"
 #include "reports/check/checker.h"
 #include "reports/check/reachability.h"
 #include "reports/check/timeline.h"
@@ -15,7 +17,7 @@ namespace holdfast::check {
 // Scratch memory that is reused between checks and runs. Reset a member before using it.
 struct Workspace {
   std::vector<GrantIndex> active;
-  std::vector<KeySpanIndex> cells;  // The key that is currently visible in each cell.
+  CellKeys cells;
   std::vector<std::uint32_t> counts;
   std::vector<Moment> moments;
   std::vector<std::uint8_t> flags;
@@ -55,6 +57,7 @@ class CheckContext {
   bool has_enough_witnesses() const {
     return result[current_->id].witnesses.size() >= kMaxWitnesses;
   }
+  bool has_violation() const { return !result[current_->id].witnesses.empty(); }
   // Ends the check. Without a violation, the invariant held if `reason` is empty. Otherwise it
   // counts as not checked for that reason.
   void finish(std::string_view reason);
@@ -65,6 +68,19 @@ class CheckContext {
   const history::LockSetup& lock(LockIndex index) const { return history.setup.locks[index]; }
   const Grant& grant(GrantIndex index) const { return timeline.grants[index]; }
 
+  // These build their index on first use, because most runs need none.
+  const Calm& calm();
+  // Returns the latest end of the holds on the grant's lock that began before `at`, or INT64_MIN. A
+  // hold lasts from an acquire to the call of its release. The locks of a group count as one.
+  Nanos held_until(const Grant& grant, Nanos at);
+  // Returns true if the client's process had a call in progress or a lease on the lock at `at`, or
+  // less than `grace` before it.
+  bool is_in_use(ActorId client, LockIndex lock, Nanos at, Nanos grace);
+  // Returns a key for an OverlapIndex that the locks of a group share.
+  std::uint32_t group_of(LockIndex index) const {
+    return lock(index).group != 0 ? lock(index).group : lock(index).resource;
+  }
+
   const history::History& history;
   const Timeline& timeline;
   CheckResult& result;
@@ -73,6 +89,8 @@ class CheckContext {
  private:
   void keep_earliest(std::vector<Witness>& witnesses);
 
+  std::optional<Calm> calm_;
+  std::optional<OverlapIndex> holds_, uses_;
   const InvariantInfo* current_ = nullptr;
   std::vector<Witness>& spare_;     // Witnesses of earlier runs, kept to reuse their memory.
   std::vector<GrantId> violators_;  // The first grant of each completed witness.

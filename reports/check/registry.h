@@ -62,7 +62,6 @@ enum Requirement : std::uint8_t {
   kLeaseEvents = 2,
   kAccessLog = 4,
   kDeclaration = 8,  // A guarded resource must list the invariant in `checked_by`.
-  kRequests = 16,    // Every client records its attempts and renewals, which a driver does not.
 };
 
 struct InvariantInfo {
@@ -106,11 +105,11 @@ inline constexpr auto kRegistry = std::to_array<InvariantInfo>({
      "the lock library never ends the application with an uncaught error"},
     {Invariant::loss_notification, "loss-notification", check_loss_notification, kClientEvents,
      "when a lease ends, the client is notified and held() returns false"},
-    {Invariant::zombie_renewal, "zombie-renewal", check_zombie_renewal, kRequests,
+    {Invariant::zombie_renewal, "zombie-renewal", check_zombie_renewal, kClientEvents,
      "a lease is not renewed after a release, a loss notification or a crash"},
     {Invariant::leak, "leak", check_leak, kServerKeys,
      "a release or failed acquire leaves no key behind, and no key is set to outlast its lease"},
-    {Invariant::progress, "progress", check_progress, kServerKeys | kRequests,
+    {Invariant::progress, "progress", check_progress, kClientEvents,
      "while the lock is free and reachable, some waiter acquires it within a time bound"},
     {Invariant::bounded_calls, "bounded-calls", check_bounded_calls, kClientEvents,
      "every acquire and release returns within its time bound"},

@@ -10,6 +10,7 @@
 #include <cstdint>
 #include <map>
 #include <optional>
+#include <ranges>
 #include <span>
 #include <tuple>
 #include <vector>
@@ -76,8 +77,10 @@ struct Grant {
   GrantIndex previous_of_actor = 0;           // The same client's previous acquire call.
   TokenId token = 0;                          // The token of the successful attempt.
   bool acquired = false;
-  bool records_requests = true;  // This and `belief` are from the client's history::LockClaims.
+  bool reads = false;            // It asks for a read lock.
+  bool records_requests = true;  // These three are from the client's history::LockClaims.
   history::Belief belief = history::Belief::handle;
+  history::Waiting waiting = history::Waiting::limited;
   bool window_known = false;  // The history records when the validity window ends.
   bool section_open = false, window_open = false, window_ended = false;
   std::optional<history::AcquireOutcome> acquire_outcome;  // Empty until the call returns.
@@ -87,6 +90,7 @@ struct Grant {
   // The end of the validity window as the client computed it after the acquire, and after the last
   // renewal that left some time, or -1. Only explanations use these.
   Nanos acquired_until = -1, renewed_until = -1;
+  Nanos wait = 0;  // How long the caller was willing to wait for the lock.
   Nanos acquire_bound = 0, release_bound = 0;
   Nanos lease = 0;             // The declared TTL.
   KeySpanIndex last_key = 0;   // The grant's key that disappeared last.
@@ -97,9 +101,20 @@ struct Grant {
   Moment release_called, release_sent, release_returned;
   Moment renewed;        // The last successful renewal.
   Moment lost, crashed;  // The first loss notification, and the client's crash.
+  Moment denied;         // The first false result of held().
   Interval section, window;
   EventIndex section_end = kNoEvent, window_end = kNoEvent;  // kNoEvent if the run ended first.
 
+  // Returns true for the lock core, whose attempts and leases allow stricter checks.
+  bool tracks_lease() const { return belief == history::Belief::handle; }
+  // Returns when `moment` happened or, failing that, when the client crashed, or else `never`.
+  Nanos time_of(const Moment& moment, Nanos never) const {
+    if (moment.happened()) return moment.at;
+    return crashed.happened() ? crashed.at : never;
+  }
+  // Returns the event after which the client has no more use for its keys: the failure of the
+  // acquire, or the return of the release.
+  const Moment& finished() const { return acquired ? release_returned : returned; }
   // Returns when the acquire or the last renewal succeeded.
   Nanos confirmed_at() const { return std::max(returned.at, renewed.at); }
   // Returns a number that identifies the client and its incarnation.
@@ -107,10 +122,15 @@ struct Grant {
   bool same_owner(const Grant& other) const { return owner() == other.owner(); }
 };
 
-// Where a lock key is stored, and whose it is.
-struct KeyIdentity {
+// Where a lock key is stored.
+struct KeyPlace {
   LockIndex lock = kNoLock;
   NodeId node = 0;
+  std::uint8_t entry = 0;  // See Event::entry().
+};
+
+// Adds whose key it is.
+struct KeyIdentity : KeyPlace {
   TokenId token = 0;
   ActorId setter = 0;    // The client that set the key, even if this is a replica's copy, or 0.
   GrantIndex grant = 0;  // The grant that owns the token, or 0 if unknown.
@@ -137,13 +157,36 @@ struct KeySpan : KeyIdentity {
 
 inline constexpr Nanos kUnknownDeadline = -2;
 
-// A change of the key that clients see in one cell (see Timeline::first_cell). `span` is 0 if
+// A change of a key that clients see in one cell (see Timeline::first_cell). `span` is 0 if
 // the key is now absent.
 struct CellChange {
   Nanos at = 0;
   EventIndex event = kNoEvent;
   std::uint32_t cell = 0;
   KeySpanIndex span = 0;
+  std::uint8_t entry = 0;
+};
+
+// The keys that clients see in each cell, as of the changes applied so far.
+class CellKeys {
+ public:
+  void reset(std::size_t cells) { reset_lists(cells_, cells); }
+  void apply(const CellChange& change) {
+    std::vector<KeySpanIndex>& spans = cells_[change.cell];
+    if (spans.size() <= change.entry) spans.resize(change.entry + 1U);
+    spans[change.entry] = change.span;
+  }
+  auto in(std::uint32_t cell) const {
+    return cells_[cell] | std::views::filter([](KeySpanIndex span) { return span != 0; });
+  }
+  // Returns the cell's first key, or 0. The lock core never has more than one.
+  KeySpanIndex first_in(std::uint32_t cell) const {
+    for (const KeySpanIndex span : in(cell)) return span;
+    return 0;
+  }
+
+ private:
+  std::vector<std::vector<KeySpanIndex>> cells_;  // Indexed by cell and entry.
 };
 
 // A client command that overwrote, deleted or changed the TTL of an unexpired key.
@@ -216,7 +259,25 @@ class Timeline {
   bool backs(const KeySpan& span, GrantIndex grant) const {
     if (span.grant != 0 && grants[span.grant].outer == grant) return true;
     return span.token == grants[grant].token &&
-           (span.setter == 0 || span.setter == grants[grant].actor);
+           (span.setter == 0 || same_process(span.setter, grants[grant].actor));
+  }
+  // Returns the number of the lock's cells with a key that backs the grant and passes `counts`.
+  std::uint32_t votes(const CellKeys& visible, GrantIndex grant, const auto& counts) const {
+    const auto is_vote = [&](KeySpanIndex span) {
+      return backs(key_spans[span], grant) && counts(key_spans[span]);
+    };
+    std::uint32_t count = 0;
+    for (std::uint32_t i = 0; i < grants[grant].setup->nodes.size(); ++i) {
+      count +=
+          std::ranges::any_of(visible.in(first_cell(grants[grant].lock) + i), is_vote) ? 1U : 0U;
+    }
+    return count;
+  }
+  std::uint32_t votes(const CellKeys& visible, GrantIndex grant) const {
+    return votes(visible, grant, [](const KeySpan&) { return true; });
+  }
+  bool same_process(ActorId a, ActorId b) const {
+    return history_->setup.process_of(a) == history_->setup.process_of(b);
   }
   // Returns the grant that used this token, or 0 if none or several did.
   GrantIndex owner_of(TokenId token) const {

@@ -84,7 +84,8 @@ void TimelineBuilder::prepare_locks() {
   locks_ = history_->setup.locks.size();
   HOLDFAST_CHECK(locks_ < kNoLock);
   reset_lists(of_lock, locks_);
-  key_states_.assign(nodes_ * locks_, KeyState());
+  reset_lists(key_states_, nodes_ * locks_);
+  last_entry_.assign(locks_, 0);
   lock_of_.assign(history_->resources.size(), kNoLock);
 
   for (LockIndex lock = 0; lock < static_cast<LockIndex>(locks_); ++lock) {
@@ -253,6 +254,7 @@ GrantIndex TimelineBuilder::grant_for(const Event& event) {
   grant.records_requests = claims.records_requests;
   const Belief belief = claims.belief;
   grant.belief = belief;
+  grant.waiting = claims.waiting;
   grant.window_known =
       belief == Belief::handle ? history_->setup.evidence.handle : belief != Belief::not_checked;
 
@@ -274,6 +276,8 @@ void TimelineBuilder::on_acquire(const Event& event, Moment now, Grant& grant) {
   if (event.is(Kind::acquire_called)) {
     grant.called = now;
     grant.acquire_bound = event.call_bound();
+    grant.wait = event.wait();
+    grant.reads = event.reads();
     // The limit keeps sums of times from overflowing.
     if (event.ttl_override() > 0) grant.lease = std::min(event.ttl_override(), INT64_MAX / 4);
   } else if (event.is(Kind::attempt_sent)) {
@@ -348,6 +352,7 @@ void TimelineBuilder::on_lease(const Event& event, Moment now, Grant& grant) {
   if (event.is(Kind::loss_notified, Kind::valid_until_reached)) end_window(grant, now);
   // A false result of held() ends the window at the start of the call.
   if (event.is(Kind::held_returned) && !event.held()) {
+    if (!grant.denied.happened()) grant.denied = now;
     end_window(grant, {std::min(event.called_at(), now.at), now.event});
   }
 }
@@ -374,10 +379,11 @@ void TimelineBuilder::on_release(const Event& event, Moment now, Grant& grant) {
 void TimelineBuilder::on_key(const Event& event, Moment now) {
   const LockIndex lock = lock_of(event.resource);
   if (lock == kNoLock || event.node == 0) return;
-  KeyState& state = state_of(event.node, lock);
+  const KeyPlace place{lock, event.node, event.entry()};
+  last_entry_[lock] = std::max(last_entry_[lock], place.entry);
+  KeyState& state = state_of(place);
 
-  const bool is_command = event.is(Kind::key_set, Kind::key_deleted, Kind::key_ttl_changed);
-  if (is_command && state.span != 0 && actors_[event.actor].client) {
+  if (event.is_command() && state.span != 0 && actors_[event.actor].client) {
     const auto next = static_cast<KeySpanIndex>(key_spans.size());  // Opened below.
     key_writes.push_back({now.event, state.span, event.is(Kind::key_deleted) ? 0 : next});
   }
@@ -385,16 +391,33 @@ void TimelineBuilder::on_key(const Event& event, Moment now) {
   const bool lost_in_crash =
       event.is(Kind::key_dropped) && event.drop_cause() == history::DropCause::restart;
   if (event.is(Kind::key_set, Kind::key_revived)) {
-    on_key_set(event, now, lock);
+    on_key_set(event, now, place);
   } else if (event.is(Kind::key_ttl_changed)) {
-    replace_deadline(event.node, lock, event.deadline(), now);
+    replace_deadline(place, event.deadline(), now);
   } else if (lost_in_crash && down_[event.node] != 0) {
     state.lost_at_restart = true;  // The span lasts until the node has restarted.
   } else {
-    close(event.node, lock, now);
+    close(place, now);
   }
 
   update_stored_key(event, now, state);
+}
+
+TimelineBuilder::KeyState& TimelineBuilder::state_of(KeyPlace place) {
+  std::vector<KeyState>& states = key_states_[place.node * locks_ + place.lock];
+  if (states.size() <= place.entry) states.resize(place.entry + 1U);
+  return states[place.entry];
+}
+
+// Returns every place on the node at which some node has had a key, or may have its first.
+std::vector<KeyPlace> TimelineBuilder::places_on(NodeId node) const {
+  std::vector<KeyPlace> places;
+  for (LockIndex lock = 0; lock < static_cast<LockIndex>(locks_); ++lock) {
+    for (unsigned entry = 0; entry <= last_entry_[lock]; ++entry) {
+      places.push_back({lock, node, static_cast<std::uint8_t>(entry)});
+    }
+  }
+  return places;
 }
 
 // Continues, ends or starts a StoredKey. `state.span` must already reflect the event.
@@ -479,13 +502,14 @@ bool TimelineBuilder::exceeds_lease(const KeySpan& span, KeySpanIndex previous) 
 }
 
 // Determines whose key was set or revived, and opens its span.
-void TimelineBuilder::on_key_set(const Event& event, Moment now, LockIndex lock) {
-  KeySpan span{{lock, event.node, event.token}};
+void TimelineBuilder::on_key_set(const Event& event, Moment now, KeyPlace place) {
+  const LockIndex lock = place.lock;
+  KeySpan span{{place, event.token}};
   const bool has_deadline = event.is(Kind::key_set) || event.deadline() != 0;
   span.deadline = has_deadline ? event.deadline() : kUnknownDeadline;
 
   // A write by the current holder, such as a nested acquire, does not pass the key to a new grant.
-  const KeySpanIndex before = state_of(event.node, lock).span;
+  const KeySpanIndex before = state_of(place).span;
   const Grant& holder = grants[key_spans[before].grant];
   const bool nested =
       holder.section_open && holder.actor == event.actor && owner_of(event.token) == 0;
@@ -504,7 +528,7 @@ void TimelineBuilder::on_key_set(const Event& event, Moment now, LockIndex lock)
 
 // Makes `span` the current span of its key. It ends the previous one without a gap.
 void TimelineBuilder::open(KeySpan span, Moment now) {
-  KeyState& state = state_of(span.node, span.lock);
+  KeyState& state = state_of(span);
   if (state.span != 0) {
     key_spans[state.span].to = now.at;
     key_spans[state.span].closed = now.event;
@@ -515,22 +539,22 @@ void TimelineBuilder::open(KeySpan span, Moment now) {
   span.exceeds_lease = exceeds_lease(span, state.span);
   state.span = static_cast<KeySpanIndex>(key_spans.size());
   state.lost_at_restart = false;
-  span.visible = publish(span.node, span.lock, now);
+  span.visible = publish(span, now);
   key_spans.push_back(span);
 }
 
-void TimelineBuilder::close(NodeId node, LockIndex lock, Moment now) {
-  KeyState& state = state_of(node, lock);
+void TimelineBuilder::close(KeyPlace place, Moment now) {
+  KeyState& state = state_of(place);
   state.lost_at_restart = false;
   if (state.span == 0) return;
   key_spans[state.span].to = now.at;
   key_spans[state.span].closed = now.event;
   state.span = 0;
-  publish(node, lock, now);
+  publish(place, now);
 }
 
-void TimelineBuilder::replace_deadline(NodeId node, LockIndex lock, Nanos deadline, Moment now) {
-  KeyState& state = state_of(node, lock);
+void TimelineBuilder::replace_deadline(KeyPlace place, Nanos deadline, Moment now) {
+  KeyState& state = state_of(place);
   if (state.span == 0) return;
   KeySpan span = key_spans[state.span];
   span.deadline = deadline;
@@ -541,13 +565,14 @@ void TimelineBuilder::replace_deadline(NodeId node, LockIndex lock, Nanos deadli
 
 // Shows the node's current key in each cell of the lock that the node serves or, if `only_address`
 // is set, in the cells with that address. Returns false if there is no such cell.
-bool TimelineBuilder::publish(NodeId node, LockIndex lock, Moment now, NodeId only_address) {
+bool TimelineBuilder::publish(KeyPlace place, Moment now, NodeId only_address) {
+  const auto [lock, node, entry] = place;
   bool shown = false;
   for (std::uint32_t cell = first_cell(lock); cell < cells() && lock_of_cell(cell) == lock;
        ++cell) {
     const NodeId address = cell_addresses_[cell];
     if (node_at_[address] != node || (only_address != 0 && address != only_address)) continue;
-    changes.push_back({now.at, now.event, cell, state_of(node, lock).span});
+    changes.push_back({now.at, now.event, cell, state_of(place).span, entry});
     shown = true;
   }
   return shown;
@@ -558,13 +583,11 @@ void TimelineBuilder::on_topology(const Event& event, Moment now) {
   disruptions.push_back(now.event);
   const bool first_start = event.is(Kind::node_started) && event.incarnation() <= 1;
   had_disruption = had_disruption || !first_start;
-  const auto locks = static_cast<LockIndex>(locks_);
 
   if (event.is(Kind::node_crashed)) down_[event.node] = 1;
-  if (event.is(Kind::node_started)) {
-    down_[event.node] = 0;
-    for (LockIndex lock = 0; lock < locks; ++lock) {
-      if (state_of(event.node, lock).lost_at_restart) close(event.node, lock, now);
+  if (event.is(Kind::node_started) && std::exchange(down_[event.node], 0) != 0) {
+    for (const KeyPlace place : places_on(event.node)) {
+      if (state_of(place).lost_at_restart) close(place, now);
     }
   }
 
@@ -572,7 +595,7 @@ void TimelineBuilder::on_topology(const Event& event, Moment now) {
   if (!event.is(Kind::master_changed, Kind::slot_moved) || event.address() >= nodes_) return;
   if (event.is(Kind::master_changed) && event.node != 0 && event.address() != 0) {
     node_at_[event.address()] = event.node;
-    for (LockIndex lock = 0; lock < locks; ++lock) publish(event.node, lock, now, event.address());
+    for (const KeyPlace place : places_on(event.node)) publish(place, now, event.address());
   }
 
   // After a slot migration, the lock's only cell has another address.
@@ -580,7 +603,9 @@ void TimelineBuilder::on_topology(const Event& event, Moment now) {
   if (moved != kNoLock && history_->setup.locks[moved].nodes.size() == 1) {
     has_migrations_ = true;
     cell_addresses_[first_cell(moved)] = event.address();
-    publish(node_at_[event.address()], moved, now);
+    for (const KeyPlace place : places_on(node_at_[event.address()])) {
+      if (place.lock == moved) publish(place, now);
+    }
   }
 }
 
@@ -601,11 +626,11 @@ void TimelineBuilder::on_clock(const Event& event, Moment now) {
   if (event.is(Kind::clock_rate)) {
     node_rates_[event.node].push_back({now.at, rate_from_drift(event.drift_ppm())});
   }
-  for (LockIndex lock = 0; lock < static_cast<LockIndex>(locks_); ++lock) {
+  for (const KeyPlace place : places_on(event.node)) {
     // A deadline that was recorded at this instant already reflects the clock change.
-    const KeySpan& held = key_spans[state_of(event.node, lock).span];
+    const KeySpan& held = key_spans[state_of(place).span];
     if (held.from == now.at || held.deadline == kNoTtl) continue;
-    replace_deadline(event.node, lock, kUnknownDeadline, now);
+    replace_deadline(place, kUnknownDeadline, now);
   }
 }
 

@@ -54,16 +54,17 @@ class TimelineBuilder : private Timeline {
   void register_token(TokenId token, GrantIndex grant);
 
   void on_key(const Event& event, Moment now);
-  void on_key_set(const Event& event, Moment now, LockIndex lock);
+  void on_key_set(const Event& event, Moment now, KeyPlace place);
   void update_stored_key(const Event& event, Moment now, KeyState& state);
   GrantIndex writer_of(const Event& event, LockIndex lock) const;
   KeySpanIndex original_of(const Event& copy, LockIndex lock);
   bool exceeds_lease(const KeySpan& span, KeySpanIndex previous);
-  KeyState& state_of(NodeId node, LockIndex lock) { return key_states_[node * locks_ + lock]; }
+  KeyState& state_of(KeyPlace place);
+  std::vector<KeyPlace> places_on(NodeId node) const;
   void open(KeySpan span, Moment now);
-  void close(NodeId node, LockIndex lock, Moment now);
-  void replace_deadline(NodeId node, LockIndex lock, Nanos deadline, Moment now);
-  bool publish(NodeId node, LockIndex lock, Moment now, NodeId only_address = 0);
+  void close(KeyPlace place, Moment now);
+  void replace_deadline(KeyPlace place, Nanos deadline, Moment now);
+  bool publish(KeyPlace place, Moment now, NodeId only_address = 0);
 
   void on_topology(const Event& event, Moment now);
   void on_clock(const Event& event, Moment now);
@@ -80,8 +81,9 @@ class TimelineBuilder : private Timeline {
   std::vector<NodeId> node_at_;         // The node that currently serves each address.
   std::vector<NodeId> cell_addresses_;  // The address of each cell. A slot migration changes it.
   bool has_migrations_ = false;
-  std::vector<KeyState> key_states_;
-  std::vector<std::uint8_t> down_;  // Indexed by node.
+  std::vector<std::vector<KeyState>> key_states_;  // Indexed by node and lock, and by entry.
+  std::vector<std::uint8_t> last_entry_;           // The highest entry of each lock so far.
+  std::vector<std::uint8_t> down_;                 // Indexed by node.
 };
 
 }  // namespace holdfast::check

@@ -214,7 +214,7 @@ Summary summarize_non_owner_write(const Record& record, const Witness& witness) 
   std::string_view did = "changed the TTL of";
   if (e.is(Kind::key_deleted)) did = "deleted";
   if (e.is(Kind::key_set)) did = "overwrote";
-  const StoredKey* key = record.held_at(e.node, e.resource, change);
+  const StoredKey* key = record.changed_by(change);
   if (key != nullptr && witness.second_actor == 0) owner = record.actor(key->setter);
   Summary summary{fmt::format("At {} {} {} the key {} on {}, owned by {}", seconds(e.at), writer,
                               did, lock_name(record, witness), record.node(e.node), owner)};
@@ -341,9 +341,18 @@ Summary summarize_loss_notification(const Record& record, const Witness& witness
   const std::string client = record.actor(witness.first_actor);
   const std::string lock = lock_name(record, witness);
 
+  const EventIndex write = witness_event(record, witness, Kind::key_set);
+  if (write != kNoEvent && record.event(write).at > witness.first.end) {
+    return {fmt::format(
+        "At {} {}'s renewal created its key of {} again, and {} was not told that it had lost the "
+        "lock at {}",
+        seconds(record.event(write).at), client, lock, client, seconds(witness.first.end))};
+  }
+
   // Prefer the event that ended the validity window. The checker's own end is the fallback.
   const Grant* grant = record.grant(witness.first_grant);
-  const bool expired = grant != nullptr && grant->window_end < held;
+  const bool expired = grant != nullptr && grant->window_end < held &&
+                       record.event(grant->window_end).at <= witness.overlap.begin;
   const std::string ended =
       seconds(expired ? record.event(grant->window_end).at : witness.first.end);
 
@@ -357,12 +366,33 @@ Summary summarize_loss_notification(const Record& record, const Witness& witness
       seconds(witness.overlap.begin), client, lock, ended)};
 }
 
+// Adds the renewal that silently created the holder's key again, if the witness has one.
+void trace_recreated_key(Chain& chain, const Record& record, const Witness& witness) {
+  const EventIndex write = witness_event(record, witness, Kind::key_set);
+  if (write == kNoEvent || record.event(write).at <= witness.first.end) return;
+  const Event& e = record.event(write);
+  chain.add(write, weight::kViolation,
+            fmt::format("{} stored a new key from a renewal that {} sent at {}",
+                        record.node(e.node), record.actor(e.actor), seconds(e.sent_at())));
+}
+
+// Explains the loss of the holder's key, which may be long before the lock had to report it.
+void trace_unreported_loss(Chain& chain, const Record& record, const Witness& witness) {
+  Witness loss = witness;
+  if (witness_event(record, witness, Kind::held_returned, Kind::valid_until_reached) == kNoEvent) {
+    loss.overlap.begin = witness.first.end;
+  }
+  trace_lost_quorum(chain, record, loss);
+}
+
 // Describes a renewal that came after the grant was over, and what had ended the grant.
 Summary summarize_zombie_renewal(const Record& record, const Witness& witness) {
   const Grant* grant = record.grant(witness.first_grant);
   std::string ending = "its lease had ended at " + seconds(witness.first.end);
   if (grant != nullptr && grant->release_called.happened()) {
     ending = "it had begun to release it at " + seconds(grant->release_called.at);
+  } else if (grant != nullptr && !grant->acquired && grant->returned.happened()) {
+    ending = "its acquire had failed at " + seconds(grant->returned.at);
   } else if (grant != nullptr && grant->lost.happened()) {
     ending = "it had been notified of the loss at " + seconds(grant->lost.at);
   }
@@ -389,6 +419,62 @@ std::vector<std::string> failed_contenders(const Record& record, check::LockInde
   return {clients.begin(), clients.end()};
 }
 
+// Describes an acquire that failed without a reason: long before its wait was over, or on a lock
+// that nobody was using.
+Summary summarize_failed_acquire(const Record& record, const Grant& grant) {
+  const history::Nanos took = grant.returned.at - grant.called.at;
+  Summary summary{fmt::format("At {} {}'s acquire of {} failed after {}",
+                              seconds(grant.returned.at), record.actor(grant.actor),
+                              record.resource(grant.resource), span(took))};
+  const auto is_in_the_way = [&](const StoredKey& key) {
+    return key.lock == grant.lock && key.set.at <= grant.returned.at &&
+           key.removed.at > grant.called.at;
+  };
+  if (record.history.setup.evidence.server_keys &&
+      std::ranges::none_of(record.keys, is_in_the_way)) {
+    summary.headline += ", although no server had a key of the lock";
+  } else {
+    summary.headline += fmt::format(", although it could have waited for {}", span(grant.wait));
+  }
+  summary.details = {"no fault had disturbed the client"};
+  return summary;
+}
+
+// Adds what the waiter was doing at the end of the witness, and how the lock had become free.
+void trace_stall(Chain& chain, const Record& record, const Witness& witness) {
+  const Grant* grant = record.grant(witness.first_grant);
+  if (grant == nullptr || grant->tracks_lease() || grant->returned.at == witness.overlap.begin)
+    return;
+  const history::Nanos end =
+      std::min(witness.overlap.end, grant->time_of(grant->returned, record.end));
+
+  const StoredKey* last = nullptr;
+  for (const StoredKey& key : record.keys) {
+    if (key.lock != grant->lock || key.set.at > end) continue;
+    if (last == nullptr || key.removed.at >= last->removed.at) last = &key;
+  }
+  if (last != nullptr && last->removed.happened() && last->removed.at < end) {
+    chain.add(
+        last->removed.event, weight::kKeyLoss,
+        describe(record.history, record.event(last->removed.event)) + ", so the lock was free");
+  }
+
+  // Only a replay for a report has the messages.
+  const history::Message* request = nullptr;
+  const history::ActorId process = record.history.setup.process_of(grant->actor);
+  for (const history::Message& message : record.history.messages) {
+    if (message.client != process || message.sent < grant->called.at || message.sent > end)
+      continue;
+    request = message.is_reply ? nullptr : &message;
+  }
+  if (request != nullptr && request->arrived >= 0 && end - request->sent > grant->lease / 2) {
+    chain.add(grant->called.event, weight::kViolation,
+              fmt::format("{}; at {} it sent {}, and at {} it was still waiting for the reply",
+                          describe(record.history, record.event(grant->called.event)),
+                          seconds(request->sent), request->text, seconds(end)));
+  }
+}
+
 // Describes a wait that was too long, and what was in the way at its end: a leftover key, split
 // votes, or masters in their restart delay.
 Summary summarize_progress(const Record& record, const Witness& witness) {
@@ -399,6 +485,10 @@ Summary summarize_progress(const Record& record, const Witness& witness) {
       span(wait.end - wait.begin), lock_name(record, witness))};
   const Grant* grant = record.grant(witness.first_grant);
   if (grant == nullptr) return summary;
+  if (witness_event(record, witness, Kind::acquire_returned) != kNoEvent) {
+    return summarize_failed_acquire(record, *grant);
+  }
+  if (!record.history.setup.evidence.server_keys) return summary;
 
   // Find the masters that a key blocked, and those that were free but had just restarted.
   const history::LockSetup& lock = *grant->setup;
@@ -660,13 +750,14 @@ Explainer explainer(Invariant invariant) {
     case Invariant::leak:
       return {summarize_leak, {trace_client, trace_leftover_keys}, {.first = false, .node = true}};
     case Invariant::progress:
-      return {summarize_progress, {trace_client, trace_leftover_keys}};
+      return {summarize_progress, {trace_client, trace_leftover_keys, trace_stall}};
     case Invariant::loss_notification:
-      return {summarize_loss_notification, {trace_lost_quorum, trace_client}};
+      return {summarize_loss_notification,
+              {trace_unreported_loss, trace_recreated_key, trace_client}};
     case Invariant::validity:
       return {summarize_validity, {trace_key_deadlines, trace_client}};
     case Invariant::bounded_calls:
-      return {summarize_bounded_calls, {trace_client}};
+      return {summarize_bounded_calls, {trace_client, trace_stall}};
     case Invariant::library_crash:
       return {summarize_library_crash, {trace_client}};
     case Invariant::token_order:

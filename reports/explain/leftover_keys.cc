@@ -133,7 +133,9 @@ Summary summarize_leak(const Record& record, const check::Witness& witness) {
       fmt::format("{} still {}, after {} had released or abandoned the lock", head, held, client)};
 
   const EventIndex index = index_after(record, witness.overlap.begin);
-  const StoredKey* key = record.held_at(witness.node, witness.resource, index);
+  const Grant* owner = record.grant(witness.first_grant);
+  const StoredKey* key =
+      owner == nullptr ? nullptr : record.own_key_at(witness.node, *owner, index);
   if (key == nullptr) return summary;
   if (!record.has_ttl(*key)) {
     summary.headline =
@@ -162,8 +164,9 @@ void trace_leftover_keys(Chain& chain, const Record& record, const check::Witnes
       index_after(record, is_leak ? witness.overlap.begin : witness.overlap.end - 1);
   for (const history::NodeSetup& node : record.history.setup.nodes) {
     if (is_leak && node.node != witness.node) continue;
-    if (const StoredKey* key = record.held_at(node.node, lock, end)) {
-      add_leftover_key(chain, record, *key, end);
+    for (const StoredKey* key : record.keys_at(node.node, lock, end)) {
+      if (!is_leak || key->setter == witness.first_actor)
+        add_leftover_key(chain, record, *key, end);
     }
   }
 }

@@ -12,7 +12,8 @@ using history::Kind;
 Record::Record(const history::History& from)
     : Timeline(check::TimelineBuilder().build(from)), history(from) {
   for (std::size_t i = 0; i < keys.size(); ++i) {
-    key_positions_[{keys[i].node, keys[i].lock, keys[i].set.event}] = i;
+    key_positions_[{keys[i].node, keys[i].lock, keys[i].entry, keys[i].set.event}] = i;
+    last_entry_ = std::max<int>(last_entry_, keys[i].entry);
   }
   for (EventIndex i = 0; i < history.events.size(); ++i) {
     const Event& e = event(i);
@@ -83,19 +84,39 @@ bool Record::was_master(const history::LockSetup& lock, history::NodeId node,
   return changed != kNoEvent && contains(lock.nodes, event(changed).address());
 }
 
+std::vector<const StoredKey*> Record::keys_at(history::NodeId node, history::ResourceId lock,
+                                              EventIndex index) const {
+  std::vector<const StoredKey*> found;
+  for (int entry = 0; entry <= last_entry_; ++entry) {
+    const auto later = key_positions_.lower_bound({node, lock_of(lock), entry, index});
+    if (later == key_positions_.begin()) continue;
+    const StoredKey& key = keys[std::prev(later)->second];
+    const bool is_here = key.node == node && key.lock == lock_of(lock) && key.entry == entry;
+    if (is_here && key.removed.event >= index) found.push_back(&key);
+  }
+  return found;
+}
+
+const StoredKey* Record::changed_by(EventIndex index) const {
+  const Event& change = event(index);
+  for (const StoredKey* key : keys_at(change.node, change.resource, index)) {
+    if (key->entry == change.entry()) return key;
+  }
+  return nullptr;
+}
+
 const StoredKey* Record::held_at(history::NodeId node, history::ResourceId lock,
                                  EventIndex index) const {
-  const auto later = key_positions_.lower_bound({node, lock_of(lock), index});
-  if (later == key_positions_.begin()) return nullptr;
-  const StoredKey& key = keys[std::prev(later)->second];
-  const bool held = key.node == node && key.lock == lock_of(lock) && key.removed.event >= index;
-  return held ? &key : nullptr;
+  const std::vector<const StoredKey*> found = keys_at(node, lock, index);
+  return found.empty() ? nullptr : found.front();
 }
 
 const StoredKey* Record::own_key_at(history::NodeId node, const Grant& grant,
                                     EventIndex index) const {
-  const StoredKey* key = held_at(node, grant.resource, index);
-  return key != nullptr && key->grant == grant.index ? key : nullptr;
+  for (const StoredKey* key : keys_at(node, grant.resource, index)) {
+    if (key->grant == grant.index) return key;
+  }
+  return nullptr;
 }
 
 const StoredKey* Record::last_own_key(history::NodeId node, const Grant& grant,

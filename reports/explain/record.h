@@ -65,9 +65,14 @@ struct Record : check::Timeline {
   // Returns true if `node` was one of the lock's masters at any time before `index`.
   bool was_master(const history::LockSetup& lock, history::NodeId node, EventIndex index) const;
 
-  // Returns the lock's key on `node` just before `index`, or null if there was none.
+  // Returns the lock's keys on `node` just before `index`.
+  std::vector<const StoredKey*> keys_at(history::NodeId node, history::ResourceId lock,
+                                        EventIndex index) const;
+  // Returns the key that the event at `index` changes or removes, or null.
+  const StoredKey* changed_by(EventIndex index) const;
+  // Returns the first of keys_at(), or null if there was none.
   const StoredKey* held_at(history::NodeId node, history::ResourceId lock, EventIndex index) const;
-  // Does the same, but returns null unless the key belongs to `grant`.
+  // Does the same for the keys that belong to `grant`.
   const StoredKey* own_key_at(history::NodeId node, const Grant& grant, EventIndex index) const;
   // Returns the grant's latest key on `node` that was set before `index`, even if it was gone by
   // then, or null.
@@ -83,8 +88,10 @@ struct Record : check::Timeline {
  private:
   void index_state_change(EventIndex index);
 
-  // The position in `keys`, by node, lock and the event that set the key.
-  std::map<std::tuple<history::NodeId, check::LockIndex, EventIndex>, std::size_t> key_positions_;
+  // The position in `keys`, by node, lock, entry and the event that set the key.
+  std::map<std::tuple<history::NodeId, check::LockIndex, int, EventIndex>, std::size_t>
+      key_positions_;
+  int last_entry_ = 0;
   std::set<std::pair<StateChange, EventIndex>> changes_;
   std::vector<EventIndex> master_changes_;
 };

@@ -4,6 +4,7 @@
 // are in true time, which clock faults do not affect: the simulator's clock or the live host's.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 
 #include <holdfast/detail/assert.h>
@@ -13,7 +14,7 @@ namespace holdfast::history {
 using Nanos = std::int64_t;  // A duration, or a time since the start of the run.
 
 // Indices into the tables of History. 0 means none.
-using ActorId = std::uint16_t;     // A client process, or the fault injector.
+using ActorId = std::uint16_t;     // A client, or the fault injector.
 using NodeId = std::uint16_t;      // A Redis server or Sentinel.
 using ResourceId = std::uint16_t;  // A lock key or a guarded resource.
 using TokenId = std::uint32_t;     // The value that an acquire attempt stores in a lock key.
@@ -32,6 +33,7 @@ enum class Kind : std::uint8_t {
   process_crashed,
   client_done,  // The client finished its last step.
   failpoint_hit,
+  call_cancelled,  // A fault made the application cancel or interrupt its call in progress.
 
   // Lock operations. These events set `actor`, `resource`, `grant` and, if known, `token`.
   acquire_called,
@@ -58,14 +60,15 @@ enum class Kind : std::uint8_t {
   access_returned,
   access_executed,  // Recorded at the resource's `node`, in execution order.
 
-  // Lock keys. These events set `node`, `resource`, `token` and, for client commands, `actor`.
+  // Lock keys. These events set `node`, `resource` and `token`. For a client's command, they also
+  // set `actor`, and `grant` to the client's latest acquire call when it sent the command.
   key_set,
   key_ttl_changed,
   key_deleted,
   key_expired,       // The node's clock passed the key's deadline. Redis may remove the key later.
   key_revived,       // The node's clock jumped back before Redis removed the expired key.
   key_dropped,       // Something other than a lock client removed the key.
-  command_executed,  // A command that names the key ran. `grant` is 0 if unknown.
+  command_executed,  // A command that names the key ran.
 
   // Nodes and links. These events set `node`. For links, `actor` is the client, or 0 for all.
   node_started,
@@ -111,6 +114,14 @@ enum class LossReason : std::uint8_t { expired, stolen, quorum_lost, max_hold, r
 enum class AccessOutcome : std::int8_t { unknown = -1, refused = 0, accepted = 1 };
 enum class DropCause : std::uint8_t { none, flush, evict, restart, resync, failover, operator_del };
 enum class LinkFailure : std::uint8_t { none, hold, refuse, reset };
+// What a client was doing with a lock when it sent a command.
+enum class Call : std::uint8_t {
+  background,  // Nothing: it had no call in progress, and no lease.
+  acquire,
+  lease,   // It held the lock, so the command is usually a renewal.
+  nested,  // It held the lock, and was acquiring it again or asking whether it still held it.
+  release,
+};
 enum class PauseScope : std::uint8_t { process, caller, watchdog };
 // How a fault appears in the history. Reports see only this, not the fault's kind.
 enum class Symptom : std::uint8_t {
@@ -158,6 +169,7 @@ struct Event {
   ActorId actor = 0;
   NodeId node = 0;
   ResourceId resource = 0;
+  std::uint32_t raw_c = 0;
   GrantId grant = 0;
   TokenId token = 0;
   std::uint32_t note = 0;  // An index into History::notes, or 0.
@@ -171,6 +183,11 @@ struct Event {
   bool changes_key() const {
     using enum Kind;
     return is(key_set, key_ttl_changed, key_deleted, key_expired, key_revived, key_dropped);
+  }
+  // Returns true for the kinds that a client's command can cause.
+  bool is_command() const {
+    using enum Kind;
+    return is(key_set, key_ttl_changed, key_deleted, command_executed);
   }
   bool changes_clock() const { return is(Kind::clock_stepped, Kind::clock_rate); }
   // Returns true if the event changes the state or role of a node, a link or a replication stream.
@@ -200,6 +217,18 @@ struct Event {
   HOLDFAST_EVENT_FIELD(Nanos, call_bound, raw_a, acquire_called, release_called)
   HOLDFAST_EVENT_FIELD(Nanos, ttl_override, raw_b,
                        acquire_called)  // 0 means the lock's default TTL.
+  // The client asks for a read lock, which it may share with other readers.
+  HOLDFAST_EVENT_FIELD(bool, reads, raw_flag, acquire_called)
+  // How long the caller is willing to wait for the lock, in whole milliseconds up to 49 days.
+  Nanos wait() const {
+    HOLDFAST_CHECK(kind == Kind::acquire_called);
+    return Nanos{raw_c} * 1'000'000;
+  }
+  Event& set_wait(Nanos wait) {
+    HOLDFAST_CHECK(kind == Kind::acquire_called);
+    raw_c = static_cast<std::uint32_t>(std::clamp<Nanos>(wait / 1'000'000, 0, UINT32_MAX));
+    return *this;
+  }
   HOLDFAST_EVENT_FIELD(std::int64_t, attempt, raw_a, attempt_sent)
   // When the validity window ends, assuming that the client's clock keeps its current rate.
   HOLDFAST_EVENT_FIELD(Nanos, validity_end, raw_a, validity_checked, valid_until,
@@ -234,6 +263,36 @@ struct Event {
   HOLDFAST_EVENT_FIELD(Nanos, deadline, raw_a, key_set, key_ttl_changed, key_revived)
   HOLDFAST_EVENT_FIELD(DropCause, drop_cause, raw_a, key_dropped, write_lost)
   HOLDFAST_EVENT_FIELD(bool, changed_key, raw_a, command_executed)
+  HOLDFAST_EVENT_FIELD(Call, call, raw_flag, key_set, key_ttl_changed, key_deleted,
+                       command_executed)
+  // When the client sent the command. Without that evidence, this is when the command ran.
+  Nanos sent_at() const {
+    HOLDFAST_CHECK(is_command());
+    return at - std::max<Nanos>(0, std::min(raw_b, at));
+  }
+  // Tells the connections of one node apart. 0 means unknown.
+  std::uint32_t connection() const {
+    HOLDFAST_CHECK(is_command());
+    return raw_c >> 8;
+  }
+  // `transit` is the time from sending to execution. Keeps the low 24 bits of `connection`.
+  Event& set_sent(Nanos transit, std::uint32_t connection) {
+    HOLDFAST_CHECK(is_command());
+    raw_b = transit;
+    raw_c = connection << 8 | (raw_c & 0xFF);
+    return *this;
+  }
+  // Tells apart the keys, hash fields and members that one lock has on the node at the same time,
+  // such as one for each reader. Each is called a key. The usual lock has only the number 0.
+  std::uint8_t entry() const {
+    HOLDFAST_CHECK(changes_key());
+    return static_cast<std::uint8_t>(raw_c);
+  }
+  Event& set_entry(std::uint8_t entry) {
+    HOLDFAST_CHECK(changes_key());
+    raw_c = (raw_c & ~0xFFU) | entry;
+    return *this;
+  }
 
   // The master that `node` replicates from. In replication events, 0 means any master.
   HOLDFAST_EVENT_FIELD(NodeId, master, raw_a, node_demoted, replication_held, replication_resumed)
@@ -255,7 +314,7 @@ struct Event {
   HOLDFAST_EVENT_FIELD(NodeId, peer, raw_b, fault_fired)
   HOLDFAST_EVENT_FIELD(RunEnd, run_end, raw_a, run_ended)
 
-  // Hashes all fields except `at`, `seq` and `note`, for the run's fingerprint.
+  // Hashes all fields except `at`, `seq`, `note` and `raw_c`, for the run's fingerprint.
   std::uint64_t hash() const {
     const auto ids = static_cast<std::uint64_t>(kind) << 56 | std::uint64_t{actor} << 48 |
                      std::uint64_t{node} << 40 | std::uint64_t{resource} << 32 | token;

@@ -61,6 +61,19 @@ bool operator==(const Names& a, const Names& b) {
          std::equal(a.names_.begin(), a.names_.begin() + a.size_, b.names_.begin());
 }
 
+std::string token_text(std::string_view bytes) {
+  if (std::ranges::all_of(bytes, [](char byte) { return byte >= ' ' && byte <= '~'; })) {
+    return std::string(bytes);
+  }
+  constexpr std::string_view kDigits = "0123456789abcdef";
+  std::string text;
+  for (const char byte : bytes) {
+    const auto value = static_cast<unsigned char>(byte);
+    text += {kDigits[value / 16U], kDigits[value % 16U]};
+  }
+  return text;
+}
+
 void History::clear_run() {
   events.clear();
   notes.resize(1);

@@ -38,6 +38,10 @@ class Names {
   std::uint32_t size_ = 1;
 };
 
+// Returns the name of a token: the bytes themselves if they are printable ASCII, and otherwise
+// their hexadecimal digits in lower case.
+std::string token_text(std::string_view bytes);
+
 // The kinds of events that the run was able to record. Invariants that need others are not checked.
 struct Evidence {
   bool server_keys = true;  // key_* events cover every change of every lock key.
@@ -62,10 +66,22 @@ enum class Belief : std::uint8_t {
   not_checked,
 };
 
+// What an acquire does while another client holds the lock.
+enum class Waiting : std::uint8_t {
+  undeclared,  // The driver does not say. The checker assumes whichever excuses the lock.
+  limited,     // It retries until its `wait` has passed.
+  once,        // It fails at once.
+  unlimited,   // It blocks until it gets the lock.
+};
+// The words in files and handshakes.
+inline constexpr std::array<std::string_view, 4> kWaitingNames = {"", "limited", "once",
+                                                                  "unlimited"};
+
 // What one client's lock promises, and what it records. The checker and the classifier know a lock
 // only through this. The default value claims nothing. worlds::claims_of() fills it in.
 struct LockClaims {
   Belief belief = Belief::not_checked;
+  Waiting waiting = Waiting::undeclared;
 
   // The history has the lock's attempts, renewals and cleanup, and the token of every attempt.
   // Otherwise it has only calls, results, deadlines and losses.
@@ -84,6 +100,7 @@ struct LockClaims {
   bool can_extend = false;
   bool can_fence = false;  // The lock can issue fencing tokens.
 
+  bool keyless = false;        // The lock is not stored in a key, so keys are no evidence.
   bool plain_keys = false;     // The key has the lock's name, and its value is the token.
   std::string stored_at = {};  // Otherwise the declared key, such as "lock:$key", or empty.
 
@@ -107,6 +124,12 @@ struct LockSetup {
   std::vector<ResourceId> guards;  // The guarded resources. Empty means `resource` itself.
   // Locks with the same nonzero group are acquired together by some acquire_all step.
   std::uint32_t group = 0;
+  std::uint32_t permits = 1;  // How many clients may hold the lock at once.
+  bool has_readers = false;   // Some step acquires it as a read lock.
+  // The keys on the servers that turned out to store the lock. Empty for LockClaims::plain_keys.
+  std::vector<std::string> keys = {};
+
+  bool is_shared() const { return permits > 1 || has_readers; }
   friend bool operator==(const LockSetup&, const LockSetup&) = default;
 };
 
@@ -131,6 +154,14 @@ struct DriverSetup {
   LockClaims claims = {.records_crashes = true};
   std::string description = {};  // The driver's name, versions and options.
   friend bool operator==(const DriverSetup&, const DriverSetup&) = default;
+};
+
+// A client that is a thread or task in the process of another client. The two share one instance of
+// the lock library and its connections.
+struct Caller {
+  ActorId client = 0;
+  ActorId process = 0;  // The first client of the process. It has no entry of its own.
+  friend bool operator==(const Caller&, const Caller&) = default;
 };
 
 // Where a history was recorded.
@@ -162,6 +193,7 @@ struct Setup {
   std::vector<ResourceId> guarded;
   std::vector<Workload> workloads;
   std::vector<ActorId> clients;  // In the order of the scenario file.
+  std::vector<Caller> callers = {};
   std::uint32_t fault_count = 0;
   std::vector<bool> fault_unconditional;  // For each fault, whether it must take effect.
   Nanos slack = 0;                        // The tolerance that live runs add to time bounds.
@@ -170,12 +202,20 @@ struct Setup {
   bool replicas_lag = false;  // WAIT can time out although no event shows a fault.
   Evidence evidence;
   // The claims of every client that is not in `drivers`.
-  LockClaims claims = {.belief = Belief::handle, .records_requests = true, .plain_keys = true};
+  LockClaims claims = {.belief = Belief::handle,
+                       .waiting = Waiting::limited,
+                       .records_requests = true,
+                       .plain_keys = true};
   std::vector<DriverSetup> drivers = {};
   // Set if the history is only the part of an external history that violates this invariant. Each
   // event's note then describes the event.
   std::string excerpt_of = {}, summary = {};
 
+  // Returns the first client of the process that `client` runs in. Usually that is `client` itself.
+  ActorId process_of(ActorId client) const {
+    const auto caller = std::ranges::find(callers, client, &Caller::client);
+    return caller == callers.end() ? client : caller->process;
+  }
   const DriverSetup* driver_of(ActorId client) const {
     for (const DriverSetup& driver : drivers) {
       if (driver.client == client) return &driver;

@@ -24,6 +24,7 @@ constexpr std::array kBeliefNames = {"handle", "until_release", "ttl_from_send",
 
 constexpr auto kClaimFields = [](auto& io, auto& claims) {
   io.word("belief", claims.belief, kBeliefNames);
+  io.word("waiting", claims.waiting, history::kWaitingNames);
   io.field("records_requests", claims.records_requests);
   io.field("records_crashes", claims.records_crashes);
   io.field("bounds_calls", claims.bounds_calls);
@@ -35,6 +36,7 @@ constexpr auto kClaimFields = [](auto& io, auto& claims) {
   io.field("signals_loss", claims.signals_loss);
   io.field("can_extend", claims.can_extend);
   io.field("can_fence", claims.can_fence);
+  io.optional("keyless", claims.keyless);
   io.field("plain_keys", claims.plain_keys);
   io.field("stored_at", claims.stored_at);
 };
@@ -52,6 +54,9 @@ constexpr auto kLockFields = [](auto& io, auto& lock) {
   io.optional("watchdog", lock.watchdog);
   io.names("guards", lock.guards, io.history.resources);
   io.optional("group", lock.group);
+  io.optional("permits", lock.permits, std::uint32_t{1});
+  io.optional("has_readers", lock.has_readers);
+  io.optional("keys", lock.keys);
   io.require("lock");
 };
 
@@ -83,6 +88,10 @@ constexpr auto kSetupFields = [](auto& io, auto& setup) {
   io.optional("low_latency", setup.low_latency);
   io.optional("replicas_lag", setup.replicas_lag);
   io.names("clients", setup.clients, history.actors);
+  io.objects("callers", setup.callers, [&](auto& inner, auto& caller) {
+    inner.name("client", caller.client, history.actors);
+    inner.name("process", caller.process, history.actors);
+  });
   io.objects("drivers", setup.drivers, [&](auto& inner, auto& driver) {
     inner.name("client", driver.client, history.actors);
     kClaimFields(inner, driver.claims);
@@ -143,6 +152,7 @@ constexpr auto kEventFields = [](auto& io, auto& event) {
   io.optional("note", event.note);
   io.optional("a", event.raw_a);
   io.optional("b", event.raw_b);
+  io.optional("c", event.raw_c);
 };
 
 struct FieldReader {

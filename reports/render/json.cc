@@ -190,6 +190,7 @@ OrderedJson scenario_json(const ScenarioResult& s) {
   for (const std::string& source : s.source) json["source"].push_back(valid_utf8(source));
 
   json["met"] = s.met;
+  if (s.starved) json["starved"] = true;
   json["interrupted"] = s.interrupted;
   json["expectation"] = valid_utf8(s.expectation_text);
   json["verdict"] = valid_utf8(s.verdict_text);

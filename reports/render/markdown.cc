@@ -31,8 +31,9 @@ std::string table(const Report& report) {
       "|---|---|---|---|---|---|---:|\n";
   for (const ScenarioResult& s : report.scenarios) {
     out += fmt::format("| {} | {} | {} | {} | {} | {} | {:.1f} s |\n",
-                       s.met ? "ok" : fmt::format("**{}**", mark(s)), md(s.name), md(world_text(s)),
-                       md(s.description), md(s.expectation_text), md(full_verdict(s)), s.seconds);
+                       s.met ? std::string(mark(s)) : fmt::format("**{}**", mark(s)), md(s.name),
+                       md(world_text(s)), md(s.description), md(s.expectation_text),
+                       md(full_verdict(s)), s.seconds);
   }
   return out;
 }

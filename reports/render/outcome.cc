@@ -9,7 +9,8 @@ namespace holdfast::report {
 
 std::string_view mark(const ScenarioResult& scenario) {
   if (scenario.interrupted) return "stopped";
-  return scenario.met ? "ok" : "NOT MET";
+  if (!scenario.met) return "NOT MET";
+  return scenario.starved ? "starved" : "ok";
 }
 
 std::string full_verdict(const ScenarioResult& scenario) {

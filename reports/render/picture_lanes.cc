@@ -59,7 +59,7 @@ MarkStyle mark_style(const Record& record, EventIndex index) {
     case Kind::key_expired:
       return {"mark", "ended", ""};
     case Kind::key_deleted: {
-      const StoredKey* key = record.held_at(e.node, e.resource, index);
+      const StoredKey* key = record.changed_by(index);
       if (e.actor == 0 || (key != nullptr && key->setter == e.actor)) return {"mark", "ended", ""};
       return {"mark", "loss", "DEL by " + actor_name(record.history, e.actor)};
     }
@@ -135,7 +135,8 @@ void add_states(Lane& lane, const Record& record) {
 void add_backed(Lane& lane, const Record& record, const Grant& grant) {
   if (!record.history.setup.evidence.server_keys) return;
   const history::LockSetup& setup = *grant.setup;
-  std::vector<bool> votes(setup.nodes.size());
+  check::CellKeys visible;
+  visible.reset(record.cells());
   EventIndex since = kNoEvent;
   const auto ends = [&](Nanos at) {
     const check::Interval time{record.event(since).at, at};
@@ -148,9 +149,8 @@ void add_backed(Lane& lane, const Record& record, const Grant& grant) {
   for (const check::CellChange& change : std::span(first, record.changes.end())) {
     if (since == kNoEvent && change.at > std::max(grant.section.end, grant.window.end)) break;
     if (record.lock_of_cell(change.cell) != grant.lock) continue;
-    votes[change.cell - record.first_cell(grant.lock)] =
-        change.span != 0 && record.backs(record.key_spans[change.span], grant.index);
-    const auto count = static_cast<std::uint32_t>(std::count(votes.begin(), votes.end(), true));
+    visible.apply(change);
+    const std::uint32_t count = record.votes(visible, grant.index);
     if (count >= setup.quorum && since == kNoEvent) since = change.event;
     if (count < setup.quorum && since != kNoEvent) ends(change.at);
   }

@@ -37,8 +37,9 @@ std::string short_verdict(const ScenarioResult& scenario) {
 }  // namespace
 
 std::string render_line(const ScenarioResult& scenario, std::size_t name_width, bool colour) {
+  const char* const met_colour = scenario.starved ? "33" : "32";
   return fmt::format("{}  {}  {:<4} {:>10} {:>5.1f} s  {}{}{}\n",
-                     painted(padded(mark(scenario), 7), scenario.met ? "32" : "1;31", colour),
+                     painted(padded(mark(scenario), 7), scenario.met ? met_colour : "1;31", colour),
                      padded(escape_terminal(scenario.name), name_width), world_name(scenario.world),
                      run_count(scenario.runs), scenario.seconds, short_verdict(scenario),
                      scenario.retry_reason.empty() ? "" : " (retried)",

@@ -32,6 +32,7 @@ struct Request {
   bool bypasses_partition = false;
   std::uint32_t log_id = 0;  // See MessageLog.
   Command command = {};
+  SimTime sent{};
 };
 
 struct Response {

@@ -107,7 +107,8 @@ void Network::send(Connection& connection, std::span<Command> commands) {
   const SimTime arrival = due(*connection.link, connection.link->extra_to_server);
   for (Command& command : commands) {
     const std::uint32_t id = log_sent(*connection.link, command);
-    connection.requests.push({arrival, Request::Kind::command, false, id, std::move(command)});
+    connection.requests.push(
+        {arrival, Request::Kind::command, false, id, std::move(command), kernel_.now()});
   }
   schedule_request(connection);
 }
@@ -217,7 +218,7 @@ void Network::deliver_to_server(Connection& connection, Request&& request) {
         ++connection.link->traffic.requests;
         if (request.log_id != 0) kernel_.message_log()->arrived(request.log_id);
         Node& server = *ports_[connection.link->node - 1U].server;
-        server.receive(connection.session, request.command);
+        server.receive(connection.session, request.command, request.sent);
       }
       return;
     case Request::Kind::close:

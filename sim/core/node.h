@@ -6,6 +6,7 @@
 #include <holdfast/redis_client.h>
 
 #include "reports/history/event.h"
+#include "sim/core/sim_time.h"
 
 namespace holdfast::sim {
 
@@ -24,7 +25,8 @@ class Node {
   // Accepts a connection from `client` and returns an id that no other open session has.
   virtual SessionId open_session(history::ActorId client) = 0;
   // Handles one request. The requests of a session arrive in the order in which they were sent.
-  virtual void receive(SessionId session, const Command& command) = 0;
+  // `sent` is only for observers, because a real server does not know it.
+  virtual void receive(SessionId session, const Command& command, SimTime sent) = 0;
   // Called after the last request, when the client has closed the connection or it was reset.
   virtual void close_session(SessionId session) = 0;
 };

@@ -32,7 +32,7 @@ std::optional<Mirror::Content> Mirror::find(int database, std::string_view key) 
   if (!redis::Databases::has(database)) return std::nullopt;
   const redis::Entry* const entry = server_.instance_->data().databases()[database].find(key);
   if (entry == nullptr || !entry->present()) return std::nullopt;
-  return Content{entry->value.flatten(), entry->deadline_ms};
+  return Content{entry->value.members(), entry->deadline_ms};
 }
 
 }  // namespace holdfast::sim

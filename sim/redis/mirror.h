@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "sim/redis/server.h"
+#include "sim/redis/store/value.h"
 
 namespace holdfast::sim {
 
@@ -20,7 +21,7 @@ class Mirror final : ServerHost, ServerObserver {
     Change change;
   };
   struct Content {
-    std::string text;          // See redis::Value::flatten().
+    std::vector<redis::ValuePart> members;
     std::int64_t deadline_ms;  // A Unix time, or -1 without a TTL.
   };
 

@@ -32,8 +32,11 @@ std::size_t RedisServer::queued_commands(SessionId session) {
 const ClientLimits& RedisServer::client_limits(SessionId session) {
   return instance_->admission().client_limits(session);
 }
+void RedisServer::receive(SessionId session, const Command& command, SimTime sent) {
+  instance_->dispatcher().receive(session, command, sent);
+}
 void RedisServer::receive(SessionId session, const Command& command) {
-  instance_->dispatcher().receive(session, command);
+  receive(session, command, instance_->process().kernel().now());
 }
 
 bool RedisServer::running() const { return instance_->process().running(); }

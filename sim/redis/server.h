@@ -39,7 +39,8 @@ class RedisServer final : public Node {
   // -- Clients. A paused server still accepts connections and queues their commands.
   SessionId open_session(history::ActorId client) override;
   void close_session(SessionId session) override;  // Commands already received still execute.
-  void receive(SessionId session, const Command& command) override;
+  void receive(SessionId session, const Command& command, SimTime sent) override;
+  void receive(SessionId session, const Command& command);  // The command was sent just now.
   // Returns the number of commands queued behind this session's blocking command, plus those of all
   // sessions that wait for a busy server. The host uses it for client-query-buffer-limit.
   std::size_t queued_commands(SessionId session);

@@ -13,6 +13,13 @@ namespace redis {
 struct Value;
 }
 
+// Where a command came from. It is empty for expiry, replication and faults.
+struct Sender {
+  history::ActorId actor = 0;
+  SessionId session = 0;
+  SimTime sent{};
+};
+
 // Every callback does nothing by default. Key callbacks run only for keys that watch() selected, so
 // other keys cost nothing. "Watch" here is unrelated to the WATCH command.
 class ServerObserver {
@@ -29,6 +36,8 @@ class ServerObserver {
     int database = 0;
     std::string_view field = {};  // The field name, if the key is a hash with exactly one field.
     const redis::Value* content = nullptr;  // The current value, of any type.
+    SessionId session = 0;                  // The connection on which `actor` sent the command.
+    SimTime sent{};                         // When it did so.
   };
   // A command that has finished executing.
   struct Ended {

@@ -22,7 +22,7 @@ struct TicketServer final : Node {
 
   bool running() const override { return up; }
   SessionId open_session(history::ActorId) override { return ++last_session; }
-  void receive(SessionId session, const Command& command) override {
+  void receive(SessionId session, const Command& command, SimTime /*sent*/) override {
     const std::string text = std::string(command[0]) + " " + std::to_string(++tickets);
     network.reply(kTicketNode, session, Reply::bulk(text));
   }

@@ -4,6 +4,10 @@
 // while any thread of the client is paused, and it counts more slowly while the client's clock is
 // slow. A call that never returns is measured until the client crashes or the run ends.
 //
+// Only an acquire that honours its wait has a bound. If a driver does not say, its lock may be one
+// that blocks, so the bound applies only if nobody held the lock for the last longest_stall() of
+// the call.
+//
 // Not checked if no call had a bound.
 #include <cstdint>
 #include <map>
@@ -73,6 +77,17 @@ void check_lease_calls(CheckContext& context) {
   }
 }
 
+// Returns the time bound of the grant's acquire, or 0 if it has none.
+Nanos bound_of_acquire(CheckContext& context, const Grant& grant) {
+  if (grant.waiting == history::Waiting::limited) return grant.acquire_bound;
+  if (grant.waiting != history::Waiting::undeclared) return 0;
+
+  const Nanos end = grant.time_of(grant.returned, context.timeline.end);
+  const bool was_blocked = end - grant.called.at > grant.acquire_bound &&
+                           context.held_until(grant, end) > end - longest_stall(*grant.setup);
+  return was_blocked ? 0 : grant.acquire_bound;
+}
+
 }  // namespace
 
 // Checks the acquire and the release of every grant.
@@ -85,7 +100,9 @@ void check_bounded_calls(CheckContext& context) {
   const auto count = static_cast<GrantIndex>(context.timeline.grants.size());
   for (GrantIndex i = 1; i < count; ++i) {
     const Grant& grant = context.grant(i);
-    any = check_call(context, i, {grant.called, grant.returned, grant.acquire_bound}) || any;
+    any =
+        check_call(context, i, {grant.called, grant.returned, bound_of_acquire(context, grant)}) ||
+        any;
     any = check_call(context, i,
                      {grant.release_called, grant.release_returned, grant.release_bound}) ||
           any;

@@ -1,23 +1,36 @@
 // leak: no lock key remains after its owner is done with it.
 //
-// 1. After a failed acquire or a release, the grant's key disappears from each node within one
-//    request timeout. The timeout starts when the release has been sent, the node is reachable and
-//    the grant's last command has executed there. A release that is not sent at once may use the
-//    call's whole time bound. If the client could not clean up (see cleanup.h), the key may stay
-//    until it expires. A released key may also stay until LockSetup::min_hold has passed.
+// 1. No key outlives a release or a failed acquire by 250 ms, unless its owner has sent the command
+//    that removes it. A released key may stay until LockSetup::min_hold has passed. A lost request
+//    may leave a key until it expires, so this rule applies only if (see calm.h):
+//    - the client was settled from the start of the acquire on; or
+//    - the release succeeded in calm and reached a quorum of the keys, which all remained; or
+//    - a stray write (see stray_writes.h) created or prolonged the key.
 // 2. No lock key lacks a TTL for longer than one request timeout while its owner has no call in
 //    progress. This also applies if the owner has crashed or cannot reach the node, because nothing
 //    else would free the lock. Time does not count while the node is down.
 // 3. No client gives its key a TTL that exceeds the declared lease by more than one request
 //    timeout, unless it corrects the TTL before the acquire returns.
 //
-// Keys on replicas, keys with an unknown owner and fencing counters are ignored.
+// The lock core must clean up under every fault. Its key disappears from each node within one
+// request timeout. The timeout starts when the release has been sent, the node is reachable and the
+// grant's last command has executed there. A release that is not sent at once may use the call's
+// whole time bound. If the client could not clean up (see cleanup.h), the key may stay until it
+// expires.
+//
+// Keys on replicas, keys with an unknown owner and bookkeeping such as fencing counters are
+// ignored.
 //
 // Not checked if no grant with a key has ended, or if such a key is unexpired when the run ends.
 #include <algorithm>
+#include <map>
+#include <optional>
+#include <set>
+#include <utility>
 
 #include "reports/check/cleanup.h"
 #include "reports/check/context.h"
+#include "reports/check/stray_writes.h"
 
 namespace holdfast::check {
 namespace {
@@ -69,37 +82,15 @@ struct Leftovers {
   }
 };
 
-// Checks rule 1 for a driver, which does not report whether it sent a cleanup. That is possible
-// only if nothing has disturbed the run since the client's last command executed on the node.
-void check_driver_leftover(CheckContext& context, Cleanup& cleanup, const KeySpan& span,
-                           Leftovers& leftovers) {
-  const Grant& grant = context.grant(span.grant);
-  const Moment end = grant.acquired ? grant.release_returned : grant.returned;
-  const Moment last = cleanup.last_command(span);
-  if (!end.happened() || !last.happened() || last.at < span.from) return;
-  const auto later = context.timeline.disruptions_from(last.event);
-  if (!later.empty() && later.front() < span.closed) return;
-
-  leftovers.add(context, span, end);
-  const bool release_failed =
-      grant.acquired && grant.release_outcome != history::ReleaseOutcome::released;
-  if (release_failed && context.timeline.had_disruption) return;
-
-  // The key is a leak if it outlasted its deadline and the owner never deleted it.
-  const Nanos from =
-      cleanup.execution_deadline(grant, span.node, {std::max(end.at, last.at), span.to});
-  const bool removed = span.closed != kNoEvent && context.event(span.closed).actor == grant.actor;
-  if (from < span.to && !removed && !cleanup.is_excused(span, from)) {
-    report_leak(context, span, {from, span.to}, end.event);
-  }
-}
-
-// Checks rule 1: finds the time `from` by which the owner should have removed the key, and reports
-// the key if it lasted longer.
+// Checks the lock core's cleanup: finds the time `from` by which the owner should have removed the
+// key, and reports the key if it lasted longer.
 void check_leftover(CheckContext& context, Cleanup& cleanup, const KeySpan& span,
                     Leftovers& leftovers) {
   const Grant& grant = context.grant(span.grant);
-  if (!grant.records_requests) return check_driver_leftover(context, cleanup, span, leftovers);
+  if (!grant.tracks_lease()) {
+    return leftovers.add(context, span,
+                         grant.finished().happened() ? grant.finished() : grant.crashed);
+  }
 
   // The owner is done with the key when its acquire fails or it calls release.
   const bool failed = grant.returned.happened() && !grant.acquired;
@@ -140,6 +131,76 @@ void check_leftover(CheckContext& context, Cleanup& cleanup, const KeySpan& span
   report_leak(context, span, {from, span.to}, end.event);
 }
 
+// Returns the span in which the key outlived its grant by the grace period, and the end of that
+// period. Returns nothing if the key was removed in time, or its process still uses it.
+std::optional<std::pair<const KeySpan*, Nanos>> overstay(CheckContext& context,
+                                                         const StoredKey& key) {
+  const Grant& grant = context.grant(key.grant);
+  if (key.grant == 0 || !grant.finished().happened()) return std::nullopt;
+  const Nanos kept_until = grant.acquired ? grant.returned.at + grant.setup->min_hold : 0;
+  const Nanos due = std::max({grant.finished().at, kept_until, key.set.at}) + kBackgroundGrace +
+                    context.history.setup.slack;
+  if (key.removed.at <= due || grant.time_of({}, INT64_MAX) <= due) return std::nullopt;
+
+  if (key.removed.happened()) {
+    const Event& removal = context.event(key.removed.event);
+    const bool is_own = removal.is(Kind::key_deleted) && removal.actor == key.setter;
+    if (is_own && removal.sent_at() <= due) return std::nullopt;
+  }
+
+  const std::vector<KeySpan>& spans = context.timeline.key_spans;
+  KeySpanIndex index = key.last_span;
+  while (spans[index].from > due) index = spans[index].previous;
+  if (!spans[index].visible) return std::nullopt;
+  return std::pair(&spans[index], due);
+}
+
+// Checks the first two cases of rule 1.
+void check_outlived_grants(CheckContext& context, Cleanup& cleanup) {
+  OverlapIndex adopted;  // By token: when a later grant relied on a key with that token.
+  std::map<GrantIndex, std::set<NodeId>> spared;  // The nodes on which a release left the key.
+
+  for (const StoredKey& key : context.timeline.keys) {
+    const auto found = overstay(context, key);
+    if (!found) continue;
+    const auto [span, due] = *found;
+    const Grant& grant = context.grant(key.grant);
+
+    if (adopted.empty()) {
+      for (const GrantIndex index : context.timeline.acquired) {
+        const Grant& holder = context.grant(index);
+        adopted.add(holder.token, {holder.called.at, holder.section.end});
+      }
+      adopted.build();
+    }
+    const bool is_adopted = context.is_in_use(grant.actor, key.lock, due, 0) &&
+                            adopted.overlaps(key.token, {due, due + 1}, OverlapIndex::kNoOwner);
+    if (is_adopted) continue;
+
+    const bool was_spared = grant.release_outcome == history::ReleaseOutcome::released &&
+                            key.set.before(grant.returned) &&
+                            grant.release_called.before(cleanup.last_command(*span)) &&
+                            context.calm().is_calm(grant.actor, {grant.release_called.at, due});
+    if (was_spared) spared[key.grant].insert(key.node);
+    if ((was_spared && spared[key.grant].size() >= grant.setup->quorum) ||
+        context.calm().is_settled(grant.actor, *grant.setup, {grant.called.at, due})) {
+      report_leak(context, *span, {due, key.removed.at}, grant.finished().event);
+    }
+  }
+}
+
+// Checks the last case of rule 1.
+void check_stray_keys(CheckContext& context) {
+  for (const KeySpanIndex index : find_stray_writes(context)) {
+    const KeySpan& span = context.timeline.key_spans[index];
+    const bool is_undone = span.closed != kNoEvent &&
+                           context.event(span.closed).is(Kind::key_deleted) &&
+                           span.to - span.from <= kBackgroundGrace;
+    if (is_undone) continue;
+    report_leak(context, span, {span.from, span.to}, context.grant(span.grant).finished().event);
+  }
+}
+
 // Returns when the key was removed or its node crashed.
 Nanos held_until(const CheckContext& context, const KeySpan& span) {
   for (const EventIndex index : context.timeline.disruptions_from(span.opened)) {
@@ -167,7 +228,7 @@ bool check_idle_interval(CheckContext& context, const KeySpan& span, Moment sinc
 bool check_long_ttl(CheckContext& context, const KeySpan& span) {
   const Grant& grant = context.grant(span.grant);
   constexpr Nanos kRounding = 1'000'000'000;  // Some libraries count whole seconds.
-  if (!grant.records_requests && span.deadline - span.from <= grant.lease + kRounding) return false;
+  if (!grant.tracks_lease() && span.deadline - span.from <= grant.lease + kRounding) return false;
   if (!span.exceeds_lease || context.event(span.opened).actor != grant.actor) return false;
 
   // The owner may still correct the TTL until its acquire returns.
@@ -210,6 +271,8 @@ void check_leak(CheckContext& context) {
       check_leftover(context, cleanup, key_spans[i], leftovers);
     }
   }
+  if (!context.has_violation()) check_outlived_grants(context, cleanup);
+  if (!context.has_violation()) check_stray_keys(context);
   context.finish(key_spans.size() > 1 ? leftovers.reason() : "no lock key");
 }
 

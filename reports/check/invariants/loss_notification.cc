@@ -1,14 +1,24 @@
-// loss-notification: a held() call that starts after the validity window has ended returns false.
-// If the window ends by timeout, the owner is notified as soon as its process runs.
+// loss-notification: a holder learns that it has lost the lock. backing.h defines "backed".
 //
-// The notification is due 1 ms plus Setup::slack after all threads of the process are running. It
-// is not required if the owner releases the lock or crashes, or the run ends, before then.
-//
-// Only a lease that reports its own loss (Belief::handle) owes a notification. A lock that assumes
-// ownership until release claims nothing unless the application asks. If it does ask, held() must
-// not return true once the declared lease has elapsed and all of the grant's keys are gone.
+// 1. A holder that has lost its key on every node does not silently get it back from a write that
+//    it sent during its lease. It has 250 ms of calm (see calm.h) to report the loss. A nested
+//    acquire may create the key, because it cannot tell that from a first acquire.
+// 2. If the lock can signal a loss, a validity window ends before the holder has run unbacked for
+//    one TTL plus 250 ms. Pauses do not count, and time follows the holder's clock if that is slow.
+//    With replicas, the time starts when no node has the key, because a deposed master still
+//    accepts renewals.
+// 3. A held() call that starts after the validity window has ended returns false. A lock that
+//    assumes ownership until release claims nothing unless the application asks. If it does ask,
+//    held() must not return true once all of the grant's keys are gone and a TTL has passed since
+//    then, or since the last renewal.
+// 4. If the window of the lock core ends by timeout, the owner is notified 1 ms plus Setup::slack
+//    after all threads of its process are running. That is not required if the owner releases the
+//    lock or crashes, or the run ends, before then.
 //
 // Not checked if no lease was lost and no held() call came after a window.
+#include <algorithm>
+
+#include "reports/check/backing.h"
 #include "reports/check/context.h"
 
 namespace holdfast::check {
@@ -29,9 +39,9 @@ Moment lease_end(const CheckContext& context, const Grant& grant, const Event& r
 
   // This lock does not track its lease. It is wrong only if the application asked after the
   // declared lease had elapsed, and then from when the grant's last key disappeared.
-  const bool elapsed = result.called_at() > grant.confirmed_at() + grant.lease;
-  if (!requested || !elapsed || !context.history.setup.evidence.server_keys) return {};
   const KeySpan& key = context.timeline.key_spans[grant.last_key];
+  const bool elapsed = result.called_at() > std::min(grant.confirmed_at(), key.to) + grant.lease;
+  if (!requested || !elapsed || !context.history.setup.evidence.server_keys) return {};
   // Only the server shows when a driver's library last renewed. Its reply needed time to arrive.
   const Nanos due = key.from + grant.lease + context.lock(grant.lock).request_timeout;
   if (!grant.records_requests && result.called_at() <= due) return {};
@@ -95,12 +105,69 @@ bool check_notification(CheckContext& context, GrantIndex index) {
   return true;
 }
 
+// Returns the time for which the application has had no word that its lock is gone.
+Interval unaware_period(const Grant& grant) {
+  Nanos end = std::min(grant.section.end, grant.time_of(grant.release_called, INT64_MAX));
+  if (grant.lost.happened()) end = std::min(end, grant.lost.at);
+  if (grant.denied.happened()) end = std::min(end, grant.denied.at);
+  return {grant.returned.at, end};
+}
+
+// Returns true if the gap ends with a violation of rule 1.
+bool is_silently_recreated(CheckContext& context, const Unbacked& gap) {
+  if (!gap.lost_all || !gap.until.happened()) return false;
+  const Event& write = context.event(gap.until.event);
+  if (!write.is(Kind::key_set) || write.call() != history::Call::lease) return false;
+
+  const Grant& grant = context.grant(gap.grant);
+  const Nanos due = write.at + kBackgroundGrace + context.history.setup.slack;
+  return due < unaware_period(grant).end && context.calm().is_calm(grant.actor, {write.at, due});
+}
+
+// Returns the time by which rule 2 requires the holder's validity window to end.
+Nanos report_due(const CheckContext& context, const Unbacked& gap) {
+  const Grant& grant = context.grant(gap.grant);
+  const history::Setup& setup = context.history.setup;
+  Nanos from = gap.since.at;
+  if (std::ranges::any_of(setup.nodes, [](const auto& node) { return node.replica_of != 0; })) {
+    from = std::max(from, context.timeline.key_spans[grant.last_key].to);
+  }
+  return context.timeline.client_deadline(grant.actor, from,
+                                          grant.lease + kBackgroundGrace + setup.slack);
+}
+
+// Checks rules 1 and 2. Returns true if either applied to some holder.
+bool check_unbacked_holders(CheckContext& context) {
+  bool any = false;
+  find_unbacked(context, unaware_period, [&](const Unbacked& gap) {
+    const Grant& grant = context.grant(gap.grant);
+    const bool must_report =
+        grant.window_known && context.history.setup.claims_of(grant.actor).signals_loss;
+    const Nanos unaware_until = std::min(gap.until.at, grant.window.end);
+    any = any || must_report;
+
+    const bool recreated = is_silently_recreated(context, gap);
+    const Nanos due = recreated ? gap.until.at : report_due(context, gap);
+    if (!recreated && (!must_report || unaware_until <= due)) return;
+
+    Witness& witness = context.add_violation(gap.grant, 0);
+    witness.first = {grant.returned.at, gap.since.at};
+    witness.overlap = {due, recreated ? due : unaware_until};
+    add_event(witness, gap.since.event);
+    if (recreated) add_event(witness, gap.until.event);
+  });
+  return any;
+}
+
 }  // namespace
 
 void check_loss_notification(CheckContext& context) {
   bool any = check_held_calls(context);
   for (const GrantIndex index : context.timeline.acquired) {
     any = check_notification(context, index) || any;
+  }
+  if (context.history.setup.evidence.server_keys && !context.has_violation()) {
+    any = check_unbacked_holders(context) || any;
   }
   context.finish(any ? "" : "no lease was lost");
 }

@@ -1,11 +1,14 @@
 // non-owner-write: no client deletes, overwrites or changes the TTL of an unexpired lock key that
 // belongs to another grant. Expiry, eviction, resync and operator commands do not count.
 //
-// A key belongs to the client that set it, even if all clients use the same token. A single client
-// violates the invariant if one of its grants overwrites the key of another, or deletes that key
-// before it is released. Retries within one acquire call belong to the same grant.
+// A key belongs to the client that set it, even if all clients use the same token. A single process
+// violates the invariant if one of its grants overwrites or deletes the key of another that has not
+// been released. A library may queue commands and send them during a later call, so except for the
+// lock core, that other grant must be holding the lock.
 //
 // Not checked if no lock key was set or acquire was called fewer than two times.
+#include <algorithm>
+
 #include "reports/check/context.h"
 
 namespace holdfast::check {
@@ -16,6 +19,9 @@ bool own_grants_differ(const CheckContext& context, const KeyWrite& write, const
   const Event& event = context.event(write.event);
   if (before.grant == 0) return false;
   const Grant& owner = context.grant(before.grant);
+  const bool holds = owner.acquired && owner.returned.event < write.event &&
+                     write.event < std::min(owner.release_called.event, owner.section_end);
+  if (!holds && !owner.tracks_lease()) return false;
 
   // An overwrite counts if it stores the token of an unrelated grant.
   if (event.kind == Kind::key_set) {
@@ -28,7 +34,7 @@ bool own_grants_differ(const CheckContext& context, const KeyWrite& write, const
   if (event.kind != Kind::key_deleted) return false;
   const GrantIndex writer = context.timeline.find(event.actor, event.grant);
   const bool released = owner.release_sent.happened() || owner.release_called.happened();
-  return writer != 0 && context.grant(writer).outer != owner.outer && !released;
+  return writer != 0 && context.grant(writer).outer != owner.outer && (holds || !released);
 }
 
 // Returns the grant that made the write: the owner of the new key, or else the event's grant, or
@@ -77,8 +83,9 @@ void check_non_owner_write(CheckContext& context) {
   for (const KeyWrite& write : context.timeline.key_writes) {
     const KeySpan& before = context.timeline.key_spans[write.previous];
     const ActorId writer = context.event(write.event).actor;
-    const bool foreign = before.setter != 0 && before.setter != writer;
-    if (foreign || (before.setter == writer && own_grants_differ(context, write, before))) {
+    if (before.setter == 0) continue;
+    if (!context.timeline.same_process(before.setter, writer) ||
+        own_grants_differ(context, write, before)) {
       report_write(context, write, before);
     }
   }

@@ -19,17 +19,10 @@ constexpr Nanos kExpiryResolution = 1'000'000;
 
 // Counts the lock's nodes on which the grant's key lasts at least to `until`, or has no known end.
 std::uint32_t long_enough(const CheckContext& context, GrantIndex index, Nanos until) {
-  const LockIndex lock = context.grant(index).lock;
-  const std::uint32_t first = context.timeline.first_cell(lock);
-  std::uint32_t count = 0;
-  for (std::uint32_t i = 0; i < context.lock(lock).nodes.size(); ++i) {
-    const KeySpanIndex held = context.workspace.cells[first + i];
-    if (held == 0) continue;
-    const KeySpan& span = context.timeline.key_spans[held];
-    const bool lasts = span.deadline < 0 || span.deadline >= until;
-    if (lasts && context.timeline.backs(span, context.grant(index).outer)) ++count;
-  }
-  return count;
+  const auto lasts = [until](const KeySpan& key) {
+    return key.deadline < 0 || key.deadline >= until;
+  };
+  return context.timeline.votes(context.workspace.cells, context.grant(index).outer, lasts);
 }
 
 // Returns true if the acquire succeeded although this validity check found no time left.
@@ -45,7 +38,7 @@ bool won_too_late(const CheckContext& context, const Grant& grant, EventIndex ch
 // Replays the keys, and compares each valid_until that a client computed with their expiry times.
 void check_validity(CheckContext& context) {
   auto& cells = context.workspace.cells;
-  cells.assign(context.timeline.cells(), 0);
+  cells.reset(context.timeline.cells());
   const auto& changes = context.timeline.changes;
   std::size_t next = 0;
   bool any = false;
@@ -53,9 +46,7 @@ void check_validity(CheckContext& context) {
     // Apply the key changes before this computation. For a plain TTL, ignore the removals.
     for (; next < changes.size() && changes[next].event < check; ++next) {
       const CellChange& change = changes[next];
-      if (change.span != 0 || context.history.setup.claims.tracks_leases()) {
-        cells[change.cell] = change.span;
-      }
+      if (change.span != 0 || context.history.setup.claims.tracks_leases()) cells.apply(change);
     }
 
     // A computation that found no time left claims nothing, unless the acquire succeeded anyway.

@@ -1,15 +1,21 @@
-// zombie-renewal: a client sends no renewal after it has called release, been notified of the loss
-// or crashed. In addition, no renewal changes a key after release has returned `released`.
+// zombie-renewal: a lock does not renew a lease that is over.
 //
-// A renewal that was sent in time may execute late, for example on a paused node. That is allowed
-// if the client's release then deletes the key, or if the key disappears or the run ends while the
-// release may still be in flight. It is also allowed if the client could not clean up (cleanup.h).
+// No stray write (see stray_writes.h) prolongs a key, or recreates the key of a successful acquire.
+// One that creates a key after a failed acquire is a late attempt, and counts only as a `leak`.
 //
-// Not checked if no renewal was sent. Without key events, only late sending can be detected.
+// The lock core reports its renewals, and must meet two stricter rules under every fault:
+// - It sends no renewal after it has called release, been notified of the loss or crashed.
+// - No renewal changes a key after release has returned `released`. A renewal that was sent in time
+//   may execute late, for example on a paused node. That is allowed if the client's release then
+//   deletes the key, or if the key disappears or the run ends while the release may still be in
+//   flight. It is also allowed if the client could not clean up (cleanup.h).
+//
+// Not checked if no client renewed a lease, or without the servers' keys.
 #include <algorithm>
 
 #include "reports/check/cleanup.h"
 #include "reports/check/context.h"
+#include "reports/check/stray_writes.h"
 
 namespace holdfast::check {
 namespace {
@@ -88,6 +94,7 @@ void check_ttl_changes(CheckContext& context) {
     const Event& event = context.event(write.event);
     const GrantIndex owner = context.timeline.key_spans[write.previous].grant;
     if (event.kind != Kind::key_ttl_changed || owner == 0) continue;
+    if (!context.grant(owner).tracks_lease()) continue;
     // The first TTL of a key is part of the acquire, as in HSET followed by PEXPIRE.
     if (context.timeline.key_spans[write.previous].deadline == kNoTtl) continue;
     const std::size_t nth = ++changes[owner * nodes + event.node];
@@ -107,6 +114,24 @@ void check_ttl_changes(CheckContext& context) {
   }
 }
 
+void check_stray_renewals(CheckContext& context) {
+  for (const KeySpanIndex index : find_stray_writes(context)) {
+    const KeySpan& span = context.timeline.key_spans[index];
+    const Grant& grant = context.grant(span.grant);
+    const bool is_renewal = span.previous != 0 || grant.acquired;
+    if (!is_renewal || context.workspace.flags[span.grant] != 0) continue;
+    report_renewal(context, span.grant, span.opened, grant.finished().event);
+  }
+}
+
+// Returns true if a client reported a renewal, or wrote its key during a lease.
+bool has_renewal(const CheckContext& context) {
+  return !context.timeline.renewals.empty() ||
+         std::ranges::any_of(context.timeline.key_writes, [&](const KeyWrite& write) {
+           return write.next != 0 && context.event(write.event).call() == history::Call::lease;
+         });
+}
+
 }  // namespace
 
 // Checks when each renewal was sent and, if the history has the servers' keys, when it executed.
@@ -118,7 +143,7 @@ void check_zombie_renewal(CheckContext& context) {
   for (const EventIndex renewal : context.timeline.renewals) {
     const Event& event = context.event(renewal);
     const GrantIndex index = context.timeline.find(event.actor, event.grant);
-    if (index == 0) continue;
+    if (index == 0 || !context.grant(index).tracks_lease()) continue;
     if (renewal < context.grant(index).release_called.event) {
       context.workspace.lists[index].push_back(renewal);
     }
@@ -128,7 +153,8 @@ void check_zombie_renewal(CheckContext& context) {
 
   const bool keys = context.history.setup.evidence.server_keys;
   if (keys) check_ttl_changes(context);
-  if (context.timeline.renewals.empty()) return context.finish("no renewal");
+  if (keys && !context.has_violation()) check_stray_renewals(context);
+  if (keys && !has_renewal(context)) return context.finish("no renewal");
   context.finish(keys ? "" : context.history.setup.evidence.key_gap);
 }
 

@@ -18,7 +18,8 @@ async function unlock(redis, key, token) {
 }
 
 // "none" means that the lock does not report how long it is valid.
-exports.describe = () => ({ claim: "none", packages: ["ioredis"] });
+// "limited" means that it retries until waitMs has passed.
+exports.describe = () => ({ claim: "none", wait: "limited", packages: ["ioredis"] });
 
 // Called once for each client. Returns its acquire function.
 exports.connect = ({ nodes: [{ host, port }], retryMs }) => {

@@ -23,7 +23,7 @@ def unlock(client, key, token):
 
 def describe(config):
     # "none" means that the lock does not report how long it is valid.
-    return Description(claim="none", packages=["redis"])
+    return Description(claim="none", wait="limited", packages=["redis"])
 
 
 def connect(config):

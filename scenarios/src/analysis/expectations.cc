@@ -267,6 +267,7 @@ ScenarioResult conclude(const Scenario& scenario, history::World world, std::uin
   result.expectation_text = expectation_text(scenario);
   evaluate_expectations(scenario, batch, result);
   result.kinds = kinds_of(statistics);
+  result.starved = statistics.runs_violated == 0 && !statistics.starved.empty();
   result.verdict_text = verdict_text(scenario, result, statistics);
 
   // Without evidence about keys, "no violation" covers less than a reader would assume.

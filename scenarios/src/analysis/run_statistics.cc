@@ -109,6 +109,7 @@ void RunStatistics::add(const history::History& history, const check::CheckResul
     }
     ++unserved[{label, history.actors[actor]}];
   }
+  for (const auto actor : check_result.starved) ++starved[history.actors[actor]];
   if (!check_result.unserved.empty()) {
     for (const auto node : dead_masters(history)) ++down_without_failover[history.nodes[node]];
     for (const auto actor : holders_at_time_limit(history)) ++timed_out[history.actors[actor]];
@@ -154,6 +155,7 @@ void RunStatistics::add(const RunStatistics& other) {
   fingerprints += other.fingerprints;
 
   for (const auto& [subject, count] : other.unserved) unserved[subject] += count;
+  for (const auto& [client, count] : other.starved) starved[client] += count;
   for (const auto& [client, count] : other.timed_out) timed_out[client] += count;
   for (const auto& [fault, count] : other.random_faults) random_faults[fault] += count;
   for (const auto& [node, count] : other.down_without_failover) {

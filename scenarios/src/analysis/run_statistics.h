@@ -31,6 +31,8 @@ struct RunStatistics {
   // Each map counts checked runs. This one counts, by lock and client, the runs in which the client
   // requested the lock and never acquired it.
   std::map<std::pair<std::string, std::string>, std::uint64_t> unserved = {};
+  // By client: see CheckResult::starved.
+  std::map<std::string, std::uint64_t> starved = {};
   // By client: it was in a critical section at the time limit, and some client was unserved.
   std::map<std::string, std::uint64_t> timed_out = {};
   // By master: it stayed down without a failover, and some client was unserved.

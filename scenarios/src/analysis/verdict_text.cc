@@ -120,9 +120,10 @@ std::string verdict_text(const Scenario& scenario, const ScenarioResult& result,
 
   // Add whatever shows how much, or how little, the runs have tested.
   return fmt::format(
-      "no violation in {}, {} checked, {}{}{}{}{}{}", report::counted(result.runs, "run"),
+      "no violation in {}, {} checked, {}{}{}{}{}{}{}", report::counted(result.runs, "run"),
       grouped(result.checked), report::counted(result.contended_grants, "contended grant"),
       random_faults_text(scenario, statistics), unserved_text(statistics),
+      counted_text(statistics.starved, "waited for over 2.5 TTLs in vain", statistics),
       counted_text(statistics.timed_out,
                    "was still in its critical section when \"until\" ended the run", statistics),
       counted_text(statistics.down_without_failover, "crashed and no replica was promoted",

@@ -79,6 +79,7 @@ void ObserverBridge::on_event(const LockEvent& event) {
       attempts_ = 0;
       return record(event, Event{.kind = Kind::acquire_called}
                                .set_call_bound(acquire_bound(wait_).count())
+                               .set_wait(in_acquire_all_ ? 0 : wait_.count())
                                .set_ttl_override(ttl_.count()));
     case LockEvent::Kind::attempt_sent:
       return record(event, Event{.kind = Kind::attempt_sent}.set_attempt(++attempts_));

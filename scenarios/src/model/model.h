@@ -156,6 +156,7 @@ struct LockSpec {
   // The code that implements the lock. The first alternative is Holdfast's own lock library.
   std::variant<std::monostate, Protocol, DriverSpec> implementation = {};
   bool reentrant = false;                // A holder may acquire its lock again.
+  int permits = 1;                       // How many clients may hold the lock at once.
   std::vector<std::string> guards = {};  // The protected resources. Empty means all.
   Origin origin = {};
 
@@ -206,6 +207,7 @@ struct Step {
   int times = 1;                        // Used by repeat steps.
   std::vector<Step> steps = {};         // Used by repeat steps.
   RandomDuration random_duration = {};  // If set, replaces `duration`, which holds its median.
+  bool reads = false;                   // An acquire asks for a read lock, which readers can share.
   Origin origin = {};
 };
 
@@ -220,6 +222,8 @@ struct ClientSpec {
   Origin origin = {};
   std::optional<DriverSpec> driver = {};  // If set, replaces the scenario's lock for this client.
   int distinct_keys = 0;  // If positive, the group's lock keys end in ":1" up to this number.
+  // If set, the client is another thread or task in the process of this earlier client.
+  std::string process = {};
 };
 
 // Says when a fault is injected. Exactly one of `at` and `on` is set in a scenario's faults.

@@ -78,6 +78,13 @@ struct SessionExtras {
   LibraryName library = {};
 };
 
+// A command that waits until the server or its session can run it.
+struct Arrival {
+  SessionId session = 0;
+  Command command;
+  SimTime sent{};
+};
+
 struct Session {
   SessionId id = 0;
   history::ActorId client = 0;
@@ -91,8 +98,9 @@ struct Session {
   const CommandSpec* last_command = nullptr;
   SimTime opened{};
   SimTime active{};       // The time of the last command.
+  SimTime sent{};         // When the client sent that command.
   std::string name = {};  // CLIENT SETNAME
-  std::vector<Command> queued_commands = {};
+  std::vector<Arrival> queued_commands = {};
   std::unique_ptr<SessionExtras> extras = nullptr;
 
   SessionExtras& ensure_extras() {
@@ -108,11 +116,6 @@ inline SessionId to_session_id(std::int64_t number) {
              ? static_cast<SessionId>(number)
              : 0;
 }
-
-struct Arrival {
-  SessionId session = 0;
-  Command command;
-};
 
 // The client command that is executing. It is empty between commands.
 struct CurrentCommand {
@@ -194,9 +197,7 @@ class Sessions {
   bool in_batch() const { return batch_depth_ > 0; }
 
   // Appends a command to the queue that all sessions share while the server is busy.
-  void queue(SessionId session, Command command) {
-    arrivals_.push_back({session, std::move(command)});
-  }
+  void queue(Arrival arrival) { arrivals_.push_back(std::move(arrival)); }
   bool has_arrivals() const { return next_ < arrivals_.size(); }
   std::size_t arrivals() const { return arrivals_.size() - next_; }
   Arrival take_arrival() {
@@ -229,7 +230,7 @@ class Sessions {
   void recycle_last() {
     Session& session = *known_.back();
     std::string name = std::move(session.name);
-    std::vector<Command> queued_commands = std::move(session.queued_commands);
+    std::vector<Arrival> queued_commands = std::move(session.queued_commands);
     name.clear();
     queued_commands.clear();
     session = Session();

@@ -197,7 +197,7 @@ Admission::Outcome Admission::admit(SessionId id, const CommandSpec& spec, const
   }
 
   if (is_held(server_.client_pause().kind(), request.flags)) {
-    session.queued_commands.insert(session.queued_commands.begin(), command);
+    session.queued_commands.insert(session.queued_commands.begin(), {id, command, session.sent});
     server_.client_pause().hold(id);
     return Outcome::held;
   }

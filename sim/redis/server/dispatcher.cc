@@ -119,10 +119,10 @@ bool Dispatcher::accepts_commands() const {
   return !process_.busy() || (server_.scripts().is_busy() && !process_.paused());
 }
 
-void Dispatcher::receive(SessionId id, const Command& command) {
+void Dispatcher::receive(SessionId id, const Command& command, SimTime sent) {
   if (!process_.running() || !sessions_.knows(id) || command.empty()) return;
-  if (!accepts_commands() || sessions_.has_arrivals()) return sessions_.queue(id, command);
-  dispatch(id, command);
+  if (!accepts_commands() || sessions_.has_arrivals()) return sessions_.queue({id, command, sent});
+  dispatch(id, command, sent);
 }
 
 const CommandSpec* Dispatcher::look_up(const Command& command) const {
@@ -147,9 +147,10 @@ Reply Dispatcher::administer(const Command& command) {
   return result;
 }
 
-void Dispatcher::dispatch(SessionId id, const Command& command) {
+void Dispatcher::dispatch(SessionId id, const Command& command, SimTime sent) {
   Session& session = sessions_[id];
-  if (session.blocked) return session.queued_commands.push_back(command);
+  if (session.blocked) return session.queued_commands.push_back({id, command, sent});
+  session.sent = sent;
 
   const CommandSpec* spec = process_.if_supported(look_up(command));
   session.last_command = spec;
@@ -245,7 +246,7 @@ void Dispatcher::after_command(SessionId id) {
 void Dispatcher::drain() {
   while (accepts_commands() && sessions_.has_arrivals()) {
     const Arrival arrival = sessions_.take_arrival();
-    dispatch(arrival.session, arrival.command);
+    dispatch(arrival.session, arrival.command, arrival.sent);
   }
 
   if (!process_.busy()) server_.replication().catch_up();
@@ -356,8 +357,9 @@ void Dispatcher::process_unblocked_clients() {
   sessions_.begin_batch();
   for (std::size_t i = 0; i < unblocked_.size(); ++i) {  // The commands may unblock more clients.
     const SessionId id = unblocked_[i];
-    for (Command& command : std::exchange(sessions_[id].queued_commands, {})) {
-      accepts_commands() ? dispatch(id, command) : sessions_.queue(id, std::move(command));
+    for (Arrival& queued : std::exchange(sessions_[id].queued_commands, {})) {
+      accepts_commands() ? dispatch(id, queued.command, queued.sent)
+                         : sessions_.queue(std::move(queued));
     }
   }
   unblocked_.clear();

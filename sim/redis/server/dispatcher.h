@@ -23,7 +23,7 @@ class Dispatcher {
   void discard_transaction(SessionId session);
 
   // -- Commands. See RedisServer.
-  void receive(SessionId session, const Command& command);
+  void receive(SessionId session, const Command& command, SimTime sent);
   Reply administer(const Command& command);
 
   // -- Blocked clients
@@ -58,7 +58,7 @@ class Dispatcher {
   void end_session(SessionId session);
   bool accepts_commands() const;
   const CommandSpec* look_up(const Command& command) const;
-  void dispatch(SessionId session, const Command& command);
+  void dispatch(SessionId session, const Command& command, SimTime sent);
   void reject_invalid(SessionId session, const CommandSpec* spec, const Command& command);
   void record_offsets(SessionId session);
   void complete_command(SessionId session, bool deferred, Reply&& result);

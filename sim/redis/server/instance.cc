@@ -10,7 +10,7 @@ namespace holdfast::sim::redis {
 bool Instance::execute(SessionId id, const CommandSpec& spec, const Command& command,
                        Reply& result) {
   const Session& session = sessions_[id];
-  data_.begin(session.client);
+  data_.begin({session.client, session.id, session.sent});
   data_.select(session.database);
   sessions_.set_current({id, &command});
 
@@ -95,7 +95,7 @@ void Instance::replay(const Command& command, int& database) {
   }
   if ((spec->flags & kNotQueued) != 0) return;  // Skip MULTI and EXEC.
 
-  data_.begin(0);
+  data_.begin();
   data_.select(database);
   if ((spec->flags & (kWrites | kScript)) != 0) disk_.before_change();
   data_.set_replaying(true);

@@ -133,7 +133,7 @@ void Instance::clock_changed() {
 
 void Instance::evict(std::string_view key, int database) {
   if (!process_.running()) return;
-  data_.begin(0);
+  data_.begin();
   data_.select(database);
   disk_.before_change();
   Entry* entry = data_.find(key);
@@ -154,7 +154,7 @@ void Instance::evict_if_needed() {
 void Instance::flush() {
   if (!process_.running()) return;
   const auto removed = static_cast<std::int64_t>(data_.count_keys());
-  data_.begin(0);
+  data_.begin();
   disk_.before_change();
   if (data_.propagation().wanted()) data_.propagation().add().add("FLUSHALL");
   disk_.changed(removed);

@@ -37,7 +37,7 @@ void Dataset::reset(history::NodeId node, Clock wall, int hz) {
   random_ = Random(node, Purpose::service);
   wall_ = wall;
   node_ = node;
-  actor_ = 0;
+  sender_ = {};
   command_ = commands_ = 0;
   suspended_ = false;
   ++run_;
@@ -63,12 +63,12 @@ void Dataset::reset(history::NodeId node, Clock wall, int hz) {
 Dataset::SuspendedCommand Dataset::suspend_command() {
   HOLDFAST_CHECK(!suspended_);
   suspended_ = true;
-  return {actor_, command_, start_time_, now_ms_, selected_};
+  return {sender_, command_, start_time_, now_ms_, selected_};
 }
 
 void Dataset::resume_command(const SuspendedCommand& suspended) {
   suspended_ = false;
-  actor_ = suspended.actor;
+  sender_ = suspended.sender;
   command_ = suspended.command;
   start_time_ = suspended.start_time;
   now_ms_ = suspended.now_ms;
@@ -76,9 +76,11 @@ void Dataset::resume_command(const SuspendedCommand& suspended) {
 }
 
 ServerObserver::Key Dataset::describe(const Entry& entry, std::string_view value) const {
-  ServerObserver::Key key{node_, entry.watch, value,          actor_,
+  ServerObserver::Key key{node_, entry.watch, value,          sender_.actor,
                           -1,    entry.name,  entry.database, only_field(entry.value)};
   key.content = &entry.value;
+  key.session = sender_.session;
+  key.sent = sender_.sent;
   if (entry.present() && entry.deadline_ms != kNoDeadline) {
     // A deadline that would overflow is reported as one in the next century, not as unknown.
     constexpr std::int64_t kLatestDeadlineMs = 4'500'000'000'000;
@@ -294,7 +296,7 @@ void Dataset::list_appended(Entry& entry, std::string_view element) {
 }
 
 void Dataset::lose_all(history::DropCause cause) {
-  begin(0);
+  begin();
   listener_ = nullptr;
   drop_all(kAllDatabases, cause);
   databases_.clear();
@@ -314,14 +316,14 @@ void Dataset::load(const Databases& all) {
 }
 
 void Dataset::discard_expired() {
-  begin(0);
+  begin();
   databases_.each([this](Entry& entry) {
     if (is_expired(entry)) erase(entry);
   });
 }
 
 void Dataset::report_loaded_keys() {
-  begin(0);
+  begin();
   databases_.each([this](Entry& entry) {
     if (is_expired(entry)) {
       entry.expiry_reported = true;  // The key expired before the load, so there is no report.
@@ -333,7 +335,7 @@ void Dataset::report_loaded_keys() {
 }
 
 void Dataset::replace(const Databases& all, history::DropCause cause) {
-  begin(0);
+  begin();
   if (listener_ != nullptr) listener_->before_flush(kAllDatabases);
   databases_.each([&](Entry& old) {
     const Entry* fresh = all[old.database].find(old.name);

@@ -40,8 +40,8 @@ class Dataset {
   void reset(history::NodeId node, Clock wall, int hz);
 
   // Starts a command. All its expiry checks use the time read here (conformance case E4).
-  void begin(history::ActorId actor) {
-    actor_ = actor;
+  void begin(Sender sender = {}) {
+    sender_ = sender;
     command_ = ++commands_;
     start_time_ = wall_now();
     now_ms_ = whole_ms(start_time_);
@@ -51,7 +51,7 @@ class Dataset {
   void begin_queued_command() { command_ = ++commands_; }
   // The state of a slow script's command, saved while the server handles other clients.
   struct SuspendedCommand {
-    history::ActorId actor = 0;
+    Sender sender = {};
     std::uint32_t command = 0;
     Duration start_time{};
     std::int64_t now_ms = 0;
@@ -67,7 +67,7 @@ class Dataset {
     propagation_.select(database);
   }
   int selected() const { return selected_; }
-  history::ActorId actor() const { return actor_; }
+  history::ActorId actor() const { return sender_.actor; }
   std::uint32_t command() const { return command_; }
   std::int64_t wall_ms() const { return whole_ms(wall_now()); }
   // Returns the time for TIME, PTTL and relative TTLs. Up to Redis 7.0 this is the current time.
@@ -233,7 +233,7 @@ class Dataset {
   int selected_ = 0;
   Clock wall_;
   history::NodeId node_ = 0;
-  history::ActorId actor_ = 0;
+  Sender sender_;
   std::uint32_t command_ = 0;   // Sequence number of the running command.
   std::uint32_t commands_ = 0;  // Number of commands started.
   bool suspended_ = false;      // A suspended command holds entries, so compaction must wait.

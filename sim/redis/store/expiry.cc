@@ -80,7 +80,7 @@ void Dataset::on_expiry_timer(void* self, std::uint64_t run) {
   auto& data = *static_cast<Dataset*>(self);
   if (run != data.run_) return;
   data.expiry_timer_.fired();
-  data.begin(0);
+  data.begin();
   data.databases_.each([&data](Entry& entry) {
     if (data.is_expired(entry)) data.report_expired(entry);
   });
@@ -91,7 +91,7 @@ void Dataset::on_cycle_timer(void* self, std::uint64_t run) {
   auto& data = *static_cast<Dataset*>(self);
   if (run != data.run_) return;
   data.cycle_timer_.fired();
-  data.begin(0);
+  data.begin();
   data.flush_due_expiries();
   data.reschedule_cycle();
   data.after_cycle_.run(data.after_cycle_.self, data.after_cycle_.argument);
@@ -155,7 +155,7 @@ std::size_t Dataset::count_keys() {
 }
 
 void Dataset::expire_if_needed(int database, std::string_view key) {
-  begin(0);
+  begin();
   select(database);
   find_no_touch(key);
   propagation_.flush(true);
@@ -229,7 +229,7 @@ void Dataset::freeze_wall(bool frozen) {
 
 // Reports keys that a clock fault has expired or revived, and reschedules the timers.
 void Dataset::clock_changed() {
-  begin(0);
+  begin();
   databases_.each([this](Entry& entry) {
     if (entry.deadline_ms == kNoDeadline || !is_observed(entry)) return;
     if (is_expired(entry)) return report_expired(entry);

@@ -25,16 +25,16 @@ std::size_t Value::elements() const {
   }
 }
 
-std::string Value::flatten() const {
-  std::string all = text;
-  const auto add = [&all](std::string_view word) { all.append(word).push_back(' '); };
-  for (std::size_t i = 0; i < list.size(); ++i) add(list[i]);
-  for (std::size_t at = 0; const auto* member = set.next(at);) add(member->name);
+std::vector<ValuePart> Value::members() const {
+  std::vector<ValuePart> all;
+  if (type == ValueType::string) all.push_back({"", text});
+  for (std::size_t i = 0; i < list.size(); ++i) all.push_back({std::string(list[i]), ""});
+  for (std::size_t at = 0; const auto* member = set.next(at);) all.push_back({member->name, ""});
   for (std::size_t at = 0; const auto* field = fields.next(at);) {
-    add(field->name + " " + field->value);
+    all.push_back({field->name, field->value});
   }
   for (std::size_t i = 0; i < sorted.size(); ++i) {
-    add(sorted[i].name + " " + std::to_string(sorted[i].value));
+    all.push_back({sorted[i].name, std::to_string(sorted[i].value)});
   }
   return all;
 }

@@ -5,6 +5,7 @@
 #include <cstdint>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "sim/redis/store/member_table.h"
 #include "sim/redis/store/sorted_set.h"
@@ -17,6 +18,13 @@ std::string_view type_name(ValueType type);  // Returns the name that TYPE repli
 
 using FieldTable = MemberTable<std::string>;
 using StringSet = MemberTable<bool>;  // The mapped value is unused.
+
+// A part of a value: a hash field and its value, a member and its score, or an element of a set or
+// list with an empty `value`. A string is a single member with an empty `name`.
+struct ValuePart {
+  std::string name, value;
+  friend bool operator==(const ValuePart&, const ValuePart&) = default;
+};
 
 struct Value {
   ValueType type = ValueType::none;
@@ -39,8 +47,7 @@ struct Value {
     sorted.clear();
   }
   std::size_t elements() const;  // Returns the size of a collection, or 0 for a string.
-  // Returns a string, or a collection's members, field values and scores separated by spaces.
-  std::string flatten() const;
+  std::vector<ValuePart> members() const;
   void copy_from(const Value& other);
   bool equals(const Value& other) const;
 };

@@ -8,6 +8,7 @@ exports.semaphoreDriver = ({ multipleNodes, createMutex }) => ({
   describe: ({ watchdog }) => ({
     ...ioredis.describe("redis-semaphore", watchdog ? { refreshInterval: "number" } : {}),
     claim: watchdog ? "until_lost" : "none",
+    wait: "limited",
     key: "mutex:$key",
     multipleNodes,
     watchdog: true,

@@ -60,6 +60,7 @@ function redlockDriver(library, Redlock) {
         ...(watchdog && { automaticExtensionThreshold: "number" }),
       }),
       claim: watchdog ? "until_lost" : "deadline",
+      wait: options.retryCount === undefined ? "limited" : "once",
       key: "$key",
       extend: !watchdog,
       multipleNodes: true,

@@ -19,6 +19,7 @@ function findUnsupported({ watchdog, ttlMs }) {
 exports.describe = (config) => ({
   backend: "etcd",
   claim: config.options.deadline === false ? "until_lost" : "deadline",
+  wait: "limited",
   packages: ["etcd3"],
   options: { deadline: "boolean", fencing: "boolean" },
   watchdog: true,

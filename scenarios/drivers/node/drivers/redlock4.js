@@ -5,9 +5,10 @@ const Redlock = require("redlock-4");
 const ioredis = require("../adapters/ioredis");
 const { OPTIONS, retryCount, settingsOf, withDeadline } = require("../adapters/redlock");
 
-exports.describe = () => ({
+exports.describe = (config) => ({
   ...ioredis.describe("redlock-4", OPTIONS),
   claim: "deadline",
+  wait: config.options.retryCount === undefined ? "limited" : "once",
   key: "$key",
   extend: true,
   multipleNodes: true,

@@ -58,7 +58,7 @@ function replyToHello(driver, file, hello) {
   const message = findUnsupported(description, config);
   if (message) return { type: "unsupported", message };
 
-  const { backend, claim, key, extend, fixes, options = {}, packages = [] } = description;
+  const { backend, claim, key, wait, extend, fixes, options = {}, packages = [] } = description;
   return {
     type: "hello",
     protocol: hello.protocol,
@@ -67,6 +67,7 @@ function replyToHello(driver, file, hello) {
     timers_first: true,
     claim,
     key,
+    wait,
     extend,
     fixes,
     options: Object.keys(options),

@@ -21,6 +21,13 @@ function reportUncaughtErrors(crash, fail) {
   });
 }
 
+/** JSON cannot carry bytes, so a binary token is sent in hexadecimal. */
+function tokenText(token) {
+  if (!ArrayBuffer.isView(token)) return token?.toString();
+  const bytes = Buffer.from(token.buffer, token.byteOffset, token.byteLength);
+  return bytes.toString(bytes.every((byte) => byte >= 0x20 && byte < 0x7f) ? "ascii" : "hex");
+}
+
 class Session {
   #wallMs;
   #send;
@@ -110,7 +117,7 @@ class Session {
     };
     return {
       ok: true,
-      token: lock.token,
+      token: tokenText(lock.token),
       fencing_token: lock.fencingToken,
       valid_ms: this.#validMs(lock),
       afterReturn,

@@ -43,6 +43,7 @@ final class Session
             'protocol' => self::PROTOCOL,
             'worlds' => ['live'],
             'claim' => $this->driver->claim,
+            'wait' => 'limited', // The host itself retries until the wait has passed.
             'key' => $this->driver->key,
             'extend' => $this->driver->extend,
             'versions' => (object) $this->driver->versions,

@@ -13,6 +13,7 @@ from holdfast_driver import Description, Lease
 def describe(config):
     return Description(
         claim="until_lost",
+        wait="limited",
         key=False,
         packages=["portalocker", "redis"],
         options={"socket_timeout": float, "health_check_interval": float},

@@ -10,6 +10,7 @@ from holdfast_driver import Description, Lease
 def describe(config):
     return Description(
         claim="none",
+        wait="limited",
         key="$key",
         packages=["redis"],
         options={"socket_timeout": float, "socket_connect_timeout": float, "retries": int},

@@ -15,6 +15,7 @@ def describe(config):
     fractional = f"tooz needs a ttl in whole seconds, not {config.ttl}s"
     return Description(
         claim="until_lost" if config.options.get("trust_acquired") else "none",
+        wait="limited",
         key="b'_tooz'_$key_lock",  # tooz formats a bytes object with %s.
         packages=["tooz", "redis"],
         options={"socket_timeout": int, "trust_acquired": bool},

@@ -43,6 +43,9 @@ class Description:
     backend: str = "redis"
     # Whether connect() returns a Store instead of an acquire function.
     store: bool = False
+    # What acquire does with Request.wait: "limited" honours it, "once" makes a single attempt, and
+    # "unlimited" blocks until it has the lock.
+    wait: Optional[str] = None
 
 
 @dataclass
@@ -64,7 +67,7 @@ class Lease:
     """An acquired lock. `release` and `extend` fail by raising, or by returning False or 0."""
 
     release: Callable[[], object]
-    # The value that identifies the owner on the server.
+    # The value that identifies the owner on the server, if the library reveals it.
     token: Union[str, bytes, None] = None
     # Returns whether the library considers the lock held.
     held: Optional[Callable[[], bool]] = None

@@ -398,6 +398,14 @@ Trial random_trial(const Subject& subject, const FaultFilter& filter, std::uint6
     for (int count = draw.few(12); count > 0; --count) generator.add(faults);
     if (faults.added.size() > before) --generators_left;
   }
+
+  for (FaultSpec& fault : faults.added) {
+    if (auto* evict = std::get_if<model::Evict>(&fault.effect))
+      evict->key = subject.stored_key(evict->key);
+    if (auto* migration = std::get_if<model::MigrateSlot>(&fault.effect)) {
+      migration->key = subject.stored_key(migration->key);
+    }
+  }
   return {std::move(workload), std::move(faults.added)};
 }
 

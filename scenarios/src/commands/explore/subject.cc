@@ -8,6 +8,7 @@
 #include "scenarios/src/model/overrides.h"
 #include "scenarios/src/model/parse.h"
 #include "scenarios/src/model/write.h"
+#include "scenarios/src/worlds/common/lock_claims.h"
 #include "scenarios/src/worlds/simulated/sim_run.h"
 
 namespace holdfast::explore {
@@ -89,6 +90,24 @@ std::optional<model::Scenario> Subject::scenario_of(const Trial& trial) const {
   const Workload& load = trial.workload;
   if (load.until_ms > to_ms(model::kMaxDuration)) return std::nullopt;
   return with_workload(scenario, load.clients, trial.faults, Ms(load.until_ms));
+}
+
+std::string Subject::stored_key(const std::string& name) const {
+  if (worlds::all_claim(scenario, &history::LockClaims::plain_keys)) return name;
+
+  const Duration ttl = scenario.lock.options.ttl;
+  const model::ClientSpec client{
+      .name = "A",
+      .steps = {{.kind = model::Step::Kind::acquire, .target = name, .wait = ttl},
+                {.kind = model::Step::Kind::release, .target = name}}};
+  const auto probe = scenario_of({{.clients = {client}, .until_ms = 3 * to_ms(ttl)}});
+  if (!probe) return name;
+
+  simulated::SimRun run(*probe);
+  run.run(kTrialSeed);
+  const std::vector<std::string>& keys = run.history().setup.locks.front().keys;
+  const bool is_usable = !keys.empty() && history::token_text(keys.front()) == keys.front();
+  return is_usable ? keys.front() : name;
 }
 
 std::optional<model::Scenario> Subject::parse(const std::string& trial) const {

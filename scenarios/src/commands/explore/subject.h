@@ -33,6 +33,9 @@ struct Subject {
 
   // Returns the scenario of a generated trial, or nullopt if it exceeds a limit of the file format.
   std::optional<model::Scenario> scenario_of(const Trial& trial) const;
+  // Returns the key in which the servers store the lock `name`, or `name` if that is unknown. Finds
+  // out by simulating one acquire, and so may throw external::Failure.
+  std::string stored_key(const std::string& name) const;
   // Returns the scenario for the text of a trial, or nullopt if it is invalid. Trusts nothing.
   std::optional<model::Scenario> parse(const std::string& trial) const;
   // Returns a self-contained scenario file for a trial's text. `patch` is a JSON merge patch (RFC

@@ -180,6 +180,25 @@ Workload random_workload(const Scenario& scenario, Draw& draw) {
   return workload;
 }
 
+void add_epilogue(Workload& workload, const Scenario& scenario) {
+  const std::int64_t ttl = to_ms(scenario.lock.options.ttl);
+  // Most faults end within the active time, and check::Calm then needs up to a TTL plus 20 s.
+  const std::int64_t settle_ms = workload.active_ms + ttl + 20'000;
+  // A watchdog has to renew during the work. Each client may have to wait for all others.
+  const std::int64_t work_ms = scenario.lock.options.watchdog ? ttl * 5 / 4 : ttl / 4;
+  const std::int64_t wait_ms = 4 * ttl + std::ssize(workload.clients) * work_ms;
+
+  const std::string& key = workload.keys.front();
+  for (model::ClientSpec& client : workload.clients) {
+    client.steps.insert(client.steps.end(),
+                        {timed_step(StepKind::sleep, settle_ms),
+                         {.kind = StepKind::acquire, .target = key, .wait = Ms(wait_ms)},
+                         timed_step(StepKind::work, work_ms),
+                         {StepKind::release, key}});
+  }
+  workload.until_ms += settle_ms + wait_ms + work_ms;
+}
+
 Workload with_random_timing(Workload workload, std::int64_t ttl_ms, Draw& draw) {
   if (draw.one_in(4)) return workload;
 

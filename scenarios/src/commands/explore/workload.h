@@ -29,6 +29,9 @@ std::int64_t failover_ms(const model::Scenario& scenario);
 Workload minimal_workload(const model::Scenario& scenario);
 // Returns two to four contending clients that use the operations which the lock supports.
 Workload random_workload(const model::Scenario& scenario, Draw& draw);
+// Appends a last round in which every client takes the lock after the faults have long ended. A
+// lock that a fault has left stuck then violates `progress`.
+void add_epilogue(Workload& workload, const model::Scenario& scenario);
 // Returns `workload` with the same steps, but random start times and durations.
 Workload with_random_timing(Workload workload, std::int64_t ttl_ms, Draw& draw);
 

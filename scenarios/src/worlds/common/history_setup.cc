@@ -82,6 +82,7 @@ history::LockSetup lock_setup(const Scenario& scenario, const std::string& key,
   }
   if (protocol != nullptr) lock.min_hold = options.min_hold.count();
   lock.watchdog = options.watchdog;
+  lock.permits = static_cast<std::uint32_t>(scenario.lock.permits);
 
   for (const auto& guarded : scenario.guarded) {
     const auto& keys = guarded.guarded_by;

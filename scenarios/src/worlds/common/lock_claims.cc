@@ -14,6 +14,8 @@ using history::LockClaims;
 // A driver claims only what it declares in its handshake.
 LockClaims driver_claims(const external::Description& declared) {
   LockClaims claims{.records_crashes = true, .signals_loss = true, .can_extend = declared.extend};
+  claims.waiting = declared.waiting;
+  claims.keyless = declared.keyless;
   claims.stored_at = declared.key;
   if (declared.claim == external::Claim::deadline) claims.belief = Belief::ttl_from_send;
   if (declared.claim == external::Claim::until_lost) claims.belief = Belief::until_release;
@@ -29,6 +31,7 @@ LockClaims claims_of(const model::Scenario& scenario, const model::ClientSpec& c
 
   // Holdfast itself makes the calls of both a protocol and the built-in lock.
   LockClaims claims{.records_requests = true, .bounds_calls = true, .answers_held = true};
+  claims.waiting = history::Waiting::limited;
   claims.survives_clock_steps = true;
 
   if (const model::Protocol* const protocol = scenario.lock.protocol()) {

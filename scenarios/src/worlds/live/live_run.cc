@@ -18,6 +18,7 @@
 #include "scenarios/src/util/environment_failure.h"
 #include "scenarios/src/util/request_parser.h"
 #include "scenarios/src/worlds/common/cluster_routing.h"
+#include "scenarios/src/worlds/common/dropped_replies.h"
 #include "scenarios/src/worlds/common/history_setup.h"
 #include "scenarios/src/worlds/live/backends/redis/existing_servers.h"
 #include "scenarios/src/worlds/live/backends/redis/role_watcher.h"
@@ -110,6 +111,7 @@ class LiveRun final : faults::FaultHost {
     cluster_.record_server_events(record_, keys, end);
     record_.finish(how == history::RunEnd::time_limit ? start_ + scenario_.until : end, how);
     keys.resolve();
+    worlds::discount_unrelated_drops(scenario_, history_);
     worlds::follow_cluster_routing(scenario_, history_);
   }
 

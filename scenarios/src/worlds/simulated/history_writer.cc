@@ -31,7 +31,10 @@ void HistoryWriter::begin(sim::Kernel& kernel) {
   kernel_ = &kernel;
   history_.clear_run();
   keys_.reset();
-  history_.tokens.truncate(1);  // Token ids must not depend on earlier runs.
+  history::Evidence& evidence = history_.setup.evidence;
+  if (!evidence.server_keys)
+    evidence = {.handle = evidence.handle};  // That gap was the last run's.
+  history_.tokens.truncate(1);               // Token ids must not depend on earlier runs.
   announced_master_.assign(history_.nodes.size(), 0);
 }
 
@@ -71,16 +74,23 @@ void HistoryWriter::master_announced(history::NodeId first, history::NodeId node
   write(Event{.kind = Kind::master_changed, .node = node}.set_address(first));
 }
 
-// Completes and writes an event about a lock key. A key that is not a string is identified by its
-// flattened content.
-void HistoryWriter::write_key(const Key& key, Event event) {
-  if (is_log(key.watch)) return;
+// Writes an event about a key, with the command that caused it, if any.
+void HistoryWriter::write_caused_by(const Key& key, Event event) {
   event.actor = key.actor;
   event.node = key.node;
   event.resource = resource_of(key.watch);
-  event.token =
-      key.value.empty() ? keys_.value_id(key.content->flatten()) : keys_.value_id(key.value);
   write(event);
+  if (key.actor != 0 && event.is_command()) {
+    history_.events.back().set_sent((kernel_->now() - key.sent).count(), key.session);
+  }
+}
+
+// Writes an event about a lock key, with the key's content.
+void HistoryWriter::write_key(const Key& key, Event event) {
+  if (is_log(key.watch)) return;
+  event.token =
+      key.value.empty() ? keys_.content_id(key.content->members()) : keys_.content_id(key.value);
+  write_caused_by(key, event);
 }
 
 void HistoryWriter::key_set(const Key& key, std::string_view /*previous*/) {
@@ -109,11 +119,8 @@ void HistoryWriter::list_appended(const Key& key, std::string_view element) {
 
 void HistoryWriter::command_executed(const Key& key, const Command& command, bool changed) {
   if (is_log(key.watch)) return;
-  Event event{.kind = Kind::command_executed, .actor = key.actor, .node = key.node};
-  event.resource = resource_of(key.watch);
-  event.set_changed_key(changed);
-  event.token = keys_.command_id(command);
-  write(event);
+  Event event{.kind = Kind::command_executed, .token = keys_.command_id(command)};
+  write_caused_by(key, event.set_changed_key(changed));
 }
 
 }  // namespace holdfast::simulated

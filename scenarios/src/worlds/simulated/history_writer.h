@@ -49,6 +49,7 @@ class HistoryWriter final : public sim::ServerObserver {
     std::uint16_t watch;
   };
   void write_key(const Key& key, history::Event event);
+  void write_caused_by(const Key& key, history::Event event);
 
   history::History& history_;
   sim::Kernel* kernel_ = nullptr;

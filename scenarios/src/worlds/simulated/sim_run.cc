@@ -15,6 +15,7 @@
 #include "scenarios/src/model/distribution.h"
 #include "scenarios/src/model/requires.h"
 #include "scenarios/src/worlds/common/cluster_routing.h"
+#include "scenarios/src/worlds/common/dropped_replies.h"
 #include "scenarios/src/worlds/common/history_setup.h"
 #include "scenarios/src/worlds/common/topology.h"
 #include "scenarios/src/worlds/simulated/history_writer.h"
@@ -310,6 +311,7 @@ struct SimRun::Impl final : sim::ProcessHooks, faults::FaultHost {
     scheduler.finish();
     record(Event{.kind = Kind::run_ended}.set_run_end(reason));
     writer.finish();
+    worlds::discount_unrelated_drops(scenario, history);
     worlds::follow_cluster_routing(scenario, history);
     history.fingerprint = world.kernel().fingerprint();
     history.kernel_events = world.kernel().events();

@@ -51,7 +51,7 @@ TEST(Proxy, ForwardsAndCountsMessages) {
   EXPECT_GT(counters.to_server.bytes, large.size());
   EXPECT_EQ(counters.connections, 1u);
   EXPECT_EQ(counters.open, 1u);
-  EXPECT_EQ(fixture.link.source_ports().size(), 1u);
+  EXPECT_EQ(fixture.link.requests().size(), 1u);
 }
 
 TEST(Proxy, HeldRequestRunsOnlyAfterRelease) {

@@ -68,6 +68,7 @@ class DriverFile:
             store=description.store,
             claim=description.claim,
             key=description.key,
+            wait=description.wait,
             extend=description.extend,
             versions={name: version(name) for name in description.packages},
             options=list(description.options),

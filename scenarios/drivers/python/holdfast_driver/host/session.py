@@ -38,7 +38,7 @@ def _token_text(token):
         try:
             return token.decode()
         except UnicodeDecodeError:
-            return None  # JSON cannot carry it, so the invariants about keys are not checked.
+            return token.hex()  # JSON cannot carry bytes.
     return None if token is None else str(token)
 
 

@@ -27,9 +27,9 @@ bool read_number(std::string_view& rest, Number& number) {
 }  // namespace
 
 std::string to_line(const ClientLine& line) {
-  return fmt::format("{}\t{}\t{}\t{}\t{}\t{}\t{}\t{}\t{}\n", line.at,
+  return fmt::format("{}\t{}\t{}\t{}\t{}\t{}\t{}\t{}\t{}\t{}\n", line.at,
                      static_cast<unsigned>(line.kind), line.grant, line.raw_a, line.raw_b,
-                     line.raw_flag, line.resource, line.token, line.note);
+                     line.raw_flag, line.raw_c, line.resource, line.token, line.note);
 }
 
 std::optional<ClientLine> parse_client_line(std::string_view line) {
@@ -37,7 +37,8 @@ std::optional<ClientLine> parse_client_line(std::string_view line) {
   unsigned kind = 0;
   const bool numbers = read_number(line, parsed.at) && read_number(line, kind) &&
                        read_number(line, parsed.grant) && read_number(line, parsed.raw_a) &&
-                       read_number(line, parsed.raw_b) && read_number(line, parsed.raw_flag);
+                       read_number(line, parsed.raw_b) && read_number(line, parsed.raw_flag) &&
+                       read_number(line, parsed.raw_c);
   if (!numbers || kind > static_cast<unsigned>(history::Kind::run_ended)) return std::nullopt;
 
   parsed.kind = static_cast<history::Kind>(kind);

@@ -26,10 +26,16 @@ struct ClientLine {
   std::string token = {};
   std::string note = {};
   std::uint8_t raw_flag = 0;
+  std::uint32_t raw_c = 0;
 
   // Decodes the event, except for its time, actor, resource and token.
   history::Event event() const {
-    return {.kind = kind, .raw_flag = raw_flag, .grant = grant, .raw_a = raw_a, .raw_b = raw_b};
+    return {.kind = kind,
+            .raw_flag = raw_flag,
+            .raw_c = raw_c,
+            .grant = grant,
+            .raw_a = raw_a,
+            .raw_b = raw_b};
   }
 };
 

@@ -95,6 +95,7 @@ class LineRecorder final : public clients::Recorder {
                     event.raw_b,
                     std::string(resource)};
     line.raw_flag = event.raw_flag;
+    line.raw_c = event.raw_c;
     if (resource.starts_with(key_prefix_)) line.resource.erase(0, key_prefix_.size());
     line.token = token;
     line.note = note.substr(0, note.find('\n')).substr(0, kMaxNote);

@@ -104,9 +104,9 @@ class Link final : public ProxyLink {
       probe_target();
     });
   }
-  std::set<std::uint16_t> source_ports() const override {
-    std::set<std::uint16_t> result;
-    on_thread([this, &result] { result = state_.source_ports; });
+  RequestLog requests() const override {
+    RequestLog result;
+    on_thread([this, &result] { result = state_.requests; });
     return result;
   }
   LinkCounters counters() const override {

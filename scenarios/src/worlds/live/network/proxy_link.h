@@ -5,10 +5,12 @@
 #include <atomic>
 #include <cstdint>
 #include <functional>
+#include <map>
 #include <memory>
 #include <set>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "scenarios/src/model/model.h"
 #include "scenarios/src/util/fault_evidence.h"
@@ -53,6 +55,14 @@ struct RequestGate {
   }
 };
 
+// A request that the link has passed on to its server.
+struct ForwardedRequest {
+  Instant sent, forwarded;  // When it reached the proxy, and when it left.
+  std::string bytes;
+};
+// The requests of each connection, oldest first, by the source port that the server sees.
+using RequestLog = std::map<std::uint16_t, std::vector<ForwardedRequest>>;
+
 class ProxyLink {
  public:
   virtual ~ProxyLink() = default;
@@ -83,9 +93,8 @@ class ProxyLink {
   virtual void set_gate(std::shared_ptr<RequestGate> gate) = 0;
 
   virtual LinkCounters counters() const = 0;
-  // Returns the source ports of the link's upstream connections. MONITOR shows them as client
-  // ports.
-  virtual std::set<std::uint16_t> source_ports() const = 0;
+  // Returns every connection so far. MONITOR shows their source ports as client ports.
+  virtual RequestLog requests() const = 0;
 };
 
 }  // namespace holdfast::live

@@ -81,7 +81,7 @@ void ProxyPipe::note_source_port() {
   sockaddr_in address{};
   int length = sizeof address;
   if (uv_tcp_getsockname(&server_, reinterpret_cast<sockaddr*>(&address), &length) == 0) {
-    link_.source_ports.insert(ntohs(address.sin_port));
+    log_ = &link_.requests[ntohs(address.sin_port)];
   }
 }
 
@@ -155,7 +155,8 @@ void ProxyPipe::ended(Stream& stream, bool reset) {
 
 // Queues a message with the link's current delay. It never overtakes an earlier message.
 void ProxyPipe::enqueue(Stream& stream, Message message) {
-  message.due = util::host_now() + stream.rules->delay;
+  message.arrived = util::host_now();
+  message.due = message.arrived + stream.rules->delay;
   if (!stream.queue.empty()) message.due = std::max(message.due, stream.queue.back().due);
   if (stream.rules->held && !message.end) ++stream.counters->held;
   stream.queue.push_back(std::move(message));
@@ -206,6 +207,9 @@ void ProxyPipe::deliver(Stream& stream, Message message) {
 
   ++stream.counters->messages;
   stream.counters->bytes += message.bytes.size();
+  if (&stream == &to_server_ && stream.framed && log_ != nullptr) {
+    log_->push_back({message.arrived, util::host_now(), message.bytes});
+  }
 
   auto* const write = new Write{{}, std::move(message.bytes)};
   const uv_buf_t buffer =

@@ -36,7 +36,7 @@ struct LinkState {
   LinkCounters counters;
   std::shared_ptr<RequestGate> gate;  // May be null.
   std::set<ProxyPipe*> pipes;
-  std::set<std::uint16_t> source_ports;
+  RequestLog requests;
   // Called when a connection to the target fails or closes, since the target may be down.
   std::function<void()> on_target_error;
 };
@@ -60,7 +60,7 @@ class ProxyPipe {
  private:
   struct Message {
     std::string bytes;
-    Instant due{};
+    Instant arrived{}, due{};
     bool end = false;    // Marks that the source closed the connection.
     bool reset = false;  // The source closed it with RST.
   };
@@ -94,6 +94,7 @@ class ProxyPipe {
   uv_tcp_t server_{};
   Stream to_server_;
   Stream to_client_;
+  std::vector<ForwardedRequest>* log_ = nullptr;  // In LinkState::requests, once connected.
   bool muted_ = false;  // A reply was dropped, so all later replies must be dropped too.
   bool stalled_ = false;
   bool closing_ = false;

@@ -1,7 +1,11 @@
 #include "scenarios/src/worlds/live/backends/redis/key_tracker.h"
 
+#include <fmt/format.h>
+
 #include <algorithm>
+#include <charconv>
 #include <chrono>
+#include <ranges>
 #include <set>
 
 #include "sim/redis/text/letter_case.h"
@@ -61,7 +65,8 @@ void KeyTracker::write(Event event, Instant at, const Name& name) {
   event.node = source_.node;
   event.resource = ids_.key_id(name.first, name.second);
   if (event.resource == 0) return;
-  event.token = ids_.value_id(keys_.at(name).content.text);
+  event.token = ids_.content_id(keys_.at(name).content.members);
+  if (event.actor != 0) event.set_sent((at_ - sent_).count(), port_);
   history_.add(at, event);
 }
 
@@ -186,13 +191,42 @@ void KeyTracker::apply(const MonitorLine& line, WallInstant started) {
   }
 }
 
+// Finds the client, the connection and the send time of the command that ran at `at_`. The command
+// is the latest equal request that the proxy had forwarded on that connection.
+void KeyTracker::identify_sender(const MonitorLine& line) {
+  // The address is "127.0.0.1:5000".
+  const std::string port = line.client.substr(line.client.rfind(':') + 1);
+  port_ = 0;
+  std::from_chars(port.data(), port.data() + port.size(), port_);
+  const auto connection = source_.connections.find(port_);
+  actor_ = connection == source_.connections.end() ? 0 : connection->second.client;
+  sent_ = at_;
+  if (actor_ == 0) return;
+
+  // A request that never matches, such as an encrypted one, must not make the search quadratic.
+  constexpr std::ptrdiff_t kMaxQueued = 1000;
+  std::string bytes = fmt::format("*{}\r\n", line.arguments.size());
+  for (const std::string& word : line.arguments) {
+    bytes += fmt::format("${}\r\n{}\r\n", word.size(), word);
+  }
+  const auto& requests = connection->second.requests;
+  const auto later =
+      std::ranges::upper_bound(requests, line.arrived, {}, &ForwardedRequest::forwarded);
+  const auto earlier = std::ranges::subrange(requests.begin(), later) | std::views::reverse;
+  for (const ForwardedRequest& request : earlier | std::views::take(kMaxQueued)) {
+    if (request.bytes != bytes) continue;
+    sent_ = std::min(request.sent, at_);
+    return;
+  }
+}
+
 void KeyTracker::replay(const std::vector<MonitorLine>& lines,
                         std::optional<KeySnapshot> snapshot) {
   for (auto next = lines.begin(); next != lines.end();) {
     // Apply the next command, and the commands that it called if it is a script.
     const MonitorLine& command = *next;
-    actor_ = source_.actor_of(command.client);
     at_ = source_.times.host_before(command.server_time, command.arrived);
+    identify_sender(command);
     accessed_.clear();
     do {
       apply(*next++, command.server_time);
@@ -210,7 +244,7 @@ void KeyTracker::replay(const std::vector<MonitorLine>& lines,
       Event event{
           .kind = Kind::command_executed, .actor = actor_, .node = source_.node, .resource = id};
       event.token = ids_.command_id(command_of(command));
-      history_.add(at_, event.set_changed_key(changed));
+      history_.add(at_, event.set_changed_key(changed).set_sent((at_ - sent_).count(), port_));
     }
   }
 

@@ -6,7 +6,6 @@
 // replication stream would add a replica, which min-replicas-to-write and Sentinel count.)
 #pragma once
 
-#include <functional>
 #include <map>
 #include <optional>
 #include <string>
@@ -18,6 +17,7 @@
 #include "scenarios/src/worlds/live/backends/redis/clock_timeline.h"
 #include "scenarios/src/worlds/live/backends/redis/monitor.h"
 #include "scenarios/src/worlds/live/live_history.h"
+#include "scenarios/src/worlds/live/network/proxy_link.h"
 #include "sim/redis/mirror.h"
 
 namespace holdfast::live {
@@ -30,6 +30,12 @@ struct KeySnapshot {
 };
 KeySnapshot take_snapshot(RedisProcess& server, history::DropCause drop_cause);
 
+// A connection from a scenario client. The runner's own connections and replication are not listed.
+struct ClientConnection {
+  history::ActorId client = 0;
+  std::vector<ForwardedRequest> requests;
+};
+
 class KeyTracker {
  public:
   struct Source {
@@ -37,9 +43,7 @@ class KeyTracker {
     sim::RedisVersion version;
     bool notifies;  // Without keyspace notifications, timestamps decide whether a key has expired.
     const ClockTimeline& times;
-    // Maps a client address in MONITOR to a scenario client, or to 0 for the runner and
-    // replication.
-    std::function<history::ActorId(const std::string&)> actor_of;
+    const std::map<std::uint16_t, ClientConnection>& connections;  // By source port.
   };
 
   KeyTracker(Source source, worlds::LockKeys& ids, history::Evidence& evidence,
@@ -63,6 +67,7 @@ class KeyTracker {
     Instant since;  // The last time at which the key was known to exist.
   };
 
+  void identify_sender(const MonitorLine& line);
   void load(const KeySnapshot& snapshot);
   void apply(const MonitorLine& line, WallInstant started);
   void expire_on_access(const Name& name, WallInstant now);
@@ -80,7 +85,8 @@ class KeyTracker {
   bool needs_snapshot_ = false;  // The mirror could not decode the payload of a RESTORE.
   // The current command or script: its sender, its time, and whether it changed each of its keys.
   history::ActorId actor_ = 0;
-  Instant at_{};
+  std::uint16_t port_ = 0;
+  Instant sent_{}, at_{};
   std::map<history::ResourceId, bool> accessed_;
 };
 

@@ -415,23 +415,6 @@ void TestCluster::check_nothing_was_denied() {
   }
 }
 
-// Returns the client behind an address in MONITOR, such as "127.0.0.1:5000", or 0 if there is none.
-// Servers see the proxy's source port, which identifies the link and so its client.
-history::ActorId TestCluster::actor_of(const std::string& client_address) const {
-  const auto colon = client_address.rfind(':');
-  if (colon == std::string::npos) return 0;
-  unsigned port = 0;
-  std::from_chars(client_address.data() + colon + 1, client_address.data() + client_address.size(),
-                  port);
-
-  for (const auto& one : links_) {
-    if (one.link->source_ports().contains(static_cast<std::uint16_t>(port))) {
-      return static_cast<history::ActorId>(names_.actors.find(one.client));
-    }
-  }
-  return 0;
-}
-
 // Records the accesses to guarded resources. The access script logs each one with RPUSH, so MONITOR
 // shows them in execution order.
 void TestCluster::record_accesses(const std::vector<MonitorLine>& lines, const ClockTimeline& times,
@@ -470,6 +453,16 @@ void TestCluster::record_server_events(LiveHistory& history, worlds::LockKeys& i
     complete = complete && caught_up && one->monitor->malformed().empty();
   }
 
+  // Servers see the proxy's source port, which identifies the link and so its client.
+  std::map<std::uint16_t, ClientConnection> connections;
+  for (const auto& one : links_) {
+    const auto client = static_cast<history::ActorId>(names_.actors.find(one.client));
+    if (client == 0) continue;
+    for (auto& [port, requests] : one.link->requests()) {
+      connections.try_emplace(port, ClientConnection{client, std::move(requests)});
+    }
+  }
+
   // Turn each server's commands into resource accesses or key changes.
   for (auto& one : servers_) {
     if (one->monitor) one->segments.push_back({one->monitor->lines(), {}});
@@ -481,8 +474,7 @@ void TestCluster::record_server_events(LiveHistory& history, worlds::LockKeys& i
     }
 
     const auto node = static_cast<history::NodeId>(names_.nodes.find(one->name));
-    const auto sender = [this](const std::string& client) { return actor_of(client); };
-    KeyTracker keys({node, one->version, one->notifies, *one->times, sender}, ids,
+    KeyTracker keys({node, one->version, one->notifies, *one->times, connections}, ids,
                     names_.setup.evidence, history);
     for (const auto& segment : one->segments) keys.replay(segment.lines, segment.snapshot);
     keys.expire_until(end);

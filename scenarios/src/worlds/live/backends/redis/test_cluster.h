@@ -89,7 +89,6 @@ class TestCluster final : public Backend {
   void open_links(const std::string& client);
   void record_accesses(const std::vector<MonitorLine>& lines, const ClockTimeline& times,
                        LiveHistory& history);
-  history::ActorId actor_of(const std::string& client_address) const;
 
   const model::Scenario& scenario_;
   history::History& names_;

@@ -1,0 +1,64 @@
+#include "tests/system/random/correct_locks.h"
+
+#include <fmt/format.h>
+
+#include <stdexcept>
+
+#include "scenarios/src/analysis/classify.h"
+#include "scenarios/src/commands/explore/random_faults.h"
+#include "scenarios/src/model/file_text.h"
+#include "scenarios/src/worlds/simulated/sim_run.h"
+
+namespace holdfast::random {
+namespace {
+
+explore::Subject subject_with_ttl(const std::string& file, int ttl_ms) {
+  const std::string text = model::read_text_file(file).value();
+  std::map<std::string, std::string> set{{"/lock/ttl", fmt::format("\"{}ms\"", ttl_ms)}};
+  if (text.find("\"every\"") != text.npos) {
+    set["/lock/protocol/every"] = fmt::format("\"{}ms\"", ttl_ms / 3);
+  }
+  auto parsed = explore::parse_subject(text, file, set);
+  if (const auto* errors = std::get_if<1>(&parsed)) throw std::logic_error(errors->front().text());
+  return std::get<explore::Subject>(std::move(parsed));
+}
+
+void run_trial(const explore::Subject& subject, std::uint64_t number, Outcome& outcome) {
+  explore::Trial trial = explore::random_trial(subject, {}, explore::kTrialSeed, number);
+  explore::add_epilogue(trial.workload, subject.scenario);
+  const model::Scenario scenario = subject.scenario_of(trial).value();
+  simulated::SimRun run(scenario);
+  const check::CheckResult& result = run.run(explore::kTrialSeed);
+  ++outcome.runs;
+
+  for (const check::Invariant invariant : kUnconditionalInvariants) {
+    const check::State state = result[invariant].state;
+    Count& count = outcome.counts[static_cast<std::size_t>(invariant)];
+    if (state == check::State::held) ++count.held;
+    if (state != check::State::violated) continue;
+
+    ++count.violated;
+    const bool is_voided =
+        invariant == check::Invariant::progress && scenario.lock.is_built_in() &&
+        !analysis::classify(scenario, run.history(), result, invariant)->is_bug();
+    if (is_voided || ++outcome.violation_count > 20) continue;
+    outcome.violations.push_back(
+        {number, invariant, subject.file_text(explore::trial_text(scenario))});
+  }
+}
+
+}  // namespace
+
+Outcome run_correct_lock(const std::string& file, std::uint64_t first, std::uint64_t count) {
+  constexpr std::array kTtlsMs{1'000, 2'000, 3'000, 10'000, 60'000};
+  Outcome outcome;
+  for (std::size_t i = 0; i < kTtlsMs.size(); ++i) {
+    const explore::Subject subject = subject_with_ttl(file, kTtlsMs[i]);
+    for (std::uint64_t run = i; run < count; run += kTtlsMs.size()) {
+      run_trial(subject, first + run, outcome);
+    }
+  }
+  return outcome;
+}
+
+}  // namespace holdfast::random
