@@ -87,7 +87,7 @@ stage_servers() {
 
 stage_drivers() {
   bash scenarios/drivers/install.sh
-  (cd tests/drivers/regressions && quietly npm ci --ignore-scripts)
+  (cd tests/drivers && quietly npm ci --ignore-scripts)
   bash tests/drivers/node/run.sh
   bash tests/drivers/python/run.sh
   build release holdfast holdfast_drivers_test

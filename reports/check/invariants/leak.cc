@@ -4,7 +4,7 @@
 //    that removes it. A released key may stay until LockSetup::min_hold has passed. A lost request
 //    may leave a key until it expires, so this rule applies only if (see calm.h):
 //    - the client was settled from the start of the acquire on; or
-//    - the release succeeded in calm and reached a quorum of the keys, which all remained; or
+//    - a successful release reached a quorum of the keys, which all remained; or
 //    - a stray write (see stray_writes.h) created or prolonged the key.
 // 2. No lock key lacks a TTL for longer than one request timeout while its owner has no call in
 //    progress. This also applies if the owner has crashed or cannot reach the node, because nothing
@@ -155,6 +155,19 @@ std::optional<std::pair<const KeySpan*, Nanos>> overstay(CheckContext& context,
   return std::pair(&spans[index], due);
 }
 
+// Returns true if the grant's release succeeded, and `last_command` shows that it was complete on the
+// key's node. A driver's library may hide the failure of a later command, so its release must have
+// changed the key, or have been calm until `due`.
+bool survived_release(CheckContext& context, Moment last_command, const Grant& grant, Nanos due) {
+  if (grant.release_outcome != history::ReleaseOutcome::released) return false;
+  if (!grant.release_called.before(last_command)) return false;
+
+  const Event& command = context.event(last_command.event);
+  const bool is_certain =
+      command.call() == history::Call::release && (grant.records_requests || command.changed_key());
+  return is_certain || context.calm().is_calm(grant.actor, {grant.release_called.at, due});
+}
+
 // Checks the first two cases of rule 1.
 void check_outlived_grants(CheckContext& context, Cleanup& cleanup) {
   OverlapIndex adopted;  // By token: when a later grant relied on a key with that token.
@@ -177,10 +190,8 @@ void check_outlived_grants(CheckContext& context, Cleanup& cleanup) {
                             adopted.overlaps(key.token, {due, due + 1}, OverlapIndex::kNoOwner);
     if (is_adopted) continue;
 
-    const bool was_spared = grant.release_outcome == history::ReleaseOutcome::released &&
-                            key.set.before(grant.returned) &&
-                            grant.release_called.before(cleanup.last_command(*span)) &&
-                            context.calm().is_calm(grant.actor, {grant.release_called.at, due});
+    const bool was_spared =
+ key.set.before(grant.returned) && survived_release(context, cleanup.last_command(*span), grant, due);
     if (was_spared) spared[key.grant].insert(key.node);
     if ((was_spared && spared[key.grant].size() >= grant.setup->quorum) ||
         context.calm().is_settled(grant.actor, *grant.setup, {grant.called.at, due})) {

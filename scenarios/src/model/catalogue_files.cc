@@ -26,10 +26,12 @@ std::vector<std::string> catalogue_files(const std::string& folder) {
   std::error_code error;
   fs::recursive_directory_iterator it(folder, fs::directory_options::skip_permission_denied, error);
 
-  // Skip hidden entries, and everything below a hidden folder.
+  // Skip hidden entries, everything below a hidden folder, and the packages of a Node.js driver.
   for (; !error && it != fs::recursive_directory_iterator(); it.increment(error)) {
     const fs::path& path = it->path();
-    if (path.filename().string().starts_with('.')) {
+    const std::string name = path.filename();
+    const bool is_npms = name == "node_modules" || name == "package.json" || name == "package-lock.json";
+    if (name.starts_with('.') || is_npms) {
       it.disable_recursion_pending();
     } else if (path.extension() == ".json" && is_file(path) && !is_protocol_or_report(path)) {
       files.push_back(path);

@@ -102,7 +102,7 @@ class KeyResolver {
 
   void follow_client(const Event& event) {
     translated_.push_back({event});
-    if (event.changes_clock()) clocks_differ_ = true;
+    if (event.changes_clock() && event.node != 0) server_clocks_differ_ = true;
     if (!event.is(Kind::acquire_returned) || !event.acquired()) return;
 
     // The library may also adopt what an earlier call of its process left behind.
@@ -286,7 +286,7 @@ class KeyResolver {
 
   // Redis cannot expire a single member, or a key whose expiry time is in its value. Other clients
   // remove those. Records such a removal as an expiry, and returns true, if the owner's lease may
-  // have been over.
+  // have been over, in true time or by a server's wrong clock.
   bool expire_by_lease(EntryId id, const Member& member, const Event& write) {
     constexpr Nanos kRounding = 1'000'000;  // Timestamps are whole milliseconds.
     const Entry& entry = entries_[id];
@@ -294,7 +294,7 @@ class KeyResolver {
     if (!entry.timed && (is_string(member) || !lock.is_shared())) return false;
 
     const bool is_over = write.at + kRounding >= entry.lease_from + lock.ttl;
-    const bool looks_over = clocks_differ_ && (!is_string(member) || entry.deadline < 0);
+    const bool looks_over = server_clocks_differ_ && (!is_string(member) || entry.deadline < 0);
     if (!is_over && !looks_over) return false;
     end(id, {.at = write.at, .kind = Kind::key_expired, .node = write.node});
     return true;
@@ -565,7 +565,7 @@ class KeyResolver {
   std::map<std::tuple<ResourceId, std::string, std::string>, EntryId> origins_;
   std::map<std::pair<ActorId, NodeId>, Nanos> last_sent_;
   std::set<ResourceId> ambiguous_;  // Locks with a key whose owner within its process is a guess.
-  bool clocks_differ_ = false;
+  bool server_clocks_differ_ = false;
 
   std::vector<Translated> translated_;
   std::vector<Win> wins_;

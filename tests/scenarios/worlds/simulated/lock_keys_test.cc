@@ -43,6 +43,8 @@ TEST(LockKeys, EveryEncodingGetsTheSameVerdicts) {
           << lock.name << ": " << invariant.name;
     }
     for (const auto& encoding : all_encodings()) {
+      // The score might be an expiry time, so that the key needs no TTL.
+      if (lock.name == "no-ttl" && encoding.type.put == test::kDataTypes[3].put) continue;
       for (const char* token : {"random", "process"}) {
         auto json = test::encoded_lock(lock, encoding);
         json["lock"]["protocol"]["token"] = token;
@@ -83,13 +85,50 @@ TEST(LockKeys, WakeUpListIsNotALock) {
   EXPECT_EQ(key_gap_of(kSetJob + "return 1", signal + kDeleteJob), "");
 }
 
-TEST(LockKeys, SecondKeyNeedsADeclaration) {
+TEST(LockKeys, NoteAboutTheHolderIsNotALock) {
   const std::string acquire = kSetJob + "redis.call('SET', 'last-owner', ARGV[1]) return 1";
-  EXPECT_EQ(key_gap_of(acquire, kDeleteJob),
-            "the lock \"job\" writes both \"l:job\" and \"last-owner\"; set the protocol's "
-            "\"stored_at\", as in \"lock:$key\"");
+  EXPECT_EQ(key_gap_of(acquire, kDeleteJob), "");
   EXPECT_EQ(key_gap_of(acquire, kDeleteJob, "l:$key"), "");
   EXPECT_NE(key_gap_of(acquire, kDeleteJob, "typo:$key").find("not found"), std::string::npos);
+}
+
+TEST(LockKeys, SecondKeyThatBlocksOthersMustBeReleased) {
+  for (const bool forgets : {false, true}) {
+    auto json = test::encoded_lock({"no-fault", {}}, {});
+    json["lock"]["protocol"]["acquire"][1]["script"] =
+        "if redis.call('MSETNX', 'a', ARGV[1], 'b', ARGV[1]) == 0 then return 0 end "
+        "redis.call('PEXPIRE', 'a', ARGV[2]) return redis.call('PEXPIRE', 'b', ARGV[2])";
+    json["lock"]["protocol"]["release"][1]["script"] =
+        forgets ? "return redis.call('DEL', 'a')" : "return redis.call('DEL', 'a', 'b') / 2";
+    EXPECT_EQ(check_encoded(json)[check::Invariant::leak].state,
+              forgets ? check::State::violated : check::State::held);
+  }
+}
+
+TEST(LockKeys, ReleaseMayStoreAValueThatMeansFree) {
+  EXPECT_EQ(key_gap_of("if (redis.call('GET', 'l:job') or 'free') ~= 'free' then return 0 end "
+                       "redis.call('SET', 'l:job', ARGV[1], 'PX', ARGV[2]) return 1",
+                       "redis.call('SET', 'l:job', 'free') return 1"),
+            "");
+}
+
+TEST(LockKeys, HistoryHasTheSenderOfEachWrite) {
+  auto json = test::encoded_lock({"no-fault", {}}, {});
+  json["faults"] = nlohmann::json::parse(R"([{"pause": "n1", "at": "900ms", "for": "200ms"}])");
+  json["lock"]["protocol"]["release"].erase(0);
+  const auto parsed = model::parse_text(json.dump(), "encoded.json");
+  simulated::SimRun run(std::get<0>(parsed));
+  run.run(1);
+
+  const auto& events = run.history().events;
+  const auto release = std::ranges::find(events, history::Kind::release_called, &history::Event::kind);
+  const auto deleted = std::ranges::find(events, history::Kind::key_deleted, &history::Event::kind);
+  ASSERT_NE(deleted, events.end());
+  EXPECT_EQ(deleted->at, 1'100'000'000);
+  EXPECT_EQ(deleted->sent_at(), release->at);
+  EXPECT_EQ(deleted->grant, release->grant);
+  EXPECT_EQ(deleted->call(), history::Call::release);
+  EXPECT_NE(deleted->connection(), 0U);
 }
 
 TEST(LockKeys, CounterLockHasNoIdentifiableOwner) {
@@ -101,12 +140,17 @@ TEST(LockKeys, CounterLockHasNoIdentifiableOwner) {
       std::string::npos);
 }
 
-TEST(LockKeys, SecondTokenIsHarmlessOnlyInsideAScript) {
+TEST(LockKeys, EachMemberBelongsToTheClientThatAddedIt) {
   const std::string join =
       "redis.call('ZADD', 'l:job', 0, ARGV[1]) if redis.call('ZCARD', 'l:job') == 1 then return "
       "redis.call('PEXPIRE', 'l:job', ARGV[2]) end ";
   EXPECT_EQ(key_gap_of(join + "redis.call('ZREM', 'l:job', ARGV[1])", kDeleteJob), "");
-  EXPECT_NE(key_gap_of(join, kDeleteJob).find("no single owner"), std::string::npos);
+
+  // Now the holder's release also deletes the members of B's failed attempts.
+  auto json = test::encoded_lock({"no-fault", {}}, {});
+  json["lock"]["protocol"]["acquire"][1]["script"] = join;
+  json["lock"]["protocol"]["release"][1]["script"] = kDeleteJob;
+  EXPECT_EQ(check_encoded(json)[check::Invariant::non_owner_write].state, check::State::violated);
 }
 
 TEST(LockKeys, ContenderMayRemoveOwnerOnlyAfterItsScoreHasPassed) {
