@@ -37,6 +37,9 @@ class Calm::Builder {
     if (event.node != 0 && event.node == guarded_) return;  // It delays only the application.
     if (event.is(Kind::fault_fired, Kind::fault_ended)) return apply_fault(event);
     if (event.changes_clock()) return apply_clock(event);
+    if (event.is(Kind::command_executed) && event.at - event.sent_at() > kBackgroundGrace) {
+      return add(event.actor, true, {event.sent_at(), event.at});
+    }
     if (!event.disrupts_process() && !event.changes_topology()) return;
     if (event.is(Kind::node_started) && event.incarnation() <= 1) return;
 

@@ -10,7 +10,7 @@ std::vector<KeySpanIndex> find_stray_writes(CheckContext& context) {
     const KeySpan& span = spans[i];
     const Event& write = context.event(span.opened);
     if (!write.is_command() || write.actor == 0 || span.grant == 0) continue;
-    if (write.call() != history::Call::background) continue;
+    if (write.connection() == 0 || write.call() != history::Call::background) continue;
 
     const Nanos before = span.previous == 0 ? 0 : spans[span.previous].deadline;
     const bool prolongs = span.deadline < 0 || (before != kNoTtl && span.deadline > before);

@@ -32,7 +32,9 @@ check::CheckResult run_once(const std::string& text, const std::string& file,
   return simulated::SimRun(std::get<0>(parsed)).run(1);
 }
 
-check::CheckResult run_once(const json& scenario) { return run_once(scenario.dump(), "locks/x.json"); }
+check::CheckResult run_once(const json& scenario) {
+  return run_once(scenario.dump(), "locks/x.json");
+}
 
 Names violated_in(const check::CheckResult& result) {
   Names names;
@@ -98,8 +100,9 @@ TEST(Evidence, LockThatBlocksWithoutATimeLimitHasNoBug) {
       R"({ "servers": { "n1": {} },
            "lock": { "driver": "waiter-oversleeps.py", "ttl": "2s", "options": { "fixed": true } } })",
       kDriverTests + "regressions/x.json"));
-  const auto result = explore::search(subject, {.runs = 40, .filter = {.max_faults = 0}});
-  for (const auto& [group, example] : result.examples) EXPECT_FALSE(group.starts_with("bug-")) << group;
+  const auto result = explore::search(subject, {.filter = {.max_faults = 0}, .runs = 40});
+  for (const auto& [group, example] : result.examples)
+    EXPECT_FALSE(group.starts_with("bug-")) << group;
 }
 
 TEST(Evidence, WatchdogThatSurvivesTheReleaseIsAZombie) {
@@ -163,7 +166,7 @@ TEST(Evidence, GeneratedEvictionHitsAHashedKey) {
   const std::string file = kDriverTests + "locks/ok-js-watchdog-sha1.json";
   const auto subject =
       std::get<explore::Subject>(explore::parse_subject(model::read_text_file(file).value(), file));
-  const auto result = explore::search(subject, {.runs = 30, .filter = {.kinds = {"evict"}}});
+  const auto result = explore::search(subject, {.filter = {.kinds = {"evict"}}, .runs = 30});
   EXPECT_TRUE(result.examples.contains("limit-eviction"));
 }
 

@@ -325,9 +325,7 @@ TEST(Progress, NotCheckedWithoutWaiterOrEvidence) {
   HistoryBuilder h;
   waits(h, 20'000);
   h.ends(20'000).setup().claims.belief = history::Belief::not_checked;
-  EXPECT_EQ(state(h.check(), kProgress), no_grant);
-  h.setup().evidence.server_keys = false;
-  EXPECT_EQ(state(h.check(), kProgress), "not checked: no record of the servers' keys");
+  EXPECT_EQ(state(h.check(), kProgress), "not checked: no client acquired the lock");
 }
 
 // A's validity window times out at 9.9 s.

@@ -142,6 +142,10 @@ std::optional<std::pair<const KeySpan*, Nanos>> overstay(CheckContext& context,
                     context.history.setup.slack;
   if (key.removed.at <= due || grant.time_of({}, INT64_MAX) <= due) return std::nullopt;
 
+  // Without send times, a slow network looks like a slow cleanup.
+  const Event& creation = context.event(key.set.event);
+  if (creation.is_command() && creation.actor != 0 && creation.connection() == 0) return std::nullopt;
+
   if (key.removed.happened()) {
     const Event& removal = context.event(key.removed.event);
     const bool is_own = removal.is(Kind::key_deleted) && removal.actor == key.setter;
@@ -155,9 +159,9 @@ std::optional<std::pair<const KeySpan*, Nanos>> overstay(CheckContext& context,
   return std::pair(&spans[index], due);
 }
 
-// Returns true if the grant's release succeeded, and `last_command` shows that it was complete on the
-// key's node. A driver's library may hide the failure of a later command, so its release must have
-// changed the key, or have been calm until `due`.
+// Returns true if the grant's release succeeded, and `last_command` shows that it was complete on
+// the key's node. A driver's library may hide the failure of a later command, so its release must
+// have changed the key, or have been calm until `due`.
 bool survived_release(CheckContext& context, Moment last_command, const Grant& grant, Nanos due) {
   if (grant.release_outcome != history::ReleaseOutcome::released) return false;
   if (!grant.release_called.before(last_command)) return false;
@@ -188,10 +192,11 @@ void check_outlived_grants(CheckContext& context, Cleanup& cleanup) {
     }
     const bool is_adopted = context.is_in_use(grant.actor, key.lock, due, 0) &&
                             adopted.overlaps(key.token, {due, due + 1}, OverlapIndex::kNoOwner);
+    const Moment last_command = cleanup.last_command(*span);
     if (is_adopted) continue;
 
-    const bool was_spared =
- key.set.before(grant.returned) && survived_release(context, cleanup.last_command(*span), grant, due);
+    const bool was_spared = key.set.before(grant.returned) &&
+                            survived_release(context, last_command, grant, due);
     if (was_spared) spared[key.grant].insert(key.node);
     if ((was_spared && spared[key.grant].size() >= grant.setup->quorum) ||
         context.calm().is_settled(grant.actor, *grant.setup, {grant.called.at, due})) {

@@ -141,7 +141,7 @@ void check_progress(CheckContext& context) {
   }
 
   const std::string reason = check_retry_progress(context);
-  if (!context.has_violation()) check_acquires(context);
+  if (reason.empty() && !context.has_violation()) check_acquires(context);
   context.finish(reason);
 }
 

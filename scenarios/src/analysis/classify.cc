@@ -181,7 +181,9 @@ struct Classifier {
   // Returns false if a contender removed the key after its own or the owner's clock went wrong. A
   // lock with timestamps then takes a valid lease for an expired one.
   bool wrote_regardless_of_clocks(const Witness& write) const {
-    const auto last = std::find_if(write.events.rbegin(), write.events.rend(), [this](auto index) { return history.events[index].is_command(); });
+    const auto last = std::find_if(write.events.rbegin(), write.events.rend(), [this](auto index) {
+      return history.events[index].is_command();
+    });
     const Event& command = history.events[*last];
     if (tracks_leases || command.call() != history::Call::acquire) return true;
     return std::ranges::none_of(history.events, [&](const Event& event) {
@@ -338,7 +340,9 @@ struct Classifier {
   Limits failed_assumptions(Invariant invariant) const {
     switch (invariant) {
       case Invariant::non_owner_write:
-        return any_witness(invariant, &Classifier::wrote_regardless_of_clocks) ? Limits() : just(Limit::client_clock);
+        return any_witness(invariant, &Classifier::wrote_regardless_of_clocks)
+                   ? Limits()
+                   : just(Limit::client_clock);
       case Invariant::zombie_renewal:
       case Invariant::library_crash:
         return {};

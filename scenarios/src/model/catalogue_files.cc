@@ -30,7 +30,8 @@ std::vector<std::string> catalogue_files(const std::string& folder) {
   for (; !error && it != fs::recursive_directory_iterator(); it.increment(error)) {
     const fs::path& path = it->path();
     const std::string name = path.filename();
-    const bool is_npms = name == "node_modules" || name == "package.json" || name == "package-lock.json";
+    const bool is_npms =
+        name == "node_modules" || name == "package.json" || name == "package-lock.json";
     if (name.starts_with('.') || is_npms) {
       it.disable_recursion_pending();
     } else if (path.extension() == ".json" && is_file(path) && !is_protocol_or_report(path)) {

@@ -121,7 +121,8 @@ TEST(LockKeys, HistoryHasTheSenderOfEachWrite) {
   run.run(1);
 
   const auto& events = run.history().events;
-  const auto release = std::ranges::find(events, history::Kind::release_called, &history::Event::kind);
+  const auto release =
+      std::ranges::find(events, history::Kind::release_called, &history::Event::kind);
   const auto deleted = std::ranges::find(events, history::Kind::key_deleted, &history::Event::kind);
   ASSERT_NE(deleted, events.end());
   EXPECT_EQ(deleted->at, 1'100'000'000);
