@@ -144,7 +144,8 @@ std::optional<std::pair<const KeySpan*, Nanos>> overstay(CheckContext& context,
 
   // Without send times, a slow network looks like a slow cleanup.
   const Event& creation = context.event(key.set.event);
-  if (creation.is_command() && creation.actor != 0 && creation.connection() == 0) return std::nullopt;
+  if (creation.is_command() && creation.actor != 0 && creation.connection() == 0)
+    return std::nullopt;
 
   if (key.removed.happened()) {
     const Event& removal = context.event(key.removed.event);
@@ -195,8 +196,8 @@ void check_outlived_grants(CheckContext& context, Cleanup& cleanup) {
     const Moment last_command = cleanup.last_command(*span);
     if (is_adopted) continue;
 
-    const bool was_spared = key.set.before(grant.returned) &&
-                            survived_release(context, last_command, grant, due);
+    const bool was_spared =
+        key.set.before(grant.returned) && survived_release(context, last_command, grant, due);
     if (was_spared) spared[key.grant].insert(key.node);
     if ((was_spared && spared[key.grant].size() >= grant.setup->quorum) ||
         context.calm().is_settled(grant.actor, *grant.setup, {grant.called.at, due})) {

@@ -14,7 +14,8 @@ namespace {
 
 explore::Subject subject_with_ttl(const std::string& file, int ttl_ms) {
   const std::string text = model::read_text_file(file).value();
-  std::map<std::string, std::string> set{{"/lock/ttl", fmt::format("\"{}ms\"", ttl_ms)}};
+  std::map<std::string, std::string> set{{"/lock/ttl", fmt::format("\"{}ms\"", ttl_ms)},
+                                         {"/lock/retry", fmt::format("\"{}ms\"", ttl_ms / 10)}};
   if (text.find("\"every\"") != text.npos) {
     set["/lock/protocol/every"] = fmt::format("\"{}ms\"", ttl_ms / 3);
   }
