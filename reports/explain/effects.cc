@@ -16,7 +16,7 @@ bool is_effect(const Event& e) {
   if (e.is(clock_rate)) return e.drift_ppm() != 0;
   if (e.is(node_impaired)) return e.impaired();
   return e.is(process_paused, process_crashed, node_paused, node_crashed, node_promoted, link_down,
-              clock_stepped, replication_held);
+              clock_stepped, replication_held, call_cancelled);
 }
 
 // Each kind of effect, and the kind of event that ends or replaces it.
@@ -40,6 +40,7 @@ std::vector<history::Symptom> symptoms_behind(const Event& effect) {
   if (effect.is(Kind::process_crashed, Kind::node_crashed, Kind::node_started)) {
     return {crashed, started};
   }
+  if (effect.is(Kind::call_cancelled)) return {none};
   if (effect.is(Kind::node_promoted)) return {promoted};
   if (effect.is(Kind::node_demoted)) return {started};  // The node restarted as a replica.
   if (effect.is(Kind::connection_lost)) return {disconnected};
@@ -87,6 +88,8 @@ std::uint32_t fault_behind(const Record& record, EventIndex effect) {
   for (const history::Symptom symptom : symptoms_behind(e)) {
     StateChange fired{Kind::fault_fired, e.actor, e.node, static_cast<std::int64_t>(symptom)};
     if (e.is(Kind::key_dropped)) fired.actor = 0;  // Such a fault targets only the node.
+    // Any fault but a cancellation names the first client of the process.
+    if (!e.is(Kind::call_cancelled)) fired.actor = record.history.setup.process_of(fired.actor);
     const EventIndex after = live ? record.next(fired, effect) : kNoEvent;
 
     for (const EventIndex i : {record.previous(fired, effect), after}) {

@@ -21,6 +21,7 @@ struct Sentence {
 constexpr Sentence kSentences[] = {
     {Kind::process_crashed, "{client} crashed"},
     {Kind::client_done, "{client} finished its steps"},
+    {Kind::call_cancelled, "{client} cancelled its acquire"},
     {Kind::acquire_called, "{client} called acquire on {lock}"},
     {Kind::quorum_counted, "{client} reached a quorum for {lock}"},
     {Kind::valid_until_reached, "{client}'s lease on {lock} ended according to the client's clock"},

@@ -63,7 +63,8 @@ void correct_clock(Scenario& scenario, const history::Event& clock) {
   };
 
   if (clock.actor != 0) {
-    model::ClientSpec& client = scenario.clients[clock.actor - 1U];
+    const std::string process = process_of(scenario, scenario.clients[clock.actor - 1U].name);
+    auto& client = *std::ranges::find(scenario.clients, process, &model::ClientSpec::name);
     return correct(client.wall_offset, client.clock_ppm);
   }
   model::ServerSpec& server = scenario.servers[clock.node - 1U];

@@ -37,13 +37,11 @@ struct HeldLock {
 
 class ClientProgram::Interpreter {
  public:
-  Interpreter(Env& env, ClientSetup setup)
+  Interpreter(Env& env, ClientSetup setup, LockLibrary& library)
       : env_(env),
         setup_(std::move(setup)),
         bridge_(setup_.recorder, setup_.scenario.lock.options, setup_.actor, setup_.incarnation),
-        driver_(setup_.external_lock ? setup_.external_lock
-                                     : make_lock_driver(env_, setup_.scenario.lock, setup_.nodes,
-                                                        setup_.client, bridge_)) {
+        driver_(library.add_caller(setup_, bridge_)) {
     bridge_.set_round_trips(driver_->round_trips());
   }
 
@@ -54,7 +52,15 @@ class ClientProgram::Interpreter {
     record(Event{.kind = Kind::client_done}.set_renewed_locks(renewed_locks()));
   }
 
+  const ClientSetup& setup() const { return setup_; }
   bool holds_locks() const { return !held_.empty(); }
+
+  bool cancel(history::ActorId client) {
+    if (client != setup_.actor || !acquiring_ || std::exchange(cancelled_, true)) return false;
+    record({.kind = Kind::call_cancelled});
+    driver_->cancel();
+    return true;
+  }
 
  private:
   // Returns the number of locks that the watchdog is still renewing.
@@ -75,7 +81,8 @@ class ClientProgram::Interpreter {
     to_release,    // Skip to the release and run it.
   };
 
-  history::Nanos record(const Event& event, std::string_view resource = {}) {
+  history::Nanos record(Event event, std::string_view resource = {}) {
+    event.actor = setup_.actor;
     return setup_.recorder.record(event, resource, {});
   }
 
@@ -88,6 +95,7 @@ class ClientProgram::Interpreter {
 
   void record_not_acquired(history::GrantId grant, std::string_view key, AcquireOutcome outcome,
                            std::string_view text = {}) {
+    if (cancelled_) outcome = AcquireOutcome::cancelled;
     Event event{.kind = Kind::acquire_returned, .grant = grant};
     event.set_acquire_outcome(static_cast<history::AcquireOutcome>(outcome));
     const bool has_error = outcome == AcquireOutcome::refused || is_redis_error(text);
@@ -111,7 +119,9 @@ class ClientProgram::Interpreter {
       const std::size_t next_index = static_cast<std::size_t>(&step - steps.data()) + 1;
       rest_.push_back(std::span(steps).subspan(next_index));
       if (flow == Flow::next) {
+        acquiring_ = step.kind == Step::Kind::acquire || step.kind == Step::Kind::acquire_all;
         flow = co_await run_step(step);
+        acquiring_ = cancelled_ = false;
       } else {
         flow = co_await skip_step(step, flow);
       }
@@ -229,7 +239,6 @@ class ClientProgram::Interpreter {
       co_return on_failed(step);
     }
 
-    HOLDFAST_CHECK(result.lease->acquisition() == acquisitions_);
     hold({result.lease, grant});
     record_acquired(grant, *result.lease);
     const bool must_abort = !poll_held(held_.back()) && setup_.client.abort_on_loss;
@@ -247,9 +256,9 @@ class ClientProgram::Interpreter {
     const history::Nanos called_at = record_held_called(outer);
     const AcquireResult result = co_await driver_->reenter(outer.lease, options);
 
-    // The lock library reenters exactly if the lease is valid. A protocol asks the server instead.
-    const bool valid =
-        setup_.scenario.lock.protocol() ? driver_->held(*outer.lease) : result.lease != nullptr;
+    // The built-in lock reenters exactly if the lease is valid. Others may ask the server instead.
+    const bool is_built_in = setup_.scenario.lock.is_built_in() && !setup_.external_lock;
+    const bool valid = is_built_in ? result.lease != nullptr : driver_->held(*outer.lease);
     record_held_returned(outer, valid, called_at);
 
     if (result.lease) co_return Flow::next;
@@ -298,7 +307,7 @@ class ClientProgram::Interpreter {
         record_acquired(grant, *lease);
         hold({lease, grant, true, all.leases, step.target});
       } else {
-        record_not_acquired(grant, members[i].key, outcome_of(members[i], all));
+        record_not_acquired(grant, members[i].key, outcome_of(members[i], all), all.text);
       }
     }
 
@@ -324,7 +333,7 @@ class ClientProgram::Interpreter {
     std::erase_if(held_, [&](const HeldLock& held) { return held.set_name == step.target; });
 
     if (set) {
-      co_await set->release();  // The observer records the outcomes.
+      co_await driver_->release_all(*set);  // The observer records the outcomes.
     }
     co_return Flow::next;
   }
@@ -548,12 +557,47 @@ class ClientProgram::Interpreter {
   int releases_to_skip_ = 0;
   std::vector<std::span<const Step>> rest_;  // The remaining steps of each enclosing list.
   std::uint64_t acquisitions_ = 0;
+  bool acquiring_ = false, cancelled_ = false;  // Both describe the current step.
 };
 
 ClientProgram::ClientProgram(Env& env, ClientSetup setup)
-    : interpreter_(std::make_unique<Interpreter>(env, std::move(setup))) {}
+    : env_(env),
+      library_(setup.external_lock ? setup.external_lock : make_lock_library(env, setup)) {
+  callers_.push_back(std::make_unique<Interpreter>(env, std::move(setup), *library_));
+  const ClientSetup& first = callers_.front()->setup();
+  for (const history::ActorId actor : first.callers) {
+    ClientSetup caller{first.scenario,    first.scenario.clients[actor - 1U],
+                       first.recorder,    actor,
+                       first.incarnation, first.nodes,
+                       first.guarded,     first.external_lock};
+    callers_.push_back(std::make_unique<Interpreter>(env, std::move(caller), *library_));
+  }
+}
 ClientProgram::~ClientProgram() = default;
-Task<void> ClientProgram::run() { return interpreter_->run(); }
-bool ClientProgram::holds_locks() const { return interpreter_->holds_locks(); }
+
+Task<void> ClientProgram::run() {
+  for (std::size_t i = 1; i < callers_.size(); ++i) {
+    env_.spawn(run_caller(*callers_[i]), ThreadRole::caller);
+  }
+  co_await run_caller(*callers_.front());
+
+  while (finished_ < callers_.size()) {
+    co_await Wait(caller_finished_, env_.now() + std::chrono::days(1));
+  }
+}
+
+Task<void> ClientProgram::run_caller(Interpreter& caller) {
+  co_await caller.run();
+  ++finished_;
+  caller_finished_.notify();
+}
+
+bool ClientProgram::holds_locks() const {
+  return std::ranges::any_of(callers_, &Interpreter::holds_locks);
+}
+
+bool ClientProgram::cancel(history::ActorId client) {
+  return std::ranges::any_of(callers_, [client](const auto& one) { return one->cancel(client); });
+}
 
 }  // namespace holdfast::clients

@@ -1,4 +1,5 @@
-// Interprets the steps of one scenario client. The same code runs in simulated and live runs.
+// Interprets the steps of the clients of one process. The same code runs in simulated and live
+// runs.
 #pragma once
 
 #include <cstdint>
@@ -8,12 +9,13 @@
 #include <holdfast/env.h>
 #include <holdfast/task.h>
 
+#include "lockcore/src/async/signal.h"
 #include "scenarios/src/clients/recorder.h"
 #include "scenarios/src/model/model.h"
 
 namespace holdfast::clients {
 
-class LockDriver;
+class LockLibrary;
 
 struct ClientSetup {
   const model::Scenario& scenario;
@@ -23,7 +25,8 @@ struct ClientSetup {
   std::uint32_t incarnation = 1;
   std::vector<Endpoint> nodes;  // The lock's addresses, in the order of the scenario file.
   Endpoint guarded;             // The server that stores the guarded resources.
-  std::shared_ptr<LockDriver> external_lock = nullptr;  // Set if the client uses a driver process.
+  std::shared_ptr<LockLibrary> external_lock = nullptr;  // Set if the client uses a driver process.
+  std::vector<history::ActorId> callers = {};            // The other clients of the process.
 };
 
 class ClientProgram {
@@ -35,14 +38,23 @@ class ClientProgram {
   ClientProgram(const ClientProgram&) = delete;
   ClientProgram& operator=(const ClientProgram&) = delete;
 
-  // Runs the client's steps. Call it only once.
+  // Runs the steps of all callers concurrently, until the last has finished. Call it only once.
   Task<void> run();
   // Returns true if the steps have acquired a lock that they have not released.
   bool holds_locks() const;
+  // Cancels the acquire of one of the process's clients. Returns false if it has none in progress,
+  // or if that one is already cancelled.
+  bool cancel(history::ActorId client);
 
  private:
   class Interpreter;
-  std::unique_ptr<Interpreter> interpreter_;
+  Task<void> run_caller(Interpreter& caller);
+
+  Env& env_;
+  std::shared_ptr<LockLibrary> library_;
+  std::vector<std::unique_ptr<Interpreter>> callers_;
+  std::size_t finished_ = 0;
+  Signal caller_finished_{env_};
 };
 
 }  // namespace holdfast::clients

@@ -1,5 +1,6 @@
 #include "scenarios/src/clients/lock_driver.h"
 
+#include <algorithm>
 #include <cstdint>
 #include <map>
 #include <stop_token>
@@ -7,6 +8,8 @@
 
 #include <holdfast/reentrant_lock.h>
 
+#include "scenarios/src/clients/client_program.h"
+#include "scenarios/src/clients/observer_bridge.h"
 #include "scenarios/src/clients/protocol_driver.h"
 
 namespace holdfast::clients {
@@ -15,12 +18,13 @@ namespace {
 // Drives Holdfast's own lock library.
 class LockCoreDriver final : public LockDriver {
  public:
-  LockCoreDriver(Env& env, const model::LockSpec& spec, const std::vector<Endpoint>& nodes,
-                 Observer& observer)
-      : spec_(spec), client_(env, nodes, observer) {}
+  LockCoreDriver(LockClient& client, const ClientSetup& caller)
+      : spec_(caller.scenario.lock),
+        client_(client),
+        cancellable_(may_be_cancelled(caller.scenario, caller.client.name)) {}
 
   Task<AcquireResult> acquire(std::string key, LockOptions options) override {
-    if (!spec_.reentrant) return client_.acquire(std::move(key), options, std::stop_token());
+    if (!spec_.reentrant) return client_.acquire(std::move(key), options, new_stop_token());
     return acquire_outermost(std::make_shared<ReentrantLock>(client_, std::move(key), options));
   }
   Task<ReleaseOutcome> release(Lease& lease) override {
@@ -37,12 +41,18 @@ class LockCoreDriver final : public LockDriver {
   }
   Task<AcquireAllResult> acquire_all(const std::vector<std::string>& keys,
                                      const LockOptions& options) override {
-    return holdfast::acquire_all(client_, keys, options, std::stop_token());
+    return holdfast::acquire_all(client_, keys, options, new_stop_token());
   }
+  void cancel() override { stop_.request_stop(); }
 
  private:
+  // The library polls a token that can be stopped, which costs events, so most clients get none.
+  std::stop_token new_stop_token() {
+    if (cancellable_) stop_ = std::stop_source();
+    return stop_.get_token();
+  }
   Task<AcquireResult> acquire_outermost(std::shared_ptr<ReentrantLock> lock) {
-    AcquireResult result = co_await lock->acquire(std::stop_token());
+    AcquireResult result = co_await lock->acquire(new_stop_token());
     if (result.lease) reentrant_.emplace(result.lease->acquisition(), std::move(lock));
     co_return result;
   }
@@ -53,21 +63,80 @@ class LockCoreDriver final : public LockDriver {
   }
 
   const model::LockSpec& spec_;
-  LockClient client_;
+  LockClient& client_;
+  bool cancellable_;
+  std::stop_source stop_{std::nostopstate};
   std::map<std::uint64_t, std::shared_ptr<ReentrantLock>> reentrant_;  // Keyed by acquisition.
+};
+
+// One LockClient for all callers. It numbers their acquisitions together, so this class passes each
+// event to its caller's bridge, with that caller's own number.
+class LockCoreLibrary final : public LockLibrary, Observer {
+ public:
+  LockCoreLibrary(Env& env, const std::vector<Endpoint>& nodes) : client_(env, nodes, *this) {}
+
+  std::shared_ptr<LockDriver> add_caller(const ClientSetup& caller,
+                                         ObserverBridge& bridge) override {
+    callers_.push_back({&bridge});
+    return std::make_shared<LockCoreDriver>(client_, caller);
+  }
+
+ private:
+  struct Acquisition {
+    ObserverBridge* bridge;
+    std::uint64_t number = 0;
+  };
+
+  void on_event(const LockEvent& event) override {
+    if (callers_.size() == 1) return callers_.front().bridge->on_event(event);
+
+    // An acquire announces itself at once. A later announcement comes from an acquire_all, which
+    // only one caller may use.
+    if (event.kind == LockEvent::Kind::acquire_called) {
+      auto caller =
+          std::ranges::find_if(callers_, &ObserverBridge::expects_acquire, &Acquisition::bridge);
+      if (caller == callers_.end()) {
+        caller =
+            std::ranges::find_if(callers_, &ObserverBridge::in_acquire_all, &Acquisition::bridge);
+      }
+      HOLDFAST_CHECK(caller != callers_.end());
+      acquisitions_.push_back({caller->bridge, ++caller->number});
+    }
+
+    const Acquisition& acquisition = acquisitions_.at(event.acquisition - 1);
+    LockEvent renumbered = event;
+    renumbered.acquisition = acquisition.number;
+    acquisition.bridge->on_event(renumbered);
+  }
+
+  std::vector<Acquisition> callers_;       // The latest acquisition of each.
+  std::vector<Acquisition> acquisitions_;  // In the library's order.
+  LockClient client_;
+};
+
+// A protocol has no state between calls. Its callers share the connections of their Env.
+class ProtocolLibrary final : public LockLibrary {
+ public:
+  explicit ProtocolLibrary(Env& env) : env_(env) {}
+
+  std::shared_ptr<LockDriver> add_caller(const ClientSetup& caller,
+                                         ObserverBridge& bridge) override {
+    const model::LockSpec& lock = caller.scenario.lock;
+    std::vector<Endpoint> endpoints = caller.nodes;
+    for (Endpoint& node : endpoints) node.replace_stalled = lock.protocol()->reconnect;
+    return std::make_shared<ProtocolDriver>(env_, std::move(endpoints), lock, caller.client,
+                                            bridge);
+  }
+
+ private:
+  Env& env_;
 };
 
 }  // namespace
 
-std::unique_ptr<LockDriver> make_lock_driver(Env& env, const model::LockSpec& lock,
-                                             const std::vector<Endpoint>& nodes,
-                                             const model::ClientSpec& client, Observer& observer) {
-  if (lock.protocol()) {
-    std::vector<Endpoint> endpoints = nodes;
-    for (Endpoint& node : endpoints) node.replace_stalled = lock.protocol()->reconnect;
-    return std::make_unique<ProtocolDriver>(env, std::move(endpoints), lock, client, observer);
-  }
-  return std::make_unique<LockCoreDriver>(env, lock, nodes, observer);
+std::shared_ptr<LockLibrary> make_lock_library(Env& env, const ClientSetup& process) {
+  if (process.scenario.lock.protocol()) return std::make_shared<ProtocolLibrary>(env);
+  return std::make_shared<LockCoreLibrary>(env, process.nodes);
 }
 
 }  // namespace holdfast::clients

@@ -14,6 +14,9 @@
 
 namespace holdfast::clients {
 
+class ObserverBridge;
+struct ClientSetup;
+
 // The maximum number of sequential round trips in one acquire attempt and in one release. The
 // bounded-calls invariant allows one request timeout for each. The default is a script plus WAIT.
 struct RoundTrips {
@@ -62,11 +65,21 @@ class LockDriver {
                                              const LockOptions& /*options*/) {
     HOLDFAST_UNREACHABLE();
   }
+  virtual Task<ReleaseOutcome> release_all(LeaseSet& set) { return set.release(); }
+  // Asks the acquire in progress to return early. The acquire may still succeed.
+  virtual void cancel() { HOLDFAST_UNREACHABLE(); }
 };
 
-// Creates the driver for `lock`. `env`, `lock`, `client` and `observer` must outlive it.
-std::unique_ptr<LockDriver> make_lock_driver(Env& env, const model::LockSpec& lock,
-                                             const std::vector<Endpoint>& nodes,
-                                             const model::ClientSpec& client, Observer& observer);
+// One instance of a lock implementation, which all callers of a process share.
+class LockLibrary {
+ public:
+  virtual ~LockLibrary() = default;
+  // Returns the driver of the process's next caller. The arguments must outlive the driver's calls.
+  virtual std::shared_ptr<LockDriver> add_caller(const ClientSetup& caller,
+                                                 ObserverBridge& bridge) = 0;
+};
+
+// Creates the built-in lock or the protocol of the process's scenario. `env` must outlive it.
+std::shared_ptr<LockLibrary> make_lock_library(Env& env, const ClientSetup& process);
 
 }  // namespace holdfast::clients

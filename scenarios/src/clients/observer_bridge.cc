@@ -77,6 +77,7 @@ void ObserverBridge::on_event(const LockEvent& event) {
   switch (event.kind) {
     case LockEvent::Kind::acquire_called:
       attempts_ = 0;
+      expects_acquire_ = false;
       return record(event, Event{.kind = Kind::acquire_called}
                                .set_call_bound(acquire_bound(wait_).count())
                                .set_wait(in_acquire_all_ ? 0 : wait_.count())

@@ -4,6 +4,7 @@
 #include <cstddef>
 #include <optional>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include <holdfast/lock.h>
@@ -36,7 +37,10 @@ class ObserverBridge final : public Observer {
   void expect(Duration wait, std::optional<Duration> ttl) {
     wait_ = wait;
     ttl_ = ttl.value_or(Duration::zero());
+    expects_acquire_ = true;
   }
+  bool expects_acquire() const { return expects_acquire_; }  // Until the lock reports the call.
+  bool in_acquire_all() const { return in_acquire_all_; }
 
   // One lock of an acquire_all() call.
   struct Member {
@@ -47,6 +51,8 @@ class ObserverBridge final : public Observer {
   // Marks the start of an acquire_all() call. Until end_all(), a release of one of its locks is
   // recorded as cleanup, because the application never received that lock.
   void begin_all(Duration wait, std::size_t keys);
+  // Adds a member for a lock that emits no LockEvents.
+  void add_member(Member member) { members_.push_back(std::move(member)); }
   std::vector<Member> end_all();  // Returns the members in acquisition order.
 
  private:
@@ -67,6 +73,7 @@ class ObserverBridge final : public Observer {
   Duration wait_{};
   Duration ttl_{};
   std::int64_t attempts_ = 0;  // The number of attempts in the current acquire call.
+  bool expects_acquire_ = false;
   bool in_acquire_all_ = false;
   std::vector<Member> members_ = {};
 };

@@ -1,5 +1,5 @@
-// The sink for a client's events. A simulated run appends them to the History. A live client writes
-// each event to a pipe before it acts, so that SIGKILL cannot lose an event.
+// The sink for the events of a client process. A simulated run appends them to the History. A live
+// client writes each event to a pipe before it acts, so that SIGKILL cannot lose an event.
 #pragma once
 
 #include <cstdint>
@@ -14,8 +14,9 @@ namespace holdfast::clients {
 class Recorder {
  public:
   virtual ~Recorder() = default;
-  // Records the event and returns its true time. Fills in the time and actor, and converts the
-  // resource and token, which may be empty, to ids. `note` is an error text, or empty.
+  // Records the event and returns its true time. Fills in the time and the actor (see caller_of()),
+  // and converts the resource and token, which may be empty, to ids. `note` is an error text, or
+  // empty.
   virtual history::Nanos record_with_note(history::Event event, std::string_view resource,
                                           std::string_view token, std::string_view note) = 0;
   history::Nanos record(history::Event event, std::string_view resource, std::string_view token) {
@@ -45,6 +46,11 @@ inline history::GrantId grant_id(history::ActorId actor, std::uint32_t incarnati
 }
 constexpr history::ActorId actor_of(history::GrantId grant) {
   return static_cast<history::ActorId>(grant);
+}
+// Returns the client that an event of `process` belongs to: its actor, or else that of its grant.
+constexpr history::ActorId caller_of(const history::Event& event, history::ActorId process) {
+  if (event.actor != 0) return event.actor;
+  return event.grant != 0 ? actor_of(event.grant) : process;
 }
 
 }  // namespace holdfast::clients

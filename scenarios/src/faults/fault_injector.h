@@ -17,6 +17,17 @@ inline constexpr std::uint32_t kFaultAction = 0x0fa17;
 // The Action::kind of the next occurrence of a recurring fault. A run need not wait for it.
 inline constexpr std::uint32_t kRecurrenceAction = 0x0fa18;
 
+enum class Outcome : std::uint8_t {
+  verified,    // The fault was observed to take effect.
+  unverified,  // The fault is in place but has affected nothing yet.
+  no_effect,   // Nothing changed, so there is nothing to heal.
+};
+
+struct Injection {
+  Outcome outcome = Outcome::verified;
+  std::string note = {};  // What was observed, or why the fault had no effect.
+};
+
 // Provides the clock, timers and history of a run.
 class FaultHost {
  public:
@@ -24,9 +35,11 @@ class FaultHost {
   virtual Instant now() = 0;
   virtual void set_timer(Instant at, sim::Action action) = 0;
   virtual void record(const history::Event& event, Instant at, std::string_view note) = 0;
-  // Returns true if the client has completed its steps and renews no lock.
+  // Returns true if the client's process has completed all steps and renews no lock.
   virtual bool has_finished(history::ActorId /*client*/) { return false; }
   virtual std::string leader() { return {}; }  // Resolves FaultSpec::on_leader in a live run.
+  // Injects a cancel fault, which acts on a client's program and so needs no injector.
+  virtual Injection cancel_call(const ResolvedFault& /*fault*/) { return {Outcome::no_effect}; }
   // Called when a fault is scheduled, and again when its last timed step has run.
   virtual void fault_scheduled() {}
   virtual void fault_completed() {}
@@ -37,17 +50,6 @@ class FaultHost {
 struct Support {
   std::string reason = {};  // Why the fault is unsupported. Empty if it is supported.
   explicit operator bool() const { return reason.empty(); }
-};
-
-enum class Outcome : std::uint8_t {
-  verified,    // The fault was observed to take effect.
-  unverified,  // The fault is in place but has affected nothing yet.
-  no_effect,   // Nothing changed, so there is nothing to heal.
-};
-
-struct Injection {
-  Outcome outcome = Outcome::verified;
-  std::string note = {};  // What was observed, or why the fault had no effect.
 };
 
 // Applies faults to processes and links. An injector calls recorder().began() and ended() at the

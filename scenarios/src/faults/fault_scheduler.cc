@@ -28,7 +28,8 @@ LinkType link_type(const model::Scenario& scenario, const ResolvedFault& fault) 
 // Returns true if the fault leaves nothing to heal.
 bool is_instantaneous(const FaultSpec& fault) {
   if (fault.is<model::Failover, model::MigrateSlot>()) return !fault.duration;
-  return fault.is<Crash, Restart, model::Reset, model::Promote, model::Evict, model::Flush>();
+  return fault.is<Crash, Restart, model::Reset, model::Promote, model::Evict, model::Flush,
+                  model::Cancel>();
 }
 
 // Returns an unnumbered fault on the same process as `cause`.
@@ -158,9 +159,10 @@ Triggered FaultScheduler::on_failpoint(history::ActorId client, Failpoint point,
     }
 
     triggered.other_faults = true;
-    // A delay, or a pause of one of this client's threads, must apply to its very next request.
-    const bool urgent =
-        fault.is<model::Delay>() || (fault.is<Pause>() && fault.target_client == client);
+    // A delay, a cancellation, or a pause of one of this client's threads, must apply before the
+    // client goes on.
+    const bool urgent = fault.is<model::Delay, model::Cancel>() ||
+                        (fault.is<Pause>() && fault.target_client == client);
     if (urgent && fault.when.after == Duration::zero()) {
       fire(fault);
     } else {
@@ -235,7 +237,7 @@ Injection FaultScheduler::inject(const ResolvedFault& fault) {
   }
 
   active_.add(fault);
-  Injection result = injector_.inject(fault);
+  Injection result = fault.is<model::Cancel>() ? host_.cancel_call(fault) : injector_.inject(fault);
   if (result.outcome == Outcome::verified) recorder_.verified(fault.number, result.note);
   if (result.outcome != Outcome::no_effect) host_.log(fault, {});
   if (result.outcome == Outcome::no_effect || is_instantaneous(fault)) active_.remove(fault);

@@ -87,6 +87,8 @@ const std::array<FaultKind, std::variant_size_v<Fault>> kFaultKinds = std::to_ar
      fault_keys("fault_migrate_to", "a migrate_to fault", {"migrate_to", "key", "for"}),
      {{"migrate-to n1 KEY [for 5s]", "move the key's cluster slot to this master", "key"}},
      kNeedsRunningTarget},
+    {Cancel{}, FaultTarget::process, Symptom::none, FaultClass::transient,
+     fault_keys("fault_cancel", "a cancel fault", {"cancel"}), {}},
 });
 // clang-format on
 
@@ -261,6 +263,15 @@ struct FaultOptionReader {
     reject_if(!scenario.cluster, "migrate_to", "applies only to Redis Cluster; add \"cluster\"");
   }
 
+  // A driver's handshake says whether it can be cancelled.
+  void operator()(Cancel&) {
+    if (fault.target.empty()) return;
+    const bool on_client = is_client(scenario, fault.target);
+    reject_if(!on_client, "cancel", fmt::format("must name a client, not \"{}\"", fault.target));
+    reject_if(on_client && scenario.lock.protocol() && !has_driver(scenario, fault.target),
+              "cancel", "is not supported with \"protocol\"; use a driver or the built-in lock");
+  }
+
   void operator()(Evict& evict) {
     require("key");
     fields.read("key", evict.key);
@@ -362,6 +373,7 @@ struct FaultDescriber {
   std::string operator()(const Evict& evict) const {
     return "evict " + evict.key + " from " + target;
   }
+  std::string operator()(const Cancel&) const { return "cancel the acquire of " + target; }
   std::string operator()(const Flush&) const { return "flush " + target; }
   std::string operator()(const ErrorReply& error) const {
     return fmt::format("let {} reject {}{}{} with \"{}\"", target,
@@ -407,7 +419,7 @@ const Duration* magnitude(const Fault& effect) {
       [](const ClockChange& clock) { return &clock.step; },
       [](const OneOf<Delay, SlowFsync> auto& slow) { return &slow.by; },
       [](const OneOf<Pause, Crash, Restart, Partition, Reset, DropReply, Promote, Evict, Flush,
-                     Failover, MigrateSlot, ErrorReply> auto&) { return Result{}; }};
+                     Failover, MigrateSlot, ErrorReply, Cancel> auto&) { return Result{}; }};
   return std::visit(find, effect);
 }
 
@@ -424,7 +436,7 @@ std::string live_limitation(const Scenario& scenario, const FaultSpec& fault) {
       [](const ErrorReply&) { return "error faults"; },
       [](const SlowFsync&) { return "slow_fsync faults"; },
       [](const OneOf<Restart, Partition, Reset, Delay, DropReply, Evict, Flush, Failover,
-                     MigrateSlot> auto&) { return ""; }};
+                     MigrateSlot, Cancel> auto&) { return ""; }};
 
   const std::string unsupported = std::visit(find, fault.effect);
   return unsupported.empty() ? "" : unsupported + " are not supported in live mode";

@@ -60,10 +60,11 @@ const ObjectKeys lock{"lock",
                        "unavailable_timeout",
                        "cleanup_budget"},
                       {}};
-const ObjectKeys client{"client",
-                        "a client",
-                        {"abort_on_loss", "clock", "count", "distinct_keys", "lock", "steps"},
-                        {"steps"}};
+const ObjectKeys client{
+    "client",
+    "a client",
+    {"abort_on_loss", "clock", "count", "distinct_keys", "lock", "process", "steps"},
+    {"steps"}};
 const ObjectKeys client_lock{
     "client_lock", "a client's lock", {"driver", "options", "watchdog"}, {"driver"}};
 const ObjectKeys negative_control{

@@ -70,6 +70,24 @@ bool is_sentinel(const Scenario& scenario, std::string_view name) {
   return std::ranges::count(scenario.sentinels, name) > 0;
 }
 
+std::string process_of(const Scenario& scenario, const std::string& name) {
+  const auto client = std::ranges::find(scenario.clients, name, &ClientSpec::name);
+  return client == scenario.clients.end() || client->process.empty() ? name : client->process;
+}
+
+bool may_be_cancelled(const Scenario& scenario, const std::string& client) {
+  return std::ranges::any_of(scenario.faults, [&](const FaultSpec& fault) {
+    if (!fault.is<Cancel>()) return false;
+    if (!fault.group) return fault.target == client;
+    return std::ranges::count(fault.group->members, std::pair(client, std::string())) > 0;
+  });
+}
+
+bool has_step(const std::vector<Step>& steps, Step::Kind kind) {
+  return std::ranges::any_of(
+      steps, [kind](const Step& step) { return step.kind == kind || has_step(step.steps, kind); });
+}
+
 const std::string& first_master(const Scenario& scenario, const std::string& server) {
   const ServerSpec* const spec = find_server(scenario, server);
   const bool follows = spec != nullptr && !spec->replica_of.empty();

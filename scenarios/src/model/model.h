@@ -308,8 +308,10 @@ struct Failover {
 struct MigrateSlot {
   std::string key = {};  // Selects the slot.
 };
-using Fault = std::variant<Pause, Crash, Restart, ClockChange, Partition, Reset, Delay, DropReply,
-                           Promote, Evict, Flush, ErrorReply, SlowFsync, Failover, MigrateSlot>;
+struct Cancel {};  // Ends a client's acquire in progress, and leaves the other callers alone.
+using Fault =
+    std::variant<Pause, Crash, Restart, ClockChange, Partition, Reset, Delay, DropReply, Promote,
+                 Evict, Flush, ErrorReply, SlowFsync, Failover, MigrateSlot, Cancel>;
 
 // The most restarts of one client in a run. Grant ids have four bits for the incarnation.
 inline constexpr int kMaxClientRestarts = 15;
@@ -425,6 +427,12 @@ struct Scenario {
 const ServerSpec* find_server(const Scenario& scenario, std::string_view name);
 bool is_client(const Scenario& scenario, std::string_view name);
 bool is_sentinel(const Scenario& scenario, std::string_view name);
+// Returns the first client of the process that the client `name` runs in, or else `name` itself.
+std::string process_of(const Scenario& scenario, const std::string& name);
+// Returns true if a cancel fault targets the client.
+bool may_be_cancelled(const Scenario& scenario, const std::string& client);
+// Returns true if the steps, or the loops among them, have a step of this kind.
+bool has_step(const std::vector<Step>& steps, Step::Kind kind);
 // Returns the master at the head of `server`'s replication chain when the scenario starts.
 const std::string& first_master(const Scenario& scenario, const std::string& server);
 // Returns true if any client, server or sentinel can connect to `server`.

@@ -223,6 +223,24 @@ void append_to_keys(std::vector<Step>& steps, const std::string& suffix) {
   }
 }
 
+// Rejects a second client with acquire_all in one instance of the built-in lock. The library's
+// events would not show which of the two calls a key belongs to.
+void check_shared_acquire_all(const Scenario& scenario, Errors& errors) {
+  std::set<std::string> processes;
+  for (const ClientSpec& client : scenario.clients) {
+    if (driver_of(scenario, client) != nullptr ||
+        !has_step(client.steps, Step::Kind::acquire_all)) {
+      continue;
+    }
+    if (processes.insert(client.process.empty() ? client.name : client.process).second) continue;
+    return errors.add(
+        client.origin,
+        "with the built-in lock, only one client of a process can use \"acquire_all\"; "
+        "remove \"process\" from \"{}\"",
+        client.name);
+  }
+}
+
 // Returns the numbered copies of `client` that "count" asks for, or else the client itself.
 std::vector<ClientSpec> expand_count(ClientSpec client, Fields& fields) {
   std::int64_t count = 1;
@@ -246,6 +264,24 @@ std::vector<ClientSpec> expand_count(ClientSpec client, Fields& fields) {
     }
   }
   return copies;
+}
+
+// Reads "process". The client then uses the lock and the clock of that process.
+void read_process(ClientSpec& client, Fields& fields, const Scenario& scenario) {
+  fields.read("process", client.process);
+  if (client.process.empty()) return;
+  const auto first = std::ranges::find(scenario.clients, client.process, &ClientSpec::name);
+  if (first == scenario.clients.end()) {
+    return fields.error("process", "\"process\" must name an earlier client, not \"{}\"{}",
+                        client.process, suggestion(client.process, client_names(scenario)));
+  }
+
+  client.process = process_of(scenario, client.process);
+  client.driver = first->driver;
+  for (const std::string_view key : {"clock", "lock"}) {
+    if (!fields.has(key)) continue;
+    fields.error(key, "\"{}\" belongs to the process; move it to \"{}\"", key, client.process);
+  }
 }
 
 // Reads one entry of "clients": an array of steps, or an object that may stand for several clients.
@@ -275,6 +311,7 @@ std::vector<ClientSpec> read_client(const Member& member, bool abort_on_loss,
       }
     }
 
+    read_process(client, fields, scenario);
     if (const Value* value = fields.find("steps")) client.steps = steps.read(*value);
     return expand_count(client, fields);
   } else {
@@ -307,6 +344,7 @@ void read_clients(const Value& clients, bool abort_on_loss, Scenario& scenario, 
     }
   }
 
+  check_shared_acquire_all(scenario, errors);
   if (std::ssize(scenario.clients) > kMaxClients) {
     errors.add(clients.origin, "a scenario can have at most {} clients, not {}", kMaxClients,
                scenario.clients.size());

@@ -17,13 +17,22 @@ void reject_for_driver(const Origin& origin, std::string_view feature, Errors& e
       {origin, fmt::format("{} is not supported with \"driver\"", feature), "remove one of them"});
 }
 
-void check_driver_steps(const std::vector<Step>& steps, Errors& errors) {
+// `together` has the keys that the client holds through acquire_all, which are one lock to a
+// driver.
+void check_driver_steps(const std::vector<Step>& steps, std::set<std::string>& together,
+                        Errors& errors) {
   for (const Step& step : steps) {
-    if (step.kind == Step::Kind::acquire_all) {
-      reject_for_driver(step.origin, "\"acquire_all\"", errors);
+    for (const std::string& key : step.keys) {
+      if (step.kind == Step::Kind::acquire_all) together.insert(key);
+      if (step.kind == Step::Kind::release_all) together.erase(key);
+    }
+    if (step.kind == Step::Kind::release && together.contains(step.target)) {
+      errors.add(step.origin,
+                 "a driver cannot release \"{}\" alone after \"acquire_all\"; use \"release_all\"",
+                 step.target);
     }
     if (step.ttl) reject_for_driver(step.origin, "a per-step \"ttl\"", errors);
-    check_driver_steps(step.steps, errors);
+    check_driver_steps(step.steps, together, errors);
   }
 }
 
@@ -58,8 +67,8 @@ std::optional<DriverSpec> read_driver(const Value& lock, const Scenario& scenari
     return std::nullopt;
   }
 
-  static const std::set<std::string> supported{"driver", "options", "nodes",    "ttl",
-                                               "wait",   "retry",   "watchdog", "guards"};
+  static const std::set<std::string> supported{"driver", "options",  "nodes",  "ttl",      "wait",
+                                               "retry",  "watchdog", "guards", "reentrant"};
   for (const Member& member : lock.members) {
     const bool known = std::ranges::count(keys::lock.keys, member.key) > 0;
     if (known && !supported.contains(member.key)) {
@@ -100,15 +109,15 @@ void check_driver_features(Scenario& scenario, Errors& errors) {
   for (const FaultSpec& fault : scenario.faults) check_driver_fault(scenario, fault, errors);
   if (!uses_drivers(scenario)) return;
 
-  if (scenario.cluster) reject_for_driver(scenario.cluster->origin, "\"cluster\"", errors);
-  if (scenario.lock.reentrant) reject_for_driver(scenario.lock.origin, "a reentrant lock", errors);
-
   std::size_t processes = 0;
   for (const ClientSpec& client : scenario.clients) {
     const DriverSpec* const driver = driver_of(scenario, client);
     if (driver == nullptr) continue;
+    std::set<std::string> together;
+    check_driver_steps(client.steps, together, errors);
+    if (!client.process.empty()) continue;
+
     if (!driver->file.empty()) scenario.included_files.push_back(driver->file);
-    check_driver_steps(client.steps, errors);
     if (scenario.live && (client.clock_ppm != 0 || client.wall_offset != Duration::zero())) {
       reject_for_driver(client.origin, "a client's \"clock\" in live mode", errors);
     }

@@ -187,8 +187,28 @@ void add_old_master_restart(FaultSpec fault, Scenario& scenario) {
   scenario.faults.push_back(std::move(fault));
 }
 
+// Replaces each client by the first client of its process, which stands for the whole process. Only
+// a cancel fault can tell the callers apart.
+void aim_at_processes(FaultSpec& fault, const Scenario& scenario) {
+  if (fault.when.on) fault.when.on->client = process_of(scenario, fault.when.on->client);
+  if (fault.is<Cancel>()) return;
+  fault.target = process_of(scenario, fault.target);
+  fault.peer = process_of(scenario, fault.peer);
+  if (!fault.group) return;
+
+  FaultGroup group{fault.group->target, fault.group->peer};
+  for (const auto& [target, peer] : fault.group->members) {
+    const std::pair member(process_of(scenario, target), peer);
+    const bool is_new = member.first == target || std::ranges::count(group.members, member) == 0;
+    if (is_new) group.members.push_back(member);
+  }
+  fault.group = std::make_shared<const FaultGroup>(std::move(group));
+}
+
 // Adds the fault and what it implies to the scenario.
 void add_fault(FaultSpec fault, Scenario& scenario, Errors& errors) {
+  aim_at_processes(fault, scenario);
+
   // The guarded resources must survive a crash, unless the fault sets "persistence".
   if (fault.is<Crash, Restart>() && fault.target == scenario.guarded_server.name) {
     scenario.guarded_server.persistence = Persistence::aof_always;

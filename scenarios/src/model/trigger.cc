@@ -22,6 +22,12 @@ Trigger::OnFailpoint read_failpoint_trigger(const Value& value, const Scenario& 
   if (!on.client.empty()) {
     check_known(on.client, client_names(scenario), "client", fields.origin("client"), errors);
   }
+  if (const std::string process = process_of(scenario, on.client); process != on.client) {
+    fields.error("client",
+                 "\"{}\" shares the failpoints of its process; name \"{}\", whose \"nth\" counts "
+                 "the hits of all its callers",
+                 on.client, process);
+  }
   fields.read("nth", on.nth, 1, kMaxFailpointHits);
 
   std::string name;

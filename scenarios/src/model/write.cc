@@ -47,7 +47,7 @@ Written unless_zero(Duration duration) {
 struct FaultOptionWriter {
   const FaultSpec& fault;
 
-  Written operator()(const OneOf<Reset, Flush> auto&) const { return Written::object(); }
+  Written operator()(const OneOf<Reset, Flush, Cancel> auto&) const { return Written::object(); }
   Written operator()(const OneOf<Evict, MigrateSlot> auto& one) const { return {{"key", one.key}}; }
   Written operator()(const SlowFsync& fsync) const { return {{"by", written_time(fsync.by)}}; }
   Written operator()(const Pause& pause) const {
@@ -171,7 +171,9 @@ Written write_client(const Scenario& scenario, const ClientSpec& client, bool al
     entry["clock"]["offset"] = written_time(client.wall_offset);
   }
   if (client.clock_ppm != 0) entry["clock"]["rate_ppm"] = client.clock_ppm;
-  if (const auto& driver = client.driver) {
+  if (!client.process.empty()) {
+    entry["process"] = client.process;
+  } else if (const auto& driver = client.driver) {
     entry["lock"] = {{"driver", write_driver(*driver)}};
     if (driver->options != DriverSpec().options) {
       entry["lock"]["options"] = Written::parse(driver->options);

@@ -103,6 +103,13 @@ TEST_F(FakeDriver, UnsupportedSettingsAreRejected) {
   rejected("lock.drift_ppm=5", "\"drift_ppm\" is up to the driver");
   rejected("lock.driver=missing.py", "does not exist");
   rejected(R"(clients.A.steps.1={"extend":"k"})", "does not implement \"extend\"");
+  rejected("clients.B.process=A", "does not implement \"callers\"");
+  rejected("lock.reentrant=true", "does not implement \"reentrant\"");
+  rejected(R"(clients.A.steps=[{"acquire_all":["k"]}])", "does not implement \"acquire_all\"");
+  rejected(R"(clients.A.steps.0={"acquire_all":["k"]})", "cannot release \"k\" alone");
+  rejected(R"(faults=[{"cancel":"A","at":"1s"}])", "does not implement \"cancel\"");
+  rejected(R"(faults=[{"cancel":"n1","at":"1s"}])", "must name a client");
+  rejected("clients.A.process=B", "must name an earlier client");
   rejected(R"(faults=[{"crash":"A","on":{"client":"A","point":"acquire_sent"}}])", "never hits");
 }
 

@@ -216,6 +216,7 @@ TEST_P(InjectorContract, EveryKindHasItsOwnEffectOrIsSkipped) {
   for (const auto& kind : model::fault_kinds()) {
     // These need Sentinels or a cluster. All worlds share their code, and the catalogue runs them.
     if (kind.name() == "failover" || kind.name() == "migrate_to") continue;
+    if (kind.name() == "cancel") continue;   // The run injects it, not an injector.
     if (kind.name() == "promote") continue;  // It would reroute the client, and has its own test.
     faults += (faults.empty() ? "{\"" : ",{\"") + std::string(kind.name()) +
               "\":" + cases.at(kind.name()).arguments + ",\"at\":\"" + std::to_string(++second) +

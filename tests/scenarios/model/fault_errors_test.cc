@@ -37,7 +37,8 @@ TEST(FaultErrors, PointAtTheFault) {
   EXPECT_EQ(
       errors_of(changed("\"pause\": \"A\"", "\"pawse\": \"A\"")),
       Texts{"8:15: a fault must be one of pause, crash, restart, clock, partition, reset, delay, "
-            "drop_reply, promote, evict, flush, error, slow_fsync, failover, migrate_to; did you "
+            "drop_reply, promote, evict, flush, error, slow_fsync, failover, migrate_to, cancel; "
+            "did you "
             "mean \"pause\"?"});
 }
 

@@ -17,6 +17,7 @@ const OPTIONS = {
 exports.describe = (library, libraryOptions) => ({
   packages: [library, "ioredis"],
   sentinel: true,
+  cluster: true,
   options: { ...OPTIONS, ...libraryOptions },
   fixes: [{ commandTimeout: 250 }, { enableOfflineQueue: false }],
 });
@@ -24,9 +25,13 @@ exports.describe = (library, libraryOptions) => ({
 /** Returns one client for each node. */
 exports.connect = ({ nodes, options }) => {
   const settings = Object.fromEntries(Object.entries(options).filter(([name]) => name in OPTIONS));
-  return nodes.map(({ host, port, master, sentinels }) => {
+  return nodes.map(({ host, port, master, sentinels, cluster }) => {
     const address = sentinels ? { name: master, sentinels } : { host, port };
+    // A Cluster has its own offline queue.
+    const client = cluster
+      ? new Redis.Cluster([address, ...cluster], { ...settings, redisOptions: settings })
+      : new Redis({ ...settings, ...address });
     // Without a listener, ioredis logs every failed reconnect.
-    return new Redis({ ...settings, ...address }).on("error", () => {});
+    return client.on("error", () => {});
   });
 };

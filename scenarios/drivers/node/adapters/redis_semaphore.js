@@ -12,11 +12,12 @@ exports.semaphoreDriver = ({ multipleNodes, createMutex }) => ({
     key: "mutex:$key",
     multipleNodes,
     watchdog: true,
+    cancel: true,
   }),
 
   connect(config) {
     const clients = ioredis.connect(config);
-    return async ({ key, ttlMs, waitMs, onLost }) => {
+    return async ({ key, ttlMs, waitMs, signal, onLost }) => {
       const mutex = createMutex(clients, key, {
         lockTimeout: ttlMs,
         retryInterval: config.retryMs,
@@ -24,7 +25,7 @@ exports.semaphoreDriver = ({ multipleNodes, createMutex }) => ({
         onLockLost: onLost,
         ...(waitMs > 0 ? { acquireTimeout: waitMs } : { acquireAttemptsLimit: 1 }),
       });
-      if (!(await mutex.tryAcquire())) return null;
+      if (!(await mutex.tryAcquire(signal))) return null;
       return {
         token: mutex.identifier,
         held: config.watchdog ? () => mutex.isAcquired : undefined,

@@ -26,7 +26,7 @@ function withDeadline(redlock, lock) {
 }
 
 /** Enters using(), and stays in its routine until the release. */
-function enterUsing(redlock, { key, ttlMs, onLost }, settings) {
+function enterUsing(redlock, { keys, ttlMs, onLost }, settings) {
   return new Promise((entered, failed) => {
     const routine = (signal) =>
       new Promise((leave) => {
@@ -35,9 +35,9 @@ function enterUsing(redlock, { key, ttlMs, onLost }, settings) {
           leave();
           return finished;
         };
-        entered({ token: redlock.lastToken, held: () => !signal.aborted, release });
+        entered({ token: redlock.tokens.get(keys), held: () => !signal.aborted, release });
       });
-    const finished = redlock.using([key], ttlMs, settings, routine);
+    const finished = redlock.using(keys, ttlMs, settings, routine);
     finished.catch(failed);
   });
 }
@@ -45,9 +45,11 @@ function enterUsing(redlock, { key, ttlMs, onLost }, settings) {
 function redlockDriver(library, Redlock) {
   // using() does not reveal the token, which Holdfast needs to check the keys.
   class ObservedRedlock extends Redlock {
-    async acquire(...args) {
-      const lock = await super.acquire(...args);
-      this.lastToken = lock.value;
+    tokens = new WeakMap(); // By the call's array of keys, because callers share the instance.
+
+    async acquire(keys, ...args) {
+      const lock = await super.acquire(keys, ...args);
+      this.tokens.set(keys, lock.value);
       return lock;
     }
   }
@@ -64,6 +66,7 @@ function redlockDriver(library, Redlock) {
       key: "$key",
       extend: !watchdog,
       multipleNodes: true,
+      acquireAll: true,
       watchdog: true,
       unsupported:
         watchdog &&
@@ -77,7 +80,7 @@ function redlockDriver(library, Redlock) {
     return async (request) => {
       const settings = { retryCount: retryCount(config, request.waitMs) };
       if (config.watchdog) return enterUsing(redlock, request, settings);
-      return withDeadline(redlock, await redlock.acquire([request.key], request.ttlMs, settings));
+      return withDeadline(redlock, await redlock.acquire(request.keys, request.ttlMs, settings));
     };
   }
 

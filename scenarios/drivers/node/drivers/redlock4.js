@@ -12,14 +12,15 @@ exports.describe = (config) => ({
   key: "$key",
   extend: true,
   multipleNodes: true,
+  acquireAll: true,
 });
 
 exports.connect = (config) => {
   const clients = ioredis.connect(config);
   const redlock = new Redlock(clients, settingsOf(config));
-  return async ({ key, ttlMs, waitMs }) => {
+  return async ({ keys, ttlMs, waitMs }) => {
     // lockWithOptions() ignores a retryCount of 0, so each acquire has its own instance.
     const settings = { ...settingsOf(config), retryCount: retryCount(config, waitMs) };
-    return withDeadline(redlock, await new Redlock(clients, settings).lock(key, ttlMs));
+    return withDeadline(redlock, await new Redlock(clients, settings).lock(keys, ttlMs));
   };
 };

@@ -13,6 +13,7 @@ function configOf(hello) {
     watchdog: hello.watchdog,
     nodeCount: hello.node_count,
     sentinel: hello.sentinel,
+    cluster: hello.cluster,
     options: structuredClone(hello.options ?? {}),
   };
 }
@@ -69,6 +70,11 @@ function replyToHello(driver, file, hello) {
     key,
     wait,
     extend,
+    callers: true,
+    cancel: description.cancel,
+    reentrant: description.reentrant,
+    acquire_all: description.acquireAll,
+    cluster: description.cluster,
     fixes,
     options: Object.keys(options),
     versions: Object.fromEntries(packages.map((name) => nameAndVersion(file, name))),

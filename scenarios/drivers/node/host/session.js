@@ -1,4 +1,4 @@
-// Maps the calls of one client to a driver, in both worlds.
+// Maps the calls of one process to a driver, in both worlds.
 "use strict";
 
 /** A mistake in the driver, as opposed to an error that its library reports. */
@@ -34,6 +34,7 @@ class Session {
   #connect;
   #acquire;
   #locks = new Map();
+  #acquiring = new Map(); // The AbortController of each acquire in progress.
 
   /** Connects the driver and sends `started`. `wallMs()` reads the client's wall clock. */
   constructor(driver, config, { client, nodes }, { send, wallMs }) {
@@ -53,6 +54,8 @@ class Session {
 
   /** Runs a call and sends its `return`. Rejects only if the driver is at fault. */
   async call(message) {
+    if (message.type === "cancel") return this.#acquiring.get(message.id)?.abort();
+
     let result;
     try {
       result = await this.#dispatch(message);
@@ -60,6 +63,7 @@ class Session {
       if (isDriverFailure(error)) throw error;
       result = { ok: false, error: String(error) };
     }
+    this.#acquiring.delete(message.id);
     const { afterReturn, ...fields } = result;
     this.#send({ type: "return", id: message.id, ...fields });
     afterReturn?.();
@@ -90,7 +94,11 @@ class Session {
     }
   }
 
-  async #acquireLock({ id, key, ttl_ms: ttlMs, wait_ms: waitMs }) {
+  async #acquireLock({ id, caller = 0, key, keys = [key], ttl_ms: ttlMs, wait_ms: waitMs }) {
+    const controller = new AbortController();
+    const { signal } = controller;
+    this.#acquiring.set(id, controller);
+
     if (!this.#acquire) this.#connect();
     const acquire = await this.#acquire;
     if (typeof acquire !== "function")
@@ -105,7 +113,7 @@ class Session {
       if (this.#locks.has(id))
         this.#send({ type: "renewed", lock: id, valid_ms: this.#validMs(lock) });
     };
-    const lock = await acquire({ key, ttlMs, waitMs, onLost, onRenewed });
+    const lock = await acquire({ key, keys, caller, signal, ttlMs, waitMs, onLost, onRenewed });
     if (!lock) return { ok: false };
     if (typeof lock.release !== "function") {
       throw new DriverError("acquire must return null, or an object with a release function");

@@ -2,6 +2,7 @@
 
 import redis
 from redis.backoff import NoBackoff
+from redis.cluster import ClusterNode
 from redis.retry import Retry
 
 from holdfast_driver import Description, Lease
@@ -17,6 +18,7 @@ def describe(config):
         fixes=[{"socket_timeout": 0.25, "retries": 0}],
         extend=True,
         sentinel=True,
+        cluster=True,
     )
 
 
@@ -29,6 +31,9 @@ def connect(config):
         client = redis.Sentinel(addresses, sentinel_kwargs=options, **options).master_for(
             node["master"]
         )
+    elif config.cluster:
+        seeds = [ClusterNode(seed["host"], seed["port"]) for seed in (node, *node["cluster"])]
+        client = redis.RedisCluster(startup_nodes=seeds, **options)
     else:
         client = redis.Redis(node["host"], node["port"], **options)
 

@@ -15,8 +15,10 @@ class Config:
     sentinel: bool
     options: dict
     client: Optional[str] = None
-    # Each node has "host" and "port", or "master" and a list of "sentinels".
+    # Each node has "host" and "port", or "master" and a list of "sentinels". In a Redis Cluster,
+    # the only node also has a list of the other nodes in "cluster".
     nodes: Sequence[dict] = ()
+    cluster: bool = False
 
 
 @dataclass
@@ -37,6 +39,11 @@ class Description:
     watchdog: bool = False
     sentinel: bool = False
     multiple_nodes: bool = False
+    cluster: bool = False
+    # Whether a thread that holds a lock may acquire it again. Each Lease releases one level.
+    reentrant: bool = False
+    # Whether acquire takes all of Request.keys, or none, and returns one Lease for them.
+    acquire_all: bool = False
     # Any other reason to reject this Config.
     unsupported: Optional[str] = None
     # The scenario's "backend".
@@ -60,6 +67,8 @@ class Request:
     on_lost: Callable[[], None]
     # Reports that the library has moved its deadline in the background.
     on_renewed: Callable[[], None]
+    # All keys of an acquire_all step. Otherwise only `key`.
+    keys: Sequence[str] = ()
 
 
 @dataclass
@@ -86,6 +95,10 @@ class Store:
     read: Callable[[str], Optional[int]]
     # Sets a resource's value. Returns False if the write was rejected.
     write: Callable[[str, int], bool]
+
+
+class Cancelled(KeyboardInterrupt):
+    """What a `cancel` fault raises in the thread that is acquiring a lock."""
 
 
 class DriverError(Exception):

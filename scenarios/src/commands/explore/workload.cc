@@ -83,7 +83,7 @@ Steps random_steps(const Scenario& scenario, const Workload& workload, bool star
   const std::int64_t ttl = to_ms(scenario.lock.options.ttl);
   const bool has_several_keys = workload.keys.size() > 1;
   const bool locks_all = has_several_keys && !draw.one_in(3);
-  if (has_several_keys && !locks_all && draw.coin()) {
+  if (has_several_keys && !locks_all && worlds::claims_of(scenario).can_extend && draw.coin()) {
     return competitor_steps(workload.keys.back(), ttl, draw);
   }
   Section section =
@@ -164,7 +164,7 @@ Workload random_workload(const Scenario& scenario, Draw& draw) {
   workload.until_ms = 20 * workload.active_ms;
 
   // Sometimes use two keys, or rarely many if one script can lock them all.
-  if (lock.is_built_in() && !lock.reentrant && draw.one_in(3)) {
+  if (worlds::can_acquire_any_keys(scenario) && draw.one_in(3)) {
     const bool one_script = lock.nodes.size() == 1 && !scenario.cluster;
     const std::int64_t keys = one_script && draw.one_in(16) ? draw.between(3, 32) : 2;
     for (std::int64_t i = 2; i <= keys; ++i) workload.keys.push_back("job" + std::to_string(i));

@@ -191,6 +191,9 @@ void init_history(const Scenario& scenario, history::World world, History& histo
   setup.claims = claims_of(scenario);
   for (const auto& client : scenario.clients) {
     setup.clients.push_back(static_cast<history::ActorId>(history.actors.intern(client.name)));
+    if (const auto first = static_cast<history::ActorId>(history.actors.find(client.process))) {
+      setup.callers.push_back({setup.clients.back(), first});
+    }
     const auto* const spec = driver_of(scenario, client);
     if (spec == nullptr) continue;
     setup.drivers.push_back(

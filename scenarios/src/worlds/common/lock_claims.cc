@@ -59,6 +59,14 @@ LockClaims claims_of(const model::Scenario& scenario, const model::ClientSpec& c
   return claims;
 }
 
+bool can_acquire_any_keys(const model::Scenario& scenario) {
+  if (scenario.lock.reentrant || scenario.lock.protocol()) return false;
+  const model::DriverSpec* const driver = scenario.lock.driver();
+  // In a cluster, a library may insist that the keys share a slot.
+  return driver == nullptr ||
+         (!scenario.cluster && external::describe(scenario, *driver).acquire_all);
+}
+
 bool all_claim(const model::Scenario& scenario, bool LockClaims::* claim) {
   return std::ranges::all_of(scenario.clients, [&](const model::ClientSpec& client) {
     return claims_of(scenario, client).*claim;

@@ -14,4 +14,7 @@ history::LockClaims claims_of(const model::Scenario& scenario,
 // Returns true if every client's lock makes the claim.
 bool all_claim(const model::Scenario& scenario, bool history::LockClaims::* claim);
 
+// Returns true if the scenario's lock supports acquire_all for any list of keys.
+bool can_acquire_any_keys(const model::Scenario& scenario);
+
 }  // namespace holdfast::worlds

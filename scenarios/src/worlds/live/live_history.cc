@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <tuple>
 
+#include "scenarios/src/clients/recorder.h"
+
 namespace holdfast::live {
 
 using history::Event;
@@ -25,7 +27,7 @@ void LiveHistory::add(Instant at, Event event, const std::string& note) {
 
 void LiveHistory::add(history::ActorId actor, const ClientLine& line) {
   Event event = line.event();
-  event.actor = actor;
+  event.actor = clients::caller_of(event, actor);
   event.resource = static_cast<history::ResourceId>(history_.resources.find(line.resource));
   event.token = line.token.empty() ? 0 : history_.tokens.intern(line.token);
 
@@ -74,7 +76,8 @@ void LiveHistory::emit_validity_ends() {
 
     if (is_request || event.kind == Kind::process_crashed) {
       std::erase_if(watches, [&](const Watch& watch) {
-        return watch.actor == event.actor && (!is_request || watch.grant == event.grant);
+        if (!is_request) return history_.setup.process_of(watch.actor) == event.actor;
+        return watch.actor == event.actor && watch.grant == event.grant;
       });
     }
     if (is_request && event.validity_end() != kCancelWatch) {

@@ -70,12 +70,12 @@ struct LiveInjector::Mechanism {
     return links;
   }
 
-  Injection inject(const model::OneOf<model::ErrorReply, model::SlowFsync> auto&) {
-    HOLDFAST_UNREACHABLE();  // supports() rejects these kinds.
+  Injection inject(const model::OneOf<model::ErrorReply, model::SlowFsync, model::Cancel> auto&) {
+    HOLDFAST_UNREACHABLE();  // supports() rejects the first two, and the FaultHost cancels.
   }
   void heal(const model::OneOf<model::Crash, model::Restart, model::Reset, model::DropReply,
                                model::Promote, model::Failover, model::Evict, model::Flush,
-                               model::ErrorReply, model::SlowFsync> auto&) {}
+                               model::ErrorReply, model::SlowFsync, model::Cancel> auto&) {}
 
   Injection inject(const model::Pause&) {
     if (on_client) return began(client().process().stop());

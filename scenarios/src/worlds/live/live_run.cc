@@ -17,6 +17,7 @@
 #include "scenarios/src/model/scale.h"
 #include "scenarios/src/util/environment_failure.h"
 #include "scenarios/src/util/request_parser.h"
+#include "scenarios/src/worlds/common/callers.h"
 #include "scenarios/src/worlds/common/cluster_routing.h"
 #include "scenarios/src/worlds/common/dropped_replies.h"
 #include "scenarios/src/worlds/common/history_setup.h"
@@ -93,6 +94,7 @@ class LiveRun final : faults::FaultHost {
     const bool fault_at_start = timers_.contains(start_);
     const Instant first = fault_at_start ? start_ + kAfterFirstFaults : start_;
     for (const auto& client : scenario_.clients) {
+      if (!client.process.empty()) continue;
       has_driver(scenario_, client.name) ? latest_incarnation(client.name).start_at(first)
                                          : start_client(client.name, first);
     }
@@ -111,6 +113,7 @@ class LiveRun final : faults::FaultHost {
     cluster_.record_server_events(record_, keys, end);
     record_.finish(how == history::RunEnd::time_limit ? start_ + scenario_.until : end, how);
     keys.resolve();
+    worlds::copy_events_to_callers(history_);
     worlds::discount_unrelated_drops(scenario_, history_);
     worlds::follow_cluster_routing(scenario_, history_);
   }
@@ -126,8 +129,14 @@ class LiveRun final : faults::FaultHost {
   void record(const Event& event, Instant at, std::string_view note) override {
     note.empty() ? record_.add(at, event) : record_.add(at, event, std::string(note));
   }
-  bool has_finished(history::ActorId client) override {
-    return latest_incarnation(history_.actors[client]).over();
+  bool has_finished(history::ActorId client) override { return process_of(client).over(); }
+  faults::Injection cancel_call(const faults::ResolvedFault& fault) override {
+    process_of(fault.target_client).cancel(fault.target_client, fault.number);
+    return {faults::Outcome::unverified};
+  }
+
+  ClientProcess& process_of(history::ActorId client) {
+    return latest_incarnation(history_.actors[history_.setup.process_of(client)]);
   }
 
   void run_timers(Instant until) {
@@ -155,6 +164,7 @@ class LiveRun final : faults::FaultHost {
     config.scale = options_.scale;
     config.client = name;
     config.actor = static_cast<history::ActorId>(history_.actors.find(name));
+    config.callers = worlds::callers_in(history_.setup, config.actor);
     config.start_at = start.time_since_epoch().count();
     config.addresses = locks_.addresses(name);
     if (scripted_) config.addresses.push_back(cluster_.addresses(name).front());
@@ -179,7 +189,7 @@ class LiveRun final : faults::FaultHost {
   // Starts the clients with drivers, which can take seconds. Returns the time when all are ready.
   Instant load_drivers() {
     for (const auto& client : scenario_.clients) {
-      if (!has_driver(scenario_, client.name)) continue;
+      if (!has_driver(scenario_, client.name) || !client.process.empty()) continue;
       watch_commands(client.name);
       start_client(client.name, Instant());
     }

@@ -71,7 +71,9 @@ void ServeInjector::update_port(const ResolvedFault& fault, bool begins) {
         port.then_reset = drop.then_reset;
       },
       [](const OneOf<Pause, Crash, Restart, ClockChange, Promote, Evict, Flush, Failover,
-                     MigrateSlot, ErrorReply, SlowFsync> auto&) { HOLDFAST_UNREACHABLE(); }};
+                     MigrateSlot, ErrorReply, SlowFsync, Cancel> auto&) {
+        HOLDFAST_UNREACHABLE();
+      }};
   std::visit(update, fault.effect);
 }
 

@@ -84,7 +84,9 @@ struct SimNodeInjector::Mechanism {
     }
   }
 
-  void heal(const OneOf<Crash, Restart, Reset, DropReply, Promote, Evict, Flush, Failover> auto&) {}
+  void heal(const OneOf<Crash, Restart, Reset, DropReply, Promote, Evict, Flush, Failover,
+                        Cancel> auto&) {}
+  Injection inject(const Cancel&) { HOLDFAST_UNREACHABLE(); }  // See FaultHost::cancel_call().
 
   Injection inject(const Pause&) {
     if (!target().paused()) target().pause();
@@ -328,7 +330,9 @@ Injection SimInjector::change_client(const ResolvedFault& fault, bool begins) {
         result = clock_result(clock);
       },
       [](const OneOf<Partition, Reset, Delay, DropReply, Promote, Evict, Flush, Failover,
-                     MigrateSlot, ErrorReply, SlowFsync> auto&) { HOLDFAST_UNREACHABLE(); }};
+                     MigrateSlot, ErrorReply, SlowFsync, Cancel> auto&) {
+        HOLDFAST_UNREACHABLE();
+      }};
   std::visit(change, fault.effect);
   return result;
 }

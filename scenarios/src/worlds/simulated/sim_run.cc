@@ -14,6 +14,7 @@
 #include "scenarios/src/faults/fault_scheduler.h"
 #include "scenarios/src/model/distribution.h"
 #include "scenarios/src/model/requires.h"
+#include "scenarios/src/worlds/common/callers.h"
 #include "scenarios/src/worlds/common/cluster_routing.h"
 #include "scenarios/src/worlds/common/dropped_replies.h"
 #include "scenarios/src/worlds/common/history_setup.h"
@@ -95,7 +96,8 @@ struct SimRun::Impl final : sim::ProcessHooks, faults::FaultHost {
   // Ending a process calls into its program and the injector, so do it while both still exist.
   ~Impl() override { world.end_processes(); }
 
-  // Owns the program of one simulated client and records its events.
+  // Owns the program of one simulated process and records its events. That of a further caller in
+  // a process never begins.
   struct Client final : clients::Recorder {
     Client(Impl& owner, std::size_t place)
         : run(owner), index(place), actor(static_cast<history::ActorId>(place + 1)) {}
@@ -110,7 +112,7 @@ struct SimRun::Impl final : sim::ProcessHooks, faults::FaultHost {
     }
 
     // Writes an event of this client and returns its time. A note equal to the previous one is
-    // shared. A client_done event also marks the client as finished.
+    // shared. The last caller's client_done event also marks the process as finished.
     history::Nanos record_with_note(Event event, std::string_view resource, std::string_view token,
                                     std::string_view note) override {
       if (!note.empty()) {
@@ -118,14 +120,15 @@ struct SimRun::Impl final : sim::ProcessHooks, faults::FaultHost {
         event.note = static_cast<std::uint32_t>(run.history.notes.size() - 1);
       }
 
-      event.actor = actor;
+      event.actor = clients::caller_of(event, actor);
       event.resource = run.writer.resource(resource);
       event.token = run.writer.token(token);
       run.writer.write(event);
 
       if (event.kind == Kind::client_done) {
-        over = event.renewed_locks() == 0;
-        finish();
+        renews = renews || event.renewed_locks() > 0;
+        over = --unfinished == 0 && !renews;
+        if (unfinished == 0) finish();
       }
       return run.history.events.back().at;
     }
@@ -159,7 +162,10 @@ struct SimRun::Impl final : sim::ProcessHooks, faults::FaultHost {
         run.world.process(actor).watch_clock(tag, Instant(), {});
       }
     }
-    void set_working(bool working) override { run.world.process(actor).set_working(working); }
+    void set_working(bool working) override {
+      workers += working ? 1 : -1;
+      run.world.process(actor).set_working(workers > 0);
+    }
     Duration paused_time() override { return run.world.process(actor).paused_time(); }
 
     // Records the end of the validity window in slot `tag`.
@@ -167,7 +173,7 @@ struct SimRun::Impl final : sim::ProcessHooks, faults::FaultHost {
       auto& client = *static_cast<Client*>(self);
       const Watch watch = std::exchange(client.watches[tag], Watch{});
       client.run.writer.write({.kind = Kind::valid_until_reached,
-                               .actor = client.actor,
+                               .actor = clients::actor_of(watch.grant),
                                .resource = watch.resource,
                                .grant = watch.grant});
     }
@@ -180,11 +186,14 @@ struct SimRun::Impl final : sim::ProcessHooks, faults::FaultHost {
     // restart.
     Task<void> program(Env& env) {
       if (std::exchange(done, false)) ++run.open;  // The client restarted after a crash.
-      over = false;
+      over = renews = false;
+      workers = 0;
 
       clients::ClientSetup setup{
           run.scenario,  run.scenario.clients[index],           *this, actor, ++incarnation,
           run.endpoints, {std::string(clients::kGuardedServer)}};
+      setup.callers = worlds::callers_in(run.history.setup, actor);
+      unfinished = setup.callers.size() + 1;
       if (driver_of(run.scenario, setup.client) != nullptr) {
         setup.external_lock =
             external::simulate_driver(run.drivers, run.world.process(actor), setup);
@@ -209,8 +218,11 @@ struct SimRun::Impl final : sim::ProcessHooks, faults::FaultHost {
     std::size_t index;
     history::ActorId actor;
     std::uint32_t incarnation = 0;
-    bool done = false;  // The client finished its steps or crashed.
-    bool over = false;  // It finished its steps, and its watchdog renews no lock.
+    bool done = false;           // The client finished its steps or crashed.
+    bool over = false;           // It finished its steps, and its watchdog renews no lock.
+    bool renews = false;         // A caller finished with a lock that its watchdog renews.
+    std::size_t unfinished = 0;  // The callers that have steps left.
+    int workers = 0;             // The callers in a work step.
     std::vector<Watch> watches;
     std::optional<clients::ClientProgram> running;
   };
@@ -260,7 +272,16 @@ struct SimRun::Impl final : sim::ProcessHooks, faults::FaultHost {
   void record(const Event& event, Instant, std::string_view) override { record(event); }
   void fault_scheduled() override { ++open; }
   void fault_completed() override { close(); }
-  bool has_finished(history::ActorId actor) override { return clients[actor - 1U]->over; }
+  bool has_finished(history::ActorId actor) override { return process_of(actor).over; }
+  faults::Injection cancel_call(const faults::ResolvedFault& fault) override {
+    Client& process = process_of(fault.target_client);
+    if (!process.done && process.running->cancel(fault.target_client)) return {};
+    return {faults::Outcome::no_effect, fault.target + " is not acquiring a lock"};
+  }
+
+  Client& process_of(history::ActorId actor) {
+    return *clients[history.setup.process_of(actor) - 1U];
+  }
 
   // Marks a client or fault as finished. After the last one, the run continues briefly so that
   // cleanup and delayed packets can complete.
@@ -288,7 +309,7 @@ struct SimRun::Impl final : sim::ProcessHooks, faults::FaultHost {
     world.reset(plan, seed);
     history.setup.seed = seed;
     writer.begin(world.kernel());
-    open = static_cast<std::int64_t>(clients.size());
+    open = static_cast<std::int64_t>(clients.size() - history.setup.callers.size());
 
     for (const auto& node : history.setup.nodes) {
       record(Event{.kind = Kind::node_started, .node = node.node}.set_incarnation(1));
@@ -298,7 +319,9 @@ struct SimRun::Impl final : sim::ProcessHooks, faults::FaultHost {
     instant_iterations = 0;
     injector.reset();
     scheduler.start(now(), seed, without);
-    for (auto& client : clients) client->begin();
+    for (auto& client : clients) {
+      if (scenario.clients[client->index].process.empty()) client->begin();
+    }
 
     const sim::SimTime until(scenario.until);
     const auto end = world.kernel().run(until, scenario.max_events);
@@ -311,6 +334,7 @@ struct SimRun::Impl final : sim::ProcessHooks, faults::FaultHost {
     scheduler.finish();
     record(Event{.kind = Kind::run_ended}.set_run_end(reason));
     writer.finish();
+    worlds::copy_events_to_callers(history);
     worlds::discount_unrelated_drops(scenario, history);
     worlds::follow_cluster_routing(scenario, history);
     history.fingerprint = world.kernel().fingerprint();

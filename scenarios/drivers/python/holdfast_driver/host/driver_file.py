@@ -46,6 +46,7 @@ class DriverFile:
             options=dict(hello.get("options") or {}),
             client=client,
             nodes=nodes,
+            cluster=hello.get("cluster", False),
         )
 
     def handshake(self, module, send):
@@ -70,6 +71,11 @@ class DriverFile:
             key=description.key,
             wait=description.wait,
             extend=description.extend,
+            callers=True,
+            cancel=True,
+            reentrant=description.reentrant,
+            acquire_all=description.acquire_all,
+            cluster=description.cluster,
             versions={name: version(name) for name in description.packages},
             options=list(description.options),
             fixes=description.fixes,

@@ -1,4 +1,4 @@
-"""Maps the calls of one client to a driver, in both worlds."""
+"""Maps the calls of one process to a driver, in both worlds."""
 
 import threading
 from collections.abc import Awaitable
@@ -43,21 +43,28 @@ def _token_text(token):
 
 
 class Session:
-    """One client. Use it from one thread, because libraries keep tokens in thread-locals."""
+    """One process. Each caller has its own thread, because libraries keep tokens in thread-locals.
 
-    def __init__(self, driver, module, start, send):
+    `crash(error)` ends the process after an exit or an unhandled interrupt.
+    """
+
+    def __init__(self, driver, module, start, inbox, send, crash):
+        self._callers = start.get("callers", 1)
+        self._inbox = inbox
+        self._crash = crash
         self._description = driver.description
         self._config = driver.config(start["client"], start["nodes"])
         self._module = module
         self._send = send
         self._client = None  # The result of connect().
+        self._connecting = threading.RLock()
         self._leases = {}
         self._lost = set()
         # Orders the notifications of other threads after the `return` of their acquire.
         self._notifying = threading.RLock()
 
     def serve(self, next_call):
-        """Connects and answers calls. Raises on a driver failure, an exit or an interrupt."""
+        """Connects, and answers the calls from `next_call(queue)`. Raises on a driver failure."""
         # A Redis server may be down at first. Other backends are ready, and slow to set up.
         is_redis = self._description.backend == "redis"
         if is_redis:
@@ -65,8 +72,17 @@ class Session:
         self._attempt(self._connect)  # After a failure, the next call connects again.
         if not is_redis:
             self._send("started")
-        while True:
-            self._answer(next_call())
+
+        for caller in range(1, self._callers):
+            threading.Thread(target=self._serve, args=(caller, next_call), daemon=True).start()
+        self._serve(0, next_call)
+
+    def _serve(self, caller, next_call):
+        try:
+            while True:
+                self._answer(next_call(self._inbox.calls[caller]))
+        except (SystemExit, KeyboardInterrupt) as error:
+            self._crash(error)
 
     def _answer(self, call):
         handlers = {
@@ -96,8 +112,10 @@ class Session:
             return {"ok": False, "error": error_text(error)}
 
     def _connect(self):
-        if self._client:
-            return self._client
+        with self._connecting:
+            return self._client or self._create_client()
+
+    def _create_client(self):
         try:
             self._client = _invoke("connect", self._module.connect, self._config)
         except (AttributeError, LookupError, TypeError, ValueError) as error:
@@ -123,8 +141,12 @@ class Session:
             wait=call["wait_ms"] / 1000,
             on_lost=lambda: self._on_lost(call["id"]),
             on_renewed=lambda: self._on_renewed(call["id"]),
+            keys=call.get("keys") or [call["key"]],
         )
-        lease = _invoke("acquire", self._connect(), request)
+        acquire = self._connect()
+        lease = self._inbox.run_cancellable(
+            call["id"], lambda: _invoke("acquire", acquire, request)
+        )
         if not lease:
             return {"ok": False}
         if not isinstance(lease, Lease):

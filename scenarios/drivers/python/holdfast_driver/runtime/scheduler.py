@@ -6,7 +6,7 @@ import random
 
 from greenlet import getcurrent, greenlet
 
-from .. import DriverError
+from .. import Cancelled, DriverError
 
 MAIN_THREAD = 1
 
@@ -31,6 +31,7 @@ class Scheduler:
         self._idents = itertools.count(MAIN_THREAD + 1)
         # Maps each waiting thread to its wake-up condition and its deadline, if any.
         self._waiting = {}
+        self._interrupted = set()
 
     def spawn(self, function, ident=None):
         """Creates a runnable thread and returns its identifier. Its errors propagate from run()."""
@@ -38,6 +39,10 @@ class Scheduler:
         thread.ident = ident or next(self._idents)
         self._waiting[thread] = (lambda: True, None)
         return thread.ident
+
+    def interrupt(self, ident):
+        """Raises Cancelled in a thread when its wait ends. That of the main thread ends at once."""
+        self._interrupted.add(ident)
 
     def can_block(self):
         """Returns whether the caller is a simulated thread."""
@@ -53,6 +58,9 @@ class Scheduler:
         deadline = None if timeout is None else self._clock.now + math.ceil(timeout * 1e6)
         self._waiting[getcurrent()] = (condition, deadline)
         self._root.switch()
+        if current_ident() in self._interrupted:
+            self._interrupted.remove(current_ident())
+            raise Cancelled
         return condition()
 
     def sleep(self, seconds):
@@ -70,7 +78,9 @@ class Scheduler:
         while runnable := [
             thread
             for thread, (condition, deadline) in self._waiting.items()
-            if condition() or (expire and deadline is not None and deadline <= self._clock.now)
+            if condition()
+            or (expire and deadline is not None and deadline <= self._clock.now)
+            or (thread.ident == MAIN_THREAD and MAIN_THREAD in self._interrupted)
         ]:
             thread = runnable[int(self._choices.random() * len(runnable))]
             del self._waiting[thread]

@@ -1,17 +1,18 @@
 """Imports a driver under the runtime, and forks one process for each run."""
 
-import collections
 import ctypes
 import functools
 import gc
 import importlib
 import itertools
 import os
+import queue
 import signal
 from os import _exit
 
 from ..host.channel import EXIT_DISCONNECTED, error_text
 from ..host.driver_file import DriverFile
+from ..host.inbox import Inbox
 from ..host.session import Session, report_thread_failures
 from . import clock, polling, sockets, threads
 from .entropy import Entropy
@@ -36,7 +37,7 @@ class Simulation:
         self._network = Network(channel.queue)
         self._entropy = Entropy()
         self._guard = Guard(channel.fail)
-        self._calls = collections.deque()
+        self._inbox = Inbox(queue.SimpleQueue, self._scheduler.interrupt)
         self.modules = SharedModules()
 
         clock.install(self._clock)
@@ -69,18 +70,20 @@ class Simulation:
         if kind in ("connected", "data", "closed"):
             self._network.deliver(message)
         elif kind not in ("start", "timer"):
-            self._calls.append(message)
+            self._inbox.deliver(message)
         self._channel.send("idle", next=self._scheduler.run(expire=kind == "timer"))
 
     def _main_thread(self, driver, start):
         try:
-            Session(driver, driver.load(), start, self._channel.queue).serve(self._next_call)
+            send = self._channel.queue
+            session = Session(driver, driver.load(), start, self._inbox, send, self._crash)
+            session.serve(self._next_call)
         except (SystemExit, KeyboardInterrupt) as error:
             self._crash(error)
 
-    def _next_call(self):
-        self._scheduler.wait(lambda: self._calls)
-        return self._calls.popleft()
+    def _next_call(self, calls):
+        self._scheduler.wait(calls.qsize)
+        return calls.get_nowait()
 
     def _crash(self, error):
         self._channel.send("crash", message=error_text(error))

@@ -42,7 +42,11 @@ void write_all(int descriptor, const std::string& text) {
 
 ClientProcess::ClientProcess(const ClientConfig& config, const std::filesystem::path& log,
                              std::vector<std::pair<std::string, std::string>> environment)
-    : log_(log), name_(config.client), actor_(config.actor), incarnation_(config.incarnation) {
+    : log_(log),
+      name_(config.client),
+      actor_(config.actor),
+      incarnation_(config.incarnation),
+      unfinished_(config.callers.size() + 1) {
   const Pipe to_client = make_pipe();
   const Pipe from_client = make_pipe();
 
@@ -105,8 +109,8 @@ std::vector<ClientLine> ClientProcess::lines() {
     if (!line) throw util::EnvironmentFailure("client " + name_ + " wrote a malformed event line");
 
     if (line->kind == history::Kind::client_done) {
-      done_at_ = util::host_now();
-      holds_locks_ = line->event().renewed_locks() > 0;
+      if (--unfinished_ == 0) done_at_ = util::host_now();
+      holds_locks_ = holds_locks_ || line->event().renewed_locks() > 0;
     }
     if (line->kind == history::Kind::process_crashed) expect_kill();  // Its library has crashed.
     lines.push_back(*line);
@@ -127,6 +131,11 @@ std::optional<std::string> ClientProcess::unexpected_exit() {
 
 void ClientProcess::start_at(Instant start) {
   write_all(stdin_, std::to_string(start.time_since_epoch().count()) + "\n");
+}
+
+void ClientProcess::cancel(history::ActorId client, std::size_t fault) {
+  if (!child_->running()) return;
+  write_all(stdin_, std::to_string(client) + " " + std::to_string(fault) + "\n");
 }
 
 void ClientProcess::acknowledge() { write_all(stdin_, "\n"); }

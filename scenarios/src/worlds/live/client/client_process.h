@@ -32,6 +32,9 @@ class ClientProcess {
   std::vector<ClientLine> lines();
   // Resumes a client that is waiting at a failpoint.
   void acknowledge();
+  // Asks one of the process's clients to cancel its acquire. If it has one in progress, it reports
+  // the fault with this number as verified.
+  void cancel(history::ActorId client, std::size_t fault);
   // Sends the start time to a client whose configuration had none.
   void start_at(Instant start);
 
@@ -42,7 +45,7 @@ class ClientProcess {
   // it. Returns nothing until all of its events have been read.
   std::optional<std::string> unexpected_exit();
   bool done() const { return done_at_.has_value(); }
-  // Returns true if the client has finished its steps and holds no lock.
+  // Returns true if every caller has finished its steps and holds no lock.
   bool over() const { return done() && !holds_locks_; }
   // Returns when the runner learned that the client had finished its steps. The process exits
   // shortly afterwards, unless it still holds a lock.
@@ -53,6 +56,7 @@ class ClientProcess {
   std::string name_;
   history::ActorId actor_;
   std::uint32_t incarnation_;
+  std::size_t unfinished_;  // The callers that have steps left.
   int events_ = -1;
   int stdin_ = -1;
   bool kill_expected_ = false;

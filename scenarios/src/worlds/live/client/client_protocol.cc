@@ -27,9 +27,9 @@ bool read_number(std::string_view& rest, Number& number) {
 }  // namespace
 
 std::string to_line(const ClientLine& line) {
-  return fmt::format("{}\t{}\t{}\t{}\t{}\t{}\t{}\t{}\t{}\t{}\n", line.at,
+  return fmt::format("{}\t{}\t{}\t{}\t{}\t{}\t{}\t{}\t{}\t{}\t{}\n", line.at,
                      static_cast<unsigned>(line.kind), line.grant, line.raw_a, line.raw_b,
-                     line.raw_flag, line.raw_c, line.resource, line.token, line.note);
+                     line.raw_flag, line.raw_c, line.actor, line.resource, line.token, line.note);
 }
 
 std::optional<ClientLine> parse_client_line(std::string_view line) {
@@ -38,7 +38,7 @@ std::optional<ClientLine> parse_client_line(std::string_view line) {
   const bool numbers = read_number(line, parsed.at) && read_number(line, kind) &&
                        read_number(line, parsed.grant) && read_number(line, parsed.raw_a) &&
                        read_number(line, parsed.raw_b) && read_number(line, parsed.raw_flag) &&
-                       read_number(line, parsed.raw_c);
+                       read_number(line, parsed.raw_c) && read_number(line, parsed.actor);
   if (!numbers || kind > static_cast<unsigned>(history::Kind::run_ended)) return std::nullopt;
 
   parsed.kind = static_cast<history::Kind>(kind);
@@ -51,7 +51,7 @@ std::optional<ClientLine> parse_client_line(std::string_view line) {
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE(ClientConfig::Address, name, host, port, url)
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE(ClientConfig, scenario_text, scenario_file, overrides, scale,
                                    client, actor, incarnation, start_at, key_prefix, addresses,
-                                   failpoint_hits)
+                                   failpoint_hits, callers)
 
 std::string to_json_line(const ClientConfig& config) {
   return nlohmann::json(config).dump() + '\n';

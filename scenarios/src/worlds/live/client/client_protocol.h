@@ -27,11 +27,13 @@ struct ClientLine {
   std::string note = {};
   std::uint8_t raw_flag = 0;
   std::uint32_t raw_c = 0;
+  history::ActorId actor = 0;  // See clients::caller_of().
 
-  // Decodes the event, except for its time, actor, resource and token.
+  // Decodes the event, except for its time, resource and token.
   history::Event event() const {
     return {.kind = kind,
             .raw_flag = raw_flag,
+            .actor = actor,
             .raw_c = raw_c,
             .grant = grant,
             .raw_a = raw_a,
@@ -45,6 +47,10 @@ inline constexpr history::Nanos kCancelWatch = INT64_MAX;
 
 std::string to_line(const ClientLine& line);                         // The result ends with '\n'.
 std::optional<ClientLine> parse_client_line(std::string_view line);  // `line` excludes the '\n'.
+
+// After the configuration, the runner sends two kinds of lines. An empty one resumes a client that
+// waits at a failpoint. "CLIENT FAULT" cancels that client's acquire for the fault with that
+// number.
 
 using FailpointHits = std::map<Failpoint, std::uint64_t>;
 
@@ -69,6 +75,7 @@ struct ClientConfig {
   };
   std::vector<Address> addresses;     // The lock nodes and the server of the guarded resources.
   FailpointHits failpoint_hits = {};  // The counts of earlier incarnations.
+  std::vector<history::ActorId> callers = {};  // The other clients of the process.
 };
 std::string to_json_line(const ClientConfig& config);
 std::optional<ClientConfig> parse_client_config(std::string_view line);

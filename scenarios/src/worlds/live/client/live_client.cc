@@ -1,5 +1,6 @@
 #include "scenarios/src/worlds/live/client/live_client.h"
 
+#include <poll.h>
 #include <signal.h>
 #include <sys/prctl.h>
 #include <unistd.h>
@@ -8,6 +9,7 @@
 #include <cerrno>
 #include <map>
 #include <optional>
+#include <sstream>
 #include <string>
 #include <utility>
 
@@ -96,6 +98,7 @@ class LineRecorder final : public clients::Recorder {
                     std::string(resource)};
     line.raw_flag = event.raw_flag;
     line.raw_c = event.raw_c;
+    line.actor = event.actor;
     if (resource.starts_with(key_prefix_)) line.resource.erase(0, key_prefix_.size());
     line.token = token;
     line.note = note.substr(0, note.find('\n')).substr(0, kMaxNote);
@@ -131,12 +134,36 @@ class LineRecorder final : public clients::Recorder {
   std::string_view key_prefix_;  // Stripped from the resource names in events.
 };
 
+// Reads one line from the runner, and carries out the cancellation in it. Returns false if the line
+// is an acknowledgement instead.
+bool read_cancellation(clients::ClientProgram& program, LineRecorder& recorder) {
+  std::istringstream line(read_line(STDIN_FILENO));
+  history::ActorId client = 0;
+  std::int64_t fault = 0;
+  if (!(line >> client >> fault)) return false;
+
+  if (program.cancel(client)) {
+    recorder.record(history::Event{.kind = Kind::fault_verified}.set_fault_number(fault), {}, {});
+  }
+  return true;
+}
+
+Task<void> poll_cancellations(EventLoop& loop, clients::ClientProgram& program,
+                              LineRecorder& recorder) {
+  for (pollfd runner{STDIN_FILENO, POLLIN, 0};;) {
+    if (poll(&runner, 1, 0) > 0) read_cancellation(program, recorder);
+    co_await Sleep(loop, loop.now() + std::chrono::milliseconds(1));
+  }
+}
+
 // Stops, kills or blocks this process at the failpoints that trigger the scenario's faults.
 class FailpointHandler {
  public:
-  FailpointHandler(const Scenario& scenario, const ClientConfig& config, LineRecorder& recorder)
+  FailpointHandler(const Scenario& scenario, const ClientConfig& config,
+                   clients::ClientProgram& program, LineRecorder& recorder)
       : scenario_(scenario),
         client_(config.client),
+        program_(program),
         recorder_(recorder),
         hits_(config.failpoint_hits) {}
 
@@ -168,9 +195,8 @@ class FailpointHandler {
     if (signal_to_self != 0) {
       kill(-getpid(), signal_to_self);  // Includes the driver.
     } else if (triggers_fault) {
-      char acknowledged = 0;
-      const auto got = read(STDIN_FILENO, &acknowledged, 1);
-      if (got != 1) _exit(3);  // The runner has exited.
+      while (read_cancellation(program_, recorder_)) {
+      }
     }
     return true;
   }
@@ -178,6 +204,7 @@ class FailpointHandler {
  private:
   const Scenario& scenario_;
   const std::string& client_;
+  clients::ClientProgram& program_;
   LineRecorder& recorder_;
   FailpointHits hits_;
 };
@@ -192,6 +219,7 @@ clients::ClientSetup client_setup(const Scenario& scenario, const model::ClientS
                              {},
                              {std::string(clients::kGuardedServer)}};
   setup.nodes = worlds::addresses(scenario);
+  setup.callers = config.callers;
   return setup;
 }
 
@@ -247,9 +275,6 @@ int run_live_client(int events) {
   env->spawn(pauses->run(), ThreadRole::caller);
 
   LineRecorder recorder(loop, *env, *pauses, events, config->key_prefix);
-  FailpointHandler watch(scenario, *config, recorder);
-  loop.on_failpoint([&](Failpoint point) { return watch.hit_failpoint(point); });
-
   clients::ClientSetup setup = client_setup(scenario, *spec, *config, recorder);
   if (driver_of(scenario, *spec) != nullptr) {
     setup.external_lock = start_live_driver(*env, setup, *config);
@@ -261,6 +286,12 @@ int run_live_client(int events) {
       Duration(config->start_at != 0 ? config->start_at : std::stoll(read_line(STDIN_FILENO)))};
 
   clients::ClientProgram program(*env, std::move(setup));
+  FailpointHandler watch(scenario, *config, program, recorder);
+  loop.on_failpoint([&](Failpoint point) { return watch.hit_failpoint(point); });
+  if (std::ranges::any_of(scenario.faults, &FaultSpec::is<model::Cancel>)) {
+    loop.spawn(poll_cancellations(loop, program, recorder), ThreadRole::caller);
+  }
+
   const Duration linger = 4 * clients::request_timeout(scenario.lock.options);
   loop.run(start_on_time(loop, program, start, linger));
   return 0;

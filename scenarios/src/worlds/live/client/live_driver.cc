@@ -31,7 +31,7 @@ struct LiveDriver {
         recorder(setup.recorder),
         process({setup.scenario, *driver_of(setup.scenario, setup.client), history::World::live},
                 util::ProcessGroup::inherited),
-        lock(loop, setup, process.description(), [this](const Json& call) { send(call); }) {}
+        lock(loop, process.description(), [this](const Json& call) { send(call); }) {}
 
   // Blocks briefly for the reply, so that polling does not add to the latency of a fast call.
   void send(const Json& call) {
@@ -70,15 +70,15 @@ struct LiveDriver {
   Env& env;
   clients::Recorder& recorder;
   external::DriverProcess process;
-  external::ExternalLock lock;
+  external::ExternalLibrary lock;
   Signal called{env};
   Instant last_read = env.now();
 };
 
 }  // namespace
 
-std::shared_ptr<clients::LockDriver> start_live_driver(Env& env, const clients::ClientSetup& setup,
-                                                       const ClientConfig& config) {
+std::shared_ptr<clients::LockLibrary> start_live_driver(Env& env, const clients::ClientSetup& setup,
+                                                        const ClientConfig& config) {
   const auto started = std::make_shared<LiveDriver>(env, setup);
   started->process.send(external::start_message(
       setup, static_cast<std::uint32_t>(getpid()), [&](const std::string& name) {

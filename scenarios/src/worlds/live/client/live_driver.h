@@ -11,7 +11,7 @@ namespace holdfast::live {
 
 // Starts the driver, waits until it is ready and returns its lock. Throws external::Failure. A
 // later failure ends the process with exit code 3.
-std::shared_ptr<clients::LockDriver> start_live_driver(Env& env, const clients::ClientSetup& setup,
-                                                       const ClientConfig& config);
+std::shared_ptr<clients::LockLibrary> start_live_driver(Env& env, const clients::ClientSetup& setup,
+                                                        const ClientConfig& config);
 
 }  // namespace holdfast::live
