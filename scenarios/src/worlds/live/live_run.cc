@@ -250,6 +250,14 @@ class LiveRun final : faults::FaultHost {
       }
       scheduler_.on_failpoint(client.actor(), hit.point, hit.nth, util::host_now());
       run_timers(util::host_now());
+
+      // A cancellation must reach the library before the reply does.
+      const auto cancels = [&hit](const model::FaultSpec& fault) {
+        return fault.when.on == hit && fault.is<model::Cancel>();
+      };
+      if (std::ranges::any_of(scenario_.faults, cancels)) {
+        std::this_thread::sleep_for(kProcessPollInterval);
+      }
     }
 
     gate.handled = hit.nth;
