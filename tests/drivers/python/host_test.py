@@ -25,7 +25,7 @@ class HostContract:
         self.assertFalse(self.driver.request("extend", id=3, lock=1, ttl_ms=4000)["ok"])
         self.assertNotIn("ok", self.driver.request("held", id=4, lock=1))
         self.assertTrue(self.driver.request("release", id=5, lock=1)["ok"])
-        self.assertNotIn("token", self.acquire("binary"))
+        self.assertEqual(self.acquire("binary")["token"], "ff")
         self.driver.disconnect()
         self.driver.process.wait(120)
 

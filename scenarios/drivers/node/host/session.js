@@ -23,7 +23,7 @@ function reportUncaughtErrors(crash, fail) {
 
 /** JSON cannot carry bytes, so a binary token is sent in hexadecimal. */
 function tokenText(token) {
-  if (!ArrayBuffer.isView(token)) return token?.toString();
+  if (!ArrayBuffer.isView(token)) return token;
   const bytes = Buffer.from(token.buffer, token.byteOffset, token.byteLength);
   return bytes.toString(bytes.every((byte) => byte >= 0x20 && byte < 0x7f) ? "ascii" : "hex");
 }

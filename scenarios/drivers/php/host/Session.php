@@ -101,8 +101,8 @@ final class Session
             usleep((int) min($this->retryMs * 1000, $leftUs));
         }
         $this->leases[$call['id']] = $lease;
-        // JSON cannot carry a binary token. Without it, the invariants about keys are not checked.
-        $token = json_encode($lease->token) === false ? null : $lease->token;
+        // JSON cannot carry bytes, so a binary token is sent in hexadecimal.
+        $token = json_encode($lease->token) === false ? bin2hex($lease->token) : $lease->token;
         return ['ok' => true, 'valid_ms' => self::validMs($lease), 'token' => $token];
     }
 
