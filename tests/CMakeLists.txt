@@ -109,7 +109,7 @@ holdfast_command_test("model: shipped files match the JSON schemas" unit
 holdfast_tests(scenarios/worlds/simulated unit holdfast_simulated fmt::fmt)
 holdfast_tests(scenarios/analysis unit holdfast_analysis fmt::fmt)
 holdfast_tests(scenarios/commands/compare unit holdfast_compare)
-holdfast_tests(scenarios/commands/sweep unit holdfast_sweep)
+holdfast_tests(scenarios/commands/sweep unit holdfast_sweep LONG *BoostedAccuracy*)
 holdfast_tests(scenarios/commands/explore unit holdfast_explore)
 holdfast_tests(scenarios/faults live holdfast_serve holdfast_live)
 holdfast_tests(scenarios/worlds/live live holdfast_live_analysis LONG LiveSentinels.* RoleWatcherTest.*)

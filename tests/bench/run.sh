@@ -1,15 +1,15 @@
 #!/usr/bin/env bash
-# Usage: run.sh [kernel] [locks] [explore] [serve] [drivers] [check]
+# Usage: run.sh [kernel] [locks] [explore] [sweep] [serve] [drivers] [check]
 # Installs missing packages, then builds and runs the named benchmarks (default: all).
 set -euo pipefail
 cd "$(dirname "$0")/../.."
 source scenarios/package/packages.sh
 parts=("$@")
-if [ "${#parts[@]}" = 0 ]; then parts=(kernel locks explore serve drivers check); fi
+if [ "${#parts[@]}" = 0 ]; then parts=(kernel locks explore sweep serve drivers check); fi
 for part in "${parts[@]}"; do
   case "$part" in
-    kernel | locks | explore | serve | drivers | check) ;;
-    *) echo "usage: tests/bench/run.sh [kernel] [locks] [explore] [serve] [drivers] [check]" >&2; exit 2 ;;
+    kernel | locks | explore | sweep | serve | drivers | check) ;;
+    *) echo "usage: tests/bench/run.sh [kernel] [locks] [explore] [sweep] [serve] [drivers] [check]" >&2; exit 2 ;;
   esac
 done
 
@@ -35,6 +35,10 @@ for part in "${parts[@]}"; do
     explore)
       quietly cmake --build build/bench --target holdfast
       python3 tests/bench/explore_scaling.py build/bench/holdfast || status=1
+      ;;
+    sweep)
+      quietly cmake --build build/bench --target holdfast
+      python3 tests/bench/sweep_speedup.py build/bench/holdfast || status=1
       ;;
     check)
       quietly cmake --build build/bench --target holdfast

@@ -1,7 +1,6 @@
 #include "scenarios/src/cli/explore_options.h"
 
 #include <algorithm>
-#include <charconv>
 #include <filesystem>
 #include <sstream>
 
@@ -46,18 +45,9 @@ po::options_description explore_options_description() {
 void read_search_options(const po::variables_map& values, bool sharded, ExploreOptions& options) {
   explore::SearchOptions& search = options.search;
 
-  // The budget is a count, such as 10000runs, or a time. Shards of a timed search would not repeat.
-  const auto budget = values["budget"].as<std::string>();
-  std::int64_t runs = 0;
-  const char* unit = std::from_chars(budget.data(), budget.data() + budget.size(), runs).ptr;
-  options.time = model::parse_duration(budget);
-  if (runs > 0 && std::string_view(unit) == "runs") {
-    search.runs = static_cast<std::uint64_t>(runs);
-  } else if (!options.time || *options.time <= Duration::zero()) {
-    bad_input("--budget " + budget + ": expected a positive time (30s) or count (10000runs)");
-  } else if (sharded) {
-    bad_input("--budget " + budget + ": --shard needs a count, such as 10000runs");
-  }
+  const BudgetOption budget = read_budget(values, sharded);
+  options.time = budget.time;
+  if (!budget.time) search.runs = budget.runs;
 
   const auto strategy = values["strategy"].as<std::string>();
   search.exhaustive = strategy == "exhaustive";

@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <charconv>
 #include <sstream>
 #include <thread>
 
@@ -95,6 +96,20 @@ std::optional<check::Invariant> read_invariant(const po::variables_map& values) 
   if (found < check::kInvariants) return static_cast<check::Invariant>(found);
   bad_input("--invariant " + name + ": no such invariant" +
             model::suggestion(name, model::invariant_names()));
+}
+
+BudgetOption read_budget(const po::variables_map& values, bool sharded) {
+  const auto budget = values["budget"].as<std::string>();
+  std::int64_t runs = 0;
+  const char* unit = std::from_chars(budget.data(), budget.data() + budget.size(), runs).ptr;
+  if (runs > 0 && std::string_view(unit) == "runs") return {{}, static_cast<std::uint64_t>(runs)};
+
+  const auto time = model::parse_duration(budget);
+  if (!time || *time <= Duration::zero()) {
+    bad_input("--budget " + budget + ": expected a positive time (30s) or count (10000runs)");
+  }
+  if (sharded) bad_input("--budget " + budget + ": --shard needs a count, such as 10000runs");
+  return {time};
 }
 
 std::map<std::string, std::string> read_overrides(const po::variables_map& values) {

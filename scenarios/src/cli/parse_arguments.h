@@ -48,6 +48,15 @@ std::string read_path(const po::variables_map& values, const std::string& name);
 std::string read_out(const po::variables_map& values);
 std::optional<check::Invariant> read_invariant(const po::variables_map& values);
 
+// The value of --budget: a time, or else a positive number of runs.
+struct BudgetOption {
+  std::optional<Duration> time;
+  std::uint64_t runs = 0;
+};
+// Returns --budget, which must be present. Rejects a time if `sharded`, because the shards would
+// not be reproducible.
+BudgetOption read_budget(const po::variables_map& values, bool sharded);
+
 inline constexpr const char* kAllowExecHelp =
     "trust the scenario: let it run drivers that are not shipped, read any file and send any Redis "
     "command";

@@ -2,8 +2,10 @@
 #include <fmt/format.h>
 
 #include <atomic>
+#include <bit>
 
 #include "reports/render/output_files.h"
+#include "reports/text/plain_text.h"
 #include "scenarios/src/cli/parse_arguments.h"
 #include "scenarios/src/cli/sharding.h"
 #include "scenarios/src/commands/sweep/table.h"
@@ -17,6 +19,8 @@ HOLDFAST_SHARD_MEMBERS(Durations, buckets)
 HOLDFAST_SHARD_MEMBERS(Measurement::Run, seed, violations, checked, acquisitions, failed_calls,
                        commands, nanoseconds)
 HOLDFAST_SHARD_MEMBERS(Measurement, runs, waits, holder_recovery, server_recovery, remarks)
+HOLDFAST_SHARD_MEMBERS(Tally, violations, cut_short)
+HOLDFAST_SHARD_MEMBERS(Evidence, plain, tallies)
 
 }  // namespace holdfast::sweep
 
@@ -28,7 +32,8 @@ po::options_description sweep_options() {
   po::options_description options(
       "usage: holdfast sweep SCENARIO --vary PATH=VALUES [options]\n"
       "Simulates the scenario with each value. Measures violation rates, waits,\n"
-      "throughput, Redis load and recovery times.\n\n"
+      "throughput, Redis load and recovery times. Exits with 1 if no value is shown to\n"
+      "meet an explicit --target.\n\n"
       "example: holdfast sweep workers.json --vary lock.ttl=1s..60s\n\noptions");
   auto add = options.add_options();
   add("vary", po::value<std::string>(),
@@ -37,19 +42,22 @@ po::options_description sweep_options() {
   add("allow-exec", kAllowExecHelp);
   add("invariant", po::value<std::string>(), "what to count (default: mutual-exclusion)");
   add("target", po::value<double>(), "acceptable violations per day (default: 1)");
-  add("seeds", po::value<Count>()->default_value({100}, "100"), "runs per value");
+  add("seeds", po::value<Count>(), "runs per value (default: 100)");
+  add("budget", po::value<std::string>(),
+      "instead of --seeds, a time (30s) or count (10000runs) for the values that are not settled");
+  add("brute-force", "do not make rare causes more frequent");
   add("seed", po::value<Count>()->default_value({1}, "1"), "first random seed");
   add("jobs", po::value<Count>(), "parallel jobs (default: one per core)");
   add("max-events", po::value<Count>(), "the event budget of each run");
   add("shard", po::value<std::string>(), kShardHelp);
   add("out", po::value<std::string>()->default_value("reports-out"),
-      "folder for sweep.csv and sweep.html");
+      "folder for sweep.csv, sweep.html and sweep-junit.xml");
   return options;
 }
 
 // Adds a scenario to `sweep` for each value of its parameter. Prints the errors of the first
 // invalid one and throws Exit.
-void load_variants(const std::string& file, const po::variables_map& values, sweep::Sweep& sweep) {
+void load_scenarios(const std::string& file, const po::variables_map& values, sweep::Sweep& sweep) {
   const auto max_events = read_count(values, "max-events", 1, 4'000'000'000);
   if (max_events) sweep.run_options += fmt::format(" --max-events {}", *max_events);
   const auto fixed = read_overrides(values);
@@ -69,15 +77,35 @@ void load_variants(const std::string& file, const po::variables_map& values, swe
       }
       throw Exit{kBadInput};
     }
-    auto& variant = sweep.scenarios.emplace_back(std::get<model::Scenario>(std::move(parsed)));
-    if (!variant.sim) bad_input(file + ": sweep only simulates; add \"sim\" to \"worlds\"");
-    variant.max_events = max_events.value_or(variant.max_events);
+    auto& scenario = sweep.scenarios.emplace_back(std::get<model::Scenario>(std::move(parsed)));
+    if (!scenario.sim) bad_input(file + ": sweep only simulates; add \"sim\" to \"worlds\"");
+    scenario.max_events = max_events.value_or(scenario.max_events);
   }
   print_all(sweep.scenarios.back().warnings);
 }
 
+// Reads --seeds or --budget. `sweep` must have its variants.
+sweep::Budget read_sweep_budget(const po::variables_map& values, bool sharded,
+                                const sweep::Sweep& sweep) {
+  using Unit = sweep::Budget::Unit;
+  const auto seeds = read_count(values, "seeds", 2, 1'000'000);
+  if (!values.contains("budget")) {
+    return seeds ? sweep::Budget{Unit::seeds, static_cast<double>(*seeds)} : sweep::Budget();
+  }
+  if (seeds) bad_input("both --seeds and --budget limit the runs; remove one");
+
+  const auto [time, runs] = read_budget(values, sharded);
+  if (time) return {Unit::seconds, std::chrono::duration<double>(*time).count()};
+  constexpr std::uint64_t kMostRuns = 100'000'000;  // The most that --seeds allows, for 100 values.
+  if (runs < fewest_runs(sweep) || runs > kMostRuns) {
+    bad_input(fmt::format("--budget {}runs: expected {} to {} runs for this sweep", runs,
+                          fewest_runs(sweep), kMostRuns));
+  }
+  return {Unit::runs, static_cast<double>(runs)};
+}
+
 // Returns the sweep that the arguments describe, without measurements. Throws Exit on bad input.
-sweep::Sweep plan_sweep(const ParsedArguments& parsed) {
+sweep::Sweep plan_sweep(const ParsedArguments& parsed, bool sharded) {
   const po::variables_map& values = parsed.values;
   sweep::Sweep sweep;
   const auto& files = parsed.positional;
@@ -98,8 +126,45 @@ sweep::Sweep plan_sweep(const ParsedArguments& parsed) {
   }
   sweep.invariant = read_invariant(values).value_or(sweep.invariant);
   sweep.run_options = allow_exec_option();
-  load_variants(files.front(), values, sweep);
+  sweep.first_seed = *read_count(values, "seed", 0, INT64_MAX);
+  load_scenarios(files.front(), values, sweep);
+
+  for (const model::Scenario& scenario : sweep.scenarios) {
+    sweep.boostings.push_back(values.contains("brute-force")
+                                  ? sweep::Boosting{.refusal = "--brute-force was given"}
+                                  : sweep::plan_boosting(scenario, sweep.invariant));
+  }
+  sweep.budget = read_sweep_budget(values, sharded, sweep);
   return sweep;
+}
+
+// Returns the evidence for each value, from runs or from the shards of a merge.
+std::vector<sweep::Evidence> collect_evidence(const sweep::Sweep& sweep, const Sharding& sharding,
+                                              unsigned jobs, const std::string& out) {
+  std::atomic<std::uint64_t> started{0};
+  const sweep::Proceed proceed = [&] {
+    const std::uint64_t count = ++started;
+    if (count % (std::bit_floor(count) / 64 + 1) == 0) {  // About 64 updates for each doubling.
+      show_status("run " + report::grouped(count));
+    }
+    return !interrupted;
+  };
+
+  // The values share one budget, so the first call simulates them all.
+  std::vector<sweep::Evidence> gathered;
+  auto evidence =
+      sharding.collect(sweep.scenarios, out, [&](std::size_t row, analysis::Share share) {
+        if (row == 0) gathered = gather_evidence(sweep, share, jobs, proceed);
+        show_status("");
+        return std::move(gathered[row]);
+      });
+
+  for (std::size_t row = 0; row < evidence.size(); ++row) {
+    if (evidence[row].tallies.size() != sweep.boostings[row].variants.size()) {
+      bad_input("merge: the results in the shards are damaged; rerun the shards");
+    }
+  }
+  return evidence;
 }
 
 }  // namespace
@@ -108,29 +173,10 @@ int sweep_command(const Arguments& arguments, Sharding& sharding) {
   const auto parsed = sharding.parse("sweep", arguments, sweep_options());
   const po::variables_map& values = parsed.values;
   const std::string out = read_out(values);
-  const std::uint64_t seed = *read_count(values, "seed", 0, INT64_MAX);
-  const std::uint64_t seeds = *read_count(values, "seeds", 2, 1'000'000);
   const unsigned jobs = read_jobs(values);
-
-  sweep::Sweep sweep = plan_sweep(parsed);
+  sweep::Sweep sweep = plan_sweep(parsed, sharding.is_sharded());
   if (const auto problem = report::create_folder(out)) bad_input("--out: " + *problem);
-
-  // All values use the same seeds.
-  const auto measure_row = [&](std::size_t row, analysis::Share share) {
-    const std::uint64_t runs = share.size(seeds);
-    std::atomic<std::uint64_t> finished{0};
-    const auto show_progress = [&] {
-      const std::uint64_t count = ++finished;
-      if (count % (runs / 100 + 1) != 0) return;  // Shows at most 100 updates.
-      show_status(fmt::format("value {} of {}, run {} of {}", row + 1, sweep.scenarios.size(),
-                              count, runs));
-    };
-    auto measured = measure_seeds(sweep.scenarios[row], sweep::Seeds{seed, seeds, share},
-                                  sweep.invariant, jobs, interrupted, show_progress);
-    show_status("");
-    return measured;
-  };
-  sweep.measurements = sharding.collect(sweep.scenarios, out, measure_row);
+  sweep.evidence = collect_evidence(sweep, sharding, jobs, out);
 
   sweep::Table table = tabulate(sweep, program_name);
   if (interrupted) table.notes.emplace_back("Interrupted: these are the results so far.");
@@ -138,8 +184,14 @@ int sweep_command(const Arguments& arguments, Sharding& sharding) {
   exit_on_error(report::write_file(out + "/sweep.csv", render_csv(table)));
   exit_on_error(
       report::write_file(out + "/sweep.html", render_html(table, sweep.scenarios.front().text)));
+  if (sweep.target) {
+    exit_on_error(report::write_file(out + "/sweep-junit.xml",
+                                     render_junit(table, sweep.scenarios.front(), interrupted)));
+  }
   print("report: " + out + "/sweep.html\n");
-  return interrupted ? kInterrupted : kOk;
+
+  if (interrupted) return kInterrupted;
+  return sweep.target && !table.findings.is_met ? kNotMet : kOk;
 }
 
 }  // namespace holdfast::cli

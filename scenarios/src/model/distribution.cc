@@ -89,7 +89,9 @@ Duration Distribution::quantile(double p) const {
 }
 
 Duration Distribution::draw(std::uint64_t bits) const {
-  return quantile((static_cast<double>(bits >> 16) + 0.5) * 0x1p-48);
+  const double p = (static_cast<double>(bits >> 16) + 0.5) * 0x1p-48;
+  if (p < tail_share) return quantile(1 - std::max(tail * p / tail_share, 0x1p-49));
+  return quantile((p - tail_share) / (1 - tail_share) * (1 - tail));
 }
 
 std::string Distribution::describe() const {

@@ -33,6 +33,65 @@ TEST(SweepCommand, ResultsAreIdenticalForAnyJobsAndShards) {
   }
 }
 
+// Returns the arguments for a scenario that is boosted at a TTL of 60 s, but not at 1 s.
+std::vector<std::string> rare_sweep(const Sandbox& sandbox, std::vector<std::string> options) {
+  sandbox.write("rare.json", R"({
+    "holdfast": 1, "name": "rare", "description": "Workers with GC pauses", "servers": {"n1": {}},
+    "lock": {"wait": "1m"}, "until": "10m",
+    "clients": {"worker": {"count": 4, "steps": [{"repeat": "forever", "steps": [
+      {"sleep": {"exponential": "30s"}}, {"acquire": "job"}, {"work": "1s"}, {"release": "job"}]}]}},
+    "faults": [{"pause": "each worker", "every": {"exponential": "30s"},
+                "for": {"lognormal": {"median": "500ms", "p99": "8s"}}}]})");
+  options.insert(options.begin(), {"sweep", "rare.json", "--vary=lock.ttl=1s,60s"});
+  return options;
+}
+
+TEST(SweepCommand, RunBudgetGivesTheSameResultsForAnyJobsAndShards) {
+  const Sandbox sandbox;
+  const auto sweep = [&](const std::string& out, const std::string& option) {
+    return run_program(
+        sandbox, rare_sweep(sandbox, {"--budget=160runs", "--target=5", "--out", out, option}));
+  };
+  const Outcome whole = sweep("one", "--jobs=1");
+  EXPECT_TRUE(has_text(whole.out, "met by 60s*; missed by 1s")) << whole.out;
+  sweep("three", "--jobs=3");
+  for (const char* shard : {"--shard=2/2", "--shard=1/2"}) sweep("shards", shard);
+  EXPECT_EQ(run_program(sandbox, {"merge", "shards", "--out", "merged"}).code, 0);
+  for (const char* file : {"sweep.csv", "sweep.html", "sweep-junit.xml"}) {
+    const std::string expected = contents(sandbox.work() / "one" / file);
+    EXPECT_TRUE(has_text(expected, "lock.ttl"));
+    EXPECT_EQ(contents(sandbox.work() / "three" / file), expected);
+    EXPECT_EQ(contents(sandbox.work() / "merged" / file), expected);
+  }
+}
+
+TEST(SweepCommand, ExplicitTargetFailsUnlessAValueIsShownToMeetIt) {
+  const Sandbox sandbox;
+  const auto junit = sandbox.work() / "reports-out/sweep-junit.xml";
+  EXPECT_EQ(run_program(sandbox, rare_sweep(sandbox, {"--seeds=4", "--brute-force"})).code, 0);
+  EXPECT_FALSE(fs::exists(junit));
+
+  const Outcome open =
+      run_program(sandbox, rare_sweep(sandbox, {"--seeds=4", "--target=5", "--brute-force"}));
+  EXPECT_EQ(open.code, 1);
+  EXPECT_TRUE(has_text(open.out, "60s (needs about --seeds ")) << open.out;
+  EXPECT_TRUE(has_text(open.out, "because --brute-force was given")) << open.out;
+  EXPECT_TRUE(has_text(contents(junit), "<failure message=\"Target of at most 5 per day"));
+
+  EXPECT_EQ(run_program(sandbox, rare_sweep(sandbox, {"--seeds=4", "--target=5"})).code, 0);
+  EXPECT_TRUE(has_text(contents(junit), "tests=\"1\" failures=\"0\""));
+}
+
+TEST(SweepCommand, TimeBudgetEndsASweepThatCannotSettle) {
+  const Sandbox sandbox;
+  const Outcome outcome = run_program(
+      sandbox, rare_sweep(sandbox, {"--budget=100ms", "--target=1e-9", "--brute-force"}));
+  EXPECT_EQ(outcome.code, 1) << outcome.err;
+  for (const char* option : {"--seeds=2", "--shard=1/2"}) {
+    EXPECT_EQ(run_program(sandbox, rare_sweep(sandbox, {"--budget=1s", option})).code, 2);
+  }
+}
+
 TEST(SweepCommand, ReplayCommandKeepsTheOptionsOfTheRuns) {
   const Sandbox sandbox;
   const Outcome outcome = run_program(sandbox, {"sweep", "gc-pause", "--vary=lock.ttl=9s",
@@ -55,6 +114,9 @@ TEST(SweepCommand, BadInputGivesOneErrorBeforeAnythingRuns) {
   refused("lock.ttl=2s,soon", "--jobs=1", "(with lock.ttl=soon)");
   refused("lock.ttl=2s", "--seeds=1", "--seeds 1: expected 2 to");
   refused("lock.ttl=2s", "--target=nan", "--target nan: expected");
+  refused("lock.ttl=2s", "--target=0", "--target 0: expected");
+  refused("lock.ttl=2s", "--budget=soon", "--budget soon: expected a positive time");
+  refused("lock.ttl=2s,3s", "--budget=3runs", "--budget 3runs: expected 4 to");
   refused("lock.ttl=2s", "--invariant=laek", "no such invariant");
   refused("lock.ttl=2s", "--set=lock.ttl=3s", "both --set and --vary");
   refused("lock.ttl=2s", "--out=bad.txt", "--out: cannot create");

@@ -208,14 +208,12 @@ std::optional<Rate> Measurement::violations_per_day() const {
 }
 
 Measurement measure_seeds(const model::Scenario& scenario, const Seeds& seeds,
-                          check::Invariant invariant, unsigned jobs, const std::atomic<bool>& stop,
-                          const std::function<void()>& on_run) {
+                          check::Invariant invariant, unsigned jobs, const Proceed& proceed) {
   Measurement all = analysis::run_batch(seeds.count, seeds.share, jobs, [&](analysis::Share mine) {
     Measurement part;
     simulated::SimRun simulator(scenario);
-    for (std::uint64_t i = 0; i < mine.size(seeds.count) && !stop; ++i) {
+    for (std::uint64_t i = 0; i < mine.size(seeds.count) && proceed(); ++i) {
       part.measure(simulator, seeds.first + mine[i], invariant);
-      on_run();
     }
     return part;
   });

@@ -1,7 +1,6 @@
 // The measurements of many runs of one scenario. No result depends on the order of the runs.
 #pragma once
 
-#include <atomic>
 #include <cstdint>
 #include <functional>
 #include <map>
@@ -49,10 +48,11 @@ struct Seeds {
   analysis::Share share = {};
 };
 
-// Measures the seeds on `jobs` threads, each of which calls `on_run` after every run. The runs of
-// the result are sorted by seed. Returns early if `stop` becomes true.
+// Is called before each run, on any thread. Returns false to skip the remaining runs.
+using Proceed = std::function<bool()>;
+
+// Measures the seeds on `jobs` threads. The runs of the result are sorted by seed.
 Measurement measure_seeds(const model::Scenario& scenario, const Seeds& seeds,
-                          check::Invariant invariant, unsigned jobs, const std::atomic<bool>& stop,
-                          const std::function<void()>& on_run);
+                          check::Invariant invariant, unsigned jobs, const Proceed& proceed);
 
 }  // namespace holdfast::sweep

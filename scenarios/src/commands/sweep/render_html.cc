@@ -19,9 +19,10 @@ struct ValueAxis {
   bool logarithmic = false;
   std::vector<double> ticks;
 
-  // Chooses round ticks that cover the column's confidence intervals.
-  explicit ValueAxis(const Column& column) {
-    std::vector<double> values;
+  // Chooses round ticks that cover the column's confidence intervals, and `target` unless it is
+  // zero.
+  ValueAxis(const Column& column, double target) {
+    std::vector<double> values{target};
     for (const std::optional<Cell>& cell : column.cells) {
       if (cell) values.insert(values.end(), {cell->low, cell->high});
     }
@@ -56,16 +57,24 @@ Html svg_label(double x, double y, std::string_view anchor, std::string_view tex
 
 // Draws one column as an SVG chart. The parameter's values are at equal distances, because they
 // need not be numbers.
-Html chart(const Column& column, const Parameter& parameter) {
+Html chart(const Column& column, const Table& table) {
   constexpr std::size_t kMaxLabels = 7;
-  const ValueAxis axis(column);
+  const Parameter& parameter = table.parameter;
+  const bool has_target = column.has_target && !table.findings.conclusion.empty();
+  const ValueAxis axis(column, has_target ? table.findings.target : 0);
   Html svg = svg_label((kLeft + kRight) / 2, kBottom + 34, "middle", parameter.path);
   for (const double tick : axis.ticks) {
     svg += html(R"(<path class="grid" d="M{} {:.1f}H{}"/>)", kLeft, axis.y(tick), kRight);
     svg += svg_label(kLeft - 6, axis.y(tick) + 4, "end", column.format(tick));
   }
+  if (has_target) {
+    const double y = axis.y(table.findings.target);
+    svg += html(R"(<g class="target"><path d="M{} {:.1f}H{}"/>{}</g>)", kLeft, y, kRight,
+                svg_label(kRight, y - 4, "end", "target " + column.format(table.findings.target)));
+  }
 
-  // Each value gets a point and its interval. The line skips points that are only bounds.
+  // A measurement is a point with its interval. A bound is a triangle that points to the true
+  // value, and the line skips it.
   const std::size_t count = column.cells.size();
   Html line;
   for (std::size_t i = 0; i < count; ++i) {
@@ -78,11 +87,16 @@ Html chart(const Column& column, const Parameter& parameter) {
     if (!cell) continue;
     const bool is_bound = cell->is_lower_bound || (column.unit == Unit::rate && cell->value == 0);
     const double y = axis.y(is_bound ? cell->high : cell->value);
-    if (!is_bound) line += html("{:.1f},{:.1f} ", x, y);
+    const Html title = html("<title>{}: {}</title>", parameter.values[i], column.text(i));
+    if (is_bound) {
+      svg += html(R"(<path class="bound" d="M{:.1f} {:.1f}h10l-5 {}z">{}</path>)", x - 5, y,
+                  cell->is_lower_bound ? -8 : 8, title);
+      continue;
+    }
+    line += html("{:.1f},{:.1f} ", x, y);
     svg += html(R"(<path class="interval" d="M{:.1f} {:.1f}V{:.1f}"/>)", x, axis.y(cell->low),
                 axis.y(cell->high));
-    svg += html(R"(<circle class="{}" cx="{:.1f}" cy="{:.1f}" r="3.5"><title>{}</title></circle>)",
-                is_bound ? "bound" : "estimate", x, y, parameter.values[i] + ": " + column.text(i));
+    svg += html(R"(<circle cx="{:.1f}" cy="{:.1f}" r="3.5">{}</circle>)", x, y, title);
   }
 
   return html(
@@ -90,6 +104,12 @@ Html chart(const Column& column, const Parameter& parameter) {
       R"(<svg viewBox="0 0 380 210" role="img" aria-label="{0}">{2}<polyline points="{3}"/></svg>)"
       "</figure>\n",
       column.chart, axis.logarithmic ? " (log scale)" : "", svg, line);
+}
+
+Html paragraphs(const std::vector<std::string>& texts) {
+  Html all;
+  for (const std::string& text : texts) all += html("<p>{}</p>\n", text);
+  return all;
 }
 
 Html html_table(const Table& table) {
@@ -112,18 +132,17 @@ Html html_table(const Table& table) {
 std::string render_html(const Table& table, std::string_view scenario_text) {
   Html charts;
   for (const Column& column : table.columns) {
-    if (column.is_shown() && !column.chart.empty()) charts += chart(column, table.parameter);
+    if (column.is_shown() && !column.chart.empty()) charts += chart(column, table);
   }
-  Html notes;
-  for (const std::string& note : table.notes) notes += html("<p>{}</p>\n", note);
 
   return report::html_page(table.title, "sweep.html",
                            {{"title", table.title},
                             {"subtitle", table.subtitle},
-                            {"conclusion", table.conclusion},
+                            {"conclusion", table.findings.conclusion},
+                            {"details", paragraphs(table.findings.details)},
                             {"charts", charts},
                             {"table", html_table(table)},
-                            {"notes", notes},
+                            {"notes", paragraphs(table.notes)},
                             {"source", scenario_text}});
 }
 

@@ -1,4 +1,4 @@
-// Renders a sweep for the terminal and as CSV.
+// Renders a sweep for the terminal, as CSV and as JUnit XML.
 #include <fmt/format.h>
 
 #include <algorithm>
@@ -6,6 +6,7 @@
 #include <sstream>
 
 #include "reports/render/escape.h"
+#include "reports/render/junit.h"
 #include "scenarios/src/commands/sweep/table.h"
 
 namespace holdfast::sweep {
@@ -27,10 +28,12 @@ std::string render_text(const Table& table) {
     if (column.is_shown()) add_column(column.heading, cells);
   }
 
-  // Put the subtitle above the table, and the conclusion and notes below it.
+  // Put the subtitle above the table, and the findings and notes below it.
   rows.insert(rows.begin(), {table.subtitle, ""});
   rows.emplace_back();
-  if (!table.conclusion.empty()) rows.push_back(table.conclusion);
+  const Findings& findings = table.findings;
+  if (!findings.conclusion.empty()) rows.insert(rows.end(), {findings.conclusion, ""});
+  rows.insert(rows.end(), findings.details.begin(), findings.details.end());
   rows.insert(rows.end(), table.notes.begin(), table.notes.end());
 
   std::string text;
@@ -59,6 +62,20 @@ std::string render_csv(const Table& table) {
     }
   }
   return csv.str() + '\n';
+}
+
+std::string render_junit(const Table& table, const model::Scenario& scenario, bool interrupted) {
+  report::Report report;
+  report::ScenarioResult& result = report.scenarios.emplace_back();
+  result.name = scenario.name + " by " + table.parameter.path;
+  result.file = scenario.file;
+  result.world = history::World::sim;
+  result.met = table.findings.is_met;
+  result.interrupted = interrupted;
+  result.expectation_text = fmt::format("a value with at most {:g} per day", table.findings.target);
+  result.not_met_reason = table.findings.conclusion;
+  result.verdict_text = render_text(table);
+  return report::render_junit(report);
 }
 
 }  // namespace holdfast::sweep

@@ -15,11 +15,13 @@ double gamma_quantile(double mean, double variance, double fraction) {
                   fraction);
 }
 
-}  // namespace
+// An estimated rate, its variance, and how much one more burst of events would add to it.
+struct Moments {
+  double mean = 0, variance = 0, burst = 0;
+};
 
-// Computes the gamma interval of Fay and Feuer (Statistics in Medicine 16, 1997), with the variance
-// between runs. It reduces to the exact Poisson interval if the events are independent.
-std::optional<Rate> estimate_rate(std::vector<Observation> runs) {
+// Measures the variance between runs. It is never below that of independent events.
+std::optional<Moments> moments_of(std::vector<Observation>& runs) {
   std::sort(runs.begin(), runs.end());  // Floating-point sums depend on their order.
   double events = 0;
   double exposure = 0;
@@ -29,11 +31,11 @@ std::optional<Rate> estimate_rate(std::vector<Observation> runs) {
   }
   if (runs.size() < 2 || exposure <= 0) return std::nullopt;
 
-  Rate rate{.estimate = events / exposure};
+  const double mean = events / exposure;
   double squares = 0;
   double largest_burst = 1;
   for (const Observation& run : runs) {
-    const double excess = run.events - rate.estimate * run.exposure;
+    const double excess = run.events - mean * run.exposure;
     squares += excess * excess;
     largest_burst = std::max(largest_burst, excess);
   }
@@ -43,13 +45,31 @@ std::optional<Rate> estimate_rate(std::vector<Observation> runs) {
   const double widening =
       quantile(boost::math::students_t(count - 1), kTail) / quantile(boost::math::normal(), kTail);
   const double variance = std::max(events, squares * count / (count - 1) * widening * widening);
+  return Moments{mean, variance / exposure / exposure, largest_burst / exposure};
+}
 
-  // The upper limit allows for one more burst than was seen.
-  if (events > 0) rate.low = gamma_quantile(events, variance, kTail) / exposure;
+}  // namespace
+
+std::optional<Rate> estimate_rate(std::vector<Observation> runs) {
+  return estimate_sum({std::move(runs)});
+}
+
+// Computes the gamma interval of Fay and Feuer (Statistics in Medicine 16, 1997). It reduces to the
+// exact Poisson interval for one term with independent events.
+std::optional<Rate> estimate_sum(std::vector<std::vector<Observation>> terms) {
+  if (terms.empty()) return std::nullopt;
+  Moments sum;
+  for (std::vector<Observation>& runs : terms) {
+    const auto term = moments_of(runs);
+    if (!term) return std::nullopt;
+    sum = {sum.mean + term->mean, sum.variance + term->variance, std::max(sum.burst, term->burst)};
+  }
+
+  // The upper limit allows for one more burst in any term, including a term without events.
+  Rate rate{.estimate = sum.mean};
+  if (sum.mean > 0) rate.low = gamma_quantile(sum.mean, sum.variance, kTail);
   if (rate.low < rate.estimate / 1000) rate.low = 0;  // Very few runs give limits such as 1e-65.
-  rate.high =
-      gamma_quantile(events + largest_burst, variance + largest_burst * largest_burst, 1 - kTail) /
-      exposure;
+  rate.high = gamma_quantile(sum.mean + sum.burst, sum.variance + sum.burst * sum.burst, 1 - kTail);
   return rate;
 }
 

@@ -20,11 +20,17 @@ struct Observation {
 // Events per unit of exposure, with a two-sided 95 % confidence interval.
 struct Rate {
   double estimate = 0, low = 0, high = 0;
+
+  bool overlaps(const Rate& other) const { return low <= other.high && other.low <= high; }
 };
 
 // Estimates a rate from independent runs. Events within a run may be correlated. The result does
 // not depend on the order of `runs`. Returns nullopt for fewer than two runs or no exposure.
 std::optional<Rate> estimate_rate(std::vector<Observation> runs);
+
+// Estimates the sum of independent rates, each from its own runs. Returns nullopt if there are no
+// terms, or if estimate_rate() would for one of them.
+std::optional<Rate> estimate_sum(std::vector<std::vector<Observation>> terms);
 
 // A histogram of durations, rounded to three significant digits.
 struct Durations {

@@ -15,11 +15,9 @@ namespace {
 
 using Run = Measurement::Run;
 
-constexpr double kDefaultTarget = 1;
-
-std::optional<Cell> rate_cell(std::optional<Rate> rate) {
-  if (!rate) return std::nullopt;
-  return Cell{rate->estimate, rate->low, rate->high};
+std::optional<Cell> rate_cell(std::optional<Rate> rate, double factor = 1) {
+  if (!rate || !std::isfinite(factor)) return std::nullopt;
+  return Cell{rate->estimate * factor, rate->low * factor, rate->high * factor};
 }
 
 std::optional<Cell> ratio_cell(double numerator, double denominator) {
@@ -35,7 +33,7 @@ std::optional<Cell> percentile_cell(const Durations& durations, double fraction)
 }
 
 // Appends the cells of one value to the columns. The first call also creates the columns.
-void add_row(const Measurement& measured, std::vector<Column>& columns) {
+void add_row(const Measurement& measured, const Estimate& estimate, std::vector<Column>& columns) {
   std::size_t next = 0;
   const auto add = [&](Column column, std::optional<Cell> cell) {
     if (next == columns.size()) columns.push_back(std::move(column));
@@ -50,15 +48,22 @@ void add_row(const Measurement& measured, std::vector<Column>& columns) {
   const double seconds = measured.total(&Run::nanoseconds) / 1e9;
   std::optional<Cell> violations;
   if (measured.total(&Run::checked) > 0) violations = Cell{measured.total(&Run::violations)};
+  std::optional<Cell> boosted;
+  std::optional<Cell> per_million = rate_cell(measured.violations_per_million());
+  if (estimate.is_boosted()) {
+    boosted = Cell{estimate.violations};
+    per_million = rate_cell(estimate.per_day, 1e6 / acquisitions * seconds / 86'400);
+  }
 
   add_csv_count("runs", measured.runs.size());
   add_csv_count("simulated_s", seconds);
   add_csv_count("acquisitions", acquisitions);
   add({"violations", "violations", "", Unit::count}, violations);
+  add({"boosted_violations", "boosted", "", Unit::count}, boosted);
   add({"per_million", "per million", "Violations per million acquisitions", Unit::rate},
-      rate_cell(measured.violations_per_million()));
-  add({"per_day", "per day", "Violations per day", Unit::rate},
-      rate_cell(measured.violations_per_day()));
+      per_million);
+  add({"per_day", "per day", "Violations per day", Unit::rate, /*has_target=*/true},
+      rate_cell(estimate.per_day));
   add({"wait_p50_s", "wait p50", "Median wait", Unit::seconds},
       percentile_cell(measured.waits, 0.5));
   add({"wait_p99_s", "wait p99", "99th percentile of the wait", Unit::seconds},
@@ -78,37 +83,10 @@ void add_row(const Measurement& measured, std::vector<Column>& columns) {
       percentile_cell(measured.server_recovery, 0.5));
 }
 
-// Says which values meet the target rate, miss it, or have a confidence interval that includes it.
-// Returns "" if there is neither a violation nor a target from the user.
-std::string conclude(const Sweep& sweep) {
-  const double target = sweep.target.value_or(kDefaultTarget);
-  std::vector<std::string> met, undecided, missed;
-  bool any_violation = false;
-  for (std::size_t i = 0; i < sweep.measurements.size(); ++i) {
-    const auto rate = sweep.measurements[i].violations_per_day();
-    if (!rate) continue;
-    any_violation = any_violation || rate->estimate > 0;
-    const std::string& value = sweep.parameter.values[i];
-    if (rate->high <= target) {
-      met.push_back(value);
-    } else {
-      (rate->low > target ? missed : undecided).push_back(value);
-    }
-  }
-  if (!any_violation && !sweep.target) return "";
-
-  std::string text =
-      fmt::format("Target of at most {:g} per day: {}", target,
-                  met.empty() ? "no value is shown to meet it" : "met by " + report::listed(met));
-  if (!missed.empty()) text += "; missed by " + report::listed(missed);
-  if (!undecided.empty()) text += "; more --seeds needed for " + report::listed(undecided);
-  return text + ".";
-}
-
 // Returns the command that explains a violation at the last value that had one, or an empty string.
 std::string replay_arguments(const Sweep& sweep) {
-  for (std::size_t i = sweep.measurements.size(); i-- > 0;) {
-    std::vector<Run> runs = sweep.measurements[i].runs;
+  for (std::size_t i = sweep.evidence.size(); i-- > 0;) {
+    std::vector<Run> runs = sweep.evidence[i].plain.runs;
     std::erase_if(runs, [](const Run& run) { return run.violations == 0; });
     if (runs.empty()) continue;
     return fmt::format("run {}{}{} --seed {} --seeds 1 --explain",
@@ -141,12 +119,17 @@ std::string Column::text(std::size_t row) const {
 }
 
 Table tabulate(const Sweep& sweep, std::string_view program) {
-  HOLDFAST_CHECK(sweep.measurements.size() == sweep.parameter.values.size());
+  HOLDFAST_CHECK(sweep.evidence.size() == sweep.parameter.values.size());
   Table table;
   Measurement all;
-  for (const Measurement& measurement : sweep.measurements) {
-    add_row(measurement, table.columns);
-    all.add(measurement);
+  std::vector<Estimate> estimates;
+  std::uint64_t variant_runs = 0;
+  for (std::size_t i = 0; i < sweep.evidence.size(); ++i) {
+    const Evidence& evidence = sweep.evidence[i];
+    estimates.push_back(estimate(sweep.boostings[i], evidence));
+    add_row(evidence.plain, estimates.back(), table.columns);
+    all.add(evidence.plain);
+    for (const Tally& tally : evidence.tallies) variant_runs += tally.violations.size();
   }
 
   // The subtitle lists the overrides that all values share.
@@ -158,8 +141,9 @@ Table tabulate(const Sweep& sweep, std::string_view program) {
       fmt::format("{}{}: {} in {} runs, {:.1f} simulated hours", first.name,
                   model::as_options(fixed), name(sweep.invariant), report::grouped(all.runs.size()),
                   all.total(&Run::nanoseconds) / 3600e9);
+  if (variant_runs > 0) table.subtitle += ", and " + report::counted(variant_runs, "boosted run");
   table.parameter = sweep.parameter;
-  table.conclusion = conclude(sweep);
+  table.findings = state_findings(sweep, estimates);
 
   table.notes.emplace_back(
       "Ranges are 95 % confidence intervals; \"<\" is the upper bound if none was seen.");

@@ -7,19 +7,9 @@
 #include <string_view>
 #include <vector>
 
-#include "scenarios/src/commands/sweep/measurement.h"
-#include "scenarios/src/commands/sweep/parameter.h"
+#include "scenarios/src/commands/sweep/findings.h"
 
 namespace holdfast::sweep {
-
-struct Sweep {
-  Parameter parameter;
-  std::vector<model::Scenario> scenarios;  // One per value.
-  std::vector<Measurement> measurements;   // One per value.
-  check::Invariant invariant = check::Invariant::mutual_exclusion;
-  std::optional<double> target;  // The acceptable violations per day, if the user gave any.
-  std::string run_options;       // What `holdfast run` needs to replay a run. Starts with a space.
-};
 
 enum class Unit : std::uint8_t { count, number, rate, seconds };
 
@@ -34,6 +24,7 @@ struct Column {
   std::string_view heading;  // Empty for a column that appears only in the CSV file.
   std::string_view chart;    // The title of the column's chart, or empty for no chart.
   Unit unit = Unit::number;
+  bool has_target = false;
   std::vector<std::optional<Cell>> cells = {};  // Empty where nothing was measured.
 
   bool is_shown() const;  // Returns false without a heading or without any measurement.
@@ -45,7 +36,7 @@ struct Table {
   std::string title, subtitle;
   Parameter parameter;
   std::vector<Column> columns;
-  std::string conclusion;  // Says which values meet the target. May be empty.
+  Findings findings;
   std::vector<std::string> notes;
 };
 
@@ -54,6 +45,8 @@ Table tabulate(const Sweep& sweep, std::string_view program);
 
 std::string render_text(const Table& table);
 std::string render_csv(const Table& table);
+// Renders one test case, which fails unless a value meets the target.
+std::string render_junit(const Table& table, const model::Scenario& scenario, bool interrupted);
 // Renders a self-contained page with charts, the table and the scenario's text.
 std::string render_html(const Table& table, std::string_view scenario_text);
 

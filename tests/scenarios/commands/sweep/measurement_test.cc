@@ -53,24 +53,65 @@ TEST(Measure, OnlyCrashOfCurrentMasterNeedsRecovery) {
   EXPECT_NEAR(seconds_at(measured.server_recovery, 0.5), 3.3, 0.3);
 }
 
-TEST(SweepTable, TargetIsDecidedByTheWholeInterval) {
+// Returns a brute-force sweep of four days per value, with 20, 2 and 0 violations.
+Sweep three_values() {
   Sweep sweep;
   sweep.parameter = {"lock.ttl", {"1s", "2s", "5s"}};
   sweep.scenarios.resize(3);
+  sweep.boostings.assign(3, {.refusal = "of a test"});
+  sweep.budget = {Budget::Unit::seeds, 2};
   for (const std::uint64_t violations : {10U, 1U, 0U}) {
     const Measurement::Run two_days{.violations = violations,
                                     .checked = 1,
                                     .acquisitions = 500'000,
                                     .nanoseconds = 172'800'000'000'000};
-    sweep.measurements.emplace_back().runs.assign(2, two_days);
+    sweep.evidence.emplace_back().plain.runs.assign(2, two_days);
   }
-  const Table table = tabulate(sweep, "holdfast");
-  EXPECT_EQ(table.conclusion,
-            "Target of at most 1 per day: met by 5s; missed by 1s; more --seeds needed for 2s.");
+  return sweep;
+}
+
+TEST(SweepTable, TargetIsDecidedByTheWholeInterval) {
+  const Table table = tabulate(three_values(), "holdfast");
+  EXPECT_TRUE(table.findings.is_met);
+  EXPECT_THAT(table.findings.conclusion,
+              testing::StartsWith("Target of at most 1 per day: met by 5s; missed by 1s; open for "
+                                  "2s (needs about --seeds "));
   EXPECT_THAT(render_text(table), testing::HasSubstr("20 (12.2-30.9)"));
-  EXPECT_THAT(render_csv(table), testing::HasSubstr("\"5s\",2,345600,1000000,0,0,0,3.68888,"));
-  EXPECT_THAT(render_html(table, "<b>"), testing::HasSubstr("<title>5s: &lt; 0.922</title>"));
+  EXPECT_THAT(render_text(table),
+              testing::HasSubstr("2s: about once in 2 days. Brute force, because of a test."));
+  EXPECT_THAT(render_csv(table), testing::HasSubstr("\"5s\",2,345600,1000000,0,,0,0,3.68888,"));
   EXPECT_THAT(render_html(table, "<b>"), testing::HasSubstr("<pre>&lt;b&gt;</pre>"));
+}
+
+TEST(SweepTable, ChartShowsTheTargetAndMarksUpperLimits) {
+  const std::string page = render_html(tabulate(three_values(), "holdfast"), "");
+  EXPECT_THAT(page, testing::HasSubstr(">target 1</text>"));
+  EXPECT_THAT(page, testing::HasSubstr("<title>5s: &lt; 0.922</title></path>"));
+  EXPECT_THAT(page, testing::HasSubstr("<title>1s: 5 (3.05-7.72)</title></circle>"));
+}
+
+// Without a violation, the limit of 0.922 falls in proportion to the effort.
+TEST(SweepTable, OpenTargetNamesTheBudgetThatWouldSettleIt) {
+  Sweep sweep = three_values();
+  sweep.target = 0.0923;
+  const auto conclusion = [&](Budget budget) {
+    sweep.budget = budget;
+    return tabulate(sweep, "holdfast").findings.conclusion;
+  };
+  EXPECT_THAT(conclusion({Budget::Unit::seeds, 2}),
+              testing::HasSubstr("5s (needs about --seeds 30)"));
+  EXPECT_THAT(conclusion({Budget::Unit::seconds, 60}),
+              testing::HasSubstr("5s (needs about --budget 15m)"));
+  EXPECT_FALSE(tabulate(sweep, "holdfast").findings.is_met);
+  sweep.target = 0.5;
+  EXPECT_THAT(conclusion({}), testing::HasSubstr("2s (too close to the target to settle)"));
+}
+
+TEST(SweepTable, RatesAreGivenInWords) {
+  EXPECT_EQ(frequency_in_words(1234), "1,200 times a day");
+  EXPECT_EQ(frequency_in_words(0.98), "once a day");
+  EXPECT_EQ(frequency_in_words(0.19), "once in 5 days");
+  EXPECT_EQ(frequency_in_words(1e-4), "once in 27 years");
 }
 
 TEST(SweepParameter, ExpandsListsAndRanges) {

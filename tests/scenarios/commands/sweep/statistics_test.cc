@@ -30,6 +30,14 @@ TEST(RateInterval, OneBurstIsAsUncertainAsOneEvent) {
   EXPECT_NEAR(estimate_rate(runs)->high, 100 * poisson_rate(1, 1).high, 1);
 }
 
+TEST(RateInterval, SumAllowsForAnEventInATermWithoutAny) {
+  const std::vector<Observation> precise(10, {100, 1000});
+  const std::vector<Observation> barely_tested(10, {0, 0.1});
+  const Rate sum = estimate_sum({precise, barely_tested}).value();
+  EXPECT_DOUBLE_EQ(sum.estimate, 0.1);
+  EXPECT_NEAR(sum.high, 0.1 + 3.689, 0.05);
+}
+
 TEST(RateInterval, NeedsTwoRunsAndExposure) {
   EXPECT_FALSE(estimate_rate({{1, 1}}));
   EXPECT_FALSE(estimate_rate({{0, 0}, {0, 0}}));

@@ -1,0 +1,411 @@
+#include "scenarios/src/commands/sweep/boosting.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <cmath>
+#include <map>
+
+#include "reports/text/plain_text.h"
+#include "scenarios/src/model/distribution.h"
+#include "sim/core/random.h"
+
+namespace holdfast::sweep {
+namespace {
+
+using model::Distribution;
+using model::FaultSpec;
+using model::Scenario;
+using model::Step;
+using Role = Variant::Role;
+
+// With a smaller boost, brute force is about as fast, and incidents often coincide.
+constexpr double kMinBoost = 10;
+// A double resolves a tail of this size into millions of values. A smaller tail is extended to it.
+constexpr double kMinTail = 1e-9;
+// The largest quantile that Distribution::draw() returns.
+constexpr double kLongest = 1 - 0x1p-49;
+// Sentinels need 10 s to discover the replicas, and 18 s to demote a master that has returned.
+constexpr double kSettleSeconds = 30;
+
+// -- Distributions. All times are in seconds.
+
+double seconds_in(Duration duration) { return std::chrono::duration<double>(duration).count(); }
+
+// Limits the result, so that a sum of a few of them cannot overflow.
+Duration as_duration(double seconds) {
+  return Duration(std::llround(std::min(seconds, seconds_in(model::kMaxDuration)) * 1e9));
+}
+
+Distribution length_of(const Step& step) {
+  return step.random_duration ? *step.random_duration : Distribution{.values = {step.duration}};
+}
+
+Distribution length_of(const FaultSpec& fault) {
+  if (fault.random_duration) return *fault.random_duration;
+  return {.values = {fault.restart_after().value_or(fault.duration.value_or(Duration()))}};
+}
+
+// Returns the mean of the fraction `tail` of the longest durations.
+double mean_of(const Distribution& lengths, double tail = 1) {
+  constexpr int kSteps = 1000;
+  double sum = 0;
+  for (int i = 0; i < kSteps; ++i) {
+    sum += seconds_in(lengths.quantile(1 - tail * (i + 0.5) / kSteps));
+  }
+  return sum / kSteps;
+}
+
+// Returns the fraction of the durations above `limit`: zero, or at least kMinTail. It is zero only
+// if the distribution has an upper bound.
+double tail_above(const Distribution& lengths, double limit) {
+  const bool is_list =
+      lengths.kind == Distribution::Kind::uniform || lengths.kind == Distribution::Kind::samples;
+  const Duration bound = is_list ? std::min(lengths.max, lengths.values.back()) : lengths.max;
+  if (seconds_in(bound) <= limit) return 0;
+
+  double low = kMinTail;
+  double high = 1;
+  for (int i = 0; i < 40; ++i) {
+    const double middle = std::sqrt(low * high);
+    (seconds_in(lengths.quantile(1 - middle)) > limit ? low : high) = middle;
+  }
+  return high;
+}
+
+model::RandomDuration with_tail(Distribution lengths, double tail, double share) {
+  lengths.tail = tail;
+  lengths.tail_share = share;
+  return std::make_shared<const Distribution>(std::move(lengths));
+}
+
+model::RandomDuration exponential(double mean) {
+  // `scale` can express a mean above kMaxDuration.
+  return std::make_shared<const Distribution>(Distribution{
+      .kind = Distribution::Kind::exponential, .values = {std::chrono::seconds(1)}, .scale = mean});
+}
+
+double interval_of(const FaultSpec& fault) { return seconds_in(fault.when.every->values.front()); }
+
+// Returns the mean time between two occurrences on one target. None starts while another lasts.
+double period_of(const FaultSpec& fault) { return interval_of(fault) + mean_of(length_of(fault)); }
+
+std::string target_of(const FaultSpec& fault) {
+  return fault.group ? fault.group->target : fault.target;
+}
+
+// Returns the place of a definition, such as " (line 23)", or "" if it comes from --set.
+std::string line_of(const model::Origin& origin, const Scenario& scenario) {
+  return origin.file == scenario.file ? fmt::format(" (line {})", origin.line) : "";
+}
+
+// -- The scenarios that the method supports
+
+// Returns true if the client repeats a plain list of steps forever, and releases what it acquires.
+bool is_steady(const model::ClientSpec& client) {
+  if (client.steps.size() != 1 || client.steps[0].times != Step::kForever) return false;
+  std::map<std::string, int> held;
+  for (const Step& step : client.steps[0].steps) {
+    const bool acquires = step.kind == Step::Kind::acquire || step.kind == Step::Kind::acquire_all;
+    const bool releases = step.kind == Step::Kind::release || step.kind == Step::Kind::release_all;
+    if (step.kind == Step::Kind::repeat || step.ttl) return false;
+    if (acquires && step.on_failure == Step::OnFailure::stop) return false;
+    if (acquires) ++held[step.target];
+    if (releases && --held[step.target] < 0) return false;
+  }
+  return std::ranges::all_of(held, [](const auto& key) { return key.second == 0; });
+}
+
+// Returns why the scenario has no steady state that the method understands, or "".
+std::string unsupported_feature(const Scenario& scenario, check::Invariant invariant) {
+  const LockOptions& lock = scenario.lock.options;
+  if (invariant != check::Invariant::mutual_exclusion) {
+    return "boosting supports only mutual-exclusion";
+  }
+  if (!scenario.lock.is_built_in() || uses_drivers(scenario)) {
+    return "boosting supports only the built-in lock";
+  }
+  if (lock.max_hold) return "the lock has a max_hold";
+  // A renewal has a sixth of the TTL to spare after a short pause. This leaves a threefold margin.
+  if (scenario.latency.p99 > lock.ttl / 20) return "the p99 latency exceeds 5 % of the TTL";
+
+  const auto drifts = [](const auto& process) { return process.clock_ppm != 0; };
+  if (std::ranges::any_of(scenario.servers, drifts) ||
+      std::ranges::any_of(scenario.clients, drifts)) {
+    return "a clock drifts";
+  }
+  for (const model::ClientSpec& client : scenario.clients) {
+    if (!is_steady(client)) return client.name + " does not just repeat one plain loop forever";
+  }
+
+  for (const FaultSpec& fault : scenario.faults) {
+    const std::string name = "the fault on " + target_of(fault) + line_of(fault.origin, scenario);
+    const model::RandomDuration& every = fault.when.every;
+    if (!fault.is<model::Pause, model::Crash>()) return name + " is neither a pause nor a crash";
+    if (!every || fault.when.at != Duration()) return name + " does not recur from the start";
+    if (every->kind != Distribution::Kind::exponential || every->max != model::kMaxDuration) {
+      return name + " does not recur at exponential intervals";
+    }
+  }
+  return "";
+}
+
+// -- The variants
+
+// The timing of a client's loop, in seconds.
+struct Loop {
+  double cycle = 0;  // The mean time of an iteration, without waits for the lock.
+  double hold = 0;   // The longest critical section.
+};
+
+class Planner {
+ public:
+  explicit Planner(const Scenario& original) : original_(original), background_(original) {
+    for (const model::ClientSpec& client : original.clients) {
+      const Loop loop = time_loop(client, 0.999);
+      slowest_ = {std::max(slowest_.cycle, loop.cycle), std::max(slowest_.hold, loop.hold)};
+      const auto jobs = std::ranges::count(client.steps[0].steps, Step::Kind::work, &Step::kind);
+      if (jobs > 0) jobs_per_second_ += static_cast<double>(jobs) / loop.cycle;
+    }
+    // The start of a run is not typical, and its end hides the overlaps of about one TTL.
+    background_.until =
+        std::max(original.until, as_duration(std::max(60 * ttl_, 30 * slowest_.cycle)));
+  }
+
+  // Each variant has the causes of the earlier ones at their natural rates. A violation that needs
+  // two different causes therefore belongs to the later one.
+  Boosting plan() {
+    const double hold = original_.lock.options.watchdog ? 0 : remove_long_work();
+    if (hold > ttl_ / 2) {
+      return {.refusal = "a critical section without a watchdog can take over half the TTL"};
+    }
+    const double paused = remove_long_pauses(ttl_ - hold);
+    if (!original_.lock.options.watchdog && paused > kBoostedTime) {
+      return {.refusal = "without a watchdog, such frequent pauses can add up to the TTL"};
+    }
+
+    Scenario quiet = background_;
+    std::erase_if(quiet.faults, [this](const FaultSpec& fault) { return is_on_server(fault); });
+    add({Role::background, quiet, "the background"});
+
+    Scenario base = background_;
+    for (const auto& [fault, limit] : pause_limits_) add_pauses(base, fault, limit);
+    for (const auto& [definition, step] : long_work_) add_work(base, *step);
+    for (const FaultSpec& fault : original_.faults) {
+      if (is_on_server(fault)) add_trials(fault);
+    }
+
+    if (variants_.size() == 1) return {.refusal = "the scenario has no rare cause to boost"};
+    const auto weakest = std::ranges::min_element(
+        variants_.begin() + 1, variants_.end(), {},
+        [](const Variant& one) { return one.role == Role::control ? HUGE_VAL : one.boost; });
+    if (weakest->boost >= kMinBoost) return {std::move(variants_)};
+    return {.refusal = weakest->cause + " are not rare"};
+  }
+
+ private:
+  bool is_on_server(const FaultSpec& fault) const { return !is_client(original_, fault.target); }
+
+  // Times a client's loop. For the hold, each step takes its quantile `fraction`, or less if its
+  // tail was removed.
+  Loop time_loop(const model::ClientSpec& client, double fraction) const {
+    Loop loop;
+    double held_for = 0;
+    int depth = 0;
+    for (const Step& step : client.steps[0].steps) {
+      const Distribution lengths = length_of(step);
+      loop.cycle += mean_of(lengths);
+      if (depth > 0) held_for += seconds_in(lengths.quantile(std::min(fraction, 1 - lengths.tail)));
+
+      if (step.kind == Step::Kind::acquire || step.kind == Step::Kind::acquire_all) {
+        const bool holds_while_waiting = depth++ > 0 || step.keys.size() > 1;
+        if (holds_while_waiting) {
+          held_for += seconds_in(step.wait.value_or(original_.lock.options.wait));
+        }
+      }
+      if (step.kind == Step::Kind::release || step.kind == Step::Kind::release_all) --depth;
+      loop.hold = std::max(loop.hold, held_for);
+      if (depth == 0) held_for = 0;
+    }
+    return loop;
+  }
+
+  // Removes random work above half the TTL from the background. Returns its longest hold.
+  double remove_long_work() {
+    for (const model::ClientSpec& client : original_.clients) {
+      for (const Step& step : client.steps[0].steps) {
+        if (step.kind != Step::Kind::work || !step.random_duration) continue;
+        const double tail = tail_above(*step.random_duration, ttl_ / 2);
+        // If most work is long, it stays, and the resulting hold rules out boosting.
+        if (tail > 0 && tail < 0.5) long_work_.emplace(step.random_duration->json, &step);
+      }
+    }
+    for (const auto& [definition, step] : long_work_) {
+      const Distribution& lengths = *step->random_duration;
+      replace_work(background_, with_tail(lengths, tail_above(lengths, ttl_ / 2), 0));
+    }
+
+    double hold = 0;
+    for (const model::ClientSpec& client : background_.clients) {
+      hold = std::max(hold, time_loop(client, kLongest).hold);
+    }
+    return hold;
+  }
+
+  // Gives `lengths` to the work steps whose distribution has the same definition.
+  static void replace_work(Scenario& scenario, const model::RandomDuration& lengths) {
+    for (model::ClientSpec& client : scenario.clients) {
+      for (Step& step : client.steps[0].steps) {
+        const bool is_random_work = step.kind == Step::Kind::work && step.random_duration;
+        if (is_random_work && step.random_duration->json == lengths->json) {
+          step.random_duration = lengths;
+        }
+      }
+    }
+  }
+
+  // Removes long client pauses from the background. One of each remaining pause, and one more, fit
+  // into `slack` seconds. Returns the fraction of the time in which a client is originally paused.
+  double remove_long_pauses(double slack) {
+    const auto pauses_client = [this](const FaultSpec& fault) {
+      return fault.is<model::Pause>() && !is_on_server(fault);
+    };
+    const auto count = static_cast<double>(std::ranges::count_if(original_.faults, pauses_client));
+    const double limit = slack / (count + 1);
+
+    double paused = 0;
+    for (std::size_t i = 0; i < original_.faults.size(); ++i) {
+      FaultSpec& fault = background_.faults[i];
+      if (!pauses_client(fault)) continue;
+      const Distribution lengths = length_of(fault);
+      paused += mean_of(lengths) / period_of(fault);
+      const double tail = tail_above(lengths, limit);
+      if (tail == 0) continue;
+
+      // The short pauses keep their rate. If there are none, the fault never fires.
+      pause_limits_[i] = limit;
+      fault.when.every = exponential(interval_of(fault) / std::max(1 - tail, 1e-30));
+      fault.random_duration = with_tail(lengths, std::min(tail, kLongest), 0);
+    }
+    return paused;
+  }
+
+  void add(Variant variant) {
+    if (!variant.trial)
+      variant.days_per_run = variant.boost * seconds_in(background_.until) / 86'400;
+    variants_.push_back(std::move(variant));
+  }
+
+  // Adds the variants with more long pauses. Then restores the original fault in `base`.
+  void add_pauses(Scenario& base, std::size_t index, double limit) {
+    const FaultSpec& original = original_.faults[index];
+    const Distribution lengths = length_of(original);
+    const double tail = tail_above(lengths, limit);
+    const double mean = mean_of(lengths, tail);
+    const std::string cause =
+        fmt::format("pauses of {} above {}{}", target_of(original),
+                    report::span(as_duration(limit).count()), line_of(original.origin, original_));
+
+    for (const Role role : {Role::client, Role::control}) {
+      const double period = mean / kBoostedTime * (role == Role::control ? 4 : 1);
+      Variant variant{role, base, cause, period_of(original) / tail / period};
+
+      // One fault draws both kinds of pauses, so that they cannot overlap. It starts a pause only
+      // while the client runs. The rates are per second of that time.
+      const double short_rate = (1 - tail) / interval_of(original);
+      const double long_rate = period_of(original) / interval_of(original) / (period - mean);
+      FaultSpec& fault = variant.scenario.faults[index];
+      fault.when.every = exponential(1 / (short_rate + long_rate));
+      fault.random_duration = with_tail(lengths, tail, long_rate / (short_rate + long_rate));
+      add(std::move(variant));
+    }
+    base.faults[index] = original;
+  }
+
+  // Adds the variants with more long work. Then restores the original work in `base`.
+  void add_work(Scenario& base, const Step& step) {
+    const Distribution& lengths = *step.random_duration;
+    const double tail = tail_above(lengths, ttl_ / 2);
+    const std::string cause =
+        fmt::format("jobs above {}{}", report::span(as_duration(ttl_ / 2).count()),
+                    line_of(step.origin, original_));
+    // A lock serves jobs no faster than the clients start them, or than one after the other.
+    const double time_if_all_long =
+        std::min(jobs_per_second_, 1 / mean_of(lengths)) * mean_of(lengths, tail);
+
+    for (const Role role : {Role::client, Role::control}) {
+      const double time = kBoostedTime / (role == Role::control ? 4 : 1);
+      const double share = time / std::max(time_if_all_long, 1.0);
+      Variant variant{role, base, cause, share / tail * (1 - time)};
+      replace_work(variant.scenario, with_tail(lengths, tail, share));
+      add(std::move(variant));
+    }
+    replace_work(base, step.random_duration);
+  }
+
+  // Adds the variant that injects `fault` once in each trial.
+  void add_trials(const FaultSpec& fault) {
+    // The trial must outlast a second server fault, and the holder that lost its lock in it.
+    double outage = kSettleSeconds;
+    for (const FaultSpec& other : original_.faults) {
+      if (is_on_server(other)) outage = std::max(outage, mean_of(length_of(other)));
+    }
+    const double recovery = outage + ttl_ + slowest_.hold;
+    const double warm_up = std::max({slowest_.cycle, slowest_.hold, kSettleSeconds});
+    const double length = 1.5 * warm_up + mean_of(length_of(fault)) + recovery;
+
+    // A run of trials costs about as much as any other run.
+    const double trials = std::ceil(seconds_in(background_.until) / length);
+    const double targets = fault.group ? static_cast<double>(fault.group->members.size()) : 1;
+    const double period = period_of(fault) / targets;
+    const char* const kind = fault.is<model::Crash>() ? "crashes" : "pauses";
+    add({Role::server, background_,
+         fmt::format("{} of {}{}", kind, target_of(fault), line_of(fault.origin, original_)),
+         period / length, trials * period / 86'400,
+         Trial{fault, as_duration(warm_up), as_duration(recovery),
+               static_cast<std::uint64_t>(trials)}});
+  }
+
+  const Scenario& original_;
+  const double ttl_ = seconds_in(original_.lock.options.ttl);
+  Scenario background_;  // Has no long pauses or long work, but still has the server faults.
+  Loop slowest_;
+  double jobs_per_second_ = 0;                    // Of all clients together.
+  std::map<std::size_t, double> pause_limits_;    // By the index of each fault with long pauses.
+  std::map<std::string, const Step*> long_work_;  // By the definition of the distribution.
+  std::vector<Variant> variants_;
+};
+
+}  // namespace
+
+Boosting plan_boosting(const Scenario& scenario, check::Invariant invariant) {
+  std::string refusal = unsupported_feature(scenario, invariant);
+  return refusal.empty() ? Planner(scenario).plan() : Boosting{.refusal = std::move(refusal)};
+}
+
+Scenario trial_scenario(const Variant& variant, std::uint64_t seed) {
+  HOLDFAST_CHECK(variant.trial.has_value());
+  const Trial& trial = *variant.trial;
+  sim::Random random(seed, sim::Purpose::faults, 1);
+  const auto window = static_cast<std::uint64_t>(trial.warm_up.count());
+  const Duration start = trial.warm_up + Duration(static_cast<std::int64_t>(random.below(window)));
+  const Duration length = std::max(length_of(trial.fault).draw(random.next()), Duration(1));
+
+  FaultSpec fault{.effect = trial.fault.effect, .target = trial.fault.target, .when = {start}};
+  if (const auto& group = trial.fault.group) {
+    fault.target = group->members[random.below(group->members.size())].first;
+  }
+  auto* const crash = std::get_if<model::Crash>(&fault.effect);
+  (crash != nullptr ? crash->restart_after : fault.duration) = length;
+
+  // Other server faults start only after this one, so a pair counts once, for its first fault.
+  Scenario scenario = variant.scenario;
+  for (FaultSpec& other : scenario.faults) {
+    if (!is_client(scenario, other.target)) other.when.at = start;
+  }
+  scenario.faults.push_back(std::move(fault));
+  scenario.until = start + length + trial.recovery;
+  return scenario;
+}
+
+}  // namespace holdfast::sweep

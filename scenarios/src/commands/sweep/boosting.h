@@ -1,0 +1,56 @@
+// Divides a scenario's violation rate by cause. For each cause, it builds a variant of the scenario
+// in which that cause is more frequent by a known factor, the boost. scenarios/docs/sweep.md
+// describes the method and its assumptions.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "reports/check/registry.h"
+#include "scenarios/src/model/model.h"
+
+namespace holdfast::sweep {
+
+// The fraction of the time that boosted pauses or boosted work may take. They displace normal
+// activity, so this is also the systematic error of an estimate. At 50 %, estimates were a fifth
+// too low.
+inline constexpr double kBoostedTime = 0.05;
+
+// A server fault that a trial injects once.
+struct Trial {
+  model::FaultSpec fault;  // The recurring fault of the scenario.
+  Duration warm_up{};      // The fault starts between one and two times this.
+  Duration recovery{};     // How long the trial continues after the fault has ended.
+  std::uint64_t per_run = 1;
+};
+
+struct Variant {
+  enum class Role : std::uint8_t {
+    background,  // Has none of the causes. It must show no violation.
+    client,      // Boosts long pauses or long work.
+    control,     // Repeats a `client` variant with a quarter of the boost.
+    server,      // Tests one server fault at a time. A run consists of several short trials.
+  };
+  Role role = Role::background;
+  model::Scenario scenario;
+  std::string cause = {};  // For example, "pauses of each worker above 10 s (line 23)".
+  double boost = 1;
+  double days_per_run = 0;  // How many days of the original scenario one run stands for.
+  std::optional<Trial> trial = {};
+};
+
+struct Boosting {
+  std::vector<Variant> variants = {};  // The background is first. Empty if the method is refused.
+  std::string refusal = {};            // Completes "brute force, because ...".
+};
+
+// Returns the variants of `scenario`, or the first assumption of the method that it does not meet.
+Boosting plan_boosting(const model::Scenario& scenario, check::Invariant invariant);
+
+// Returns the scenario of one trial of a `server` variant. `seed` selects the fault's target, start
+// and duration.
+model::Scenario trial_scenario(const Variant& variant, std::uint64_t seed);
+
+}  // namespace holdfast::sweep

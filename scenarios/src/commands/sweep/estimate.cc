@@ -1,0 +1,127 @@
+#include "scenarios/src/commands/sweep/estimate.h"
+
+#include <algorithm>
+#include <functional>
+#include <numeric>
+
+#include "sim/core/random.h"
+
+namespace holdfast::sweep {
+namespace {
+
+// Simulates one seed and returns its violations. Notes in `tally` if the run was cut short.
+std::uint64_t count_violations(const model::Scenario& scenario, std::uint64_t seed, Tally& tally) {
+  simulated::SimRun simulator(scenario);
+  const std::uint64_t violations =
+      simulator.run(seed)[check::Invariant::mutual_exclusion].violations;
+
+  const auto& events = simulator.history().events;
+  const bool is_complete =
+      events.back().run_end() == history::RunEnd::time_limit &&
+      std::ranges::count(events, history::Kind::client_done, &history::Event::kind) == 0;
+  tally.cut_short |= !is_complete;
+  return violations;
+}
+
+std::vector<Observation> observations_of(const Variant& variant, const Tally& tally) {
+  std::vector<Observation> runs;
+  runs.reserve(tally.violations.size());
+  for (const std::uint64_t violations : tally.violations) {
+    runs.push_back({static_cast<double>(violations), variant.days_per_run});
+  }
+  return runs;
+}
+
+// Returns the total rate of the server variants and of those with `role`. The interval includes the
+// systematic errors.
+std::optional<Rate> total_rate(const Boosting& boosting, const Evidence& evidence,
+                               Variant::Role role) {
+  std::vector<std::vector<Observation>> terms;
+  double counted_twice = 0;  // A variant also sees other causes, at their rate over its boost.
+  for (std::size_t i = 0; i < boosting.variants.size(); ++i) {
+    const Variant& variant = boosting.variants[i];
+    if (variant.role != role && variant.role != Variant::Role::server) continue;
+    terms.push_back(observations_of(variant, evidence.tallies[i]));
+    counted_twice += 1 / variant.boost;
+  }
+
+  const auto rate = estimate_sum(std::move(terms));
+  if (!rate) return std::nullopt;
+  return Rate{rate->estimate, rate->low / (1 + kBoostedTime + counted_twice),
+              rate->high * (1 + kBoostedTime)};
+}
+
+}  // namespace
+
+void Tally::add(const Tally& other) {
+  violations.insert(violations.end(), other.violations.begin(), other.violations.end());
+  std::ranges::sort(violations);
+  cut_short |= other.cut_short;
+}
+
+void Evidence::add(const Evidence& other) {
+  plain.add(other.plain);
+  tallies.resize(std::max(tallies.size(), other.tallies.size()));
+  for (std::size_t i = 0; i < other.tallies.size(); ++i) tallies[i].add(other.tallies[i]);
+}
+
+Tally tally_seeds(const Variant& variant, const Seeds& seeds, unsigned jobs,
+                  const Proceed& proceed) {
+  return analysis::run_batch(seeds.count, seeds.share, jobs, [&](analysis::Share mine) {
+    Tally tally;
+    for (std::uint64_t i = 0; i < mine.size(seeds.count) && proceed(); ++i) {
+      const std::uint64_t seed = seeds.first + mine[i];
+      if (!variant.trial) {
+        tally.violations.push_back(count_violations(variant.scenario, seed, tally));
+        continue;
+      }
+
+      sim::Random trial_seeds(seed, sim::Purpose::faults);
+      std::uint64_t& violations = tally.violations.emplace_back();
+      for (std::uint64_t trial = 0; trial < variant.trial->per_run; ++trial) {
+        const std::uint64_t next = trial_seeds.next();
+        violations += count_violations(trial_scenario(variant, next), next, tally);
+      }
+    }
+    return tally;
+  });
+}
+
+Estimate estimate(const Boosting& boosting, const Evidence& evidence) {
+  HOLDFAST_CHECK(evidence.tallies.size() == boosting.variants.size());
+  const auto plain = evidence.plain.violations_per_day();
+  if (boosting.variants.empty()) return {plain, boosting.refusal};
+  if (std::ranges::any_of(evidence.tallies, &Tally::cut_short)) {
+    return {plain, "a client or a boosted run ended early (see --max-events)"};
+  }
+
+  Estimate result{total_rate(boosting, evidence, Variant::Role::client)};
+  for (std::size_t i = 0; i < boosting.variants.size(); ++i) {
+    const Variant& variant = boosting.variants[i];
+    const std::vector<std::uint64_t>& violations = evidence.tallies[i].violations;
+    const auto rate = estimate_rate(observations_of(variant, evidence.tallies[i]));
+    if (!rate || !plain) return {plain, "too few runs checked the invariant"};
+
+    if (variant.role == Variant::Role::background) {
+      if (rate->estimate > 0) return {plain, "a violation occurred without any rare cause"};
+      result.background_limit = rate->high;
+    } else if (variant.role != Variant::Role::control) {
+      result.causes.push_back({variant.cause, *rate, variant.boost});
+      result.violations += std::accumulate(violations.begin(), violations.end(), 0.0, std::plus());
+    }
+  }
+
+  // Two 95 % intervals of the same rate are disjoint in fewer than 1 % of cases.
+  const auto control = total_rate(boosting, evidence, Variant::Role::control);
+  HOLDFAST_CHECK(plain && control && result.per_day);
+  if (!control->overlaps(*result.per_day)) {
+    return {plain, "a quarter of the boost gave a different rate"};
+  }
+  if (!plain->overlaps(*result.per_day)) return {plain, "the plain runs gave a different rate"};
+
+  std::ranges::sort(result.causes, std::greater(),
+                    [](const Estimate::Cause& cause) { return cause.per_day.estimate; });
+  return result;
+}
+
+}  // namespace holdfast::sweep
