@@ -3,6 +3,7 @@
 
 #include <atomic>
 #include <bit>
+#include <chrono>
 
 #include "reports/render/output_files.h"
 #include "reports/text/plain_text.h"
@@ -141,13 +142,16 @@ sweep::Sweep plan_sweep(const ParsedArguments& parsed, bool sharded) {
 // Returns the evidence for each value, from runs or from the shards of a merge.
 std::vector<sweep::Evidence> collect_evidence(const sweep::Sweep& sweep, const Sharding& sharding,
                                               unsigned jobs, const std::string& out) {
+  const auto start = std::chrono::steady_clock::now();
   std::atomic<std::uint64_t> started{0};
   const sweep::Proceed proceed = [&] {
     const std::uint64_t count = ++started;
     if (count % (std::bit_floor(count) / 64 + 1) == 0) {  // About 64 updates for each doubling.
       show_status("run " + report::grouped(count));
     }
-    return !interrupted;
+    const std::chrono::duration<double> elapsed = std::chrono::steady_clock::now() - start;
+    const bool is_timed = sweep.budget.unit == sweep::Budget::Unit::seconds;
+    return !interrupted && !(is_timed && elapsed.count() >= sweep.budget.amount);
   };
 
   // The values share one budget, so the first call simulates them all.

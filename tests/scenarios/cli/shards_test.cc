@@ -117,6 +117,20 @@ TEST_F(Shards, ForgedShardCannotNameAProgramOrAPath) {
   EXPECT_FALSE(fs::exists(sandbox_.work() / "canary"));
 }
 
+TEST_F(Shards, ForgedSweepCannotChangeTheNumberOfVariants) {
+  const std::string example = HOLDFAST_SOURCE_DIR "/scenarios/examples/sweep/retry-interval.json";
+  ASSERT_EQ(run({"sweep", example, "--vary=until=1s", "--seeds=2", "--brute-force", "--shard=1/1",
+                 "--out=a"})
+                .code,
+            0);
+  EXPECT_TRUE(has_text(run({"merge", "a"}).out, "--brute-force was given"));
+  forge([](nlohmann::json& file) {
+    file["result"][0]["tallies"] =
+        nlohmann::json::parse(R"([{"violations": [0], "cut_short": false}])");
+  });
+  expect_rejected({"merge", "a"}, "the results in the shards are damaged");
+}
+
 TEST_F(Shards, ForgedShardCannotRevealAFile) {
   const std::string secret = R"({"password": "hunter2"})";
   sandbox_.write("secret.json", secret);

@@ -39,7 +39,8 @@ std::vector<std::string> rare_sweep(const Sandbox& sandbox, std::vector<std::str
     "holdfast": 1, "name": "rare", "description": "Workers with GC pauses", "servers": {"n1": {}},
     "lock": {"wait": "1m"}, "until": "10m",
     "clients": {"worker": {"count": 4, "steps": [{"repeat": "forever", "steps": [
-      {"sleep": {"exponential": "30s"}}, {"acquire": "job"}, {"work": "1s"}, {"release": "job"}]}]}},
+      {"sleep": {"exponential": "30s"}},
+      {"acquire": "job"}, {"work": "1s"}, {"release": "job"}]}]}},
     "faults": [{"pause": "each worker", "every": {"exponential": "30s"},
                 "for": {"lognormal": {"median": "500ms", "p99": "8s"}}}]})");
   options.insert(options.begin(), {"sweep", "rare.json", "--vary=lock.ttl=1s,60s"});

@@ -126,8 +126,17 @@ std::string unsupported_feature(const Scenario& scenario, check::Invariant invar
     return "boosting supports only the built-in lock";
   }
   if (lock.max_hold) return "the lock has a max_hold";
-  // A renewal has a sixth of the TTL to spare after a short pause. This leaves a threefold margin.
-  if (scenario.latency.p99 > lock.ttl / 20) return "the p99 latency exceeds 5 % of the TTL";
+  if (scenario.cluster) return "boosting does not support Redis Cluster";
+
+  // Latency alone must not lose a lease or start a failover. After a short pause, a renewal has a
+  // sixth of the TTL to spare, so a twentieth leaves a threefold margin.
+  Duration timeout = lock.ttl;
+  for (const auto& server : scenario.servers) {
+    timeout = std::min(timeout, server.monitor.down_after);
+  }
+  if (scenario.latency.p99 > timeout / 20) {
+    return "the p99 latency exceeds 5 % of the TTL or down_after";
+  }
 
   const auto drifts = [](const auto& process) { return process.clock_ppm != 0; };
   if (std::ranges::any_of(scenario.servers, drifts) ||
@@ -164,8 +173,8 @@ class Planner {
     for (const model::ClientSpec& client : original.clients) {
       const Loop loop = time_loop(client, 0.999);
       slowest_ = {std::max(slowest_.cycle, loop.cycle), std::max(slowest_.hold, loop.hold)};
-      const auto jobs = std::ranges::count(client.steps[0].steps, Step::Kind::work, &Step::kind);
-      if (jobs > 0) jobs_per_second_ += static_cast<double>(jobs) / loop.cycle;
+      const auto steps = std::ranges::count(client.steps[0].steps, Step::Kind::work, &Step::kind);
+      if (steps > 0) work_per_second_ += static_cast<double>(steps) / loop.cycle;
     }
     // The start of a run is not typical, and its end hides the overlaps of about one TTL.
     background_.until =
@@ -290,9 +299,19 @@ class Planner {
     return paused;
   }
 
+  // Adds a variant without trials. The background keeps its Sentinels, to show that they are idle.
   void add(Variant variant) {
-    if (!variant.trial)
-      variant.days_per_run = variant.boost * seconds_in(background_.until) / 86'400;
+    variant.days_per_run = variant.boost * seconds_in(background_.until) / 86'400;
+    const bool has_idle_sentinels =
+        !original_.sentinels.empty() &&
+        std::ranges::none_of(original_.faults, [this](const FaultSpec& fault) {
+          return is_sentinel(original_, fault.target);
+        });
+    if (has_idle_sentinels && variant.role != Role::background) {
+      Scenario& cheaper = variant.without_sentinels.emplace(variant.scenario);
+      cheaper.sentinels.clear();
+      for (model::ServerSpec& server : cheaper.servers) server.monitor = {};
+    }
     variants_.push_back(std::move(variant));
   }
 
@@ -327,11 +346,11 @@ class Planner {
     const Distribution& lengths = *step.random_duration;
     const double tail = tail_above(lengths, ttl_ / 2);
     const std::string cause =
-        fmt::format("jobs above {}{}", report::span(as_duration(ttl_ / 2).count()),
+        fmt::format("work steps above {}{}", report::span(as_duration(ttl_ / 2).count()),
                     line_of(step.origin, original_));
-    // A lock serves jobs no faster than the clients start them, or than one after the other.
+    // A lock serves work steps no faster than the clients start them, or than one after the other.
     const double time_if_all_long =
-        std::min(jobs_per_second_, 1 / mean_of(lengths)) * mean_of(lengths, tail);
+        std::min(work_per_second_, 1 / mean_of(lengths)) * mean_of(lengths, tail);
 
     for (const Role role : {Role::client, Role::control}) {
       const double time = kBoostedTime / (role == Role::control ? 4 : 1);
@@ -359,7 +378,8 @@ class Planner {
     const double targets = fault.group ? static_cast<double>(fault.group->members.size()) : 1;
     const double period = period_of(fault) / targets;
     const char* const kind = fault.is<model::Crash>() ? "crashes" : "pauses";
-    add({Role::server, background_,
+    variants_.push_back(
+        {Role::server, background_,
          fmt::format("{} of {}{}", kind, target_of(fault), line_of(fault.origin, original_)),
          period / length, trials * period / 86'400,
          Trial{fault, as_duration(warm_up), as_duration(recovery),
@@ -370,7 +390,7 @@ class Planner {
   const double ttl_ = seconds_in(original_.lock.options.ttl);
   Scenario background_;  // Has no long pauses or long work, but still has the server faults.
   Loop slowest_;
-  double jobs_per_second_ = 0;                    // Of all clients together.
+  double work_per_second_ = 0;                    // The work steps of all clients.
   std::map<std::size_t, double> pause_limits_;    // By the index of each fault with long pauses.
   std::map<std::string, const Step*> long_work_;  // By the definition of the distribution.
   std::vector<Variant> variants_;

@@ -39,6 +39,9 @@ struct Variant {
   double boost = 1;
   double days_per_run = 0;  // How many days of the original scenario one run stands for.
   std::optional<Trial> trial = {};
+  // Sentinels take most of the CPU time, but act only after a server fault. A run of this scenario
+  // can replace a run of `scenario` if it has no server fault. Both have the same fault times.
+  std::optional<model::Scenario> without_sentinels = {};
 };
 
 struct Boosting {

@@ -9,18 +9,39 @@
 namespace holdfast::sweep {
 namespace {
 
-// Simulates one seed and returns its violations. Notes in `tally` if the run was cut short.
-std::uint64_t count_violations(const model::Scenario& scenario, std::uint64_t seed, Tally& tally) {
-  simulated::SimRun simulator(scenario);
-  const std::uint64_t violations =
-      simulator.run(seed)[check::Invariant::mutual_exclusion].violations;
+struct RunResult {
+  std::uint64_t violations = 0;
+  bool cut_short = false;
+  bool has_server_fault = false;
+};
 
-  const auto& events = simulator.history().events;
-  const bool is_complete =
-      events.back().run_end() == history::RunEnd::time_limit &&
-      std::ranges::count(events, history::Kind::client_done, &history::Event::kind) == 0;
-  tally.cut_short |= !is_complete;
-  return violations;
+RunResult run_once(const model::Scenario& scenario, std::uint64_t seed) {
+  simulated::SimRun simulator(scenario);
+  RunResult result{simulator.run(seed)[check::Invariant::mutual_exclusion].violations};
+  result.cut_short = simulator.history().events.back().run_end() != history::RunEnd::time_limit;
+  for (const history::Event& event : simulator.history().events) {
+    result.cut_short |= event.kind == history::Kind::client_done;
+    result.has_server_fault |= event.kind == history::Kind::fault_fired && event.node != 0;
+  }
+  return result;
+}
+
+RunResult run_variant(const Variant& variant, std::uint64_t seed) {
+  if (variant.without_sentinels) {
+    const RunResult result = run_once(*variant.without_sentinels, seed);
+    if (!result.has_server_fault) return result;
+  }
+  if (!variant.trial) return run_once(variant.scenario, seed);
+
+  RunResult sum;
+  sim::Random trial_seeds(seed, sim::Purpose::faults);
+  for (std::uint64_t i = 0; i < variant.trial->per_run; ++i) {
+    const std::uint64_t trial_seed = trial_seeds.next();
+    const RunResult trial = run_once(trial_scenario(variant, trial_seed), trial_seed);
+    sum.violations += trial.violations;
+    sum.cut_short |= trial.cut_short;
+  }
+  return sum;
 }
 
 std::vector<Observation> observations_of(const Variant& variant, const Tally& tally) {
@@ -70,18 +91,9 @@ Tally tally_seeds(const Variant& variant, const Seeds& seeds, unsigned jobs,
   return analysis::run_batch(seeds.count, seeds.share, jobs, [&](analysis::Share mine) {
     Tally tally;
     for (std::uint64_t i = 0; i < mine.size(seeds.count) && proceed(); ++i) {
-      const std::uint64_t seed = seeds.first + mine[i];
-      if (!variant.trial) {
-        tally.violations.push_back(count_violations(variant.scenario, seed, tally));
-        continue;
-      }
-
-      sim::Random trial_seeds(seed, sim::Purpose::faults);
-      std::uint64_t& violations = tally.violations.emplace_back();
-      for (std::uint64_t trial = 0; trial < variant.trial->per_run; ++trial) {
-        const std::uint64_t next = trial_seeds.next();
-        violations += count_violations(trial_scenario(variant, next), next, tally);
-      }
+      const RunResult run = run_variant(variant, seeds.first + mine[i]);
+      tally.violations.push_back(run.violations);
+      tally.cut_short |= run.cut_short;
     }
     return tally;
   });

@@ -38,10 +38,12 @@ std::string advice_to_settle(const Rate& rate, double target, const Budget& budg
 
   // The estimate itself will move, so ask for half as much again.
   const double amount = std::ceil(1.5 * std::max(*factor, 1.0) * budget.amount);
-  if (budget.unit == Budget::Unit::seeds)
+  if (budget.unit == Budget::Unit::seeds) {
     return fmt::format("needs about --seeds {}", round_number(amount));
-  if (budget.unit == Budget::Unit::runs)
+  }
+  if (budget.unit == Budget::Unit::runs) {
     return fmt::format("needs about --budget {}runs", round_number(amount));
+  }
   if (amount < 600) return fmt::format("needs about --budget {}s", round_number(amount));
   return fmt::format("needs about --budget {}m", round_number(amount / 60));
 }
@@ -106,8 +108,8 @@ std::string dominant_inputs(const Sweep& sweep, const std::vector<Estimate>& est
 
     std::string text =
         lock.options.watchdog
-            ? "lock.watchdog is true; without it, long jobs would add to the rate."
-            : "lock.watchdog is false, so every job that outlasts the TTL can overlap.";
+            ? "lock.watchdog is true; without it, long work would add to the rate."
+            : "lock.watchdog is false, so work that outlasts the TTL adds to the rate.";
     if (!estimate.is_boosted()) return text;
     return fmt::format("At {}, {} dominate, and the interval takes their frequency as exact. {}",
                        sweep.parameter.values[i], estimate.causes.front().name, text);
@@ -136,7 +138,7 @@ Findings state_findings(const Sweep& sweep, const std::vector<Estimate>& estimat
   if (std::ranges::any_of(estimates, &Estimate::is_boosted)) {
     findings.details.emplace_back(
         "* A boosted rate is conditional: it assumes that the background, which has none of the "
-        "listed causes, never fails.");
+        "listed causes, never fails. The interval omits its limit.");
   }
   if (std::string inputs = dominant_inputs(sweep, estimates); !inputs.empty()) {
     findings.details.push_back(std::move(inputs));

@@ -1,7 +1,6 @@
 #include "scenarios/src/commands/sweep/sweep.h"
 
 #include <algorithm>
-#include <chrono>
 #include <cmath>
 #include <numeric>
 
@@ -29,7 +28,7 @@ Series apportion(std::uint64_t total, const std::vector<double>& weights) {
 }
 
 // Returns the share of a boosted value's runs for each series. The plain runs, the background and
-// the controls only check the estimate, and get 8 % each.
+// the controls only check the estimate, and each get a sixteenth as many runs as the causes.
 std::vector<double> series_weights(const Boosting& boosting, const Evidence& evidence) {
   // Neyman allocation gives the sum the least variance. A cause counts with one more violation than
   // it has shown. Before the first run, all causes are taken to be equally frequent.
@@ -46,7 +45,7 @@ std::vector<double> series_weights(const Boosting& boosting, const Evidence& evi
   }
 
   const double causes = std::accumulate(weights.begin(), weights.end(), 0.0);
-  std::ranges::replace(weights, 0.0, causes * 8 / 76);
+  std::ranges::replace(weights, 0.0, causes / 16);
   return weights;
 }
 
@@ -105,9 +104,9 @@ class Rounds {
     return std::ranges::max(urgencies) > 0;
   }
 
-  // Returns the size of the next round. It adds a quarter, which limits the overshoot, and is large
+  // Returns the size of the next round. It adds a sixth, which limits the overshoot, and is large
   // enough for the smallest series to get a run.
-  std::uint64_t next_round() const { return std::max(total_ / 4, 12 * evidence_.size()); }
+  std::uint64_t next_round() const { return std::max(total_ / 6, 20 * evidence_.size()); }
   std::uint64_t total() const { return total_; }
   // Returns the evidence of all rounds, or only that of the last.
   std::vector<Evidence> take(bool all) { return std::move(all ? evidence_ : latest_); }
@@ -153,12 +152,7 @@ std::uint64_t fewest_runs(const Sweep& sweep) {
 std::vector<Evidence> gather_evidence(const Sweep& sweep, analysis::Share share, unsigned jobs,
                                       const Proceed& proceed) {
   const Budget& budget = sweep.budget;
-  const auto start = std::chrono::steady_clock::now();
-  const Proceed in_time = [&] {
-    const std::chrono::duration<double> elapsed = std::chrono::steady_clock::now() - start;
-    return (budget.unit != Budget::Unit::seconds || elapsed.count() < budget.amount) && proceed();
-  };
-  Rounds rounds(sweep, jobs, in_time);
+  Rounds rounds(sweep, jobs, proceed);
   const auto runs = static_cast<std::uint64_t>(budget.amount);
 
   if (budget.unit == Budget::Unit::seeds) {
@@ -168,7 +162,9 @@ std::vector<Evidence> gather_evidence(const Sweep& sweep, analysis::Share share,
 
   rounds.run_seeds(kFewestRuns, {});
   if (budget.unit == Budget::Unit::seconds) {
-    while (in_time() && rounds.run_round(rounds.next_round())) continue;
+    while (proceed()) {
+      if (!rounds.run_round(rounds.next_round())) break;
+    }
     return rounds.take(true);
   }
 
@@ -176,8 +172,9 @@ std::vector<Evidence> gather_evidence(const Sweep& sweep, analysis::Share share,
   // round, and only the first reports it. The pilot is a quarter of the budget, up to 200 runs per
   // value, so that it stays a small part of a large sweep.
   const std::uint64_t pilot = std::min(runs / 4, 200 * sweep.boostings.size());
-  while (rounds.total() + rounds.next_round() <= pilot && rounds.run_round(rounds.next_round()))
-    continue;
+  while (rounds.total() + rounds.next_round() <= pilot) {
+    if (!rounds.run_round(rounds.next_round())) break;
+  }
   rounds.run_round(runs - rounds.total(), share);
   return rounds.take(share.first == 0);
 }

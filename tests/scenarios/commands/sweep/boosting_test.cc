@@ -23,19 +23,19 @@ constexpr const char* kWorkers = R"({
   "faults": [{"pause": "each w", "every": {"exponential": "30s"},
               "for": {"lognormal": {"median": "50ms", "p999": "8s"}}}]})";
 
-// A holds the lock for 2 s of every 4 s. B tries once every 2 s on average. A pause extends A's
-// job, so an overlap needs a pause above 8 s in a job (1/2 * e^-4), and then an attempt before the
-// pause ends (1/2). There are four pauses a day.
+// A holds the lock for 3 s of every 4 s. B tries once every 4 s on average. A pause extends A's
+// work, so an overlap needs a pause during the work (3/4) that exceeds 7 s (e^(-7/3)), and then an
+// attempt before the work ends (3/7). There is one pause in two days.
 constexpr const char* kClosedForm = R"({
   "holdfast": 1, "name": "x", "description": "x", "servers": {"n1": {}}, "until": "1h",
-  "lock": {"ttl": "10s", "retry": "10ms"},
+  "lock": {"ttl": "10s", "retry": "10ms", "watchdog": false},
   "clients": {
     "A": [{"repeat": "forever", "steps": [
-      {"acquire": "k", "wait": "1s"}, {"work": "2s"}, {"release": "k"}, {"sleep": "2s"}]}],
+      {"acquire": "k", "wait": "1s"}, {"work": "3s"}, {"release": "k"}, {"sleep": "1s"}]}],
     "B": [{"repeat": "forever", "steps": [
-      {"sleep": {"exponential": "2s"}}, {"acquire": "k"}, {"work": "1ms"}, {"release": "k"}]}]},
-  "faults": [{"pause": "A", "every": {"exponential": "6h"}, "for": {"exponential": "2s"}}]})";
-const double kClosedFormRate = 4 * 0.5 * std::exp(-4.0) * 0.5;  // Once in 55 days.
+      {"sleep": {"exponential": "4s"}}, {"acquire": "k"}, {"work": "1ms"}, {"release": "k"}]}]},
+  "faults": [{"pause": "A", "every": {"exponential": "48h"}, "for": {"exponential": "3s"}}]})";
+const double kClosedFormRate = 0.5 * 0.75 * std::exp(-7.0 / 3) * 3 / 7;  // Once in 64 days.
 
 const std::string kWork = "clients.w.steps.0.steps.2.work=";
 const std::string kNoWatchdog = "lock.watchdog=false";
@@ -86,11 +86,11 @@ TEST(TailDraws, ComeFromTheTailInTheGivenShare) {
   EXPECT_NEAR(above_21, 256 / std::exp(1.0), 1);
 }
 
-TEST(Boosting, FindsARateOfOnceIn55DaysInOneSimulatedDay) {
+TEST(Boosting, FindsARateOfOnceIn64DaysInOneSimulatedDay) {
   const Estimate result = estimate_first(sweep_of(kClosedForm, {{}}, seeds(12)));
   ASSERT_TRUE(result.is_boosted()) << result.refusal;
   EXPECT_NEAR(result.per_day.value().estimate / kClosedFormRate, 1, 0.5);
-  EXPECT_EQ(result.causes.at(0).name, "pauses of A above 5 s (line 9)");
+  EXPECT_EQ(result.causes.at(0).name, "pauses of A above 3.5 s (line 9)");
 }
 
 TEST(Boosting, TrialInjectsOneFaultAfterAWholeClientCycle) {
@@ -110,12 +110,32 @@ TEST(Boosting, TrialInjectsOneFaultAfterAWholeClientCycle) {
   EXPECT_THAT(targets, testing::ElementsAre("n1", "r"));
 }
 
+TEST(Boosting, OnlyRunsWithoutAServerFaultSkipTheSentinels) {
+  const Sweep sweep = sweep_of(
+      kWorkers,
+      {{R"(servers={"n1": {"sentinels": 1, "down_after": "2s"}, "r": {"replica_of": "n1"}})",
+        "until=10m", "faults.0.for.lognormal.p999=1s",
+        R"(faults.1={"crash": "n1", "restart_after": "1m", "every": {"exponential": "1h"}})"}});
+  Variant variant = sweep.boostings[0].variants.at(1);
+  ASSERT_TRUE(variant.without_sentinels);
+
+  // The runs with Sentinels now end early, which tells them apart.
+  variant.scenario.max_events = 10;
+  int with_crash = 0;
+  for (std::uint64_t seed = 1; seed <= 20; ++seed) {
+    const bool crashes = measure(*variant.without_sentinels, 1, seed).server_recovery.count() > 0;
+    EXPECT_EQ(tally_seeds(variant, {seed, 1}, 1, [] { return true; }).cut_short, crashes) << seed;
+    with_crash += crashes ? 1 : 0;
+  }
+  EXPECT_GT(with_crash, 0);
+}
+
 TEST(BoostingRefusal, NamesTheAssumptionThatTheScenarioBreaks) {
   const std::string loop = "clients.w.steps.0.";
   const std::string long_ttl = "lock.ttl=60s";
   const std::vector<std::pair<Texts, std::string>> cases{
       {{"lock.ttl=200ms"}, "pauses of each w above 100 ms (line 7) are not rare"},
-      {{kNoWatchdog}, "jobs above 5 s (line 6) are not rare"},
+      {{kNoWatchdog}, "work steps above 5 s (line 6) are not rare"},
       {{server_crashes("5m")}, "crashes of each server are not rare"},
       {{"faults.0.for=1s"}, "no rare cause"},
       {{"faults.0.every=30s"}, "exponential intervals"},
@@ -129,6 +149,8 @@ TEST(BoostingRefusal, NamesTheAssumptionThatTheScenarioBreaks) {
       {{loop + R"(steps.2={"repeat": 9, "steps": [{"work": "1s"}]})"}, "one plain loop"},
       {{loop + R"(steps.3={"sleep": "1s"})"}, "one plain loop"},
       {{"servers.n1.clock.rate_ppm=100"}, "a clock drifts"},
+      {{R"(servers={"a": {}, "b": {}, "c": {}})", "cluster={}", R"(lock.nodes=["a"])"},
+       "Redis Cluster"},
       {{"lock.max_hold=1m"}, "max_hold"},
       {{"network.latency.p99=1s"}, "p99 latency"},
       {{R"(lock={"protocol": "set-nx-px"})"}, "only the built-in lock"},
@@ -198,7 +220,7 @@ TEST(SweepBudget, GoesToTheValuesThatAreNotSettled) {
 // -- Slow tests
 
 TEST(BoostedAccuracy, IntervalCoversAClosedFormRateBelowOnePerMonth) {
-  Sweep sweep = sweep_of(kClosedForm, {{}}, {Budget::Unit::runs, 80});
+  Sweep sweep = sweep_of(kClosedForm, {{}}, {Budget::Unit::runs, 26});
   int covered = 0, covered_double = 0;
   double sum = 0;
   for (std::uint64_t repeat = 0; repeat < 100; ++repeat) {
@@ -213,6 +235,7 @@ TEST(BoostedAccuracy, IntervalCoversAClosedFormRateBelowOnePerMonth) {
   std::printf("covered %.4g in %d of 100 repeats; mean %.4g\n", kClosedFormRate, covered,
               sum / 100);
   EXPECT_GE(covered, 90);
+  EXPECT_NEAR(sum / 100 / kClosedFormRate, 1, 0.1);
   EXPECT_LE(covered_double, 10) << "the interval is too wide to be useful";
 }
 
