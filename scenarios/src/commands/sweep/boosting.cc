@@ -184,12 +184,14 @@ class Planner {
   // Each variant has the causes of the earlier ones at their natural rates. A violation that needs
   // two different causes therefore belongs to the later one.
   Boosting plan() {
-    const double hold = original_.lock.options.watchdog ? 0 : remove_long_work();
+    const bool has_watchdog = original_.lock.options.watchdog;
+    if (!has_watchdog) remove_long_work();
+    const double hold = has_watchdog ? 0 : background_hold(kLongest);
     if (hold > ttl_ / 2) {
       return {.refusal = "a critical section without a watchdog can take over half the TTL"};
     }
     const double paused = remove_long_pauses(ttl_ - hold);
-    if (!original_.lock.options.watchdog && paused > kBoostedTime) {
+    if (!has_watchdog && paused > kBoostedTime) {
       return {.refusal = "without a watchdog, such frequent pauses can add up to the TTL"};
     }
 
@@ -209,7 +211,7 @@ class Planner {
         variants_.begin() + 1, variants_.end(), {},
         [](const Variant& one) { return one.role == Role::control ? HUGE_VAL : one.boost; });
     if (weakest->boost >= kMinBoost) return {std::move(variants_)};
-    return {.refusal = weakest->cause + " are not rare"};
+    return {.refusal = weakest->cause + " cannot be boosted tenfold"};
   }
 
  private:
@@ -239,8 +241,8 @@ class Planner {
     return loop;
   }
 
-  // Removes random work above half the TTL from the background. Returns its longest hold.
-  double remove_long_work() {
+  // Removes random work above half the TTL from the background.
+  void remove_long_work() {
     for (const model::ClientSpec& client : original_.clients) {
       for (const Step& step : client.steps[0].steps) {
         if (step.kind != Step::Kind::work || !step.random_duration) continue;
@@ -253,10 +255,13 @@ class Planner {
       const Distribution& lengths = *step->random_duration;
       replace_work(background_, with_tail(lengths, tail_above(lengths, ttl_ / 2), 0));
     }
+  }
 
+  // Returns the longest hold of any client in the background. See time_loop().
+  double background_hold(double fraction) const {
     double hold = 0;
     for (const model::ClientSpec& client : background_.clients) {
-      hold = std::max(hold, time_loop(client, kLongest).hold);
+      hold = std::max(hold, time_loop(client, fraction).hold);
     }
     return hold;
   }
@@ -325,8 +330,18 @@ class Planner {
         fmt::format("pauses of {} above {}{}", target_of(original),
                     report::span(as_duration(limit).count()), line_of(original.origin, original_));
 
+    // Without a watchdog, two boosted pauses in one critical section add up, and such pairs grow
+    // with the square of the boost. Keep them below half of kBoostedTime of the single pauses that
+    // outlast a lease. On average, half of the section remains for the second pause.
+    double shortest_period = mean / kBoostedTime;
+    if (!original_.lock.options.watchdog) {
+      const double harmful = tail_above(lengths, ttl_ - background_hold(0.5)) / tail;
+      const double pairs = std::max(harmful, kMinTail * kMinTail) * kBoostedTime / 2;
+      shortest_period = std::max(shortest_period, background_hold(0.9) / 2 / pairs);
+    }
+
     for (const Role role : {Role::client, Role::control}) {
-      const double period = mean / kBoostedTime * (role == Role::control ? 4 : 1);
+      const double period = shortest_period * (role == Role::control ? 4 : 1);
       Variant variant{role, base, cause, period_of(original) / tail / period};
 
       // One fault draws both kinds of pauses, so that they cannot overlap. It starts a pause only

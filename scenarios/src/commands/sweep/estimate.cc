@@ -58,18 +58,17 @@ std::vector<Observation> observations_of(const Variant& variant, const Tally& ta
 std::optional<Rate> total_rate(const Boosting& boosting, const Evidence& evidence,
                                Variant::Role role) {
   std::vector<std::vector<Observation>> terms;
-  double counted_twice = 0;  // A variant also sees other causes, at their rate over its boost.
+  double excess = 1.5 * kBoostedTime;  // Displaced activity, and half as much for pairs of pauses.
   for (std::size_t i = 0; i < boosting.variants.size(); ++i) {
     const Variant& variant = boosting.variants[i];
     if (variant.role != role && variant.role != Variant::Role::server) continue;
     terms.push_back(observations_of(variant, evidence.tallies[i]));
-    counted_twice += 1 / variant.boost;
+    excess += 1 / variant.boost;  // The variant also sees other causes, at their natural rate.
   }
 
   const auto rate = estimate_sum(std::move(terms));
   if (!rate) return std::nullopt;
-  return Rate{rate->estimate, rate->low / (1 + kBoostedTime + counted_twice),
-              rate->high * (1 + kBoostedTime)};
+  return Rate{rate->estimate, rate->low / (1 + excess), rate->high * (1 + kBoostedTime)};
 }
 
 }  // namespace

@@ -134,9 +134,12 @@ TEST(BoostingRefusal, NamesTheAssumptionThatTheScenarioBreaks) {
   const std::string loop = "clients.w.steps.0.";
   const std::string long_ttl = "lock.ttl=60s";
   const std::vector<std::pair<Texts, std::string>> cases{
-      {{"lock.ttl=200ms"}, "pauses of each w above 100 ms (line 7) are not rare"},
-      {{kNoWatchdog}, "work steps above 5 s (line 6) are not rare"},
-      {{server_crashes("5m")}, "crashes of each server are not rare"},
+      {{"lock.ttl=200ms"}, "pauses of each w above 100 ms (line 7) cannot be boosted"},
+      {{kNoWatchdog}, "work steps above 5 s (line 6) cannot be boosted"},
+      {{server_crashes("5m")}, "crashes of each server cannot be boosted"},
+      // Only two pauses together outlast the lease.
+      {{kNoWatchdog, kWork + "3s", "faults.0.for=4s", "faults.0.every.exponential=9h"},
+       "cannot be boosted"},
       {{"faults.0.for=1s"}, "no rare cause"},
       {{"faults.0.every=30s"}, "exponential intervals"},
       {{"faults.0.every.max=1m"}, "exponential intervals"},
@@ -220,7 +223,7 @@ TEST(SweepBudget, GoesToTheValuesThatAreNotSettled) {
 // -- Slow tests
 
 TEST(BoostedAccuracy, IntervalCoversAClosedFormRateBelowOnePerMonth) {
-  Sweep sweep = sweep_of(kClosedForm, {{}}, {Budget::Unit::runs, 26});
+  Sweep sweep = sweep_of(kClosedForm, {{}}, {Budget::Unit::runs, 32});
   int covered = 0, covered_double = 0;
   double sum = 0;
   for (std::uint64_t repeat = 0; repeat < 100; ++repeat) {
@@ -250,7 +253,7 @@ class BoostedAccuracyOf : public testing::TestWithParam<Comparison> {};
 
 // The difference must be within three standard errors, each a quarter of its interval.
 TEST_P(BoostedAccuracyOf, AgreesWithBruteForce) {
-  const Sweep sweep = sweep_of(kWorkers, {GetParam().assignments}, seeds(120));
+  const Sweep sweep = sweep_of(kWorkers, {GetParam().assignments}, seeds(100));
   const Estimate result = estimate_first(sweep);
   ASSERT_TRUE(result.is_boosted()) << result.refusal;
   const Rate boosted = result.per_day.value();
@@ -267,28 +270,34 @@ TEST_P(BoostedAccuracyOf, AgreesWithBruteForce) {
 const std::string kShortWork = kWork + R"({"lognormal": {"median": "400ms", "p99": "800ms"}})";
 const std::string kMediumWork = kWork + R"({"lognormal": {"median": "1s", "p99": "2s"}})";
 
-Texts redlock(const std::string& ttl) {
-  return {ttl, R"(servers={"n1": {}, "n2": {}, "n3": {}})", "lock.algorithm=redlock",
-          R"(lock.nodes=["n1", "n2", "n3"])", server_crashes("24h")};
+std::string pause_every(const std::string& interval) {
+  return "faults.0.every.exponential=" + interval;
 }
 
-INSTANTIATE_TEST_SUITE_P(
-    Workers, BoostedAccuracyOf,
-    testing::Values(
-        Comparison{"Ttl2s", {"lock.ttl=2s"}, 300}, Comparison{"Ttl5s", {"lock.ttl=5s"}, 600},
-        Comparison{"Ttl10s", {}, 1600},
-        Comparison{"Ttl2sWithoutWatchdog", {"lock.ttl=2s", kNoWatchdog, kShortWork}, 400},
-        Comparison{"Ttl5sWithoutWatchdog", {"lock.ttl=5s", kNoWatchdog, kMediumWork}, 600},
-        Comparison{"Ttl10sWithoutWatchdog", {kNoWatchdog, kMediumWork}, 1800},
-        Comparison{"LongJobsWithoutWatchdog", {"lock.ttl=20s", kNoWatchdog}, 1200},
-        Comparison{"ExponentialPauses",
-                   {R"(faults.0.for={"exponential": "1.2s"})", "faults.0.every.exponential=20s"},
-                   1000},
-        Comparison{"MasterCrashes", {kWork + "20s", "lock.ttl=60s", server_crashes("6h")}, 600},
-        Comparison{"Redlock2s", redlock("lock.ttl=2s"), 200},
-        Comparison{"Redlock5s", redlock("lock.ttl=5s"), 400},
-        Comparison{"Redlock10s", redlock("lock.ttl=10s"), 1600}),
-    testing::PrintToStringParamName());
+Texts redlock(const std::string& ttl, const std::string& interval) {
+  return {"lock.ttl=" + ttl, pause_every(interval), R"(servers={"n1": {}, "n2": {}, "n3": {}})",
+          "lock.algorithm=redlock", server_crashes("24h")};
+}
+
+// Pauses are about as frequent as boosting allows. That is its hardest case, and the cheapest one
+// for brute force.
+const std::vector<Comparison> kComparisons{
+    {"Ttl2s", {"lock.ttl=2s"}, 150},
+    {"Ttl5s", {"lock.ttl=5s", pause_every("10s")}, 200},
+    {"Ttl10s", {pause_every("6s")}, 400},
+    {"Ttl2sWithoutWatchdog", {"lock.ttl=2s", pause_every("50s"), kNoWatchdog, kShortWork}, 500},
+    {"Ttl5sWithoutWatchdog", {"lock.ttl=5s", pause_every("55s"), kNoWatchdog, kMediumWork}, 800},
+    {"Ttl10sWithoutWatchdog", {kNoWatchdog, kMediumWork}, 1500},
+    {"LongWorkWithoutWatchdog", {"lock.ttl=21s", kNoWatchdog}, 1200},
+    {"ExponentialPauses",
+     {R"(faults.0.for={"exponential": "1s"})", pause_every("10s"), kWork + "8s", "lock.retry=2s"},
+     700},
+    {"MasterCrashes", {kWork + "20s", "lock.ttl=60s", "lock.retry=5s", server_crashes("6h")}, 500},
+    {"Redlock2s", redlock("2s", "30s"), 120},
+    {"Redlock5s", redlock("5s", "10s"), 160},
+    {"Redlock10s", redlock("10s", "6s"), 350}};
+INSTANTIATE_TEST_SUITE_P(Workers, BoostedAccuracyOf, testing::ValuesIn(kComparisons),
+                         testing::PrintToStringParamName());
 
 }  // namespace
 }  // namespace holdfast::sweep
