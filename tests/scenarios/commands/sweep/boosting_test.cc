@@ -246,6 +246,7 @@ struct Comparison {
   std::string name;
   Texts assignments;
   std::uint64_t brute_force_runs = 0;  // Enough for about 60 violations.
+  double boosted_runs = 100;
 };
 void PrintTo(const Comparison& comparison, std::ostream* out) { *out << comparison.name; }
 
@@ -253,12 +254,14 @@ class BoostedAccuracyOf : public testing::TestWithParam<Comparison> {};
 
 // The difference must be within three standard errors, each a quarter of its interval.
 TEST_P(BoostedAccuracyOf, AgreesWithBruteForce) {
-  const Sweep sweep = sweep_of(kWorkers, {GetParam().assignments}, seeds(100));
-  const Estimate result = estimate_first(sweep);
+  const Sweep sweep = sweep_of(kWorkers, {GetParam().assignments}, seeds(GetParam().boosted_runs));
+  Evidence evidence = gather(sweep)[0];
+  const Estimate result = estimate(sweep.boostings[0], evidence);
   ASSERT_TRUE(result.is_boosted()) << result.refusal;
   const Rate boosted = result.per_day.value();
-  const Rate plain =
-      measure(sweep.scenarios[0], GetParam().brute_force_runs, 1000).violations_per_day().value();
+  const std::uint64_t more_runs = GetParam().brute_force_runs - evidence.plain.runs.size();
+  evidence.plain.add(measure(sweep.scenarios[0], more_runs, 1000));
+  const Rate plain = evidence.plain.violations_per_day().value();
 
   std::printf("boosted %.3g (%.3g-%.3g), brute force %.3g (%.3g-%.3g)\n", boosted.estimate,
               boosted.low, boosted.high, plain.estimate, plain.low, plain.high);
@@ -287,8 +290,8 @@ const std::vector<Comparison> kComparisons{
     {"Ttl10s", {pause_every("6s")}, 400},
     {"Ttl2sWithoutWatchdog", {"lock.ttl=2s", pause_every("50s"), kNoWatchdog, kShortWork}, 500},
     {"Ttl5sWithoutWatchdog", {"lock.ttl=5s", pause_every("55s"), kNoWatchdog, kMediumWork}, 800},
-    {"Ttl10sWithoutWatchdog", {kNoWatchdog, kMediumWork}, 1500},
-    {"LongWorkWithoutWatchdog", {"lock.ttl=21s", kNoWatchdog}, 1200},
+    {"Ttl10sWithoutWatchdog", {kNoWatchdog, kMediumWork}, 1500, 300},
+    {"LongWorkWithoutWatchdog", {"lock.ttl=21s", kNoWatchdog}, 1200, 500},
     {"ExponentialPauses",
      {R"(faults.0.for={"exponential": "1s"})", pause_every("10s"), kWork + "8s", "lock.retry=2s"},
      700},
