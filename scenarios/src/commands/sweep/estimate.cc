@@ -1,0 +1,138 @@
+#include "scenarios/src/commands/sweep/estimate.h"
+
+#include <algorithm>
+#include <functional>
+#include <numeric>
+
+#include "sim/core/random.h"
+
+namespace holdfast::sweep {
+namespace {
+
+struct RunResult {
+  std::uint64_t violations = 0;
+  bool cut_short = false;
+  bool has_server_fault = false;
+};
+
+RunResult run_once(const model::Scenario& scenario, std::uint64_t seed) {
+  simulated::SimRun simulator(scenario);
+  RunResult result{simulator.run(seed)[check::Invariant::mutual_exclusion].violations};
+  result.cut_short = simulator.history().events.back().run_end() != history::RunEnd::time_limit;
+  for (const history::Event& event : simulator.history().events) {
+    result.cut_short |= event.kind == history::Kind::client_done;
+    result.has_server_fault |= event.kind == history::Kind::fault_fired && event.node != 0;
+  }
+  return result;
+}
+
+RunResult run_variant(const Variant& variant, std::uint64_t seed) {
+  if (variant.without_sentinels) {
+    const RunResult result = run_once(*variant.without_sentinels, seed);
+    if (!result.has_server_fault) return result;
+  }
+  if (!variant.trial) return run_once(variant.scenario, seed);
+
+  RunResult sum;
+  sim::Random trial_seeds(seed, sim::Purpose::faults);
+  for (std::uint64_t i = 0; i < variant.trial->per_run; ++i) {
+    const std::uint64_t trial_seed = trial_seeds.next();
+    const RunResult trial = run_once(trial_scenario(variant, trial_seed), trial_seed);
+    sum.violations += trial.violations;
+    sum.cut_short |= trial.cut_short;
+  }
+  return sum;
+}
+
+std::vector<Observation> observations_of(const Variant& variant, const Tally& tally) {
+  std::vector<Observation> runs;
+  runs.reserve(tally.violations.size());
+  for (const std::uint64_t violations : tally.violations) {
+    runs.push_back({static_cast<double>(violations), variant.days_per_run});
+  }
+  return runs;
+}
+
+// Returns the total rate of the server variants and of those with `role`. The interval includes the
+// systematic errors.
+std::optional<Rate> total_rate(const Boosting& boosting, const Evidence& evidence,
+                               Variant::Role role) {
+  std::vector<std::vector<Observation>> terms;
+  double excess = 1.5 * kBoostedTime;  // Displaced activity, and half as much for pairs of pauses.
+  for (std::size_t i = 0; i < boosting.variants.size(); ++i) {
+    const Variant& variant = boosting.variants[i];
+    if (variant.role != role && variant.role != Variant::Role::server) continue;
+    terms.push_back(observations_of(variant, evidence.tallies[i]));
+    excess += 1 / variant.boost;  // The variant also sees other causes, at their natural rate.
+  }
+
+  const auto rate = estimate_sum(std::move(terms));
+  if (!rate) return std::nullopt;
+  return Rate{rate->estimate, rate->low / (1 + excess), rate->high * (1 + kBoostedTime)};
+}
+
+}  // namespace
+
+void Tally::add(const Tally& other) {
+  violations.insert(violations.end(), other.violations.begin(), other.violations.end());
+  std::ranges::sort(violations);
+  cut_short |= other.cut_short;
+}
+
+void Evidence::add(const Evidence& other) {
+  plain.add(other.plain);
+  tallies.resize(std::max(tallies.size(), other.tallies.size()));
+  for (std::size_t i = 0; i < other.tallies.size(); ++i) tallies[i].add(other.tallies[i]);
+}
+
+Tally tally_seeds(const Variant& variant, const Seeds& seeds, unsigned jobs,
+                  const Proceed& proceed) {
+  return analysis::run_batch(seeds.count, seeds.share, jobs, [&](analysis::Share mine) {
+    Tally tally;
+    for (std::uint64_t i = 0; i < mine.size(seeds.count) && proceed(); ++i) {
+      const RunResult run = run_variant(variant, seeds.first + mine[i]);
+      tally.violations.push_back(run.violations);
+      tally.cut_short |= run.cut_short;
+    }
+    return tally;
+  });
+}
+
+Estimate estimate(const Boosting& boosting, const Evidence& evidence) {
+  HOLDFAST_CHECK(evidence.tallies.size() == boosting.variants.size());
+  const auto plain = evidence.plain.violations_per_day();
+  if (boosting.variants.empty()) return {plain, boosting.refusal};
+  if (std::ranges::any_of(evidence.tallies, &Tally::cut_short)) {
+    return {plain, "a client or a boosted run ended early (see --max-events)"};
+  }
+
+  Estimate result{total_rate(boosting, evidence, Variant::Role::client)};
+  for (std::size_t i = 0; i < boosting.variants.size(); ++i) {
+    const Variant& variant = boosting.variants[i];
+    const std::vector<std::uint64_t>& violations = evidence.tallies[i].violations;
+    const auto rate = estimate_rate(observations_of(variant, evidence.tallies[i]));
+    if (!rate || !plain) return {plain, "too few runs checked the invariant"};
+
+    if (variant.role == Variant::Role::background) {
+      if (rate->estimate > 0) return {plain, "a violation occurred without any rare cause"};
+      result.background_limit = rate->high;
+    } else if (variant.role != Variant::Role::control) {
+      result.causes.push_back({variant.cause, *rate, variant.boost});
+      result.violations += std::accumulate(violations.begin(), violations.end(), 0.0, std::plus());
+    }
+  }
+
+  // Two 95 % intervals of the same rate are disjoint in fewer than 1 % of cases.
+  const auto control = total_rate(boosting, evidence, Variant::Role::control);
+  HOLDFAST_CHECK(plain && control && result.per_day);
+  if (!control->overlaps(*result.per_day)) {
+    return {plain, "a quarter of the boost gave a different rate"};
+  }
+  if (!plain->overlaps(*result.per_day)) return {plain, "the plain runs gave a different rate"};
+
+  std::ranges::sort(result.causes, std::greater(),
+                    [](const Estimate::Cause& cause) { return cause.per_day.estimate; });
+  return result;
+}
+
+}  // namespace holdfast::sweep
