@@ -22,10 +22,13 @@ void CheckContext::run(const InvariantInfo& invariant) {
   current_ = &invariant;
   const history::Setup& setup = history.setup;
   const auto declares = [this](const auto& workload) { return is_declared_by(workload); };
+  // A history from `holdfast serve` has either two leases or two critical sections.
+  const Invariant served =
+      setup.evidence.handle ? Invariant::lease_exclusion : Invariant::mutual_exclusion;
 
   if (invariant.needs(kDeclaration) && std::ranges::none_of(setup.workloads, declares)) {
     skip();
-  } else if (setup.world == history::World::serve && invariant.id != Invariant::lease_exclusion) {
+  } else if (setup.world == history::World::serve && invariant.id != served) {
     finish("the clients were not observed");
   } else if (invariant.needs(kServerKeys) && !setup.evidence.server_keys) {
     finish(setup.evidence.key_gap);

@@ -24,11 +24,7 @@ using check::Witness;
 // this run, such as a lost key or an ignored loss notification.
 std::string full_blame_text(const Record& record, const check::CheckResult& check_result,
                             const Witness& pair) {
-  // In two cases, neither side can be blamed.
-  if (record.history.setup.world == history::World::serve) {
-    return "possible overlap: the leases are inferred from server traffic and shown to the end of "
-           "their TTLs; a client may have stopped using its lock earlier";
-  }
+  // If the clients used different locks, neither side can be blamed.
   const Grant* holder = record.grant(pair.first_grant);
   const Grant* other = record.grant(pair.second_grant);
   if (holder != nullptr && other != nullptr && holder->resource != other->resource) {

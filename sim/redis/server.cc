@@ -117,9 +117,6 @@ Reply RedisServer::administer(const Command& command) {
 bool RedisServer::holds(std::string_view key, std::string_view value) const {
   return instance_->process().running() && instance_->data().holds(key, value);
 }
-bool RedisServer::is_held_by(std::string_view holder, int database, std::string_view key) const {
-  return instance_->process().running() && instance_->data().is_held_by(holder, database, key);
-}
 std::size_t RedisServer::keys() const { return instance_->data().count_keys(); }
 bool RedisServer::has(int database, std::string_view key) const {
   return instance_->process().running() &&

@@ -99,8 +99,6 @@ class RedisServer final : public Node {
 
   // -- Inspection. Except for keys(), these ignore keys that have expired by the server's clock.
   bool holds(std::string_view key, std::string_view value) const;
-  // Returns true if the key is a string equal to `holder`, or a hash whose only field is `holder`.
-  bool is_held_by(std::string_view holder, int database, std::string_view key) const;
   std::size_t keys() const;  // Includes expired keys that are not yet removed, like DBSIZE.
   std::size_t unexpired_keys() const;
   bool has(int database, std::string_view key) const;

@@ -34,10 +34,10 @@ class ServerObserver {
     history::Nanos deadline = -1;
     std::string_view name = {};
     int database = 0;
-    std::string_view field = {};  // The field name, if the key is a hash with exactly one field.
     const redis::Value* content = nullptr;  // The current value, of any type.
     SessionId session = 0;                  // The connection on which `actor` sent the command.
     SimTime sent{};                         // When it did so.
+    history::Nanos new_deadline = -1;       // In command_executed(), the one after the command.
   };
   // A command that has finished executing.
   struct Ended {

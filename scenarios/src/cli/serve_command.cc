@@ -15,6 +15,8 @@ namespace holdfast::cli {
 
 namespace {
 
+constexpr int kNotChecked = 4;  // An exit code.
+
 po::options_description serve_options_description() {
   po::options_description options(
       "usage: holdfast serve SCENARIO [options]\n"
@@ -23,13 +25,15 @@ po::options_description serve_options_description() {
       "overlap when two clients appear to hold one lock. SCENARIO is a file or a catalogue "
       "name.\n\n"
       "exit codes: 0 no overlap seen, 1 possible overlap, 2 bad usage or input,\n"
-      "            3 port in use or disk error\n\n"
+      "            3 port in use or disk error, 4 not checked (no lock traffic)\n\n"
       "example: holdfast serve failover-loses-lock --port 7001\n\noptions");
   auto add = options.add_options();
   add("port", po::value<int>()->default_value(0),
       "first of consecutive server ports (0: any free ports)");
   add("control", po::value<std::string>(),
       "path of the Unix socket for `holdfast fault` (default: in the user's runtime directory)");
+  add("keys", po::value<Arguments>()->default_value({}, ""),
+      "glob that names the lock keys, such as 'lock:*'; repeatable (default: guess from traffic)");
   add("scale", po::value<double>()->default_value(1.0),
       "multiply the scenario's durations by this factor (0.1 injects faults ten times sooner)");
   add("seed", po::value<int>()->default_value(1), "random seed");
@@ -85,6 +89,7 @@ int serve(const model::Scenario& scenario, const serve::ServiceOptions& options)
     if (problem) return kEnvironmentFailure;
   }
   if (!service.flush_record()) return kEnvironmentFailure;
+  if (!service.is_checked()) return kNotChecked;
   return service.overlaps().empty() ? kOk : kNotMet;
 }
 
@@ -125,6 +130,7 @@ int serve_file(const std::string& file, const po::variables_map& values) {
   options.frontend.seed = static_cast<std::uint64_t>(values["seed"].as<int>());
   options.control = control;
   options.scale = scale;
+  options.keys = values["keys"].as<Arguments>();
   options.out = values["out"].as<std::string>();
   return serve(scenario, options);
 }

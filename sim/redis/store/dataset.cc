@@ -11,13 +11,6 @@ namespace {
 // Returns the value that the observer sees, which is empty for collections.
 std::string_view text_of(const Entry& entry) { return entry.value.text; }
 
-// Returns the field name of a hash with exactly one field, or an empty string.
-std::string_view only_field(const Value& value) {
-  if (value.type != ValueType::hash || value.fields.size() != 1) return {};
-  std::size_t at = 0;
-  return value.fields.next(at)->name;
-}
-
 // Releases a large, mostly unused buffer. Small buffers are kept for reuse.
 void shrink_if_oversized(std::string& text) {
   constexpr std::size_t kMaxRetainedBytes = 1 << 20;
@@ -76,8 +69,7 @@ void Dataset::resume_command(const SuspendedCommand& suspended) {
 }
 
 ServerObserver::Key Dataset::describe(const Entry& entry, std::string_view value) const {
-  ServerObserver::Key key{node_, entry.watch, value,          sender_.actor,
-                          -1,    entry.name,  entry.database, only_field(entry.value)};
+  ServerObserver::Key key{node_, entry.watch, value, sender_.actor, -1, entry.name, entry.database};
   key.content = &entry.value;
   key.session = sender_.session;
   key.sent = sender_.sent;
@@ -118,13 +110,6 @@ bool Dataset::holds(std::string_view key, std::string_view text) const {
 const Entry* Dataset::find_unexpired(int database, std::string_view key) const {
   const Entry* const entry = databases_[database].find(key);
   return entry == nullptr || !entry->present() || is_expired_now(*entry) ? nullptr : entry;
-}
-
-bool Dataset::is_held_by(std::string_view holder, int database, std::string_view key) const {
-  const Entry* const entry = find_unexpired(database, key);
-  if (entry == nullptr) return false;
-  const bool is_text = entry->value.type == ValueType::string;
-  return is_text ? entry->value.text == holder : only_field(entry->value) == holder;
 }
 
 std::size_t Dataset::count_unexpired() const {

@@ -127,8 +127,6 @@ class Dataset {
   const Databases& databases() const { return databases_; }
   // Returns true if `key` is an unexpired string in database 0 with the value `text`.
   bool holds(std::string_view key, std::string_view text) const;
-  // Returns true if `key` is unexpired, and `holder` is its string value or its only hash field.
-  bool is_held_by(std::string_view holder, int database, std::string_view key) const;
   // Returns null if the key is missing or expired. Has no side effects.
   const Entry* find_unexpired(int database, std::string_view key) const;
   std::size_t count_unexpired() const;

@@ -112,7 +112,7 @@ class ServeBackend final : public Backend {
 
  private:
   util::UvLoop loop_;
-  serve::LockMonitor monitor_{1, [](const auto&) {}, [](auto...) {}};
+  serve::LockMonitor monitor_{model::Scenario(), {}, [](const auto&) {}, [](auto...) {}};
   serve::TcpFrontend frontend_;
   serve::ServeInjector injector_;
 };

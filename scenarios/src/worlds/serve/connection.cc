@@ -70,6 +70,7 @@ void Connection::on_read(uv_stream_t* stream, ssize_t count, const uv_buf_t* buf
 // Executes the requests in `bytes`, or queues the bytes behind an injected delay.
 void Connection::received(std::string_view bytes) {
   if (listener_.to_server.delay > Duration::zero() || !delayed_input_.empty()) {
+    stalled_since_ = earliest_send();
     return delayed_input_.push(std::string(bytes), listener_.to_server.delay);
   }
   parser_.append(bytes);
@@ -127,10 +128,20 @@ void Connection::run_requests() {
 void Connection::update_reading() {
   if (state_ == State::open && is_queue_full()) owner_.resume_later(*this);
   const bool wanted = may_run() && !eof_;
+  if (!wanted) stalled_since_ = earliest_send();
+  if (wanted && stalled_since_ && !has_waiting_input()) stalled_since_.reset();
+
   if (wanted == reading_) return;
   reading_ = wanted;
   if (wanted) uv_read_start(stream(), allocate_buffer, &Connection::on_read);
   if (!wanted) uv_read_stop(stream());
+}
+
+bool Connection::has_waiting_input() {
+  uv_os_fd_t descriptor = -1;
+  uv_fileno(reinterpret_cast<uv_handle_t*>(&socket_), &descriptor);
+  char byte = 0;
+  return !delayed_input_.empty() || recv(descriptor, &byte, 1, MSG_PEEK | MSG_DONTWAIT) > 0;
 }
 
 void Connection::resume() {

@@ -6,6 +6,7 @@
 
 #include <cstdint>
 #include <deque>
+#include <optional>
 #include <string>
 #include <string_view>
 
@@ -53,6 +54,8 @@ class Connection {
   std::string peer() const;  // "127.0.0.1:40312"
   bool open() const { return state_ == State::open; }
   sim::ServerHost::QueryBuffer input() const { return {parser_.unread(), parser_.reserved_size()}; }
+  // Returns the earliest time at which the client can have sent the request that runs now.
+  sim::SimTime earliest_send() const { return stalled_since_.value_or(kernel().now()); }
 
   void reply(const Reply& reply);
   // Sends an out-of-band message, such as a Pub/Sub message.
@@ -97,6 +100,7 @@ class Connection {
   void run_requests();
   bool may_run() const;
   void update_reading();
+  bool has_waiting_input();
   const sim::OutputBufferLimit& output_limit() const;
   bool exceeds_hard_limit() const;
   void check_soft_limit();  // Enforces the soft client-output-buffer-limit.
@@ -122,6 +126,7 @@ class Connection {
   bool over_limit_ = false;     // A pushed message exceeded the hard output limit.
   bool eof_ = false;
   sim::EventId soft_limit_timer_ = {};
+  std::optional<sim::SimTime> stalled_since_;  // Set while input may be waiting for a fault to end.
   DelayLine delayed_input_;
   util::RequestParser parser_;
   std::string out_;           // New output. It then moves through the buffers below.

@@ -1,21 +1,22 @@
-// LockMonitor infers leases from client traffic. It pairs the key changes that LockPatternDetector
-// recognizes with the replies that clients receive, and passes them to LeaseTracker.
-// LeaseHistory checks each new holder.
+// LockMonitor finds possible overlaps in the traffic of clients that it cannot observe.
+// worlds::KeyOwners tracks whose key each server stores, and the replies tell what each holder
+// believes. scenarios/docs/serve.md states the rules.
 #pragma once
 
 #include <cstdint>
-#include <deque>
 #include <functional>
+#include <list>
 #include <map>
-#include <optional>
+#include <memory>
 #include <set>
 #include <string>
 #include <string_view>
+#include <tuple>
 #include <utility>
 #include <vector>
 
-#include "scenarios/src/worlds/serve/lease_history.h"
-#include "scenarios/src/worlds/serve/lock_pattern_detector.h"
+#include "scenarios/src/worlds/common/key_owners.h"
+#include "scenarios/src/worlds/serve/overlap.h"
 #include "scenarios/src/worlds/serve/tcp_frontend.h"
 
 namespace holdfast::serve {
@@ -28,16 +29,17 @@ class LockMonitor final : public sim::ServerObserver, public TrafficObserver {
   // master. For master_changed, a Sentinel announced `node` as the successor of `other`.
   using Changed = std::function<void(history::Kind, NodeId node, NodeId other)>;
 
-  LockMonitor(std::size_t quorum, Report report, Changed changed)
-      : quorum_(quorum),
-        history_(quorum),
-        report_(std::move(report)),
-        changed_(std::move(changed)) {}
+  // `patterns` are globs that name the lock keys. If there are none, the traffic decides.
+  LockMonitor(const model::Scenario& scenario, std::vector<std::string> patterns, Report report,
+              Changed changed);
   // Must be called before any client connects.
-  void attach(TcpFrontend& frontend);
+  void attach(TcpFrontend& frontend) { frontend_ = &frontend; }
 
-  LeaseHistory& lease_history() { return history_; }
+  OverlapExplainer& explainer() { return explainer_; }
+  // Counts the acquisitions that were checked for overlaps.
   std::uint64_t acquisitions() const { return acquisitions_; }
+  // Returns each reason why something was not checked, with the first lock that it applied to.
+  const std::map<std::string_view, std::string>& skipped() const { return skipped_; }
 
   // -- TrafficObserver
   void on_connect(const Connection& client, NodeId node) override;
@@ -47,6 +49,7 @@ class LockMonitor final : public sim::ServerObserver, public TrafficObserver {
   void on_late_delivery(const Connection& client, NodeId node) override;
   void on_disconnect(const Connection& client, NodeId node) override;
 
+  // -- ServerObserver
   std::uint16_t watch_in_database(NodeId node, int database, std::string_view key) override;
   bool may_watch_later() const override { return true; }
   void role_changed(NodeId node, NodeId master) override {
@@ -57,61 +60,116 @@ class LockMonitor final : public sim::ServerObserver, public TrafficObserver {
   void master_announced(NodeId first, NodeId node) override {
     if (frontend_ != nullptr) changed_(history::Kind::master_changed, node, first);
   }
-  void key_set(const Key& key, std::string_view previous) override;
-  void key_ttl_changed(const Key& key) override;
-  void key_deleted(const Key& key) override;
-  void key_expired(const Key& key) override;
-  void key_revived(const Key& key) override;
-  void key_dropped(const Key& key, history::DropCause cause) override;
+  void key_set(const Key& key, std::string_view /*previous*/) override {
+    if (key.actor == 0) follow_server(key, {.kind = history::Kind::key_set});
+  }
+  void key_ttl_changed(const Key& key) override {
+    if (key.actor == 0) follow_server(key, {.kind = history::Kind::key_ttl_changed});
+  }
+  void key_deleted(const Key& key) override {
+    if (key.actor == 0) follow_server(key, {.kind = history::Kind::key_deleted});
+  }
+  void key_expired(const Key& key) override {
+    follow_server(key, {.kind = history::Kind::key_expired});
+  }
+  void key_revived(const Key& key) override {
+    follow_server(key, {.kind = history::Kind::key_revived});
+  }
+  void key_dropped(const Key& key, history::DropCause cause) override {
+    follow_server(key, history::Event{.kind = history::Kind::key_dropped}.set_drop_cause(cause));
+  }
   void command_begins(NodeId node, const Command& command) override;
+  void command_executed(const Key& key, const Command& command, bool changed) override;
   void command_ended(const Ended& ended) override;
 
  private:
-  struct AwaitingReply {
-    NodeId node = 0;
-    sim::SessionId session = 0;
-    std::vector<KeyChange> changes;
+  // The key, its database, and its replication group, or 0 if all masters share one lock.
+  using LockName = std::tuple<std::string, int, NodeId>;
+
+  // A master's part in a lease.
+  struct Vote {
+    ClientNumber client = 0;  // The connection that wrote the key.
+    Nanos until = 0;          // When the TTL ends, or 0 until the client has the reply.
   };
-  struct WithoutTtl {  // A key that was set with SETNX and still awaits its EXPIRE.
-    std::string holder;
+  // Someone who wrote a token, even if the attempt failed.
+  struct Holder : InferredLease {
+    worlds::KeyOwners::Id id = 0;
+    std::string acquired_with;     // The command or script. Sending it again is a new attempt.
+    std::map<NodeId, Vote> votes;  // By replication group. Excludes keys that it knows are gone.
+    bool holds = false;            // It was granted the lock and has not given it up.
+    bool releasing = false;        // Its latest command was a release.
+    std::shared_ptr<Holder> successor;  // The next to be granted the lock after its lease ran out.
+  };
+  using HolderPtr = std::shared_ptr<Holder>;
+  struct Lock {
+    std::map<NodeId, worlds::KeyOwners> copies;
+    std::vector<HolderPtr> holders;  // Newest first.
+    Nanos expires = 0;               // The latest end of a TTL that a client asked for.
+    std::uint64_t acquisitions = 0;
+    bool is_proven = false;  // A pattern names it, or a script released or renewed it by its token.
+    bool is_shared = false;  // It had several owners at once.
+  };
+  using Locks = std::map<LockName, Lock, std::less<>>;
+
+  // What a reply tells a holder: that its key on a master lasts until `until`, or is gone (0).
+  struct Answer {
+    LockName lock;
+    HolderPtr holder;
+    NodeId group = 0;
+    Nanos until = 0;
+  };
+  // A client's connection. Session 0 of a node stands for its running script.
+  struct Session {
     ClientNumber client = 0;
+    // The keys that it has watched or read, and whether it set them with NX.
+    std::map<std::string, bool, std::less<>> tested;
+    std::vector<Answer> answers;             // For its next reply.
+    std::list<std::vector<Answer>> delayed;  // For each of its delayed replies.
+  };
+  // A client's command, applied to one key.
+  struct Use {
+    const Key& key;
+    const Command& command;
+    Session& session;
+    Locks::value_type& lock;
+    NodeId group;
   };
 
-  LeaseTracker& tracker(int database);
-  void note(const Key& key, std::string_view holder, KeyChange::Kind kind,
-            bool replaces_token = false);
-  void detect_stale_token(const Ended& ended);
-  void detect_missing_key(const Ended& ended);
-  void apply_all(std::vector<KeyChange> changes, ClientNumber client, NodeId node,
-                 Delivery delivery);
-  void renew(InferredLease lease, Delivery delivery);
-  void report(const Holders& holders);
-  void apply(const KeyChange& change, ClientNumber client, NodeId node, Delivery delivery);
-  void note_acquired(const InferredLease& lease, const Holders& holders);
-  Nanos expected_expiry(const Key& key) const;
-  void record(const Key& key, history::Event event);
-  void lost(const Key& key, const history::Event& event);
+  Locks::iterator find_lock(NodeId node, int database, std::string_view key);
+  NodeId scope_of(NodeId node) const { return is_one_lock_ ? 0 : frontend_->cluster().root(node); }
+  bool acquires(const Key& key, const Command& command, const Session& session,
+                const worlds::KeyContent& content);
+  void follow_server(const Key& key, history::Event event);
+  void follow_client(const Use& use, const worlds::KeyContent& content, bool changed, bool is_new);
+  HolderPtr identify_sender(const Use& use, const HolderPtr& owner, bool removes);
+  void add_holder(const Use& use, const worlds::Member& member);
+  void store(const Use& use, const HolderPtr& holder, history::Kind kind);
+  void release(Holder& holder, NodeId group);
+  void record(Holder& holder, const Key& key, history::Event event, ClientNumber client);
+  void deliver(const Answer& answer);
+  void grant(Locks::value_type& lock, const HolderPtr& holder);
+  bool report(const Locks::value_type& lock, const Holder& first, const Holder& second,
+              PossibleOverlap::Evidence evidence);
+  void forget_idle_locks();
   Nanos now() const { return frontend_->kernel().now().time_since_epoch().count(); }
-  NodeId root(NodeId node) const { return frontend_->cluster().root(node); }
-  // Returns true if the node is a master that clients can reach through some port.
-  bool is_serving_master(NodeId node) const {
-    return frontend_->cluster().server(node).is_master() &&
-           (frontend_->listener(root(node)).node == node || frontend_->listener(node).node == node);
-  }
 
-  TcpFrontend* frontend_ = nullptr;
-  std::size_t quorum_;
-  LeaseHistory history_;
-  std::map<int, LeaseTracker> trackers_;  // By database.
+  const std::vector<std::string> patterns_;
+  const std::size_t quorum_;
+  const bool is_one_lock_;  // Equal keys on different masters belong to the same lock.
   Report report_;
   Changed changed_;
-  std::vector<LockPatternDetector> patterns_;  // Indexed by node id - 1.
-  std::vector<AwaitingReply> awaiting_reply_;
-  std::set<std::pair<NodeId, sim::SessionId>> open_;
-  // For each client, the leases that each of its delayed replies grants.
-  std::map<ClientNumber, std::deque<std::vector<InferredLease>>> delayed_grants_;
-  std::map<std::pair<NodeId, KeyName>, WithoutTtl> without_ttl_;
+  TcpFrontend* frontend_ = nullptr;
+  OverlapExplainer explainer_;
+
+  Locks locks_;
+  std::size_t locks_kept_ = 0;  // By the latest forget_idle_locks().
+  std::map<std::pair<NodeId, sim::SessionId>, Session> sessions_;
+  std::set<ClientNumber> connected_;
+  bool is_enabled_ = true;
+  bool may_acquire_ = false;  // The running command can acquire a lock.
+  worlds::KeyOwners::Id last_id_ = 0;
   std::uint64_t acquisitions_ = 0;
+  std::map<std::string_view, std::string> skipped_;
 };
 
 }  // namespace holdfast::serve

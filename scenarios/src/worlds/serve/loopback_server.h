@@ -32,7 +32,7 @@ class LoopbackServer {
   std::string fault(const std::string& text);
   // Skips ahead in time on all nodes. Time also passes normally.
   void advance(Duration by);
-  // Describes the first 20 cases in which two clients were granted the same lock.
+  // Describes the first 20 cases in which two clients may have held the same lock.
   std::vector<std::string> possible_overlaps();
 
  private:

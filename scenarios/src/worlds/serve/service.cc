@@ -11,11 +11,6 @@
 namespace holdfast::serve {
 namespace {
 
-// Returns how many masters must grant the scenario's lock.
-std::size_t quorum(const model::Scenario& scenario) {
-  return scenario.lock.uses_quorum() ? scenario.lock.nodes.size() / 2 + 1 : 1;
-}
-
 // Returns a history without events that names the scenario, its nodes and its faults.
 history::History node_ids(const model::Scenario& scenario) {
   history::History names;
@@ -36,7 +31,7 @@ Service::Service(util::UvLoop& core, const model::Scenario& scenario, const Serv
     : scenario_(options.scale == 1.0 ? scenario : model::scaled(scenario, options.scale)),
       print_(std::move(print)),
       locks_(
-          quorum(scenario), [this](const PossibleOverlap& overlap) { on_overlap(overlap); },
+          scenario, options.keys, [this](const PossibleOverlap& overlap) { on_overlap(overlap); },
           [this](history::Kind kind, NodeId node, NodeId other) {
             on_role_change(kind, node, other);
           }),
@@ -49,9 +44,9 @@ Service::Service(util::UvLoop& core, const model::Scenario& scenario, const Serv
   locks_.attach(frontend_);
 
   names_.setup.seed = options.frontend.seed;
-  locks_.lease_history().base() = names_;
+  locks_.explainer().base() = names_;
   for (const history::Event& clock : worlds::clocks_at_start(scenario_, names_)) {
-    if (clock.node != 0) locks_.lease_history().add_node_event(clock);
+    if (clock.node != 0) locks_.explainer().add_node_event(clock);
   }
 
   if (!options.out.empty()) {
@@ -110,6 +105,13 @@ std::vector<std::string> Service::summary() const {
         "without releasing it.");
   }
 
+  for (const auto& [reason, lock] : locks_.skipped()) {
+    lines.push_back(fmt::format("not checked: {} {}", lock, reason));
+  }
+  if (!is_checked() && locks_.skipped().empty()) {
+    lines.emplace_back("not checked: no client acquired a lock; check the port and --keys");
+  }
+
   if (record_) lines.push_back("record: " + record_->path());
   if (!flush_record()) {
     lines.emplace_back("the record is incomplete because a write failed; check the disk space");
@@ -124,7 +126,8 @@ report::ScenarioResult Service::result() const {
   run.file = scenario_.file;
   run.world = history::World::serve;
   run.first_seed = names_.setup.seed;
-  run.runs = run.checked = 1;
+  run.runs = 1;
+  run.checked = is_checked() ? 1 : 0;
   run.grants = acquisitions();
   run.seconds = std::chrono::duration<double>(frontend_.elapsed()).count();
 
@@ -132,9 +135,10 @@ report::ScenarioResult Service::result() const {
   run.verdict_text = pluralize(overlap_count_, "possible overlap") + " in " +
                      pluralize(acquisitions(), "lock acquisition");
 
-  run.met = overlaps_.empty();
-  if (!run.met) {
-    run.invariants.push_back({.invariant = check::Invariant::lease_exclusion,
+  run.met = is_checked() && overlaps_.empty();
+  if (!is_checked()) run.verdict_text = "not checked";
+  if (!overlaps_.empty()) {
+    run.invariants.push_back({.invariant = overlaps_.front().run.explanation.invariant,
                               .expected = "holds",
                               .violated = 1,
                               .met = false});
@@ -146,7 +150,7 @@ report::ScenarioResult Service::result() const {
 // Prints and records a change of a fault's status. A fault from a command is not in the scenario,
 // so its title is first added to those that explanations use.
 void Service::log(const faults::ResolvedFault& fault, std::string_view status) {
-  std::vector<std::string>& texts = locks_.lease_history().base().fault_text;
+  std::vector<std::string>& texts = locks_.explainer().base().fault_text;
   if (fault.number >= texts.size()) {
     texts.resize(fault.number);
     texts.push_back(fault.title());
@@ -201,7 +205,7 @@ void Service::on_overlap(const PossibleOverlap& overlap) {
 void Service::record(const history::Event& event, Instant /*at*/, std::string_view /*note*/) {
   history::Event timed = event;
   timed.at = now().time_since_epoch().count();
-  locks_.lease_history().add_node_event(timed);
+  locks_.explainer().add_node_event(timed);
 
   if (event.is(history::Kind::fault_fired, history::Kind::fault_verified,
                history::Kind::fault_ended)) {

@@ -19,9 +19,10 @@ namespace holdfast::serve {
 
 struct ServiceOptions {
   FrontendOptions frontend;
-  std::string control = {};  // The path of the control socket, if any.
-  double scale = 1.0;        // Multiplies the scenario's durations.
-  std::string out = {};      // The directory for traffic.jsonl, if any.
+  std::string control = {};            // The path of the control socket, if any.
+  double scale = 1.0;                  // Multiplies the scenario's durations.
+  std::string out = {};                // The directory for traffic.jsonl, if any.
+  std::vector<std::string> keys = {};  // Globs that name the lock keys. Empty means any key.
 };
 
 class Service final : faults::FaultHost {
@@ -47,6 +48,8 @@ class Service final : faults::FaultHost {
   // Returns the first 20 possible overlaps. Later ones are only printed, logged and counted.
   const std::vector<PossibleOverlap>& overlaps() const { return overlaps_; }
   std::uint64_t acquisitions() const { return locks_.acquisitions(); }
+  // Returns false if there was no lock traffic to check.
+  bool is_checked() const { return acquisitions() > 0 || !overlaps_.empty(); }
 
  private:
   // -- faults::FaultHost

@@ -196,7 +196,7 @@ void TcpFrontend::execute(Connection& client, const Command& command) {
   ++commands_;
   for (auto* observer : observers_) observer->on_command(client, node, command);
   check_memory();
-  cluster_.server(node).receive(client.session, command);
+  cluster_.server(node).receive(client.session, command, client.earliest_send());
 }
 
 // Tells all nodes when this process starts or stops exceeding its memory limit.

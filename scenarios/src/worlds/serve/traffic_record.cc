@@ -98,18 +98,18 @@ void TrafficRecord::add_fault(const std::string& text) {
 }
 
 void TrafficRecord::add_overlap(const PossibleOverlap& overlap) {
-  Json fields{{"key", bytes_to_json(overlap.first.key)},
+  Json fields{{"key", bytes_to_json(overlap.key)},
               {"first_client", overlap.first.client},
               {"first_value", bytes_to_json(overlap.first.token)},
               {"first_granted", overlap.first.granted_at},
               {"first_until", overlap.first.until},
               {"second_client", overlap.second.client},
               {"second_value", bytes_to_json(overlap.second.token)},
-              {"until", std::min(overlap.first.until, overlap.second.until)}};
+              {"evidence", overlap.evidence_text()}};
 
-  if (overlap.first.database != 0) fields["database"] = overlap.first.database;
+  if (overlap.database != 0) fields["database"] = overlap.database;
   fields["causes"] = bytes_to_json(overlap.causes());
-  write("possible_overlap", overlap.first.master, fields);
+  write("possible_overlap", overlap.first.node, fields);
 }
 
 }  // namespace holdfast::serve

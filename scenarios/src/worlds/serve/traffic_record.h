@@ -7,7 +7,7 @@
 #include <string>
 #include <string_view>
 
-#include "scenarios/src/worlds/serve/lease_history.h"
+#include "scenarios/src/worlds/serve/overlap.h"
 #include "scenarios/src/worlds/serve/tcp_frontend.h"
 
 namespace holdfast::serve {
