@@ -25,9 +25,9 @@ fails node "$here/run_mocha.js" 1 pending.js
 fails node "$here/run_mocha.js" 1 failing.js
 
 served() { bash "$here/served.sh" "$holdfast" "$here/single_node.json" "$@"; }
-served 0 redis-cli ping
-fails served 0 false
+served 4 redis-cli ping
+fails served 4 false
 fails served 1 true
-lock='redis-cli set lock $RANDOM nx px 9000'
+lock='redis-cli set lock token-$RANDOM nx px 9000'
 fails served 0 bash -c "$lock; redis-cli flushall; $lock; sleep 0.3"
-fails served 0 bash -c 'redis-cli -s "$CONTROL" crash n1; redis-cli -e ping'
+fails served 4 bash -c 'redis-cli -s "$CONTROL" crash n1; redis-cli -e ping'

@@ -3,7 +3,7 @@
 # Runs COMMAND while `holdfast serve SCENARIO` listens on ports 6379, 6380, ...
 # Private network and PID namespaces keep these ports free and leave no process behind.
 # COMMAND can use $HOLDFAST (the executable), $SERVE_LOG (its output) and $CONTROL (its control socket).
-# Succeeds if COMMAND succeeds and `serve` exits with EXIT_CODE (1 means a possible overlap).
+# Succeeds if COMMAND succeeds and `serve` exits with EXIT_CODE (1: possible overlap, 4: no lock).
 set -euo pipefail
 
 if [ "${HOLDFAST_NETWORK:-}" != own ]; then

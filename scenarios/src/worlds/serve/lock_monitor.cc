@@ -276,7 +276,7 @@ LockMonitor::HolderPtr LockMonitor::identify_sender(const Use& use, const Holder
   if (!sender && is_blind && removes) {
     evidence = Evidence::pooled_delete;
     sender = newest([&](const HolderPtr& holder) {
-      return holder->holds && holder->successor == owner &&
+      return holder->successor == owner &&
              (connected_.contains(holder->client) || !connected_.contains(owner->client));
     });
     if (sender) release(*owner, use.group);  // Either may have sent it.
@@ -289,8 +289,7 @@ LockMonitor::HolderPtr LockMonitor::identify_sender(const Use& use, const Holder
   // A command that an injected fault held back was not late.
   lock.is_proven = lock.is_proven || runs_script(command);
   const HolderPtr successor = std::exchange(sender->successor, nullptr);
-  if (successor && sender->holds &&
-      use.key.sent.time_since_epoch().count() >= successor->granted_at) {
+  if (successor && use.key.sent.time_since_epoch().count() >= successor->granted_at) {
     Holder second = *successor;
     if (removes && owner == successor) {
       record(second, use.key, {.kind = Kind::key_deleted}, use.session.client);
@@ -317,6 +316,7 @@ void LockMonitor::add_holder(const Use& use, const worlds::Member& member) {
   HolderPtr holder;
   if (same != holders.end()) {
     if (std::ranges::any_of((*same)->votes, is_current)) holder = *same;
+    (*same)->successor.reset();
     holders.erase(same);
   }
   if (!holder) {
@@ -374,6 +374,7 @@ void LockMonitor::release(Holder& holder, NodeId group) {
   if (holder.holds) holder.ended_at = now();
   holder.holds = false;
   holder.releasing = true;
+  holder.successor.reset();
 }
 
 // Updates the holder's lease, which runs while a quorum of its keys has TTL left.
@@ -395,6 +396,7 @@ void LockMonitor::deliver(const Answer& answer) {
   } else if (holder.holds) {
     holder.holds = false;
     holder.ended_at = now();
+    holder.successor.reset();
   }
 }
 

@@ -140,6 +140,37 @@ TEST_F(LockPatterns, HashFieldIdentifiesTheHolder) {
       << overlaps();
 }
 
+TEST_F(LockPatterns, DetectsSetnxAndExpireWithAConstantValue) {
+  both({{"SETNX", "lk", "1"}, {"EXPIRE", "lk", "60"}, {"SETNX", "without-ttl", "1"}});
+  EXPECT_EQ(server.possible_overlaps().size(), 1U) << overlaps();
+}
+
+TEST_F(LockPatterns, FailedAttemptOfAnExpiredHolderIsNotALateRelease) {
+  ASSERT_EQ(lock_hash(a, "uuid-of-one:31"), "(nil)");
+  server.advance(std::chrono::seconds(31));
+  ASSERT_EQ(lock_hash(b, "uuid-of-two:31"), "(nil)");
+  const std::string sha = a.call({"SCRIPT", "LOAD", kLockHash});
+  ASSERT_TRUE(a.call({"EVALSHA", sha, "1", "RL", "30000", "uuid-of-one:31"}).starts_with(":"));
+  EXPECT_EQ(overlaps(), "");
+}
+
+TEST_F(LockPatterns, JsonValueIsALockOnceAScriptReleasesItByItsValue) {
+  ASSERT_EQ(a.acquire("lk", R"({"owner":"a"})"), "OK");
+  server.fault("flush n1");
+  ASSERT_EQ(b.acquire("lk", R"({"owner":"b"})"), "OK");
+  EXPECT_EQ(overlaps(), "");
+  ASSERT_EQ(a.release("lk", R"({"owner":"a"})"), ":0");
+  EXPECT_NE(overlaps(), "");
+}
+
+TEST_F(LockPatterns, IgnoresCacheInvalidation) {
+  ASSERT_EQ(a.acquire("price", "100"), "OK");
+  server.advance(std::chrono::seconds(11));
+  ASSERT_EQ(b.acquire("price", "120"), "OK");
+  ASSERT_EQ(a.call({"DEL", "price"}), ":1");
+  EXPECT_EQ(overlaps(), "");
+}
+
 TEST_F(LockPatterns, IgnoresSessionHashes) {
   both({{"MULTI"},
         {"HSET", "session:7", "user-name", "ada"},

@@ -1,6 +1,9 @@
 // Tests overlap detection end to end, with clients on real TCP connections.
 #include <gtest/gtest.h>
 
+#include <array>
+#include <optional>
+
 #include "tests/scenarios/worlds/serve/serve_fixture.h"
 
 namespace holdfast::serve {
@@ -157,7 +160,8 @@ TEST(PossibleOverlap, DelayedGrantTracksRenewalsAndDeletions) {
     }
     Client c(server.port());
     ASSERT_EQ(c.acquire(kKey, "c-0123456789abcdef"), "OK");
-    EXPECT_EQ(server.possible_overlaps().size(), 1U) << renewed;
+    // The late DEL is itself evidence of another overlap.
+    EXPECT_EQ(server.possible_overlaps().size(), renewed ? 1U : 2U) << overlaps(server);
   }
 }
 
@@ -325,9 +329,7 @@ TEST(PossibleOverlap, IsExplainedAfterManyRenewalsAndOtherLocks) {
 }
 
 TEST(PossibleOverlap, ExplainsHowAQuorumLostTheKey) {
-  LoopbackServer server(R"({ "holdfast": 1, "name": "three", "description": "three masters",
-    "servers": { "n1": {}, "n2": {}, "n3": {} }, "lock": { "algorithm": "redlock" },
-    "clients": { "A": [ { "acquire": "job" } ] } })");
+  LoopbackServer server(test::kThreeMasters);
   const auto acquire = [&](const char* node, const char* token) {
     EXPECT_EQ(Client(server.port(node)).acquire(kKey, token), "OK");
   };
@@ -353,6 +355,168 @@ TEST(PossibleOverlap, IsNotWordedAsAViolation) {
   ASSERT_NE(text, "");
   for (const char* word : {"violat", "lease-exclusion", "section", "safety", "mutual"}) {
     EXPECT_EQ(text.find(word), std::string::npos) << text;
+  }
+}
+
+TEST(PossibleOverlap, AllowsOnePercentOfTheTtlForClockDrift) {
+  for (const int seconds : {9'910, 9'800}) {
+    LoopbackServer server;
+    ASSERT_EQ(Client(server.port()).acquire(kKey, kTokenOfA, "10000000"), "OK");
+    server.advance(std::chrono::seconds(seconds));
+    server.fault("flush n1");
+    ASSERT_EQ(Client(server.port()).acquire(kKey, kTokenOfB), "OK");
+    EXPECT_EQ(server.possible_overlaps().size(), seconds < 9'900 ? 1U : 0U);
+  }
+}
+
+TEST(PossibleOverlap, MastersAreIndependentWithoutAQuorum) {
+  LoopbackServer server(R"({ "holdfast": 1, "name": "two", "description": "two masters",
+    "servers": { "n1": {}, "n2": {} }, "lock": { "nodes": ["n1"] },
+    "clients": { "A": [ { "acquire": "job" } ] } })");
+  ASSERT_EQ(Client(server.port("n1")).acquire(kKey, kTokenOfA), "OK");
+  ASSERT_EQ(Client(server.port("n2")).acquire(kKey, kTokenOfB), "OK");
+  EXPECT_EQ(overlaps(server), "");
+}
+
+// Client A's lease runs out, and then client B acquires the lock.
+class OutlivedLease : public testing::Test {
+ protected:
+  void SetUp() override {
+    ASSERT_EQ(a->acquire(kKey, kTokenOfA), "OK");
+    server.advance(std::chrono::seconds(11));
+    ASSERT_EQ(b.acquire(kKey, kTokenOfB, "600000"), "OK");
+    ASSERT_EQ(overlaps(server), "");
+  }
+  void expect_one_overlap(const std::string& evidence) {
+    EXPECT_EQ(server.possible_overlaps().size(), 1U) << overlaps(server);
+    EXPECT_NE(overlaps(server).find(evidence), std::string::npos) << overlaps(server);
+  }
+
+  LoopbackServer server;
+  std::optional<Client> a{server.port()};
+  Client b{server.port()}, pooled{server.port()};
+};
+
+TEST_F(OutlivedLease, LateReleaseIsReportedOnceEvenAfterTheSuccessorsRelease) {
+  ASSERT_EQ(b.release(kKey, kTokenOfB), ":1");
+  ASSERT_EQ(pooled.release(kKey, kTokenOfA), ":0");
+  ASSERT_EQ(pooled.release(kKey, kTokenOfA), ":0");
+  expect_one_overlap("evidence: client 1 released or renewed it only at");
+}
+
+TEST_F(OutlivedLease, LateRenewalWithoutATokenIsReported) {
+  ASSERT_EQ(a->call({"PEXPIRE", kKey, "10000"}), ":1");
+  expect_one_overlap("evidence: client 1 released or renewed it only at");
+}
+
+TEST_F(OutlivedLease, LateReleaseIsReportedAfterManyOtherLocks) {
+  pooled.call({"EVAL", "for i = 1, 5000 do redis.call('set', i, 'x', 'NX', 'PX', 1) end", "0"});
+  ASSERT_EQ(a->release(kKey, kTokenOfA), ":0");
+  expect_one_overlap("evidence: client 1 released or renewed it only at");
+}
+
+TEST_F(OutlivedLease, DelFromAPooledConnectionIsReported) {
+  ASSERT_EQ(pooled.call({"DEL", kKey}), ":1");
+  ASSERT_EQ(pooled.acquire(kKey, "c-0123456789abcdef"), "OK");
+  expect_one_overlap("a DEL without a token removed client 2's key");
+}
+
+TEST_F(OutlivedLease, DelFromAPooledConnectionIsAReleaseIfThePredecessorCrashed) {
+  a.reset();
+  while (b.call({"INFO", "clients"}).find("connected_clients:2") == std::string::npos) usleep(1000);
+  ASSERT_EQ(pooled.call({"DEL", kKey}), ":1");
+  ASSERT_EQ(pooled.acquire(kKey, "c-0123456789abcdef"), "OK");
+  EXPECT_EQ(overlaps(server), "");
+}
+
+TEST_F(OutlivedLease, WatchedDelFromAPooledConnectionIsARelease) {
+  pooled.call({"WATCH", kKey});
+  pooled.call({"MULTI"});
+  pooled.call({"DEL", kKey});
+  ASSERT_EQ(pooled.call({"EXEC"}), "(1 elements)");
+  ASSERT_EQ(pooled.acquire(kKey, "c-0123456789abcdef"), "OK");
+  EXPECT_EQ(overlaps(server), "");
+}
+
+TEST_F(OutlivedLease, NewAttemptWithTheSameTokenIsNotLate) {
+  ASSERT_EQ(a->acquire(kKey, kTokenOfA), "(nil)");
+  ASSERT_EQ(b.release(kKey, kTokenOfB), ":1");
+  ASSERT_EQ(a->acquire(kKey, kTokenOfA), "OK");
+  ASSERT_EQ(a->release(kKey, kTokenOfA), ":1");
+  EXPECT_EQ(overlaps(server), "");
+}
+
+TEST_F(OutlivedLease, ReleaseIsLateAfterAPauseThatHeldNothingBack) {
+  ASSERT_EQ(b.release(kKey, kTokenOfB), ":1");
+  ASSERT_EQ(pooled.acquire("other", kTokenOfA), "OK");
+  server.fault("pause n1");
+  server.advance(std::chrono::seconds(11));
+  server.fault("resume n1");
+  ASSERT_EQ(b.acquire("other", kTokenOfB), "OK");
+  ASSERT_EQ(pooled.release("other", kTokenOfA), ":0");
+  expect_one_overlap("possible overlap of other");
+}
+
+// Two clients with a connection to each of three masters.
+class RedlockOverlap : public testing::Test {
+ protected:
+  using Connections = std::array<Client, 3>;
+  Connections connect() {
+    return {Client(server.port("n1")), Client(server.port("n2")), Client(server.port("n3"))};
+  }
+
+  LoopbackServer server{test::kThreeMasters};
+  Connections a = connect(), b = connect();
+};
+
+TEST_F(RedlockOverlap, LateReleaseOfAQuorumIsReportedOnce) {
+  for (Client& node : a) ASSERT_EQ(node.acquire(kKey, kTokenOfA), "OK");
+  server.advance(std::chrono::seconds(11));
+  for (Client& node : b) ASSERT_EQ(node.acquire(kKey, kTokenOfB), "OK");
+  for (Client& node : a) ASSERT_EQ(node.release(kKey, kTokenOfA), ":0");
+  EXPECT_EQ(server.possible_overlaps().size(), 1U) << overlaps(server);
+}
+
+TEST_F(RedlockOverlap, LateCleanupOfAFailedAttemptIsNotReported) {
+  ASSERT_EQ(a[0].acquire(kKey, kTokenOfA), "OK");
+  for (const std::size_t i : {1U, 2U}) ASSERT_EQ(b[i].acquire(kKey, kTokenOfB), "OK");
+  for (Client& node : a) node.release(kKey, kTokenOfA);
+  EXPECT_EQ(overlaps(server), "");
+}
+
+TEST_F(RedlockOverlap, ReleaseOnOneMasterEndsTheLease) {
+  for (Client& node : a) ASSERT_EQ(node.acquire(kKey, kTokenOfA), "OK");
+  ASSERT_EQ(a[0].release(kKey, kTokenOfA), ":1");
+  server.fault("flush n2");
+  for (const std::size_t i : {0U, 1U}) ASSERT_EQ(b[i].acquire(kKey, kTokenOfB), "OK");
+  for (const std::size_t i : {1U, 2U}) a[i].release(kKey, kTokenOfA);
+  EXPECT_EQ(overlaps(server), "");
+}
+
+TEST_F(RedlockOverlap, CleanupOfAnEarlierAttemptOrOneMissingKeyDoesNotEndTheLease) {
+  for (Client& node : a) ASSERT_EQ(node.acquire(kKey, kTokenOfA), "OK");
+  ASSERT_EQ(a[2].release(kKey, kTokenOfA), ":1");
+  ASSERT_EQ(a[2].acquire(kKey, kTokenOfA), "OK");
+  server.fault("flush n1");
+  ASSERT_EQ(a[0].call({"PEXPIRE", kKey, "10000"}), ":0");
+  server.fault("flush n2");
+  for (const std::size_t i : {0U, 1U}) ASSERT_EQ(b[i].acquire(kKey, kTokenOfB), "OK");
+  EXPECT_EQ(server.possible_overlaps().size(), 1U) << overlaps(server);
+}
+
+TEST_F(RedlockOverlap, ReleaseThatAFaultHeldBackIsNotLate) {
+  for (const std::string fault : {"partition n1 to-server", "pause n1"}) {
+    const std::string key = fault.substr(0, 5);
+    test::TcpClient held(server.port("n1"));
+    ASSERT_TRUE(held.replies("SET " + key + " a-0123456789abcdef NX PX 10000\r\n", "+OK\r\n"));
+    ASSERT_EQ(a[1].acquire(key, kTokenOfA), "OK");
+    server.fault(fault + " for 60s");
+    held.send("DEL " + key + "\r\n");
+    server.advance(std::chrono::seconds(11));
+    for (const std::size_t i : {1U, 2U}) ASSERT_EQ(b[i].acquire(key, kTokenOfB), "OK");
+    server.advance(std::chrono::seconds(60));
+    ASSERT_EQ(held.read(4), ":0\r\n");
+    EXPECT_EQ(overlaps(server), "") << fault;
   }
 }
 

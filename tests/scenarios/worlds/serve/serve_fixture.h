@@ -18,6 +18,11 @@ inline constexpr std::string_view kMasterAndReplica = R"({ "holdfast": 1, "name"
   "lock": { "algorithm": "single", "nodes": ["n1"], "ttl": "10s" },
   "clients": { "A": [ { "acquire": "jobs/42" }, { "release": "jobs/42" } ] } })";
 
+inline constexpr std::string_view kThreeMasters = R"({ "holdfast": 1, "name": "three",
+  "description": "three masters",
+  "servers": { "n1": {}, "n2": {}, "n3": {} }, "lock": { "algorithm": "redlock" },
+  "clients": { "A": [ { "acquire": "job" } ] } })";
+
 // A blocking hiredis client that formats replies as text: "OK", "(nil)", ":1", "-ERR ...".
 class Client {
  public:
