@@ -145,7 +145,7 @@ bool LockMonitor::acquires(const Key& key, const Command& command, const Session
 // a late release to be likely. Takes amortized constant time.
 void LockMonitor::forget_idle_locks() {
   constexpr std::size_t kFewLocks = 1024;
-  constexpr std::size_t kManyLocks = 32'768;  // About 40 MB.
+  constexpr std::size_t kManyLocks = 32'768;  // Each takes a few kilobytes.
   constexpr Nanos kTenMinutes = 600'000'000'000;
   if (locks_.size() < kFewLocks + 2 * locks_kept_) return;
 
@@ -443,7 +443,9 @@ void LockMonitor::on_connect(const Connection& client, NodeId node) {
 // A client learns nothing from a reply that is dropped or is an error.
 void LockMonitor::on_reply(const Connection& client, NodeId node, const Reply& reply,
                            Delivery delivery) {
-  Session& session = sessions_.at({node, client.session});
+  const auto open = sessions_.find({node, client.session});
+  if (open == sessions_.end()) return;  // Dropping the reply has reset the connection.
+  Session& session = open->second;
   std::vector<Answer> answers = std::exchange(session.answers, {});
   if (reply.is_error() || delivery == Delivery::dropped) answers.clear();
   if (delivery == Delivery::delayed) return session.delayed.push_back(std::move(answers));

@@ -24,9 +24,10 @@ std::string lock_title(const PossibleOverlap& overlap) {
 }
 
 // Returns the actor id of a connection, and adds it to the history's clients on first use.
-history::ActorId actor_of(ClientNumber client, history::History& history) {
+history::ActorId actor_of(ClientNumber client, history::History& history,
+                          std::string_view suffix = "") {
   if (client == 0) return 0;
-  const auto id = history.actors.intern(fmt::format("client {}", client));
+  const auto id = history.actors.intern(fmt::format("client {}{}", client, suffix));
   auto& clients = history.setup.clients;
   if (id > clients.size()) clients.push_back(static_cast<history::ActorId>(id));
   return clients[id - 1];
@@ -36,13 +37,16 @@ history::ActorId actor_of(ClientNumber client, history::History& history) {
 // the return of its acquire, and the end of its validity or critical section at `end`.
 void add_holder(const InferredLease& lease, history::GrantId grant, Nanos end,
                 history::History& history, std::vector<ServerEvent>& events) {
-  Event own{.actor = actor_of(lease.client, history)};
+  // Two holders that share a pooled connection must still be different actors.
+  const bool is_shared = grant == 2 && actor_of(lease.client, history) == 1;
+  Event own{.actor = actor_of(lease.client, history, is_shared ? " (second holder)" : "")};
   own.resource = kTheLock;
   own.grant = grant;
   own.token = history.tokens.intern(history::token_text(lease.token));
 
   for (ServerEvent change : lease.key_events) {
-    change.event.actor = actor_of(change.client, history);
+    change.event.actor =
+        change.client == lease.client ? own.actor : actor_of(change.client, history);
     change.event.resource = kTheLock;
     change.event.token = own.token;
     events.push_back(change);

@@ -378,6 +378,16 @@ TEST(PossibleOverlap, MastersAreIndependentWithoutAQuorum) {
   EXPECT_EQ(overlaps(server), "");
 }
 
+TEST(PossibleOverlap, IsExplainedIfBothHoldersShareAConnection) {
+  LoopbackServer server;
+  Client pooled(server.port());
+  ASSERT_EQ(pooled.acquire(kKey, kTokenOfA), "OK");
+  server.advance(std::chrono::seconds(11));
+  ASSERT_EQ(pooled.acquire(kKey, kTokenOfB), "OK");
+  ASSERT_EQ(pooled.release(kKey, kTokenOfA), ":0");
+  EXPECT_NE(overlaps(server).find("client 1's key expired on n1"), std::string::npos);
+}
+
 // Client A's lease runs out, and then client B acquires the lock.
 class OutlivedLease : public testing::Test {
  protected:
