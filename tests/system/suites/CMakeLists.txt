@@ -34,7 +34,8 @@ set_tests_properties("suites: redlock 4.2.0 passes its own 224 tests" "suites: i
 set_tests_properties("suites: npm's packages are installed"
   "suites: redlock 4.2.0 passes its own 224 tests" PROPERTIES COST 1000)
 
-holdfast_served_suite("redis-py's lock" 60 single_node 0 ${python} ${suites}/python_lock_test.py)
+# One test releases a lock after its successor has acquired it, which is a possible overlap.
+holdfast_served_suite("redis-py's lock" 60 single_node 1 ${python} ${suites}/python_lock_test.py)
 holdfast_served_suite("redis-py's lock is lost by faults, and serve reports each loss" 60
   master_and_replica 1 ${python} ${suites}/python_faults_test.py)
 holdfast_served_suite("redis-py's client" 60 single_node 0
