@@ -328,6 +328,13 @@ void LockMonitor::add_holder(const Use& use, const worlds::Member& member) {
   holders.insert(holders.begin(), holder);
   if (holders.size() > kMaxHolders) holders.pop_back();
 
+  // From now on, the connection no longer points to earlier holders that used it.
+  for (const HolderPtr& other : holders) {
+    const auto vote = other->votes.find(use.group);
+    if (vote != other->votes.end() && vote->second.client == use.session.client) {
+      vote->second.client.reset();
+    }
+  }
   holder->votes[use.group].client = use.session.client;
   use.lock.second.copies[use.key.node].assign(member, holder->id);
   store(use, holder, Kind::key_set);

@@ -8,6 +8,7 @@
 #include <list>
 #include <map>
 #include <memory>
+#include <optional>
 #include <set>
 #include <string>
 #include <string_view>
@@ -88,8 +89,8 @@ class LockMonitor final : public sim::ServerObserver, public TrafficObserver {
 
   // A master's part in a lease.
   struct Vote {
-    ClientNumber client = 0;  // The connection that wrote the key.
-    Nanos until = 0;          // When the TTL ends, or 0 until the client has the reply.
+    std::optional<ClientNumber> client;  // The connection that wrote the key, until it is reused.
+    Nanos until = 0;                     // When the TTL ends, or 0 until the client has the reply.
   };
   // Someone who wrote a token, even if the attempt failed.
   struct Holder : InferredLease {

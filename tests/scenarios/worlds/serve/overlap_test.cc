@@ -448,6 +448,14 @@ TEST_F(OutlivedLease, WatchedDelFromAPooledConnectionIsARelease) {
   EXPECT_EQ(overlaps(server), "");
 }
 
+TEST_F(OutlivedLease, DelOnAConnectionThatALaterHolderReusedIsNotLate) {
+  ASSERT_EQ(b.release(kKey, kTokenOfB), ":1");
+  ASSERT_EQ(a->acquire(kKey, "c-0123456789abcdef"), "OK");
+  ASSERT_EQ(a->release(kKey, "c-0123456789abcdef"), ":1");
+  ASSERT_EQ(a->call({"DEL", kKey}), ":0");
+  EXPECT_EQ(overlaps(server), "");
+}
+
 TEST_F(OutlivedLease, NewAttemptWithTheSameTokenIsNotLate) {
   ASSERT_EQ(a->acquire(kKey, kTokenOfA), "(nil)");
   ASSERT_EQ(b.release(kKey, kTokenOfB), ":1");
