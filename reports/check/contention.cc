@@ -1,8 +1,34 @@
 #include "reports/check/contention.h"
 
 #include <algorithm>
+#include <utility>
+#include <vector>
 
 namespace holdfast::check {
+namespace {
+
+// Adds the periods in which more clients wanted the semaphore than it has permits. The key of a
+// holder that crashed or failed to release takes up a permit for up to one more lease.
+void add_crowded_periods(const Timeline& timeline, LockIndex lock, OverlapIndex& crowded) {
+  std::vector<std::pair<Nanos, int>> changes;
+  std::int64_t free = 0;
+  for (const GrantIndex index : timeline.of_lock[lock].grants) {
+    const Grant& grant = timeline.grants[index];
+    const Interval active = active_interval(timeline, grant);
+    const Nanos key_end = std::min(timeline.key_spans[grant.last_key].to, active.end + grant.lease);
+    changes.insert(changes.end(), {{active.begin, 1}, {std::max(active.end, key_end), -1}});
+    free = grant.setup->permits;
+  }
+
+  std::ranges::sort(changes);
+  for (std::size_t i = 0; i + 1 < changes.size(); ++i) {
+    free -= changes[i].second;
+    if (free < 0)
+      crowded.add(OverlapIndex::key_of(lock, 0), {changes[i].first, changes[i + 1].first});
+  }
+}
+
+}  // namespace
 
 Interval active_interval(const Timeline& timeline, const Grant& grant) {
   const auto until = [&]() -> Nanos {
@@ -33,13 +59,18 @@ void count_grants(CheckContext& context) {
   OverlapIndex& active = context.workspace.intervals;
   active.clear();
   for (std::size_t i = 1; i < grants.size(); ++i) {
-    active.add(grants[i].lock, active_interval(timeline, grants[i]), grants[i].actor);
+    if (grants[i].setup->permits > 1) continue;
+    active.add(OverlapIndex::key_of(grants[i].lock, grants[i].reads ? 1 : 0),
+               active_interval(timeline, grants[i]), grants[i].actor);
+  }
+  for (LockIndex lock = 0; lock < static_cast<LockIndex>(timeline.of_lock.size()); ++lock) {
+    if (context.lock(lock).permits > 1) add_crowded_periods(timeline, lock, active);
   }
   active.build();
 
   for (const GrantIndex index : timeline.acquired) {
     const Grant& grant = grants[index];
-    if (active.overlaps(grant.lock, active_interval(timeline, grant), grant.actor)) {
+    if (has_rival(active, grant.lock, grant, active_interval(timeline, grant), grant.actor)) {
       ++context.result.contended_grants;
     }
   }

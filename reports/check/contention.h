@@ -12,8 +12,17 @@ Interval active_interval(const Timeline& timeline, const Grant& grant);
 // waiting when the run ended.
 bool has_starved(const Timeline& timeline, const Grant& grant);
 
+// Returns true if an owner other than `except` has an interval that overlaps `wanted` and excludes
+// `asking`. The keys of `index` are key_of(place, 1) for readers, and otherwise key_of(place, 0).
+inline bool has_rival(const OverlapIndex& index, std::uint16_t place, const Grant& asking,
+                      Interval wanted, std::uint64_t except) {
+  return index.overlaps(OverlapIndex::key_of(place, 0), wanted, except) ||
+         (!asking.reads && index.overlaps(OverlapIndex::key_of(place, 1), wanted, except));
+}
+
 // Sets CheckResult::grants and contended_grants. A grant is contended if another client waits for
-// or holds the same lock at any time during the grant's active_interval().
+// or holds the same lock at any time during the grant's active_interval(). Readers do not
+// contend with each other. A semaphore needs more such clients at once than it has permits.
 void count_grants(CheckContext& context);
 
 // Sets CheckResult::unserved, ordered by client and then by lock, and CheckResult::starved.

@@ -33,6 +33,7 @@ std::vector<NodeId> voters(const Record& record, const Grant& grant) {
 std::string acquired_text(const Record& record, const Grant& grant) {
   std::string text =
       fmt::format("{} acquired {}", record.actor(grant.actor), record.resource(grant.resource));
+  if (grant.setup->has_readers) text += grant.reads ? " for reading" : " for writing";
   if (grant.setup->nodes.size() > 1) {
     const std::vector<NodeId> nodes = voters(record, grant);
     if (!nodes.empty()) text += " on " + listed_nodes(record.history, nodes);
@@ -201,7 +202,52 @@ void add_invalid_quorum(Chain& chain, const Record& record, const Grant& grant) 
   }
 }
 
+// Returns true if a quorum of masters had the holder's key at `entered`, and its first lease cannot
+// have ended. A member that is past its timestamp may remain in a key, so its presence is not
+// enough.
+bool has_fresh_keys(const Record& record, const Grant& holder, check::Moment entered) {
+  const auto is_fresh = [&](NodeId node) {
+    const StoredKey* key = record.own_key_at(node, holder, entered.event);
+    if (key == nullptr) return false;
+    const Event& set = record.event(key->set.event);
+    return set.actor != 0 && set.sent_at() + holder.lease > entered.at;
+  };
+  const auto nodes = record.masters(*holder.setup, entered.event);
+  return std::ranges::count_if(nodes, is_fresh) >= std::ptrdiff_t{holder.setup->quorum};
+}
+
+// Adds the acquires of a shared lock's other holders. Blames the lock if no holder had lost its
+// key.
+void add_shared_holders(Chain& chain, const Record& record, const Witness& witness,
+                        const Grant& second) {
+  const auto changes_clock = [&](EventIndex i) { return record.event(i).changes_clock(); };
+  bool all_stored = std::ranges::none_of(record.disruptions, changes_clock);
+  for (const Grant* holder : holders_of(record, witness)) {
+    if (holder != &second) add_acquired(chain, record, *holder, weight::kAccess);
+    all_stored = all_stored && holder->lock == second.lock &&
+                 has_fresh_keys(record, *holder, second.returned);
+  }
+  if (!all_stored) return;
+
+  const NodeId node = voters(record, second).front();
+  chain.add_decisive(Mechanism::admitted_too_many,
+                     record.last_own_key(node, second, second.returned.event)->set.event,
+                     fmt::format("{} stored {}'s key, though no other holder lost its own",
+                                 record.node(node), record.actor(second.actor)));
+}
+
 }  // namespace
+
+std::vector<const Grant*> holders_of(const Record& record, const Witness& witness) {
+  std::vector<const Grant*> holders;
+  for (const EventIndex index : witness.events) {
+    if (index >= record.history.events.size()) continue;
+    const Grant* grant = record.grant(record.event(index).grant);
+    if (grant != nullptr && grant->acquired && grant->returned.event == index)
+      holders.push_back(grant);
+  }
+  return holders;
+}
 
 EventIndex index_after(const Record& record, history::Nanos at) {
   const auto& events = record.history.events;
@@ -271,6 +317,7 @@ void trace_two_holders(Chain& chain, const Record& record, const Witness& witnes
   add_delayed_acquire(chain, record, *second);
   add_invalid_quorum(chain, record, *first);
   add_invalid_quorum(chain, record, *second);
+  if (second->setup->is_shared()) add_shared_holders(chain, record, witness, *second);
   if (first->resource != second->resource) chain.mark_decisive(Mechanism::different_locks, entered);
 
   // 4. What happened to the first client in the meantime: faults, the end of its lease, and an

@@ -17,6 +17,10 @@ EventIndex violation_index(const Record& record, const check::Witness& witness);
 EventIndex recent_restart(const Record& record, const history::LockSetup& lock,
                           history::NodeId node, history::Nanos now);
 
+// Returns the grants whose successful acquires are in the witness, earliest first. For an overlap,
+// those are the holders: two, or one more than a semaphore's permits.
+std::vector<const Grant*> holders_of(const Record& record, const check::Witness& witness);
+
 // Adds the grant's acquire and the end of its lease. For a failed acquire, adds only the call.
 void add_acquired(Chain& chain, const Record& record, const Grant& grant, int weight);
 // Adds the acquires of two holders, the loss of the first holder's key, and any late write.

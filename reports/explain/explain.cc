@@ -157,6 +157,7 @@ std::string_view name(Mechanism mechanism) {
                                                            "deleted-by-non-owner",
                                                            "extended-by-non-owner",
                                                            "granted-without-quorum",
+                                                           "admitted-too-many",
                                                            "different-locks",
                                                            "delayed-write",
                                                            "key-left-behind",

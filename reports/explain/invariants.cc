@@ -43,6 +43,10 @@ std::string holder_text(const Record& record, history::ActorId actor, history::G
                         history::Nanos since) {
   const Grant* grant = record.grant(id);
   const std::string client = record.actor(actor);
+  if (grant != nullptr && grant->setup->has_readers) {
+    return fmt::format("{} ({} since {})", client, grant->reads ? "reading" : "writing",
+                       seconds(since));
+  }
   if (grant != nullptr && grant->fencing_token != 0) {
     return fmt::format("{} (token {}, since {})", client, grant->fencing_token, seconds(since));
   }
@@ -114,13 +118,23 @@ Summary summarize_stale_write(const Record& record, const Witness& witness) {
   return summary;
 }
 
-// Describes two clients that had the lock at once, the length of the overlap, and any late write.
+// Describes the clients that had the lock at once, the length of the overlap, and any late write.
 Summary overlap_summary(const Record& record, const Witness& witness, std::string_view verb) {
   Summary summary{fmt::format(
       "At {} two clients {} {}: {} and {}", seconds(witness.overlap.begin), verb,
       shared_resource(record, witness),
       holder_text(record, witness.first_actor, witness.first_grant, witness.first.begin),
       holder_text(record, witness.second_actor, witness.second_grant, witness.second.begin))};
+
+  if (const auto holders = holders_of(record, witness); holders.size() > 2) {
+    std::vector<std::string> names;
+    names.reserve(holders.size());
+    for (const Grant* one : holders)
+      names.push_back(holder_text(record, one->actor, one->id, one->returned.at));
+    summary.headline = fmt::format(
+        "At {} {} clients {} {}, which has {} permits: {}", seconds(witness.overlap.begin),
+        names.size(), verb, shared_resource(record, witness), names.size() - 1, listed(names));
+  }
 
   summary.details = {"overlap " + span(witness.overlap.end - witness.overlap.begin)};
   const LateWrite write = late_write(record, witness.first_grant, witness.second_grant);

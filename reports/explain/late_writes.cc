@@ -29,6 +29,9 @@ bool was_refused(const Record& record, EventIndex written) {
 // Finds an access under the grant `first` that reached a resource after a write under `second`.
 // Prefers the earliest accepted write, and otherwise returns the earliest refused access.
 LateWrite late_write(const Record& record, history::GrantId first, history::GrantId second) {
+  const Grant* const holder = record.grant(first);
+  if (holder != nullptr && holder->setup->permits > 1) return {};  // Any order is allowed.
+
   LateWrite refused;
   EventIndex later_owner = kNoEvent;  // The latest accepted write under `second`.
   for (const EventIndex i : record.accesses) {

@@ -29,6 +29,7 @@ enum class Mechanism : std::uint8_t {
   // The holder did not lose its key.
   extended_by_non_owner,
   granted_without_quorum,
+  admitted_too_many,  // A shared lock stored more holders than it allows.
   different_locks,
   delayed_write,  // A write arrived after its sender had released the lock.
   key_left_behind,

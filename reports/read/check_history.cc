@@ -23,7 +23,8 @@ void explain_excerpt(ViolationRun& run) {
     const history::Event& event = excerpt.events[i];
     witness.events.push_back(i);
     witness.resource = event.resource;
-    (event.grant == kEarlierGrant ? witness.first_actor : witness.second_actor) = event.actor;
+    if (event.grant == kEarlierGrant) witness.first_actor = event.actor;
+    if (event.grant == kViolatingGrant) witness.second_actor = event.actor;
     if (event.grant == kViolatingGrant &&
         event.is(Kind::acquire_returned, Kind::release_returned)) {
       witness.overlap = {event.at, event.at};

@@ -27,6 +27,7 @@ void check_and_explain(ViolationRun& run, std::optional<check::Invariant> focus 
 void check_lock_log(LineReader& lines, history::Nanos clock_skew, ScenarioResult& result);
 void check_jepsen_history(LineReader& lines, ScenarioResult& result);
 
+// A semaphore's other holders have higher ids.
 inline constexpr history::GrantId kEarlierGrant = 1, kViolatingGrant = 2;
 struct ExcerptStep {
   history::Nanos at = 0;

@@ -5,9 +5,9 @@
 #include <ctime>
 #include <deque>
 #include <map>
+#include <set>
 #include <tuple>
 
-#include "reports/check/overlap_index.h"
 #include "reports/read/check_history.h"
 #include "reports/read/json_fields.h"
 #include "reports/text/plain_text.h"
@@ -71,6 +71,7 @@ std::uint32_t read_log_name(const Json& line, const char* key, history::Names& n
 struct LockLog {
   struct Entry {
     std::uint32_t lock = 0, client = 0;
+    bool reads = false;
     Nanos at = 0;
     bool released = false, reentrant = false;
     std::uint32_t line = 0;
@@ -82,15 +83,45 @@ struct LockLog {
     const Entry *begin = nullptr, *end = nullptr;
   };
 
+  // What all lines of one lock must agree on.
+  struct Sharing {
+    std::int64_t permits = 1;
+    bool has_modes = false;
+    friend bool operator==(const Sharing&, const Sharing&) = default;
+  };
+
   ScenarioResult& result;
   Nanos skew = 0;
   history::Names clients = {}, locks = {};
   std::deque<Entry> entries = {};
   std::vector<Section> sections = {};
+  std::vector<Sharing> sharing = {Sharing()};  // Indexed by lock.
+
+  // Validates the line's "permits" and "mode". Returns true for a reader.
+  bool read_sharing(const Json& json, std::uint32_t lock) {
+    const Sharing own{value_of<std::int64_t>(json.value("permits", Json(1)), "permits"),
+                      json.contains("mode")};
+    const auto mode = own.has_modes ? value_of<std::string>(json.at("mode"), "mode") : "write";
+    if (own.permits < 1) throw FormatError(R"("permits" is {}; expected 1 or more)", own.permits);
+    if (mode != "read" && mode != "write") {
+      throw FormatError(R"("mode" is "{:.60}"; expected "read" or "write")", mode);
+    }
+    if (own.permits > 1 && own.has_modes)
+      throw FormatError(R"("mode" conflicts with "permits"; remove one)");
+
+    if (lock == sharing.size()) sharing.push_back(own);
+    if (own != sharing[lock]) {
+      throw FormatError(
+          R"(earlier lines of this lock have "permits": {} and {} "mode"; log them on all lines)",
+          sharing[lock].permits, sharing[lock].has_modes ? "a" : "no");
+    }
+    return mode == "read";
+  }
 
   void read(const Json& json, std::uint32_t line) {
-    Entry entry{read_log_name(json, "lock", locks), read_log_name(json, "client", clients),
-                read_log_time(json)};
+    Entry entry{read_log_name(json, "lock", locks), read_log_name(json, "client", clients)};
+    entry.at = read_log_time(json);
+    entry.reads = read_sharing(json, entry.lock);
     const auto event = value_of<std::string>(required_field(json, "event"), "event");
     entry.line = line;
     entry.released = event == "released";
@@ -107,7 +138,7 @@ struct LockLog {
   }
 
   static bool same_holder(const Entry& a, const Entry& b) {
-    return a.lock == b.lock && a.client == b.client;
+    return a.lock == b.lock && a.client == b.client && a.reads == b.reads;
   }
 
   static bool is_repeat(const Entry& a, const Entry& b) {
@@ -156,77 +187,107 @@ struct LockLog {
     return pairs;
   }
 
-  void add_violation(Invariant invariant, Section first, Section second, std::string_view problem) {
-    if (second.begin->at < first.begin->at) std::swap(first, second);
+  void add_violation(Invariant invariant, std::vector<Section> holders, std::string_view problem) {
+    std::ranges::sort(holders, {}, [](Section s) { return std::pair(s.begin->at, s.begin->line); });
     const auto text = [&](const Entry& e) {
       return fmt::format(
-          "{} {} {} (line {}{})", clients[e.client], e.released ? "released" : "acquired",
-          locks[e.lock], e.line,
+          "{} {} {}{} (line {}{})", clients[e.client], e.released ? "released" : "acquired",
+          locks[e.lock], e.reads ? " for reading" : "", e.line,
           e.token == kNoFencingToken ? "" : fmt::format(", fencing token {}", e.token));
     };
     std::vector<ExcerptStep> steps;
-    for (const auto& [begin, end] : {first, second}) {
-      const history::GrantId grant = steps.empty() ? kEarlierGrant : kViolatingGrant;
+    std::string summary(problem);
+    for (const auto& [begin, end] : holders) {
+      history::GrantId grant = steps.empty() ? kEarlierGrant : kViolatingGrant + steps.size();
+      if (begin == holders.back().begin) grant = kViolatingGrant;
+      summary += (steps.empty() ? ": " : ", then ") + text(*begin);
       const std::string& client = clients[begin->client];
       steps.push_back({begin->at, Kind::acquire_returned, grant, client, text(*begin)});
       steps.push_back({end->at, Kind::section_left, grant, client,
                        end->released ? text(*end) : "no release is paired with this acquisition"});
     }
-    add_excerpt(result, invariant, locks[first.begin->lock],
-                fmt::format("{}: {}, then {}", problem, text(*first.begin), text(*second.begin)),
-                steps);
+    add_excerpt(result, invariant, locks[holders[0].begin->lock], summary, steps);
   }
 
   // Two sections conflict if no clock offset up to `skew` puts one entirely before the other.
+  bool overlap(Section a, Section b) const {
+    return a.begin->at + skew < b.end->at && b.begin->at + skew < a.end->at;
+  }
+
+  // Returns the earliest sections that a lock should have kept apart, or none.
+  std::vector<Section> find_overlap() const {
+    std::vector<Section> by_start = sections;
+    std::ranges::sort(by_start, {},
+                      [](Section s) { return std::pair(s.begin->at, s.begin->line); });
+
+    // The open sections of each lock, by client. Readers are kept apart, and ignore each other.
+    std::map<std::pair<std::uint32_t, bool>, std::map<std::uint32_t, Section>> open;
+    for (const Section& section : by_start) {
+      const Entry& entry = *section.begin;
+      std::vector<Section> found{section};
+      for (const bool readers : {false, true}) {
+        if (readers && entry.reads) continue;
+        std::erase_if(open[{entry.lock, readers}], [&](const auto& other) {
+          const bool is_rival = other.first != entry.client && overlap(other.second, section);
+          if (is_rival && std::ssize(found) <= sharing[entry.lock].permits)
+            found.push_back(other.second);
+          return other.second.end->at <= entry.at + skew;
+        });
+      }
+      if (std::ssize(found) > sharing[entry.lock].permits) return found;
+
+      Section& own = open[{entry.lock, entry.reads}][entry.client];
+      if (own.end == nullptr || own.end->at < section.end->at) own = section;
+    }
+    return {};
+  }
+
+  // Returns true if some lock has more clients than permits, a writer, and a section that is longer
+  // than the skew.
+  bool could_overlap() const {
+    std::map<std::uint32_t, std::set<std::uint32_t>> users;
+    std::set<std::uint32_t> written;
+    for (const auto& [begin, end] : sections) {
+      users[begin->lock].insert(begin->client);
+      if (!begin->reads) written.insert(begin->lock);
+    }
+    return std::ranges::any_of(sections, [&](Section s) {
+      const std::uint32_t lock = s.begin->lock;
+      return s.end->at - s.begin->at > skew && written.contains(lock) &&
+             std::ssize(users[lock]) > sharing[lock].permits;
+    });
+  }
+
   // Lost or repeated lines look like nesting, so a `damaged` log must also conflict without it.
   void check_exclusion(bool damaged, std::string doubt = "") {
-    check::OverlapIndex index;
-    for (const auto& [begin, end] : sections) {
-      index.add(begin->lock, {begin->at, end->at}, begin->client);
-    }
-    index.build();
-
-    // Find the earliest section that conflicts with another client's.
-    const Section* first = nullptr;
-    bool shared = false;
-    for (const Section& section : sections) {
-      const auto& [begin, end] = section;
-      shared = shared || (end->at - begin->at > skew &&
-                          index.overlaps(begin->lock, {-1, INT64_MAX}, begin->client));
-      if (first != nullptr && first->begin->at <= begin->at) continue;
-      if (index.overlaps(begin->lock, {begin->at + skew, end->at - skew}, begin->client)) {
-        first = &section;
-      }
-    }
-
-    if (first != nullptr && damaged) {
+    const std::vector<Section> holders = find_overlap();
+    if (!holders.empty() && damaged) {
       doubt = fmt::format(
           "line {} starts an overlap, unless lines are lost or repeated; log \"fencing_token\" on "
           "releases, too",
-          first->begin->line);
+          std::ranges::min(holders, {}, [](Section s) { return s.begin->at; }).begin->line);
       result.met = false;  // Even an unproven overlap needs attention.
       pair_entries(/*nest=*/false);
       return check_exclusion(/*damaged=*/false, doubt);
     }
 
-    if (!shared) doubt = "no lock has two clients and a critical section longer than the skew";
-    add_verdict(result, Invariant::mutual_exclusion, first != nullptr, doubt);
-    if (first == nullptr) return;
-
-    // Report it together with the earliest section that it conflicts with.
-    const Section second = std::ranges::min(sections, {}, [&](const Section& other) {
-      const bool conflicts =
-          other.begin->lock == first->begin->lock && other.begin->client != first->begin->client &&
-          other.begin->at + skew < first->end->at && first->begin->at + skew < other.end->at;
-      return conflicts ? other.begin->at : INT64_MAX;
-    });
-    add_violation(Invariant::mutual_exclusion, *first, second, "Two holders");
+    if (!could_overlap()) {
+      const bool is_shared = std::ranges::count(sharing, Sharing()) < std::ssize(sharing);
+      doubt = fmt::format("no lock has {} and a critical section longer than the skew",
+                          is_shared ? "clients that exclude each other" : "two clients");
+    }
+    add_verdict(result, Invariant::mutual_exclusion, !holders.empty(), doubt);
+    if (holders.empty()) return;
+    add_violation(Invariant::mutual_exclusion, holders,
+                  holders.size() == 2 ? "Two holders"
+                                      : fmt::format("{} holders of {} permits", holders.size(),
+                                                    holders.size() - 1));
   }
 
   // Visits each lock's acquisitions in token order. None may precede one with a lower token.
   void check_tokens() {
     std::erase_if(sections, [](Section s) {
-      return s.begin->token == kNoFencingToken || s.begin->reentrant;
+      return s.begin->token == kNoFencingToken || s.begin->reentrant || s.begin->reads;
     });
     std::ranges::sort(sections, {}, [](Section s) {
       return std::tie(s.begin->lock, s.begin->token, s.begin->at);
@@ -239,7 +300,7 @@ struct LockLog {
       reason.clear();
       const bool duplicate = entry.token == previous.token && entry.client != previous.client;
       if (!duplicate && entry.at + skew >= sections[latest].begin->at) continue;
-      add_violation(Invariant::token_order, sections[i], sections[duplicate ? i - 1 : latest],
+      add_violation(Invariant::token_order, {sections[i], sections[duplicate ? i - 1 : latest]},
                     "The fencing token did not increase");
       return add_verdict(result, Invariant::token_order, true, "");
     }

@@ -9,6 +9,7 @@
 #include <tuple>
 #include <utility>
 
+#include "reports/explain/causes.h"
 #include "reports/explain/explain.h"
 #include "reports/explain/invariants.h"
 #include "reports/text/plain_text.h"
@@ -19,15 +20,20 @@ namespace {
 using history::Nanos;
 
 // Marks the violation on the lanes that it involves, and returns a lane that names it.
-Lane mark_violation(Picture& picture, const check::Witness& witness, check::Invariant invariant) {
+Lane mark_violation(Picture& picture, const Record& record, const check::Witness& witness,
+                    check::Invariant invariant) {
   const Explainer entry = explainer(invariant);
   const check::Interval time = picture.violation = witness.overlap;
   std::string label(entry.label.empty() ? check::name(invariant) : entry.label);
   if (!time.empty()) label += " " + span(time.end - time.begin);
+  std::vector<history::ActorId> clients;
+  if (entry.lanes.first) clients.push_back(witness.first_actor);
+  if (entry.lanes.second) clients.push_back(witness.second_actor);
+  if (entry.has_blame) {
+    for (const Grant* holder : holders_of(record, witness)) clients.push_back(holder->actor);
+  }
   for (Lane& lane : picture.lanes) {
-    const bool is_client =
-        lane.kind == "client" && ((entry.lanes.first && lane.client == witness.first_actor) ||
-                                  (entry.lanes.second && lane.client == witness.second_actor));
+    const bool is_client = lane.kind == "client" && contains(clients, lane.client);
     const bool is_server = entry.lanes.node && lane.kind == "server" && lane.node == witness.node;
     const bool is_resource =
         entry.lanes.resource && lane.kind == "resource" && lane.resource == witness.resource;
@@ -92,7 +98,7 @@ Picture picture_of_lanes(const Record& record, const ViolationRun& run, check::I
     std::ranges::move(build(record, shown), std::back_inserter(picture.lanes));
   }
   if (const check::Witness* witness = explained_witness(run)) {
-    Lane lane = mark_violation(picture, *witness, run.explanation.invariant);
+    Lane lane = mark_violation(picture, record, *witness, run.explanation.invariant);
     picture.lanes.insert(picture.lanes.begin() + 2, std::move(lane));
   }
   for (Lane& lane : picture.lanes) {

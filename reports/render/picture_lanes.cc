@@ -79,11 +79,12 @@ bool belongs_to(const Lane& lane, const Event& e) {
          (e.resource == 0 || lane.resource == 0 || e.resource == lane.resource);
 }
 
-void add_marks(Lane& lane, const Record& record, check::Interval shown) {
+// Adds the lane's marks. A server has one lane for each Event::entry() of a lock.
+void add_marks(Lane& lane, const Record& record, check::Interval shown, int entry = 0) {
   const EventIndex end = index_after(record, shown.end);
   for (EventIndex i = index_after(record, shown.begin - 1); i < end; ++i) {
     const Event& e = record.event(i);
-    if (!belongs_to(lane, e)) continue;
+    if (!belongs_to(lane, e) || (e.changes_key() && e.entry() != entry)) continue;
     const auto [kind, variant, label] = mark_style(record, i);
     if (kind.empty()) continue;
     const std::string text = describe(record.history, e);
@@ -163,7 +164,8 @@ void add_grant(Lane& lane, const Record& record, const Grant& grant, check::Inte
       time_between(record, grant.called.event, std::min(grant.returned.event, crash));
   // The key may outlast the critical section by one TTL.
   if (from > shown.end || std::max(to, grant.section.end) + grant.lease < shown.begin) return;
-  const std::string lock = resource_name(record.history, grant.resource);
+  std::string lock = resource_name(record.history, grant.resource);
+  if (grant.setup->has_readers) lock += grant.reads ? " (read)" : " (write)";
   if (grant.called.happened()) {
     add_bar(lane, "waiting", {from, to}, "waiting for " + lock, grant.called.event);
   }
@@ -239,19 +241,21 @@ std::vector<Lane> server_lanes(const Record& record, check::Interval shown) {
       server.subtitle = "replica of " + node_name(record.history, setup.replica_of);
     }
     add_states(server, record);
-    std::map<history::ResourceId, Lane> locks;
+    std::map<std::pair<history::ResourceId, int>, Lane> locks;  // By lock and entry.
     for (const StoredKey& key : record.keys) {
       if (key.node != setup.node || key.removed.at < shown.begin || key.set.at > shown.end) {
         continue;
       }
       const history::ResourceId lock = record.history.setup.locks[key.lock].resource;
-      add_key(locks.try_emplace(lock, server).first->second, record, key);
+      add_key(locks.try_emplace({lock, key.entry}, server).first->second, record, key);
     }
-    if (locks.empty()) locks[0] = server;
-    for (auto& [lock, lane] : locks) {
+    if (locks.empty()) locks[{}] = server;
+    for (auto& [place, lane] : locks) {
+      const auto [lock, entry] = place;
       lane.resource = lock;
       if (locks.size() > 1) lane.subtitle = resource_name(record.history, lock);
-      add_marks(lane, record, shown);
+      if (entry > 0) lane.subtitle += fmt::format(", key {}", entry + 1);
+      add_marks(lane, record, shown, entry);
       lanes.push_back(std::move(lane));
     }
   }

@@ -60,6 +60,22 @@ TEST(OwnLock, ReconnectBackoffAfterAResetIsNotABug) {
   EXPECT_FALSE(result.examples.contains("bug-bounded-calls"));
 }
 
+TEST(OwnLock, SemaphoreIsCorrectWithItsOwnPermitsAndRejectedWithOthers) {
+  model::allow_exec();
+  const auto search_with = [](const std::string& permits) {
+    const auto subject = std::get<Subject>(parse_subject(
+        R"({ "servers": { "n1": {} }, "lock": { "driver": "two-permits.js", "ttl": "10s" } })",
+        HOLDFAST_SOURCE_DIR "/tests/drivers/regressions/own.json", {{"/lock/permits", permits}}));
+    return search(subject, {.runs = 20, .filter = {{}, 0}});
+  };
+  const SearchResult result = search_with("2");
+  EXPECT_GT(result.contended_grants, 0U);
+  for (const auto& [group, example] : result.examples)
+    EXPECT_TRUE(group.starts_with("limit")) << group;
+  EXPECT_THROW(search_with("1"), external::Failure);
+  EXPECT_THROW(search_with("3"), external::Failure);
+}
+
 TEST(OwnLock, DefaultSearchFindsTheRaceInBothStarters) {
   model::allow_exec();
   for (const char* starter : {"python/starter.py", "node/starter.js"}) {

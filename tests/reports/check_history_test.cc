@@ -80,6 +80,25 @@ TEST(LockLog, LocksAreIndependent) {
             "valid");
 }
 
+TEST(LockLog, PermitsAndModesDecideWhoMayShare) {
+  // Adds a field to each line.
+  const auto with = [](const std::string& field, const char* script) {
+    return lock_log(script, "L", field + R"(,"time)");
+  };
+  const std::string two = R"(permits":2)", read = R"(mode":"read")", write = R"(mode":"write")";
+  const std::pair<std::string, const char*> cases[] = {
+      {with(two, "A+1 B+2 A-3 C+4 B-5 C-6"), "valid"},
+      {with(two, "A+1 B+2 C+3 A-4 B-5"), "mutual-exclusion"},
+      {with(two, "A+1 B+2 A-3 B-4"), "not checked"},
+      {with(read, "A+1 B+2 A-3 B-4"), "not checked"},
+      {with(read, "A+1#1 B+2#1 A-3 B-4") + with(write, "C+5 C-6"), "valid"},
+      {with(read, "A+1 B+2 A-3 B-6") + with(write, "C+5 C-7"), "mutual-exclusion"},
+      {with(write, "A+1 A-3") + with(read, "A+2 B+4 B-5 A-6"), "valid"},  // A downgrade.
+      {with(two, "A+1") + lock_log("A-2"), "2: earlier lines"}};
+  for (const auto& [log, verdict] : cases)
+    EXPECT_TRUE(history_verdict(log).starts_with(verdict)) << log;
+}
+
 TEST(LockLog, SkewExcusesOnlyWhatAClockOffsetExplains) {
   constexpr history::Nanos kSkew = 1'000'000'000;
   EXPECT_EQ(history_verdict(lock_log("A+1 B+4 A-5 B-9"), kSkew), "valid");

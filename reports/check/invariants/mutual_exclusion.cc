@@ -1,4 +1,5 @@
 // mutual-exclusion: critical sections of different owners never overlap on a guarded resource.
+// Readers may overlap with each other, and a semaphore admits as many owners as it has permits.
 //
 // An owner is one incarnation of a client process. A critical section starts when the outermost
 // acquire returns. It ends when the client leaves it, the client crashes or the run ends. A pause
@@ -6,11 +7,13 @@
 // adjacent intervals do not overlap. Different locks conflict if they guard the same resource.
 //
 // Not checked without contention: a client must request the lock while another owner waits for it,
-// holds it or has left its key behind.
+// holds it or has left its key behind. Two readers do not contend, and a semaphore is contended
+// only while more clients want it than it has permits.
 #include <algorithm>
 
 #include "reports/check/contention.h"
 #include "reports/check/context.h"
+#include "reports/check/exclusion.h"
 
 namespace holdfast::check {
 namespace {
@@ -21,19 +24,22 @@ Blame blame_of(const Grant& a, const Grant& b) {
   return overlap(a.window, b.window) ? Blame::lock_unsafe : Blame::application_outlived_lease;
 }
 
-// Reports two overlapping critical sections, and classifies the overlap.
-void report_overlap(CheckContext& context, GrantIndex first, GrantIndex second) {
-  const Grant& a = context.grant(first);
-  const Grant& b = context.grant(second);
-  Witness& witness = context.add_violation(first, second);
-  witness.resource = common_resource(context.lock(a.lock), context.lock(b.lock));
-  witness.first = a.section;
-  witness.second = b.section;
-  witness.overlap = intersection(a.section, b.section);
-  add_event(witness, a.window_end);
-  add_event(witness, a.section_end);
-  add_event(witness, b.section_end);
-  witness.blame = blame_of(a, b);
+// Reports overlapping critical sections. The lock is unsafe only if all validity windows overlap.
+void report_overlap(CheckContext& context, Exclusion& exclusion,
+                    std::span<const GrantIndex> holders, const Grant& grant, ResourceId resource) {
+  const Grant& first = context.grant(holders.front());
+  // Locks that share several resources are reported only for the first.
+  if (common_resource(*first.setup, *grant.setup) != resource) return;
+
+  Witness& witness = exclusion.add_violation(holders, grant);
+  witness.resource = resource;
+  add_event(witness, first.window_end);
+  add_event(witness, first.section_end);
+  add_event(witness, grant.section_end);
+  witness.blame = Blame::lock_unsafe;
+  for (const GrantIndex holder : holders) {
+    witness.blame = std::min(witness.blame, blame_of(context.grant(holder), grant));
+  }
 }
 
 // Returns true if a client wanted a resource while another owner was active on it, even through
@@ -45,9 +51,9 @@ bool is_contended(const CheckContext& context) {
   OverlapIndex& held = context.workspace.intervals;
   held.clear();
   const auto add = [&](const Grant& holder, Interval time) {
-    if (time.empty()) return;
+    if (time.empty() || holder.setup->permits > 1) return;
     for (const ResourceId resource : guarded_by(context.lock(holder.lock))) {
-      held.add(resource, time, holder.owner());
+      held.add(OverlapIndex::key_of(resource, holder.reads ? 1 : 0), time, holder.owner());
     }
   };
   for (const GrantIndex index : timeline.acquired) {
@@ -61,7 +67,7 @@ bool is_contended(const CheckContext& context) {
   return std::any_of(timeline.grants.begin() + 1, timeline.grants.end(), [&](const Grant& asking) {
     const Interval wanted = active_interval(timeline, asking);
     const auto is_held = [&](ResourceId resource) {
-      return held.overlaps(resource, wanted, asking.owner());
+      return has_rival(held, resource, asking, wanted, asking.owner());
     };
     return !wanted.empty() && std::ranges::any_of(guarded_by(context.lock(asking.lock)), is_held);
   });
@@ -69,27 +75,16 @@ bool is_contended(const CheckContext& context) {
 
 }  // namespace
 
-// Visits the critical sections in the order of their start, and reports each earlier section of
-// another owner that is still open on the same resource.
+// Visits the critical sections in the order of their start, once for each resource.
 void check_mutual_exclusion(CheckContext& context) {
-  auto& active = context.workspace.lists;  // The open critical sections on each resource.
-  reset_lists(active, context.history.resources.size());
+  Exclusion exclusion(context, &Grant::section, context.history.resources.size());
   for (const GrantIndex index : context.timeline.acquired) {
     const Grant& grant = context.grant(index);
-    const history::LockSetup& lock = context.lock(grant.lock);
-    for (const ResourceId resource : guarded_by(lock)) {
-      // Forget the sections that have ended and, once there are enough witnesses, the reported
-      // ones.
-      std::erase_if(active[resource], [&](GrantIndex other) {
-        const Grant& earlier = context.grant(other);
-        if (earlier.section.end <= grant.section.begin) return true;
-        if (earlier.same_owner(grant) || !overlap(earlier.section, grant.section)) return false;
-        // Locks that share several resources are reported only for the first.
-        if (common_resource(context.lock(earlier.lock), lock) != resource) return false;
-        report_overlap(context, other, index);
-        return context.has_enough_witnesses();
+    const auto is_other = [&](GrantIndex other) { return !context.grant(other).same_owner(grant); };
+    for (const ResourceId resource : guarded_by(*grant.setup)) {
+      exclusion.enter(resource, grant, is_other, [&](std::span<const GrantIndex> holders) {
+        report_overlap(context, exclusion, holders, grant, resource);
       });
-      active[resource].push_back(index);
     }
   }
 

@@ -4,7 +4,8 @@
 // Grant g1 is earlier than g2 if g1's acquire returned before g2's successful attempt was sent.
 // Interleaved writes (g1, g2, g1) are always a violation. The check uses the resource's execution
 // order and ignores fencing tokens. It also ignores writes made without a grant. Locks that one
-// owner holds at the same time count as a single grant.
+// owner holds at the same time count as a single grant. Two readers may write in any order, and so
+// may the holders of a semaphore.
 //
 // Not checked unless a resource that a lock guards rejected a write, or accepted writes from at
 // least two grants.
@@ -62,7 +63,8 @@ class WriteOrder {
   bool held_together(GrantIndex a, GrantIndex b) const {
     const Grant& first = context_.grant(a);
     const Grant& second = context_.grant(b);
-    return a == b || (first.same_owner(second) && overlap(first.section, second.section));
+    return a == b || (first.reads && second.reads) ||
+           (first.same_owner(second) && overlap(first.section, second.section));
   }
 
   // Returns the most recent grant that is later than `writer` and has already written, or 0.
@@ -108,6 +110,7 @@ void check_stale_write(CheckContext& context) {
   auto& has_lock = context.workspace.flags;
   has_lock.assign(context.history.resources.size(), 0);
   for (const history::LockSetup& lock : context.history.setup.locks) {
+    if (lock.permits > 1) return context.finish("a semaphore does not order its holders' writes");
     for (const ResourceId resource : guarded_by(lock)) has_lock[resource] = 1;
   }
 

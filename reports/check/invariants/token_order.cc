@@ -1,6 +1,6 @@
 // token-order: the fencing tokens of a lock are unique and increase. If g1's acquire returned
 // before g2's successful attempt was sent, g2 has the higher token. Concurrent acquires may get
-// their tokens in either order.
+// their tokens in either order. Readers are ignored, because they may share a token.
 //
 // Not checked unless a lock issued fencing tokens to at least two grants.
 #include <algorithm>
@@ -16,7 +16,7 @@ class TokenOrder {
       : context_(context), grants_(context.workspace.active), highest_(context.workspace.counts) {
     grants_.clear();
     for (const GrantIndex index : context.timeline.of_lock[lock].acquired) {
-      if (token(index) > 0) grants_.push_back(index);
+      if (token(index) > 0 && !context.grant(index).reads) grants_.push_back(index);
     }
   }
 

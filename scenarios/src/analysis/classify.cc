@@ -324,6 +324,9 @@ struct Classifier {
 
   // Returns the design limits that explain the invariant's violation. None means that it is a bug.
   Limits failed_assumptions(Invariant invariant) const {
+    const bool is_shared = std::ranges::any_of(history.setup.locks, &history::LockSetup::is_shared);
+    if (is_shared && mechanism(invariant) == Mechanism::admitted_too_many) return {};
+
     switch (invariant) {
       case Invariant::non_owner_write:
       case Invariant::zombie_renewal:

@@ -90,7 +90,10 @@ std::string use_wait(Scenario& scenario) {
     const std::string count = std::to_string(replicas);
     const auto timeout =
         std::chrono::ceil<std::chrono::milliseconds>(clients::request_timeout(lock.options) / 2);
-    lock.protocol()->acquire.push_back({{"WAIT", count, std::to_string(timeout.count())}, count});
+    for (auto* steps : {&lock.protocol()->acquire, &lock.protocol()->read_acquire}) {
+      if (!steps->empty())
+        steps->push_back({{"WAIT", count, std::to_string(timeout.count())}, count});
+    }
     return fmt::format("WAIT {} after acquire", count);
   }
   if (!std::exchange(lock.options.confirm_renewals, true)) return "confirm_renewals: true";
@@ -135,7 +138,8 @@ std::string use_drift_allowance(Scenario& scenario) {
 // Spreads a lock on one master over three masters.
 std::string use_redlock(Scenario& scenario) {
   model::LockSpec& lock = scenario.lock;
-  if (scenario.cluster || lock.nodes.size() > 1) return "";
+  // Majorities do not limit a semaphore: two permits on each of three nodes admit three holders.
+  if (scenario.cluster || lock.nodes.size() > 1 || lock.permits > 1) return "";
   // The added masters have no replicas that could acknowledge a WAIT step.
   if (lock.protocol() && acquire_mentions(*lock.protocol(), "WAIT")) return "";
   const ServerSpec first = *find_server(scenario, lock.nodes.front());

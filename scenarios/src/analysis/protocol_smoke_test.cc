@@ -14,6 +14,7 @@ void explain_no_grants(const model::Scenario& scenario, report::ScenarioResult& 
   const model::Protocol& protocol = *scenario.lock.protocol();
   sim::FakeRedis redis;
   clients::ProtocolArgs use{"key", "token", protocol.lease};
+  use.permits = scenario.lock.permits;
 
   // Send the acquire steps to the empty server, until one gets an unexpected reply.
   for (const auto& step : protocol.acquire) {

@@ -80,6 +80,12 @@ void add_lock_row(compare::Matrix& matrix, const model::Scenario& lock) {
                           lock.file));
   }
 
+  if (lock.lock.permits > 1) {
+    bad_input(fmt::format(R"(compare: {} has "permits": {}, but the standard faults need a lock )"
+                          R"(with one holder; remove "permits", or use holdfast explore)",
+                          lock.file, lock.lock.permits));
+  }
+
   // An alternative has one file for each fault. Other locks get the fault through overrides.
   for (const compare::StandardFault& fault : matrix.faults) {
     compare::Cell& cell = row.cells.emplace_back();

@@ -221,9 +221,10 @@ class ClientProgram::Interpreter {
       co_return co_await acquire_again(step, *own, options);
     }
 
-    bridge_.expect(options.wait, step.ttl);
+    bridge_.expect(options.wait, step.ttl, step.reads);
     const history::GrantId grant = bridge_.grant(++acquisitions_);
-    AcquireResult result = co_await driver_->acquire(step.target, options);
+    const auto call = step.reads ? &LockDriver::acquire_read : &LockDriver::acquire;
+    AcquireResult result = co_await (*driver_.*call)(step.target, options);
     if (!result.lease) {
       record_not_acquired(grant, step.target, result.outcome, result.text);
       co_return on_failed(step);

@@ -52,6 +52,11 @@ class LockDriver {
   virtual Task<AcquireResult> reenter(std::shared_ptr<Lease> /*lease*/, LockOptions /*options*/) {
     HOLDFAST_UNREACHABLE();
   }
+  // Like acquire(), for a lock that readers share.
+  // NOLINTNEXTLINE(performance-unnecessary-value-param): as above.
+  virtual Task<AcquireResult> acquire_read(std::string /*key*/, LockOptions /*options*/) {
+    HOLDFAST_UNREACHABLE();
+  }
   // A store keeps the guarded resources itself, and performs each read and write.
   virtual bool is_store() const { return false; }
   virtual Task<AccessResult> access(const std::string& /*resource*/, Access /*access*/) {

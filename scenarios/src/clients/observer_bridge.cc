@@ -80,6 +80,7 @@ void ObserverBridge::on_event(const LockEvent& event) {
       return record(event, Event{.kind = Kind::acquire_called}
                                .set_call_bound(acquire_bound(wait_).count())
                                .set_wait(in_acquire_all_ ? 0 : wait_.count())
+                               .set_reads(reads_ && !in_acquire_all_)
                                .set_ttl_override(ttl_.count()));
     case LockEvent::Kind::attempt_sent:
       return record(event, Event{.kind = Kind::attempt_sent}.set_attempt(++attempts_));

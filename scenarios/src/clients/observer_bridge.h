@@ -32,8 +32,9 @@ class ObserverBridge final : public Observer {
   history::GrantId grant(std::uint64_t acquisition) const {
     return grant_id(actor_, incarnation_, acquisition);
   }
-  // Sets the maximum wait and the optional TTL override of the next acquire call.
-  void expect(Duration wait, std::optional<Duration> ttl) {
+  // Sets the maximum wait, the optional TTL override and the mode of the next acquire call.
+  void expect(Duration wait, std::optional<Duration> ttl, bool reads = false) {
+    reads_ = reads;
     wait_ = wait;
     ttl_ = ttl.value_or(Duration::zero());
   }
@@ -67,6 +68,7 @@ class ObserverBridge final : public Observer {
   Duration wait_{};
   Duration ttl_{};
   std::int64_t attempts_ = 0;  // The number of attempts in the current acquire call.
+  bool reads_ = false;
   bool in_acquire_all_ = false;
   std::vector<Member> members_ = {};
 };

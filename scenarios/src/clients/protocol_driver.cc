@@ -50,21 +50,22 @@ Duration retry_delay(Env& env, const LockOptions& options) {
 // Releases any keys that a failed attempt has set. Retries while there is no reply.
 Task<void> clean_up(std::shared_ptr<ProtocolContext> context, ProtocolArgs args,
                     std::uint64_t acquisition) {
+  const auto& steps = args.reads ? context->protocol.read_release : context->protocol.release;
   for (int i = 0; i < context->protocol.cleanup_tries; ++i) {
     LockEvent event{LockEvent::Kind::release_sent, acquisition, context->env.now(), args.key,
                     args.token};
     event.cleanup = true;
     context->observer.on_event(event);
-    const StepResult end = co_await run_steps(context, context->protocol.release, args);
+    const StepResult end = co_await run_steps(context, steps, args);
     if (end.all_replied) co_return;
   }
 }
 
 // Returns how long a lease must be held before its release is sent. Release steps that set a TTL
 // keep the key for min_hold themselves, as ShedLock's do.
-Duration release_delay(const Protocol& protocol, Duration min_hold) {
+Duration release_delay(const Protocol& protocol, bool reads, Duration min_hold) {
   if (min_hold == Duration::zero()) return min_hold;
-  for (const model::ProtocolStep& step : protocol.release) {
+  for (const model::ProtocolStep& step : reads ? protocol.read_release : protocol.release) {
     for (std::string word : step.send) {
       for (char& c : word) c = static_cast<char>(std::toupper(static_cast<unsigned char>(c)));
       if (word.find("EXPIRE") != word.npos || word.find("PX") != word.npos) return {};
@@ -76,7 +77,8 @@ Duration release_delay(const Protocol& protocol, Duration min_hold) {
 // Runs the acquire steps once. The result has no lease yet.
 Task<AcquireResult> attempt(std::shared_ptr<ProtocolContext> context, ProtocolArgs args) {
   const Duration started = clock_of(*context);
-  const StepResult end = co_await run_steps(context, context->protocol.acquire, args);
+  const auto& steps = args.reads ? context->protocol.read_acquire : context->protocol.acquire;
+  const StepResult end = co_await run_steps(context, steps, args);
   AcquireResult result{.outcome = AcquireOutcome::unreachable, .text = end.error};
   if (end.status == StepStatus::refused) result.outcome = AcquireOutcome::taken;
   if (end.status == StepStatus::error) result.outcome = AcquireOutcome::refused;
@@ -103,27 +105,40 @@ int ProtocolDriver::reentrancy_depth(const Lease& lease) const {
 RoundTrips ProtocolDriver::round_trips() const {
   const Protocol& protocol = context_->protocol;
   const std::size_t nodes = protocol.quorum && protocol.sequential ? context_->nodes.size() : 1;
-  return {std::max(2, static_cast<int>(protocol.acquire.size() * nodes)),
-          std::max(2, static_cast<int>(protocol.release.size() * nodes))};
+  const auto trips = [nodes](const auto& write, const auto& read) {
+    return std::max(2, static_cast<int>(std::max(write.size(), read.size()) * nodes));
+  };
+  return {trips(protocol.acquire, protocol.read_acquire),
+          trips(protocol.release, protocol.read_release)};
 }
 
 Task<AcquireResult> ProtocolDriver::acquire(std::string key, LockOptions options) {
-  context_->observer.on_event(
-      {LockEvent::Kind::acquire_called, ++context_->acquisitions, context_->env.now(), key});
-  return run_attempts(std::move(key), options, nullptr);
+  return run_attempts(std::move(key), options, /*reads=*/false, nullptr);
+}
+
+Task<AcquireResult> ProtocolDriver::acquire_read(std::string key, LockOptions options) {
+  return run_attempts(std::move(key), options, /*reads=*/true, nullptr);
 }
 
 Task<AcquireResult> ProtocolDriver::reenter(std::shared_ptr<Lease> lease, LockOptions options) {
-  return run_attempts(lease->key(), options, std::static_pointer_cast<ProtocolLease>(lease));
+  const auto outer = std::static_pointer_cast<ProtocolLease>(lease);
+  return run_attempts(outer->key(), options, outer->reads(), outer);
 }
 
 // Repeats attempts until one succeeds or the wait time is over. `outer` is the lease to reenter, or
 // null for a new acquisition.
-Task<AcquireResult> ProtocolDriver::run_attempts(std::string key, LockOptions options,
+Task<AcquireResult> ProtocolDriver::run_attempts(std::string key, LockOptions options, bool reads,
                                                  std::shared_ptr<ProtocolLease> outer) {
   const auto context = context_;
   Env& env = context->env;
+  if (!outer) {
+    context->observer.on_event(
+        {LockEvent::Kind::acquire_called, ++context->acquisitions, env.now(), key});
+  }
+
   ProtocolArgs args{key, {}, options.ttl, request_timeout(options)};
+  args.permits = lock_.permits;
+  args.reads = reads;
   const Duration give_up = clock_of(*context) + options.wait;
   std::string error;  // The latest error reply. A later attempt may fail only as its consequence.
 
@@ -142,9 +157,9 @@ Task<AcquireResult> ProtocolDriver::run_attempts(std::string key, LockOptions op
       co_return result;
     }
     if (result.outcome == AcquireOutcome::acquired) {
-      const auto lease =
-          std::make_shared<ProtocolLease>(context, args, context->acquisitions, sent,
-                                          release_delay(context->protocol, options.min_hold));
+      const auto lease = std::make_shared<ProtocolLease>(
+          context, args, context->acquisitions, sent,
+          release_delay(context->protocol, reads, options.min_hold));
       if (options.watchdog) env.spawn(ProtocolLease::keep_renewing(lease), ThreadRole::watchdog);
       co_await HitFailpoint(env, Failpoint::acquired);
       result.lease = lease;

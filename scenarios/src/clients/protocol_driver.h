@@ -20,6 +20,7 @@ class ProtocolDriver final : public LockDriver {
                  const model::ClientSpec& client, Observer& observer);
 
   Task<AcquireResult> acquire(std::string key, LockOptions options) override;
+  Task<AcquireResult> acquire_read(std::string key, LockOptions options) override;
   bool has_watchdog() const override { return lock_.options.watchdog; }
   int reentrancy_depth(const Lease& lease) const override;
   Task<AcquireResult> reenter(std::shared_ptr<Lease> lease, LockOptions options) override;
@@ -28,7 +29,7 @@ class ProtocolDriver final : public LockDriver {
 
  private:
   // Runs the acquire steps until they succeed or the wait ends. Reenters `outer` unless it is null.
-  Task<AcquireResult> run_attempts(std::string key, LockOptions options,
+  Task<AcquireResult> run_attempts(std::string key, LockOptions options, bool reads,
                                    std::shared_ptr<ProtocolLease> outer);
 
   const model::LockSpec& lock_;

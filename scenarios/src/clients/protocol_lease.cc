@@ -69,7 +69,8 @@ Task<StepStatus> ProtocolLease::renew(ThreadRole thread) {
   emit(LockEvent::Kind::renewal_sent);
   ProtocolArgs args = args_;
   args.thread = thread;
-  const StepResult result = co_await run_steps(context_, context_->protocol.renew, args);
+  const auto& steps = args.reads ? context_->protocol.read_renew : context_->protocol.renew;
+  const StepResult result = co_await run_steps(context_, steps, args);
 
   if (result.status == StepStatus::done) {
     if (held()) update_validity(sent, true);
@@ -93,8 +94,9 @@ Task<bool> ProtocolLease::extend() {
 // Releases one level. The outermost release ends the lease, waits for min_hold and reports events.
 Task<ReleaseOutcome> ProtocolLease::release() {
   Env& env = context_->env;
+  const auto& steps = args_.reads ? context_->protocol.read_release : context_->protocol.release;
   if (--depth_ > 0) {  // The server counts the levels, so an inner release is also sent.
-    const StepResult inner = co_await run_steps(context_, context_->protocol.release, args_);
+    const StepResult inner = co_await run_steps(context_, steps, args_);
     co_return inner.status == StepStatus::done ? ReleaseOutcome::released : ReleaseOutcome::unknown;
   }
 
@@ -106,7 +108,7 @@ Task<ReleaseOutcome> ProtocolLease::release() {
 
   co_await HitFailpoint(env, Failpoint::before_release);
   emit(LockEvent::Kind::release_sent);
-  const StepResult result = co_await run_steps(context_, context_->protocol.release, args_);
+  const StepResult result = co_await run_steps(context_, steps, args_);
 
   ReleaseOutcome outcome = ReleaseOutcome::unknown;
   if (result.status == StepStatus::done) outcome = ReleaseOutcome::released;

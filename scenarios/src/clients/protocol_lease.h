@@ -27,6 +27,7 @@ class ProtocolLease final : public Lease {
   void reenter(Instant sent);
   // Returns the number of release() calls that end the lease.
   int depth() const { return depth_; }
+  bool reads() const { return args_.reads; }
 
   bool held() override;
   Instant valid_until() const override { return valid_until_; }

@@ -29,6 +29,8 @@ std::string value_of(model::Variable variable, const ProtocolArgs& args) {
       return std::to_string(args.lease / 1ms);
     case model::Variable::lease_s:
       return std::to_string(args.lease / 1s);
+    case model::Variable::permits:
+      return std::to_string(args.permits);
     case model::Variable::lease_end_ms:
       break;
   }
@@ -139,7 +141,8 @@ Task<Tally<StepResult>> send_to_nodes(const std::shared_ptr<ProtocolContext>& co
 
   // Only the first request of an acquire hits a failpoint.
   std::optional<Failpoint> sent;
-  if (first == 0 && &step == context->protocol.acquire.data()) sent = Failpoint::acquire_sent;
+  const auto& acquire = args.reads ? context->protocol.read_acquire : context->protocol.acquire;
+  if (first == 0 && &step == acquire.data()) sent = Failpoint::acquire_sent;
   const Instant far_future = context->env.now() + std::chrono::days(365);  // Each call times out.
   return quorum(context->env, args.thread, std::move(children), (end - first) / 2 + 1, far_future,
                 sent);

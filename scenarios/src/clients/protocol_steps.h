@@ -38,6 +38,8 @@ struct ProtocolArgs {
   Duration request_timeout{};
   ThreadRole thread = ThreadRole::caller;  // The thread that sends the commands.
   WallInstant lease_end{};                 // The client's wall clock at sending time, plus `lease`.
+  int permits = 1;
+  bool reads = false;  // The operation uses the protocol's steps for readers.
 };
 
 // Builds the step's command, replacing placeholders such as $key, $token and $lease_ms.

@@ -1,10 +1,12 @@
 // Validates combinations of lock options.
 #include <algorithm>
+#include <map>
+#include <utility>
 
 #include "lockcore/src/lock/resolved_options.h"
 #include "scenarios/src/model/duration.h"
+#include "scenarios/src/model/guarding_keys.h"
 #include "scenarios/src/model/read.h"
-#include "scenarios/src/model/scale.h"
 
 namespace holdfast::model {
 namespace {
@@ -23,6 +25,7 @@ struct LockCheck {
   void run() {
     check_ttl();
     check_nodes();
+    if (lock.permits > 1 && fields.errors().empty()) check_permits();
     if (lock.driver()) return;  // The driver validates the rest.
 
     if (lock.algorithm == Algorithm::protocol) {
@@ -63,6 +66,26 @@ struct LockCheck {
     }
   }
 
+  // Checks that the lock can be a semaphore, and that no resource relies on a single holder.
+  void check_permits() {
+    const auto needs_one_holder = [](auto& one) { return one.fencing || !one.checked_by.empty(); };
+    const auto resource = std::ranges::find_if(scenario.guarded, needs_one_holder);
+    std::string problem;
+    if (lock.is_built_in()) {
+      problem = R"(the built-in lock has one holder; set a "protocol" or a "driver")";
+    } else if (lock.protocol() && !lock.protocol()->uses("$permits")) {
+      problem = fmt::format(R"(protocol "{}" ignores it; use $permits in its steps)",
+                            lock.protocol()->name);
+    } else if (lock.driver() && std::cmp_greater_equal(lock.permits, kMaxDriverClients)) {
+      problem = fmt::format("only {} clients can use a driver; lower it", kMaxDriverClients);
+    } else if (resource != scenario.guarded.end()) {
+      problem = fmt::format(R"("{}" needs a single holder; remove its "{}")", resource->name,
+                            resource->fencing ? "fencing" : "checked_by");
+    }
+    if (!problem.empty())
+      fields.error("permits", R"("permits" is {}, but {})", lock.permits, problem);
+  }
+
   // Rejects the options that only the built-in lock has.
   void check_protocol() {
     for (const std::string_view key :
@@ -81,7 +104,7 @@ struct LockCheck {
 
   // Rejects a fractional TTL that "$lease_s" could not represent.
   void check_whole_seconds() {
-    if (!lock.protocol() || !counts_in_seconds(*lock.protocol())) return;
+    if (!lock.protocol() || !lock.protocol()->uses("$lease_s")) return;
     if (lock.options.ttl % std::chrono::seconds(1) != Duration::zero()) {
       fields.error("ttl", "protocol \"{}\" uses $lease_s, so \"ttl\" must be whole seconds, not {}",
                    lock.protocol()->name, duration_literal(lock.options.ttl));
@@ -159,8 +182,41 @@ struct LockCheck {
   }
 };
 
+// Returns why the client cannot take a read lock, or "". A driver's handshake answers for it.
+std::string read_mode_problem(const Scenario& scenario, const ClientSpec& client) {
+  const LockSpec& lock = scenario.lock;
+  if (lock.permits > 1) return R"(conflicts with "permits"; remove one of them)";
+  if (std::ranges::any_of(scenario.guarded, &GuardedSpec::fencing)) {
+    return R"(conflicts with "fencing", which rejects all but the latest reader; remove one)";
+  }
+  if (driver_of(scenario, client) != nullptr) return "";
+  if (!lock.protocol())
+    return R"(is not supported by the built-in lock; set a "protocol" or a "driver")";
+  if (!lock.protocol()->read_acquire.empty()) return "";
+  return fmt::format(R"(requires "read_acquire" steps; add them to protocol "{}")",
+                     lock.protocol()->name);
+}
+
 }  // namespace
 
 void check_lock_options(Fields& lock, const Scenario& scenario) { LockCheck{lock, scenario}.run(); }
+
+void check_modes(const Scenario& scenario, Errors& errors) {
+  for (const ClientSpec& client : scenario.clients) {
+    std::vector<std::string> held;
+    std::map<std::string, bool> reads;  // The mode in which the client last acquired each key.
+    follow_held_keys(client.steps, scenario.lock.reentrant, held, [&](const Step& step) {
+      if (step.kind != Step::Kind::acquire || !errors.empty()) return;
+      const std::string problem = step.reads ? read_mode_problem(scenario, client) : "";
+      const bool changes_mode = std::exchange(reads[step.target], step.reads) != step.reads;
+      if (!problem.empty()) {
+        errors.add(step.origin, R"("mode": "read" {})", problem);
+      } else if (changes_mode && std::ranges::count(held, step.target) > 0) {
+        errors.add(step.origin, R"({} already holds "{}" in the other "mode"; release it first)",
+                   client.name, step.target);
+      }
+    });
+  }
+}
 
 }  // namespace holdfast::model

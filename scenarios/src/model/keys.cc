@@ -57,6 +57,7 @@ const ObjectKeys lock{"lock",
                        "longest_ttl",
                        "wake",
                        "reentrant",
+                       "permits",
                        "unavailable_timeout",
                        "cleanup_budget"},
                       {}};
@@ -71,23 +72,28 @@ const ObjectKeys negative_control{
 
 const ObjectKeys protocol{"protocol",
                           "a protocol file",
-                          {"$schema",    "holdfast-protocol",
-                           "name",       "description",
-                           "source",     "lease",
-                           "believes",   "token",
-                           "stored_at",  "quorum",
-                           "sequential", "check_elapsed",
-                           "clock",      "cleanup_tries",
-                           "acquire",    "renew",
-                           "every",      "renew_after_error",
-                           "reconnect",  "release"},
+                          {"$schema",      "holdfast-protocol",
+                           "name",         "description",
+                           "source",       "lease",
+                           "believes",     "token",
+                           "stored_at",    "quorum",
+                           "sequential",   "check_elapsed",
+                           "clock",        "cleanup_tries",
+                           "acquire",      "renew",
+                           "every",        "renew_after_error",
+                           "reconnect",    "release",
+                           "read_acquire", "read_renew",
+                           "read_release"},
                           {"holdfast-protocol", "name", "believes", "acquire", "release"}};
 const ObjectKeys command{"command", "a protocol step", {"send", "expect"}, {"send"}};
 const ObjectKeys script{
     "script", "a protocol step with a script", {"script", "keys", "args", "expect"}, {"script"}};
 
 const std::vector<ObjectKeys> steps{
-    {"step_acquire", "an acquire step", {"acquire", "wait", "ttl", "on_failure"}, {"acquire"}},
+    {"step_acquire",
+     "an acquire step",
+     {"acquire", "wait", "ttl", "on_failure", "mode"},
+     {"acquire"}},
     {"step_release", "a release step", {"release"}, {"release"}},
     {"step_acquire_all",
      "an acquire_all step",

@@ -99,4 +99,15 @@ bool is_used(const Scenario& scenario, const std::string& server) {
          });
 }
 
+bool Protocol::uses(std::string_view variable) const {
+  const auto has_it = [&](const std::string& word) { return word.find(variable) != word.npos; };
+  const auto sends_it = [&](const auto& step) { return std::ranges::any_of(step.send, has_it); };
+  return std::ranges::any_of(
+      step_lists(), [&](const auto* steps) { return std::ranges::any_of(*steps, sends_it); });
+}
+
+bool Protocol::has_gaps() const {
+  return std::ranges::any_of(step_lists(), [](const auto* steps) { return steps->size() > 1; });
+}
+
 }  // namespace holdfast::model

@@ -130,11 +130,23 @@ struct Protocol {
   // reply. Zero disables the cleanup.
   int cleanup_tries = 0;
   std::vector<ProtocolStep> acquire, renew, release;
+  // The steps of a reader. All are empty unless the lock is a read-write lock.
+  std::vector<ProtocolStep> read_acquire, read_renew, read_release;
   Duration every{};               // The renewal interval, or zero for no renewals.
   bool renew_after_error = true;  // Keeps renewing after an error reply or a timeout.
   bool reconnect = true;          // Sets Endpoint::replace_stalled.
   Origin origin = {};
+
+  std::vector<const std::vector<ProtocolStep>*> step_lists() const {
+    return {&acquire, &renew, &release, &read_acquire, &read_renew, &read_release};
+  }
+  // Returns true if an argument of some step contains `variable`, such as "$permits".
+  bool uses(std::string_view variable) const;
+  // Returns true if some operation sends two commands in a row, and so hits protocol_step.
+  bool has_gaps() const;
 };
+
+inline constexpr std::size_t kMaxDriverClients = 32;  // Each is a child process.
 
 // A lock library in a child process. With neither `file` nor `command`, the driver is a shipped
 // one.

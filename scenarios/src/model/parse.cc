@@ -130,6 +130,7 @@ void read_sections(Fields& fields, const std::string& folder, Scenario& scenario
     read_negative_controls(*value, scenario, errors);
   }
   if (const Value* value = fields.find("expect")) read_expect(*value, scenario, errors);
+  if (errors.empty()) check_modes(scenario, errors);
   if (errors.empty()) check_driver_features(scenario, errors);
 }
 

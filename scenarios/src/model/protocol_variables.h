@@ -8,11 +8,11 @@
 
 namespace holdfast::model {
 
-enum class Variable : std::uint8_t { key, token, lease_ms, lease_s, lease_end_ms };
+enum class Variable : std::uint8_t { key, token, lease_ms, lease_s, lease_end_ms, permits };
 
 // Indexed by Variable. No name is a prefix of another.
-inline constexpr std::array<std::string_view, 5> kVariableNames{"$key", "$token", "$lease_ms",
-                                                                "$lease_s", "$lease_end_ms"};
+inline constexpr std::array<std::string_view, 6> kVariableNames{
+    "$key", "$token", "$lease_ms", "$lease_s", "$lease_end_ms", "$permits"};
 
 // Removes and returns the variable at the start of `text`, if there is one.
 inline std::optional<Variable> take_variable(std::string_view& text) {

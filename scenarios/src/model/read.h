@@ -38,6 +38,7 @@ void check_driver_features(Scenario& scenario, Errors& errors);
 
 // These checks span several sections. `lock` and `document` supply the error positions.
 void check_lock_options(Fields& lock, const Scenario& scenario);
+void check_modes(const Scenario& scenario, Errors& errors);  // Reports only the first error.
 void check_cluster(const Scenario& scenario, Errors& errors);
 void check_backend(const Value& document, const Scenario& scenario, Errors& errors);
 void check_live(const Value& document, const Scenario& scenario, Errors& errors);

@@ -70,6 +70,7 @@ class StepReader {
         fields.read("ttl", step.ttl, LowerBound::above_zero);
         if (step.ttl) check_ttl(*step.ttl, fields);
         fields.read("on_failure", step.on_failure, kOnFailureNames);
+        fields.read("mode", step.reads, EnumNames<bool>{"write", "read"});
         locks_.push_back(step.target);
         return;
       case Step::Kind::acquire_all:

@@ -10,8 +10,6 @@
 namespace holdfast::model {
 namespace {
 
-constexpr std::size_t kMaxDriverClients = 32;
-
 void reject_for_driver(const Origin& origin, std::string_view feature, Errors& errors) {
   errors.add(
       {origin, fmt::format("{} is not supported with \"driver\"", feature), "remove one of them"});
@@ -58,8 +56,8 @@ std::optional<DriverSpec> read_driver(const Value& lock, const Scenario& scenari
     return std::nullopt;
   }
 
-  static const std::set<std::string> supported{"driver", "options", "nodes",    "ttl",
-                                               "wait",   "retry",   "watchdog", "guards"};
+  static const std::set<std::string> supported{"driver", "options",  "nodes",  "ttl",    "wait",
+                                               "retry",  "watchdog", "guards", "permits"};
   for (const Member& member : lock.members) {
     const bool known = std::ranges::count(keys::lock.keys, member.key) > 0;
     if (known && !supported.contains(member.key)) {

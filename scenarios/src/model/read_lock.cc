@@ -18,6 +18,7 @@ using Algorithm = LockSpec::Algorithm;
 
 constexpr std::int64_t kMaxReplicas = 100;
 constexpr std::int64_t kMaxDriftPpm = 999'999;
+constexpr std::int64_t kMaxPermits = 255;  // A history tells apart 256 holders' keys on a node.
 
 // Tells a protocol, even one with syntax errors, from other files, which errors must not quote.
 bool looks_like_protocol(const std::string& text) {
@@ -205,6 +206,7 @@ void read_lock(const Value& value, const std::string& folder, Scenario& scenario
   read_nodes(fields, scenario);
   read_options(fields, lock.options);
   fields.read("reentrant", lock.reentrant);
+  fields.read("permits", lock.permits, 1, kMaxPermits);
 
   if (lock.protocol()) reconcile_protocol(fields, lock);
   if (lock.protocol() && fields.find("protocol")->type == Value::Type::string) {

@@ -134,6 +134,25 @@ void check_protocol(Fields& fields, const Protocol& protocol) {
   }
 }
 
+// Reads the steps of a reader, who renews and releases as a writer does unless the file says how.
+void read_reader_steps(Fields& fields, Protocol& protocol, Errors& errors) {
+  protocol.read_acquire = read_steps(fields, "read_acquire", errors);
+  protocol.read_renew = read_steps(fields, "read_renew", errors);
+  protocol.read_release = read_steps(fields, "read_release", errors);
+
+  if (!fields.has("read_acquire")) {
+    for (const std::string_view key : {"read_renew", "read_release"}) {
+      if (fields.has(key)) fields.error(key, R"("{}" requires "read_acquire")", key);
+    }
+    return;
+  }
+  if (fields.has("read_renew") && !fields.has("renew")) {
+    fields.error("read_renew", R"("read_renew" requires "renew")");
+  }
+  if (protocol.read_renew.empty()) protocol.read_renew = protocol.renew;
+  if (protocol.read_release.empty()) protocol.read_release = protocol.release;
+}
+
 }  // namespace
 
 Protocol read_protocol(const Value& value, Errors& errors) {
@@ -167,6 +186,7 @@ Protocol read_protocol(const Value& value, Errors& errors) {
   protocol.acquire = read_steps(fields, "acquire", errors);
   protocol.renew = read_steps(fields, "renew", errors);
   protocol.release = read_steps(fields, "release", errors);
+  read_reader_steps(fields, protocol, errors);
   check_protocol(fields, protocol);
   return protocol;
 }

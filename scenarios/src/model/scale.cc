@@ -99,17 +99,6 @@ std::pair<Duration, Origin> shortest_window(const Scenario& scenario) {
 
 }  // namespace
 
-bool counts_in_seconds(const Protocol& protocol) {
-  for (const auto* steps : {&protocol.acquire, &protocol.renew, &protocol.release}) {
-    for (const ProtocolStep& step : *steps) {
-      for (const std::string& word : step.send) {
-        if (word.find("$lease_s") != std::string::npos) return true;
-      }
-    }
-  }
-  return false;
-}
-
 Scenario scaled(const Scenario& scenario, double scale) {
   Scenario result = scenario;
   scale_lock(result.lock, scale);
@@ -152,7 +141,7 @@ std::optional<ParseError> validate_scale(const Scenario& scenario, double scale)
         "use a larger scale"};
   }
 
-  if (lock.protocol() && counts_in_seconds(*lock.protocol()) &&
+  if (lock.protocol() && lock.protocol()->uses("$lease_s") &&
       lease % std::chrono::seconds(1) != Duration::zero()) {
     return ParseError{lock.origin,
                       fmt::format("at scale {} the lease becomes {}, but protocol "

@@ -17,7 +17,4 @@ Scenario scaled(const Scenario& scenario, double scale);
 // points at the offending lock, step or fault.
 std::optional<ParseError> validate_scale(const Scenario& scenario, double scale);
 
-// Returns true if the protocol uses $lease_s.
-bool counts_in_seconds(const Protocol& protocol);
-
 }  // namespace holdfast::model

@@ -35,8 +35,7 @@ Trigger::OnFailpoint read_failpoint_trigger(const Value& value, const Scenario& 
     fields.error("point", "failpoint \"protocol_step\" requires a lock with a \"protocol\"");
   }
   if (const auto* const protocol = scenario.lock.protocol();
-      protocol && on.point == Failpoint::protocol_step &&
-      std::max({protocol->acquire.size(), protocol->renew.size(), protocol->release.size()}) == 1) {
+      protocol && on.point == Failpoint::protocol_step && !protocol->has_gaps()) {
     fields.error("point",
                  "failpoint \"protocol_step\" requires a protocol with two steps in a row");
   }

@@ -26,7 +26,7 @@ void warn_of_self_deadlock(const ClientSpec& client, std::vector<ParseError>& wa
   bool found = false;
   follow_held_keys(client.steps, false, held, [&](const Step& step) {
     for (const std::string& key : acquired_keys(step)) {
-      if (std::ranges::count(held, key) == 0 || std::exchange(found, true)) continue;
+      if (step.reads || std::ranges::count(held, key) == 0 || std::exchange(found, true)) continue;
       warnings.push_back(warning(
           step.origin,
           fmt::format("{} acquires \"{}\" while it holds it and will block on its own lock; "
@@ -175,7 +175,7 @@ std::vector<ParseError> warnings_of(const Scenario& scenario) {
   std::vector<ParseError> warnings;
   const LockSpec& lock = scenario.lock;
   // Without unlimited renewals the first lease expires, so acquiring again may be intentional.
-  if (lock.options.watchdog && !lock.options.max_hold && !lock.reentrant) {
+  if (lock.options.watchdog && !lock.options.max_hold && !lock.reentrant && lock.permits == 1) {
     for (const ClientSpec& client : scenario.clients) warn_of_self_deadlock(client, warnings);
   }
 

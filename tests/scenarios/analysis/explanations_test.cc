@@ -55,6 +55,14 @@ class Explanations : public testing::Test {
   std::string text_;
 };
 
+TEST_F(Explanations, SemaphoreNamesAllHoldersAndBlamesTheOneThatLostItsPermit) {
+  explain("explanations/semaphore-loses-one-permit", {});
+  EXPECT_EQ(run_.explanation.mechanism, Mechanism::expired_during_pause);
+  for (const char* words : {"A (since", "B (since", "C (since", "B's key expired"}) {
+    EXPECT_NE(text_.find(words), std::string::npos) << text_;
+  }
+}
+
 TEST_F(Explanations, ClockStepInflatesUptime) {
   explain("explanations/clock-step-ends-restart-delay", {});
   EXPECT_TRUE(says("(F3: restart n3"));

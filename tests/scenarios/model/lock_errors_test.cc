@@ -28,6 +28,24 @@ TEST(LockOptions, AcceptsEachAlgorithm) {
   EXPECT_EQ(with_lock(protocol_lock("")), Texts{});
 }
 
+TEST(LockOptions, ContradictorySharingGetsOneError) {
+  const std::string semaphore = R"({ "nodes": ["n1"], "protocol": "semaphore", "permits": 2 })";
+  const std::string read_write = R"({ "nodes": ["n1"], "protocol": "read-write" })";
+  const std::pair<std::string, std::string> reads{"/clients/A/0/mode", R"("read")"};
+  const std::pair<std::map<std::string, std::string>, const char*> cases[] = {
+      {{{"/lock/permits", "2"}}, "the built-in lock has one holder"},
+      {{{"/lock", protocol_lock(R"(, "permits": 2)")}}, "use $permits"},
+      {{{"/lock", semaphore}, {"/guarded/stock/fencing", "true"}}, "needs a single holder"},
+      {{{"/lock", semaphore}, {"/guarded/stock/checked_by", R"(["sum"])"}}, "checked_by"},
+      {{{"/lock", semaphore}, reads}, R"(conflicts with "permits")"},
+      {{reads}, "not supported by the built-in lock"},
+      {{{"/lock", protocol_lock("")}, reads}, R"(requires "read_acquire")"},
+      {{{"/lock", read_write}, reads, {"/clients/A/1", R"({ "acquire": "k" })"}}, "already holds"}};
+  for (const auto& [set, words] : cases) {
+    EXPECT_THAT(errors_of(good_file(), set), testing::ElementsAre(testing::HasSubstr(words)));
+  }
+}
+
 TEST(LockOptions, IntegerWaitSuggestsReplicas) {
   EXPECT_EQ(with_lock(R"({ "nodes": ["n1"], "wait": "1s" })"), Texts{});
   EXPECT_EQ(with_lock(R"({ "nodes": ["n1"], "wait": 1 })"),

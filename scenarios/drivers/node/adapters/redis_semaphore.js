@@ -1,15 +1,16 @@
-// Drives the mutexes of redis-semaphore. Without its refresh, the library claims nothing.
+// Drives the locks of redis-semaphore. Without its refresh, the library claims nothing.
 "use strict";
 
 const ioredis = require("./ioredis");
 
-/** `createMutex(clients, key, options)` constructs the class under test. */
-exports.semaphoreDriver = ({ multipleNodes, createMutex }) => ({
-  describe: ({ watchdog }) => ({
+/** `createMutex(clients, key, options, permits)` constructs the class under test. */
+exports.semaphoreDriver = ({ multipleNodes, counting, createMutex }) => ({
+  describe: ({ watchdog, permits }) => ({
     ...ioredis.describe("redis-semaphore", watchdog ? { refreshInterval: "number" } : {}),
     claim: watchdog ? "until_lost" : "none",
     wait: "limited",
-    key: "mutex:$key",
+    key: counting ? "semaphore:$key" : "mutex:$key",
+    permits: counting ? permits : 1,
     multipleNodes,
     watchdog: true,
   }),
@@ -17,13 +18,14 @@ exports.semaphoreDriver = ({ multipleNodes, createMutex }) => ({
   connect(config) {
     const clients = ioredis.connect(config);
     return async ({ key, ttlMs, waitMs, onLost }) => {
-      const mutex = createMutex(clients, key, {
+      const options = {
         lockTimeout: ttlMs,
         retryInterval: config.retryMs,
         refreshInterval: config.watchdog ? config.options.refreshInterval : 0,
         onLockLost: onLost,
         ...(waitMs > 0 ? { acquireTimeout: waitMs } : { acquireAttemptsLimit: 1 }),
-      });
+      };
+      const mutex = createMutex(clients, key, options, config.permits);
       if (!(await mutex.tryAcquire())) return null;
       return {
         token: mutex.identifier,

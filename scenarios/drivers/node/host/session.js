@@ -90,7 +90,7 @@ class Session {
     }
   }
 
-  async #acquireLock({ id, key, ttl_ms: ttlMs, wait_ms: waitMs }) {
+  async #acquireLock({ id, key, mode, ttl_ms: ttlMs, wait_ms: waitMs }) {
     if (!this.#acquire) this.#connect();
     const acquire = await this.#acquire;
     if (typeof acquire !== "function")
@@ -105,7 +105,7 @@ class Session {
       if (this.#locks.has(id))
         this.#send({ type: "renewed", lock: id, valid_ms: this.#validMs(lock) });
     };
-    const lock = await acquire({ key, ttlMs, waitMs, onLost, onRenewed });
+    const lock = await acquire({ key, mode, ttlMs, waitMs, onLost, onRenewed });
     if (!lock) return { ok: false };
     if (typeof lock.release !== "function") {
       throw new DriverError("acquire must return null, or an object with a release function");

@@ -17,6 +17,8 @@ class Config:
     client: Optional[str] = None
     # Each node has "host" and "port", or "master" and a list of "sentinels".
     nodes: Sequence[dict] = ()
+    # How many clients may hold the lock at once.
+    permits: int = 1
 
 
 @dataclass
@@ -43,6 +45,10 @@ class Description:
     backend: str = "redis"
     # Whether connect() returns a Store instead of an acquire function.
     store: bool = False
+    # How many holders the lock admits. It must equal Config.permits.
+    permits: int = 1
+    # Whether acquire honours Request.mode.
+    read_mode: bool = False
     # What acquire does with Request.wait: "limited" honours it, "once" makes a single attempt, and
     # "unlimited" blocks until it has the lock.
     wait: Optional[str] = None
@@ -60,6 +66,8 @@ class Request:
     on_lost: Callable[[], None]
     # Reports that the library has moved its deadline in the background.
     on_renewed: Callable[[], None]
+    # "write", or "read" for a lock that readers share.
+    mode: str = "write"
 
 
 @dataclass

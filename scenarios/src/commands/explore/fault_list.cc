@@ -51,9 +51,7 @@ Trigger FaultList::at_failpoint(const std::string& name) {
   // row.
   if (scenario.lock.options.watchdog && draw.one_in(4)) point = draw.pick({before_renew, renewed});
   const auto* const protocol = scenario.lock.protocol();
-  const bool has_gaps = protocol && (protocol->acquire.size() > 1 || protocol->renew.size() > 1 ||
-                                     protocol->release.size() > 1);
-  if (has_gaps && draw.one_in(3)) point = protocol_step;
+  if (protocol && protocol->has_gaps() && draw.one_in(3)) point = protocol_step;
 
   // Inside a driver's calls, only its commands are visible.
   if (has_driver(scenario, name) && !model::is_driver_failpoint(point)) point = command_sent;

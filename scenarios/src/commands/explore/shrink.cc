@@ -229,7 +229,9 @@ class Shrinker {
           is_one_of(key, {"abort_on_loss", "until", "on_failure", "ttl", "after", "nth", "count",
                           "thread", "power_loss", "restart_after", "direction", "mode", "reset",
                           "writes_only", "old_master_returns_after"});
-      if (optional && attempt(path, [&](Json& object) { object.erase(key); })) continue;
+      const bool is_lock_mode = key == "mode" && parent.contains("acquire");
+      if (optional && !is_lock_mode && attempt(path, [&](Json& object) { object.erase(key); }))
+        continue;
       for (const Json& simpler : simpler_values(key, item.value())) {
         if (attempt(path / key, [&](Json& value) { value = simpler; })) break;
       }

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "scenarios/src/clients/external/description.h"
 #include "scenarios/src/model/guarding_keys.h"
 #include "scenarios/src/worlds/common/lock_claims.h"
 
@@ -18,6 +19,20 @@ Step timed_step(StepKind kind, std::int64_t ms) { return {.kind = kind, .duratio
 // Appends a read or write of the first guarded resource, if there is one.
 void add_access(Steps& steps, StepKind kind, const Scenario& scenario) {
   if (!scenario.guarded.empty()) steps.push_back({kind, scenario.guarded.front().name});
+}
+
+// Returns true if the workload may contain readers. They cannot use permits or fencing tokens.
+bool has_read_mode(const Scenario& scenario) {
+  const model::LockSpec& lock = scenario.lock;
+  if (lock.permits > 1 || std::ranges::any_of(scenario.guarded, &model::GuardedSpec::fencing))
+    return false;
+  if (lock.driver()) return external::describe(scenario, *lock.driver()).read_mode;
+  return lock.protocol() && !lock.protocol()->read_acquire.empty();
+}
+
+// Returns A to Z, then A1 to Z1, and so on.
+std::string client_name(std::int64_t index) {
+  return static_cast<char>('A' + index % 26) + (index < 26 ? "" : std::to_string(index / 26));
 }
 
 // The steps of a critical section that depend on which keys it locks.
@@ -51,6 +66,7 @@ Section single_key_section(const Scenario& scenario, Draw& draw) {
   const std::int64_t ttl = to_ms(lock.options.ttl);
   const history::LockClaims claims = worlds::claims_of(scenario);
   Section section;
+  section.enter.reads = has_read_mode(scenario) && !draw.one_in(3);
   Steps& steps = section.after_work;
 
   if (claims.can_extend && draw.one_in(lock.options.watchdog ? 6 : 2)) {
@@ -58,8 +74,10 @@ Section single_key_section(const Scenario& scenario, Draw& draw) {
   }
   if (!claims.answers_held && draw.coin()) steps.push_back({StepKind::check_held, "job"});
   if (lock.reentrant) {
-    const Step again{
-        .kind = StepKind::acquire, .target = "job", .on_failure = Step::OnFailure::skip};
+    const Step again{.kind = StepKind::acquire,
+                     .target = "job",
+                     .on_failure = Step::OnFailure::skip,
+                     .reads = section.enter.reads};
     steps.insert(steps.end(), {again, section.leave, timed_step(StepKind::work, draw.length(ttl))});
   }
 
@@ -100,7 +118,7 @@ Steps random_steps(const Scenario& scenario, const Workload& workload, bool star
   add_access(round, StepKind::read, scenario);
   round.push_back(timed_step(StepKind::work, work_ms));
   round.insert(round.end(), section.after_work.begin(), section.after_work.end());
-  add_access(round, StepKind::write, scenario);
+  add_access(round, section.enter.reads ? StepKind::read : StepKind::write, scenario);
   round.insert(round.end(), {section.leave, timed_step(StepKind::sleep, rest_ms)});
 
   // Allow half a TTL per round for waiting.
@@ -138,19 +156,26 @@ std::int64_t failover_ms(const Scenario& scenario) {
 Workload minimal_workload(const Scenario& scenario) {
   const std::int64_t ttl = to_ms(scenario.lock.options.ttl);
   const std::int64_t wait = 3 * ttl + failover_ms(scenario);
-  const auto client = [&](const char* name, std::int64_t start_ms, std::int64_t work_ms) {
+  std::vector<model::ClientSpec> clients;
+  const auto add_client = [&](std::int64_t start_ms, std::int64_t work_ms, bool reads) {
     Steps steps{timed_step(StepKind::sleep, start_ms),
-                {.kind = StepKind::acquire, .target = "job", .wait = Ms(wait)},
+                {.kind = StepKind::acquire, .target = "job", .wait = Ms(wait), .reads = reads},
                 timed_step(StepKind::work, work_ms)};
-    add_access(steps, StepKind::write, scenario);
+    add_access(steps, reads ? StepKind::read : StepKind::write, scenario);
     steps.push_back({StepKind::release, "job"});
-    return model::ClientSpec{.name = name, .steps = steps};
+    clients.push_back({.name = client_name(std::ssize(clients)), .steps = steps});
   };
 
-  return {.clients = {client("A", 0, ttl / 2), client("B", ttl / 4, ttl * 9 / 10)},
-          .keys = {"job"},
-          .active_ms = 2 * ttl,
-          .until_ms = 10 * wait};
+  // The first clients take all permits, or read together. The next one has to wait for them, and
+  // a last reader has to wait for that writer.
+  const bool reads = has_read_mode(scenario);
+  for (int i = 0; i < (reads ? 2 : scenario.lock.permits); ++i) {
+    add_client(0, ttl / 2 + (i == 0 ? 0 : ttl / 4), reads);
+  }
+  add_client(ttl / 4, ttl * 9 / 10, false);
+  if (reads) add_client(ttl, ttl / 2, true);
+
+  return {.clients = clients, .keys = {"job"}, .active_ms = 2 * ttl, .until_ms = 10 * wait};
 }
 
 Workload random_workload(const Scenario& scenario, Draw& draw) {
@@ -170,10 +195,15 @@ Workload random_workload(const Scenario& scenario, Draw& draw) {
     for (std::int64_t i = 2; i <= keys; ++i) workload.keys.push_back("job" + std::to_string(i));
   }
 
-  // Simultaneous attempts split the vote, which shows whether a protocol cleans up.
-  const bool start_at_once = lock.protocol() && lock.protocol()->quorum && draw.one_in(3);
-  for (std::int64_t i = 0, count = draw.between(2, 4); i < count; ++i) {
-    workload.clients.push_back({.name = std::string(1, static_cast<char>('A' + i)),
+  // Simultaneous attempts split the vote, which shows whether a protocol cleans up. They
+  // also show whether a shared lock counts its holders atomically.
+  const bool is_shared = lock.permits > 1 || has_read_mode(scenario);
+  const bool start_at_once =
+      (is_shared || (lock.protocol() && lock.protocol()->quorum)) && draw.one_in(3);
+  std::int64_t count = lock.permits + draw.between(1, 3);
+  if (lock.driver()) count = std::min(count, std::int64_t{model::kMaxDriverClients});
+  for (std::int64_t i = 0; i < count; ++i) {
+    workload.clients.push_back({.name = client_name(i),
                                 .abort_on_loss = abort_on_loss,
                                 .steps = random_steps(scenario, workload, start_at_once, draw)});
   }

@@ -186,7 +186,10 @@ void init_history(const Scenario& scenario, history::World world, History& histo
   }
 
   for (const auto& key : keys) setup.locks.push_back(lock_setup(scenario, key, history));
-  for (const Step* step : all_steps(scenario)) join_locks(step->keys, history);
+  for (const Step* step : all_steps(scenario)) {
+    join_locks(step->keys, history);
+    if (step->reads) setup.locks[history.resources.find(step->target) - 1].has_readers = true;
+  }
 
   setup.claims = claims_of(scenario);
   for (const auto& client : scenario.clients) {

@@ -206,9 +206,23 @@ TEST(Classify, SeparatesBugsFromLimitsInTheCatalogue) {
 TEST(Swarm, FindsAndShrinksTheBugOfEveryBrokenProtocol) {
   for (const std::string& file : model::json_files(kScenarios + "protocols")) {
     const std::string name = model::stem(file);
-    if (name != "set-nx-px" && !name.starts_with("redisson-model"))
-      expect_small_bug(with_protocol(name));
+    const bool is_correct = name == "set-nx-px" || name == "semaphore" || name == "read-write";
+    if (!is_correct && !name.starts_with("redisson-model")) expect_small_bug(with_protocol(name));
   }
+}
+
+TEST(Swarm, ExceedsThePermitsAndMixesTheModes) {
+  const auto shared = [](const char* protocol, int permits) {
+    const Json lock = {{"protocol", protocol}, {"permits", permits}, {"ttl", "2s"}};
+    return example("single", {{"/lock", lock.dump()}});
+  };
+  expect_no_bug(shared("semaphore", 2), 200);
+  expect_no_bug(shared("read-write", 1), 200);
+
+  const Shrunk crowd = first_bug(shared("semaphore-count-then-add", 4), 1'000).value();
+  EXPECT_EQ(Json::parse(crowd.trial)["clients"].size(), 5U);
+  const Shrunk mixed = first_bug(shared("read-write-check-then-set", 1), 1'000).value();
+  EXPECT_NE(mixed.trial.find(R"("mode":"read")"), std::string::npos);
 }
 
 TEST(Swarm, FindsBugsThatNoShippedProtocolHas) {

@@ -44,6 +44,7 @@ class DriverFile:
             node_count=hello["node_count"],
             sentinel=hello["sentinel"],
             options=dict(hello.get("options") or {}),
+            permits=hello.get("permits", 1),
             client=client,
             nodes=nodes,
         )
@@ -66,6 +67,8 @@ class DriverFile:
             worlds=["sim", "live"],
             backend=description.backend,
             store=description.store,
+            permits=description.permits,
+            read_mode=description.read_mode,
             claim=description.claim,
             key=description.key,
             wait=description.wait,

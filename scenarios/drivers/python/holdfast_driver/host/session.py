@@ -119,6 +119,7 @@ class Session:
     def _acquire(self, call):
         request = Request(
             key=call["key"],
+            mode=call.get("mode", "write"),
             ttl=call["ttl_ms"] / 1000,
             wait=call["wait_ms"] / 1000,
             on_lost=lambda: self._on_lost(call["id"]),

@@ -78,7 +78,7 @@ void validate_protocol(const Scenario& scenario, std::vector<ParseError>& errors
     return;
   }
 
-  for (const auto* steps : {&protocol.acquire, &protocol.renew, &protocol.release}) {
+  for (const auto* steps : protocol.step_lists()) {
     for (const auto& step : *steps) {
       const bool uses_key = std::any_of(step.send.begin(), step.send.end(), [](const auto& word) {
         return word.find("$key") != std::string::npos;
