@@ -38,6 +38,9 @@ std::string full_blame_text(const Record& record, const check::CheckResult& chec
 
   // Only an application that outlived its lease gets more details.
   std::string text(blame_text(check_result.blame));
+  if (check_result.blame == Blame::lock_unsafe && holder != nullptr && holder->setup->permits > 1) {
+    text = "lock safety violation: there were more valid leases than permits";
+  }
   if (check_result.blame != Blame::application_outlived_lease || holder == nullptr) return text;
   if (lease_ended_while_paused(record, *holder)) {
     text =

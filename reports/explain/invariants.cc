@@ -131,9 +131,9 @@ Summary overlap_summary(const Record& record, const Witness& witness, std::strin
     names.reserve(holders.size());
     for (const Grant* one : holders)
       names.push_back(holder_text(record, one->actor, one->id, one->returned.at));
-    summary.headline = fmt::format(
-        "At {} {} clients {} {}, which has {} permits: {}", seconds(witness.overlap.begin),
-        names.size(), verb, shared_resource(record, witness), names.size() - 1, listed(names));
+    summary.headline = fmt::format("At {} the {} permits of {} were exceeded: {} {} it",
+                                   seconds(witness.overlap.begin), names.size() - 1,
+                                   shared_resource(record, witness), listed(names), verb);
   }
 
   summary.details = {"overlap " + span(witness.overlap.end - witness.overlap.begin)};

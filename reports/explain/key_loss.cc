@@ -354,34 +354,11 @@ ExpiryReason trace_missing_renewal(Chain& chain, const Record& record, const Gra
   return {usual, fmt::format("; no {}renewal had reached it", command.renewed ? "later " : "")};
 }
 
-// Explains a member of a shared lock that another client removed early, because the lock compares
-// timestamps from different wall clocks. Returns false, and adds nothing, for any other expiry.
-bool add_skewed_expiry(Chain& chain, const Record& record, const Grant& grant,
-                       const KeyLoss& loss) {
-  const TtlCommand command = last_ttl_command(record, *loss.keys.front());
-  const history::Nanos early = command.at + grant.lease - record.event(loss.event).at;
-  if (!grant.setup->is_shared() || early <= kDeadlineTolerance) return false;
-
-  bool skewed = false;
-  for (const history::ActorId client : record.history.setup.clients) {
-    const Skew direction = client == grant.actor ? Skew::behind : Skew::ahead;
-    skewed |= add_wall_clock(chain, record, client, direction, loss.event, early / 2);
-  }
-  if (!skewed) return false;
-  chain.add_decisive(Mechanism::client_clock, loss.event,
-                     fmt::format("{}'s key looked expired and was removed on {}, {} before the end "
-                                 "of its TTL: the clients' clocks disagreed",
-                                 record.actor(grant.actor),
-                                 listed_nodes(record.history, loss.nodes), span(early)));
-  return true;
-}
-
 // Explains an expiry: which clock made it early, or why no renewal prevented it.
 void add_expiry(Chain& chain, const Record& record, const Grant& grant, const KeyLoss& loss) {
   if (const history::Nanos early = early_by(record, grant, loss); early > 0) {
     return add_early_expiry(chain, record, grant, loss, early);
   }
-  if (add_skewed_expiry(chain, record, grant, loss)) return;
 
   // The key lasted for its whole TTL. Find out why that was not enough.
   const StoredKey& key = *loss.keys.front();

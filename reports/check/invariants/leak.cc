@@ -4,7 +4,8 @@
 //    that removes it. A released key may stay until LockSetup::min_hold has passed. A lost request
 //    may leave a key until it expires, so this rule applies only if (see calm.h):
 //    - the client was settled from the start of the acquire on; or
-//    - the release succeeded in calm and reached a quorum of the keys, which all remained; or
+//    - the release succeeded in calm and reached a quorum of the keys, which all remained. In a
+//      shared lock, a member that an unanswered attempt added does not count; or
 //    - a stray write (see stray_writes.h) created or prolonged the key.
 // 2. No lock key lacks a TTL for longer than one request timeout while its owner has no call in
 //    progress. This also applies if the owner has crashed or cannot reach the node, because nothing
@@ -179,6 +180,7 @@ void check_outlived_grants(CheckContext& context, Cleanup& cleanup) {
 
     const bool was_spared = grant.release_outcome == history::ReleaseOutcome::released &&
                             key.set.before(grant.returned) &&
+                            (!grant.setup->is_shared() || key.token == grant.token) &&
                             grant.release_called.before(cleanup.last_command(*span)) &&
                             context.calm().is_calm(grant.actor, {grant.release_called.at, due});
     if (was_spared) spared[key.grant].insert(key.node);

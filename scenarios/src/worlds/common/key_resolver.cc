@@ -102,7 +102,7 @@ class KeyResolver {
 
   void follow_client(const Event& event) {
     translated_.push_back({event});
-    if (event.changes_clock()) clocks_differ_ = true;
+    if (event.changes_clock() && event.node != 0) server_clocks_differ_ = true;
     if (!event.is(Kind::acquire_returned) || !event.acquired()) return;
 
     // The library may also adopt what an earlier call of its process left behind.
@@ -173,8 +173,12 @@ class KeyResolver {
                           std::ranges::any_of(result.owned, [&](const KeyOwners::Change& change) {
                             return is_own(entries_[change.id], write);
                           });
+    const bool only_ttl =
+        result.added.empty() && std::ranges::all_of(result.owned, [](auto& change) {
+          return change.effect == Effect::kept;
+        });
     for (const KeyOwners::Change& change : result.owned) {
-      if (change.effect == Effect::kept) follow_ttl(change.id, write, has_part);
+      if (change.effect == Effect::kept) follow_ttl(change.id, write, has_part, only_ttl);
       if (change.effect == Effect::rewritten) follow_rewrite(change, write);
       if (change.effect == Effect::removed) follow_removal(change.id, change.before, write);
     }
@@ -205,17 +209,31 @@ class KeyResolver {
     add(member, write, command, std::ranges::any_of(added, is_timed), 0);
   }
 
+  // Returns true if the entry's owner sent the write on behalf of that entry. A lost reply can
+  // leave a member in a shared lock, which the owner's later attempts and leases know nothing
+  // about.
+  bool is_current(EntryId id, const Event& write) {
+    const Entry& entry = entries_[id];
+    const auto replaces = [&](const KeyOwners::Owned& other) {
+      return other.id > id && entries_[other.id].grant == entry.grant;
+    };
+    return by_owner(write, entry).grant == entry.grant &&
+           std::ranges::none_of(copy_of(write).owned(), replaces);
+  }
+
   // Handles an entry whose key may have a new TTL. The members of a collection share one TTL, so a
   // client that has a part in the key, or may have one, is entitled to set it.
-  void follow_ttl(EntryId id, const Event& write, bool writer_has_part) {
+  void follow_ttl(EntryId id, const Event& write, bool writer_has_part, bool only_ttl) {
     Entry& entry = entries_[id];
-    const bool own = is_own(entry, write);
+    const bool is_shared =
+        locks_.at(entry.lock)->is_shared() && !is_string(copy_of(write).owned().front().member);
+    const bool own = is_own(entry, write) && (!is_shared || (only_ttl && is_current(id, write)));
     if (own) entry.lease_from = std::max(entry.lease_from, previous_send(write));
     if (own && write.deadline() != history::kNoTtl) uses_[entry.key].expires = true;
     if (deadline_of(entry, write) == entry.deadline) return;
 
     Event command = own ? by_owner(write, entry) : by_sender(write, entry.lock, Call::lease);
-    const bool is_entitled = writer_has_part || entry.timed || locks_.at(entry.lock)->is_shared();
+    const bool is_entitled = writer_has_part || entry.timed || is_shared;
     if (!own && is_entitled && !is_string(copy_of(write).owned().front().member)) {
       command = {.at = write.at, .kind = write.kind, .node = write.node};
     }
@@ -286,7 +304,7 @@ class KeyResolver {
 
   // Redis cannot expire a single member, or a key whose expiry time is in its value. Other clients
   // remove those. Records such a removal as an expiry, and returns true, if the owner's lease may
-  // have been over.
+  // have been over, in true time or by a server's wrong clock.
   bool expire_by_lease(EntryId id, const Member& member, const Event& write) {
     constexpr Nanos kRounding = 1'000'000;  // Timestamps are whole milliseconds.
     const Entry& entry = entries_[id];
@@ -294,7 +312,7 @@ class KeyResolver {
     if (!entry.timed && (is_string(member) || !lock.is_shared())) return false;
 
     const bool is_over = write.at + kRounding >= entry.lease_from + lock.ttl;
-    const bool looks_over = clocks_differ_ && (!is_string(member) || entry.deadline < 0);
+    const bool looks_over = server_clocks_differ_ && (!is_string(member) || entry.deadline < 0);
     if (!is_over && !looks_over) return false;
     end(id, {.at = write.at, .kind = Kind::key_expired, .node = write.node});
     return true;
@@ -565,7 +583,7 @@ class KeyResolver {
   std::map<std::tuple<ResourceId, std::string, std::string>, EntryId> origins_;
   std::map<std::pair<ActorId, NodeId>, Nanos> last_sent_;
   std::set<ResourceId> ambiguous_;  // Locks with a key whose owner within its process is a guess.
-  bool clocks_differ_ = false;
+  bool server_clocks_differ_ = false;
 
   std::vector<Translated> translated_;
   std::vector<Win> wins_;
