@@ -105,6 +105,8 @@ class KeyResolver {
     if (event.changes_clock() && event.node != 0) server_clocks_differ_ = true;
     if (!event.is(Kind::acquire_returned) || !event.acquired()) return;
 
+    winning_tokens_[event.grant] = event.token;
+
     // The library may also adopt what an earlier call of its process left behind.
     Win& win = wins_.emplace_back(Win{translated_.size() - 1, {}});
     std::vector<EntryId>& written = written_[{process_of(event.actor), event.resource}];
@@ -214,8 +216,10 @@ class KeyResolver {
   // about.
   bool is_current(EntryId id, const Event& write) {
     const Entry& entry = entries_[id];
+    const TokenId winner = winning_tokens_[entry.grant];
+    const auto rank = [&](EntryId one) { return std::pair(entries_[one].token == winner, one); };
     const auto replaces = [&](const KeyOwners::Owned& other) {
-      return other.id > id && entries_[other.id].grant == entry.grant;
+      return rank(other.id) > rank(id) && entries_[other.id].grant == entry.grant;
     };
     return by_owner(write, entry).grant == entry.grant &&
            std::ranges::none_of(copy_of(write).owned(), replaces);
@@ -577,6 +581,7 @@ class KeyResolver {
   std::map<std::pair<NodeId, ResourceId>, KeyOwners> copies_;  // By node and key id.
   std::vector<Entry> entries_{Entry()};
   std::set<EntryId> existing_;
+  std::map<history::GrantId, TokenId> winning_tokens_;  // 0 if the lock reports none.
   // The entries that each process wrote for each lock, as long as an acquire may win with them.
   std::map<std::pair<ActorId, ResourceId>, std::vector<EntryId>> written_;
   // The entry that a client last wrote with each key id, name and value.
