@@ -66,7 +66,7 @@ TEST(OwnLock, SemaphoreIsCorrectWithItsOwnPermitsAndRejectedWithOthers) {
     const auto subject = std::get<Subject>(parse_subject(
         R"({ "servers": { "n1": {} }, "lock": { "driver": "two-permits.js", "ttl": "10s" } })",
         HOLDFAST_SOURCE_DIR "/tests/drivers/regressions/own.json", {{"/lock/permits", permits}}));
-    return search(subject, {.runs = 20, .filter = {{}, 0}});
+    return search(subject, {.filter = {{}, 0}, .runs = 20});
   };
   const SearchResult result = search_with("2");
   EXPECT_GT(result.contended_grants, 0U);

@@ -1,4 +1,4 @@
-"""A correct read-write lock in one set. A reader's member starts with "read", and no token is reported."""
+"""A read-write lock in one set, in which a member starts with its mode. It reports no token."""
 
 import time
 import uuid
