@@ -169,7 +169,7 @@ struct LockCheck {
 
   // Rejects a resource that checks fencing tokens if the lock issues none.
   void check_guarded() {
-    if (lock.options.fencing) return;
+    if (lock.options.fencing || lock.permits > 1) return;  // check_permits() reports the latter.
     for (const GuardedSpec& resource : scenario.guarded) {
       if (!resource.fencing) continue;
       const char* const fix = lock.protocol()

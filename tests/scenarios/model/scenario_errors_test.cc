@@ -28,7 +28,7 @@ TEST(Keys, UnknownKeySuggestsNearest) {
             Texts{"4:51: unknown key \"ttll\" in the lock; did you mean \"ttl\"?"});
   EXPECT_EQ(errors_of(changed("\"wait\"", "\"endurance\"")),
             Texts{"7:46: unknown key \"endurance\" in an acquire step; expected one of: acquire, "
-                  "wait, ttl, on_failure"});
+                  "wait, ttl, on_failure, mode"});
 }
 
 TEST(Keys, RejectsDuplicate) {
