@@ -34,6 +34,9 @@ std::string full_blame_text(const Record& record, const check::CheckResult& chec
 
   // Only an application that outlived its lease gets more details.
   std::string text(blame_text(check_result.blame));
+  if (check_result.blame == Blame::lock_unsafe && holder != nullptr && holder->setup->permits > 1) {
+    text = "lock safety violation: there were more valid leases than permits";
+  }
   if (check_result.blame != Blame::application_outlived_lease || holder == nullptr) return text;
   if (lease_ended_while_paused(record, *holder)) {
     text =
@@ -153,6 +156,7 @@ std::string_view name(Mechanism mechanism) {
                                                            "deleted-by-non-owner",
                                                            "extended-by-non-owner",
                                                            "granted-without-quorum",
+                                                           "admitted-too-many",
                                                            "different-locks",
                                                            "delayed-write",
                                                            "key-left-behind",

@@ -4,7 +4,8 @@
 //    that removes it. A released key may stay until LockSetup::min_hold has passed. A lost request
 //    may leave a key until it expires, so this rule applies only if (see calm.h):
 //    - the client was settled from the start of the acquire on; or
-//    - a successful release reached a quorum of the keys, which all remained; or
+//    - a successful release reached a quorum of the keys, which all remained. In a shared lock, a
+//      member that an unanswered attempt added does not count; or
 //    - a stray write (see stray_writes.h) created or prolonged the key.
 // 2. No lock key lacks a TTL for longer than one request timeout while its owner has no call in
 //    progress. This also applies if the owner has crashed or cannot reach the node, because nothing
@@ -196,8 +197,9 @@ void check_outlived_grants(CheckContext& context, Cleanup& cleanup) {
     const Moment last_command = cleanup.last_command(*span);
     if (is_adopted) continue;
 
-    const bool was_spared =
-        key.set.before(grant.returned) && survived_release(context, last_command, grant, due);
+    const bool was_spared = key.set.before(grant.returned) &&
+                            (!grant.setup->is_shared() || key.token == grant.token) &&
+                            survived_release(context, last_command, grant, due);
     if (was_spared) spared[key.grant].insert(key.node);
     if ((was_spared && spared[key.grant].size() >= grant.setup->quorum) ||
         context.calm().is_settled(grant.actor, *grant.setup, {grant.called.at, due})) {

@@ -94,7 +94,8 @@ class Session {
     }
   }
 
-  async #acquireLock({ id, caller = 0, key, keys = [key], ttl_ms: ttlMs, wait_ms: waitMs }) {
+  async #acquireLock(call) {
+    const { id, caller = 0, key, keys = [key], mode, ttl_ms: ttlMs, wait_ms: waitMs } = call;
     const controller = new AbortController();
     const { signal } = controller;
     this.#acquiring.set(id, controller);
@@ -113,7 +114,8 @@ class Session {
       if (this.#locks.has(id))
         this.#send({ type: "renewed", lock: id, valid_ms: this.#validMs(lock) });
     };
-    const lock = await acquire({ key, keys, caller, signal, ttlMs, waitMs, onLost, onRenewed });
+    const request = { key, keys, mode, caller, signal, ttlMs, waitMs, onLost, onRenewed };
+    const lock = await acquire(request);
     if (!lock) return { ok: false };
     if (typeof lock.release !== "function") {
       throw new DriverError("acquire must return null, or an object with a release function");

@@ -19,6 +19,8 @@ class Config:
     # the only node also has a list of the other nodes in "cluster".
     nodes: Sequence[dict] = ()
     cluster: bool = False
+    # How many clients may hold the lock at once.
+    permits: int = 1
 
 
 @dataclass
@@ -50,6 +52,10 @@ class Description:
     backend: str = "redis"
     # Whether connect() returns a Store instead of an acquire function.
     store: bool = False
+    # How many holders the lock admits. It must equal Config.permits.
+    permits: int = 1
+    # Whether acquire honours Request.mode.
+    read_mode: bool = False
     # What acquire does with Request.wait: "limited" honours it, "once" makes a single attempt, and
     # "unlimited" blocks until it has the lock.
     wait: Optional[str] = None
@@ -69,6 +75,8 @@ class Request:
     on_renewed: Callable[[], None]
     # All keys of an acquire_all step. Otherwise only `key`.
     keys: Sequence[str] = ()
+    # "write", or "read" for a lock that readers share.
+    mode: str = "write"
 
 
 @dataclass

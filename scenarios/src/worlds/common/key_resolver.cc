@@ -105,6 +105,8 @@ class KeyResolver {
     if (event.changes_clock() && event.node != 0) server_clocks_differ_ = true;
     if (!event.is(Kind::acquire_returned) || !event.acquired()) return;
 
+    winning_tokens_[event.grant] = event.token;
+
     // The library may also adopt what an earlier call of its process left behind.
     Win& win = wins_.emplace_back(Win{translated_.size() - 1, {}});
     std::vector<EntryId>& written = written_[{process_of(event.actor), event.resource}];
@@ -173,8 +175,12 @@ class KeyResolver {
                           std::ranges::any_of(result.owned, [&](const KeyOwners::Change& change) {
                             return is_own(entries_[change.id], write);
                           });
+    const bool only_ttl =
+        result.added.empty() && std::ranges::all_of(result.owned, [](auto& change) {
+          return change.effect == Effect::kept;
+        });
     for (const KeyOwners::Change& change : result.owned) {
-      if (change.effect == Effect::kept) follow_ttl(change.id, write, has_part);
+      if (change.effect == Effect::kept) follow_ttl(change.id, write, has_part, only_ttl);
       if (change.effect == Effect::rewritten) follow_rewrite(change, write);
       if (change.effect == Effect::removed) follow_removal(change.id, change.before, write);
     }
@@ -205,17 +211,33 @@ class KeyResolver {
     add(member, write, command, std::ranges::any_of(added, is_timed), 0);
   }
 
+  // Returns true if the entry's owner sent the write on behalf of that entry. A lost reply can
+  // leave a member in a shared lock, which the owner's later attempts and leases know nothing
+  // about.
+  bool is_current(EntryId id, const Event& write) {
+    const Entry& entry = entries_[id];
+    const TokenId winner = winning_tokens_[entry.grant];
+    const auto rank = [&](EntryId one) { return std::pair(entries_[one].token == winner, one); };
+    const auto replaces = [&](const KeyOwners::Owned& other) {
+      return rank(other.id) > rank(id) && entries_[other.id].grant == entry.grant;
+    };
+    return by_owner(write, entry).grant == entry.grant &&
+           std::ranges::none_of(copy_of(write).owned(), replaces);
+  }
+
   // Handles an entry whose key may have a new TTL. The members of a collection share one TTL, so a
   // client that has a part in the key, or may have one, is entitled to set it.
-  void follow_ttl(EntryId id, const Event& write, bool writer_has_part) {
+  void follow_ttl(EntryId id, const Event& write, bool writer_has_part, bool only_ttl) {
     Entry& entry = entries_[id];
-    const bool own = is_own(entry, write);
+    const bool is_shared =
+        locks_.at(entry.lock)->is_shared() && !is_string(copy_of(write).owned().front().member);
+    const bool own = is_own(entry, write) && (!is_shared || (only_ttl && is_current(id, write)));
     if (own) entry.lease_from = std::max(entry.lease_from, previous_send(write));
     if (own && write.deadline() != history::kNoTtl) uses_[entry.key].expires = true;
     if (deadline_of(entry, write) == entry.deadline) return;
 
     Event command = own ? by_owner(write, entry) : by_sender(write, entry.lock, Call::lease);
-    const bool is_entitled = writer_has_part || entry.timed || locks_.at(entry.lock)->is_shared();
+    const bool is_entitled = writer_has_part || entry.timed || is_shared;
     if (!own && is_entitled && !is_string(copy_of(write).owned().front().member)) {
       command = {.at = write.at, .kind = write.kind, .node = write.node};
     }
@@ -559,6 +581,7 @@ class KeyResolver {
   std::map<std::pair<NodeId, ResourceId>, KeyOwners> copies_;  // By node and key id.
   std::vector<Entry> entries_{Entry()};
   std::set<EntryId> existing_;
+  std::map<history::GrantId, TokenId> winning_tokens_;  // 0 if the lock reports none.
   // The entries that each process wrote for each lock, as long as an acquire may win with them.
   std::map<std::pair<ActorId, ResourceId>, std::vector<EntryId>> written_;
   // The entry that a client last wrote with each key id, name and value.
