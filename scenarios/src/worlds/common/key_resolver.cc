@@ -154,7 +154,8 @@ class KeyResolver {
     }
 
     const Event& first = uses.front();
-    last_sent_[{first.actor, first.node}] = first.sent_at();
+    const std::pair sender(first.actor, first.node);
+    earlier_sent_[sender] = std::exchange(last_sent_[sender], first.sent_at());
     const bool is_one_of_several =
         occupied.size() == 1 &&
         std::ranges::count(uses, occupied[0], &Event::resource) < std::ssize(uses);
@@ -331,7 +332,11 @@ class KeyResolver {
     if (entry.token == 0)
       entry.token = history_.tokens.intern(history::token_text(identity_of(member)));
     entry.timed = timed;
-    entry.lease_from = std::max(called, previous_send(write));
+    // The previous command may be an EVALSHA with the same timestamp, which waited for the
+    // connection and then failed with NOSCRIPT. Waiters for a shared lock prune at every attempt.
+    const bool is_shared = locks_.at(entry.lock)->is_shared();
+    entry.lease_from = std::max(
+        called, is_shared ? earlier_sent_[{write.actor, write.node}] : previous_send(write));
     entry.overwrites = overwrites;
     entries_.push_back(entry);
 
@@ -586,7 +591,7 @@ class KeyResolver {
   std::map<std::pair<ActorId, ResourceId>, std::vector<EntryId>> written_;
   // The entry that a client last wrote with each key id, name and value.
   std::map<std::tuple<ResourceId, std::string, std::string>, EntryId> origins_;
-  std::map<std::pair<ActorId, NodeId>, Nanos> last_sent_;
+  std::map<std::pair<ActorId, NodeId>, Nanos> last_sent_, earlier_sent_;  // The last two.
   std::set<ResourceId> ambiguous_;  // Locks with a key whose owner within its process is a guess.
   bool server_clocks_differ_ = false;
 
