@@ -5,9 +5,10 @@
 //    waiter that others keep overtaking is no violation.
 // 2. No acquire fails while all clients are settled, no key exists, and no other call or lease is
 //    in progress.
-// 3. No settled acquire fails before half of its wait, with at least 2 s left. This does not apply
-//    to a lock that tries only once. If a driver does not say, a call that took less than half a
-//    TTL counts as a single try.
+// 3. No settled acquire fails before half of its wait, with at least 2 s and two retry intervals
+//    left: a lock may give up when its next attempt would come too late. This does not apply to a
+//    lock that tries only once. If a driver does not say, a call that took less than half a TTL
+//    counts as a single try.
 //
 // Rules 2 and 3 ignore a cancelled call. They ignore an error unless Setup::low_latency rules out a
 // timeout, and in a client's first call, when its library may still be connecting. Replication lag
@@ -66,12 +67,11 @@ class Failures {
   }
 
   static bool gave_up_early(const Grant& grant) {
-    constexpr Nanos kClearlyLeft =
-        2'000'000'000;  // More than a retry interval or a rounding error.
+    const Nanos clearly_left = std::max<Nanos>(2'000'000'000, 2 * grant.setup->poll);
     const Nanos took = grant.returned.at - grant.called.at;
     const bool tries_once = grant.waiting == Waiting::once ||
                             (grant.waiting == Waiting::undeclared && took < grant.lease / 2);
-    return !tries_once && took < grant.wait / 2 && grant.wait - took >= kClearlyLeft;
+    return !tries_once && took < grant.wait / 2 && grant.wait - took >= clearly_left;
   }
 
   // Returns true if the lock had no key, and no other call or lease, during the grant's call.
