@@ -26,6 +26,9 @@ class Calm::Builder {
  public:
   Builder(Calm& calm, const history::History& history) : calm_(calm) {
     reach_.reset(history);
+    for (const history::LockSetup& lock : history.setup.locks) {
+      if (lock.request_timeout > 0) overdue_after_ = std::min(overdue_after_, lock.request_timeout / 2);
+    }
     for (const history::NodeSetup& node : history.setup.nodes) {
       if (node.guarded) guarded_ = node.node;
       if (node.replica_of == 0) masters_.nodes.push_back(node.node);
@@ -37,7 +40,7 @@ class Calm::Builder {
     if (event.node != 0 && event.node == guarded_) return;  // It delays only the application.
     if (event.is(Kind::fault_fired, Kind::fault_ended)) return apply_fault(event);
     if (event.changes_clock()) return apply_clock(event);
-    if (event.is(Kind::command_executed) && event.at - event.sent_at() > kBackgroundGrace) {
+    if (event.is(Kind::command_executed) && event.at - event.sent_at() > overdue_after_) {
       return add(event.actor, true, {event.sent_at(), event.at});
     }
     if (!event.disrupts_process() && !event.changes_topology()) return;
@@ -139,6 +142,7 @@ class Calm::Builder {
   Reachability reach_;
   history::LockSetup masters_;  // A lock on all addresses, to ask `reach_` about them.
   std::vector<int> replicas_;   // How many each of them has at the start.
+  Nanos overdue_after_ = kBackgroundGrace;
   NodeId guarded_ = 0;
   bool clocks_differ_ = false;
   std::map<State, Open> open_;

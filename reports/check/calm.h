@@ -2,8 +2,8 @@
 //
 // A client is *disturbed* by a fault on its process, on its links, or on any lock server or
 // Sentinel, for as long as the fault or the messages that it delays or loses last. In addition:
-// - A command that takes more than 250 ms to arrive and run disturbs its client, whatever the
-// cause.
+// - A command that takes more than 250 ms or half a request timeout to arrive and run disturbs its
+//   client, whatever the cause.
 // - A step of a clock disturbs for the length of the step, and so does a drift of more than 2 %.
 // - A failover disturbs until every master has as many replicas as at the start, because a lock may
 //   WAIT for them. If server clocks have differed, it disturbs for good: a replica takes over its

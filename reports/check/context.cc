@@ -1,6 +1,8 @@
 #include "reports/check/context.h"
 
 #include <algorithm>
+#include <map>
+#include <set>
 #include <tuple>
 #include <utility>
 
@@ -122,11 +124,19 @@ const Calm& CheckContext::calm() {
 Nanos CheckContext::held_until(const Grant& asking, Nanos at) {
   if (!holds_) {
     holds_.emplace();
+    std::map<LockIndex, std::multiset<Nanos>> longest;
     for (const GrantIndex index : timeline.acquired) {
       const Grant& holder = grant(index);
       const Nanos end =
           std::max(holder.time_of(holder.release_called, timeline.end), holder.section.end);
-      holds_->add(group_of(holder.lock), {holder.returned.at, end});
+
+      // The lock is full until the earliest end among the `permits` holds that last longest.
+      auto& ends = longest[holder.lock];
+      ends.insert(end);
+      if (ends.size() > holder.setup->permits) ends.erase(ends.begin());
+      const bool may_be_full = !ends.empty() && ends.size() == holder.setup->permits;
+      const Nanos at_start = holder.returned.at;
+      holds_->add(group_of(holder.lock), {at_start, may_be_full ? std::max(at_start, *ends.begin()) : at_start});
     }
     holds_->build();
   }

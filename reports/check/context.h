@@ -71,7 +71,8 @@ class CheckContext {
   // These build their index on first use, because most runs need none.
   const Calm& calm();
   // Returns the latest end of the holds on the grant's lock that began before `at`, or INT64_MIN. A
-  // hold lasts from an acquire to the call of its release. The locks of a group count as one.
+  // hold lasts from an acquire to the call of its release. The locks of a group count as one. A
+  // semaphore counts as held at each acquire, and while all of its permits are.
   Nanos held_until(const Grant& grant, Nanos at);
   // Returns true if the client's process had a call in progress or a lease on the lock at `at`, or
   // less than `grace` before it.

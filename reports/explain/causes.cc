@@ -210,7 +210,7 @@ bool has_fresh_keys(const Record& record, const Grant& holder, check::Moment ent
     const StoredKey* key = record.own_key_at(node, holder, entered.event);
     if (key == nullptr) return false;
     const Event& set = record.event(key->set.event);
-    return set.actor != 0 && set.sent_at() + holder.lease > entered.at;
+    return set.is_command() && set.actor != 0 && set.sent_at() + holder.lease > entered.at;
   };
   const auto nodes = record.masters(*holder.setup, entered.event);
   return std::ranges::count_if(nodes, is_fresh) >= std::ptrdiff_t{holder.setup->quorum};
@@ -227,7 +227,7 @@ void add_shared_holders(Chain& chain, const Record& record, const Witness& witne
     all_stored = all_stored && holder->lock == second.lock &&
                  has_fresh_keys(record, *holder, second.returned);
   }
-  if (!all_stored) return;
+  if (!all_stored || voters(record, second).empty()) return;
 
   const NodeId node = voters(record, second).front();
   chain.add_decisive(Mechanism::admitted_too_many,

@@ -102,12 +102,16 @@ struct LockLog {
     const Sharing own{value_of<std::int64_t>(json.value("permits", Json(1)), "permits"),
                       json.contains("mode")};
     const auto mode = own.has_modes ? value_of<std::string>(json.at("mode"), "mode") : "write";
-    if (own.permits < 1) throw FormatError(R"("permits" is {}; expected 1 or more)", own.permits);
+    constexpr std::int64_t kMaxPermits = 1'000;  // Each section is compared with every open one.
+    if (own.permits < 1 || own.permits > kMaxPermits) {
+      throw FormatError(R"("permits" is {}; expected 1 to {})", own.permits, kMaxPermits);
+    }
     if (mode != "read" && mode != "write") {
       throw FormatError(R"("mode" is "{:.60}"; expected "read" or "write")", mode);
     }
-    if (own.permits > 1 && own.has_modes)
+    if (own.permits > 1 && own.has_modes) {
       throw FormatError(R"("mode" conflicts with "permits"; remove one)");
+}
 
     if (lock == sharing.size()) sharing.push_back(own);
     if (own != sharing[lock]) {
@@ -229,8 +233,9 @@ struct LockLog {
         if (readers && entry.reads) continue;
         std::erase_if(open[{entry.lock, readers}], [&](const auto& other) {
           const bool is_rival = other.first != entry.client && overlap(other.second, section);
-          if (is_rival && std::ssize(found) <= sharing[entry.lock].permits)
-            found.push_back(other.second);
+          if (is_rival && std::ssize(found) <= sharing[entry.lock].permits) {
+ found.push_back(other.second);
+}
           return other.second.end->at <= entry.at + skew;
         });
       }

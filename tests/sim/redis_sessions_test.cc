@@ -46,7 +46,7 @@ TEST(RedisSessions, RecycledSessionAppearsClosed) {
 TEST(RedisSessions, QueuedCommandPreventsRecycling) {
   Sessions sessions;
   for (int i = 0; i < 100; ++i) sessions.open(1, {});
-  sessions.queue(3, Command{"PING"});
+  sessions.queue({3, Command{"PING"}});
   for (SessionId id = 1; id <= 100; ++id) sessions.closed(sessions[id]);
   sessions.recycle_closed();
   EXPECT_TRUE(sessions.knows(3));

@@ -22,7 +22,8 @@
 // Keys on replicas, keys with an unknown owner and bookkeeping such as fencing counters are
 // ignored.
 //
-// Not checked if no grant with a key has ended, or if such a key is unexpired when the run ends.
+// Not checked if no grant with a key has ended, if such a key is unexpired when the run ends, or if
+// only a fault excuses one.
 #include <algorithm>
 #include <map>
 #include <optional>
@@ -174,8 +175,9 @@ bool survived_release(CheckContext& context, Moment last_command, const Grant& g
   return is_certain || context.calm().is_calm(grant.actor, {grant.release_called.at, due});
 }
 
-// Checks the first two cases of rule 1.
-void check_outlived_grants(CheckContext& context, Cleanup& cleanup) {
+// Checks the first two cases of rule 1. Returns true if a fault excused some key.
+bool check_outlived_grants(CheckContext& context, Cleanup& cleanup) {
+  bool excused = false;
   OverlapIndex adopted;  // By token: when a later grant relied on a key with that token.
   std::map<GrantIndex, std::set<NodeId>> spared;  // The nodes on which a release left the key.
 
@@ -204,8 +206,11 @@ void check_outlived_grants(CheckContext& context, Cleanup& cleanup) {
     if ((was_spared && spared[key.grant].size() >= grant.setup->quorum) ||
         context.calm().is_settled(grant.actor, *grant.setup, {grant.called.at, due})) {
       report_leak(context, *span, {due, key.removed.at}, grant.finished().event);
+    } else if (!grant.tracks_lease()) {
+      excused = true;
     }
   }
+  return excused;
 }
 
 // Checks the last case of rule 1.
@@ -290,8 +295,9 @@ void check_leak(CheckContext& context) {
       check_leftover(context, cleanup, key_spans[i], leftovers);
     }
   }
-  if (!context.has_violation()) check_outlived_grants(context, cleanup);
+  const bool excused = !context.has_violation() && check_outlived_grants(context, cleanup);
   if (!context.has_violation()) check_stray_keys(context);
+  if (excused) return context.finish("a key outlived its call, but a fault may be the cause");
   context.finish(key_spans.size() > 1 ? leftovers.reason() : "no lock key");
 }
 

@@ -6,6 +6,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <iterator>
 #include <set>
 #include <span>
 #include <tuple>
@@ -71,6 +72,10 @@ class KeyResolver {
     Nanos deadline = 0;      // In the latest event.
     Nanos lease_from = 0;    // Its owner's lease was counted from this time or later.
     EntryId overwrites = 0;
+    EntryId original = 0;  // The entry that a client wrote, which is this one unless it is a copy.
+    // A contender added it beside the holder of an exclusive lock. It is only a note, such as a count
+    // of waiters, unless that contender acquires the lock with it alone.
+    bool is_note = false;
   };
   struct Translated {
     Event event;
@@ -114,10 +119,27 @@ class KeyResolver {
       const Entry& entry = entries_[id];
       return entry.withdrawn || (!existing_.contains(id) && !is_pending(entry, event.at));
     });
-    win.entries = written;
+    constexpr std::ptrdiff_t kRecent = 256;  // Bounds the time if each call leaves a lasting key.
+    written.erase(written.begin(), written.end() - std::min(std::ssize(written), kRecent));
+    confirm_notes(written, event.grant);
+    std::ranges::copy_if(written, std::back_inserter(win.entries), [this](EntryId id) { return !entries_[id].is_note; });
     std::ranges::sort(win.entries, {},
                       [&](EntryId id) { return std::pair(entries_[id].grant == event.grant, id); });
     for (const EntryId id : written) entries_[id].won |= entries_[id].grant == event.grant;
+  }
+
+  // Makes the winner's notes its lock, if they are all that it has.
+  void confirm_notes(const std::vector<EntryId>& written, history::GrantId winner) {
+    const auto is_winners = [&](EntryId id) {
+      return entries_[id].grant == winner && existing_.contains(id);
+    };
+    const auto is_other_proof = [&](EntryId id) {
+      return is_winners(id) && !entries_[id].is_note && uses_[entries_[id].key].has_owner;
+    };
+    if (std::ranges::any_of(written, is_other_proof)) return;
+    for (const EntryId id : written) {
+      if (is_winners(id)) entries_[id].is_note = false;
+    }
   }
 
   // Returns true if the acquire that wrote the entry had not returned before `at`.
@@ -156,12 +178,14 @@ class KeyResolver {
     const Event& first = uses.front();
     const std::pair sender(first.actor, first.node);
     earlier_sent_[sender] = std::exchange(last_sent_[sender], first.sent_at());
-    const bool is_one_of_several =
-        occupied.size() == 1 &&
-        std::ranges::count(uses, occupied[0], &Event::resource) < std::ssize(uses);
-    if (!is_one_of_several || std::ranges::any_of(uses, &Event::changed_key)) return;
+    if (occupied.size() != 1 || std::ranges::any_of(uses, &Event::changed_key)) return;
+
+    // A later command on this key alone may only look up who the holder is.
     const Event attempt = by_sender(first, keys_[occupied[0]].lock, Call::acquire);
-    if (attempt.call() == Call::acquire) uses_[occupied[0]].blocks = true;
+    const Nanos called = calls_.phase(attempt.actor, attempt.resource, first.sent_at()).from;
+    const bool is_first = earlier_sent_[sender] < called || earlier_sent_[sender] == 0;
+    const bool has_other_keys = std::ranges::count(uses, occupied[0], &Event::resource) < std::ssize(uses);
+    if (attempt.call() == Call::acquire && (is_first || has_other_keys)) uses_[occupied[0]].blocks = true;
   }
 
   // Applies the key's new content to its entries, and gives a new member an owner.
@@ -209,7 +233,14 @@ class KeyResolver {
       return;
     }
     const auto is_timed = [](const Member& one) { return has_timestamp(one.value); };
+    const auto is_holders = [&](const KeyOwners::Owned& owned) {
+      const Entry& other = entries_[owned.id];
+      return other.lock == command.resource && !other.is_note && !is_own(other, write);
+    };
+    const bool is_note = !locks_.at(command.resource)->is_shared() &&
+                         std::ranges::any_of(copy_of(write).owned(), is_holders);
     add(member, write, command, std::ranges::any_of(added, is_timed), 0);
+    entries_.back().is_note = is_note;
   }
 
   // Returns true if the entry's owner sent the write on behalf of that entry. A lost reply can
@@ -235,6 +266,7 @@ class KeyResolver {
     const bool own = is_own(entry, write) && (!is_shared || (only_ttl && is_current(id, write)));
     if (own) entry.lease_from = std::max(entry.lease_from, previous_send(write));
     if (own && write.deadline() != history::kNoTtl) uses_[entry.key].expires = true;
+    if (own && outlasts_lease(entry, write)) uses_[entry.key].outlasts = true;
     if (deadline_of(entry, write) == entry.deadline) return;
 
     Event command = own ? by_owner(write, entry) : by_sender(write, entry.lock, Call::lease);
@@ -251,6 +283,7 @@ class KeyResolver {
     if (write.actor == 0) return add_copy(member, write, change.id);
 
     const Entry entry = entries_[change.id];
+    if (entry.is_note) return;
     const bool own = is_own(entry, write);
     const TokenId token = token_in(member);
     Event command = by_owner(write, entry);
@@ -273,8 +306,9 @@ class KeyResolver {
     const bool is_new_attempt = command.call() == Call::acquire && command.grant != entry.grant;
     if (!own || is_new_attempt || (token != 0 && token != entry.token)) {
       const bool expired = !own && expire_by_lease(change.id, change.before, write);
-      if (!own && !expired) uses_[entry.key].contested = true;
-      return add(member, write, command, has_timestamp(member.value), expired ? 0 : change.id);
+      if (!own && !expired) uses_[entry.key].overwritten = true;
+      const bool timed = is_string(member) ? has_timestamp(member.value) : entry.timed;
+      return add(member, write, command, timed, expired ? 0 : change.id);
     }
 
     // The owner updates its own entry. A mere change of a hold count needs no event.
@@ -298,10 +332,8 @@ class KeyResolver {
       if (owners.call() != Call::lease || command.call() != Call::release) command = owners;
     }
 
-    KeyUse& use = uses_[entry.key];
     entry.withdrawn = own;
-    use.released = use.released || (own && entry.won);
-    use.contested = use.contested || (!own && write.actor != 0);
+    if (entry.won && write.actor != 0) uses_[entry.key].released = true;
     command.kind = Kind::key_deleted;
     command.raw_a = 0;
     end(id, command);
@@ -338,11 +370,13 @@ class KeyResolver {
     entry.lease_from = std::max(
         called, is_shared ? earlier_sent_[{write.actor, write.node}] : previous_send(write));
     entry.overwrites = overwrites;
+    entry.original = id;
     entries_.push_back(entry);
 
     KeyUse& use = uses_[entry.key];
     use.has_owner = use.has_owner || !is_count(identity_of(member));
     use.expires = use.expires || timed || write.deadline() != history::kNoTtl;
+    use.outlasts = use.outlasts || outlasts_lease(entry, write);
     written_[{process_of(entry.owner), entry.lock}].push_back(id);
     origins_[{entry.key, member.name, member.value}] = id;
     begin(id, member, write, command);
@@ -386,12 +420,14 @@ class KeyResolver {
   // Returns the key's deadline. For a member with a timestamp, the key may have no TTL or a
   // generous one, because the timestamp ends the lease.
   Nanos deadline_of(const Entry& entry, const Event& write) {
-    constexpr Nanos kRounding = 1'000'000'000;  // Some libraries count whole seconds.
     const Nanos deadline = write.deadline();
     if (!entry.timed || is_string(raw_.contents[write.token].front())) return deadline;
-    const bool is_loose =
-        deadline == history::kNoTtl || deadline - write.at > locks_.at(entry.lock)->ttl + kRounding;
-    return is_loose ? kUnknownExpiry : deadline;
+    return deadline == history::kNoTtl || outlasts_lease(entry, write) ? kUnknownExpiry : deadline;
+  }
+
+  bool outlasts_lease(const Entry& entry, const Event& write) const {
+    constexpr Nanos kRounding = 1'000'000'000;  // Some libraries count whole seconds.
+    return write.deadline() - write.at > locks_.at(entry.lock)->ttl + kRounding;
   }
 
   // A timestamp in a command may be older than the command, if the library repeats or queues it.
@@ -516,13 +552,16 @@ class KeyResolver {
     std::vector<EntryId> entries = win.entries;
     std::erase_if(entries, [this](EntryId id) { return !keys_[entries_[id].key].chosen; });
 
-    const auto is_passed_on = [&](const Key& key) {
-      return key.chosen && key.lock == lock.resource && key.has_marker;
-    };
+    // A lock that is a token in a list may have a lasting flag that says that the list was created.
+    bool is_passed_on = false;
+    for (std::size_t key = 1; entries.empty() && key < keys_.size(); ++key) {
+      const bool is_flag = !uses_[key].released && !uses_[key].has_owner && !uses_[key].expires;
+      is_passed_on |= keys_[key].chosen && keys_[key].lock == lock.resource && (keys_[key].has_marker || is_flag);
+    }
     if (lock.keys.empty()) {
       add_gap(lock.resource,
               fmt::format("was acquired, but its key was not found; {}", kDeclareKey));
-    } else if (entries.empty() && std::ranges::any_of(keys_, is_passed_on)) {
+    } else if (is_passed_on) {
       add_gap(lock.resource, "may be handed from one holder to the next without a write");
     }
     if (lock.is_shared() && ambiguous_.contains(lock.resource)) {
@@ -546,7 +585,7 @@ class KeyResolver {
         event = by_sender(event, key.lock, event.changed_key() ? Call::release : Call::acquire,
                           event.token);
       } else if (id != 0) {
-        if (!keys_[entries_[id].key].chosen) continue;
+        if (!keys_[entries_[id].key].chosen || entries_[entries_[id].original].is_note) continue;
         event.resource = entries_[id].lock;
         event.token = entries_[id].token;
         event.set_entry(number_of(id, event));

@@ -237,11 +237,16 @@ void LockMonitor::follow_client(const Use& use, const worlds::KeyContent& conten
   if (!changed) return;
   if (stays) return store(use, owner, Kind::key_ttl_changed);
 
-  // Overwriting a held lock counts as a change of the holder's token, or as a hand-over.
+  // Overwriting a held lock may be a change of the holder's token, or a hand-over. From a stranger's
+  // connection, it ends the lease like an expiry, so that a later release shows an overlap.
   if (owner) {
     const ClientNumber client = sender ? sender->client : use.session.client;
     record(*owner, use.key, {.kind = Kind::key_deleted}, client);
-    if (!sender || !removes) release(*owner, use.group);
+    if (!sender && !removes && owner->client != use.session.client) {
+      owner->until = std::min(owner->until, now());
+    } else if (!sender || !removes) {
+      release(*owner, use.group);
+    }
     copy.disown(owner->id);
   }
   if (!content.empty() && (is_new || (owner && is_unique(owner->token)))) {

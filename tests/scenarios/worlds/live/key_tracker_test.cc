@@ -30,7 +30,7 @@ class KeyTrackerTest : public testing::Test {
     MonitorLine line;
     line.arrived = Instant(at + 200us);
     line.server_time = WallInstant(kServerWallMinusHost + at + ahead);
-    line.client = client;
+    line.client = client == "operator" || client == "lua" ? client : client == "b" ? "host:2" : "host:1";
     line.arguments = std::move(arguments);
     lines_.push_back(std::move(line));
   }
@@ -45,10 +45,8 @@ class KeyTrackerTest : public testing::Test {
   std::vector<std::string> events_until(Duration end) {
     LiveHistory live(history_, Instant());
     worlds::LockKeys ids(history_);
-    const auto actor_of = [](const std::string& client) -> history::ActorId {
-      return client == "operator" ? 0 : client == "b" ? 2 : 1;
-    };
-    KeyTracker keys({1, sim::RedisVersion::redis_8_4, notifies_, times_, actor_of}, ids,
+    const std::map<std::uint16_t, ClientConnection> connections{{1, {1, {}}}, {2, {2, {}}}};
+    KeyTracker keys({1, sim::RedisVersion::redis_8_4, notifies_, times_, connections}, ids,
                     history_.setup.evidence, live);
     keys.replay(lines_, snapshot_);
     keys.expire_until(Instant(end));

@@ -154,6 +154,14 @@ TEST_F(LockPatterns, FailedAttemptOfAnExpiredHolderIsNotALateRelease) {
   EXPECT_EQ(overlaps(), "");
 }
 
+TEST_F(LockPatterns, ReleaseAfterAnotherClientsOverwriteShowsAnOverlap) {
+  ASSERT_EQ(a.acquire("lk", "token-of-a"), "OK");
+  ASSERT_EQ(b.call({"SET", "lk", "token-of-b", "PX", "30000"}), "OK");
+  EXPECT_EQ(overlaps(), "");  // It may have been a hand-over.
+  ASSERT_EQ(a.release("lk", "token-of-a"), ":0");
+  EXPECT_NE(overlaps(), "");
+}
+
 TEST_F(LockPatterns, JsonValueIsALockOnceAScriptReleasesItByItsValue) {
   ASSERT_EQ(a.acquire("lk", R"({"owner":"a"})"), "OK");
   server.fault("flush n1");

@@ -141,17 +141,20 @@ TEST(LockKeys, CounterLockHasNoIdentifiableOwner) {
       std::string::npos);
 }
 
-TEST(LockKeys, EachMemberBelongsToTheClientThatAddedIt) {
+TEST(LockKeys, MemberOfAFailedAttemptIsNotTheLock) {
   const std::string join =
       "redis.call('ZADD', 'l:job', 0, ARGV[1]) if redis.call('ZCARD', 'l:job') == 1 then return "
       "redis.call('PEXPIRE', 'l:job', ARGV[2]) end ";
   EXPECT_EQ(key_gap_of(join + "redis.call('ZREM', 'l:job', ARGV[1])", kDeleteJob), "");
+  EXPECT_EQ(key_gap_of(join, kDeleteJob), "");
+}
 
-  // Now the holder's release also deletes the members of B's failed attempts.
-  auto json = test::encoded_lock({"no-fault", {}}, {});
-  json["lock"]["protocol"]["acquire"][1]["script"] = join;
-  json["lock"]["protocol"]["release"][1]["script"] = kDeleteJob;
-  EXPECT_EQ(check_encoded(json)[check::Invariant::non_owner_write].state, check::State::violated);
+TEST(LockKeys, CountOfWaitersInTheHashIsNotTheLock) {
+  EXPECT_EQ(key_gap_of("if redis.call('HSETNX', 'l:job', 'owner', ARGV[1]) == 1 then return "
+                       "redis.call('PEXPIRE', 'l:job', ARGV[2]) end "
+                       "redis.call('HINCRBY', 'l:job', 'contended', 1) return 0",
+                       kDeleteJob),
+            "");
 }
 
 TEST(LockKeys, ContenderMayRemoveOwnerOnlyAfterItsScoreHasPassed) {
