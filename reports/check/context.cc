@@ -136,7 +136,8 @@ Nanos CheckContext::held_until(const Grant& asking, Nanos at) {
       if (ends.size() > holder.setup->permits) ends.erase(ends.begin());
       const bool may_be_full = !ends.empty() && ends.size() == holder.setup->permits;
       const Nanos at_start = holder.returned.at;
-      holds_->add(group_of(holder.lock), {at_start, may_be_full ? std::max(at_start, *ends.begin()) : at_start});
+      holds_->add(group_of(holder.lock),
+                  {at_start, may_be_full ? std::max(at_start, *ends.begin()) : at_start});
     }
     holds_->build();
   }

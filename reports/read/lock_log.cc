@@ -111,7 +111,7 @@ struct LockLog {
     }
     if (own.permits > 1 && own.has_modes) {
       throw FormatError(R"("mode" conflicts with "permits"; remove one)");
-}
+    }
 
     if (lock == sharing.size()) sharing.push_back(own);
     if (own != sharing[lock]) {
@@ -234,8 +234,8 @@ struct LockLog {
         std::erase_if(open[{entry.lock, readers}], [&](const auto& other) {
           const bool is_rival = other.first != entry.client && overlap(other.second, section);
           if (is_rival && std::ssize(found) <= sharing[entry.lock].permits) {
- found.push_back(other.second);
-}
+            found.push_back(other.second);
+          }
           return other.second.end->at <= entry.at + skew;
         });
       }

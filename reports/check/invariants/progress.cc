@@ -2,7 +2,8 @@
 //
 // 1. No client waits for longer than longest_stall(), which is 2.5 TTLs, while nobody holds the
 //    lock and all clients are calm. Every hold and every disturbance restarts the timer, and so a
-//    waiter that others keep overtaking is no violation. For a semaphore, one free permit is enough.
+//    waiter that others keep overtaking is no violation. For a semaphore, one free permit is
+//    enough.
 // 2. No acquire fails while all clients are settled, no key exists, and no other call or lease is
 //    in progress.
 // 3. No settled acquire fails before half of its wait, with at least 2 s and two retry intervals

@@ -73,8 +73,8 @@ class KeyResolver {
     Nanos lease_from = 0;    // Its owner's lease was counted from this time or later.
     EntryId overwrites = 0;
     EntryId original = 0;  // The entry that a client wrote, which is this one unless it is a copy.
-    // A contender added it beside the holder of an exclusive lock. It is only a note, such as a count
-    // of waiters, unless that contender acquires the lock with it alone.
+    // A contender added it beside the holder of an exclusive lock. It is only a note, such as a
+    // count of waiters, unless that contender acquires the lock with it alone.
     bool is_note = false;
   };
   struct Translated {
@@ -122,7 +122,8 @@ class KeyResolver {
     constexpr std::ptrdiff_t kRecent = 256;  // Bounds the time if each call leaves a lasting key.
     written.erase(written.begin(), written.end() - std::min(std::ssize(written), kRecent));
     confirm_notes(written, event.grant);
-    std::ranges::copy_if(written, std::back_inserter(win.entries), [this](EntryId id) { return !entries_[id].is_note; });
+    std::ranges::copy_if(written, std::back_inserter(win.entries),
+                         [this](EntryId id) { return !entries_[id].is_note; });
     std::ranges::sort(win.entries, {},
                       [&](EntryId id) { return std::pair(entries_[id].grant == event.grant, id); });
     for (const EntryId id : written) entries_[id].won |= entries_[id].grant == event.grant;
@@ -184,8 +185,10 @@ class KeyResolver {
     const Event attempt = by_sender(first, keys_[occupied[0]].lock, Call::acquire);
     const Nanos called = calls_.phase(attempt.actor, attempt.resource, first.sent_at()).from;
     const bool is_first = earlier_sent_[sender] < called || earlier_sent_[sender] == 0;
-    const bool has_other_keys = std::ranges::count(uses, occupied[0], &Event::resource) < std::ssize(uses);
-    if (attempt.call() == Call::acquire && (is_first || has_other_keys)) uses_[occupied[0]].blocks = true;
+    const bool has_other_keys =
+        std::ranges::count(uses, occupied[0], &Event::resource) < std::ssize(uses);
+    if (attempt.call() == Call::acquire && (is_first || has_other_keys))
+      uses_[occupied[0]].blocks = true;
   }
 
   // Applies the key's new content to its entries, and gives a new member an owner.
@@ -556,7 +559,8 @@ class KeyResolver {
     bool is_passed_on = false;
     for (std::size_t key = 1; entries.empty() && key < keys_.size(); ++key) {
       const bool is_flag = !uses_[key].released && !uses_[key].has_owner && !uses_[key].expires;
-      is_passed_on |= keys_[key].chosen && keys_[key].lock == lock.resource && (keys_[key].has_marker || is_flag);
+      is_passed_on |= keys_[key].chosen && keys_[key].lock == lock.resource &&
+                      (keys_[key].has_marker || is_flag);
     }
     if (lock.keys.empty()) {
       add_gap(lock.resource,

@@ -11,12 +11,12 @@ namespace holdfast::worlds {
 
 // How the clients used one key in a run.
 struct KeyUse {
-  bool released = false;   // A client removed a holder's part of the key after the acquire.
-  bool has_owner = false;  // It stored something other than a count.
-  bool expires = false;    // A client gave it a TTL or a timestamp.
-  bool outlasts = false;   // Its TTL was much longer than the lease.
+  bool released = false;     // A client removed a holder's part of the key after the acquire.
+  bool has_owner = false;    // It stored something other than a count.
+  bool expires = false;      // A client gave it a TTL or a timestamp.
+  bool outlasts = false;     // Its TTL was much longer than the lease.
   bool overwritten = false;  // A client overwrote another's unexpired part.
-  bool blocks = false;     // An attempt changed nothing, and this was the only key in its way.
+  bool blocks = false;       // An attempt changed nothing, and this was the only key in its way.
 };
 
 // Returns the keys among `written` that store the lock. `written` lists what one successful acquire

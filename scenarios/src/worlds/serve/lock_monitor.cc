@@ -237,8 +237,9 @@ void LockMonitor::follow_client(const Use& use, const worlds::KeyContent& conten
   if (!changed) return;
   if (stays) return store(use, owner, Kind::key_ttl_changed);
 
-  // Overwriting a held lock may be a change of the holder's token, or a hand-over. From a stranger's
-  // connection, it ends the lease like an expiry, so that a later release shows an overlap.
+  // Overwriting a held lock may be a change of the holder's token, or a hand-over. From a
+  // stranger's connection, it ends the lease like an expiry, so that a later release shows an
+  // overlap.
   if (owner) {
     const ClientNumber client = sender ? sender->client : use.session.client;
     record(*owner, use.key, {.kind = Kind::key_deleted}, client);

@@ -30,7 +30,9 @@ class KeyTrackerTest : public testing::Test {
     MonitorLine line;
     line.arrived = Instant(at + 200us);
     line.server_time = WallInstant(kServerWallMinusHost + at + ahead);
-    line.client = client == "operator" || client == "lua" ? client : client == "b" ? "host:2" : "host:1";
+    line.client = client == "operator" || client == "lua" ? client
+                  : client == "b"                         ? "host:2"
+                                                          : "host:1";
     line.arguments = std::move(arguments);
     lines_.push_back(std::move(line));
   }
