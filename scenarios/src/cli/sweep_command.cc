@@ -4,6 +4,7 @@
 #include <atomic>
 #include <bit>
 #include <chrono>
+#include <filesystem>
 
 #include "reports/render/output_files.h"
 #include "reports/text/plain_text.h"
@@ -19,7 +20,8 @@ HOLDFAST_SHARD_MEMBERS(Durations::Bucket, ended, censored)
 HOLDFAST_SHARD_MEMBERS(Durations, buckets)
 HOLDFAST_SHARD_MEMBERS(Measurement::Run, seed, violations, checked, acquisitions, failed_calls,
                        commands, nanoseconds)
-HOLDFAST_SHARD_MEMBERS(Measurement, runs, waits, holder_recovery, server_recovery, remarks)
+HOLDFAST_SHARD_MEMBERS(Measurement, runs, waits, holder_recovery, server_recovery, remarks, firings,
+                       cut_short)
 HOLDFAST_SHARD_MEMBERS(Tally, violations, cut_short)
 HOLDFAST_SHARD_MEMBERS(Evidence, plain, tallies)
 
@@ -81,6 +83,18 @@ void load_scenarios(const std::string& file, const po::variables_map& values, sw
     auto& scenario = sweep.scenarios.emplace_back(std::get<model::Scenario>(std::move(parsed)));
     if (!scenario.sim) bad_input(file + ": sweep only simulates; add \"sim\" to \"worlds\"");
     scenario.max_events = max_events.value_or(scenario.max_events);
+
+    // An overlap starts up to one TTL after its cause, so a short run would meet any target.
+    const Duration ttl = scenario.lock.options.ttl;
+    if (sweep.target && ttl > scenario.until / sweep::kCyclesPerRun) {
+      const std::string message = fmt::format(
+          "--target needs runs of at least {} TTLs, but \"until\" is {} and the TTL is {} (with "
+          "{}); increase \"until\"",
+          sweep::kCyclesPerRun, report::span(scenario.until.count()), report::span(ttl.count()),
+          assignment);
+      print_all({{scenario.lock.origin, message}});
+      throw Exit{kBadInput};
+    }
   }
   print_all(sweep.scenarios.back().warnings);
 }
@@ -191,6 +205,11 @@ int sweep_command(const Arguments& arguments, Sharding& sharding) {
   if (sweep.target) {
     exit_on_error(report::write_file(out + "/sweep-junit.xml",
                                      render_junit(table, sweep.scenarios.front(), interrupted)));
+  } else {
+    // CI must not read the verdict of an earlier sweep.
+    std::error_code error;
+    std::filesystem::remove(out + "/sweep-junit.xml", error);
+    if (error) bad_input("--out: cannot remove sweep-junit.xml: " + error.message());
   }
   print("report: " + out + "/sweep.html\n");
 

@@ -37,7 +37,7 @@ TEST(SweepCommand, ResultsAreIdenticalForAnyJobsAndShards) {
 std::vector<std::string> rare_sweep(const Sandbox& sandbox, std::vector<std::string> options) {
   sandbox.write("rare.json", R"({
     "holdfast": 1, "name": "rare", "description": "Workers with GC pauses", "servers": {"n1": {}},
-    "lock": {"wait": "1m"}, "until": "10m",
+    "lock": {"wait": "1m"}, "until": "20m",
     "clients": {"worker": {"count": 4, "steps": [{"repeat": "forever", "steps": [
       {"sleep": {"exponential": "30s"}},
       {"acquire": "job"}, {"work": "1s"}, {"release": "job"}]}]}},
@@ -81,6 +81,9 @@ TEST(SweepCommand, ExplicitTargetFailsUnlessAValueIsShownToMeetIt) {
 
   EXPECT_EQ(run_program(sandbox, rare_sweep(sandbox, {"--seeds=4", "--target=5"})).code, 0);
   EXPECT_TRUE(has_text(contents(junit), "tests=\"1\" failures=\"0\""));
+
+  EXPECT_EQ(run_program(sandbox, rare_sweep(sandbox, {"--seeds=2"})).code, 0);
+  EXPECT_FALSE(fs::exists(junit)) << "the verdict of the earlier sweep remains";
 }
 
 TEST(SweepCommand, TimeBudgetEndsASweepThatCannotSettle) {
@@ -116,6 +119,7 @@ TEST(SweepCommand, BadInputGivesOneErrorBeforeAnythingRuns) {
   refused("lock.ttl=2s", "--seeds=1", "--seeds 1: expected 2 to");
   refused("lock.ttl=2s", "--target=nan", "--target nan: expected");
   refused("lock.ttl=2s", "--target=0", "--target 0: expected");
+  refused("lock.ttl=2s", "--target=1", "--target needs runs of at least 20 TTLs");
   refused("lock.ttl=2s", "--budget=soon", "--budget soon: expected a positive time");
   refused("lock.ttl=2s,3s", "--budget=3runs", "--budget 3runs: expected 4 to");
   refused("lock.ttl=2s", "--invariant=laek", "no such invariant");

@@ -4,7 +4,9 @@
 
 #include <algorithm>
 #include <cmath>
+#include <functional>
 #include <map>
+#include <set>
 
 #include "reports/text/plain_text.h"
 #include "scenarios/src/model/distribution.h"
@@ -27,6 +29,8 @@ constexpr double kMinTail = 1e-9;
 constexpr double kLongest = 1 - 0x1p-49;
 // Sentinels need 10 s to discover the replicas, and 18 s to demote a master that has returned.
 constexpr double kSettleSeconds = 30;
+// A sweep checks its budget and Ctrl-C only between runs. An hour of short trials stays below this.
+constexpr double kMostTrialsPerRun = 100;
 
 // -- Distributions. All times are in seconds.
 
@@ -46,14 +50,39 @@ Distribution length_of(const FaultSpec& fault) {
   return {.values = {fault.restart_after().value_or(fault.duration.value_or(Duration()))}};
 }
 
-// Returns the mean of the fraction `tail` of the longest durations.
-double mean_of(const Distribution& lengths, double tail = 1) {
-  constexpr int kSteps = 1000;
+// Returns the mean of `function` over the fraction `tail` of the longest durations. Each step takes
+// 2 % of the remaining durations, so that very rare ones count too.
+template <class Function = std::identity>
+double mean_of(const Distribution& lengths, double tail = 1, Function function = {}) {
   double sum = 0;
-  for (int i = 0; i < kSteps; ++i) {
-    sum += seconds_in(lengths.quantile(1 - tail * (i + 0.5) / kSteps));
+  double rest = 1;
+  while (rest * tail > 1 - kLongest) {
+    sum += 0.02 * rest * function(seconds_in(lengths.quantile(1 - 0.99 * rest * tail)));
+    rest *= 0.98;
   }
-  return sum / kSteps;
+  return sum;
+}
+
+// Returns the mean length of the step that is running at a random moment.
+double mean_by_time(const Distribution& lengths) {
+  return mean_of(lengths, 1, [](double x) { return x * x; }) / std::max(mean_of(lengths), 1e-9);
+}
+
+// Returns a length such that longer steps take at most 1 % of the total time, however few they are.
+double longest_by_time(const Distribution& lengths) {
+  const double negligible = mean_of(lengths) / 100;
+  double tail = 0.01;
+  while (tail > kMinTail && tail * mean_of(lengths, tail) > negligible) tail /= 4;
+  return seconds_in(lengths.quantile(1 - tail));
+}
+
+// Returns the mean time of `steps` without waits, with at most kCyclesPerRun iterations of a loop.
+double time_of(const std::vector<Step>& steps) {
+  double sum = 0;
+  for (const Step& step : steps) {
+    sum += mean_of(length_of(step)) + std::min(step.times, kCyclesPerRun) * time_of(step.steps);
+  }
+  return sum;
 }
 
 // Returns the fraction of the durations above `limit`: zero, or at least kMinTail. It is zero only
@@ -101,14 +130,18 @@ std::string line_of(const model::Origin& origin, const Scenario& scenario) {
 
 // -- The scenarios that the method supports
 
+bool is_acquire(const Step& step) {
+  return step.kind == Step::Kind::acquire || step.kind == Step::Kind::acquire_all;
+}
+
 // Returns true if the client repeats a plain list of steps forever, and releases what it acquires.
 bool is_steady(const model::ClientSpec& client) {
   if (client.steps.size() != 1 || client.steps[0].times != Step::kForever) return false;
   std::map<std::string, int> held;
   for (const Step& step : client.steps[0].steps) {
-    const bool acquires = step.kind == Step::Kind::acquire || step.kind == Step::Kind::acquire_all;
+    const bool acquires = is_acquire(step);
     const bool releases = step.kind == Step::Kind::release || step.kind == Step::Kind::release_all;
-    if (step.kind == Step::Kind::repeat || step.ttl) return false;
+    if (step.kind == Step::Kind::repeat) return false;
     if (acquires && step.on_failure == Step::OnFailure::stop) return false;
     if (acquires) ++held[step.target];
     if (releases && --held[step.target] < 0) return false;
@@ -127,6 +160,10 @@ std::string unsupported_feature(const Scenario& scenario, check::Invariant invar
   }
   if (lock.max_hold) return "the lock has a max_hold";
   if (scenario.cluster) return "boosting does not support Redis Cluster";
+  if (lock.replicas > 0 ||
+      std::ranges::any_of(scenario.servers, &model::ServerSpec::min_replicas_to_write)) {
+    return "the lock depends on replicas, whose rare delays are not boosted";
+  }
 
   // Latency alone must not lose a lease or start a failover. After a short pause, a renewal has a
   // sixth of the TTL to spare, so a twentieth leaves a threefold margin.
@@ -145,10 +182,13 @@ std::string unsupported_feature(const Scenario& scenario, check::Invariant invar
   }
   for (const model::ClientSpec& client : scenario.clients) {
     if (!is_steady(client)) return client.name + " does not just repeat one plain loop forever";
+    for (const Step& step : client.steps[0].steps) {
+      if (step.ttl) return "a step" + line_of(step.origin, scenario) + " has its own ttl";
+    }
   }
 
   for (const FaultSpec& fault : scenario.faults) {
-    const std::string name = "the fault on " + target_of(fault) + line_of(fault.origin, scenario);
+    const std::string name = name_of(fault, scenario);
     const model::RandomDuration& every = fault.when.every;
     if (!fault.is<model::Pause, model::Crash>()) return name + " is neither a pause nor a crash";
     if (!every || fault.when.at != Duration()) return name + " does not recur from the start";
@@ -163,22 +203,30 @@ std::string unsupported_feature(const Scenario& scenario, check::Invariant invar
 
 // The timing of a client's loop, in seconds.
 struct Loop {
-  double cycle = 0;  // The mean time of an iteration, without waits for the lock.
-  double hold = 0;   // The longest critical section.
+  double cycle = 0;   // The mean time of an iteration, without waits for the lock.
+  double hold = 0;    // The longest critical section.
+  double spread = 0;  // The sum of the ranges from p10 to p90 of the steps.
 };
+
+using Members = decltype(model::FaultGroup::members);
 
 class Planner {
  public:
   explicit Planner(const Scenario& original) : original_(original), background_(original) {
     for (const model::ClientSpec& client : original.clients) {
-      const Loop loop = time_loop(client, 0.999);
+      const Loop loop = time_loop(client, longest_by_time);
+      typical_hold_ = std::max(typical_hold_, time_loop(client, mean_by_time).hold);
+      // A trial starts its fault in the second cycle. By then, the clients must be out of step.
+      if (loop.spread < loop.cycle / 2) periodic_client_ = client.name;
+      const auto holds = std::ranges::count_if(client.steps[0].steps, is_acquire);
+      holds_per_second_ += static_cast<double>(holds) / std::max(loop.cycle, 1e-4);
       slowest_ = {std::max(slowest_.cycle, loop.cycle), std::max(slowest_.hold, loop.hold)};
       const auto steps = std::ranges::count(client.steps[0].steps, Step::Kind::work, &Step::kind);
       if (steps > 0) work_per_second_ += static_cast<double>(steps) / loop.cycle;
     }
     // The start of a run is not typical, and its end hides the overlaps of about one TTL.
-    background_.until =
-        std::max(original.until, as_duration(std::max(60 * ttl_, 30 * slowest_.cycle)));
+    background_.until = std::max(
+        original.until, as_duration(30 * std::max({2 * ttl_, slowest_.cycle, slowest_.hold})));
   }
 
   // Each variant has the causes of the earlier ones at their natural rates. A violation that needs
@@ -200,35 +248,44 @@ class Planner {
     add({Role::background, quiet, "the background"});
 
     Scenario base = background_;
-    for (const auto& [fault, limit] : pause_limits_) add_pauses(base, fault, limit);
+    for (const std::size_t fault : long_pauses_) add_pauses(base, fault);
     for (const auto& [definition, step] : long_work_) add_work(base, *step);
     for (const FaultSpec& fault : original_.faults) {
-      if (is_on_server(fault)) add_trials(fault);
+      if (!is_on_server(fault)) continue;
+      if (!periodic_client_.empty()) {
+        return {.refusal = periodic_client_ + " is too periodic for short trials of server faults"};
+      }
+      add_trials(fault);
     }
 
     if (variants_.size() == 1) return {.refusal = "the scenario has no rare cause to boost"};
     const auto weakest = std::ranges::min_element(
         variants_.begin() + 1, variants_.end(), {},
         [](const Variant& one) { return one.role == Role::control ? HUGE_VAL : one.boost; });
-    if (weakest->boost >= kMinBoost) return {std::move(variants_)};
+    if (weakest->boost >= kMinBoost) return {std::move(variants_), "", stacked_per_day(hold)};
     return {.refusal = weakest->cause + " cannot be boosted tenfold"};
   }
 
  private:
   bool is_on_server(const FaultSpec& fault) const { return !is_client(original_, fault.target); }
 
-  // Times a client's loop. For the hold, each step takes its quantile `fraction`, or less if its
-  // tail was removed.
-  Loop time_loop(const model::ClientSpec& client, double fraction) const {
+  bool pauses_client(const FaultSpec& fault) const {
+    return fault.is<model::Pause>() && !is_on_server(fault);
+  }
+
+  // Times a client's loop. For the hold, `length` converts each step's distribution to seconds.
+  Loop time_loop(const model::ClientSpec& client,
+                 const std::function<double(const Distribution&)>& length) const {
     Loop loop;
     double held_for = 0;
     int depth = 0;
     for (const Step& step : client.steps[0].steps) {
       const Distribution lengths = length_of(step);
       loop.cycle += mean_of(lengths);
-      if (depth > 0) held_for += seconds_in(lengths.quantile(std::min(fraction, 1 - lengths.tail)));
+      loop.spread += seconds_in(lengths.quantile(0.9) - lengths.quantile(0.1));
+      if (depth > 0) held_for += length(lengths);
 
-      if (step.kind == Step::Kind::acquire || step.kind == Step::Kind::acquire_all) {
+      if (is_acquire(step)) {
         const bool holds_while_waiting = depth++ > 0 || step.keys.size() > 1;
         if (holds_while_waiting) {
           held_for += seconds_in(step.wait.value_or(original_.lock.options.wait));
@@ -257,11 +314,15 @@ class Planner {
     }
   }
 
-  // Returns the longest hold of any client in the background. See time_loop().
+  // Returns the longest hold of any client in the background. Each step takes its quantile
+  // `fraction`, or less if its tail was removed.
   double background_hold(double fraction) const {
+    const auto length = [fraction](const Distribution& lengths) {
+      return seconds_in(lengths.quantile(std::min(fraction, 1 - lengths.tail)));
+    };
     double hold = 0;
     for (const model::ClientSpec& client : background_.clients) {
-      hold = std::max(hold, time_loop(client, fraction).hold);
+      hold = std::max(hold, time_loop(client, length).hold);
     }
     return hold;
   }
@@ -281,11 +342,9 @@ class Planner {
   // Removes long client pauses from the background. One of each remaining pause, and one more, fit
   // into `slack` seconds. Returns the fraction of the time in which a client is originally paused.
   double remove_long_pauses(double slack) {
-    const auto pauses_client = [this](const FaultSpec& fault) {
-      return fault.is<model::Pause>() && !is_on_server(fault);
-    };
-    const auto count = static_cast<double>(std::ranges::count_if(original_.faults, pauses_client));
-    const double limit = slack / (count + 1);
+    const auto count = std::ranges::count_if(
+        original_.faults, [this](const FaultSpec& fault) { return pauses_client(fault); });
+    short_pause_ = slack / static_cast<double>(count + 1);
 
     double paused = 0;
     for (std::size_t i = 0; i < original_.faults.size(); ++i) {
@@ -293,15 +352,50 @@ class Planner {
       if (!pauses_client(fault)) continue;
       const Distribution lengths = length_of(fault);
       paused += mean_of(lengths) / period_of(fault);
-      const double tail = tail_above(lengths, limit);
+      const double tail = tail_above(lengths, short_pause_);
       if (tail == 0) continue;
 
       // The short pauses keep their rate. If there are none, the fault never fires.
-      pause_limits_[i] = limit;
+      long_pauses_.push_back(i);
       fault.when.every = exponential(interval_of(fault) / std::max(1 - tail, 1e-30));
       fault.random_duration = with_tail(lengths, std::min(tail, kLongest), 0);
     }
     return paused;
+  }
+
+  // Returns an upper bound of the leases per day that short pauses use up together. `hold` is the
+  // longest hold in the background, or zero with a watchdog.
+  double stacked_per_day(double hold) const {
+    std::vector<FaultSpec> pauses;
+    std::set<std::string> paused;
+    bool can_overlap = false;
+    for (const FaultSpec& fault : original_.faults) {
+      if (!pauses_client(fault)) continue;
+      pauses.push_back(fault);
+      for (const auto& member : fault.group ? fault.group->members : Members{{fault.target, ""}}) {
+        can_overlap |= !paused.insert(member.first).second;
+      }
+    }
+
+    // One fault starts a pause only while the client runs, and a watchdog then renews at once.
+    // Pauses of different faults can form a chain. A watchdog renews three times per TTL.
+    const double window = can_overlap ? ttl_ : hold;
+    const bool renews = original_.lock.options.watchdog;
+    const double slack = renews ? ttl_ * 2 / 3 : ttl_ - hold;
+    const double renewals = 3 / ttl_ * static_cast<double>(renews ? paused.size() : 0);
+
+    // This is the Chernoff bound of a compound Poisson sum. It holds for each positive `tilt`.
+    double exponent = 0;
+    for (int i = 1; i <= 40; ++i) {
+      const double tilt = i / short_pause_;
+      const auto growth = [&](double x) { return x <= short_pause_ ? std::expm1(tilt * x) : 0; };
+      double sum = 0;
+      for (const FaultSpec& fault : pauses) {
+        sum += mean_of(length_of(fault), 1, growth) / interval_of(fault);
+      }
+      exponent = std::min(exponent, window * sum - tilt * slack);
+    }
+    return 86'400 * (holds_per_second_ + renewals) * std::exp(exponent);
   }
 
   // Adds a variant without trials. The background keeps its Sentinels, to show that they are idle.
@@ -321,19 +415,21 @@ class Planner {
   }
 
   // Adds the variants with more long pauses. Then restores the original fault in `base`.
-  void add_pauses(Scenario& base, std::size_t index, double limit) {
+  void add_pauses(Scenario& base, std::size_t index) {
     const FaultSpec& original = original_.faults[index];
     const Distribution lengths = length_of(original);
-    const double tail = tail_above(lengths, limit);
+    const double tail = tail_above(lengths, short_pause_);
     const double mean = mean_of(lengths, tail);
-    const std::string cause =
-        fmt::format("pauses of {} above {}{}", target_of(original),
-                    report::span(as_duration(limit).count()), line_of(original.origin, original_));
+    const std::string cause = fmt::format("pauses of {} above {}{}", target_of(original),
+                                          report::span(as_duration(short_pause_).count()),
+                                          line_of(original.origin, original_));
+
+    // A hold counts once, so a second long pause in it is lost. Keep those to kBoostedTime.
+    double shortest_period = std::max(mean, typical_hold_ / 2) / kBoostedTime;
 
     // Without a watchdog, two boosted pauses in one critical section add up, and such pairs grow
     // with the square of the boost. Keep them below half of kBoostedTime of the single pauses that
     // outlast a lease. On average, half of the section remains for the second pause.
-    double shortest_period = mean / kBoostedTime;
     if (!original_.lock.options.watchdog) {
       const double harmful = tail_above(lengths, ttl_ - background_hold(0.5)) / tail;
       const double pairs = std::max(harmful, kMinTail * kMinTail) * kBoostedTime / 2;
@@ -388,8 +484,9 @@ class Planner {
     const double warm_up = std::max({slowest_.cycle, slowest_.hold, kSettleSeconds});
     const double length = 1.5 * warm_up + mean_of(length_of(fault)) + recovery;
 
-    // A run of trials costs about as much as any other run.
-    const double trials = std::ceil(seconds_in(background_.until) / length);
+    // A run of trials costs about as much as any other run. Each variant gets two runs or more.
+    const double trials = std::clamp(std::ceil(seconds_in(background_.until) / length),
+                                     kFewestFirings / 2.0, kMostTrialsPerRun);
     const double targets = fault.group ? static_cast<double>(fault.group->members.size()) : 1;
     const double period = period_of(fault) / targets;
     const char* const kind = fault.is<model::Crash>() ? "crashes" : "pauses";
@@ -405,8 +502,12 @@ class Planner {
   const double ttl_ = seconds_in(original_.lock.options.ttl);
   Scenario background_;  // Has no long pauses or long work, but still has the server faults.
   Loop slowest_;
-  double work_per_second_ = 0;                    // The work steps of all clients.
-  std::map<std::size_t, double> pause_limits_;    // By the index of each fault with long pauses.
+  double typical_hold_ = 0;  // The length of the hold at a random moment, for the slowest client.
+  std::string periodic_client_;           // A client whose loop has little randomness, or "".
+  double holds_per_second_ = 0;           // Of all clients, if none has to wait.
+  double work_per_second_ = 0;            // The work steps of all clients.
+  double short_pause_ = 0;                // The longest client pause in the background.
+  std::vector<std::size_t> long_pauses_;  // The indices of the faults with longer pauses.
   std::map<std::string, const Step*> long_work_;  // By the definition of the distribution.
   std::vector<Variant> variants_;
 };
@@ -416,6 +517,32 @@ class Planner {
 Boosting plan_boosting(const Scenario& scenario, check::Invariant invariant) {
   std::string refusal = unsupported_feature(scenario, invariant);
   return refusal.empty() ? Planner(scenario).plan() : Boosting{.refusal = std::move(refusal)};
+}
+
+std::string too_long_for_a_run(const Scenario& scenario) {
+  const double until = seconds_in(scenario.until);
+  if (scenario.lock.options.ttl > scenario.until / kCyclesPerRun) {
+    return fmt::format("{} TTLs", kCyclesPerRun);
+  }
+  for (const model::ClientSpec& client : scenario.clients) {
+    if (time_of(client.steps) > until) {
+      return fmt::format("the steps of {}, with up to {} iterations", client.name, kCyclesPerRun);
+    }
+  }
+
+  // Only exponential intervals have their long-term rate from the start of a run.
+  for (const FaultSpec& fault : scenario.faults) {
+    const model::RandomDuration& every = fault.when.every;
+    if (!every || every->kind == Distribution::Kind::exponential) continue;
+    if (kCyclesPerRun * mean_of(*every) > until) {
+      return fmt::format("{} intervals of {}", kCyclesPerRun, name_of(fault, scenario));
+    }
+  }
+  return "";
+}
+
+std::string name_of(const FaultSpec& fault, const Scenario& scenario) {
+  return "the fault on " + target_of(fault) + line_of(fault.origin, scenario);
 }
 
 Scenario trial_scenario(const Variant& variant, std::uint64_t seed) {

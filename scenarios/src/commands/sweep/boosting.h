@@ -17,6 +17,12 @@ namespace holdfast::sweep {
 // activity, so this is also the systematic error of an estimate. At 50 %, estimates were a fifth
 // too low.
 inline constexpr double kBoostedTime = 0.05;
+// A run must last this many TTLs and client cycles. Its start and end then hide about 5 % of the
+// violations at most.
+inline constexpr int kCyclesPerRun = 20;
+// One firing of a fault can break many locks. If one in ten does, this many firings show such a
+// burst with a probability of 95 %.
+inline constexpr std::uint64_t kFewestFirings = 30;
 
 // A server fault that a trial injects once.
 struct Trial {
@@ -47,10 +53,18 @@ struct Variant {
 struct Boosting {
   std::vector<Variant> variants = {};  // The background is first. Empty if the method is refused.
   std::string refusal = {};            // Completes "brute force, because ...".
+  // An upper bound of the violations per day from several short pauses, which no variant boosts.
+  double stacked_per_day = 0;
 };
 
 // Returns the variants of `scenario`, or the first assumption of the method that it does not meet.
 Boosting plan_boosting(const model::Scenario& scenario, check::Invariant invariant);
+
+// Returns what a run of `scenario` is too short for, such as "20 TTLs", or "".
+std::string too_long_for_a_run(const model::Scenario& scenario);
+
+// Returns text such as "the fault on each server (line 26)".
+std::string name_of(const model::FaultSpec& fault, const model::Scenario& scenario);
 
 // Returns the scenario of one trial of a `server` variant. `seed` selects the fault's target, start
 // and duration.

@@ -1,5 +1,7 @@
 #include "scenarios/src/commands/sweep/estimate.h"
 
+#include <fmt/format.h>
+
 #include <algorithm>
 #include <functional>
 #include <numeric>
@@ -63,12 +65,25 @@ std::optional<Rate> total_rate(const Boosting& boosting, const Evidence& evidenc
     const Variant& variant = boosting.variants[i];
     if (variant.role != role && variant.role != Variant::Role::server) continue;
     terms.push_back(observations_of(variant, evidence.tallies[i]));
-    excess += 1 / variant.boost;  // The variant also sees other causes, at their natural rate.
+    // A boosted variant also sees other causes, at their natural rate.
+    if (variant.role != Variant::Role::background) excess += 1 / variant.boost;
   }
 
   const auto rate = estimate_sum(std::move(terms));
   if (!rate) return std::nullopt;
-  return Rate{rate->estimate, rate->low / (1 + excess), rate->high * (1 + kBoostedTime)};
+  return Rate{rate->estimate, rate->low / (1 + excess),
+              rate->high * (1 + kBoostedTime) + boosting.stacked_per_day};
+}
+
+// Returns the rate of the plain runs, and the lower limit that the other runs have shown.
+Estimate fall_back(const Boosting& boosting, const Evidence& evidence, std::string refusal) {
+  Estimate result{evidence.plain.violations_per_day(), std::move(refusal)};
+  for (const auto role :
+       {Variant::Role::background, Variant::Role::client, Variant::Role::control}) {
+    const Rate rate = total_rate(boosting, evidence, role).value_or(Rate());
+    result.discarded_low = std::max(result.discarded_low, rate.low);
+  }
+  return result;
 }
 
 }  // namespace
@@ -102,8 +117,9 @@ Estimate estimate(const Boosting& boosting, const Evidence& evidence) {
   HOLDFAST_CHECK(evidence.tallies.size() == boosting.variants.size());
   const auto plain = evidence.plain.violations_per_day();
   if (boosting.variants.empty()) return {plain, boosting.refusal};
+  const auto refuse = [&](const char* reason) { return fall_back(boosting, evidence, reason); };
   if (std::ranges::any_of(evidence.tallies, &Tally::cut_short)) {
-    return {plain, "a client or a boosted run ended early (see --max-events)"};
+    return refuse("a client or a boosted run ended early (see --max-events)");
   }
 
   Estimate result{total_rate(boosting, evidence, Variant::Role::client)};
@@ -111,10 +127,11 @@ Estimate estimate(const Boosting& boosting, const Evidence& evidence) {
     const Variant& variant = boosting.variants[i];
     const std::vector<std::uint64_t>& violations = evidence.tallies[i].violations;
     const auto rate = estimate_rate(observations_of(variant, evidence.tallies[i]));
-    if (!rate || !plain) return {plain, "too few runs checked the invariant"};
+    if (!rate) return refuse("the sweep stopped before each cause had two runs");
+    if (!plain) return refuse("too few runs checked the invariant");
 
     if (variant.role == Variant::Role::background) {
-      if (rate->estimate > 0) return {plain, "a violation occurred without any rare cause"};
+      if (rate->estimate > 0) return refuse("a violation occurred without any rare cause");
       result.background_limit = rate->high;
     } else if (variant.role != Variant::Role::control) {
       result.causes.push_back({variant.cause, *rate, variant.boost});
@@ -126,13 +143,39 @@ Estimate estimate(const Boosting& boosting, const Evidence& evidence) {
   const auto control = total_rate(boosting, evidence, Variant::Role::control);
   HOLDFAST_CHECK(plain && control && result.per_day);
   if (!control->overlaps(*result.per_day)) {
-    return {plain, "a quarter of the boost gave a different rate"};
+    return refuse("a quarter of the boost gave a different rate");
   }
-  if (!plain->overlaps(*result.per_day)) return {plain, "the plain runs gave a different rate"};
+  if (!plain->overlaps(*result.per_day)) return refuse("the plain runs gave a different rate");
+  if (boosting.stacked_per_day > kBoostedTime * result.per_day->high) {
+    return refuse("several short pauses can add up to the TTL");
+  }
 
   std::ranges::sort(result.causes, std::greater(),
                     [](const Estimate::Cause& cause) { return cause.per_day.estimate; });
   return result;
+}
+
+std::string reason_to_doubt(const Estimate& estimate, const model::Scenario& scenario,
+                            const Measurement& plain, double target) {
+  if (estimate.is_boosted()) return "";  // Its runs have their own length and enough firings.
+  if (estimate.discarded_low > target) {
+    return fmt::format("boosted runs showed at least {:.3g} per day", estimate.discarded_low);
+  }
+  if (const std::string what = too_long_for_a_run(scenario); !what.empty()) {
+    return "\"until\" is too short for " + what;
+  }
+  if (plain.cut_short) return "a client or a run ended early";
+
+  for (std::size_t i = 0; i < scenario.faults.size(); ++i) {
+    const model::FaultSpec& fault = scenario.faults[i];
+    const auto found = plain.firings.find(static_cast<std::int64_t>(i) + 1);
+    const std::uint64_t firings = found == plain.firings.end() ? 0 : found->second;
+    if ((fault.when.every || fault.when.probability_ppm) && firings < kFewestFirings) {
+      return fmt::format("{} fired {} of the {} times needed", name_of(fault, scenario), firings,
+                         kFewestFirings);
+    }
+  }
+  return "";
 }
 
 }  // namespace holdfast::sweep

@@ -34,10 +34,11 @@ struct Estimate {
     double boost = 1;
   };
   std::optional<Rate> per_day = {};  // Empty if the runs were too few or checked nothing.
-  std::string refusal = {};          // Why brute force was used. The members below are then empty.
+  std::string refusal = {};          // Why brute force was used. The next three are then empty.
   std::vector<Cause> causes = {};    // The most frequent is first.
   double violations = 0;             // The count in the boosted runs.
   double background_limit = 0;       // The upper limit of the background's violations per day.
+  double discarded_low = 0;  // If boosting was given up, the highest lower limit from its runs.
 
   bool is_boosted() const { return !causes.empty(); }
 };
@@ -49,5 +50,10 @@ Tally tally_seeds(const Variant& variant, const Seeds& seeds, unsigned jobs,
 // Adds up the rates of the causes. Returns the rate of the plain runs instead if the plan or the
 // runs contradict an assumption of boosting. `evidence` must have a tally for each variant.
 Estimate estimate(const Boosting& boosting, const Evidence& evidence);
+
+// Returns why the upper limit of `estimate` cannot show that `target` is met, or "". `plain` has
+// the runs of `scenario`.
+std::string reason_to_doubt(const Estimate& estimate, const model::Scenario& scenario,
+                            const Measurement& plain, double target);
 
 }  // namespace holdfast::sweep

@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <cmath>
+#include <limits>
 
 #include "reports/text/plain_text.h"
 
@@ -11,9 +12,12 @@ namespace holdfast::sweep {
 namespace {
 
 // Rounds to two significant digits, or to a whole number below 100.
-std::uint64_t round_number(double value) {
+std::uint64_t round_number(double value, std::float_round_style style = std::round_to_nearest) {
   const double unit = std::pow(10, std::max(0.0, std::floor(std::log10(value)) - 1));
-  return static_cast<std::uint64_t>(std::min(std::round(value / unit) * unit, 1e18));
+  double units = std::round(value / unit);
+  if (style == std::round_toward_infinity) units = std::ceil(value / unit);
+  if (style == std::round_toward_zero) units = std::floor(value / unit);
+  return static_cast<std::uint64_t>(std::min(units * unit, 1e18));
 }
 
 // Returns the factor on the runs at which the interval would exclude `target`, if the estimate
@@ -54,16 +58,22 @@ void conclude(const Sweep& sweep, const std::vector<Estimate>& estimates, Findin
   bool any_violation = false;
   for (std::size_t i = 0; i < estimates.size(); ++i) {
     const std::optional<Rate>& rate = estimates[i].per_day;
+    std::string& verdict = findings.verdicts.emplace_back("open");
     if (!rate) continue;
     any_violation = any_violation || rate->estimate > 0;
     const std::string& value = sweep.parameter.values[i];
-    if (rate->high <= findings.target) {
+    const std::string doubt =
+        reason_to_doubt(estimates[i], sweep.scenarios[i], sweep.evidence[i].plain, findings.target);
+    if (rate->high <= findings.target && doubt.empty()) {
+      verdict = "met";
       met.push_back(value + (estimates[i].is_boosted() ? "*" : ""));
     } else if (rate->low > findings.target) {
+      verdict = "missed";
       missed.push_back(value);
     } else {
-      undecided.push_back(
-          fmt::format("{} ({})", value, advice_to_settle(*rate, findings.target, sweep.budget)));
+      undecided.push_back(fmt::format(
+          "{} ({})", value,
+          doubt.empty() ? advice_to_settle(*rate, findings.target, sweep.budget) : doubt));
     }
   }
   findings.is_met = !met.empty();
@@ -83,7 +93,7 @@ std::string describe(const Estimate& estimate) {
   std::string text = "not measured";
   if (const auto& rate = estimate.per_day) {
     text = rate->estimate > 0 ? "about " + frequency_in_words(rate->estimate)
-                              : "none seen, at most " + frequency_in_words(rate->high);
+                              : "none seen, at most " + frequency_in_words(rate->high, true);
   }
   if (!estimate.is_boosted()) return text + ". Brute force, because " + estimate.refusal + ".";
 
@@ -119,12 +129,16 @@ std::string dominant_inputs(const Sweep& sweep, const std::vector<Estimate>& est
 
 }  // namespace
 
-std::string frequency_in_words(double per_day) {
-  if (per_day >= 1.5) return report::grouped(round_number(per_day)) + " times a day";
+std::string frequency_in_words(double per_day, bool is_upper_limit) {
+  const std::uint64_t times =
+      round_number(per_day, is_upper_limit ? std::round_toward_infinity : std::round_to_nearest);
+  if (times > 1) return report::grouped(times) + " times a day";
+
+  const auto style = is_upper_limit ? std::round_toward_zero : std::round_to_nearest;
   const double days = 1 / per_day;
-  if (days < 1.5) return "once a day";
-  if (days < 730) return "once in " + report::counted(round_number(days), "day");
-  return "once in " + report::counted(round_number(days / 365), "year");
+  if (round_number(days, style) <= 1) return "once a day";
+  if (days < 730) return "once in " + report::counted(round_number(days, style), "day");
+  return "once in " + report::counted(round_number(days / 365, style), "year");
 }
 
 Findings state_findings(const Sweep& sweep, const std::vector<Estimate>& estimates) {

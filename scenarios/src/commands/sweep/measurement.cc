@@ -41,6 +41,11 @@ class HistoryScanner {
         return;
       case Kind::client_done:
         last_client_end_ = event.at;
+        any_client_done_ = true;
+        measurement_.cut_short |= last_call_failed_[event.actor];
+        return;
+      case Kind::fault_fired:
+        ++measurement_.firings[event.fault_number()];
         return;
       case Kind::process_crashed:
         return on_client_crash(event);
@@ -76,6 +81,7 @@ class HistoryScanner {
     if (call.empty()) return;
     measurement_.waits.add(event.at - call.mapped().began);
     ++(event.acquired() ? run_.acquisitions : run_.failed_calls);
+    last_call_failed_[event.actor] = !event.acquired();
     if (!event.acquired()) return;
 
     LockState& lock = locks_[event.resource];
@@ -122,6 +128,7 @@ class HistoryScanner {
     const bool finished = event.run_end() == history::RunEnd::clients_done;
     const Nanos end = finished ? last_client_end_ : event.at;
     run_.nanoseconds = static_cast<std::uint64_t>(end);
+    measurement_.cut_short |= any_client_done_ && !finished;
 
     const auto censor = [end](Durations& durations, Nanos since) {
       if (since != kNever && since < end) durations.add_censored(end - since);
@@ -134,6 +141,7 @@ class HistoryScanner {
 
     if (event.run_end() == history::RunEnd::out_of_budget) {
       ++measurement_.remarks["the event budget (--max-events) ended the run early"];
+      measurement_.cut_short = true;
     }
   }
 
@@ -141,7 +149,9 @@ class HistoryScanner {
   Measurement::Run& run_;
   std::map<history::GrantId, Call> calls_;  // The acquire calls that have not returned.
   std::map<history::ResourceId, LockState> locks_;
+  std::map<history::ActorId, bool> last_call_failed_;
   Nanos last_client_end_ = 0;
+  bool any_client_done_ = false;
 };
 
 // Estimates the violations per `unit` of a run's counter `exposure`. Runs that could not reveal a
@@ -191,6 +201,8 @@ void Measurement::add(const Measurement& other) {
   holder_recovery.add(other.holder_recovery);
   server_recovery.add(other.server_recovery);
   for (const auto& [remark, count] : other.remarks) remarks[remark] += count;
+  for (const auto& [fault, count] : other.firings) firings[fault] += count;
+  cut_short |= other.cut_short;
 }
 
 double Measurement::total(std::uint64_t Run::* counter) const {

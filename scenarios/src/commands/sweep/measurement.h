@@ -31,6 +31,10 @@ struct Measurement {
   Durations holder_recovery, server_recovery;
   // What else a reader must know, such as "progress was violated", with the number of runs.
   std::map<std::string, std::uint64_t> remarks;
+  std::map<std::int64_t, std::uint64_t> firings;  // By the number of the fault, from 1.
+  // In some run, a client gave up or finished while others ran to the time limit, or the event
+  // budget ran out.
+  bool cut_short = false;
 
   // Simulates one seed and counts the violations of `invariant`.
   void measure(simulated::SimRun& simulator, std::uint64_t seed, check::Invariant invariant);

@@ -49,6 +49,7 @@ std::string render_csv(const Table& table) {
     csv << ',' << column.key;
     if (column.unit == Unit::rate) csv << fmt::format(",{0}_low,{0}_high", column.key);
   }
+  csv << ",verdict";
 
   for (std::size_t i = 0; i < table.parameter.values.size(); ++i) {
     csv << '\n' << std::quoted(table.parameter.values[i], '"', '"');
@@ -60,6 +61,7 @@ std::string render_csv(const Table& table) {
         csv << (cell ? fmt::format(",{:g},{:g}", cell->low, cell->high) : ",,");
       }
     }
+    csv << ',' << table.findings.verdicts[i];
   }
   return csv.str() + '\n';
 }

@@ -50,12 +50,16 @@ std::vector<double> series_weights(const Boosting& boosting, const Evidence& evi
 }
 
 // Returns how much of the next runs a value deserves, or zero if it is settled.
-double urgency(const std::optional<Rate>& rate, std::optional<double> target) {
+double urgency(const Estimate& estimate, const model::Scenario& scenario, const Measurement& plain,
+               std::optional<double> target) {
   constexpr double kPrecision = 1.5;  // The largest ratio of a limit to the estimate.
   // Without a margin, repeated looks would stop as soon as chance moved a limit past the target.
   constexpr double kMargin = 1.25;
+  const std::optional<Rate>& rate = estimate.per_day;
   if (!rate) return 1;
   if (target && rate->overlaps({*target, *target / kMargin, *target * kMargin})) return 10;
+  const bool seems_met = target && rate->high <= *target;
+  if (seems_met && !reason_to_doubt(estimate, scenario, plain, *target).empty()) return 1;
   const bool is_precise =
       rate->high <= rate->estimate * kPrecision && rate->estimate <= rate->low * kPrecision;
   return is_precise ? 0 : 1;
@@ -90,7 +94,8 @@ class Rounds {
     std::vector<double> urgencies;
     for (std::size_t row = 0; row < evidence_.size(); ++row) {
       estimates.push_back(estimate(sweep_.boostings[row], evidence_[row]));
-      urgencies.push_back(urgency(estimates.back().per_day, sweep_.target));
+      urgencies.push_back(
+          urgency(estimates.back(), sweep_.scenarios[row], evidence_[row].plain, sweep_.target));
     }
 
     const Series per_row = apportion(runs, urgencies);

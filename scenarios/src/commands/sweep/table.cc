@@ -138,8 +138,8 @@ Table tabulate(const Sweep& sweep, std::string_view program) {
   fixed.erase(model::parse_override(sweep.parameter.path + "=0").value().first);
   table.title = first.description;
   table.subtitle =
-      fmt::format("{}{}: {} in {} runs, {:.1f} simulated hours", first.name,
-                  model::as_options(fixed), name(sweep.invariant), report::grouped(all.runs.size()),
+      fmt::format("{}{}: {} in {}, {:.1f} simulated hours", first.name, model::as_options(fixed),
+                  name(sweep.invariant), report::counted(all.runs.size(), "run"),
                   all.total(&Run::nanoseconds) / 3600e9);
   if (variant_runs > 0) table.subtitle += ", and " + report::counted(variant_runs, "boosted run");
   table.parameter = sweep.parameter;

@@ -38,6 +38,7 @@ constexpr const char* kClosedForm = R"({
 const double kClosedFormRate = 0.5 * 0.75 * std::exp(-7.0 / 3) * 3 / 7;  // Once in 64 days.
 
 const std::string kWork = "clients.w.steps.0.steps.2.work=";
+const std::string kSleep = "clients.w.steps.0.steps.0.sleep=";
 const std::string kNoWatchdog = "lock.watchdog=false";
 
 std::string server_crashes(const std::string& interval) {
@@ -94,20 +95,43 @@ TEST(Boosting, FindsARateOfOnceIn64DaysInOneSimulatedDay) {
 }
 
 TEST(Boosting, TrialInjectsOneFaultAfterAWholeClientCycle) {
-  const Sweep sweep = sweep_of(
-      kWorkers, {{kWork + "100s", server_crashes("240h"), R"(servers.r={"replica_of": "n1"})"}});
+  const Sweep sweep =
+      sweep_of(kWorkers, {{kWork + "100s", kSleep + R"({"exponential": "40s"})",
+                           server_crashes("240h"), R"(servers.r={"replica_of": "n1"})"}});
   const Variant& variant = sweep.boostings[0].variants.at(3);
   ASSERT_EQ(variant.role, Role::server);
   std::set<std::string> targets;
   for (std::uint64_t seed = 1; seed <= 20; ++seed) {
     const model::Scenario trial = trial_scenario(variant, seed);
     const Duration start = trial.faults.back().when.at.value();
-    EXPECT_GT(start, 107s);
+    EXPECT_GT(start, 139s);
     EXPECT_GT(trial.until, start + 1s + 10s + 100s);
     EXPECT_LE(trial.faults[0].random_duration->draw(UINT64_MAX), 5s);
     targets.insert(trial.faults.back().target);
   }
   EXPECT_THAT(targets, testing::ElementsAre("n1", "r"));
+}
+
+TEST(Boosting, LongHoldsRarelyGetTwoLongPauses) {
+  const Sweep sweep =
+      sweep_of(kWorkers, {{kWork + "20m", "faults.0.for=20s", "faults.0.every.exponential=200h"}});
+  EXPECT_NEAR(sweep.boostings[0].variants.at(1).boost, 60, 1);  // One pause in ten holds.
+}
+
+// One job in 2,000 takes three quarters of the time.
+TEST(Boosting, TrialOutlastsRareLongJobs) {
+  std::string jobs = R"({"samples": ["20m")";
+  for (int i = 1; i < 2000; ++i) jobs += R"(, "200ms")";
+  const Sweep sweep =
+      sweep_of(kWorkers, {{kWork + jobs + "]}", "faults.0.for=1s", server_crashes("24h")}});
+  const Trial trial = sweep.boostings[0].variants.at(1).trial.value();
+  EXPECT_GE(trial.warm_up, 20min);
+  EXPECT_GE(trial.recovery, 20min);
+}
+
+TEST(Boosting, RunOfTrialsDoesNotGrowWithUntil) {
+  const Sweep sweep = sweep_of(kWorkers, {{"until=8000h", server_crashes("24h")}});
+  EXPECT_LE(sweep.boostings[0].variants.back().trial.value().per_run, 100U);
 }
 
 TEST(Boosting, OnlyRunsWithoutAServerFaultSkipTheSentinels) {
@@ -132,6 +156,7 @@ TEST(Boosting, OnlyRunsWithoutAServerFaultSkipTheSentinels) {
 
 TEST(BoostingRefusal, NamesTheAssumptionThatTheScenarioBreaks) {
   const std::string loop = "clients.w.steps.0.";
+  const std::string replica = R"(servers.r={"replica_of": "n1"})";
   const std::string long_ttl = "lock.ttl=60s";
   const std::vector<std::pair<Texts, std::string>> cases{
       {{"lock.ttl=200ms"}, "pauses of each w above 100 ms (line 7) cannot be boosted"},
@@ -148,7 +173,10 @@ TEST(BoostingRefusal, NamesTheAssumptionThatTheScenarioBreaks) {
       {{R"(faults.1={"flush": "n1", "every": {"exponential": "9h"}})"}, "neither a pause nor"},
       {{loop + "repeat=100"}, "one plain loop"},
       {{loop + "steps.1.on_failure=stop"}, "one plain loop"},
-      {{loop + "steps.1.ttl=1s"}, "one plain loop"},
+      {{loop + "steps.1.ttl=1s"}, "has its own ttl"},
+      {{replica, "lock.replicas=1"}, "depends on replicas"},
+      {{replica, "servers.n1.min_replicas_to_write=1"}, "depends on replicas"},
+      {{kSleep + "8m", server_crashes("240h")}, "too periodic"},
       {{loop + R"(steps.2={"repeat": 9, "steps": [{"work": "1s"}]})"}, "one plain loop"},
       {{loop + R"(steps.3={"sleep": "1s"})"}, "one plain loop"},
       {{"servers.n1.clock.rate_ppm=100"}, "a clock drifts"},
@@ -205,6 +233,62 @@ TEST(BoostingRefusal, ContradictingRunsLeaveTheBruteForceRate) {
   EXPECT_THAT(estimate_from(0, 0, 2).refusal, HasSubstr("a quarter of the boost"));
   EXPECT_THAT(estimate_from(1, 0, 1).refusal, HasSubstr("the plain runs"));
   EXPECT_NEAR(estimate_from(1, 0, 1).per_day.value().estimate, 24, 1e-9);
+}
+
+// Returns 50 runs of an hour for each series, without a violation.
+Evidence clean_runs(const Boosting& boosting) {
+  Evidence evidence;
+  evidence.plain.runs.assign(50, {.checked = 1, .nanoseconds = 3'600'000'000'000});
+  evidence.tallies.assign(boosting.variants.size(), {std::vector<std::uint64_t>(50)});
+  return evidence;
+}
+
+TEST(BoostingRefusal, ShortPausesThatAddUpAreNotLeftOut) {
+  const auto refusal = [](Texts assignments) {
+    assignments.insert(assignments.end(),
+                       {kWork + "4.9s", "faults.0.for=2.5s", server_crashes("1000h")});
+    const Boosting boosting = sweep_of(kWorkers, {assignments}).boostings[0];
+    return estimate(boosting, clean_runs(boosting)).refusal;
+  };
+  EXPECT_THAT(refusal({kNoWatchdog, "faults.0.every.exponential=55s"}), HasSubstr("short pauses"));
+  EXPECT_EQ(refusal({kNoWatchdog, "faults.0.every.exponential=100h"}), "");
+  EXPECT_EQ(refusal({}), "");
+  EXPECT_THAT(
+      refusal({R"(faults.2={"pause": "w2", "every": {"exponential": "30s"}, "for": "3s"})"}),
+      HasSubstr("short pauses"));
+}
+
+TEST(BoostingRefusal, InterruptedSweepSaysThatItStopped) {
+  const Sweep sweep = sweep_of(kWorkers, {{}});
+  const Evidence none = gather_evidence(sweep, {}, 1, [] { return false; })[0];
+  EXPECT_THAT(estimate(sweep.boostings[0], none).refusal, HasSubstr("the sweep stopped"));
+}
+
+TEST(TargetDoubt, DiscardedRunsStillCount) {
+  const Sweep sweep = sweep_of(kWorkers, {{}});
+  Evidence evidence = clean_runs(sweep.boostings[0]);
+  evidence.plain.firings[1] = kFewestFirings;
+  evidence.tallies[1].violations.assign(50, 40);
+  const Estimate result = estimate(sweep.boostings[0], evidence);
+  ASSERT_FALSE(result.is_boosted());
+  EXPECT_THAT(reason_to_doubt(result, sweep.scenarios[0], evidence.plain, 2),
+              HasSubstr("boosted runs showed at least"));
+  EXPECT_EQ(reason_to_doubt(result, sweep.scenarios[0], evidence.plain, 100), "");
+}
+
+TEST(TargetDoubt, NamesWhatThePlainRunsLeftOut) {
+  const auto doubt = [](Texts assignments) {
+    assignments.emplace_back("until=10m");
+    const model::Scenario scenario = sweep_of(kWorkers, {assignments}).scenarios[0];
+    return reason_to_doubt({}, scenario, measure(scenario, 1), 1);
+  };
+  EXPECT_EQ(doubt({}), "");
+  EXPECT_THAT(doubt({server_crashes("72h")}), HasSubstr("each server fired 0 of the 30"));
+  EXPECT_THAT(doubt({"lock.ttl=5m"}), HasSubstr("too short for 20 TTLs"));
+  EXPECT_THAT(doubt({kSleep + "2h"}), HasSubstr("too short for the steps of w1"));
+  EXPECT_THAT(doubt({"faults.0.every=6m"}), HasSubstr("too short for 20 intervals"));
+  EXPECT_THAT(doubt({"lock.wait=0s", "clients.w.steps.0.steps.1.on_failure=stop"}),
+              HasSubstr("ended early"));
 }
 
 TEST(SweepBudget, GoesToTheValuesThatAreNotSettled) {
@@ -299,6 +383,17 @@ const std::vector<Comparison> kComparisons{
     {"Redlock2s", redlock("2s", "30s"), 120},
     {"Redlock5s", redlock("5s", "10s"), 160},
     {"Redlock10s", redlock("10s", "6s"), 350}};
+
+// The slow comparisons need this.
+TEST(Boosting, AppliesToEachComparison) {
+  for (const Comparison& comparison : kComparisons) {
+    const Boosting boosting = sweep_of(kWorkers, {comparison.assignments}).boostings[0];
+    EXPECT_EQ(boosting.refusal, "") << comparison.name;
+    const double rate = 60 * 24 / static_cast<double>(comparison.brute_force_runs);
+    EXPECT_LT(boosting.stacked_per_day, kBoostedTime * rate / 2) << comparison.name;
+  }
+}
+
 INSTANTIATE_TEST_SUITE_P(Workers, BoostedAccuracyOf, testing::ValuesIn(kComparisons),
                          testing::PrintToStringParamName());
 

@@ -58,6 +58,7 @@ Sweep three_values() {
   Sweep sweep;
   sweep.parameter = {"lock.ttl", {"1s", "2s", "5s"}};
   sweep.scenarios.resize(3);
+  for (model::Scenario& scenario : sweep.scenarios) scenario.until = 48h;
   sweep.boostings.assign(3, {.refusal = "of a test"});
   sweep.budget = {Budget::Unit::seeds, 2};
   for (const std::uint64_t violations : {10U, 1U, 0U}) {
@@ -80,6 +81,7 @@ TEST(SweepTable, TargetIsDecidedByTheWholeInterval) {
   EXPECT_THAT(render_text(table),
               testing::HasSubstr("2s: about once in 2 days. Brute force, because of a test."));
   EXPECT_THAT(render_csv(table), testing::HasSubstr("\"5s\",2,345600,1000000,0,,0,0,3.68888,"));
+  EXPECT_THAT(render_csv(table), testing::EndsWith(",met\n"));
   EXPECT_THAT(render_html(table, "<b>"), testing::HasSubstr("<pre>&lt;b&gt;</pre>"));
 }
 
@@ -105,6 +107,22 @@ TEST(SweepTable, OpenTargetNamesTheBudgetThatWouldSettleIt) {
   EXPECT_FALSE(tabulate(sweep, "holdfast").findings.is_met);
   sweep.target = 0.5;
   EXPECT_THAT(conclusion({}), testing::HasSubstr("2s (too close to the target to settle)"));
+}
+
+TEST(SweepTable, DoubtLeavesTheTargetOpen) {
+  Sweep sweep = three_values();
+  sweep.evidence[0].plain.cut_short = sweep.evidence[2].plain.cut_short = true;
+  const Findings findings = tabulate(sweep, "holdfast").findings;
+  EXPECT_FALSE(findings.is_met);
+  EXPECT_THAT(findings.verdicts, testing::ElementsAre("missed", "open", "open"));
+  EXPECT_THAT(findings.conclusion, testing::HasSubstr("5s (a client or a run ended early)"));
+}
+
+TEST(SweepTable, UpperLimitsInWordsAreRoundedUp) {
+  EXPECT_EQ(frequency_in_words(1.48, true), "2 times a day");
+  EXPECT_EQ(frequency_in_words(0.615, true), "once a day");
+  EXPECT_EQ(frequency_in_words(0.21, true), "once in 4 days");
+  EXPECT_EQ(frequency_in_words(1e-3, true), "once in 2 years");
 }
 
 TEST(SweepTable, RatesAreGivenInWords) {
