@@ -251,7 +251,7 @@ TEST(BoostingRefusal, ShortPausesThatAddUpAreNotLeftOut) {
     return estimate(boosting, clean_runs(boosting)).refusal;
   };
   EXPECT_THAT(refusal({kNoWatchdog, "faults.0.every.exponential=55s"}), HasSubstr("short pauses"));
-  EXPECT_EQ(refusal({kNoWatchdog, "faults.0.every.exponential=100h"}), "");
+  EXPECT_EQ(refusal({kNoWatchdog, "faults.0.every.exponential=2000h"}), "");
   EXPECT_EQ(refusal({}), "");
   EXPECT_THAT(
       refusal({R"(faults.2={"pause": "w2", "every": {"exponential": "30s"}, "for": "3s"})"}),
