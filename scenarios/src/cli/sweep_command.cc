@@ -85,13 +85,10 @@ void load_scenarios(const std::string& file, const po::variables_map& values, sw
     scenario.max_events = max_events.value_or(scenario.max_events);
 
     // An overlap starts up to one TTL after its cause, so a short run would meet any target.
-    const Duration ttl = scenario.lock.options.ttl;
-    if (sweep.target && ttl > scenario.until / sweep::kCyclesPerRun) {
+    if (sweep.target && scenario.lock.options.ttl > scenario.until / sweep::kCyclesPerRun) {
       const std::string message = fmt::format(
-          "--target needs runs of at least {} TTLs, but \"until\" is {} and the TTL is {} (with "
-          "{}); increase \"until\"",
-          sweep::kCyclesPerRun, report::span(scenario.until.count()), report::span(ttl.count()),
-          assignment);
+          "--target needs runs of at least {} TTLs; increase \"until\" from {} (with {})",
+          sweep::kCyclesPerRun, report::span(scenario.until.count()), assignment);
       print_all({{scenario.lock.origin, message}});
       throw Exit{kBadInput};
     }

@@ -130,16 +130,12 @@ std::string line_of(const model::Origin& origin, const Scenario& scenario) {
 
 // -- The scenarios that the method supports
 
-bool is_acquire(const Step& step) {
-  return step.kind == Step::Kind::acquire || step.kind == Step::Kind::acquire_all;
-}
-
 // Returns true if the client repeats a plain list of steps forever, and releases what it acquires.
 bool is_steady(const model::ClientSpec& client) {
   if (client.steps.size() != 1 || client.steps[0].times != Step::kForever) return false;
   std::map<std::string, int> held;
   for (const Step& step : client.steps[0].steps) {
-    const bool acquires = is_acquire(step);
+    const bool acquires = step.kind == Step::Kind::acquire || step.kind == Step::Kind::acquire_all;
     const bool releases = step.kind == Step::Kind::release || step.kind == Step::Kind::release_all;
     if (step.kind == Step::Kind::repeat) return false;
     if (acquires && step.on_failure == Step::OnFailure::stop) return false;
@@ -218,8 +214,8 @@ class Planner {
       typical_hold_ = std::max(typical_hold_, time_loop(client, mean_by_time).hold);
       // A trial starts its fault in the second cycle. By then, the clients must be out of step.
       if (loop.spread < loop.cycle / 2) periodic_client_ = client.name;
-      const auto holds = std::ranges::count_if(client.steps[0].steps, is_acquire);
-      holds_per_second_ += static_cast<double>(holds) / std::max(loop.cycle, 1e-4);
+      // A hold takes two steps or more.
+      holds_per_second_ += static_cast<double>(client.steps[0].steps.size()) / 2 / loop.cycle;
       slowest_ = {std::max(slowest_.cycle, loop.cycle), std::max(slowest_.hold, loop.hold)};
       const auto steps = std::ranges::count(client.steps[0].steps, Step::Kind::work, &Step::kind);
       if (steps > 0) work_per_second_ += static_cast<double>(steps) / loop.cycle;
@@ -285,7 +281,7 @@ class Planner {
       loop.spread += seconds_in(lengths.quantile(0.9) - lengths.quantile(0.1));
       if (depth > 0) held_for += length(lengths);
 
-      if (is_acquire(step)) {
+      if (step.kind == Step::Kind::acquire || step.kind == Step::Kind::acquire_all) {
         const bool holds_while_waiting = depth++ > 0 || step.keys.size() > 1;
         if (holds_while_waiting) {
           held_for += seconds_in(step.wait.value_or(original_.lock.options.wait));
@@ -366,12 +362,10 @@ class Planner {
   // Returns an upper bound of the leases per day that short pauses use up together. `hold` is the
   // longest hold in the background, or zero with a watchdog.
   double stacked_per_day(double hold) const {
-    std::vector<FaultSpec> pauses;
     std::set<std::string> paused;
     bool can_overlap = false;
     for (const FaultSpec& fault : original_.faults) {
       if (!pauses_client(fault)) continue;
-      pauses.push_back(fault);
       for (const auto& member : fault.group ? fault.group->members : Members{{fault.target, ""}}) {
         can_overlap |= !paused.insert(member.first).second;
       }
@@ -382,7 +376,9 @@ class Planner {
     const double window = can_overlap ? ttl_ : hold;
     const bool renews = original_.lock.options.watchdog;
     const double slack = renews ? ttl_ * 2 / 3 : ttl_ - hold;
-    const double renewals = 3 / ttl_ * static_cast<double>(renews ? paused.size() : 0);
+    const double leases = renews ? 3 / ttl_ * static_cast<double>(paused.size()) : 0;
+
+    if (window == 0) return 0;
 
     // This is the Chernoff bound of a compound Poisson sum. It holds for each positive `tilt`.
     double exponent = 0;
@@ -390,12 +386,13 @@ class Planner {
       const double tilt = i / short_pause_;
       const auto growth = [&](double x) { return x <= short_pause_ ? std::expm1(tilt * x) : 0; };
       double sum = 0;
-      for (const FaultSpec& fault : pauses) {
+      for (const FaultSpec& fault : original_.faults) {
+        if (!pauses_client(fault)) continue;
         sum += mean_of(length_of(fault), 1, growth) / interval_of(fault);
       }
       exponent = std::min(exponent, window * sum - tilt * slack);
     }
-    return 86'400 * (holds_per_second_ + renewals) * std::exp(exponent);
+    return 86'400 * (holds_per_second_ + leases) * std::exp(exponent);
   }
 
   // Adds a variant without trials. The background keeps its Sentinels, to show that they are idle.
@@ -504,7 +501,7 @@ class Planner {
   Loop slowest_;
   double typical_hold_ = 0;  // The length of the hold at a random moment, for the slowest client.
   std::string periodic_client_;           // A client whose loop has little randomness, or "".
-  double holds_per_second_ = 0;           // Of all clients, if none has to wait.
+  double holds_per_second_ = 0;           // An upper bound for all clients.
   double work_per_second_ = 0;            // The work steps of all clients.
   double short_pause_ = 0;                // The longest client pause in the background.
   std::vector<std::size_t> long_pauses_;  // The indices of the faults with longer pauses.
@@ -521,9 +518,8 @@ Boosting plan_boosting(const Scenario& scenario, check::Invariant invariant) {
 
 std::string too_long_for_a_run(const Scenario& scenario) {
   const double until = seconds_in(scenario.until);
-  if (scenario.lock.options.ttl > scenario.until / kCyclesPerRun) {
-    return fmt::format("{} TTLs", kCyclesPerRun);
-  }
+  const double ttl = seconds_in(scenario.lock.options.ttl);
+  if (kCyclesPerRun * ttl > until) return fmt::format("{} TTLs", kCyclesPerRun);
   for (const model::ClientSpec& client : scenario.clients) {
     if (time_of(client.steps) > until) {
       return fmt::format("the steps of {}, with up to {} iterations", client.name, kCyclesPerRun);
@@ -533,8 +529,8 @@ std::string too_long_for_a_run(const Scenario& scenario) {
   // Only exponential intervals have their long-term rate from the start of a run.
   for (const FaultSpec& fault : scenario.faults) {
     const model::RandomDuration& every = fault.when.every;
-    if (!every || every->kind == Distribution::Kind::exponential) continue;
-    if (kCyclesPerRun * mean_of(*every) > until) {
+    const bool is_periodic = every && every->kind != Distribution::Kind::exponential;
+    if (is_periodic && kCyclesPerRun * mean_of(*every) > until) {
       return fmt::format("{} intervals of {}", kCyclesPerRun, name_of(fault, scenario));
     }
   }

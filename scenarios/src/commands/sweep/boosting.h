@@ -20,9 +20,9 @@ inline constexpr double kBoostedTime = 0.05;
 // A run must last this many TTLs and client cycles. Its start and end then hide about 5 % of the
 // violations at most.
 inline constexpr int kCyclesPerRun = 20;
-// One firing of a fault can break many locks. If one in ten does, this many firings show such a
+// One firing of a fault can break many locks. If one in seven does, this many firings show such a
 // burst with a probability of 95 %.
-inline constexpr std::uint64_t kFewestFirings = 30;
+inline constexpr std::uint64_t kFewestFirings = 20;
 
 // A server fault that a trial injects once.
 struct Trial {

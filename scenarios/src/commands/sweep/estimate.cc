@@ -11,6 +11,8 @@
 namespace holdfast::sweep {
 namespace {
 
+using Role = Variant::Role;
+
 struct RunResult {
   std::uint64_t violations = 0;
   bool cut_short = false;
@@ -57,33 +59,21 @@ std::vector<Observation> observations_of(const Variant& variant, const Tally& ta
 
 // Returns the total rate of the server variants and of those with `role`. The interval includes the
 // systematic errors.
-std::optional<Rate> total_rate(const Boosting& boosting, const Evidence& evidence,
-                               Variant::Role role) {
+std::optional<Rate> total_rate(const Boosting& boosting, const Evidence& evidence, Role role) {
   std::vector<std::vector<Observation>> terms;
   double excess = 1.5 * kBoostedTime;  // Displaced activity, and half as much for pairs of pauses.
   for (std::size_t i = 0; i < boosting.variants.size(); ++i) {
     const Variant& variant = boosting.variants[i];
-    if (variant.role != role && variant.role != Variant::Role::server) continue;
+    if (variant.role != role && variant.role != Role::server) continue;
     terms.push_back(observations_of(variant, evidence.tallies[i]));
     // A boosted variant also sees other causes, at their natural rate.
-    if (variant.role != Variant::Role::background) excess += 1 / variant.boost;
+    if (variant.role != Role::background) excess += 1 / variant.boost;
   }
 
   const auto rate = estimate_sum(std::move(terms));
   if (!rate) return std::nullopt;
   return Rate{rate->estimate, rate->low / (1 + excess),
               rate->high * (1 + kBoostedTime) + boosting.stacked_per_day};
-}
-
-// Returns the rate of the plain runs, and the lower limit that the other runs have shown.
-Estimate fall_back(const Boosting& boosting, const Evidence& evidence, std::string refusal) {
-  Estimate result{evidence.plain.violations_per_day(), std::move(refusal)};
-  for (const auto role :
-       {Variant::Role::background, Variant::Role::client, Variant::Role::control}) {
-    const Rate rate = total_rate(boosting, evidence, role).value_or(Rate());
-    result.discarded_low = std::max(result.discarded_low, rate.low);
-  }
-  return result;
 }
 
 }  // namespace
@@ -117,12 +107,18 @@ Estimate estimate(const Boosting& boosting, const Evidence& evidence) {
   HOLDFAST_CHECK(evidence.tallies.size() == boosting.variants.size());
   const auto plain = evidence.plain.violations_per_day();
   if (boosting.variants.empty()) return {plain, boosting.refusal};
-  const auto refuse = [&](const char* reason) { return fall_back(boosting, evidence, reason); };
+
+  // A refusal keeps the lower limit that the discarded runs have shown.
+  double low = 0;
+  for (const auto role : {Role::background, Role::client, Role::control}) {
+    low = std::max(low, total_rate(boosting, evidence, role).value_or(Rate()).low);
+  }
+  const auto refuse = [&](const char* why) { return Estimate{plain, why, {}, 0, 0, low}; };
   if (std::ranges::any_of(evidence.tallies, &Tally::cut_short)) {
     return refuse("a client or a boosted run ended early (see --max-events)");
   }
 
-  Estimate result{total_rate(boosting, evidence, Variant::Role::client)};
+  Estimate result{total_rate(boosting, evidence, Role::client)};
   for (std::size_t i = 0; i < boosting.variants.size(); ++i) {
     const Variant& variant = boosting.variants[i];
     const std::vector<std::uint64_t>& violations = evidence.tallies[i].violations;
@@ -130,17 +126,17 @@ Estimate estimate(const Boosting& boosting, const Evidence& evidence) {
     if (!rate) return refuse("the sweep stopped before each cause had two runs");
     if (!plain) return refuse("too few runs checked the invariant");
 
-    if (variant.role == Variant::Role::background) {
+    if (variant.role == Role::background) {
       if (rate->estimate > 0) return refuse("a violation occurred without any rare cause");
       result.background_limit = rate->high;
-    } else if (variant.role != Variant::Role::control) {
+    } else if (variant.role != Role::control) {
       result.causes.push_back({variant.cause, *rate, variant.boost});
       result.violations += std::accumulate(violations.begin(), violations.end(), 0.0, std::plus());
     }
   }
 
   // Two 95 % intervals of the same rate are disjoint in fewer than 1 % of cases.
-  const auto control = total_rate(boosting, evidence, Variant::Role::control);
+  const auto control = total_rate(boosting, evidence, Role::control);
   HOLDFAST_CHECK(plain && control && result.per_day);
   if (!control->overlaps(*result.per_day)) {
     return refuse("a quarter of the boost gave a different rate");

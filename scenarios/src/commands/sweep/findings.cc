@@ -4,20 +4,17 @@
 
 #include <algorithm>
 #include <cmath>
-#include <limits>
 
 #include "reports/text/plain_text.h"
 
 namespace holdfast::sweep {
 namespace {
 
-// Rounds to two significant digits, or to a whole number below 100.
-std::uint64_t round_number(double value, std::float_round_style style = std::round_to_nearest) {
+// Rounds to two significant digits, or to a whole number below 100. A `bias` just below 0.5 rounds
+// up, and its negative rounds down.
+std::uint64_t round_number(double value, double bias = 0) {
   const double unit = std::pow(10, std::max(0.0, std::floor(std::log10(value)) - 1));
-  double units = std::round(value / unit);
-  if (style == std::round_toward_infinity) units = std::ceil(value / unit);
-  if (style == std::round_toward_zero) units = std::floor(value / unit);
-  return static_cast<std::uint64_t>(std::min(units * unit, 1e18));
+  return static_cast<std::uint64_t>(std::min(std::round(value / unit + bias) * unit, 1e18));
 }
 
 // Returns the factor on the runs at which the interval would exclude `target`, if the estimate
@@ -130,15 +127,13 @@ std::string dominant_inputs(const Sweep& sweep, const std::vector<Estimate>& est
 }  // namespace
 
 std::string frequency_in_words(double per_day, bool is_upper_limit) {
-  const std::uint64_t times =
-      round_number(per_day, is_upper_limit ? std::round_toward_infinity : std::round_to_nearest);
+  const double bias = is_upper_limit ? 0.5 - 1e-9 : 0;
+  const std::uint64_t times = round_number(per_day, bias);
   if (times > 1) return report::grouped(times) + " times a day";
-
-  const auto style = is_upper_limit ? std::round_toward_zero : std::round_to_nearest;
-  const double days = 1 / per_day;
-  if (round_number(days, style) <= 1) return "once a day";
-  if (days < 730) return "once in " + report::counted(round_number(days, style), "day");
-  return "once in " + report::counted(round_number(days / 365, style), "year");
+  const std::uint64_t days = round_number(1 / per_day, -bias);
+  if (days <= 1) return "once a day";
+  if (days <= 730) return "once in " + report::counted(days, "day");
+  return "once in " + report::counted(round_number(1 / per_day / 365, -bias), "year");
 }
 
 Findings state_findings(const Sweep& sweep, const std::vector<Estimate>& estimates) {

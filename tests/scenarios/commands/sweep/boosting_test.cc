@@ -283,7 +283,7 @@ TEST(TargetDoubt, NamesWhatThePlainRunsLeftOut) {
     return reason_to_doubt({}, scenario, measure(scenario, 1), 1);
   };
   EXPECT_EQ(doubt({}), "");
-  EXPECT_THAT(doubt({server_crashes("72h")}), HasSubstr("each server fired 0 of the 30"));
+  EXPECT_THAT(doubt({server_crashes("72h")}), HasSubstr("each server fired 0 of the 20"));
   EXPECT_THAT(doubt({"lock.ttl=5m"}), HasSubstr("too short for 20 TTLs"));
   EXPECT_THAT(doubt({kSleep + "2h"}), HasSubstr("too short for the steps of w1"));
   EXPECT_THAT(doubt({"faults.0.every=6m"}), HasSubstr("too short for 20 intervals"));
