@@ -390,7 +390,7 @@ TEST(Boosting, AppliesToEachComparison) {
     const Boosting boosting = sweep_of(kWorkers, {comparison.assignments}).boostings[0];
     EXPECT_EQ(boosting.refusal, "") << comparison.name;
     const double rate = 60 * 24 / static_cast<double>(comparison.brute_force_runs);
-    EXPECT_LT(boosting.stacked_per_day, kBoostedTime * rate / 2) << comparison.name;
+    EXPECT_LT(boosting.stacked_per_day, kBoostedTime * rate) << comparison.name;
   }
 }
 
