@@ -10,10 +10,11 @@
 namespace holdfast::sweep {
 namespace {
 
-// Rounds to two significant digits, or to a whole number below 100.
-std::uint64_t round_number(double value) {
+// Rounds to two significant digits, or to a whole number below 100. A `bias` just below 0.5 rounds
+// up, and its negative rounds down.
+std::uint64_t round_number(double value, double bias = 0) {
   const double unit = std::pow(10, std::max(0.0, std::floor(std::log10(value)) - 1));
-  return static_cast<std::uint64_t>(std::min(std::round(value / unit) * unit, 1e18));
+  return static_cast<std::uint64_t>(std::min(std::round(value / unit + bias) * unit, 1e18));
 }
 
 // Returns the factor on the runs at which the interval would exclude `target`, if the estimate
@@ -54,16 +55,22 @@ void conclude(const Sweep& sweep, const std::vector<Estimate>& estimates, Findin
   bool any_violation = false;
   for (std::size_t i = 0; i < estimates.size(); ++i) {
     const std::optional<Rate>& rate = estimates[i].per_day;
+    std::string& verdict = findings.verdicts.emplace_back("open");
     if (!rate) continue;
     any_violation = any_violation || rate->estimate > 0;
     const std::string& value = sweep.parameter.values[i];
-    if (rate->high <= findings.target) {
+    const std::string doubt =
+        reason_to_doubt(estimates[i], sweep.scenarios[i], sweep.evidence[i].plain, findings.target);
+    if (rate->high <= findings.target && doubt.empty()) {
+      verdict = "met";
       met.push_back(value + (estimates[i].is_boosted() ? "*" : ""));
     } else if (rate->low > findings.target) {
+      verdict = "missed";
       missed.push_back(value);
     } else {
-      undecided.push_back(
-          fmt::format("{} ({})", value, advice_to_settle(*rate, findings.target, sweep.budget)));
+      undecided.push_back(fmt::format(
+          "{} ({})", value,
+          doubt.empty() ? advice_to_settle(*rate, findings.target, sweep.budget) : doubt));
     }
   }
   findings.is_met = !met.empty();
@@ -83,7 +90,7 @@ std::string describe(const Estimate& estimate) {
   std::string text = "not measured";
   if (const auto& rate = estimate.per_day) {
     text = rate->estimate > 0 ? "about " + frequency_in_words(rate->estimate)
-                              : "none seen, at most " + frequency_in_words(rate->high);
+                              : "none seen, at most " + frequency_in_words(rate->high, true);
   }
   if (!estimate.is_boosted()) return text + ". Brute force, because " + estimate.refusal + ".";
 
@@ -119,12 +126,14 @@ std::string dominant_inputs(const Sweep& sweep, const std::vector<Estimate>& est
 
 }  // namespace
 
-std::string frequency_in_words(double per_day) {
-  if (per_day >= 1.5) return report::grouped(round_number(per_day)) + " times a day";
-  const double days = 1 / per_day;
-  if (days < 1.5) return "once a day";
-  if (days < 730) return "once in " + report::counted(round_number(days), "day");
-  return "once in " + report::counted(round_number(days / 365), "year");
+std::string frequency_in_words(double per_day, bool is_upper_limit) {
+  const double bias = is_upper_limit ? 0.5 - 1e-9 : 0;
+  const std::uint64_t times = round_number(per_day, bias);
+  if (times > 1) return report::grouped(times) + " times a day";
+  const std::uint64_t days = round_number(1 / per_day, -bias);
+  if (days <= 1) return "once a day";
+  if (days <= 730) return "once in " + report::counted(days, "day");
+  return "once in " + report::counted(round_number(1 / per_day / 365, -bias), "year");
 }
 
 Findings state_findings(const Sweep& sweep, const std::vector<Estimate>& estimates) {
