@@ -9,19 +9,13 @@
 #include <string_view>
 #include <vector>
 
+#include "reports/check/interval.h"
 #include "reports/check/registry.h"
 #include "reports/history/history.h"
 
 namespace holdfast::check {
 
 enum class State : std::uint8_t { held, violated, not_checked };
-
-// A half-open interval of true time.
-struct Interval {
-  history::Nanos begin = 0;
-  history::Nanos end = 0;
-  bool empty() const { return begin >= end; }
-};
 
 // Classifies an overlap between two holders of a lock.
 enum class Blame : std::uint8_t {

@@ -7,7 +7,7 @@
 #include <utility>
 #include <vector>
 
-#include "reports/check/checker.h"
+#include "reports/check/interval.h"
 
 namespace holdfast::check {
 

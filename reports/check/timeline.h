@@ -15,7 +15,7 @@
 #include <tuple>
 #include <vector>
 
-#include "reports/check/checker.h"
+#include "reports/check/interval.h"
 #include "reports/check/overlap_index.h"
 #include "reports/history/history.h"
 

@@ -10,6 +10,7 @@
 #include <utility>
 #include <vector>
 
+#include "reports/check/checker.h"
 #include "reports/check/timeline.h"
 #include "reports/explain/text.h"
 #include "reports/history/history.h"

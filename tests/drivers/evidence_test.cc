@@ -98,7 +98,8 @@ TEST(Evidence, LockThatBlocksWithoutATimeLimitHasNoBug) {
   model::allow_exec();
   const auto subject = std::get<explore::Subject>(explore::parse_subject(
       R"({ "servers": { "n1": {} },
-           "lock": { "driver": "waiter-oversleeps.py", "ttl": "2s", "options": { "fixed": true } } })",
+           "lock": { "driver": "waiter-oversleeps.py", "ttl": "2s",
+                     "options": { "fixed": true } } })",
       kDriverTests + "regressions/x.json"));
   const auto result = explore::search(subject, {.filter = {.max_faults = 0}, .runs = 40});
   for (const auto& [group, example] : result.examples)
@@ -136,7 +137,8 @@ TEST(Evidence, AcquireOfAnUnusedLockMustSucceed) {
   for (const bool remembers_lock : {false, true}) {
     json scenario = correct_driver({{"remembers_lock", remembers_lock}});
     scenario["clients"] = json::parse(
-        R"({"A": [{"repeat": 2, "steps": [{"acquire": "job"}, {"release": "job"}, {"sleep": "1s"}]}]})");
+        R"({"A": [{"repeat": 2,
+                   "steps": [{"acquire": "job"}, {"release": "job"}, {"sleep": "1s"}]}]})");
     EXPECT_EQ(violated_in(run_once(scenario)), remembers_lock ? Names({"progress"}) : Names());
   }
 }

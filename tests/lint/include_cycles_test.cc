@@ -17,8 +17,7 @@ Cycle in_folder(const std::string& folder, const std::vector<std::string>& names
 std::set<Cycle> known_cycles() {
   return {
       in_folder("lockcore/src/lock", {"client_context", "fairness_backoff"}),
-      in_folder("reports/check", {"checker", "contention", "context", "overlap_index",
-                                  "reachability", "timeline", "timeline_builder"}),
+      in_folder("reports/check", {"checker", "contention", "context"}),
       in_folder("reports/explain", {"chain", "effects"}),
       in_folder("scenarios/src/clients/external", {"description", "driver_process"}),
       in_folder("scenarios/src/commands/explore", {"fault_list", "random_faults"}),

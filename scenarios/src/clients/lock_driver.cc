@@ -8,7 +8,7 @@
 
 #include <holdfast/reentrant_lock.h>
 
-#include "scenarios/src/clients/client_program.h"
+#include "scenarios/src/clients/client_setup.h"
 #include "scenarios/src/clients/observer_bridge.h"
 #include "scenarios/src/clients/protocol_driver.h"
 

@@ -59,7 +59,7 @@ void check_backend(const Value& document, const Scenario& scenario, Errors& erro
   }
   if (scenario.is_redis()) return;
 
-  for (const std::string key : {"network", "negative_controls"}) {
+  for (const std::string key : {"network", "cluster", "negative_controls"}) {
     if (const Value* value = document.find(key)) reject(value->origin, '"' + key + '"');
   }
   if (const Value* nodes = document.find("lock")->find("nodes")) reject(nodes->origin, "\"nodes\"");

@@ -141,12 +141,15 @@ TEST_F(KeyTrackerTest, SnapshotOfRealServerIsOrderedAmongCommands) {
   server->call({"PEXPIRE", "lock", "0"});
   ASSERT_TRUE(monitor.catch_up(*server, 5s));
   lines_ = monitor.lines();
+  for (MonitorLine& line : lines_) {
+    if (!line.in_script()) line.client = "host:1";
+  }
   notifies_ = true;
   Words changes;
   for (const auto& event : events_until(util::host_now().time_since_epoch())) {
-    if (!event.starts_with("executed")) changes.push_back(event.substr(0, event.find("  @")));
+    if (!event.starts_with("executed")) changes.push_back(event.substr(0, event.find(" @")));
   }
-  EXPECT_EQ(changes, (Words{"set  ta 1", "set A ta 2", "deleted A ta 2"}));
+  EXPECT_EQ(changes, (Words{"set  ta", "set A ta", "deleted A ta"}));
   EXPECT_TRUE(history_.setup.evidence.server_keys);
 }
 

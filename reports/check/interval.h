@@ -1,0 +1,14 @@
+#pragma once
+
+#include "reports/history/event.h"
+
+namespace holdfast::check {
+
+// A half-open interval of true time.
+struct Interval {
+  history::Nanos begin = 0;
+  history::Nanos end = 0;
+  bool empty() const { return begin >= end; }
+};
+
+}  // namespace holdfast::check
