@@ -168,6 +168,7 @@ std::optional<std::pair<const KeySpan*, Nanos>> overstay(CheckContext& context,
 bool survived_release(CheckContext& context, Moment last_command, const Grant& grant, Nanos due) {
   if (grant.release_outcome != history::ReleaseOutcome::released) return false;
   if (!grant.release_called.before(last_command)) return false;
+  if (last_command.at > due) return false;  // The success came from other nodes.
 
   const Event& command = context.event(last_command.event);
   const bool is_certain =

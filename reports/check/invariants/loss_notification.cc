@@ -10,7 +10,7 @@
 // 3. A held() call that starts after the validity window has ended returns false. A lock that
 //    assumes ownership until release claims nothing unless the application asks. If it does ask,
 //    held() must not return true once all of the grant's keys are gone and a TTL has passed since
-//    then, or since the last renewal.
+//    then, or since the last renewal. A library whose clock has been slow cannot know that.
 // 4. If the window of the lock core ends by timeout, the owner is notified 1 ms plus Setup::slack
 //    after all threads of its process are running. That is not required if the owner releases the
 //    lock or crashes, or the run ends, before then.
@@ -28,6 +28,14 @@ using history::Belief;
 
 constexpr Nanos kNotificationDelay = 1'000'000;
 
+bool had_slow_clock(const CheckContext& context, ActorId client, Nanos until) {
+  return std::ranges::any_of(context.timeline.disruptions, [&](EventIndex index) {
+    const Event& event = context.event(index);
+    return event.is(Kind::clock_rate) && event.actor == client && event.at <= until &&
+           event.drift_ppm() < 0;
+  });
+}
+
 // Returns the instant after which the held() call that returned `result` must be false, if there is
 // one. `requested` says whether the application relies on that result.
 Moment lease_end(const CheckContext& context, const Grant& grant, const Event& result,
@@ -44,7 +52,8 @@ Moment lease_end(const CheckContext& context, const Grant& grant, const Event& r
   if (!requested || !elapsed || !context.history.setup.evidence.server_keys) return {};
   // Only the server shows when a driver's library last renewed. Its reply needed time to arrive.
   const Nanos due = key.from + grant.lease + context.lock(grant.lock).request_timeout;
-  if (!grant.records_requests && result.called_at() <= due) return {};
+  if (grant.records_requests) return {key.to, key.closed};
+  if (result.called_at() <= due || had_slow_clock(context, grant.actor, result.at)) return {};
   return {key.to, key.closed};
 }
 

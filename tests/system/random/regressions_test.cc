@@ -55,7 +55,9 @@ TEST(RandomRegressions, InvariantsHold) {
            Regression{9811, Invariant::leak},   // A frozen clock stalled WAIT on five sockets.
            Regression{19240, Invariant::leak},  // A migration undid a cluster failover.
            Regression{28043, Invariant::progress},  // acquire_all could not reach its second shard.
-           Regression{55895, Invariant::leak},      // A queued EVALSHA reached a restarted server.
+           // A release succeeded on the new master, and reached the paused old one much later.
+           Regression{1, Invariant::leak},
+           Regression{55895, Invariant::leak},  // A queued EVALSHA reached a restarted server.
            // The release found a key that an earlier attempt of the same acquisition wrote late.
            Regression{88460, Invariant::truthful_outcome},
        }) {
