@@ -326,7 +326,11 @@ class KeyResolver {
   void follow_removal(EntryId id, const Member& member, const Event& write) {
     Entry& entry = entries_[id];
     const bool own = is_own(entry, write);
-    if (write.actor != 0 && !own && expire_by_lease(id, member, write)) return;
+    if (write.actor != 0) {
+      // The owner's other acquire calls are contenders, too.
+      const bool by_contender = !own || by_owner(write, entry).grant != entry.grant;
+      if (by_contender && expire_by_lease(id, member, write)) return;
+    }
 
     // The release of another client in the owner's process may be what removed a holder's key.
     Event command = by_sender(write, entry.lock, Call::release);
