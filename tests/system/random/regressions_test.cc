@@ -17,6 +17,7 @@ using check::Invariant;
 struct Regression {
   std::uint64_t seed;
   Invariant invariant;
+  const char* scenario = nullptr;  ///< The file's stem, if it is not `random-SEED`.
 };
 
 TEST(RandomRegressions, InvariantsHold) {
@@ -60,8 +61,12 @@ TEST(RandomRegressions, InvariantsHold) {
            Regression{55895, Invariant::leak},  // A queued EVALSHA reached a restarted server.
            // The release found a key that an earlier attempt of the same acquisition wrote late.
            Regression{88460, Invariant::truthful_outcome},
+           // A client's next acquire call removed its own expired reader.
+           Regression{1, Invariant::non_owner_write, "read-write-two-keys"},
        }) {
-    const std::string name = "random-" + std::to_string(found.seed) + ".json";
+    const std::string name =
+        (found.scenario != nullptr ? found.scenario : "random-" + std::to_string(found.seed)) +
+        ".json";
     const auto parsed =
         model::parse_file(HOLDFAST_SOURCE_DIR "/tests/system/random/regressions/" + name);
     ASSERT_TRUE(std::holds_alternative<model::Scenario>(parsed)) << name;
