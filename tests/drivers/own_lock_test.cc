@@ -41,9 +41,15 @@ TEST(OwnLock, ReusedTokenIsBlamedOnlyWhenAnotherClientsKeyIsDeleted) {
   EXPECT_EQ(group_with({{"value", "worker-{}"}}, {pause}), "limit-pause");
 }
 
-TEST(OwnLock, OverlapAfterAFlushIsAnEvictionEvenWithoutAToken) {
+TEST(OwnLock, VerdictAfterAFlushDoesNotNeedTheToken) {
   const model::FaultSpec flush{.effect = model::Flush{}, .target = "n1", .when = {.at = Ms(500)}};
-  EXPECT_EQ(group_with({{"value", "1"}, {"hide_token", true}}, {flush}), "limit-eviction");
+  for (const bool hide : {false, true}) {
+    EXPECT_EQ(group_with({{"value", "worker-{}"}, {"hide_token", hide}}, {flush}),
+              "limit-eviction");
+    // With a shared value, the first holder's release also deletes the second holder's key.
+    EXPECT_EQ(group_with({{"value", "1"}, {"hide_token", hide}}, {flush}),
+              "bug-deleted-by-non-owner");
+  }
 }
 
 TEST(OwnLock, ReconnectBackoffAfterAResetIsNotABug) {
