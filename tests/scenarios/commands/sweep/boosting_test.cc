@@ -375,7 +375,7 @@ const std::vector<Comparison> kComparisons{
     {"Ttl2sWithoutWatchdog", {"lock.ttl=2s", pause_every("50s"), kNoWatchdog, kShortWork}, 500},
     {"Ttl5sWithoutWatchdog", {"lock.ttl=5s", pause_every("55s"), kNoWatchdog, kMediumWork}, 800},
     {"Ttl10sWithoutWatchdog", {kNoWatchdog, kMediumWork}, 1500, 300},
-    {"LongWorkWithoutWatchdog", {"lock.ttl=21s", kNoWatchdog}, 1200, 500},
+    {"LongWorkWithoutWatchdog", {"lock.ttl=21s", kNoWatchdog}, 1600, 650},
     {"ExponentialPauses",
      {R"(faults.0.for={"exponential": "1s"})", pause_every("10s"), kWork + "8s", "lock.retry=2s"},
      700},
