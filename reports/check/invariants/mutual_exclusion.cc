@@ -47,7 +47,7 @@ void report_overlap(CheckContext& context, Exclusion& exclusion,
 bool is_contended(const CheckContext& context) {
   const Timeline& timeline = context.timeline;
 
-  // Index when each owner was active on each resource, or had a key.
+  // For each resource, collect the intervals in which an owner was active or had a key on a server.
   OverlapIndex& held = context.workspace.intervals;
   held.clear();
   const auto add = [&](const Grant& holder, Interval time) {
