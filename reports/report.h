@@ -10,6 +10,7 @@
 #include "reports/check/checker.h"
 #include "reports/explain/mechanism.h"
 #include "reports/history/history.h"
+#include "reports/label.h"
 #include "reports/tested_fix.h"
 
 namespace holdfast::report {
@@ -78,6 +79,9 @@ struct ViolationRun {
   std::string html_path = {};  // Empty until the HTML page has been written.
   std::vector<TestedFix> fixes = {};
   bool is_trace = false;  // The page shows the whole run, which need not have a violation.
+  // The cause of the explained violation, and then the run's other bugs and weaknesses. Empty if
+  // the history does not come from a scenario.
+  std::vector<LabelledCause> labels = {};
 };
 
 struct InvariantCount {

@@ -149,9 +149,12 @@ foreach(world sim live)
     holdfast run tests/drivers/regressions --allow-exec --world ${world}
       --out ${CMAKE_CURRENT_BINARY_DIR}/driver-regressions-${world})
 endforeach()
+holdfast_command_test("corpus: explore labels every known lock correctly" drivers
+  ${python} tests/drivers/corpus.py $<TARGET_FILE:holdfast>)
 holdfast_command_test("libraries: the documented matrix is current" drivers
   bash scenarios/comparisons/update_docs.sh $<TARGET_FILE:holdfast> --check)
 set_tests_properties("libraries: the documented matrix is current"
+  "corpus: explore labels every known lock correctly"
   "libraries: every sim scenario meets its expectations" PROPERTIES TIMEOUT 1800)
 set_tests_properties("libraries: every live scenario meets its expectations" PROPERTIES RUN_SERIAL ON)
 

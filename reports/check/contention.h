@@ -1,5 +1,7 @@
-// Contention statistics of a run.
+// Who waited for a lock, for how long, and against whom.
 #pragma once
+
+#include <optional>
 
 #include "reports/check/context.h"
 
@@ -11,6 +13,14 @@ Interval active_interval(const Timeline& timeline, const Grant& grant);
 // Returns true if the acquire waited longer than longest_stall(), and then failed or was still
 // waiting when the run ended.
 bool has_starved(const Timeline& timeline, const Grant& grant);
+
+// Returns the first period of `length` plus Setup::slack within the grant's wait in which nobody
+// held the lock and, if `needs_calm`, nobody was disturbed.
+std::optional<Interval> find_stall(CheckContext& context, const Grant& grant, Nanos length,
+                                   bool needs_calm);
+
+// Reports that the grant's client waited in vain during `in_vain`.
+Witness& report_waiter(CheckContext& context, const Grant& grant, Interval in_vain);
 
 // Returns true if an owner other than `except` has an interval that overlaps `wanted` and excludes
 // `asking`. The keys of `index` are key_of(place, 1) for readers, and otherwise key_of(place, 0).

@@ -27,8 +27,12 @@ void CheckContext::run(const InvariantInfo& invariant) {
   // A history from `holdfast serve` has either two leases or two critical sections.
   const Invariant served =
       setup.evidence.handle ? Invariant::lease_exclusion : Invariant::mutual_exclusion;
+  const bool is_undeclared =
+      invariant.id == Invariant::handover
+          ? !setup.checks_handover
+          : invariant.needs(kDeclaration) && std::ranges::none_of(setup.workloads, declares);
 
-  if (invariant.needs(kDeclaration) && std::ranges::none_of(setup.workloads, declares)) {
+  if (is_undeclared) {
     skip();
   } else if (setup.world == history::World::serve && invariant.id != served) {
     finish("the clients were not observed");

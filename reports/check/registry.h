@@ -32,6 +32,7 @@ enum class Invariant : std::uint8_t {
   sum,
   runs_once,
   library_crash,
+  handover,
 };
 
 // A check function calls add_violation() for each violation that it finds, and then finish().
@@ -54,6 +55,7 @@ void check_oversold(CheckContext& context);
 void check_sum(CheckContext& context);
 void check_runs_once(CheckContext& context);
 void check_library_crash(CheckContext& context);
+void check_handover(CheckContext& context);
 
 // What a history must contain for an invariant to be checked. See history::Evidence.
 enum Requirement : std::uint8_t {
@@ -113,6 +115,8 @@ inline constexpr auto kRegistry = std::to_array<InvariantInfo>({
      "while the lock is free and reachable, some waiter acquires it within a time bound"},
     {Invariant::bounded_calls, "bounded-calls", check_bounded_calls, kClientEvents,
      "every acquire and release returns within its time bound"},
+    {Invariant::handover, "handover", check_handover, kServerKeys,
+     "a waiter takes a released lock promptly, and its own key does not keep it out"},
 });
 inline constexpr std::size_t kInvariants = kRegistry.size();
 

@@ -197,6 +197,9 @@ std::string describe_key(const History& h, const Event& e) {
     case Kind::command_executed:
       return fmt::format("{}: a command{} on {} ran and changed {}", node, by, lock,
                          e.changed_key() ? "it" : "nothing");
+    case Kind::wait_returned:
+      return fmt::format("{}: a WAIT{} ended with {} acknowledgements", node, by,
+                         e.replicated() ? "enough" : "too few");
     case Kind::write_lost:
       return fmt::format("{} does not have the acknowledged write of {} ({}): {}", node, lock,
                          token, drop_cause_name(e.drop_cause()));

@@ -764,6 +764,7 @@ Explainer explainer(Invariant invariant) {
     case Invariant::leak:
       return {summarize_leak, {trace_client, trace_leftover_keys}, {.first = false, .node = true}};
     case Invariant::progress:
+    case Invariant::handover:
       return {summarize_progress, {trace_client, trace_leftover_keys, trace_stall}};
     case Invariant::loss_notification:
       return {summarize_loss_notification,

@@ -69,6 +69,7 @@ enum class Kind : std::uint8_t {
   key_revived,       // The node's clock jumped back before Redis removed the expired key.
   key_dropped,       // Something other than a lock client removed the key.
   command_executed,  // A command that names the key ran.
+  wait_returned,     // A WAIT or WAITAOF of `actor` ended. It has no key. Only simulations see it.
 
   // Nodes and links. These events set `node`. For links, `actor` is the client, or 0 for all.
   node_started,
@@ -265,6 +266,8 @@ struct Event {
   HOLDFAST_EVENT_FIELD(bool, changed_key, raw_a, command_executed)
   HOLDFAST_EVENT_FIELD(Call, call, raw_flag, key_set, key_ttl_changed, key_deleted,
                        command_executed)
+  // As many replicas as the client asked for have acknowledged its writes.
+  HOLDFAST_EVENT_FIELD(bool, replicated, raw_a, wait_returned)
   // When the client sent the command. Without that evidence, this is when the command ran.
   Nanos sent_at() const {
     HOLDFAST_CHECK(is_command());

@@ -199,7 +199,8 @@ struct Setup {
   Nanos slack = 0;                        // The tolerance that live runs add to time bounds.
   // True if network latency alone cannot cause a timeout, so an uncontended acquire must succeed.
   bool low_latency = false;
-  bool replicas_lag = false;  // WAIT can time out although no event shows a fault.
+  bool replicas_lag = false;     // WAIT can time out although no event shows a fault.
+  bool checks_handover = false;  // That invariant is checked only on request.
   Evidence evidence;
   // The claims of every client that is not in `drivers`.
   LockClaims claims = {.belief = Belief::handle,

@@ -87,6 +87,7 @@ constexpr auto kSetupFields = [](auto& io, auto& setup) {
   });
   io.optional("low_latency", setup.low_latency);
   io.optional("replicas_lag", setup.replicas_lag);
+  io.optional("checks_handover", setup.checks_handover);
   io.names("clients", setup.clients, history.actors);
   io.objects("callers", setup.callers, [&](auto& inner, auto& caller) {
     inner.name("client", caller.client, history.actors);

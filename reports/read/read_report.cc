@@ -79,6 +79,17 @@ TestedFix read_fix(const Json& json) {
   return fix;
 }
 
+LabelledCause read_label(const Json& json) {
+  LabelledCause cause;
+  std::string label;
+  read_required(json, "label", label);
+  read_required(json, "name", cause.name);
+  read_required(json, "reason", cause.reason);
+  read_required(json, "remedy", cause.remedy);
+  cause.label = enum_of<Label>(label, kLabelNames, "label");
+  return cause;
+}
+
 ViolationRun read_violation(const Json& json, const fs::path& dir) {
   ViolationRun run;
   read_required(json, "seed", run.seed);
@@ -102,6 +113,10 @@ ViolationRun read_violation(const Json& json, const fs::path& dir) {
   }
   if (json.contains("fixes")) {
     for_each_object(json, "fixes", [&](const Json& one) { run.fixes.push_back(read_fix(one)); });
+  }
+  if (json.contains("labels")) {
+    for_each_object(json, "labels",
+                    [&](const Json& one) { run.labels.push_back(read_label(one)); });
   }
 
   const std::size_t invariant = check::find_invariant(focus);

@@ -69,6 +69,10 @@ std::string render_html(const ScenarioResult& scenario, const ViolationRun& run,
   for (const Explanation::Also& other : why.also) {
     also += html("<p><b>{}</b>: {}</p>\n", check::name(other.invariant), also_text(why, other));
   }
+  Html labels;
+  for (const LabelledCause& cause : run.labels) {
+    labels += html("      <p>{}</p>\n", capitalized(cause.text()));
+  }
   const auto [rerun_label, rerun_note] = rerun_hint(scenario, run);
   const std::string_view subject = run.is_trace ? "trace" : check::name(why.invariant);
   return html_page(
@@ -84,6 +88,7 @@ std::string render_html(const ScenarioResult& scenario, const ViolationRun& run,
        {"causes", cause_items(why)},
        {"other_faults", prose(why.other_faults)},
        {"fixes", fix_items(run.fixes)},
+       {"labels", labels},
        {"also", also},
        {"rerun", run.reproduce},
        {"rerun_label", capitalized(rerun_label)},

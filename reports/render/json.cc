@@ -159,6 +159,13 @@ OrderedJson violation_json(const ViolationRun& run) {
                              {"detail", valid_utf8(fix.detail)}});
   }
 
+  for (const LabelledCause& cause : run.labels) {
+    json["labels"].push_back({{"label", name(cause.label)},
+                              {"name", valid_utf8(cause.name)},
+                              {"reason", valid_utf8(cause.reason)},
+                              {"remedy", valid_utf8(cause.remedy)}});
+  }
+
   json["explanation"] = explanation_json(run.explanation);
   json["check_result"] = check_result_json(run.history, run.check_result);
   OrderedJson faults = OrderedJson::array();

@@ -56,6 +56,7 @@ std::string details(const ScenarioResult& scenario) {
   for (const ViolationRun& run : scenario.violations) {
     text += fmt::format("\n{}: {}\n", run_text(scenario, run), run.explanation.sentence);
     if (!run.explanation.blame_text.empty()) text += run.explanation.blame_text + "\n";
+    for (const LabelledCause& cause : run.labels) text += cause.text() + "\n";
     for (const Explanation::Also& also : run.explanation.also) {
       text += fmt::format("also {}: {}\n", check::name(also.invariant), also.sentence);
     }

@@ -115,6 +115,8 @@ std::string render_violation(const ScenarioResult& scenario, const ViolationRun&
     if (!why.other_faults.empty()) lines.push_back("     " + escape_terminal(why.other_faults));
   }
 
+  for (const LabelledCause& cause : run.labels)
+    append_labelled(lines, "label", cause.text(), columns);
   for (const Explanation::Also& also : why.also) {
     append_labelled(lines, "also",
                     fmt::format("{}: {}", check::name(also.invariant), also_text(why, also)),

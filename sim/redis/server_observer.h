@@ -85,6 +85,8 @@ class ServerObserver {
   // Called after every command. Commands inside EXEC or a script end before the enclosing command.
   virtual void command_ended(const Ended&) {}
 
+  // Called when a client's WAIT or WAITAOF for at least one replica gets its reply.
+  virtual void wait_returned(history::NodeId, history::ActorId, bool /*replicated*/) {}
   // Called when a master starts or stops rejecting writes with NOREPLICAS or CLUSTERDOWN.
   virtual void refuses_writes(history::NodeId, bool /*refuses*/) {}
   // Called when a command or a failover changes a node's role. `master` is 0 after a promotion.

@@ -28,15 +28,15 @@ std::string group_with(const nlohmann::json& options,
       HOLDFAST_SOURCE_DIR "/tests/drivers/explore/own.json", {{"/lock/options", options.dump()}}));
   const auto scenario = subject.scenario_of({subject.workload.value(), faults}).value();
   simulated::SimRun run(scenario);
-  const auto violation = analysis::classify(scenario, run.history(), run.run(kTrialSeed), {});
-  return violation ? violation->group() : "";
+  const auto violations = analysis::classify(scenario, run.history(), run.run(kTrialSeed));
+  return violations.empty() ? "" : violations.front().group();
 }
 
 TEST(OwnLock, ReusedTokenIsBlamedOnlyWhenAnotherClientsKeyIsDeleted) {
   const model::FaultSpec pause{
       .effect = model::Pause{}, .target = "A", .when = {.at = Ms(500)}, .duration = Ms(2'000)};
   EXPECT_EQ(group_with({{"value", "1"}}), "");
-  EXPECT_EQ(group_with({{"value", "1"}}, {pause}), "bug-deleted-by-non-owner");
+  EXPECT_EQ(group_with({{"value", "1"}}, {pause}), "bug-shared-token");
   EXPECT_EQ(group_with({{"value", "worker-{}"}}), "");
   EXPECT_EQ(group_with({{"value", "worker-{}"}}, {pause}), "limit-pause");
 }
@@ -47,8 +47,7 @@ TEST(OwnLock, VerdictAfterAFlushDoesNotNeedTheToken) {
     EXPECT_EQ(group_with({{"value", "worker-{}"}, {"hide_token", hide}}, {flush}),
               "limit-eviction");
     // With a shared value, the first holder's release also deletes the second holder's key.
-    EXPECT_EQ(group_with({{"value", "1"}, {"hide_token", hide}}, {flush}),
-              "bug-deleted-by-non-owner");
+    EXPECT_EQ(group_with({{"value", "1"}, {"hide_token", hide}}, {flush}), "bug-shared-token");
   }
 }
 
@@ -62,8 +61,8 @@ TEST(OwnLock, ReconnectBackoffAfterAResetIsNotABug) {
   const SearchResult result = search(
       subject,
       {.exhaustive = true, .filter = {{"reset"}, 1}, .invariant = check::Invariant::bounded_calls});
-  EXPECT_TRUE(result.examples.contains("limit-no-timeout"));
-  EXPECT_FALSE(result.examples.contains("bug-bounded-calls"));
+  EXPECT_TRUE(result.examples.contains("weakness-no-timeout"));
+  EXPECT_FALSE(result.examples.contains("bug-unbounded-call"));
 }
 
 TEST(OwnLock, SemaphoreIsCorrectWithItsOwnPermitsAndRejectedWithOthers) {
@@ -77,7 +76,7 @@ TEST(OwnLock, SemaphoreIsCorrectWithItsOwnPermitsAndRejectedWithOthers) {
   const SearchResult result = search_with("2");
   EXPECT_GT(result.contended_grants, 0U);
   for (const auto& [group, example] : result.examples)
-    EXPECT_TRUE(group.starts_with("limit")) << group;
+    EXPECT_FALSE(group.starts_with("bug")) << group;
   EXPECT_THROW(search_with("1"), external::Failure);
   EXPECT_THROW(search_with("3"), external::Failure);
 }
@@ -90,8 +89,8 @@ TEST(OwnLock, DefaultSearchFindsTheRaceInBothStarters) {
                                         HOLDFAST_SOURCE_DIR "/scenarios/drivers/own.json"));
     bool found = false;
     SearchOptions options{.runs = 200, .should_stop = [&] { return found; }};
-    options.on_run = [&](const auto& violation) {
-      found = violation && violation->group() == "bug-deleted-by-non-owner";
+    options.on_run = [&](const auto& violations) {
+      found = !violations.empty() && violations.front().group() == "bug-deleted-by-non-owner";
     };
     search(subject, options);
     EXPECT_TRUE(found) << starter;

@@ -1,8 +1,8 @@
 // Checks that the search finds known library bugs from the fault-free scenarios in explore/.
 #include <gtest/gtest.h>
 
+#include <algorithm>
 #include <iostream>
-#include <optional>
 #include <string>
 
 #include "scenarios/src/commands/explore/shrink.h"
@@ -18,13 +18,13 @@ void expect_rediscovery(const std::string& name, const std::string& group) {
   bool found = false;
   SearchOptions options{.runs = 2'000};
   options.should_stop = [&] { return found; };
-  options.on_run = [&](const std::optional<analysis::Violation>& violation) {
-    found = found || (violation && violation->group() == group);
+  options.on_run = [&](const std::vector<analysis::Violation>& violations) {
+    found = std::ranges::count(violations, group, &analysis::Violation::group) > 0;
   };
   const SearchResult result = search(subject, options);
   ASSERT_TRUE(found);
 
-  const Shrunk shrunk = shrink(subject, result.examples.at(group), [] { return false; });
+  const Shrunk shrunk = shrink(subject, group, result.examples.at(group), [] { return false; });
   std::cout << "found in run " << result.runs << ": " << subject.file_text(shrunk.trial);
   EXPECT_EQ(shrunk.violation.group(), group);
   EXPECT_FALSE(subject.parse(shrunk.trial).value().faults.empty());
@@ -39,7 +39,7 @@ TEST(Rediscovery, Redlock5ReturnsAnExpiredLock) {
 }
 
 TEST(Rediscovery, Redlock5DoesNotNotifyAPartitionedHolder) {
-  expect_rediscovery("redlock5-using", "bug-held-without-key");
+  expect_rediscovery("redlock5-using", "bug-loss-not-reported");
 }
 
 }  // namespace

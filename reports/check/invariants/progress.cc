@@ -19,7 +19,6 @@
 // Not checked if no client acquired the lock, or if a client starved while the lock was unheld but
 // disturbed.
 #include <algorithm>
-#include <optional>
 #include <string>
 
 #include "reports/check/contention.h"
@@ -31,20 +30,6 @@ namespace {
 
 using history::AcquireOutcome;
 using history::Waiting;
-
-// Returns the first period of longest_stall() within the grant's wait in which nobody held the lock
-// and, if `needs_calm`, nobody was disturbed.
-std::optional<Interval> find_stall(CheckContext& context, const Grant& grant, bool needs_calm) {
-  const Nanos limit = longest_stall(*grant.setup) + context.history.setup.slack;
-  const Nanos end = grant.time_of(grant.returned, context.timeline.end);
-  for (Nanos from = grant.called.at; end - from > limit;) {
-    Nanos restart = context.held_until(grant, from + limit);
-    if (needs_calm) restart = std::max(restart, context.calm().recovered_at(from + limit));
-    if (restart <= from) return Interval{from, from + limit};
-    from = restart;
-  }
-  return std::nullopt;
-}
 
 // Applies rules 2 and 3 to failed acquires.
 class Failures {
@@ -100,17 +85,6 @@ class Failures {
   OverlapIndex uses_;  // The owner of a call is its grant, and that of a key is 0.
 };
 
-Witness& report_waiter(CheckContext& context, const Grant& grant, Interval in_vain) {
-  Witness& witness = context.add_violation();
-  witness.resource = grant.resource;
-  witness.first_actor = grant.actor;
-  witness.first_grant = grant.id;
-  witness.first = {grant.called.at, grant.time_of(grant.returned, context.timeline.end)};
-  witness.overlap = in_vain;
-  add_event(witness, grant.called.event);
-  return witness;
-}
-
 // Applies the three rules to every acquire. Returns why they were not checked, or "".
 std::string check_acquires(CheckContext& context) {
   if (context.history.setup.replicas_lag) return "replication lag can make WAIT time out";
@@ -121,12 +95,13 @@ std::string check_acquires(CheckContext& context) {
     const Grant& grant = context.grant(index);
     if (grant.setup->ttl == 0) return "the lock's TTL is unknown";
 
-    if (const auto stall = find_stall(context, grant, /*needs_calm=*/true)) {
+    const Nanos limit = longest_stall(*grant.setup);
+    if (const auto stall = find_stall(context, grant, limit, /*needs_calm=*/true)) {
       report_waiter(context, grant, *stall);
     } else if (failures.is_unjustified(grant)) {
       add_event(report_waiter(context, grant, {grant.returned.at, grant.returned.at}),
                 grant.returned.event);
-    } else if (has_starved(context.timeline, grant) && find_stall(context, grant, false)) {
+    } else if (has_starved(context.timeline, grant) && find_stall(context, grant, limit, false)) {
       reason = "a client starved while nobody held the lock, but faults may be the cause";
     }
   }

@@ -63,7 +63,7 @@ double seconds_since(std::chrono::steady_clock::time_point start) {
 }
 
 report::ViolationRun record_violation(const model::Scenario& scenario, std::uint64_t seed,
-                                      std::string reproduce) {
+                                      std::string reproduce, Replay replay) {
   report::ViolationRun violation;
   violation.seed = seed;
   violation.reproduce = std::move(reproduce);
@@ -72,7 +72,7 @@ report::ViolationRun record_violation(const model::Scenario& scenario, std::uint
   violation.history = run.history();
 
   // Throws if a driver does not repeat the run exactly.
-  run.replay_in_new_processes();
+  if (replay == Replay::in_new_processes) run.replay_in_new_processes();
 
   // Messages are recorded around the time of the most severe violation.
   const check::CheckResult& result = violation.check_result;

@@ -2,152 +2,362 @@
 
 #include <algorithm>
 #include <array>
-#include <bit>
+#include <cctype>
+#include <map>
 #include <set>
+#include <sstream>
+#include <tuple>
 
+#include "reports/explain/causes.h"
 #include "reports/explain/explain.h"
 #include "reports/explain/mechanism.h"
 #include "scenarios/src/analysis/guarantees.h"
+#include "scenarios/src/analysis/lost_locks.h"
 
 namespace holdfast::analysis {
 namespace {
 
+using check::Grant;
+using check::Interval;
 using check::Invariant;
 using check::Witness;
 using history::Event;
 using history::Kind;
-using history::LockClaims;
 using history::Nanos;
-using report::Mechanism;
-using Limits = std::bitset<kLimitCount>;
-
-struct LimitText {
-  std::string_view name, text;
-};
-constexpr std::array<LimitText, kLimitCount> kLimitTexts{{
-    {"pause", "A paused client resumes after its lease has expired"},
-    {"long-work", "A client works for longer than its lease lasts"},
-    {"outage", "A client cannot renew its lease, but keeps working"},
-    {"late-access", "An access to the data is late, partial or not under the lock"},
-    {"failover", "A failover loses keys or leaves two masters"},
-    {"restart", "A server restarts without its keys"},
-    {"eviction", "A server's keys are evicted or flushed"},
-    {"server-clock", "A server's clock jumps or drifts"},
-    {"client-clock", "A client's monotonic clock stops or drifts"},
-    {"abandoned-key", "A failed request leaves its key until the TTL ends"},
-    {"split-vote", "Waiters retry so fast that they keep splitting the vote"},
-    {"no-timeout", "A call outlasts its wait time while a server is slow or unreachable"},
-}};
 
 // Covers two rounds of Sentinel's hello messages and one address lookup by the client.
 constexpr Nanos kSentinelsAgreeAfter = 5'000'000'000;
 
-Limits just(Limit limit) { return Limits().set(static_cast<std::size_t>(limit)); }
+// Finds the cause of each witness of one run.
+class Classifier {
+ public:
+  Classifier(const model::Scenario& scenario, const history::History& history,
+             const check::CheckResult& result)
+      : scenario_(scenario), history_(history), result_(result), lost_(scenario, history) {}
 
-// Returns the design limit that a violation is attributed to if this class of faults caused it.
-Limit limit_of(FaultClass fault_class) {
-  switch (fault_class) {
-    case FaultClass::restart_without_keys:
-      return Limit::restart;
-    case FaultClass::server_clock:
-      return Limit::server_clock;
-    case FaultClass::client_clock:
-      return Limit::client_clock;
-    case FaultClass::keys_lost:
-      return Limit::eviction;
-    default:
-      return Limit::failover;
-  }
-}
+  Violation classify(Invariant invariant, std::size_t index) const {
+    const Witness& witness = result_[invariant].witnesses[index];
+    Violation violation{invariant, general_cause(invariant, witness), index};
+    const Grant& grant = first(witness);
+    if (grant.setup != nullptr && grant.tracks_lease()) {
+      violation.cause = built_in_cause(violation, witness);
+    }
 
-bool is_expiry(Mechanism mechanism) {
-  return is_similar(mechanism, Mechanism::expired_during_work);
-}
-
-bool holder_lost_key(Mechanism mechanism) {
-  using enum Mechanism;
-  constexpr std::array kLosses{
-      client_clock,        server_clock, evicted,          lost_in_restart,
-      lost_in_failover,    short_ttl,    deleted_by_owner, overwritten_by_non_owner,
-      deleted_by_non_owner};
-  return is_expiry(mechanism) || std::ranges::count(kLosses, mechanism) > 0;
-}
-
-// Finds the assumptions that failed in one run.
-struct Classifier {
-  const model::Scenario& scenario;
-  const history::History& history;
-  const check::CheckResult& result;
-  const history::LockSetup& lock = history.setup.locks.front();  // All locks share their options.
-  FaultClasses classes = fault_classes(scenario, history);
-  // Every lock checks the validity of its leases and notices their loss.
-  bool tracks_leases = history.setup.all_claim(&LockClaims::tracks_leases);
-  // Nothing could have made a request fail or a renewal come late.
-  bool is_undisturbed = scenario.faults.empty() && !scenario.replication_lag &&
-                        8 * (2 * scenario.latency.p99 - scenario.latency.median).count() <
-                            std::min(lock.request_timeout, lock.ttl / 2);
-
-  const Witness& witness(Invariant invariant) const {
-    return report::primary_witness(result, invariant);
-  }
-  Mechanism mechanism(Invariant invariant) const {
-    return report::mechanism(history, invariant, witness(invariant));
-  }
-  bool any_witness(Invariant invariant, bool (Classifier::*test)(const Witness&) const) const {
-    return std::ranges::any_of(result[invariant].witnesses,
-                               [&](const Witness& one) { return (this->*test)(one); });
-  }
-  bool has_client_pause() const {
-    return std::ranges::any_of(history.events,
-                               [](const Event& event) { return event.is(Kind::process_paused); });
+    const bool is_overrun = violation.cause == Cause::pause || violation.cause == Cause::long_work;
+    violation.is_overdetermined = violation.is_limit() && !is_overrun && has_overrun(grant) &&
+                                  violation.cause != Cause::client_clock;
+    if (violation.cause == Cause::library_crash) violation.error = error_words(witness);
+    return violation;
   }
 
-  // Returns the limits of the fault classes that void `guarantee` on this deployment.
-  Limits voiding(bool Guarantees::* guarantee) const {
-    const Deployment deployment = deployment_of(scenario);
-    Limits limits;
-    for (const Row& row : kGuaranteeTable) {
-      const bool present = classes[static_cast<std::size_t>(row.fault_class)];
-      if (present && !(row.guarantees(deployment).*guarantee)) {
-        limits |= just(limit_of(row.fault_class));
+ private:
+  // Returns the witness's first grant, or the unused element 0.
+  const Grant& first(const Witness& witness) const {
+    return record_.grants[record_.find(witness.first_actor, witness.first_grant)];
+  }
+
+  // Returns the index of the witness's last event that is a client's command, or kNoEvent.
+  check::EventIndex last_command(const Witness& witness) const {
+    for (const check::EventIndex index : witness.events | std::views::reverse) {
+      if (record_.event(index).is_command()) return index;
+    }
+    return check::kNoEvent;
+  }
+
+  bool has_overrun(const Grant& grant) const {
+    return grant.acquired && !lost_.has_watchdog(grant) &&
+           grant.section.end - grant.confirmed_at() > grant.lease * 9 / 10;
+  }
+
+  // -- The rules for every lock
+
+  Cause general_cause(Invariant invariant, const Witness& witness) const {
+    const Grant& grant = first(witness);
+    switch (invariant) {
+      case Invariant::mutual_exclusion:
+      case Invariant::lease_exclusion:
+        return overlap_cause(witness);
+      case Invariant::quorum_backed:
+        return lost_.cause_at(grant, witness.overlap.begin).value_or(Cause::shared_token);
+      case Invariant::non_owner_write:
+        return lost_.foreign_write(last_command(witness));
+      case Invariant::validity:
+        return lost_.late_deadline(grant, std::max(witness.overlap.begin, grant.returned.at));
+      case Invariant::loss_notification:
+        return unreported_loss_cause(witness);
+      case Invariant::token_order:
+        return token_cause(witness);
+      case Invariant::zombie_renewal:
+        return Cause::zombie_renewal;
+      case Invariant::leak:
+        return leak_cause(witness);
+      case Invariant::progress:
+        return stall_cause(witness);
+      case Invariant::handover:
+        if (last_command(witness) != check::kNoEvent) return Cause::blocked_by_own_key;
+        return lost_.any_clock(witness.overlap.end).value_or(Cause::slow_handover);
+      case Invariant::bounded_calls:
+        return slow_call_cause(witness);
+      case Invariant::library_crash:
+        return Cause::library_crash;
+      case Invariant::truthful_outcome:
+        return Cause::broken_guarantee;
+      case Invariant::stale_write:
+      case Invariant::lost_update:
+      case Invariant::oversold:
+      case Invariant::sum:
+      case Invariant::runs_once:
+        return access_cause(invariant, witness);
+    }
+    HOLDFAST_UNREACHABLE();
+  }
+
+  // Returns the worst of the reasons why the holders were not backed when the last one entered.
+  Cause overlap_cause(const Witness& witness) const {
+    const std::vector<const Grant*> holders = report::holders_of(record_, witness);
+    const Nanos at = witness.overlap.begin;
+    if (holders.size() < 2 || holders.front()->lock != holders.back()->lock) {
+      return Cause::late_access;
+    }
+
+    // Without the keys, every holder is a suspect, so one excuse is enough.
+    const bool has_keys = history_.setup.evidence.server_keys;
+    std::optional<Cause> chosen;
+    for (const Grant* const holder : holders) {
+      const auto cause = lost_.cause_at(*holder, at);
+      if (!cause) continue;
+      const bool is_worse = !chosen || label_of(*cause) < label_of(*chosen);
+      const bool is_milder = !chosen || label_of(*cause) > label_of(*chosen);
+      if (has_keys ? is_worse : is_milder) chosen = cause;
+    }
+
+    const Cause cause = chosen ? *chosen : lost_.any_clock(at).value_or(Cause::admitted_too_many);
+    const history::TokenId token = holders.front()->token;
+    const bool took_it_for_own =
+        cause == Cause::granted_without_quorum && token != 0 && token == holders.back()->token;
+    return took_it_for_own ? Cause::shared_token : cause;
+  }
+
+  // Explains wrong data. The lock is involved only if its earlier holder had lost it.
+  Cause access_cause(Invariant invariant, const Witness& witness) const {
+    const auto& disorder = result_[Invariant::token_order].witnesses;
+    const auto fenced = std::ranges::find(scenario_.guarded, history_.resources[witness.resource],
+                                          &model::GuardedSpec::name);
+    const bool is_fenced = fenced != scenario_.guarded.end() && fenced->fencing;
+    if (invariant == Invariant::stale_write && is_fenced && !disorder.empty()) {
+      return token_cause(disorder.front());
+    }
+
+    const Grant* earlier = record_.grant(witness.first_grant);
+    const Grant* later = record_.grant(witness.second_grant);
+    if (earlier == nullptr || later == nullptr || earlier->lock != later->lock) {
+      return Cause::late_access;
+    }
+    earlier = &record_.grants[earlier->outer];
+    later = &record_.grants[later->outer];
+    if (later->returned.before(earlier->returned)) std::swap(earlier, later);
+    if (!earlier->acquired || earlier->section.end <= later->returned.at) return Cause::late_access;
+
+    Witness holders;
+    holders.overlap.begin = later->returned.at;
+    holders.events = {earlier->returned.event, later->returned.event};
+    const bool may_share = earlier->setup->permits > 1 || (earlier->reads && later->reads);
+    return may_share ? Cause::late_access : overlap_cause(holders);
+  }
+
+  Cause token_cause(const Witness& witness) const {
+    const Grant* const second = record_.grant(witness.second_grant);
+    const Grant& one = first(witness);
+    const Grant& other = second != nullptr ? *second : one;
+    const Interval between{std::min(one.called.at, other.called.at),
+                           std::max(one.returned.at, other.returned.at)};
+
+    // Each of several servers has its own counter, and a deposed master can keep counting.
+    const bool has_copies = scenario_.servers.size() > 1;
+    const auto cause = lost_.lost_data({has_copies ? 0 : between.begin, between.end});
+    return cause ? *cause : lost_.any_clock(between.end).value_or(Cause::unordered_tokens);
+  }
+
+  Cause unreported_loss_cause(const Witness& witness) const {
+    const Grant& holder = first(witness);
+    const Event& last = record_.event(witness.events.back());
+    if (last.is(Kind::key_set) && last.at > witness.first.end) return Cause::renewal_recreates_key;
+
+    // A lock without a deadline learns of a loss from its next renewal, so it has one TTL.
+    const Nanos due = record_.client_deadline(holder.actor, witness.first.end, holder.lease);
+    const bool is_excused = holder.belief == history::Belief::until_release &&
+                            (!lost_.states_validity(holder) || witness.overlap.begin < due);
+    if (is_excused) return lost_.cause_at(holder, witness.overlap.begin).value_or(Cause::long_work);
+
+    const auto clock = lost_.client_clock(holder.actor, {holder.called.at, witness.overlap.begin});
+    return clock && !holder.tracks_lease() ? *clock : Cause::loss_not_reported;
+  }
+
+  Cause leak_cause(const Witness& witness) const {
+    const Grant& owner = first(witness);
+    using enum report::Mechanism;
+    const report::Mechanism mechanism = report::mechanism(history_, Invariant::leak, witness);
+    if (mechanism == key_without_ttl) return Cause::key_without_ttl;
+    if (mechanism == long_ttl)
+      return lost_.any_clock(witness.overlap.begin).value_or(Cause::long_ttl);
+    if (mechanism == acquire_ran_twice) return Cause::acquire_ran_twice;
+
+    const auto& zombies = result_[Invariant::zombie_renewal].witnesses;
+    if (std::ranges::count(zombies, owner.id, &Witness::first_grant) > 0)
+      return Cause::zombie_renewal;
+
+    const bool is_abandoned = owner.acquire_outcome == history::AcquireOutcome::cancelled &&
+                              !history_.setup.claims_of(owner.actor).cleans_up;
+    return is_abandoned ? Cause::abandoned_key : Cause::key_left_behind;
+  }
+
+  Cause stall_cause(const Witness& witness) const {
+    if (witness.overlap.empty()) return Cause::gives_up_early;
+    if (const auto clock = lost_.any_clock(witness.overlap.end)) {
+      if (!first(witness).tracks_lease()) return *clock;
+    }
+
+    // Look at the keys that were in the way.
+    const Grant& waiter = first(witness);
+    std::set<history::ActorId> contenders;
+    for (const check::StoredKey& key : record_.keys) {
+      if (key.lock != waiter.lock || key.removed.at <= witness.overlap.begin) continue;
+      if (key.set.at >= witness.overlap.end) break;
+      if (!record_.has_ttl(key) && key.removed.at >= witness.overlap.end) {
+        return Cause::key_without_ttl;
+      }
+      if (key.set.at >= witness.overlap.begin) contenders.insert(key.setter);
+    }
+
+    const bool retries_fast =
+        scenario_.lock.options.retry.count() < 2 * waiter.setup->request_timeout;
+    const bool splits = waiter.setup->nodes.size() > 1 && contenders.size() > 1 && retries_fast;
+    return splits ? Cause::split_vote : Cause::stalled_waiter;
+  }
+
+  // A library may count retries instead of time, and may wait for a server without a timeout.
+  Cause slow_call_cause(const Witness& witness) const {
+    const Grant& caller = first(witness);
+    const Interval call{witness.first.begin, witness.overlap.begin};
+    if (caller.tracks_lease()) return Cause::unbounded_call;
+    if (const auto clock = lost_.client_clock(caller.actor, call)) return *clock;
+
+    const bool was_hindered = 8 * scenario_.latency.p99 > scenario_.lock.options.retry ||
+                              !lost_.calm.is_settled(caller.actor, *caller.setup, call);
+    const bool is_promised = history_.setup.claims_of(caller.actor).bounds_calls;
+    return was_hindered && !is_promised ? Cause::no_timeout : Cause::unbounded_call;
+  }
+
+  // Returns the first words of an uncaught error. Omits the words with digits, which vary between
+  // runs, and the text of an injected error reply.
+  std::string error_words(const Witness& witness) const {
+    constexpr int kWords = 5;
+    std::string error = history_.notes[record_.event(witness.events.back()).note];
+    for (const model::FaultSpec& fault : scenario_.faults) {
+      if (const auto* const reply = fault.as<model::ErrorReply>()) {
+        // Some libraries drop the error code, which is the first word.
+        const std::string message = reply->text.substr(reply->text.find(' ') + 1);
+        error.resize(std::min({error.size(), error.find(reply->text), error.find(message)}));
       }
     }
-    return limits;
+
+    for (char& c : error) {
+      const auto byte = static_cast<unsigned char>(c);
+      c = std::isalnum(byte) != 0 ? static_cast<char>(std::tolower(byte)) : ' ';
+    }
+    std::istringstream words(error);
+    std::string result, word;
+    for (int count = 0; count < kWords && words >> word; ++count) {
+      if (word.find_first_of("0123456789") == word.npos) result += "-" + word.substr(0, 20);
+    }
+    return result;
   }
 
-  // Returns true if a holder kept its lease after an undisturbed renewal must have shown the loss.
-  bool ignored_key_loss(const Witness& overlap) const {
-    const bool only_key_loss =
-        std::ranges::all_of(scenario.faults, &model::FaultSpec::is<model::Evict, model::Flush>);
-    if (!only_key_loss || !history.setup.low_latency) return false;
+  // -- The stricter rules for Holdfast's own lock
 
-    if (!tracks_leases) {  // A protocol may use up its validity window, but must not extend it.
-      // A nested acquire also extends the window, and cannot know that the key was lost.
-      const LockClaims& claims = history.setup.claims;
-      return claims.records_requests && claims.belief == history::Belief::ttl_from_send &&
-             !scenario.lock.reentrant &&
-             overlap.second.begin > overlap.first.begin + lock.request_timeout &&
-             overlap.first.end > overlap.second.begin + lock.ttl;
+  // Applies kGuaranteeTable: a violation is a bug unless the run has a fault that voids the
+  // guarantee on this deployment.
+  Cause built_in_cause(const Violation& general, const Witness& witness) const {
+    const Invariant invariant = general.invariant;
+    if (invariant == Invariant::mutual_exclusion && granted_lost_lease(witness)) {
+      return Cause::granted_after_expiry;
+    }
+    const auto guarantee = guarantee_of(invariant, witness);
+    if (guarantee == nullptr || general.cause == Cause::split_vote) return general.cause;
+
+    const std::optional<Cause> voiding = voiding_fault(guarantee);
+    const bool had_time_to_notice =
+        (general.cause == Cause::eviction && invariant == Invariant::lease_exclusion &&
+         ignored_key_loss(witness)) ||
+        (general.cause == Cause::failover && invariant == Invariant::quorum_backed &&
+         ignored_failover(witness));
+    if (!voiding || had_time_to_notice) {
+      return general.is_bug() ? general.cause : Cause::broken_guarantee;
     }
 
-    // A renewal was sent after the second grant, and had time to return before the first one ended.
-    return std::ranges::any_of(history.events, [&](const Event& event) {
+    // The rules for progress and results apply during faults, and hold only as far as the table
+    // says.
+    const bool needs_table =
+        invariant == Invariant::progress || invariant == Invariant::truthful_outcome;
+    return needs_table ? *voiding : general.cause;
+  }
+
+  // Returns the guarantee that the witness violates, or null if the invariant is none of them.
+  static bool Guarantees::* guarantee_of(Invariant invariant, const Witness& witness) {
+    using enum Invariant;
+    if (invariant == token_order) return &Guarantees::order;
+    if (invariant == lease_exclusion || witness.blame == check::Blame::lock_unsafe) {
+      return &Guarantees::lease_exclusion;
+    }
+    const bool needs_backing = invariant == quorum_backed || invariant == validity ||
+                               invariant == truthful_outcome || invariant == progress;
+    return needs_backing ? &Guarantees::quorum_backed : nullptr;
+  }
+
+  // Returns the first class of the run's faults that voids `guarantee`, as a design limit.
+  std::optional<Cause> voiding_fault(bool Guarantees::* guarantee) const {
+    static const std::map<FaultClass, Cause> kLimits{
+        {FaultClass::restart_without_keys, Cause::restart},
+        {FaultClass::failover, Cause::failover},
+        {FaultClass::failover_with_skew, Cause::failover},
+        {FaultClass::server_clock, Cause::server_clock},
+        {FaultClass::client_clock, Cause::client_clock},
+        {FaultClass::keys_lost, Cause::eviction}};
+    const FaultClasses classes = fault_classes(scenario_, history_);
+    for (const Row& row : kGuaranteeTable) {
+      const bool present = classes[static_cast<std::size_t>(row.fault_class)];
+      if (present && !(row.guarantees(deployment_of(scenario_)).*guarantee)) {
+        return kLimits.at(row.fault_class);
+      }
+    }
+    return std::nullopt;
+  }
+
+  // Returns true if a holder kept its lease after an undisturbed renewal must have shown the loss:
+  // it was sent after the second grant, and had time to return before the first one ended.
+  bool ignored_key_loss(const Witness& overlap) const {
+    const bool only_key_loss =
+        std::ranges::all_of(scenario_.faults, &model::FaultSpec::is<model::Evict, model::Flush>);
+    if (!only_key_loss || !history_.setup.low_latency) return false;
+
+    const Nanos timeout = first(overlap).setup->request_timeout;
+    return std::ranges::any_of(history_.events, [&](const Event& event) {
       return event.is(Kind::renewal_sent) && event.grant == overlap.first_grant &&
-             event.at > overlap.second.begin && event.at + lock.request_timeout < overlap.first.end;
+             event.at > overlap.second.begin && event.at + timeout < overlap.first.end;
     });
   }
 
   // Returns true if all faults and failovers had long ended when the lease was granted, and no new
   // one began before the violation.
   bool ignored_failover(const Witness& unbacked) const {
-    if (scenario.sentinels.empty()) return false;
-    return std::ranges::none_of(history.events, [&](const Event& event) {
+    if (scenario_.sentinels.empty()) return false;
+    return std::ranges::none_of(history_.events, [&](const Event& event) {
       // Find when the disturbance ended. A fault without a length lasts until the end of the run.
       Nanos end = event.at;
       if (event.is(Kind::fault_fired)) {
-        const auto& fault = scenario.faults[static_cast<std::size_t>(event.fault_number() - 1)];
+        const auto& fault = scenario_.faults[static_cast<std::size_t>(event.fault_number() - 1)];
         const auto length = fault.duration ? fault.duration : fault.restart_after();
-        end += length.value_or(scenario.until).count();
+        end += length.value_or(scenario_.until).count();
       } else if (!event.is(Kind::node_promoted, Kind::node_demoted, Kind::master_changed)) {
         return false;
       }
@@ -161,7 +371,7 @@ struct Classifier {
   // lost before its last request.
   bool granted_lost_lease(const Witness& overlap) const {
     bool lost = false;
-    for (const Event& event : history.events) {
+    for (const Event& event : history_.events) {
       if (event.at >= overlap.second.begin) break;
       if (event.is(Kind::loss_notified) && event.grant == overlap.second_grant) lost = true;
       if (lost && event.is(Kind::attempt_sent) && event.actor == overlap.second_actor) return true;
@@ -169,278 +379,79 @@ struct Classifier {
     return false;
   }
 
-  // Returns true if a nested release freed the lock during the outer critical section.
-  bool released_early(const Witness& overlap) const {
-    if (!scenario.lock.reentrant || scenario.lock.options.max_hold) return false;
-    return std::ranges::any_of(history.events, [&](const Event& event) {
-      return event.is(Kind::release_called) && event.grant == overlap.first_grant &&
-             event.at < overlap.second.begin;
-    });
-  }
-
-  // Returns false if a contender removed the key after its own or the owner's clock went wrong. A
-  // lock with timestamps then takes a valid lease for an expired one.
-  bool wrote_regardless_of_clocks(const Witness& write) const {
-    const auto last = std::find_if(write.events.rbegin(), write.events.rend(), [this](auto index) {
-      return history.events[index].is_command();
-    });
-    const Event& command = history.events[*last];
-    if (tracks_leases || command.call() != history::Call::acquire) return true;
-    return std::ranges::none_of(history.events, [&](const Event& event) {
-      return event.changes_clock() && event.at <= command.at &&
-             (event.actor == write.first_actor || event.actor == write.second_actor);
-    });
-  }
-
-  // Explains why a client was still active after its lease had ended.
-  Limits outlived(Mechanism cause) const {
-    const Limits others = voiding(&Guarantees::quorum_backed);
-    const bool renews = lock.watchdog && !scenario.lock.options.max_hold;
-    if (!is_expiry(cause) && others.any()) return others;
-    if (!holder_lost_key(cause)) return just(Limit::late_access);
-    if (renews && is_undisturbed) return others;  // The watchdog had no reason to fail.
-
-    // Only these two mechanisms rule out a pause. Tolerated drift, for example, can hide one.
-    const bool was_running =
-        cause == Mechanism::expired_during_work || cause == Mechanism::expired_during_outage;
-    if (!was_running && has_client_pause()) return others | just(Limit::pause);
-    return others | just(renews ? Limit::outage : Limit::long_work);
-  }
-
-  // Returns the claims of the client that the invariant's main witness names first.
-  const LockClaims& claims_of(Invariant invariant) const {
-    return history.setup.claims_of(witness(invariant).first_actor);
-  }
-
-  // Returns true if a key of the witness's grant had expired before its acquire returned.
-  bool granted_after_expiry(const Witness& found) const {
-    std::set<history::TokenId> expired;
-    return std::ranges::any_of(history.events, [&](const Event& event) {
-      if (event.is(Kind::key_expired)) expired.insert(event.token);
-      if (event.is(Kind::key_set)) expired.erase(event.token);
-      return event.is(Kind::acquire_returned) && event.grant == found.first_grant &&
-             expired.contains(event.token);
-    });
-  }
-
-  // A library that claims to report losses can do so unless it is paused or a clock is wrong.
-  Limits unreported_loss() const {
-    return voiding(&Guarantees::quorum_backed) |
-           (has_client_pause() ? just(Limit::pause) : Limits());
-  }
-
-  // A library may count retries instead of time, and may wait for a server without a timeout.
-  Limits slow_call() const {
-    const bool hindered =
-        8 * scenario.latency.p99 > scenario.lock.options.retry ||
-        std::ranges::any_of(history.events, [](const Event& event) {
-          return event.is(Kind::link_down, Kind::node_paused, Kind::node_crashed,
-                          Kind::node_impaired, Kind::master_changed, Kind::connection_lost);
-        });
-    if (hindered) return just(Limit::no_timeout);
-    return classes[static_cast<std::size_t>(FaultClass::client_clock)] ? just(Limit::client_clock)
-                                                                       : Limits();
-  }
-
-  // Explains an overlap for a library that states no deadline.
-  Limits unclaimed_overlap(const Witness& overlap, Mechanism cause) const {
-    if (cause != Mechanism::other) {
-      return is_expiry(cause) || cause == Mechanism::different_locks
-                 ? outlived(cause)
-                 : voiding(&Guarantees::lease_exclusion);
-    }
-    const Limits lost = voiding(&Guarantees::lease_exclusion);
-    const Nanos held = overlap.overlap.begin - overlap.first.begin;
-
-    // The lease cannot have expired yet, so the fault that removed the key is the cause.
-    if (lost.any() && held < lock.ttl) return lost;
-
-    // Nothing explains such an early overlap, so it is a bug.
-    if (lost.none() && scenario.faults.empty() && held < lock.ttl / 2) return {};
-
-    return outlived(Mechanism::expired_during_pause);
-  }
-
-  // Explains a validity window that was not exclusive or not backed by a key.
-  Limits invalid_window(Invariant invariant, bool Guarantees::* guarantee) const {
-    const LockClaims& claims = claims_of(invariant);
-    if (claims.belief == history::Belief::until_release) {  // The lock does not track its expiry.
-      const Mechanism cause = mechanism(invariant);
-
-      // A library that learns of the expiry from its next renewal is not yet at fault.
-      const check::Interval unaware = witness(invariant).overlap;
-      const bool overdue =
-          unaware.end - unaware.begin > lock.ttl || granted_after_expiry(witness(invariant));
-      if (!claims.answers_held && overdue) return unreported_loss();
-      if (!claims.records_requests && cause == Mechanism::other) {
-        return unclaimed_overlap(witness(invariant), cause);
-      }
-      if (is_expiry(cause) || cause == Mechanism::other) return outlived(cause);
-    }
-
-    // Faults excuse the violation, unless the lock had time to notice them.
-    Limits limits = voiding(guarantee);
-    if (invariant == Invariant::lease_exclusion &&
-        any_witness(invariant, &Classifier::ignored_key_loss)) {
-      limits &= ~just(Limit::eviction);
-    }
-    if (tracks_leases && invariant == Invariant::quorum_backed &&
-        any_witness(invariant, &Classifier::ignored_failover)) {
-      limits &= ~just(Limit::failover);
-    }
-    return limits;
-  }
-
-  // Explains a violation of mutual-exclusion.
-  Limits overlapping_sections() const {
-    const Invariant invariant = Invariant::mutual_exclusion;
-    if (witness(invariant).blame == check::Blame::lock_unsafe) {
-      return invalid_window(invariant, &Guarantees::lease_exclusion);
-    }
-
-    if (!history.setup.all_claim(&LockClaims::records_requests) &&
-        witness(invariant).blame == check::Blame::none) {
-      return unclaimed_overlap(witness(invariant), mechanism(invariant));
-    }
-
-    // These two overlaps are bugs under every fault.
-    if (tracks_leases && (any_witness(invariant, &Classifier::granted_lost_lease) ||
-                          any_witness(invariant, &Classifier::released_early))) {
-      return {};
-    }
-
-    return outlived(mechanism(invariant));
-  }
-
-  Limits stale_write() const {
-    const bool fenced = std::ranges::all_of(scenario.guarded, &model::GuardedSpec::fencing);
-    const Mechanism cause = mechanism(Invariant::stale_write);
-    if (!fenced || cause == Mechanism::different_locks) return outlived(cause);
-    const bool ordered = result[Invariant::token_order].state == check::State::held;
-    return ordered ? Limits() : voiding(&Guarantees::order);
-  }
-
-  // The TTL is a legitimate way to clean up after a failed request, unless the lock claims more.
-  Limits leak() const {
-    if (history.setup.all_claim(&LockClaims::cleans_up) || is_undisturbed) return {};
-    const Mechanism cause = mechanism(Invariant::leak);
-    if (cause == Mechanism::key_without_ttl) return {};
-    if (cause == Mechanism::long_ttl) return voiding(&Guarantees::quorum_backed);
-    return just(Limit::abandoned_key);
-  }
-
-  Limits no_progress() const {
-    const bool may_split =
-        lock.nodes.size() > 1 && scenario.lock.options.retry.count() < 2 * lock.request_timeout;
-    const Limits limits = voiding(&Guarantees::quorum_backed);
-    return may_split ? limits | just(Limit::split_vote) : limits;
-  }
-
-  // Returns the design limits that explain the invariant's violation. None means that it is a bug.
-  Limits failed_assumptions(Invariant invariant) const {
-    const bool is_shared = std::ranges::any_of(history.setup.locks, &history::LockSetup::is_shared);
-    if (is_shared && mechanism(invariant) == Mechanism::admitted_too_many) return {};
-
-    switch (invariant) {
-      case Invariant::non_owner_write:
-        return any_witness(invariant, &Classifier::wrote_regardless_of_clocks)
-                   ? Limits()
-                   : just(Limit::client_clock);
-      case Invariant::zombie_renewal:
-      case Invariant::library_crash:
-        return {};
-      case Invariant::loss_notification:
-        return claims_of(invariant).answers_held ? Limits() : unreported_loss();
-      case Invariant::bounded_calls:
-        return claims_of(invariant).bounds_calls ? Limits() : slow_call();
-      case Invariant::mutual_exclusion:
-        return overlapping_sections();
-      case Invariant::lease_exclusion:
-        return invalid_window(invariant, &Guarantees::lease_exclusion);
-      case Invariant::quorum_backed:
-        return invalid_window(invariant, &Guarantees::quorum_backed);
-      case Invariant::validity:
-      case Invariant::truthful_outcome:
-        return voiding(&Guarantees::quorum_backed);
-      case Invariant::token_order:
-        return voiding(&Guarantees::order);
-      case Invariant::stale_write:
-        return stale_write();
-      case Invariant::leak:
-        return leak();
-      case Invariant::progress:
-        return no_progress();
-      case Invariant::lost_update:
-      case Invariant::oversold:
-      case Invariant::sum:
-      case Invariant::runs_once:
-        break;
-    }
-    return outlived(mechanism(invariant));
-  }
-
-  // Returns a name for the bug, so that runs with the same mistake are grouped together.
-  std::string bug_name(Invariant invariant) const {
-    if (invariant == Invariant::lease_exclusion && !scenario.faults.empty() &&
-        any_witness(invariant, &Classifier::ignored_key_loss)) {
-      return "renewal-ignores-lost-key";
-    }
-
-    // How the lease ended does not matter if the lock reacts to that wrongly.
-    if (tracks_leases &&
-        (invariant == Invariant::loss_notification || invariant == Invariant::zombie_renewal)) {
-      return std::string(check::name(invariant));
-    }
-
-    const Mechanism cause = mechanism(invariant);
-    if (!claims_of(invariant).records_requests &&
-        (is_expiry(cause) || invariant == Invariant::validity)) {
-      if (granted_after_expiry(witness(invariant))) return "granted-after-expiry";
-      if (invariant == Invariant::validity) return "wrong-deadline";
-    }
-
-    // What the holder was doing at the time does not distinguish bugs.
-    if (is_expiry(cause) || (cause == Mechanism::other && invariant == Invariant::validity)) {
-      return "held-without-key";
-    }
-    return std::string(cause == Mechanism::other ? check::name(invariant) : report::name(cause));
-  }
+  const model::Scenario& scenario_;
+  const history::History& history_;
+  const check::CheckResult& result_;
+  const LostLocks lost_;
+  const report::Record& record_ = lost_.record;
 };
 
 }  // namespace
 
+std::string Violation::title() const { return std::string(info(cause).name) + error; }
+
+std::string Violation::group() const {
+  constexpr std::array kPrefixes = {"bug-", "weakness-", "limit-"};
+  return kPrefixes[static_cast<std::size_t>(label())] + title();
+}
+
 std::size_t Violation::severity_rank() const {
   // Nothing prevents an overlap after a pause, but the stale write that follows has a fix.
-  if (invariant == Invariant::stale_write && limits == just(Limit::pause)) return 0;
+  if (invariant == Invariant::stale_write && cause == Cause::pause) return 0;
   return 1 + static_cast<std::size_t>(&check::info(invariant) - check::kRegistry.data());
 }
 
-Limit Violation::first_limit() const {
-  HOLDFAST_CHECK(!is_bug());
-  return static_cast<Limit>(std::countr_zero(limits.to_ulong()));
+report::LabelledCause Violation::labelled() const {
+  return {label(), title(), std::string(info(cause).reason), std::string(info(cause).remedy)};
 }
 
-std::string_view Violation::limit_text() const {
-  return kLimitTexts[static_cast<std::size_t>(first_limit())].text;
-}
+std::vector<Violation> classify(const model::Scenario& scenario, const history::History& history,
+                                const check::CheckResult& result, std::optional<Invariant> only) {
+  std::vector<Violation> all;
+  if (result.verdict != check::RunVerdict::violated) return all;
 
-std::optional<Violation> classify(const model::Scenario& scenario, const history::History& history,
-                                  const check::CheckResult& result, std::optional<Invariant> only) {
-  if (result.verdict != check::RunVerdict::violated || history.setup.locks.empty()) return {};
-
-  // Return the most severe bug, or else the most severe design limit.
-  const Classifier classifier{scenario, history, result};
-  std::optional<Violation> worst;
+  const Classifier classifier(scenario, history, result);
   for (const Invariant invariant : check::kBySeverity) {
-    if (result[invariant].state != check::State::violated || (only && invariant != only)) continue;
-    const Limits limits = classifier.failed_assumptions(invariant);
-    if (limits.none()) return Violation{invariant, limits, classifier.bug_name(invariant)};
-    const Violation violation{invariant, limits};
-    if (!worst || violation.severity_rank() < worst->severity_rank()) worst = violation;
+    if (only && invariant != only) continue;
+    for (std::size_t i = 0; i < result[invariant].witnesses.size(); ++i) {
+      all.push_back(classifier.classify(invariant, i));
+    }
   }
 
-  if (worst) worst->title = kLimitTexts[static_cast<std::size_t>(worst->first_limit())].name;
-  return worst;
+  std::ranges::sort(all, {}, [](const Violation& one) {
+    return std::tuple(one.cause, one.error, one.is_overdetermined, one.severity_rank(),
+                      one.witness);
+  });
+  all.erase(std::ranges::unique(all, {}, &Violation::title).begin(), all.end());
+  return all;
+}
+
+void add_labels(const model::Scenario& scenario, report::ViolationRun& run) {
+  const Invariant invariant = run.explanation.invariant;
+  const std::vector<Witness>& witnesses = run.check_result[invariant].witnesses;
+  if (witnesses.empty()) return;
+
+  const auto index = &report::primary_witness(run.check_result, invariant) - witnesses.data();
+  const Violation explained = Classifier(scenario, run.history, run.check_result)
+                                  .classify(invariant, static_cast<std::size_t>(index));
+  run.labels = {explained.labelled()};
+
+  // A run's further bugs are usually symptoms of its first.
+  const Violation worst = classify(scenario, run.history, run.check_result).front();
+  if (worst.label() < explained.label()) run.labels.push_back(worst.labelled());
+}
+
+void explain_violation(const Violation& violation, report::ViolationRun& run) {
+  // An explanation is about the first witness with the run's class of overlap.
+  std::vector<Witness>& witnesses = run.check_result[violation.invariant].witnesses;
+  const auto chosen = witnesses.begin() + static_cast<std::ptrdiff_t>(violation.witness);
+  std::rotate(witnesses.begin(), chosen, chosen + 1);
+  if (witnesses.front().blame != check::Blame::none)
+    run.check_result.blame = witnesses.front().blame;
+
+  run.redundant_faults.reset();
+  run.explanation = report::explain(run.history, run.check_result, violation.invariant);
+  run.labels = {violation.labelled()};
 }
 
 }  // namespace holdfast::analysis

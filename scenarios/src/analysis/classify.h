@@ -1,56 +1,47 @@
-// Separates implementation bugs from design limits.
+// Labels each violation as a bug, a weakness or a design limit.
 //
-// A correct lock guarantees each invariant under certain assumptions, such as "no server loses a
-// key". A violation is a bug if all assumptions of its invariant held in the run. Otherwise it is a
-// design limit. The decision uses only the scenario and the history, and no reference lock.
+// The label follows from the cause of each single witness, so a fault excuses only the violation
+// that it caused. The decision uses the scenario and the history, and no reference lock.
 #pragma once
 
-#include <bitset>
 #include <cstddef>
-#include <cstdint>
 #include <optional>
 #include <string>
-#include <string_view>
+#include <vector>
 
-#include "reports/check/checker.h"
+#include "reports/report.h"
+#include "scenarios/src/analysis/causes.h"
 #include "scenarios/src/model/model.h"
 
 namespace holdfast::analysis {
 
-// The ways in which an assumption can fail, in the order of the report.
-enum class Limit : std::uint8_t {
-  pause,
-  long_work,
-  outage,
-  late_access,
-  failover,
-  restart,
-  eviction,
-  server_clock,
-  client_clock,
-  abandoned_key,
-  split_vote,
-  no_timeout,
-};
-inline constexpr std::size_t kLimitCount = 12;
-
 struct Violation {
   check::Invariant invariant = check::Invariant::mutual_exclusion;
-  std::bitset<kLimitCount> limits = {};  // The failed assumptions, indexed by Limit.
-  std::string title = {};                // Names the mechanism, as in "key-without-ttl" or "pause".
+  Cause cause = Cause::pause;
+  std::size_t witness = 0;  // An index into the invariant's witnesses.
+  // The holder also worked past its lease, so the violation might occur without this cause.
+  bool is_overdetermined = false;
+  std::string error = {};  // For a library crash, a few words that tell it from other crashes.
 
-  bool is_bug() const { return limits.none(); }
-  // Returns the name that violations with this mechanism share, such as "limit-pause".
-  std::string group() const { return (is_bug() ? "bug-" : "limit-") + title; }
-  std::size_t severity_rank() const;    // Is lower for a better example of the group.
-  Limit first_limit() const;            // Requires !is_bug().
-  std::string_view limit_text() const;  // Describes first_limit() in one sentence.
+  report::Label label() const { return label_of(cause); }
+  bool is_bug() const { return label() == report::Label::bug; }
+  bool is_limit() const { return label() == report::Label::design_limit; }
+  std::string title() const;  // For example, "key-without-ttl" or "pause".
+  std::string group() const;  // Adds the label, as in "bug-key-without-ttl" or "limit-pause".
+  std::size_t severity_rank() const;  // Is lower for a better example of the group.
+  report::LabelledCause labelled() const;
 };
 
-// Returns the run's most severe bug, or else its most severe design limit, or nullopt if it has no
-// violation. If `only` is set, ignores the other invariants.
-std::optional<Violation> classify(const model::Scenario& scenario, const history::History& history,
-                                  const check::CheckResult& result,
-                                  std::optional<check::Invariant> only = std::nullopt);
+// Returns the most severe violation of each group, in the order of `Cause`: bugs come first. If
+// `only` is set, ignores the other invariants.
+std::vector<Violation> classify(const model::Scenario& scenario, const history::History& history,
+                                const check::CheckResult& result,
+                                std::optional<check::Invariant> only = std::nullopt);
+
+// Sets run.labels. The run must have its explanation.
+void add_labels(const model::Scenario& scenario, report::ViolationRun& run);
+
+// Explains `violation`, which classify() found in `run`, instead of the run's first one.
+void explain_violation(const Violation& violation, report::ViolationRun& run);
 
 }  // namespace holdfast::analysis

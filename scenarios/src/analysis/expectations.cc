@@ -122,6 +122,7 @@ bool is_undeclared(const Scenario& scenario, Invariant invariant) {
   if (invariant == check::Invariant::library_crash) {
     return !uses_drivers(scenario) && !scenario.expect.contains(std::string(name(invariant)));
   }
+  if (invariant == check::Invariant::handover) return !checks_handover(scenario);
   if (!check::info(invariant).needs(check::kDeclaration)) return false;
   return std::ranges::none_of(scenario.guarded, [&](const auto& guarded) {
     return std::ranges::count(guarded.checked_by, name(invariant)) > 0;

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <chrono>
 
+#include "scenarios/src/analysis/classify.h"
 #include "scenarios/src/analysis/expectations.h"
 #include "scenarios/src/analysis/fixes.h"
 #include "scenarios/src/analysis/negative_controls.h"
@@ -43,6 +44,8 @@ report::ScenarioResult simulated_result(const model::Scenario& scenario, const R
       });
 
   for (report::ViolationRun& run : result.violations) {
+    add_labels(scenario, run);
+
     // A forged shard can name a seed that has no violation.
     const bool is_violated = run.check_result.verdict == check::RunVerdict::violated;
     const bool is_wanted = plan.always_test_fixes || is_fast_to_replay(run.history);

@@ -62,12 +62,12 @@ std::string lock_setup_text(const model::Scenario& cell) {
                                  cell.lock.nodes.size(), to_json(*document.find("lock")));
   if (!cell.lock.driver()) return text + " Version: holdfast " HOLDFAST_VERSION ".";
   const external::Description& declared = external::describe(cell, *cell.lock.driver());
-  constexpr std::array kClaims = {"none", "valid until a deadline", "held until reported lost"};
+  constexpr std::array kClaims = {"none", "deadline", "until_lost"};
   Arguments versions;
   for (const auto& [name, version] : declared.versions) {
     versions.push_back(fmt::format("{} {}", name, version));
   }
-  return fmt::format("{} Claim: {}. Versions: {}.", text,
+  return fmt::format("{} Checked for the claim: {}. Versions: {}.", text,
                      kClaims[static_cast<std::size_t>(declared.claim)], fmt::join(versions, ", "));
 }
 
@@ -102,6 +102,7 @@ void add_lock_row(compare::Matrix& matrix, const model::Scenario& lock) {
                                     : lock_setup_text(*cell.scenario);
     cell.scenario->name = row.name + "." + fault.name;
     cell.scenario->description = fault.description;
+    cell.scenario->checks_handover = !matrix.alternatives;
   }
   matrix.locks.push_back(std::move(row));
 }

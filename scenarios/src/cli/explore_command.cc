@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <chrono>
 #include <filesystem>
+#include <map>
 #include <mutex>
 #include <set>
 
@@ -23,7 +24,7 @@
 #include "scenarios/src/model/write.h"
 
 namespace holdfast::explore {
-HOLDFAST_SHARD_MEMBERS(Example, trial, invariant, rank)
+HOLDFAST_SHARD_MEMBERS(Example, trial, invariant, rank, first_run, is_fixed)
 HOLDFAST_SHARD_MEMBERS(SearchResult, runs, unfinished, grants, contended_grants, faults, checked,
                        examples, incomplete_depth)
 }  // namespace holdfast::explore
@@ -34,31 +35,51 @@ namespace {
 using std::chrono::steady_clock;
 
 // Shows progress on stderr: in place on a terminal, and otherwise as a line for each new bug and
-// every ten seconds.
+// every ten seconds. Any thread may call its functions.
 class SearchProgress {
  public:
-  // Counts a finished run. Any thread may call this.
-  void add(const std::optional<analysis::Violation>& violation) {
+  // Counts a finished run.
+  void add(const std::vector<analysis::Violation>& violations) {
     const std::lock_guard lock(mutex_);
     ++runs_;
-    const bool new_bug =
-        violation && violation->is_bug() && bugs_.insert(violation->group()).second;
-    if (violation && !violation->is_bug()) limits_.insert(violation->group());
+    bool has_new_bug = false;
+    for (const analysis::Violation& violation : violations) {
+      const bool is_new = groups_[violation.label()].insert(violation.group()).second;
+      has_new_bug = has_new_bug || (is_new && violation.is_bug());
+    }
 
-    const auto now = steady_clock::now();
-    if (!new_bug && now - shown_ < std::chrono::milliseconds(terminal_ ? 100 : 10'000)) return;
-    shown_ = now;
-    const std::string line = fmt::format("runs: {}  bugs: {}  design limits: {}",
-                                         report::grouped(runs_), bugs_.size(), limits_.size());
-    terminal_ ? show_status(line) : print_note(line);
+    using enum report::Label;
+    if (!is_due() && !has_new_bug) return;
+    show(fmt::format("runs: {}  bugs: {}  weaknesses: {}  design limits: {}",
+                     report::grouped(runs_), groups_[bug].size(), groups_[weakness].size(),
+                     groups_[design_limit].size()));
+  }
+
+  // Says what the command is doing after the search.
+  void note(const std::string& activity) {
+    const std::lock_guard lock(mutex_);
+    if (is_due()) show(activity);
+  }
+
+  bool has_bug() {
+    const std::lock_guard lock(mutex_);
+    return !groups_[report::Label::bug].empty();
   }
 
  private:
+  bool is_due() const {
+    return steady_clock::now() - shown_ >= std::chrono::milliseconds(terminal_ ? 100 : 10'000);
+  }
+  void show(const std::string& line) {
+    shown_ = steady_clock::now();
+    terminal_ ? show_status(line) : print_note(line);
+  }
+
   bool terminal_ = isatty(STDERR_FILENO) != 0;
   std::mutex mutex_;
   steady_clock::time_point shown_ = steady_clock::now();
   std::uint64_t runs_ = 0;
-  std::set<std::string> bugs_, limits_;
+  std::map<report::Label, std::set<std::string>> groups_;
 };
 
 // Replays a finding on real Redis and records the result. Returns false if the environment failed.
@@ -103,27 +124,27 @@ bool confirm_live(const explore::Subject& subject, explore::Finding& finding) {
   return result.environment_failures == 0;
 }
 
+// Returns why the search tested nothing, or "".
+std::string why_untested(const explore::SearchResult& result) {
+  if (!result.examples.empty()) return "";
+  if (result.unfinished == result.runs) return "no run finished";
+  if (result.grants == 0) return "no client acquired the lock. `run` shows why";
+  return result.checked.empty() ? "no run could check the invariant" : "";
+}
+
+// Returns true for a new bug. With --strict, a new weakness or design limit fails the command, too.
+bool fails_command(const ExploreOptions& options, const explore::Finding& finding) {
+  const bool is_known = options.baseline && !is_new(finding, *options.baseline);
+  return !is_known && (finding.violation.is_bug() || options.strict);
+}
+
 // Prints the result and returns the exit code.
 int print_findings(const ExploreOptions& options, const explore::SearchResult& result,
                    const std::vector<explore::Finding>& findings, const std::string& folder) {
   std::string text = render_findings(findings) + render_coverage(result, options.search);
-  const auto bugs = std::ranges::count_if(
-      findings, [](const explore::Finding& finding) { return finding.violation.is_bug(); });
-  const auto limits = std::ssize(findings) - bugs;
-
-  const bool none_finished = result.unfinished == result.runs;
-  const bool untested =
-      findings.empty() && (none_finished || result.grants == 0 || result.checked.empty());
-  if (untested && none_finished) {
-    text += "\nNothing was tested: no run finished.\n";
-  } else if (untested && result.grants == 0) {
-    text += "\nNothing was tested: no client acquired the lock. `run` shows why.\n";
-  } else if (untested) {
-    text += "\nNothing was tested: no run could check the invariant.\n";
-  } else {
-    text += fmt::format("\nFound {} implementation bug{} and {} design limit{}.\n", bugs,
-                        bugs == 1 ? "" : "s", limits, limits == 1 ? "" : "s");
-  }
+  const std::string untested = why_untested(result);
+  text += "\n" + (untested.empty() ? count_findings(findings) : "Nothing was tested: " + untested) +
+          ".\n";
 
   if (!findings.empty()) {
     text += fmt::format(
@@ -132,25 +153,29 @@ int print_findings(const ExploreOptions& options, const explore::SearchResult& r
         folder, program_name, findings.front().name, allow_exec_option());
   }
 
-  // A new bug fails the command. With --strict, a new design limit does, too.
-  bool failed = untested;
+  bool failed = !untested.empty();
   for (const explore::Finding& finding : findings) {
-    const bool known = options.baseline && !is_new(finding, *options.baseline);
-    if (options.baseline) text += (known ? "known  " : "NEW    ") + finding.name + "\n";
-    if (!known && (finding.violation.is_bug() || options.strict)) failed = true;
+    if (options.baseline) {
+      text += (is_new(finding, *options.baseline) ? "NEW    " : "known  ") + finding.name + "\n";
+    }
+    failed = failed || fails_command(options, finding);
   }
   print(text);
   return failed ? kNotMet : kOk;
 }
 
-// Writes the HTML pages and prints the path of their index. Returns the first error.
+// Writes the HTML pages and junit.xml, and prints the path of the index. Returns the first error.
 std::optional<std::string> write_pages(const ExploreOptions& options,
                                        const explore::SearchResult& result,
                                        const std::vector<explore::Finding>& findings) {
   const std::filesystem::path folder = std::filesystem::path(options.out) / "explore";
   if (auto problem = report::create_folder(options.out, "explore")) return problem;
   const std::string& subject = options.subject.scenario.name;
-  for (const auto& [file, page] : render_pages(subject, findings, result, options.search)) {
+  auto pages = render_pages(subject, findings, result, options.search);
+  const auto fails = [&](const explore::Finding& one) { return fails_command(options, one); };
+  pages["junit.xml"] = render_junit(subject, findings, fails, why_untested(result));
+
+  for (const auto& [file, page] : pages) {
     if (auto problem = report::write_file(folder / file, page)) return problem;
   }
   print("report: " + folder.string() + "/index.html\n");
@@ -166,7 +191,8 @@ int conclude_search(const ExploreOptions& options, const explore::SearchResult& 
   explore::SearchOptions search = options.search;
   search.should_stop = [&] { return interrupted || steady_clock::now() >= deadline; };
 
-  show_status("shrinking the findings and testing fixes");
+  SearchProgress progress;
+  search.on_progress = [&](const std::string& activity) { progress.note(activity); };
   auto findings = make_findings(options.subject, result, search);
 
   archive_findings(options.subject, folder);
@@ -180,7 +206,7 @@ int conclude_search(const ExploreOptions& options, const explore::SearchResult& 
 
   for (explore::Finding& finding : findings) {
     if (!options.confirm_live || was_interrupted || interrupted) break;
-    show_status("replaying " + finding.name + " on real Redis");
+    progress.note("replaying " + finding.name + " on real Redis");
     if (!confirm_live(options.subject, finding)) failed = true;
   }
   show_status("");
@@ -219,6 +245,7 @@ void print_search_plan(const ExploreOptions& options) {
 }  // namespace
 
 int explore_command(const Arguments& arguments, Sharding& sharding) {
+  const auto start = steady_clock::now();
   const auto options = parse_explore_options(arguments, sharding);
   const std::string folder = std::filesystem::path(options.out) / "findings";
   if (const auto problem = report::create_folder(options.out, "findings")) {
@@ -226,18 +253,23 @@ int explore_command(const Arguments& arguments, Sharding& sharding) {
   }
   print_search_plan(options);
 
-  // The last quarter of a time budget is for shrinking and for testing fixes. Drivers need half.
-  const auto start = steady_clock::now();
+  // The last quarter of a time budget is for shrinking and for testing fixes. With drivers, only
+  // bugs get those, and need half. The other findings then need a tenth.
   const auto deadline = options.time ? start + *options.time : steady_clock::time_point::max();
-  const int parts = uses_drivers(options.subject.scenario) ? 2 : 4;
-  const auto search_end = deadline - options.time.value_or(Duration()) / parts;
+  const auto search_end = [&](bool has_bug) {
+    const int driver_parts = has_bug ? 2 : 10;
+    const int parts = uses_drivers(options.subject.scenario) ? driver_parts : 4;
+    return deadline - options.time.value_or(Duration()) / parts;
+  };
 
   const auto compute = [&](std::size_t, analysis::Share share) {
     SearchProgress progress;
     explore::SearchOptions search = options.search;
     search.share = share;
-    search.should_stop = [&] { return interrupted || steady_clock::now() >= search_end; };
-    search.on_run = [&](const auto& violation) { progress.add(violation); };
+    search.should_stop = [&] {
+      return interrupted || steady_clock::now() >= search_end(progress.has_bug());
+    };
+    search.on_run = [&](const auto& violations) { progress.add(violations); };
     explore::SearchResult partial = explore::search(options.subject, search);
     show_status("");
     return partial;

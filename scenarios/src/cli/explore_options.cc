@@ -30,7 +30,7 @@ po::options_description explore_options_description() {
   add("faults", po::value<std::string>(), "use only these kinds, as in pause,partition");
   add("max-faults", po::value<Count>(), "per run (default: 50 swarm, 2 exhaustive)");
   add("invariant", po::value<std::string>(), "check only this invariant; implies --strict");
-  add("strict", po::bool_switch(), "also exit with 1 for design limits");
+  add("strict", po::bool_switch(), "also exit with 1 for weaknesses and design limits");
   add("baseline", po::value<std::string>(), "fail only on findings that are not in this folder");
   add("confirm-live", po::bool_switch(), "replay the findings on real Redis");
   add("seed", po::value<Count>(), "swarm: the random seed (default: 1)");

@@ -422,6 +422,7 @@ struct Scenario {
   std::uint64_t max_events = 10'000'000;
   std::vector<NegativeControl> negative_controls;
   std::map<std::string, Expectation> expect;  // Invariants that are not listed must hold.
+  bool checks_handover = false;               // Set by commands that look for weaknesses.
   double min_checked = 0.9;                   // The fraction of runs that must be checked.
   std::uint64_t seeds = 1000;                 // The default --seeds for simulated runs.
   std::optional<double> live_scale = {};      // The default --scale for live runs.
@@ -441,6 +442,10 @@ bool is_client(const Scenario& scenario, std::string_view name);
 bool is_sentinel(const Scenario& scenario, std::string_view name);
 // Returns the first client of the process that the client `name` runs in, or else `name` itself.
 std::string process_of(const Scenario& scenario, const std::string& name);
+// Returns true if the scenario asks for the invariant `handover`, which is off by default.
+inline bool checks_handover(const Scenario& scenario) {
+  return scenario.checks_handover || scenario.expect.contains("handover");
+}
 // Returns true if a cancel fault targets the client.
 bool may_be_cancelled(const Scenario& scenario, const std::string& client);
 // Returns true if the steps, or the loops among them, have a step of this kind.

@@ -128,11 +128,11 @@ void users(Execution& run) {
   run.element("default");
 }
 
-void wait_for_acks(Execution& run, const AckWaiters::Condition& condition,
-                   std::int64_t timeout_ms) {
+void wait_for_acks(Execution& run, AckWaiters::Condition condition, std::int64_t timeout_ms) {
+  if (!run.in_script) condition.client = run.client().client;
   AckWaiters& waiters = run.server.ack_waiters();
   if (run.in_transaction || run.in_script || waiters.is_met(condition)) {
-    run.reply = waiters.make_reply(condition);
+    run.reply = waiters.conclude(condition);
     return;
   }
   run.deferred = true;

@@ -23,7 +23,11 @@ bool AckWaiters::is_met(const Condition& condition) {
          (!condition.local_fsync || server_.disk().known_synced() >= condition.position);
 }
 
-Reply AckWaiters::make_reply(const Condition& condition) {
+Reply AckWaiters::conclude(const Condition& condition) {
+  if (condition.replicas > 0) {
+    process_.observer().wait_returned(process_.options().node, condition.client, is_met(condition));
+  }
+
   const Replication& replication = server_.replication();
   if (!condition.fsynced) return Reply::number(replication.acked(condition.offset));
   Disk& disk = server_.disk();
@@ -88,7 +92,7 @@ void AckWaiters::check() {
   });
   for (Waiter& waiter : finished) {
     process_.kernel().cancel(waiter.timeout);
-    server_.dispatcher().unblock(waiter.session, make_reply(waiter.condition));
+    server_.dispatcher().unblock(waiter.session, conclude(waiter.condition));
   }
 }
 
@@ -113,7 +117,7 @@ void AckWaiters::forget(SessionId session) {
 bool AckWaiters::end(SessionId session, const Reply& instead) {
   for (const Waiter& waiter : waiters_) {
     if (waiter.session != session) continue;
-    const Reply now = make_reply(waiter.condition);
+    const Reply now = conclude(waiter.condition);
     forget(session);
     server_.dispatcher().unblock(session, Reply(instead.is_nil() ? now : instead));
     return true;

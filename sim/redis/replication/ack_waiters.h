@@ -26,9 +26,11 @@ class AckWaiters {
     bool fsynced = false;      // For WAITAOF: the replicas must also have fsynced `offset`.
     bool local_fsync = false;  // The local AOF must be fsynced up to `position`.
     std::int64_t position = 0;
+    history::ActorId client = 0;
   };
   bool is_met(const Condition& condition);
-  Reply make_reply(const Condition& condition);  // Builds the reply from the current counts.
+  // Builds the reply from the current counts, and tells the observer whether they are enough.
+  Reply conclude(const Condition& condition);
   // Blocks the session until `condition` is met or `timeout_ms` passes (wall clock; 0 is no limit).
   void add(SessionId session, const Condition& condition, std::int64_t timeout_ms);
   // Sends REPLCONF GETACK if a client has just blocked. Call it after recording the session's

@@ -19,7 +19,8 @@ TEST(CompareCommand, SeparatesBugsFromLimitsAndLinksEachCell) {
                             "--fault=node-down"});
   ASSERT_EQ(outcome.code, 0) << outcome.err;
   for (const char* row :
-       {R"(holdfast +ok +limit\+ +ok +-)", "set-nx-px +ok +limit +stall +-", "mine +BUG"}) {
+       {R"(holdfast +nothing +2 holders +nothing +-\n +limit\+)",
+        R"(set-nx-px +nothing +2 holders +stall +-\n +limit +weakness)", "mine +stall.*\n +bug"}) {
     EXPECT_TRUE(std::regex_search(outcome.out, std::regex(row))) << row << "\n" << outcome.out;
   }
   const fs::path folder = sandbox.work() / "reports-out" / "compare";
@@ -42,7 +43,22 @@ TEST(CompareCommand, EveryStandardFaultTakesEffectOnBothDeployments) {
   const Outcome outcome =
       run_program(sandbox, {"compare", "holdfast", "holdfast-redlock", "--seeds=1"});
   ASSERT_EQ(outcome.code, 0) << outcome.err;
-  EXPECT_FALSE(std::regex_search(outcome.out, std::regex(R"(holdfast.*(\?|BUG))"))) << outcome.out;
+  EXPECT_FALSE(std::regex_search(outcome.out, std::regex(R"(holdfast.*(\?|\n +.*(bug|weakness)))")))
+      << outcome.out;
+}
+
+TEST(CompareCommand, OutcomeDoesNotDependOnTheClaim) {
+  const Sandbox sandbox;
+  sandbox.write("plain.json", R"json({ "holdfast": 1, "name": "plain", "description": "No deadline",
+    "servers": { "n1": {} }, "clients": { "X": [ { "acquire": "k" } ] },
+    "lock": { "protocol": { "holdfast-protocol": 1, "name": "plain", "believes": "until_release",
+      "acquire": [ { "send": ["SET", "$key", "$token", "NX", "PX", "$lease_ms"], "expect": "OK" } ],
+      "release": [ { "script":
+        "if redis.call('get', KEYS[1]) == ARGV[1] then redis.call('del', KEYS[1]) end" } ] } } })json");
+  const Outcome outcome = run_program(
+      sandbox, {"compare", "set-nx-px", "plain.json", "--fault=partition", "--seeds=1"});
+  const std::regex rows("set-nx-px +2 holders\n +limit\nplain +2 holders\n +limit\n");
+  EXPECT_TRUE(std::regex_search(outcome.out, rows)) << outcome.out << outcome.err;
 }
 
 TEST(CompareCommand, BadInputIsRejectedBeforeAnythingRuns) {

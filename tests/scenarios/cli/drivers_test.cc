@@ -181,7 +181,7 @@ TEST_F(FakeDriver, ExploreSavesAFindingThatRunsFromItsOwnFolder) {
   fs::copy_file(scenario_["lock"]["driver"][1].get<std::string>(), sandbox_.work() / "local.sh");
   scenario_["lock"]["driver"] = {"sh", "local.sh"};
   expect({"explore", "s.json", "--allow-exec", "--budget=4runs", "--max-faults=0", "--jobs=1"}, 1,
-         "1 implementation bug");
+         "Found 1 bug");
   expect({"run", "reports-out/findings", "--allow-exec"}, 0, "violated as expected");
 }
 

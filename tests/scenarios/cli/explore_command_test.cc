@@ -38,7 +38,12 @@ TEST_F(ExploreCommand, ReportsBugsFirstAndWritesScenariosThatPass) {
   const Outcome found = explore("--budget 60runs --faults pause");
   EXPECT_EQ(found.code, 1) << found.err;
   EXPECT_LT(found.out.find("BUG: deleted-by-non-owner"), found.out.find("Design limits"));
-  EXPECT_TRUE(has_text(found.out, "Found 1 implementation bug and")) << found.out;
+  EXPECT_TRUE(has_text(found.out, "Found 1 bug, 0 weaknesses and")) << found.out;
+  EXPECT_TRUE(has_text(found.out, "Compare the token and delete the key in one script."));
+  EXPECT_TRUE(has_text(found.out, "Make the resource check fencing tokens."));
+  EXPECT_TRUE(has_text(found.out, "Renew the lease while working"));
+  EXPECT_TRUE(has_text(contents(sandbox.work() / "reports-out/explore/junit.xml"),
+                       R"(<failure message="bug (deleted-by-non-owner))"));
   const Outcome replay = run_program(sandbox, {"run", "reports-out/findings"});
   EXPECT_EQ(replay.code, 0) << replay.out << replay.err;
   EXPECT_TRUE(has_text(replay.out, " 10 runs")) << replay.out;
@@ -55,6 +60,18 @@ TEST_F(ExploreCommand, DesignLimitsFailOnlyOnRequest) {
   const Outcome untested = explore(correct + "--invariant token-order");
   EXPECT_EQ(untested.code, 1);
   EXPECT_TRUE(has_text(untested.out, "Nothing was tested")) << untested.out;
+}
+
+TEST_F(ExploreCommand, WeaknessesFailOnlyOnRequest) {
+  const std::string search =
+      "--set lock.protocol=set-nx-px --set lock.ttl=3s --budget 20runs --faults drop_reply ";
+  const Outcome found = explore(search);
+  EXPECT_EQ(found.code, 0);
+  EXPECT_TRUE(has_text(found.out, "WEAKNESS: blocked-by-own-key")) << found.out;
+  const Outcome replay = run_program(sandbox, {"run", "reports-out/findings", "--explain"});
+  EXPECT_EQ(replay.code, 0) << replay.out;
+  EXPECT_TRUE(has_text(replay.out, "weakness (blocked-by-own-key)")) << replay.out;
+  EXPECT_EQ(explore(search + "--invariant handover").code, 1);
 }
 
 TEST_F(ExploreCommand, BaselineAcceptsOnlyItsOwnFindings) {

@@ -2,7 +2,7 @@
 # Usage: explore.sh [SECONDS [BUILD]]
 # Prints how soon the search finds each broken protocol (limit: 10 CPU seconds) and each mutant
 # (limit: SECONDS, default 60). BUILD is a folder in which holdfast_mutants is already built.
-# Fails if it misses a protocol, finds fewer than 28 mutants, or blames a correct lock.
+# Fails if it misses a protocol, finds fewer than 29 mutants, or blames a correct lock.
 set -euo pipefail
 seconds=${1:-60}
 build=${2:+$(realpath "$2")}
@@ -39,5 +39,5 @@ done
 if row "set-nx-px (correct)" unmutated 10 set-nx-px; then status=1; fi
 if row "lock library (correct)" unmutated "$seconds"; then status=1; fi
 echo "Found $found of $mutants mutants."
-[ "$found" -ge 28 ] || status=1
+[ "$found" -ge 29 ] || status=1
 exit "$status"

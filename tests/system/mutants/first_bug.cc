@@ -51,11 +51,12 @@ bool print_first_bug(double cpu_seconds, const std::string& protocol) {
     ++next.runs;
     ++runs;
     for (const auto& [group, example] : result.examples) {
-      if (example.rank.front() > 0) continue;  // An assumption failed, so it is no bug.
-      const auto shrunk = explore::shrink(next.subject, example, [] { return false; });
+      // A step of the wall clock is a bug only for the lock library, which claims to survive it.
+      if (!group.starts_with("bug-") && group != "weakness-wall-clock") continue;
+      const auto shrunk = explore::shrink(next.subject, group, example, [] { return false; });
       const auto found = next.subject.parse(shrunk.trial).value_or(model::Scenario());
       std::printf("%7zu %7.2f %6zu %7zu  %s: %s (%s)\n", runs, end, found.faults.size(),
-                  found.clients.size(), found.name.c_str(), shrunk.violation.title.c_str(),
+                  found.clients.size(), found.name.c_str(), shrunk.violation.title().c_str(),
                   std::string(name(example.invariant)).c_str());
       return true;
     }

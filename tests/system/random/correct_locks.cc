@@ -26,7 +26,8 @@ explore::Subject subject_with_ttl(const std::string& file, int ttl_ms) {
 
 void run_trial(const explore::Subject& subject, std::uint64_t number, Outcome& outcome) {
   explore::Trial trial = explore::random_trial(subject, {}, explore::kTrialSeed, number);
-  explore::add_epilogue(trial.workload, subject.scenario);
+  // The search omits the epilogue only for the built-in lock.
+  if (subject.scenario.lock.is_built_in()) explore::add_epilogue(trial.workload, subject.scenario);
   const model::Scenario scenario = subject.scenario_of(trial).value();
   simulated::SimRun run(scenario);
   const check::CheckResult& result = run.run(explore::kTrialSeed);
@@ -36,16 +37,14 @@ void run_trial(const explore::Subject& subject, std::uint64_t number, Outcome& o
     const check::State state = result[invariant].state;
     Count& count = outcome.counts[static_cast<std::size_t>(invariant)];
     if (state == check::State::held) ++count.held;
-    if (state != check::State::violated) continue;
-
-    ++count.violated;
-    const bool is_voided =
-        invariant == check::Invariant::progress && scenario.lock.is_built_in() &&
-        !analysis::classify(scenario, run.history(), result, invariant)->is_bug();
-    if (is_voided || ++outcome.violation_count > 20) continue;
-    outcome.violations.push_back(
-        {number, invariant, subject.file_text(explore::trial_text(scenario))});
+    if (state == check::State::violated) ++count.violated;
   }
+
+  const auto found = analysis::classify(scenario, run.history(), result);
+  if (found.empty() || !found.front().is_bug() || ++outcome.violation_count > 20) return;
+  outcome.violations.push_back(
+      {number, found.front().invariant,
+       "// " + found.front().group() + "\n" + subject.file_text(explore::trial_text(scenario))});
 }
 
 }  // namespace

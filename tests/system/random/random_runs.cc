@@ -87,9 +87,9 @@ void record_result(Outcome& outcome, const model::Scenario& scenario,
   for (std::size_t i = 0; i < check::kInvariants; ++i) {
     count(outcome.counts[i], check_result.findings[i].state);
   }
-  const auto violation = analysis::classify(scenario, history, check_result);
-  if (!violation || !violation->is_bug() || ++outcome.violation_count > 20) return;
-  outcome.violations.push_back({history.setup.seed, violation->invariant, scenario.text});
+  const auto found = analysis::classify(scenario, history, check_result);
+  if (found.empty() || !found.front().is_bug() || ++outcome.violation_count > 20) return;
+  outcome.violations.push_back({history.setup.seed, found.front().invariant, scenario.text});
 }
 
 }  // namespace

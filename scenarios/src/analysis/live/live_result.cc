@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "reports/text/plain_text.h"
+#include "scenarios/src/analysis/classify.h"
 #include "scenarios/src/analysis/expectations.h"
 #include "scenarios/src/analysis/expected_milestones.h"
 #include "scenarios/src/analysis/live/host_stall.h"
@@ -173,6 +174,7 @@ report::ScenarioResult live_result(const model::Scenario& scenario, const RunPla
   result.server = server;
   result.traces = std::move(traces);
   result.violations = witness_runs(result, [&](std::uint64_t seed) { return records.take(seed); });
+  for (report::ViolationRun& run : result.violations) add_labels(scenario, run);
 
   // If the retries did not help, the result already states their reason.
   const bool is_repetition = retry_reason == failure_headline(batch.environment_failure) ||

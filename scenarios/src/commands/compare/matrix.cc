@@ -16,20 +16,21 @@
 namespace holdfast::compare {
 namespace {
 
-// Moves the run with the worst violation to the front. A bug is worse than any design limit.
+// Moves the run with the worst violation to the front. The label counts more than the invariant.
 analysis::Violation select_worst(const model::Scenario& scenario,
                                  std::vector<report::ViolationRun>& runs) {
   HOLDFAST_CHECK(!runs.empty());
-  const auto classify = [&scenario](const report::ViolationRun& run) {
-    auto violation = analysis::classify(scenario, run.history, run.check_result);
-    HOLDFAST_CHECK(violation.has_value());
-    return *violation;
+  const auto rank = [](const analysis::Violation& one) {
+    return std::pair(one.label(), one.severity_rank());
+  };
+  const auto classify = [&](const report::ViolationRun& run) {
+    const auto violations = analysis::classify(scenario, run.history, run.check_result);
+    HOLDFAST_CHECK(!violations.empty());
+    return std::ranges::min(violations, {}, rank);
   };
 
-  const auto worst = std::ranges::min_element(runs, {}, [&](const report::ViolationRun& run) {
-    const analysis::Violation violation = classify(run);
-    return std::pair(!violation.is_bug(), violation.severity_rank());
-  });
+  const auto worst = std::ranges::min_element(
+      runs, {}, [&](const report::ViolationRun& run) { return rank(classify(run)); });
   std::rotate(runs.begin(), worst, worst + 1);
   return classify(runs.front());
 }
@@ -41,12 +42,19 @@ bool is_remedy(const report::TestedFix& fix) {
          !fix.violates_another;
 }
 
-Verdict verdict_of(const analysis::Violation& violation) {
+// Returns the worst that the user saw. This does not depend on what the lock claims.
+Verdict verdict_of(const report::ScenarioResult& result) {
   using enum check::Invariant;
-  if (violation.is_bug()) return Verdict::bug;
-  const bool only_delays = violation.invariant == bounded_calls ||
-                           violation.invariant == progress || violation.invariant == leak;
-  return only_delays ? Verdict::stall : Verdict::limit;
+  const auto violates = [&](auto... invariants) {
+    return std::ranges::any_of(result.invariants, [&](const report::InvariantCount& count) {
+      return count.violated > 0 && ((count.invariant == invariants) || ...);
+    });
+  };
+  if (violates(mutual_exclusion, stale_write)) return Verdict::two_holders;
+  if (violates(library_crash)) return Verdict::crash;
+  const bool is_late =
+      violates(progress, handover, bounded_calls) || !result.unmet_requirement.empty();
+  return is_late ? Verdict::stall : Verdict::nothing;
 }
 
 // Returns the driver options with which all of the seeds meet the scenario's requirements.
@@ -69,7 +77,7 @@ std::vector<std::string> fixes_for_stall(const model::Scenario& scenario, std::u
 // Sets the verdict of a cell whose runs violated no invariant.
 void evaluate_without_violation(Cell& cell, const report::ScenarioResult& result) {
   if (result.met) {
-    cell.verdict = Verdict::ok;
+    cell.verdict = Verdict::nothing;
   } else if (!result.unmet_requirement.empty()) {
     // The requirements of a standard fault say that the clients get and keep the lock in time.
     cell.verdict = Verdict::stall;
@@ -95,10 +103,7 @@ std::string violation_text(const analysis::Violation& worst, const report::Scena
                   count->violated, result.runs, why.sentence);
   if (text.back() != '.') text += '.';
 
-  if (why.mechanism != report::Mechanism::other) {
-    return fmt::format("{} Mechanism: {}.", text, name(why.mechanism));
-  }
-  return worst.is_bug() ? text : fmt::format("{} {}.", text, worst.limit_text());
+  return fmt::format("{} Cause ({}): {}", text, worst.title(), info(worst.cause).reason);
 }
 
 }  // namespace
@@ -155,11 +160,9 @@ void evaluate(Cell& cell, report::ScenarioResult& result) {
   // The cell shows the worst violation, so its report must explain that one.
   const analysis::Violation worst = select_worst(*cell.scenario, result.violations);
   report::ViolationRun& run = result.violations.front();
-  if (run.explanation.invariant != worst.invariant) {
-    run.redundant_faults.reset();
-    run.explanation = report::explain(run.history, run.check_result, worst.invariant);
-  }
-  cell.verdict = verdict_of(worst);
+  analysis::explain_violation(worst, run);
+  cell.verdict = verdict_of(result);
+  cell.label = worst.label();
   cell.detail = violation_text(worst, result);
 
   if (result.world == history::World::sim) {

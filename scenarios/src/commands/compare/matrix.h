@@ -43,15 +43,29 @@ std::vector<StandardFault> read_standard_faults(const std::string& path);
 std::map<std::string, std::string> overrides_for(const StandardFault& fault,
                                                  const model::Scenario& scenario);
 
-enum class Verdict : std::uint8_t { ok, stall, limit, fenced, bug, unexpected, unchecked, none };
+// What happened to the user. The matrix of alternatives has `ok`, `limit` and `fenced` instead of
+// `nothing` and `two_holders`, because it has no labels.
+enum class Verdict : std::uint8_t {
+  nothing,
+  ok,
+  stall,
+  crash,
+  two_holders,
+  limit,
+  fenced,
+  unexpected,
+  unchecked,
+  none,
+};
 
 struct Cell {
   std::optional<model::Scenario> scenario = {};  // Empty if the fault does not apply.
   Verdict verdict = Verdict::none;
-  std::string detail = {};              // Explains a verdict other than ok.
-  std::vector<std::string> fixes = {};  // The tested changes that prevent the violation.
-  std::string page = {};                // The report, relative to the matrix's folder.
-  std::string figure = {};              // A measurement, which is shown instead of a verdict.
+  std::optional<report::Label> label = {};  // That of the worst violation, if there is one.
+  std::string detail = {};                  // Explains the verdict and the label.
+  std::vector<std::string> fixes = {};      // The tested changes that prevent the violation.
+  std::string page = {};                    // The report, relative to the matrix's folder.
+  std::string figure = {};                  // A measurement, which is shown instead of a verdict.
 };
 
 struct LockRow {

@@ -21,24 +21,44 @@ struct VerdictText {
   std::string_view label, tone, meaning;
   std::optional<bool> alternatives = {};  // Set if only one kind of matrix has this verdict.
 };
-constexpr std::array<VerdictText, 8> kVerdicts{{
-    {"ok", "good", "No violation in these runs. This is evidence, not a proof."},
+constexpr std::array<VerdictText, 10> kVerdicts{{
+    {"nothing", "good", "The clients took turns in time. This is evidence, not a proof.", false},
+    {"ok", "good", "No violation in these runs. This is evidence, not a proof.", true},
     {"stall", "info",
      "Safe, but a call hung, or a client got the lock late or lost it needlessly."},
+    {"crash", "bad", "An uncaught error in the library ended the application.", false},
+    {"2 holders", "warn", "Two clients were in the critical section at once.", false},
     {"limit", "warn",
-     "A safety violation that is a design limit: the fault breaks the lock's assumptions."},
+     "A safety violation that is a design limit: the fault breaks the lock's assumptions.", true},
     {"fenced", "info",
      "Two clients were in the critical section, but the stale write was rejected.", true},
-    {"BUG", "bad", "A violation that a correct lock with the same claims avoids.", false},
     {"!", "info", "No verdict: the run did not meet its scenario's expectations.", true},
     {"?", "plain", "Not checked: the runs did not exercise the fault.", false},
     {"-", "plain", "The fault does not apply to this lock's servers."},
 }};
 
-std::string label(const Cell& cell) {
-  if (!cell.figure.empty()) return cell.figure;
-  return std::string(kVerdicts[static_cast<std::size_t>(cell.verdict)].label) +
-         (cell.fixes.empty() ? "" : "+");
+// Indexed by report::Label. A terminal column has no room for "design limit".
+constexpr std::array<VerdictText, 3> kLabels{{
+    {"bug", "bad", "The lock broke its own claim, or a rule that every usable lock obeys."},
+    {"weakness", "warn", "The violation is avoidable, but the lock does not promise to avoid it."},
+    {"limit", "info", "A design limit: a correct lock of this kind has the violation, too."},
+}};
+
+// Returns the cell's figure or verdict, and its label if it has one.
+std::vector<std::string> words_of(const Cell& cell) {
+  if (!cell.figure.empty()) return {cell.figure};
+  std::vector<std::string> words{
+      std::string(kVerdicts[static_cast<std::size_t>(cell.verdict)].label)};
+  if (cell.label) words.emplace_back(kLabels[static_cast<std::size_t>(*cell.label)].label);
+  if (!cell.fixes.empty()) words.back() += "+";
+  return words;
+}
+
+std::string label(const Cell& cell) { return fmt::to_string(fmt::join(words_of(cell), ", ")); }
+
+std::string_view tone_of(const Cell& cell) {
+  return cell.label == report::Label::bug ? "bad"
+                                          : kVerdicts[static_cast<std::size_t>(cell.verdict)].tone;
 }
 
 // A part of the text below the table.
@@ -58,6 +78,7 @@ Section legend(const Matrix& matrix) {
   }
 
   if (matrix.alternatives) return {section.title, "Each cell is one live run.", section.terms};
+  for (const VerdictText& label : kLabels) section.terms.emplace_back(label.label, label.meaning);
   section.terms.emplace_back("+", "A tested lock or server option prevents what the cell shows.");
   return section;
 }
@@ -65,7 +86,9 @@ Section legend(const Matrix& matrix) {
 // Returns the text below the table: the legend, the faults, and the details of each lock's cells.
 std::vector<Section> sections(const Matrix& matrix) {
   std::vector<Section> all{legend(matrix),
-                           {"Faults", "All locks get the same workload and timing."}};
+                           {"Faults",
+                            "All locks get the same workload and timing. This is no ranking: some "
+                            "faults were chosen because they break a known library."}};
   for (const StandardFault& fault : matrix.faults) {
     all.back().terms.emplace_back(fault.name, fault.description);
   }
@@ -104,15 +127,23 @@ std::string render_terminal(const Matrix& matrix) {
     end_line();
   }
 
+  // A lock's labels are in a second line, below its verdicts.
   for (const LockRow& lock : matrix.locks) {
-    out += report::padded(report::escape_terminal(lock.name), width);
-    for (const Cell& cell : lock.cells) out += " " + report::padded(label(cell), kColumn);
-    end_line();
+    const bool has_labels =
+        std::ranges::any_of(lock.cells, [](const Cell& cell) { return cell.label.has_value(); });
+    for (std::size_t line = 0; line < (has_labels ? 2U : 1U); ++line) {
+      out += report::padded(line == 0 ? report::escape_terminal(lock.name) : "", width);
+      for (const Cell& cell : lock.cells) {
+        const std::vector<std::string> words = words_of(cell);
+        out += " " + report::padded(line < words.size() ? words[line] : "", kColumn);
+      }
+      end_line();
+    }
   }
 
   const Section verdicts = legend(matrix);
   out += "\n" + verdicts.text + "\n";
-  for (const auto& [term, text] : verdicts.terms) out += fmt::format("  {:7}{}\n", term, text);
+  for (const auto& [term, text] : verdicts.terms) out += fmt::format("  {:11}{}\n", term, text);
   return out;
 }
 
@@ -153,8 +184,7 @@ std::string render_html(const Matrix& matrix) {
       cells += cell.page.empty()
                    ? html("<td>{}</td>", label(cell))
                    : html(R"(<td><a class="badge {}" href="{}" title="{}">{}</a></td>)",
-                          kVerdicts[static_cast<std::size_t>(cell.verdict)].tone, cell.page,
-                          cell.detail, label(cell));
+                          tone_of(cell), cell.page, cell.detail, label(cell));
     }
     locks += html("<tr><td>{}</td>{}</tr>\n", lock.name, cells);
   }

@@ -3,14 +3,15 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <array>
 #include <atomic>
 #include <filesystem>
 #include <nlohmann/json.hpp>
-#include <set>
 #include <stdexcept>
 #include <tuple>
 
 #include "reports/render/escape.h"
+#include "reports/render/outcome.h"
 #include "reports/render/output_files.h"
 #include "reports/render/wrap.h"
 #include "reports/text/plain_text.h"
@@ -62,8 +63,8 @@ void search_again(const Subject& fixed, const Scenario& found, const analysis::V
 
   bool recurred = false;
   again.should_stop = [&] { return recurred || options.should_stop(); };
-  again.on_run = [&](const std::optional<analysis::Violation>& other) {
-    recurred = other && other->group() == violation.group() && other->limits == violation.limits;
+  again.on_run = [&](const std::vector<analysis::Violation>& others) {
+    recurred = std::ranges::count(others, violation.group(), &analysis::Violation::group) > 0;
   };
   const SearchResult result = search(fixed, again);
 
@@ -85,7 +86,7 @@ void search_again(const Subject& fixed, const Scenario& found, const analysis::V
 void repeat_on_added_masters(const Scenario& found, const Finding& finding,
                              report::TestedFix& fix) {
   // Independent masters have no failover to repeat.
-  if (finding.violation.limits[static_cast<std::size_t>(analysis::Limit::failover)]) return;
+  if (finding.violation.cause == analysis::Cause::failover) return;
 
   for (analysis::Fix& changed : analysis::applicable_fixes(found)) {
     const std::vector<std::string>& nodes = changed.scenario.lock.nodes;
@@ -130,25 +131,50 @@ void add_tested_fixes(const Subject& subject, const Scenario& found, const Searc
   }
 }
 
-// Fills in a shrunk finding: its explanation, its tested fixes and the text of its file.
+// Returns true if the finding is worth replays that take a driver seconds.
+bool deserves_replays(const Subject& subject, const Finding& finding) {
+  return finding.violation.is_bug() || !uses_drivers(subject.scenario);
+}
+
+// Returns `options` with a should_stop() that also reports what is being done.
+SearchOptions reporting(SearchOptions options, const std::string& activity) {
+  options.should_stop = [activity, report = options.on_progress, stop = options.should_stop] {
+    report(activity);
+    return stop();
+  };
+  return options;
+}
+
+// Records and explains the run of a shrunk finding.
+void explain_finding(const Subject& subject, const SearchOptions& options, Finding& finding) {
+  const auto found = subject.parse(finding.trial);
+  HOLDFAST_CHECK(found.has_value());
+  const bool verifies = !options.should_stop() && deserves_replays(subject, finding);
+  finding.run = analysis::record_violation(
+      *found, finding.seed, "",
+      verifies ? analysis::Replay::in_new_processes : analysis::Replay::in_same_processes);
+  const auto& witnesses = finding.run.check_result[finding.violation.invariant].witnesses;
+  if (finding.violation.witness >= witnesses.size()) throw NotReproducible();
+
+  analysis::explain_violation(finding.violation, finding.run);
+  finding.explanation = finding.run.explanation;
+  finding.name = finding_prefix(subject) + finding.violation.group();
+  finding.clients = found->clients.size();
+  finding.faults = found->faults;
+}
+
+// Adds a finding's tested fixes and the text of its file.
 void complete_finding(const Subject& subject, const SearchOptions& options, Finding& finding) {
   const auto found = subject.parse(finding.trial);
   HOLDFAST_CHECK(found.has_value());
-  const analysis::Violation& violation = finding.violation;
-  finding.run = analysis::record_violation(*found, finding.seed, "");
-  const report::ViolationRun& run = finding.run;
-  finding.explanation = report::explain(run.history, run.check_result, violation.invariant);
-  finding.name = finding_prefix(subject) + violation.group();
-  finding.clients = found->clients.size();
-  finding.faults = found->faults;
 
   // Without time, run only the seeds up to the one that has the violation, and test no fixes.
-  const bool has_time = !options.should_stop();
+  const bool has_time = !options.should_stop() && deserves_replays(subject, finding);
   Json keys = observed_expectations(*found, has_time ? kSeedsPerFinding : finding.seed);
   keys["name"] = finding.name;
-  keys["description"] = violation.is_bug()
-                            ? fmt::format("A bug that violates {}", name(violation.invariant))
-                            : std::string(violation.limit_text());
+  std::string_view reason = info(finding.violation.cause).reason;
+  reason.remove_suffix(1);  // A description has no full stop.
+  keys["description"] = reason;
   if (has_time) add_tested_fixes(subject, *found, options, finding);
   if (options.should_stop()) finding.complete = false;
 
@@ -156,7 +182,8 @@ void complete_finding(const Subject& subject, const SearchOptions& options, Find
   const auto comment = [&](const std::string& text) {
     for (const std::string& line : report::wrap(text, 97)) finding.text += "// " + line + "\n";
   };
-  comment("Found by `holdfast explore`. " + finding.explanation.sentence);
+  comment("Found by `holdfast explore`. " + finding.explanation.sentence + ".");
+  comment(report::capitalized(finding.violation.labelled().text()));
   if (!finding.fixes.empty()) finding.text += "//\n// Tested fixes:\n";
   for (const report::TestedFix& fix : finding.fixes) comment("- " + fix.text());
   finding.text += subject.file_text(finding.trial, keys.dump());
@@ -166,30 +193,38 @@ void complete_finding(const Subject& subject, const SearchOptions& options, Find
 
 std::vector<Finding> make_findings(const Subject& subject, const SearchResult& result,
                                    const SearchOptions& options) {
-  std::vector<Example> examples;  // The groups of bugs sort first.
-  examples.reserve(result.examples.size());
-  for (const auto& [group, example] : result.examples) examples.push_back(example);
+  const std::vector<std::pair<std::string, Example>> examples(result.examples.begin(),
+                                                              result.examples.end());
   std::vector<Finding> findings(examples.size());
   analysis::for_each_index(examples.size(), options.jobs, [&](std::size_t i) {
-    findings[i] = {shrink(subject, examples[i], options.should_stop)};
+    const auto& [group, example] = examples[i];  // The groups of bugs sort first.
+    const SearchOptions shrinking = reporting(options, "shrinking " + group);
+    findings[i] = {shrink(subject, group, example, shrinking.should_stop)};
+    findings[i].first_run = example.first_run;
   });
 
-  // Shrinking can move an example to another group. Sort by the number of failed assumptions, by
-  // severity and by size, and keep the first finding of each group.
+  // Shrinking can move an example to another group. Keep the most severe and smallest of each.
   std::ranges::sort(findings, {}, [](const Finding& finding) {
     const analysis::Violation& violation = finding.violation;
-    return std::tuple(violation.limits.count(), violation.limits.to_ulong(),
-                      violation.severity_rank(), finding.trial.size(), finding.trial);
+    return std::tuple(violation.cause, violation.error, violation.severity_rank(),
+                      finding.trial.size(), finding.trial);
   });
-  std::set<std::string> groups;
-  std::erase_if(findings,
-                [&](const Finding& one) { return !groups.insert(one.violation.group()).second; });
+  const auto group_of = [](const Finding& finding) { return finding.violation.group(); };
+  findings.erase(std::ranges::unique(findings, {}, group_of).begin(), findings.end());
+
+  analysis::for_each_index(findings.size(), options.jobs, [&](std::size_t i) {
+    explain_finding(subject, reporting(options, "explaining " + group_of(findings[i])),
+                    findings[i]);
+  });
 
   // A finding has several fixes, so each new search gets only a small share of the runs.
   SearchOptions per_fix = options;
-  per_fix.runs = std::min(result.runs, std::clamp<std::uint64_t>(result.runs / 40, 200, 5'000));
-  analysis::for_each_index(findings.size(), options.jobs,
-                           [&](std::size_t i) { complete_finding(subject, per_fix, findings[i]); });
+  const std::uint64_t least = uses_drivers(subject.scenario) ? 50 : 200;
+  per_fix.runs = std::min(result.runs, std::clamp<std::uint64_t>(result.runs / 40, least, 5'000));
+  analysis::for_each_index(findings.size(), options.jobs, [&](std::size_t i) {
+    complete_finding(subject, reporting(per_fix, "testing fixes for " + group_of(findings[i])),
+                     findings[i]);
+  });
   return findings;
 }
 
@@ -221,7 +256,7 @@ std::string read_baseline(const std::string& folder, Baseline& baseline) {
 
 bool is_new(const Finding& finding, const Baseline& baseline) {
   return std::ranges::none_of(baseline, [&](const auto& entry) {
-    const analysis::Violation known{entry.second, finding.violation.limits};
+    const analysis::Violation known{entry.second, finding.violation.cause};
     return entry.first == finding.name &&
            known.severity_rank() <= finding.violation.severity_rank();
   });
@@ -232,7 +267,8 @@ void archive_findings(const Subject& subject, const std::string& folder) {
   const std::filesystem::path archive = folder + "/.previous";
   for (const std::string& file : model::json_files(folder)) {
     const std::string name = model::stem(file) + ".json";
-    if (!name.starts_with(prefix + "bug-") && !name.starts_with(prefix + "limit-")) continue;
+    const auto has_label = [&](const char* label) { return name.starts_with(prefix + label); };
+    if (std::ranges::none_of(std::array{"bug-", "weakness-", "limit-"}, has_label)) continue;
     if (const auto problem = report::create_folder(folder, archive.filename())) {
       throw std::runtime_error(*problem);
     }

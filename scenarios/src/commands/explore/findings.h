@@ -16,13 +16,16 @@ struct Finding : Shrunk {
   report::Explanation explanation = {};
   std::vector<model::FaultSpec> faults = {};
   std::size_t clients = 0;
+  std::uint64_t first_run = 0;  // As in Example.
   std::vector<report::TestedFix> fixes = {};
-  std::string text = {};          // A scenario file that meets its expectations.
-  std::string live = {};          // The result on real Redis. The caller sets it.
-  report::ViolationRun run = {};  // The history and its check result.
+  std::vector<std::string> symptoms = {};  // Other findings with the same faulty command.
+  std::string text = {};                   // A scenario file that meets its expectations.
+  std::string live = {};                   // The result on real Redis. The caller sets it.
+  report::ViolationRun run = {};           // The history and its check result.
 };
 
-// Returns one finding per group, bugs first. Searches again under each fix that prevents a finding.
+// Returns one finding per mistake or design limit, bugs first. Searches again under each fix that
+// prevents a finding. With drivers, tests fixes only for bugs.
 // Once options.should_stop() is true, the remaining findings are kept without shrinking or fixes.
 std::vector<Finding> make_findings(const Subject& subject, const SearchResult& result,
                                    const SearchOptions& options);

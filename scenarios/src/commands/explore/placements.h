@@ -18,7 +18,7 @@ std::vector<model::FaultSpec> fault_menu(const Subject& subject, const FaultFilt
 bool for_each_placement(const Subject& subject, const FaultFilter& filter, std::size_t count,
                         const std::function<bool(const Trial&)>& visit);
 
-// Returns up to 200 trials that pause or crash one client at one failpoint, earliest first.
+// Returns up to 200 trials that pause, crash or delay one client at one failpoint, earliest first.
 std::vector<Trial> client_interruptions(const Subject& subject, const FaultFilter& filter);
 
 }  // namespace holdfast::explore

@@ -7,6 +7,7 @@
 
 #include "scenarios/src/analysis/guarantees.h"
 #include "scenarios/src/commands/explore/fault_list.h"
+#include "scenarios/src/worlds/common/lock_claims.h"
 
 namespace holdfast::explore {
 namespace {
@@ -36,7 +37,17 @@ void pause_client(FaultList& faults) {
 void crash_client(FaultList& faults) {
   const std::string target = faults.client();
   const Trigger when = faults.random_trigger(target);
-  faults.add({Crash{.restart_after = faults.span()}, target}, when);
+  Crash crash;
+  if (!faults.draw.one_in(4)) crash.restart_after = faults.span();
+  faults.add({crash, target}, when);
+}
+
+void cancel_acquire(FaultList& faults) {
+  const std::string target = faults.client();
+  const model::Scenario& scenario = faults.scenario;
+  const auto client = std::ranges::find(faults.workload.clients, target, &model::ClientSpec::name);
+  if (client->driver || !worlds::can_cancel(scenario)) return;
+  faults.add({model::Cancel{}, target}, faults.random_trigger(target));
 }
 
 void pause_server(FaultList& faults) { faults.add_lasting({Pause{}, faults.server()}); }
@@ -349,6 +360,7 @@ struct Generator {
 constexpr auto kGenerators = std::to_array<Generator>({
     {pause_client},
     {crash_client},
+    {cancel_acquire},
     {pause_server},
     {crash_server, 3, true},
     {restart_server, 3, true},
@@ -405,6 +417,16 @@ Trial random_trial(const Subject& subject, const FaultFilter& filter, std::uint6
     if (auto* migration = std::get_if<model::MigrateSlot>(&fault.effect)) {
       migration->key = subject.stored_key(migration->key);
     }
+  }
+
+  // The built-in lock must make progress even during faults, so it needs no calm ending.
+  if (!subject.workload && !worlds::claims_of(subject.scenario).tracks_leases()) {
+    const bool loses_client = std::ranges::any_of(faults.added, [&](const FaultSpec& fault) {
+      return fault.is<Crash>() && !fault.restart_after() &&
+             !find_server(subject.scenario, fault.target);
+    });
+    if (loses_client && workload.clients.size() < model::kMaxDriverClients) add_newcomer(workload);
+    add_epilogue(workload, subject.scenario);
   }
   return {std::move(workload), std::move(faults.added)};
 }

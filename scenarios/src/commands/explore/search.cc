@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <vector>
 
+#include "scenarios/src/commands/explore/fixed_trials.h"
 #include "scenarios/src/commands/explore/placements.h"
 #include "scenarios/src/model/fault_kinds.h"
 #include "scenarios/src/worlds/simulated/sim_run.h"
@@ -12,7 +13,9 @@ namespace {
 
 void keep_best(SearchResult& result, const std::string& group, const Example& example) {
   Example& best = result.examples.try_emplace(group, example).first->second;
+  const std::uint64_t first_run = std::min(best.first_run, example.first_run);
   if (example.rank < best.rank) best = example;
+  best.first_run = first_run;
 }
 
 // Counts what the run exercised: its grants, the invariants that it checked and its faults.
@@ -35,9 +38,18 @@ void add_coverage(const model::Scenario& scenario, const history::History& histo
   }
 }
 
-// Simulates the trial with the number `index`, and adds its coverage and violation to `result`.
+// Removes the violations that may be symptoms of the run's first bug: its weaknesses, and its other
+// bugs except crashes. Another mistake is found in a run without that bug.
+void remove_symptoms(std::vector<analysis::Violation>& violations) {
+  if (violations.empty() || !violations.front().is_bug()) return;
+  std::erase_if(violations, [first = violations.front().cause](const analysis::Violation& one) {
+    return !one.is_limit() && one.cause != first && one.cause != analysis::Cause::library_crash;
+  });
+}
+
+// Simulates the trial with the number `index`, and adds its coverage and violations to `result`.
 void run_trial(const Subject& subject, const SearchOptions& options, const Trial& trial,
-               std::uint64_t index, SearchResult& result) {
+               std::uint64_t index, bool is_fixed, SearchResult& result) {
   ++result.runs;
   const auto scenario = subject.scenario_of(trial);
   if (!scenario) {
@@ -50,18 +62,23 @@ void run_trial(const Subject& subject, const SearchOptions& options, const Trial
   if (checked.verdict == check::RunVerdict::out_of_budget) ++result.unfinished;
   add_coverage(*scenario, run.history(), checked, options, result);
 
-  const auto violation = analysis::classify(*scenario, run.history(), checked, options.invariant);
-  if (violation) {
-    keep_best(result, violation->group(),
+  auto violations = analysis::classify(*scenario, run.history(), checked, options.invariant);
+  remove_symptoms(violations);
+  for (const analysis::Violation& violation : violations) {
+    // With drivers, shrinking is too slow to spend on anything but bugs.
+    const bool is_costly = !is_fixed && !violation.is_bug() && uses_drivers(*scenario);
+    keep_best(result, violation.group(),
               {.trial = trial_text(*scenario),
-               .invariant = violation->invariant,
-               .rank = {violation->limits.count(), violation->severity_rank(),
-                        scenario->faults.size(), run.history().events.size(), index}});
+               .invariant = violation.invariant,
+               .rank = {is_costly, violation.is_overdetermined, violation.severity_rank(),
+                        scenario->faults.size(), run.history().events.size(), index},
+               .first_run = index + 1,
+               .is_fixed = is_fixed});
   }
-  options.on_run(violation);
+  options.on_run(violations);
 }
 
-// Runs the random trials whose numbers belong to `share`.
+// Runs the fixed and then the random trials whose numbers belong to `share`.
 SearchResult run_swarm(const Subject& subject, const SearchOptions& options,
                        analysis::Share share) {
   // Drivers are too slow to hit a narrow race by chance, so they also get placed faults.
@@ -69,17 +86,22 @@ SearchResult run_swarm(const Subject& subject, const SearchOptions& options,
   if (uses_drivers(subject.scenario) && options.filter.max_faults > 0) {
     placed = client_interruptions(subject, options.filter);
   }
+  const std::vector<Trial> fixed = fixed_trials(subject, options.filter);
 
-  // The odd numbers go to the placed trials while those last. All other numbers go to random ones.
+  // Of the later numbers, the odd ones go to the placed trials while those last.
+  const auto later_trial = [&](std::uint64_t number) {
+    const std::uint64_t placed_before = std::min<std::uint64_t>(number / 2, placed.size());
+    if (number % 2 == 1 && placed_before < placed.size()) return placed[placed_before];
+    return random_trial(subject, options.filter, options.seed, number - placed_before);
+  };
+
   SearchResult result;
   for (std::uint64_t next = share.first; next < options.runs && !options.should_stop();
        next += share.stride) {
-    const std::uint64_t placed_before = std::min<std::uint64_t>(next / 2, placed.size());
-    const bool is_placed = next % 2 == 1 && placed_before < placed.size();
+    const bool is_fixed = next < fixed.size();
     const Trial trial =
-        is_placed ? placed[placed_before]
-                  : random_trial(subject, options.filter, options.seed, next - placed_before);
-    run_trial(subject, options, trial, next, result);
+        is_fixed ? with_final_durations(subject, fixed[next]) : later_trial(next - fixed.size());
+    run_trial(subject, options, trial, next, is_fixed, result);
   }
   return result;
 }
@@ -93,7 +115,7 @@ SearchResult run_exhaustive(const Subject& subject, const SearchOptions& options
   const auto visit = [&](const Trial& trial) {
     if (index == options.runs || options.should_stop()) return false;
     if (index++ != next) return true;
-    run_trial(subject, options, trial, next, result);
+    run_trial(subject, options, trial, next, /*is_fixed=*/false, result);
     next += share.stride;
     return true;
   };

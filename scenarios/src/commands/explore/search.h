@@ -10,6 +10,7 @@
 #include <map>
 #include <optional>
 #include <string>
+#include <vector>
 
 #include "scenarios/src/analysis/batch_runner.h"
 #include "scenarios/src/analysis/classify.h"
@@ -30,15 +31,21 @@ struct SearchOptions {
   analysis::Share share = {};
   unsigned jobs = 1;
   ShouldStop should_stop = [] { return false; };
-  // Called after each run, on the thread that ran it.
-  std::function<void(const std::optional<analysis::Violation>&)> on_run = [](const auto&) {};
+  // Called after each run, on the thread that ran it, with the violations that count as findings.
+  std::function<void(const std::vector<analysis::Violation>&)> on_run = [](const auto&) {};
+  // Called often after the search, by several threads, with a text such as "shrinking
+  // bug-short-ttl".
+  std::function<void(const std::string&)> on_progress = [](const auto&) {};
 };
 
 struct Example {
   std::string trial;  // See trial_text(). It may come from a shard.
   check::Invariant invariant = check::Invariant::mutual_exclusion;
-  // Lower is better: failed assumptions, severity, faults, events, and the trial's number.
-  std::array<std::uint64_t, 5> rank = {};
+  // Lower is better: the need for shrinking, a second cause, severity, faults, events, and the
+  // trial's number.
+  std::array<std::uint64_t, 6> rank = {};
+  std::uint64_t first_run = 0;  // The first trial of the whole group, counted from 1.
+  bool is_fixed = false;        // It is one of fixed_trials().
 };
 
 struct SearchResult {

@@ -54,13 +54,20 @@ void use_single_keys(Json& value) {
 // Edits the JSON form of a trial, so that the parser rejects each edit that makes it invalid.
 class Shrinker {
  public:
-  Shrinker(const Subject& subject, const Example& example, const ShouldStop& should_stop)
-      : subject_(subject), should_stop_(should_stop), violation_{example.invariant} {
-    violation_.limits.set();  // Any failed assumptions are acceptable at first.
+  Shrinker(const Subject& subject, const std::string& group, const Example& example,
+           const ShouldStop& should_stop)
+      : subject_(subject), should_stop_(should_stop), group_(group) {
+    // Any violation of the group is acceptable at first.
+    violation_ = {.invariant = example.invariant, .is_overdetermined = true};
+
     // A forged trial may nest deeply enough to overflow the stack. Only our parser limits the
     // depth.
     if (!subject.parse(example.trial) || !accept(Json::parse(example.trial))) {
       throw NotReproducible();
+    }
+
+    if (uses_drivers(subject.scenario) && !violation_.is_bug()) {
+      attempts_left_ = example.is_fixed && violation_.is_limit() ? 0 : kFewAttempts;
     }
   }
 
@@ -78,14 +85,25 @@ class Shrinker {
   }
 
  private:
-  // Simulates one seed. Returns its violation if that is the same bug as the best trial has, or,
-  // for a design limit, if it needs no additional failed assumption.
+  // Enough to remove the faults and clients of a typical trial that are not needed.
+  static constexpr int kFewAttempts = 12;
+
+  // Simulates one seed. Returns its violation of the group or, better, one with a worse label. The
+  // violation must not gain a second cause, which would defeat the fixes for the first.
   std::optional<analysis::Violation> reproduce(const model::Scenario& scenario,
                                                simulated::SimRun& run, std::uint64_t seed) const {
-    auto found = analysis::classify(scenario, run.history(), run.run(seed), violation_.invariant);
-    if (!found || (found->limits & ~violation_.limits).any()) return std::nullopt;
-    if (violation_.is_bug() && found->title != violation_.title) return std::nullopt;
-    return found;
+    const check::CheckResult& result = run.run(seed);
+    for (const auto& found :
+         analysis::classify(scenario, run.history(), result, violation_.invariant)) {
+      const bool is_same =
+          found.group() == group_ && found.is_overdetermined <= violation_.is_overdetermined;
+      if (is_same) return found;
+
+      // The lock may have a bug elsewhere, too. Only one that replaces the violation counts.
+      const bool is_alone = result[found.invariant].witnesses.size() == 1;
+      if (!best_.is_null() && is_alone && found.label() < violation_.label()) return found;
+    }
+    return std::nullopt;
   }
 
   // Makes `candidate` the best trial if it is valid and still has the violation.
@@ -97,7 +115,9 @@ class Shrinker {
     std::uint64_t seed = seed_;
     auto found = reproduce(*scenario, run, seed);
     // Removing a client changes the random latencies of the others, so a race may need a new seed.
-    if (!found && scenario->clients.size() < size_.second) {
+    const bool is_thorough =
+        !uses_drivers(*scenario) || violation_.is_bug() || (found && found->is_bug());
+    if (!found && is_thorough && scenario->clients.size() < size_.second) {
       for (seed = 0; !found && seed < kSeedsPerFinding && !should_stop_();) {
         found = reproduce(*scenario, run, ++seed);
       }
@@ -106,7 +126,8 @@ class Shrinker {
 
     // A violation that also occurs with other seeds is worth more than a rounder number, but less
     // than the removal of a fault or a client.
-    const bool robust = run.run(seed + 1)[found->invariant].state == check::State::violated &&
+    const bool robust = is_thorough &&
+                        run.run(seed + 1)[found->invariant].state == check::State::violated &&
                         run.run(seed + 2)[found->invariant].state == check::State::violated;
     const auto size = std::pair(scenario->faults.size(), scenario->clients.size());
     if (robust_ && !robust && size == size_) return false;
@@ -115,6 +136,7 @@ class Shrinker {
     size_ = size;
     seed_ = seed;
     violation_ = *found;
+    group_ = found->group();
     best_ = std::move(candidate);
     return true;
   }
@@ -122,7 +144,7 @@ class Shrinker {
   // Applies `edit` to the value at `path`, and keeps the change if the violation remains.
   bool attempt(const Path& path, const std::function<void(Json&)>& edit) {
     stopped_ = stopped_ || should_stop_();
-    if (stopped_) return false;
+    if (stopped_ || (!violation_.is_bug() && attempts_left_ && --*attempts_left_ < 0)) return false;
     Json candidate = best_;
     edit(candidate[path]);
     return candidate != best_ && accept(std::move(candidate));
@@ -240,7 +262,9 @@ class Shrinker {
 
   const Subject& subject_;
   const ShouldStop& should_stop_;
+  std::string group_;
   analysis::Violation violation_;
+  std::optional<int> attempts_left_;  // Applies unless the violation is a bug.
   Json best_;
   std::pair<std::size_t, std::size_t> size_;  // The numbers of faults and clients in `best_`.
   std::uint64_t seed_ = kTrialSeed;
@@ -250,8 +274,9 @@ class Shrinker {
 
 }  // namespace
 
-Shrunk shrink(const Subject& subject, const Example& example, const ShouldStop& should_stop) {
-  return Shrinker(subject, example, should_stop).run();
+Shrunk shrink(const Subject& subject, const std::string& group, const Example& example,
+              const ShouldStop& should_stop) {
+  return Shrinker(subject, group, example, should_stop).run();
 }
 
 }  // namespace holdfast::explore

@@ -24,9 +24,10 @@ struct NotReproducible : std::runtime_error {
       : std::runtime_error("a violation did not occur again when its run was repeated") {}
 };
 
-// Removes faults, clients, steps and options, and rounds numbers, while the violation remains. A
-// bug keeps its mechanism. A design limit may need fewer failed assumptions, or prove to be a bug.
-// Throws NotReproducible if the example does not have its violation.
-Shrunk shrink(const Subject& subject, const Example& example, const ShouldStop& should_stop);
+// Removes faults, clients, steps and options, and rounds numbers, while the example keeps the
+// violation of its `group`, or proves to have one with a worse label. With drivers, only a bug is
+// shrunk completely. Throws NotReproducible if the example does not have its violation.
+Shrunk shrink(const Subject& subject, const std::string& group, const Example& example,
+              const ShouldStop& should_stop);
 
 }  // namespace holdfast::explore

@@ -55,6 +55,7 @@ void remove_faults_and_expectations(model::Scenario& scenario) {
   scenario.expect.clear();
   scenario.guarded_server.persistence = model::Persistence::none;
   scenario.live = false;
+  scenario.checks_handover = true;
 }
 
 // Sets subject.setup to the keys of `document` that no trial replaces, and lists the replaced keys

@@ -19,6 +19,8 @@ inline constexpr std::uint64_t kTrialSeed = 1;
 struct Trial {
   Workload workload;
   std::vector<model::FaultSpec> faults = {};
+  // If set, the faults are to end shortly after this client has acquired. See fixed_trials.h.
+  std::string heals_during_hold = {};
 };
 
 // Returns the clients, faults and time limit as a JSON object. Shards store a trial in this form,

@@ -4,9 +4,11 @@
 #include <fmt/ranges.h>
 
 #include <algorithm>
+#include <array>
 #include <utility>
 
 #include "reports/render/html.h"
+#include "reports/render/junit.h"
 #include "reports/render/markup.h"
 #include "reports/render/wrap.h"
 #include "reports/text/plain_text.h"
@@ -44,49 +46,54 @@ std::string fixes_text(const Finding& finding) {
   add(FixOutcome::moves_window, "Only moves the window");
   add(FixOutcome::blocks_lock, "Only blocks the lock");
   add(FixOutcome::inconclusive, "Inconclusive");
-  if (sentences.empty() && !finding.fixes.empty()) return "No tested setting prevents it.";
   return fmt::format("{}", fmt::join(sentences, " "));
 }
 
-// Returns the same HTML report that `holdfast run` writes for a violation.
-std::string finding_page(const Finding& finding) {
+// Returns the finding as the result of its scenario.
+report::ScenarioResult finding_result(const Finding& finding) {
   report::ScenarioResult result;
   result.name = finding.name;
   result.world = history::World::sim;
   result.met = true;
-  result.description =
-      finding.violation.is_bug() ? "An implementation bug" : finding.violation.limit_text();
+  result.description = info(finding.violation.cause).reason;
+  result.violations.emplace_back(finding.run).fixes = finding.fixes;
+  return result;
+}
 
-  report::ViolationRun run = finding.run;
-  run.explanation = finding.explanation;
-  run.fixes = finding.fixes;
-  return report::render_html(result, run, finding.text);
+std::size_t count_labelled(const std::vector<Finding>& findings, report::Label label) {
+  return static_cast<std::size_t>(std::ranges::count(
+      findings, label, [](const Finding& finding) { return finding.violation.label(); }));
 }
 
 // Returns the finding's entry in index.html, which links to `page`.
 report::Html finding_row(const Finding& finding, const std::string& page) {
-  const bool is_bug = finding.violation.is_bug();
+  constexpr std::array kTags = {"bug", "weakness", "limit"}, kTones = {"bad", "warn", "info"};
+  const report::Label label = finding.violation.label();
+  const auto place = static_cast<std::size_t>(label);
   report::Html faults;
   for (const auto& fault : finding.faults) faults += report::html("<p>{}</p>", fault.describe());
-  return report::html_template(
-      "finding.html",
-      {{"kind", is_bug ? "bug" : "limit"},
-       {"badge", report::html_badge(is_bug ? "bad" : "warn", is_bug ? "bug" : "design limit")},
-       {"page", page},
-       {"title", finding.violation.title},
-       {"sentence", finding.explanation.sentence},
-       {"live", finding.live},
-       {"clients", counted(finding.clients, "client")},
-       {"faults", faults},
-       {"fixes", fixes_text(finding)}});
+  return report::html_template("finding.html",
+                               {{"kind", kTags[place]},
+                                {"badge", report::html_badge(kTones[place], name(label))},
+                                {"page", page},
+                                {"title", finding.violation.title()},
+                                {"remedy", info(finding.violation.cause).remedy},
+                                {"sentence", finding.explanation.sentence},
+                                {"live", finding.live},
+                                {"clients", counted(finding.clients, "client")},
+                                {"faults", faults},
+                                {"fixes", fixes_text(finding)}});
 }
 
-// Describes a bug for a terminal: what it violates, what it needs, and how it unfolds.
+// Describes a bug or weakness for a terminal: what it is, what it needs, and how it unfolds.
 std::string render_bug(const Finding& bug) {
   const check::Invariant invariant = bug.violation.invariant;
-  std::string text = fmt::format("\nBUG: {}\n", bug.violation.title);
+  const analysis::CauseInfo& mistake = info(bug.violation.cause);
+  std::string text =
+      fmt::format("\n{}: {} (first in run {})\n", bug.violation.is_bug() ? "BUG" : "WEAKNESS",
+                  bug.violation.title(), report::grouped(bug.first_run));
+  text += row("mistake", std::string(mistake.reason));
 
-  text += row("violates", fmt::format("{}: {}", name(invariant), definition(invariant)));
   text += row("needs", fmt::format("{} and {}", counted(bug.clients, "client"),
                                    bug.faults.empty() ? "no fault"
                                                       : counted(bug.faults.size(), "fault") + ":"));
@@ -95,7 +102,13 @@ std::string render_bug(const Finding& bug) {
   for (const report::Cause& cause : bug.explanation.causes) {
     text += row(fmt::format("{:>12}", report::seconds(cause.at)), cause.text);
   }
-  return text + row("result", bug.explanation.sentence) + row("settings", fixes_text(bug)) +
+  text += row("result", bug.explanation.sentence);
+
+  std::vector<std::string> violated{std::string(name(invariant))};
+  for (const auto& also : bug.explanation.also) violated.emplace_back(name(also.invariant));
+  text += row("violates", report::listed(violated));
+  for (const std::string& symptom : bug.symptoms) text += row("also", symptom);
+  return text + row("remedy", std::string(mistake.remedy)) + row("settings", fixes_text(bug)) +
          row("real Redis", bug.live);
 }
 
@@ -106,12 +119,12 @@ std::string render_findings(const std::vector<Finding>& findings) {
   std::string limits;
   for (const Finding& finding : findings) {
     const analysis::Violation& violation = finding.violation;
-    if (violation.is_bug()) {
+    if (!violation.is_limit()) {
       text += render_bug(finding);
       continue;
     }
-    limits += row(violation.title,
-                  fmt::format("{} ({}).", violation.limit_text(), name(violation.invariant)));
+    limits += row(violation.title(), std::string(info(violation.cause).reason));
+    limits += row("", std::string(info(violation.cause).remedy));
     limits += row("", fixes_text(finding));
     if (!finding.live.empty()) limits += row("", "Real Redis: " + finding.live + ".");
   }
@@ -123,6 +136,33 @@ std::string render_findings(const std::vector<Finding>& findings) {
     text += "\nThe search ended before every finding was shrunk and its fixes were tested.\n";
   }
   return text;
+}
+
+std::string count_findings(const std::vector<Finding>& findings) {
+  const std::size_t weaknesses = count_labelled(findings, report::Label::weakness);
+  return fmt::format(
+      "Found {}, {} weakness{} and {}",
+      counted(count_labelled(findings, report::Label::bug), "bug"), weaknesses,
+      weaknesses == 1 ? "" : "es",
+      counted(count_labelled(findings, report::Label::design_limit), "design limit"));
+}
+
+std::string render_junit(const std::string& subject, const std::vector<Finding>& findings,
+                         const std::function<bool(const Finding&)>& fails,
+                         const std::string& untested) {
+  report::Report all;
+  report::ScenarioResult& search = all.scenarios.emplace_back();
+  search.name = subject;
+  search.world = history::World::sim;
+  search.met = untested.empty();
+  search.not_met_reason = untested;
+
+  for (const Finding& finding : findings) {
+    report::ScenarioResult& result = all.scenarios.emplace_back(finding_result(finding));
+    result.met = !fails(finding);
+    if (!result.met) result.not_met_reason = finding.violation.labelled().text();
+  }
+  return report::render_junit(all);
 }
 
 std::string render_coverage(const SearchResult& result, const SearchOptions& options) {
@@ -172,17 +212,17 @@ std::map<std::string, std::string> render_pages(const std::string& subject,
                                                 const SearchOptions& options) {
   std::map<std::string, std::string> pages;
   report::Html rows;
-  std::size_t bugs = 0;
   for (const Finding& finding : findings) {
     const std::string page = report::file_name(finding.name) + ".html";
-    pages[page] = finding_page(finding);
+    const report::ScenarioResult shown = finding_result(finding);
+    pages[page] = report::render_html(shown, shown.violations.front(), finding.text);
     rows += finding_row(finding, page);
-    if (finding.violation.is_bug()) ++bugs;
   }
 
-  const std::size_t limits = findings.size() - bugs;
-  std::string headline = fmt::format("Found {} and {}", counted(bugs, "implementation bug"),
-                                     counted(limits, "design limit"));
+  const auto total = [&](report::Label label) {
+    return report::grouped(count_labelled(findings, label));
+  };
+  std::string headline = count_findings(findings);
   if (findings.empty() && (result.grants == 0 || result.checked.empty())) {
     headline = "Nothing was tested";
   }
@@ -190,8 +230,9 @@ std::map<std::string, std::string> render_pages(const std::string& subject,
   pages["index.html"] = report::html_page(subject + ": exploration", "explore.html",
                                           {{"name", subject},
                                            {"headline", headline},
-                                           {"bugs", report::grouped(bugs)},
-                                           {"limits", report::grouped(limits)},
+                                           {"bugs", total(report::Label::bug)},
+                                           {"weaknesses", total(report::Label::weakness)},
+                                           {"limits", total(report::Label::design_limit)},
                                            {"runs", report::grouped(result.runs)},
                                            {"grants", report::grouped(result.grants)},
                                            {"findings", rows},

@@ -1,6 +1,7 @@
 // Renders the result of a search for a terminal and as HTML.
 #pragma once
 
+#include <functional>
 #include <map>
 #include <string>
 #include <vector>
@@ -20,5 +21,14 @@ std::map<std::string, std::string> render_pages(const std::string& subject,
                                                 const std::vector<Finding>& findings,
                                                 const SearchResult& result,
                                                 const SearchOptions& options);
+
+// Returns a sentence without a full stop: "Found 1 bug, 0 weaknesses and 7 design limits".
+std::string count_findings(const std::vector<Finding>& findings);
+
+// Returns JUnit XML with a test case for each finding, and one for the search itself. That one
+// fails if `untested`, the reason why nothing was tested, is not empty.
+std::string render_junit(const std::string& subject, const std::vector<Finding>& findings,
+                         const std::function<bool(const Finding&)>& fails,
+                         const std::string& untested);
 
 }  // namespace holdfast::explore

@@ -97,7 +97,7 @@ Steps competitor_steps(const std::string& key, std::int64_t ttl, Draw& draw) {
 
 // Returns a client that repeats one critical section for most of workload.active_ms.
 Steps random_steps(const Scenario& scenario, const Workload& workload, bool start_at_once,
-                   Draw& draw) {
+                   bool holds_long, Draw& draw) {
   const std::int64_t ttl = to_ms(scenario.lock.options.ttl);
   const bool has_several_keys = workload.keys.size() > 1;
   const bool locks_all = has_several_keys && !draw.one_in(3);
@@ -108,7 +108,8 @@ Steps random_steps(const Scenario& scenario, const Workload& workload, bool star
       locks_all ? multi_key_section(workload.keys, draw) : single_key_section(scenario, draw);
 
   // Work lasts about one TTL and waiters wait longer, so that clients contend when a lease expires.
-  const std::int64_t work_ms = draw.coin() ? draw.span(ttl) : draw.between(ttl / 2, 2 * ttl);
+  std::int64_t work_ms = draw.coin() ? draw.span(ttl) : draw.between(ttl / 2, 2 * ttl);
+  if (holds_long) work_ms = draw.between(ttl * 5 / 2, 4 * ttl);
   section.enter.wait = Ms(draw.coin() ? draw.span(ttl) : draw.between(ttl, 4 * ttl));
   section.enter.on_failure = Step::OnFailure::skip;
   const std::int64_t rest_ms = draw.length(draw.one_in(4) ? workload.active_ms : ttl);
@@ -195,25 +196,32 @@ Workload random_workload(const Scenario& scenario, Draw& draw) {
     for (std::int64_t i = 2; i <= keys; ++i) workload.keys.push_back("job" + std::to_string(i));
   }
 
-  // Simultaneous attempts split the vote, which shows whether a protocol cleans up. They
-  // also show whether a shared lock counts its holders atomically.
-  const bool is_shared = lock.permits > 1 || has_read_mode(scenario);
-  const bool start_at_once =
-      (is_shared || (lock.protocol() && lock.protocol()->quorum)) && draw.one_in(3);
+  // Simultaneous attempts show whether a lock is atomic, and whether it cleans up a split vote. A
+  // hold of several TTLs shows a watchdog that stops early.
+  const bool start_at_once = draw.one_in(4);
+  const bool has_long_hold = lock.options.watchdog && draw.one_in(3);
+  // Only one caller of the built-in lock may use acquire_all.
+  const bool has_callers =
+      worlds::can_share_process(scenario) && workload.keys.size() == 1 && draw.one_in(5);
+
   std::int64_t count = lock.permits + draw.between(1, 3);
   if (lock.driver()) count = std::min(count, std::int64_t{model::kMaxDriverClients});
   for (std::int64_t i = 0; i < count; ++i) {
-    workload.clients.push_back({.name = client_name(i),
-                                .abort_on_loss = abort_on_loss,
-                                .steps = random_steps(scenario, workload, start_at_once, draw)});
+    model::ClientSpec client{.name = client_name(i), .abort_on_loss = abort_on_loss, .steps = {}};
+    client.steps = random_steps(scenario, workload, start_at_once, has_long_hold && i == 0, draw);
+    if (has_callers && i > 0 && (i == 1 || draw.coin())) client.process = client_name(0);
+    workload.clients.push_back(std::move(client));
   }
   return workload;
 }
 
 void add_epilogue(Workload& workload, const Scenario& scenario) {
   const std::int64_t ttl = to_ms(scenario.lock.options.ttl);
-  // Most faults end within the active time, and check::Calm then needs up to a TTL plus 20 s.
-  const std::int64_t settle_ms = workload.active_ms + ttl + 20'000;
+  // Most faults end within the active time, and check::Calm then needs up to a TTL plus 10 s,
+  // or 20 s with replicas.
+  const bool has_replicas = std::ranges::any_of(
+      scenario.servers, [](const auto& one) { return !one.replica_of.empty(); });
+  const std::int64_t settle_ms = workload.active_ms + ttl + (has_replicas ? 20'000 : 10'000);
   // A watchdog has to renew during the work. Each client may have to wait for all others.
   const std::int64_t work_ms = scenario.lock.options.watchdog ? ttl * 5 / 4 : ttl / 4;
   const std::int64_t wait_ms = 4 * ttl + std::ssize(workload.clients) * work_ms;
@@ -227,6 +235,12 @@ void add_epilogue(Workload& workload, const Scenario& scenario) {
                          {StepKind::release, key}});
   }
   workload.until_ms += settle_ms + wait_ms + work_ms;
+}
+
+void add_newcomer(Workload& workload) {
+  // Its epilogue begins when the others have been active for about as long as they usually are.
+  workload.clients.push_back({.name = client_name(std::ssize(workload.clients)),
+                              .steps = {timed_step(StepKind::sleep, workload.active_ms)}});
 }
 
 Workload with_random_timing(Workload workload, std::int64_t ttl_ms, Draw& draw) {

@@ -32,6 +32,8 @@ Workload random_workload(const model::Scenario& scenario, Draw& draw);
 // Appends a last round in which every client takes the lock after the faults have long ended. A
 // lock that a fault has left stuck then violates `progress`.
 void add_epilogue(Workload& workload, const model::Scenario& scenario);
+// Adds a client that does nothing before the epilogue. It stands in for one that crashes for good.
+void add_newcomer(Workload& workload);
 // Returns `workload` with the same steps, but random start times and durations.
 Workload with_random_timing(Workload workload, std::int64_t ttl_ms, Draw& draw);
 

@@ -205,6 +205,7 @@ void init_history(const Scenario& scenario, history::World world, History& histo
   }
 
   setup.replicas_lag = scenario.replication_lag != nullptr;
+  setup.checks_handover = checks_handover(scenario);
   setup.low_latency = has_low_latency(scenario, world);
   setup.fault_count = static_cast<std::uint32_t>(scenario.faults.size());
   for (const auto& fault : scenario.faults) {

@@ -32,7 +32,6 @@ LockClaims claims_of(const model::Scenario& scenario, const model::ClientSpec& c
   // Holdfast itself makes the calls of both a protocol and the built-in lock.
   LockClaims claims{.records_requests = true, .bounds_calls = true, .answers_held = true};
   claims.waiting = history::Waiting::limited;
-  claims.survives_clock_steps = true;
 
   if (const model::Protocol* const protocol = scenario.lock.protocol()) {
     // Indexed by model::ValidityRule.
@@ -48,7 +47,7 @@ LockClaims claims_of(const model::Scenario& scenario, const model::ClientSpec& c
   const LockOptions& options = scenario.lock.options;
   claims.belief = Belief::handle;
   claims.cleans_up = claims.signals_loss = claims.can_extend = claims.can_fence = true;
-  claims.plain_keys = true;
+  claims.plain_keys = claims.survives_clock_steps = true;
   claims.tolerated_drift_ppm = options.drift_ppm;
 
   // A client delays a restarted node by the longest TTL that it knows of.
@@ -65,6 +64,16 @@ bool can_acquire_any_keys(const model::Scenario& scenario) {
   // In a cluster, a library may insist that the keys share a slot.
   return driver == nullptr ||
          (!scenario.cluster && external::describe(scenario, *driver).acquire_all);
+}
+
+bool can_cancel(const model::Scenario& scenario) {
+  const model::DriverSpec* const driver = scenario.lock.driver();
+  return driver ? external::describe(scenario, *driver).cancel : scenario.lock.is_built_in();
+}
+
+bool can_share_process(const model::Scenario& scenario) {
+  const model::DriverSpec* const driver = scenario.lock.driver();
+  return driver == nullptr || external::describe(scenario, *driver).callers;
 }
 
 bool all_claim(const model::Scenario& scenario, bool LockClaims::* claim) {

@@ -16,5 +16,9 @@ bool all_claim(const model::Scenario& scenario, bool history::LockClaims::* clai
 
 // Returns true if the scenario's lock supports acquire_all for any list of keys.
 bool can_acquire_any_keys(const model::Scenario& scenario);
+// Returns true if it supports the fault `cancel`.
+bool can_cancel(const model::Scenario& scenario);
+// Returns true if it supports several callers in one process.
+bool can_share_process(const model::Scenario& scenario);
 
 }  // namespace holdfast::worlds

@@ -56,6 +56,11 @@ std::uint16_t HistoryWriter::watch_in_database(history::NodeId node, int databas
   return 0;
 }
 
+void HistoryWriter::wait_returned(history::NodeId node, history::ActorId actor, bool replicated) {
+  write(
+      Event{.kind = Kind::wait_returned, .actor = actor, .node = node}.set_replicated(replicated));
+}
+
 // The node counts as impaired, so that the checker does not blame the lock for rejected writes.
 void HistoryWriter::refuses_writes(history::NodeId node, bool refuses) {
   write(Event{.kind = Kind::node_impaired, .node = node}.set_impaired(refuses));

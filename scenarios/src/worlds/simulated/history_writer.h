@@ -39,6 +39,7 @@ class HistoryWriter final : public sim::ServerObserver {
   void key_dropped(const Key& key, history::DropCause cause) override;
   void list_appended(const Key& key, std::string_view element) override;
   void command_executed(const Key& key, const Command& command, bool changed) override;
+  void wait_returned(history::NodeId node, history::ActorId actor, bool replicated) override;
   void refuses_writes(history::NodeId node, bool refuses) override;
   void role_changed(history::NodeId node, history::NodeId master) override;
   void master_announced(history::NodeId first, history::NodeId node) override;

@@ -8,6 +8,7 @@
 
 #include "scenarios/src/analysis/expectations.h"
 #include "scenarios/src/commands/explore/findings.h"
+#include "scenarios/src/commands/explore/fixed_trials.h"
 #include "scenarios/src/model/catalogue_files.h"
 #include "scenarios/src/model/duration.h"
 #include "scenarios/src/model/file_text.h"
@@ -40,14 +41,16 @@ Subject with_protocol(const std::string& name, const std::string& patch = "{}") 
 }
 
 std::optional<Shrunk> first_bug(const Subject& subject, std::uint64_t runs) {
-  bool found = false;
-  SearchOptions options{.runs = runs, .should_stop = [&] { return found; }};
-  options.on_run = [&](const auto& violation) { found = violation && violation->is_bug(); };
+  std::string group;
+  SearchOptions options{.runs = runs, .should_stop = [&] { return !group.empty(); }};
+  options.on_run = [&](const std::vector<analysis::Violation>& found) {
+    if (!found.empty() && found.front().is_bug()) group = found.front().group();
+  };
   const SearchResult result = search(subject, options);
   EXPECT_EQ(result.unfinished, 0U);
   EXPECT_GT(result.grants, 0U);
-  if (!found) return std::nullopt;
-  return shrink(subject, result.examples.begin()->second, [] { return false; });
+  if (group.empty()) return std::nullopt;
+  return shrink(subject, group, result.examples.at(group), [] { return false; });
 }
 
 void expect_small_bug(const Subject& subject) {
@@ -149,6 +152,22 @@ TEST(Swarm, GeneratesOnlyTrialsThatTheParserAccepts) {
   }
 }
 
+TEST(FixedTrials, AreValidFilesInWhichAClientGetsTheLock) {
+  for (const std::string& file : model::json_files(kScenarios + "examples/explore")) {
+    const Subject subject = example(model::stem(file));
+    const std::vector<Trial> trials = fixed_trials(subject, {});
+    EXPECT_GT(trials.size(), 25U);
+    for (const Trial& trial : trials) {
+      const auto scenario = subject.scenario_of(with_final_durations(subject, trial));
+      if (!scenario) FAIL() << file;
+      expect_round_trip(*scenario, /*simulate=*/false);
+
+      simulated::SimRun run(*scenario);
+      EXPECT_GT(run.run(kTrialSeed).grants, 0U) << trial_text(*scenario);
+    }
+  }
+}
+
 TEST(Swarm, GivesAllMembersOfAGroupTheSameTiming) {
   const Subject subject = example("single", {{"/clients", R"({ "w": { "count": 3, "steps": [
       { "acquire": "job", "wait": "9s" }, { "work": "1s" }, { "release": "job" } ] } })"}});
@@ -187,17 +206,17 @@ TEST(Classify, SeparatesBugsFromLimitsInTheCatalogue) {
                            {"redlock-clock-step", "limit-server-clock"},
                            {"bare-del", "bug-deleted-by-non-owner"},
                            {"setnx-expire-crash", "bug-key-without-ttl"},
-                           {"try-lock-wall-clock", "bug-bounded-calls"}};
+                           {"try-lock-wall-clock", "weakness-wall-clock"}};
   std::size_t compared = 0;
   for (const std::string& file : model::catalogue_files(kScenarios + "catalogue")) {
     const auto model = std::get<Scenario>(model::parse_file(file));
     simulated::SimRun run(model);
-    const auto violation = analysis::classify(model, run.history(), run.run(1));
-    if (!violation) continue;
-    EXPECT_TRUE(model.lock.protocol() || !violation->is_bug())
-        << file << ": " << violation->group();
+    const auto violations = analysis::classify(model, run.history(), run.run(1));
+    if (violations.empty()) continue;
+    EXPECT_TRUE(model.lock.protocol() || violations.front().is_limit())
+        << file << ": " << violations.front().group();
     if (!expected.contains(model.name)) continue;
-    EXPECT_EQ(violation->group(), expected.at(model.name));
+    EXPECT_EQ(violations.front().group(), expected.at(model.name));
     ++compared;
   }
   EXPECT_EQ(compared, expected.size());
@@ -207,6 +226,11 @@ TEST(Swarm, FindsAndShrinksTheBugOfEveryBrokenProtocol) {
   for (const std::string& file : model::json_files(kScenarios + "protocols")) {
     const std::string name = model::stem(file);
     const bool is_correct = name == "set-nx-px" || name == "semaphore" || name == "read-write";
+    if (name == "pxat-client-clock" || name == "try-lock-wall-clock") {
+      const SearchResult result = search(with_protocol(name), {.filter = {{"clock"}}, .runs = 200});
+      EXPECT_TRUE(result.examples.contains("weakness-wall-clock")) << name;
+      continue;
+    }
     if (!is_correct && !name.starts_with("redisson-model")) expect_small_bug(with_protocol(name));
   }
 }
@@ -239,7 +263,7 @@ TEST(Swarm, FindsBugsThatNoShippedProtocolHas) {
 
 TEST(Swarm, BlamesOnlyARenewalThatIgnoresItsReply) {
   const SearchOptions options{.filter = {{"evict"}}, .runs = 100};
-  const std::string bug = "bug-renewal-ignores-lost-key";
+  const std::string bug = "bug-loss-not-reported";
   Json patch = Json::parse(renewal("700ms"));
   patch["believes"] = "ttl_from_send";
   EXPECT_FALSE(search(with_protocol("set-nx-px", patch.dump()), options).examples.contains(bug));
@@ -309,6 +333,16 @@ TEST(Findings, ANewSearchExposesAFixThatOnlyPreventsOneRun) {
   EXPECT_EQ(fixes["AOF always"].outcome, report::FixOutcome::prevents);
   EXPECT_EQ(fixes["Redlock"].outcome, report::FixOutcome::moves_window);
   EXPECT_TRUE(fixes["Redlock"].detail.starts_with("a new search")) << fixes["Redlock"].detail;
+}
+
+TEST(Findings, ExampleOfARestartNeedsTheRestart) {
+  const auto findings = findings_of(with_protocol("set-nx-px"), {.runs = 150});
+  const auto restart = std::ranges::find(findings, analysis::Cause::restart,
+                                         [](const Finding& one) { return one.violation.cause; });
+  ASSERT_NE(restart, findings.end());
+  const auto fix = std::ranges::find(restart->fixes, "AOF always", &report::TestedFix::name);
+  ASSERT_NE(fix, restart->fixes.end());
+  EXPECT_EQ(fix->outcome, report::FixOutcome::prevents) << restart->text;
 }
 
 TEST(Findings, RedlockDoesNotPreventEvictionEvenIfTheNewSearchMissesIt) {

@@ -1,0 +1,95 @@
+// handover: a waiter gets a lock that nobody holds well before a TTL has passed.
+//
+// 1. While nobody holds the lock, no client waits for half a TTL. This applies only until the first
+//    fault other than a pause of at most 250 ms, which is enough to miss a wake-up message.
+// 2. No calm waiter (see calm.h) is kept out for a quarter of a TTL by keys that its own call has
+//    set on a quorum. This applies only while each node has failed to reply at most once, and
+//    there has been no other fault. After two faults, the cleanup itself may have been lost.
+//
+// Both times are at least four retry intervals. No lock promises this, so the invariant is checked
+// only if Setup::checks_handover is set. `progress` is the bound that every lock must meet.
+//
+// Not checked without contention or a lost reply.
+#include <algorithm>
+#include <map>
+#include <set>
+
+#include "reports/check/contention.h"
+#include "reports/check/context.h"
+
+namespace holdfast::check {
+namespace {
+
+Nanos at_least_four_polls(const history::LockSetup& lock, Nanos length) {
+  return std::max(length, 4 * lock.poll) + lock.min_hold;
+}
+
+// Returns the time of the first fault for which `is_mild` is false, or INT64_MAX.
+Nanos first_fault_unless(const CheckContext& context, const auto& is_mild) {
+  for (const EventIndex index : context.timeline.faults) {
+    const Event& fault = context.event(index);
+    if (fault.is(Kind::fault_fired) && !is_mild(fault)) return fault.at;
+  }
+  return INT64_MAX;
+}
+
+void check_idle_waiters(CheckContext& context) {
+  const Timeline& timeline = context.timeline;
+  const Nanos until = first_fault_unless(context, [&](const Event& fault) {
+    return fault.symptom() == history::Symptom::paused && fault.node == 0 &&
+           timeline.running_from(fault.actor, fault.at, 1) <= fault.at + kBackgroundGrace;
+  });
+
+  for (const GrantIndex index : timeline.calls) {
+    const Grant& grant = context.grant(index);
+    const Nanos limit = at_least_four_polls(*grant.setup, grant.lease / 2);
+    const auto stall = find_stall(context, grant, limit, /*needs_calm=*/true);
+    if (stall && stall->end < until) report_waiter(context, grant, *stall);
+  }
+}
+
+// Checks rule 2. Returns true if it applied to a lost reply.
+bool check_own_keys(CheckContext& context) {
+  std::set<NodeId> failed;
+  const Nanos until = first_fault_unless(context, [&](const Event& fault) {
+    return fault.symptom() == history::Symptom::failed_replies && failed.insert(fault.node).second;
+  });
+  if (failed.empty()) return false;
+
+  std::map<GrantIndex, std::set<NodeId>> blocked;
+  for (const StoredKey& key : context.timeline.keys) {
+    if (key.grant == 0) continue;
+    const Grant& grant = context.grant(key.grant);
+    const Nanos limit = at_least_four_polls(*grant.setup, grant.lease / 4);
+    const Nanos end = std::min(key.removed.at, grant.time_of(grant.returned, context.timeline.end));
+    const Interval stall{end - limit - context.history.setup.slack, end};
+    if (stall.begin < key.set.at || end >= until || !context.calm().is_calm(grant.actor, stall) ||
+        context.held_until(grant, end) > stall.begin) {
+      continue;
+    }
+
+    std::set<NodeId>& nodes = blocked[key.grant];
+    const bool is_new = nodes.insert(context.timeline.address_of(key.node)).second;
+    if (is_new && nodes.size() == grant.setup->quorum) {
+      add_event(report_waiter(context, grant, stall), key.set.event);
+    }
+  }
+  return true;
+}
+
+}  // namespace
+
+void check_handover(CheckContext& context) {
+  const history::Setup& setup = context.history.setup;
+  if (setup.replicas_lag) return context.finish("replication lag can make WAIT time out");
+  if (context.timeline.acquired.empty()) return context.finish("no client acquired the lock");
+  if (std::ranges::count(setup.locks, 0, &history::LockSetup::ttl) > 0) {
+    return context.finish("the lock's TTL is unknown");
+  }
+
+  check_idle_waiters(context);
+  const bool lost_reply = check_own_keys(context);
+  context.finish(lost_reply || context.result.contended_grants > 0 ? "" : "no contention");
+}
+
+}  // namespace holdfast::check

@@ -1,0 +1,31 @@
+// Whose fault a violation is. scenarios/src/analysis/causes.h has the rules.
+#pragma once
+
+#include <array>
+#include <cstdint>
+#include <string>
+#include <string_view>
+
+namespace holdfast::report {
+
+// In the order of decreasing severity.
+enum class Label : std::uint8_t {
+  bug,           // The lock breaks its own claim, or a rule that every usable lock obeys.
+  weakness,      // The violation is avoidable, but the lock does not promise to avoid it.
+  design_limit,  // A correct lock of the same kind has it, too.
+};
+inline constexpr std::array<std::string_view, 3> kLabelNames = {"bug", "weakness", "design limit"};
+inline std::string_view name(Label label) { return kLabelNames[static_cast<std::size_t>(label)]; }
+
+struct LabelledCause {
+  Label label = Label::bug;
+  std::string name;            // For example, "key-without-ttl".
+  std::string reason, remedy;  // Complete sentences.
+
+  // Returns all of the above, as in "bug (key-without-ttl): A key has no TTL. Use SET NX PX."
+  std::string text() const {
+    return std::string(report::name(label)) + " (" + name + "): " + reason + " " + remedy;
+  }
+};
+
+}  // namespace holdfast::report
