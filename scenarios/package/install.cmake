@@ -2,7 +2,7 @@
 # relative to itself (see data_path()), so bin, lib/holdfast and share/holdfast are not configurable.
 include(GNUInstallDirs)
 install(TARGETS holdfast DESTINATION bin)
-install(TARGETS holdfast_clock_shim holdfast_host_shim DESTINATION lib/holdfast)
+install(TARGETS holdfast_clock_shim holdfast_host_shim holdfast_runtime DESTINATION lib/holdfast)
 if(TARGET holdfast_prometheus)
   add_dependencies(holdfast holdfast_prometheus)  # Building the program is then enough to install.
 endif()

@@ -26,7 +26,24 @@ target_link_libraries(holdfast_faults PUBLIC holdfast_model holdfast_history hol
 holdfast_layer(clients clients/*.cc)
 target_link_libraries(holdfast_clients PUBLIC holdfast_model holdfast_lockcore holdfast_history)
 
+# The system-call runtime is a program of its own, which traces drivers.
+if(CMAKE_SYSTEM_PROCESSOR STREQUAL x86_64)
+  pkg_check_modules(SECCOMP REQUIRED IMPORTED_TARGET libseccomp>=2.5)
+  find_package(Threads REQUIRED)
+  file(GLOB runtime_sources CONFIGURE_DEPENDS runtime/*.cc)
+  list(FILTER runtime_sources EXCLUDE REGEX "other_processor")
+  set(runtime_libraries holdfast_util PkgConfig::SECCOMP Threads::Threads Boost::headers
+    nlohmann_json::nlohmann_json)
+else()
+  set(runtime_sources runtime/other_processor.cc)
+endif()
+add_executable(holdfast_runtime ${runtime_sources})
+target_link_libraries(holdfast_runtime PRIVATE holdfast_warnings ${runtime_libraries})
+set_target_properties(holdfast_runtime PROPERTIES
+  OUTPUT_NAME holdfast-runtime RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR})
+
 holdfast_layer(external clients/external/*.cc)
+add_dependencies(holdfast_external holdfast_runtime)
 target_link_libraries(holdfast_external PUBLIC holdfast_clients holdfast_reports holdfast_util
   nlohmann_json::nlohmann_json)
 

@@ -17,7 +17,7 @@ std::string at(const SourceFile& file, std::size_t line, std::string_view what) 
 // its neighbours in the same layer.
 const std::vector<std::vector<std::string_view>> kProgramLayers = {
     {"model/", "util/"},
-    {"clients/", "faults/"},
+    {"clients/", "faults/", "runtime/"},
     {"clients/external/"},
     {"worlds/common/"},
     {"worlds/simulated/"},
@@ -125,11 +125,12 @@ Findings bad_awaits(const SourceFile& file) {
 
 Findings nondeterminism(const SourceFile& file) {
   // The three files of analysis/ divide whole runs among threads, and time them for the report.
-  static constexpr std::array<std::string_view, 12> kExemptPaths{
+  static constexpr std::array<std::string_view, 13> kExemptPaths{
       "lockcore/src/io/",
       "scenarios/src/worlds/live/",
       "scenarios/src/worlds/serve/",
       "scenarios/src/clients/external/",
+      "scenarios/src/runtime/",
       "scenarios/src/util/",
       "scenarios/src/analysis/live/",
       "scenarios/src/analysis/batch.cc",

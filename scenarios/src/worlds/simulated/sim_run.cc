@@ -317,6 +317,7 @@ struct SimRun::Impl final : sim::ProcessHooks, faults::FaultHost {
     for (const Event& skew : worlds::clocks_at_start(scenario, history)) record(skew);
 
     instant_iterations = 0;
+    drivers.started = 0;
     injector.reset();
     scheduler.start(now(), seed, without);
     for (auto& client : clients) {
@@ -416,8 +417,9 @@ void SimRun::replay_in_new_processes(const std::vector<std::size_t>& without) {
       *driver_of(scenario, scenario.clients[setup.drivers[0].client - 1U]),
       external::Failure::kBroken,
       "is not deterministic: seed " + std::to_string(setup.seed) +
-          " ran differently in new processes; avoid files, process ids and "
-          "native code in the scenario's drivers, or set \"worlds\" to [\"live\"]");
+          " ran differently in new processes; avoid files, sets of objects and "
+          "native code in the scenario's drivers (see \"Limits\" in drivers.md), or set "
+          "\"worlds\" to [\"live\"]");
 }
 void SimRun::observe_failpoints(FailpointObserver observer) {
   impl_->failpoint_observer = std::move(observer);

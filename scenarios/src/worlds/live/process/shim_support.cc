@@ -5,21 +5,15 @@
 #include <unistd.h>
 
 #include "scenarios/src/util/environment_failure.h"
+#include "scenarios/src/util/installed_file.h"
 
 namespace holdfast::live {
 
 std::filesystem::path find_near_executable(const std::string& file) {
-  const auto directory = std::filesystem::read_symlink("/proc/self/exe").parent_path();
-  const auto installed = directory.parent_path() / "lib/holdfast";
-  if (installed.string().find_first_of(" :") != std::string::npos) {
-    throw util::EnvironmentFailure("LD_PRELOAD allows no space or colon; move " +
-                                   directory.string());
-  }
-
-  for (const auto& folder : {directory, installed, directory.parent_path()}) {
-    if (std::filesystem::exists(folder / file)) return folder / file;
-  }
-  throw util::EnvironmentFailure("cannot find " + file + " in " + installed.string());
+  std::filesystem::path path = util::find_installed_file(file);
+  if (path.string().find_first_of(" :") == std::string::npos) return path;
+  throw util::EnvironmentFailure("LD_PRELOAD allows no space or colon; move " +
+                                 path.parent_path().string());
 }
 
 void* map_shared_page(const std::filesystem::path& file, std::size_t size) {

@@ -1,0 +1,265 @@
+#include "scenarios/src/runtime/machine.h"
+
+#include <sched.h>
+#include <seccomp.h>
+#include <sys/wait.h>
+
+#include <algorithm>
+#include <utility>
+
+#include "scenarios/src/runtime/launch.h"
+
+namespace holdfast::runtime {
+namespace {
+
+// Time stands still while a thread runs, so a loop that polls would never end. A thread therefore
+// sleeps after this many calls without a wait. The sleeps double from 2 us to 4 ms, so that honest
+// work takes little time and a long loop few steps.
+constexpr unsigned kCallsPerSleep = 256, kMaxDoublings = 12;
+
+// After one in this many calls, another thread may run. Each switch costs a poll().
+constexpr unsigned kCallsPerSwitch = 8;
+
+// The kernel's codes for an interrupted call. With the first, SA_RESTART repeats the call. With the
+// second, any signal handler makes it fail with EINTR.
+constexpr int kRestartSys = 512, kRestartNoHand = 514;
+
+constexpr pid_t kFirstId = 5'000'000;  // Above all real ids, which end at 2^22.
+
+}  // namespace
+
+Machine::Machine(char* const* command, std::uint64_t seed) : schedule_(~seed) {
+  // Programs seed generators from their id and from both clocks.
+  constexpr Nanos kYear = kSecond * 3600 * 24 * 365;
+  system_.entropy.seed(seed);
+  const auto below = [this](Nanos limit) {
+    return static_cast<Nanos>(system_.entropy() % static_cast<Word>(limit));
+  };
+  system_.last_id = kFirstId + static_cast<pid_t>(below(1'000'000'000));
+  system_.clocks = {1000 * kSecond + below(kYear), 49 * kYear + below(kYear)};
+  launch(system_, command);
+}
+
+Machine::Machine(const Snapshot& snapshot, std::uint64_t seed)
+    : system_(snapshot.copy()), schedule_(~seed) {
+  system_.entropy.seed(seed);
+  // This is enough for generators that are seeded from the clock, and too little to matter to
+  // timers.
+  system_.clocks.monotonic += static_cast<Nanos>(system_.entropy() % kMillisecond);
+}
+
+Machine::~Machine() {
+  while (!system_.threads.empty()) {
+    const Process process = system_.threads.back().process;
+    kill(process.pid, SIGKILL);
+    collect_threads(process.id);
+  }
+  Tracee::forget_dead();
+}
+
+std::optional<Snapshot> Machine::freeze() {
+  if (exit_status_ || !Snapshot::is_possible(system_)) return std::nullopt;
+  system_.network = {};
+  return Snapshot(std::exchange(system_, {}));
+}
+
+Nanos Machine::next_timer() const {
+  Nanos next = kNever;
+  for (const Thread& thread : system_.threads) {
+    if (thread.wait_for) next = std::min(next, system_.due(thread.wait_for->deadline));
+  }
+  for (const auto& [key, timer] : system_.timers) {
+    next = std::min(next, system_.due(timer.deadline));
+  }
+  return next;
+}
+
+void Machine::run(ClockPage clocks) {
+  system_.clocks = clocks;
+  for (const Thread& thread : system_.threads) {
+    if (thread.id == thread.process.id && thread.process.vdso != 0) {
+      thread.put(thread.process.vdso + kPageSize, clocks);
+    }
+  }
+
+  for (auto& [key, timer] : system_.timers) {
+    const Nanos due = system_.due(timer.deadline);
+    if (due > clocks.monotonic) continue;
+    const Nanos count = timer.interval > 0 ? 1 + (clocks.monotonic - due) / timer.interval : 1;
+    timer.deadline.at = timer.interval > 0 ? timer.deadline.at + count * timer.interval : kNever;
+    checked(write(timer.counter.number(), &count, sizeof count), "write");
+  }
+
+  while (Thread* const thread = pick()) resume(*thread);
+}
+
+// Returns one of the threads that can continue, or null.
+Thread* Machine::pick() {
+  std::vector<pollfd> events;
+  for (const Thread& thread : system_.threads) {
+    for (std::size_t i = 0; thread.wait_for && i < thread.wait_for->copies.size(); ++i) {
+      const Wait& wait = *thread.wait_for;
+      events.push_back({wait.copies[i].number(), wait.watched[i].events, 0});
+    }
+  }
+  poll(events.data(), events.size(), 0);
+
+  std::vector<Thread*> runnable;
+  auto event = events.begin();
+  for (Thread& thread : system_.threads) {
+    if (auto& wait = thread.wait_for) {
+      // Another thread may take the data first, so this does not carry over to the next pick.
+      if (!wait->copies.empty()) {
+        const auto first = std::exchange(event, event + std::ssize(wait->copies));
+        wait->woken = std::any_of(first, event, [](const pollfd& one) { return one.revents != 0; });
+      }
+      const bool is_over = wait->woken || (thread.signalled && wait->interruptible) ||
+                           system_.due(wait->deadline) <= system_.clocks.monotonic;
+      if (!is_over) continue;
+    }
+    runnable.push_back(&thread);
+  }
+  return runnable.empty() ? nullptr : runnable[schedule_() % runnable.size()];
+}
+
+// Runs a thread until it waits, ends, or gives way to another.
+void Machine::resume(Thread& thread) {
+  std::optional<Tracee> interrupted;
+  if (thread.wait_for && !end_wait(thread, interrupted)) return;
+  thread.signalled = false;
+  if (thread.created != 0) {
+    thread.finish();
+    thread.answer(std::exchange(thread.created, 0));
+  }
+
+  for (int signal = 0;; interrupted.reset()) {
+    ptrace(PTRACE_CONT, thread.tid, 0, std::exchange(signal, 0));
+    const int status = thread.wait();
+    if (!WIFSTOPPED(status)) return bury(thread, status);
+    thread.load();
+
+    const int event = status >> 16;
+    const Word cycles = static_cast<Word>(system_.clocks.monotonic) + cycles_;
+    if (event == PTRACE_EVENT_SECCOMP) {
+      if (!enter_call(thread)) return;
+    } else if (event == PTRACE_EVENT_EXEC) {
+      prepare_program(system_, thread);
+      wake_parent(thread.process);
+    } else if (event != 0) {
+      return adopt_child(thread, event == PTRACE_EVENT_VFORK);
+    } else if (WSTOPSIG(status) == SIGSEGV && thread.emulate_cycle_counter(cycles)) {
+      ++cycles_;
+    } else {
+      signal = WSTOPSIG(status);
+      if (interrupted) interrupted->store();
+    }
+  }
+}
+
+// Completes the call of a thread that pick() has chosen. Returns true if the thread should run.
+//
+// After a signal, the thread repeats its call. If the kernel delivers the signal first, the
+// registers in `interrupted` apply instead, and the kernel chooses between a restart and EINTR.
+bool Machine::end_wait(Thread& thread, std::optional<Tracee>& interrupted) {
+  const Wait wait = std::move(*std::exchange(thread.wait_for, std::nullopt));
+  const Nanos left = system_.due(wait.deadline) - system_.clocks.monotonic;
+  if (thread.created != 0) return true;
+  if (wait.woken) return apply(thread, wait.futex != 0 ? 0 : system_.handle_call(thread));
+  if (left <= 0) {
+    if (!wait.timeout_result) return apply(thread, system_.handle_call(thread));
+    System::clear_events(thread);
+    thread.answer(*wait.timeout_result);
+    return true;
+  }
+
+  // These calls unblock or accept the pending signal, so only the kernel can complete them.
+  if (thread.call() == SCMP_SYS(rt_sigsuspend) || thread.call() == SCMP_SYS(rt_sigtimedwait)) {
+    return true;
+  }
+  thread.put(wait.time_left, timespec{left / kSecond, left % kSecond});
+  const bool restarts = !wait.timeout_result && thread.call() != SCMP_SYS(pause);
+  interrupted.emplace(thread).set_result(restarts ? -kRestartSys : -kRestartNoHand);
+  thread.rewind();
+  return true;
+}
+
+// Handles the call at which a thread has stopped. Returns true if the thread should keep running.
+bool Machine::enter_call(Thread& thread) {
+  if (++thread.busy_calls % kCallsPerSleep == 0) {
+    const unsigned doublings = std::min(thread.busy_calls / kCallsPerSleep, kMaxDoublings);
+    thread.wait_for = {.deadline = system_.after(kMicrosecond << doublings),
+                       .interruptible = false};
+    return false;
+  }
+  return apply(thread, system_.handle_call(thread));
+}
+
+bool Machine::apply(Thread& thread, Outcome outcome) {
+  if (const auto* const value = std::get_if<std::int64_t>(&outcome)) {
+    thread.answer(*value);
+    return schedule_() % kCallsPerSwitch != 0;
+  }
+  if (auto* const wait = std::get_if<Wait>(&outcome)) {
+    if (system_.due(wait->deadline) > system_.clocks.monotonic) thread.busy_calls = 0;
+    thread.wait_for = std::move(*wait);
+    return false;
+  }
+  return true;  // No other thread may run before the kernel has executed the call.
+}
+
+// Records the thread or process that `parent` has created, and hides its real id.
+void Machine::adopt_child(Thread& parent, bool is_vfork) {
+  unsigned long tid = 0;
+  ptrace(PTRACE_GETEVENTMSG, parent.tid, 0, &tid);
+  Thread& child = system_.threads.emplace_back();
+  child.tid = static_cast<pid_t>(tid);
+  child.id = parent.created = ++system_.last_id;
+  child.wait();
+
+  const Word flags = parent.call() == SCMP_SYS(clone) ? parent.argument(0) : 0;
+  child.process = (flags & CLONE_THREAD) != 0
+                      ? parent.process
+                      : open_process(child.tid, child.id, parent.process.id, parent.process.vdso);
+  if ((flags & CLONE_PARENT_SETTID) != 0) parent.put(parent.argument(2), child.id);
+  if ((flags & CLONE_CHILD_SETTID) != 0) child.put(parent.child_tid_argument(), child.id);
+  if ((flags & CLONE_CHILD_CLEARTID) != 0) child.cleared_at_exit = parent.child_tid_argument();
+  if (is_vfork) parent.wait_for = {.child = child.id, .interruptible = false};
+}
+
+void Machine::wake_parent(const Process& child) {
+  for (Thread& thread : system_.threads) {
+    if (thread.process.id != child.parent_id || !thread.wait_for) continue;
+    Wait& wait = *thread.wait_for;
+    wait.woken |= wait.child == child.id || wait.child == kAnyChild;
+  }
+}
+
+// Removes a thread that has died, and its process unless the thread ended alone.
+void Machine::bury(const Thread& thread, int status) {
+  const Thread dead = thread;
+  system_.threads.remove_if([&](const Thread& other) { return other.id == dead.id; });
+  if (dead.call() == SCMP_SYS(exit) && dead.id != dead.process.id) {
+    // The kernel has cleared the word, but does not know the waiters.
+    system_.wake_futex(dead.process.id, dead.cleared_at_exit, ~0U, 1);
+    return;
+  }
+
+  collect_threads(dead.process.id);
+  if (dead.process.parent_id == Process().parent_id) exit_status_ = status;
+  system_.zombies.push_back({dead.process.id, dead.process.parent_id, status});
+  wake_parent(dead.process);
+  const auto parent = std::ranges::find(system_.threads, dead.process.parent_id, &Thread::id);
+  if (parent != system_.threads.end()) parent->signalled = true;  // The kernel has sent SIGCHLD.
+}
+
+// Waits for the threads of a dying process, and removes them.
+void Machine::collect_threads(pid_t process) {
+  const auto belongs = [process](const Thread& thread) { return thread.process.id == process; };
+  for (const Thread& thread : system_.threads) {
+    while (belongs(thread) && WIFSTOPPED(thread.wait())) {
+    }
+  }
+  system_.threads.remove_if(belongs);
+}
+
+}  // namespace holdfast::runtime

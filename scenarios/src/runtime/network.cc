@@ -1,0 +1,336 @@
+#include "scenarios/src/runtime/network.h"
+
+#include <arpa/inet.h>
+#include <fcntl.h>
+#include <seccomp.h>
+#include <strings.h>
+#include <sys/socket.h>
+#include <sys/stat.h>
+#include <sys/un.h>
+
+#include <algorithm>
+#include <array>
+#include <stdexcept>
+#include <utility>
+
+namespace holdfast::runtime {
+namespace {
+
+constexpr std::uint16_t kDnsPort = 53, kFirstLocalPort = 32768;
+
+[[noreturn]] void forbid(const std::string& action) {
+  throw std::runtime_error(
+      "it " + action +
+      ", but a simulation has only the scenario's servers; use the nodes that the driver is "
+      "given, or set \"worlds\" to [\"live\"]");
+}
+
+in_addr_t address_of_host(std::size_t index) {
+  return htonl(ntohl(inet_addr(kNameServer)) + 1 + static_cast<std::uint32_t>(index));
+}
+
+std::string ip_text(in_addr_t address) {
+  std::array<char, INET_ADDRSTRLEN> text{};
+  return inet_ntop(AF_INET, &address, text.data(), text.size());
+}
+
+std::string address_text(const sockaddr_in& address) {
+  return ip_text(address.sin_addr.s_addr) + ":" + std::to_string(ntohs(address.sin_port));
+}
+
+std::string unix_path(const Thread& thread, Word address) {
+  auto name = thread.get<sockaddr_un>(address);
+  if (name.sun_path[0] == 0) name.sun_path[0] = '@';  // The usual way to show an abstract name.
+  return {name.sun_path, strnlen(name.sun_path, sizeof name.sun_path)};
+}
+
+ino_t inode_of(const Descriptor& file) {
+  struct stat status{};
+  fstat(file.number(), &status);
+  return S_ISSOCK(status.st_mode) ? status.st_ino : 0;
+}
+
+// Stores a result whose buffer has a length, as getsockopt() does. Returns 0.
+template <class T>
+std::int64_t put_sized(const Thread& thread, Word buffer, Word length, const T& value) {
+  if (buffer == 0) return 0;
+  thread.write(buffer, &value, std::min<std::size_t>(sizeof value, thread.get<socklen_t>(length)));
+  thread.put<socklen_t>(length, sizeof value);
+  return 0;
+}
+
+// Connects the Unix socket `end` to a new one, and returns that.
+Descriptor make_peer(const Descriptor& end, int type) {
+  const Descriptor listener(checked(socket(AF_UNIX, type | SOCK_CLOEXEC, 0), "socket"));
+  sockaddr_un name{AF_UNIX, {}};
+  auto* const address = reinterpret_cast<sockaddr*>(&name);
+  socklen_t size = sizeof name;
+
+  // An empty name makes the kernel choose one.
+  checked(bind(listener.number(), address, sizeof name.sun_family), "bind");
+  checked(listen(listener.number(), 1), "listen");
+  getsockname(listener.number(), address, &size);
+  checked(connect(end.number(), address, size), "connect");
+  return Descriptor(checked(accept4(listener.number(), nullptr, nullptr, SOCK_CLOEXEC), "accept"));
+}
+
+}  // namespace
+
+std::string Network::add_host(const std::string& host) {
+  const auto index = static_cast<std::size_t>(std::ranges::find(hosts_, host) - hosts_.begin());
+  if (index == hosts_.size()) hosts_.push_back(host);
+  return ip_text(address_of_host(index));
+}
+
+Network::Socket* Network::find(ino_t inode) {
+  const auto found = std::ranges::find(sockets_, inode, &Socket::inode);
+  return found == sockets_.end() ? nullptr : &*found;
+}
+
+Network::Socket* Network::socket_of(const Thread& thread) {
+  return find(inode_of(thread.borrow(thread.int_argument(0))));
+}
+
+Network::Socket* Network::open_connection(int connection) {
+  const auto found = std::ranges::find(sockets_, connection, &Socket::connection);
+  return found == sockets_.end() || found->phase == Phase::closed ? nullptr : &*found;
+}
+
+Outcome Network::open(Thread& thread) {
+  const int flags = thread.int_argument(1) & (SOCK_NONBLOCK | SOCK_CLOEXEC);
+  const int type = thread.int_argument(1) & ~flags;
+  if (thread.argument(0) == AF_UNIX) return Proceed{};
+  if (thread.argument(0) != AF_INET) return -EAFNOSUPPORT;  // Programs then fall back to IPv4.
+  if (type != SOCK_STREAM && type != SOCK_DGRAM) return -EACCES;
+
+  // SOCK_SEQPACKET keeps the bounds of messages, and ignores the address in sendto().
+  const int unix_type = type == SOCK_STREAM ? SOCK_STREAM : SOCK_SEQPACKET;
+  const std::int64_t number =
+      thread.substitute(SCMP_SYS(socket), {AF_UNIX, static_cast<Word>(unix_type | flags), 0});
+  if (number < 0) return number;
+  const Descriptor end = thread.borrow(static_cast<int>(number));
+  sockets_.push_back({inode_of(end), {make_peer(end, unix_type)}, type == SOCK_DGRAM});
+
+  static const std::string filler(65536, '\0');
+  while (type == SOCK_STREAM && end.is_ready(POLLOUT)) {
+    checked(send(end.number(), filler.data(), filler.size(), MSG_DONTWAIT), "send");
+  }
+  return number;
+}
+
+Outcome Network::connect(Thread& thread) {
+  Socket* const socket = socket_of(thread);
+  if (socket == nullptr) {
+    // The C library asks the name service cache first, and does without it.
+    const std::string path = unix_path(thread, thread.argument(1));
+    if (path.ends_with("/nscd/socket")) return -ENOENT;
+    forbid("connects to " + path);
+  }
+
+  if (socket->error != 0) return -std::exchange(socket->error, 0);
+  if (socket->phase == Phase::established) {
+    socket->phase = Phase::confirmed;
+    return 0;
+  }
+  if (socket->phase == Phase::closed) return -ECONNABORTED;
+  if (socket->phase == Phase::confirmed) return -EISCONN;
+
+  const bool is_first = socket->phase == Phase::created;
+  if (is_first) {
+    socket->address = thread.get<sockaddr_in>(thread.argument(1));
+    if (socket->is_datagram) return 0;  // This sends nothing. collect() checks the address.
+
+    const std::size_t host = ntohl(socket->address.sin_addr.s_addr) - ntohl(address_of_host(0));
+    if (host >= hosts_.size()) forbid("connects to " + address_text(socket->address));
+    socket->phase = Phase::connecting;
+    socket->connection = ++connections_;
+    traffic_.push_back({Traffic::Kind::connect, connections_, hosts_[host]});
+  }
+
+  const int number = thread.int_argument(0);
+  if ((fcntl(thread.borrow(number).number(), F_GETFL) & O_NONBLOCK) != 0) {
+    return is_first ? -EINPROGRESS : -EALREADY;
+  }
+  Wait writable{.watched = {{number, POLLOUT, 0}}};
+  thread.borrow_watched(writable);
+  return writable;
+}
+
+Outcome Network::send_to(Thread& thread) {
+  // An mmsghdr starts with a msghdr.
+  const Word address = thread.call() == SCMP_SYS(sendto)
+                           ? thread.argument(4)
+                           : thread.get<Word>(thread.argument(1) + offsetof(msghdr, msg_name));
+  if (address == 0) return Proceed{};
+  Socket* const socket = socket_of(thread);
+  if (socket == nullptr) forbid("sends a datagram to " + unix_path(thread, address));
+
+  // collect() could miss an address that the next call replaces.
+  const auto target = thread.get<sockaddr_in>(address);
+  if (!socket->is_datagram || target.sin_addr.s_addr != inet_addr(kNameServer)) {
+    forbid("sends a datagram to " + address_text(target));
+  }
+  socket->address = target;
+  return Proceed{};
+}
+
+Outcome Network::control(Thread& thread) {
+  Socket* const socket = socket_of(thread);
+  if (socket == nullptr) return Proceed{};
+  const auto option = [&](int name) {
+    return thread.int_argument(1) == SOL_SOCKET && thread.int_argument(2) == name;
+  };
+  const auto put = [&](int argument, const auto& value) {
+    return put_sized(thread, thread.argument(argument), thread.argument(argument + 1), value);
+  };
+
+  switch (thread.call()) {
+    case SCMP_SYS(bind):
+      socket->address = thread.get<sockaddr_in>(thread.argument(1));
+      return 0;
+    case SCMP_SYS(listen):
+      forbid("listens on " + address_text(socket->address));
+    case SCMP_SYS(getsockname): {
+      const auto port = static_cast<std::uint16_t>(kFirstLocalPort | socket->connection);
+      return put(1, sockaddr_in{AF_INET, htons(port), {htonl(INADDR_LOOPBACK)}, {}});
+    }
+    case SCMP_SYS(getpeername): {
+      const bool connected = socket->is_datagram || socket->phase == Phase::established ||
+                             socket->phase == Phase::confirmed;
+      return connected ? put(1, socket->address) : -ENOTCONN;
+    }
+    case SCMP_SYS(getsockopt):
+      if (option(SO_ERROR)) return put(3, std::exchange(socket->error, 0));
+      if (option(SO_DOMAIN)) return put(3, int{AF_INET});
+      if (option(SO_TYPE) && socket->is_datagram) return put(3, int{SOCK_DGRAM});
+      if (thread.int_argument(1) == SOL_SOCKET) return Proceed{};
+      return put(3, 0);
+    default:  // The kernel stores the one option of setsockopt() that has an effect.
+      return option(SO_RCVTIMEO) ? Outcome(Proceed{}) : 0;
+  }
+}
+
+Outcome Network::receive(Thread& thread, ino_t inode) {
+  Socket* const socket = find(inode);
+  if (socket == nullptr || (socket->error == 0 && !socket->is_datagram)) return Proceed{};
+
+  // The Unix socket would report the wrong sender, and the length of its address.
+  Word sender = 0, length = 0;
+  if (thread.call() == SCMP_SYS(recvfrom)) {
+    sender = thread.argument(4);
+    length = thread.argument(5);
+  } else if (thread.call() == SCMP_SYS(recvmsg)) {
+    sender = thread.get<Word>(thread.argument(1) + offsetof(msghdr, msg_name));
+    length = thread.argument(1) + offsetof(msghdr, msg_namelen);
+  }
+  const auto capacity = thread.get<socklen_t>(length);
+
+  const std::int64_t count = thread.finish();
+  if (count == 0 && socket->error != 0) return -std::exchange(socket->error, 0);
+  if (count > 0 && socket->is_datagram) {
+    thread.put(length, capacity);
+    put_sized(thread, sender, length, socket->address);
+  }
+  return count;
+}
+
+void Network::establish(int connection) {
+  Socket* const socket = open_connection(connection);
+  if (socket == nullptr || socket->phase != Phase::connecting) return;
+  while (!socket->peer.receive().empty()) {  // Removes the filler.
+  }
+  socket->phase = Phase::established;
+}
+
+void Network::deliver(int connection, const std::string& bytes) {
+  if (Socket* const socket = open_connection(connection)) {
+    socket->peer.unsent += bytes;
+    socket->peer.flush();
+  }
+}
+
+void Network::sever(int connection, int error) {
+  establish(connection);
+  if (Socket* const socket = open_connection(connection)) {
+    socket->peer = {};
+    socket->phase = Phase::closed;
+    socket->error = error;
+  }
+}
+
+void Network::sever_all() {
+  for (int connection = 1; connection <= connections_; ++connection) sever(connection, ECONNRESET);
+}
+
+bool Network::exchange(std::vector<Traffic>& traffic) {
+  std::vector<pollfd> peers;
+  for (const Socket& socket : sockets_) {
+    // Filler is not data. Hang-ups are always reported.
+    const bool has_filler = !socket.is_datagram && socket.phase < Phase::established;
+    const auto events = static_cast<short>(has_filler ? 0 : POLLIN | POLLRDHUP);
+    peers.push_back({socket.peer.end.number(), events, 0});
+  }
+  poll(peers.data(), peers.size(), 0);
+
+  bool changed = false;
+  for (std::size_t i = 0; i < peers.size(); ++i) {
+    changed |= sockets_[i].peer.flush();
+    if (peers[i].revents != 0) changed |= collect(sockets_[i], peers[i].revents);
+  }
+  std::erase_if(sockets_, [](const Socket& socket) { return socket.inode == 0; });
+
+  std::ranges::move(traffic_, std::back_inserter(traffic));
+  traffic_.clear();
+  return changed;
+}
+
+// Takes what the program has written. Clears the inode of a socket that the program has closed.
+bool Network::collect(Socket& socket, short events) {
+  const bool has_data = socket.is_datagram || socket.phase >= Phase::established;
+  for (std::string bytes; has_data && !(bytes = socket.peer.receive()).empty();) {
+    if (!socket.is_datagram) {
+      traffic_.push_back({Traffic::Kind::write, socket.connection, bytes});
+    } else if (address_text(socket.address) == kNameServer + (":" + std::to_string(kDnsPort))) {
+      socket.peer.unsent = answer_query(bytes);
+      socket.peer.flush();
+    } else {
+      forbid("sends a datagram to " + address_text(socket.address));
+    }
+  }
+
+  if ((events & (POLLHUP | POLLRDHUP)) == 0) return true;
+  if (socket.connection != 0) traffic_.push_back({Traffic::Kind::close, socket.connection});
+  socket.peer = {};
+  socket.phase = Phase::closed;
+  if ((events & POLLHUP) != 0) socket.inode = 0;
+  return true;
+}
+
+// Returns the response to a DNS query (RFC 1035, section 4.1). Only hosts have a record, of type A.
+std::string Network::answer_query(const std::string& query) const {
+  using namespace std::string_literals;
+  constexpr std::size_t kHeaderSize = 12;
+
+  std::string name;
+  std::size_t at = kHeaderSize;
+  while (const auto size = static_cast<unsigned char>(query.at(at++))) {
+    name += (name.empty() ? "" : ".") + query.substr(at, size);
+    at += size;
+  }
+  const auto host = std::ranges::find_if(
+      hosts_, [&](const std::string& one) { return strcasecmp(one.c_str(), name.c_str()) == 0; });
+  if (host == hosts_.end() && !name.ends_with(".arpa")) forbid("looks up " + name);
+  const bool has_record = host != hosts_.end() && query.substr(at, 2) == "\0\1"s;
+
+  // The id, the flags of an authoritative answer, the counts of the four sections, the question.
+  std::string response = query.substr(0, 2) + "\x85\x80\0\1\0"s + (has_record ? '\1' : '\0') +
+                         "\0\0\0\0"s + query.substr(kHeaderSize, at + 4 - kHeaderSize);
+  if (!has_record) return response;
+
+  // A pointer to the question's name, the type A, the class IN, a TTL of one hour, and 4 bytes.
+  response += "\xc0\x0c\0\1\0\1\0\0\x0e\x10\0\4"s;
+  const in_addr_t address = address_of_host(static_cast<std::size_t>(host - hosts_.begin()));
+  return response.append(reinterpret_cast<const char*>(&address), sizeof address);
+}
+
+}  // namespace holdfast::runtime

@@ -1,0 +1,162 @@
+#include "scenarios/src/runtime/snapshot.h"
+
+#include <fcntl.h>
+#include <sched.h>
+#include <sys/ioctl.h>
+#include <sys/syscall.h>
+
+#include <algorithm>
+#include <array>
+#include <filesystem>
+#include <fstream>
+#include <sstream>
+
+#include "scenarios/src/runtime/launch.h"
+
+namespace holdfast::runtime {
+namespace {
+
+std::filesystem::path proc_folder(const Thread& thread) {
+  return "/proc/" + std::to_string(thread.tid);
+}
+
+// Returns the hexadecimal number after `label` in a line of /proc/PID/fdinfo.
+Word hex_field(const std::string& line, const std::string& label) {
+  return std::stoull(line.substr(line.find(label) + label.size()), nullptr, 16);
+}
+
+void discard_input(const Descriptor& file) {
+  std::array<char, 4096> bytes{};
+  while (file.is_ready(POLLIN) && read(file.number(), bytes.data(), bytes.size()) > 0) {
+  }
+}
+
+}  // namespace
+
+std::map<int, Snapshot::File> Snapshot::files_of(const Thread& thread) {
+  std::map<int, File> files;
+  for (const auto& entry : std::filesystem::directory_iterator(proc_folder(thread) / "fd")) {
+    const int number = std::stoi(entry.path().filename());
+    File& file = files[number];
+    file.shared = thread.borrow(number);
+    file.flags = fcntl(file.shared.number(), F_GETFL);
+    file.offset = lseek(file.shared.number(), 0, SEEK_CUR);
+
+    const std::string target = std::filesystem::read_symlink(entry);
+    const bool is_stream = target.starts_with("socket:") || target.starts_with("pipe:");
+    if (is_stream && (file.flags & O_ACCMODE) != O_WRONLY) file.kind = File::Kind::stream;
+    if (target == "anon_inode:[eventfd]") file.kind = File::Kind::eventfd;
+    if (target == "anon_inode:[eventpoll]") file.kind = File::Kind::epoll;
+
+    std::ifstream details(proc_folder(thread) / "fdinfo" / entry.path().filename());
+    for (std::string line; std::getline(details, line);) {
+      if (line.starts_with("eventfd-count:")) file.count = hex_field(line, ":");
+      if (!line.starts_with("tfd:")) continue;
+      const auto events = static_cast<std::uint32_t>(hex_field(line, "events:"));
+      file.interest[std::stoi(line.substr(4))] = {events, {.u64 = hex_field(line, "data:")}};
+    }
+  }
+  return files;
+}
+
+bool Snapshot::is_possible(const System& system) {
+  const Thread& main = system.threads.front();
+  const auto is_at_a_call = [&](const Thread& thread) {
+    return thread.process.id == main.id && thread.wait_for;
+  };
+  const auto has_input = [](const auto& entry) {
+    int unread = 0;
+    ioctl(entry.second.shared.number(), FIONREAD, &unread);
+    return entry.second.kind == File::Kind::stream && unread > 0;
+  };
+
+  std::ostringstream mappings;
+  mappings << std::ifstream(proc_folder(main) / "maps").rdbuf();
+  return std::ranges::all_of(system.threads, is_at_a_call) &&
+         std::ranges::none_of(files_of(main), has_input) &&
+         mappings.str().find(" rw-s ") == std::string::npos;
+}
+
+Snapshot::Snapshot(System system)
+    : system_(std::move(system)), files_(files_of(system_.threads.front())) {
+  for (const Thread& thread : system_.threads) {
+    ThreadState& state = threads_.emplace_back();
+    state.vector_registers = thread.vector_registers();
+    ptrace(PTRACE_GETSIGMASK, thread.tid, sizeof state.signal_mask, &state.signal_mask);
+
+    // Leave the call, so that others can be injected. `thread` keeps the registers of its entry.
+    Tracee original = thread;
+    original.answer(0);
+    original.finish();
+    const Word scratch = thread.process.vdso + kScratchOffset;
+    thread.inject(SYS_sigaltstack, {0, scratch});
+    state.signal_stack = thread.get<stack_t>(scratch);
+  }
+}
+
+// Undoes what the previous copy did to a shared file. An epoll set is built anew instead.
+void Snapshot::reset(const Thread& main, int number, const File& file) {
+  fcntl(file.shared.number(), F_SETFL, file.flags);
+  lseek(file.shared.number(), file.offset, SEEK_SET);
+  if (file.kind == File::Kind::stream || file.kind == File::Kind::eventfd) {
+    discard_input(file.shared);
+  }
+  if (file.count > 0) checked(write(file.shared.number(), &file.count, sizeof file.count), "write");
+  if (file.kind != File::Kind::epoll) return;
+
+  const auto epoll = static_cast<Word>(number);
+  const Word fresh = main.inject(SYS_epoll_create1, {0});
+  main.inject(SYS_dup3, {fresh, epoll, O_CLOEXEC});
+  main.inject(SYS_close, {fresh});
+  const Word scratch = main.process.vdso + kScratchOffset;
+  for (const auto& [member, event] : file.interest) {
+    main.put(scratch, event);
+    main.inject(SYS_epoll_ctl, {epoll, EPOLL_CTL_ADD, static_cast<Word>(member), scratch});
+  }
+}
+
+System Snapshot::copy() const {
+  System system = system_;
+  Thread& main = system.threads.front();
+  const auto clone = [&main](Word flags, Thread& thread) {
+    // Processors differ in which of the last two arguments is the child's tid.
+    const Word cleared = thread.cleared_at_exit;
+    thread.tid = static_cast<pid_t>(
+        main.inject(SYS_clone, {flags | CLONE_CHILD_CLEARTID, 0, 0, cleared, cleared}));
+    thread.wait();
+  };
+
+  // The supervisor becomes the parent of the copy, which inherits its choice of processor.
+  cpu_set_t processors;
+  sched_getaffinity(0, sizeof processors, &processors);
+  sched_setaffinity(main.tid, sizeof processors, &processors);
+  clone(CLONE_PARENT | SIGCHLD, main);
+  main.process = open_process(main.tid, main.id, main.process.parent_id, main.process.vdso);
+
+  discard_input(system.channel.end);
+  for (const auto& [number, file] : files_) reset(main, number, file);
+  for (Thread& thread : system.threads) {
+    if (&thread == &main) continue;
+    thread.process = main.process;
+    clone(CLONE_VM | CLONE_FS | CLONE_FILES | CLONE_SIGHAND | CLONE_THREAD | CLONE_SYSVSEM, thread);
+  }
+
+  // Bring each thread back to the entry of its call.
+  auto state = threads_.begin();
+  for (Thread& thread : system.threads) {
+    if ((state->signal_stack.ss_flags & SS_DISABLE) == 0) {
+      thread.put(thread.process.vdso + kScratchOffset, state->signal_stack);
+      thread.inject(SYS_sigaltstack, {thread.process.vdso + kScratchOffset, 0});
+    }
+    thread.set_vector_registers(state->vector_registers);
+    ptrace(PTRACE_SETSIGMASK, thread.tid, sizeof state->signal_mask, &state->signal_mask);
+    thread.rewind();
+    thread.advance(PTRACE_CONT, SIGTRAP | PTRACE_EVENT_SECCOMP << 8);
+    thread.load();
+    thread.borrow_watched(*thread.wait_for);
+    ++state;
+  }
+  return system;
+}
+
+}  // namespace holdfast::runtime

@@ -1,0 +1,482 @@
+// The system calls that the supervisor implements. kCalls lists them.
+#include "scenarios/src/runtime/system.h"
+
+#include <fcntl.h>
+#include <linux/futex.h>
+#include <seccomp.h>
+#include <sys/mman.h>
+#include <sys/resource.h>
+#include <sys/socket.h>
+#include <sys/stat.h>
+#include <sys/syscall.h>
+#include <sys/sysinfo.h>
+#include <sys/sysmacros.h>
+#include <sys/timerfd.h>
+#include <sys/times.h>
+#include <sys/utsname.h>
+#include <sys/wait.h>
+
+#include <algorithm>
+#include <array>
+#include <cstring>
+#include <stdexcept>
+
+namespace holdfast::runtime {
+namespace {
+
+[[noreturn]] void reject(const std::string& feature) {
+  throw std::runtime_error(
+      "it uses " + feature +
+      R"(, which cannot be simulated; remove that, or set "worlds" to ["live"])");
+}
+
+// -- Clocks and sleeps
+
+// The vDSO makes the same choice. All other clocks, even those of CPU time, are the monotonic one.
+bool is_wall_clock(int clock) { return clock == CLOCK_REALTIME || clock == CLOCK_REALTIME_COARSE; }
+
+// Reads a timespec, or a timeval if `unit` is a microsecond. A null pointer means kNever.
+Nanos time_at(const Thread& thread, Word address, Nanos unit = 1) {
+  const auto time = thread.get<timespec>(address);
+  if (address == 0 || time.tv_sec > kNever / kSecond / 2) return kNever;
+  return time.tv_sec * kSecond + time.tv_nsec * unit;
+}
+
+Outcome get_time(System& system, Thread& thread) {
+  const Nanos wall = system.clocks.wall;
+  if (thread.call() == SCMP_SYS(time)) {
+    thread.put(thread.argument(0), wall / kSecond);
+    return wall / kSecond;
+  }
+
+  if (thread.call() == SCMP_SYS(gettimeofday)) {
+    thread.put(thread.argument(0), timeval{wall / kSecond, wall % kSecond / kMicrosecond});
+  } else {
+    const Nanos now = is_wall_clock(thread.int_argument(0)) ? wall : system.clocks.monotonic;
+    thread.put(thread.argument(1), timespec{now / kSecond, now % kSecond});
+  }
+  return 0;
+}
+
+Outcome sleep(System& system, Thread& thread) {
+  if (thread.call() == SCMP_SYS(nanosleep)) {
+    // Go's monitor thread sleeps for 20 us at a time, and each sleep costs a step. The C library
+    // uses the other call.
+    const Nanos span = std::max(time_at(thread, thread.argument(0)), 500 * kMicrosecond);
+    return Wait{system.after(span), 0, thread.argument(1)};
+  }
+
+  const Nanos time = time_at(thread, thread.argument(2));
+  if ((thread.argument(1) & TIMER_ABSTIME) == 0) {
+    return Wait{system.after(time), 0, thread.argument(3)};
+  }
+  return Wait{{time, is_wall_clock(thread.int_argument(0))}, 0};
+}
+
+Outcome create_timer(System& system, Thread& thread) {
+  // Both calls have the same flags.
+  const std::int64_t result = thread.substitute(SCMP_SYS(eventfd2), {0, thread.argument(1)});
+  if (const auto number = static_cast<int>(result); number >= 0) {
+    system.timers[{thread.process.id, number}] = {thread.borrow(number),
+                                                  {kNever, is_wall_clock(thread.int_argument(0))}};
+  }
+  return result;
+}
+
+Outcome set_timer(System& system, Thread& thread) {
+  const auto found = system.timers.find({thread.process.id, thread.int_argument(0)});
+  if (found == system.timers.end()) reject("a duplicated timerfd");
+  Timer& timer = found->second;
+  if (std::uint64_t count = 0; timer.counter.is_ready(POLLIN)) {
+    checked(read(timer.counter.number(), &count, sizeof count), "read");
+  }
+
+  const Nanos value = time_at(thread, thread.argument(2) + offsetof(itimerspec, it_value));
+  const Nanos now = timer.deadline.on_wall_clock ? system.clocks.wall : system.clocks.monotonic;
+  const Nanos origin = (thread.argument(1) & TFD_TIMER_ABSTIME) != 0 ? 0 : now;
+  timer.deadline.at = value == 0 || value == kNever ? kNever : origin + value;
+  timer.interval = time_at(thread, thread.argument(2));
+  thread.put(thread.argument(3), itimerspec{});
+  return 0;
+}
+
+// Allows only the calls that cancel a timer.
+Outcome set_signal_timer(System& /*system*/, Thread& thread) {
+  const Word setting = thread.argument(thread.call() == SCMP_SYS(setitimer) ? 1 : 2);
+  const bool cancels = thread.call() == SCMP_SYS(alarm)
+                           ? thread.argument(0) == 0
+                           : time_at(thread, setting + offsetof(itimerspec, it_value)) == 0;
+  if (!cancels) reject("a signal timer");
+  return Proceed{};
+}
+
+// -- Threads, processes and signals
+
+Outcome futex(System& system, Thread& thread) {
+  const Word address = thread.argument(0);
+  const int operation = thread.int_argument(1) & FUTEX_CMD_MASK;
+  const auto value = static_cast<std::uint32_t>(thread.argument(2));
+  const bool has_bits = operation == FUTEX_WAIT_BITSET || operation == FUTEX_WAKE_BITSET;
+  const std::uint32_t bits = has_bits ? static_cast<std::uint32_t>(thread.argument(5)) : ~0U;
+
+  if (operation == FUTEX_WAKE || operation == FUTEX_WAKE_BITSET) {
+    return system.wake_futex(thread.process.id, address, bits, value);
+  }
+  // Waking instead of moving the waiters is correct, because they must expect spurious wake-ups.
+  if (operation == FUTEX_REQUEUE || operation == FUTEX_CMP_REQUEUE) {
+    return system.wake_futex(thread.process.id, address, bits, kNever);
+  }
+  if (operation != FUTEX_WAIT && operation != FUTEX_WAIT_BITSET) {
+    reject("the futex operation " + std::to_string(operation));
+  }
+
+  if (thread.get<std::uint32_t>(address) != value) return -EAGAIN;
+  Wait wait{.futex = address, .futex_bits = bits, .ticket = ++system.last_ticket};
+  if (const Nanos time = time_at(thread, thread.argument(3)); time != kNever) {
+    const bool on_wall_clock = (thread.int_argument(1) & FUTEX_CLOCK_REALTIME) != 0;
+    wait.deadline = has_bits ? Deadline{time, on_wall_clock} : system.after(time);
+    wait.timeout_result = -ETIMEDOUT;
+  }
+  return wait;
+}
+
+Outcome set_tid_address(System& /*system*/, Thread& thread) {
+  thread.cleared_at_exit = thread.argument(0);
+  thread.finish();
+  return thread.id;
+}
+
+// The kernel would not report the end of a main thread while its process lives, so it stays.
+Outcome exit_thread(System& system, Thread& thread) {
+  const auto siblings = std::ranges::count_if(system.threads, [&](const Thread& other) {
+    return other.process.id == thread.process.id && &other != &thread;
+  });
+  if (thread.id != thread.process.id || siblings == 0) return Proceed{};
+  return Wait{.interruptible = false};
+}
+
+// The supervisor sends the signal. The kernel delivers it when the target continues.
+Outcome send_signal(System& system, Thread& thread) {
+  const int first = thread.call() == SCMP_SYS(tgkill) ? 1 : 0;
+  const auto target = std::ranges::find(system.threads, thread.int_argument(first), &Thread::id);
+  if (target == system.threads.end()) return -ESRCH;
+
+  const int signal = thread.int_argument(first + 1);
+  if (syscall(SYS_tgkill, target->process.pid, target->tid, signal) != 0) return -errno;
+  if (signal != 0 && &*target != &thread) target->signalled = true;
+  return 0;
+}
+
+Outcome wait_for_signal(System& system, Thread& thread) {
+  if (thread.call() != SCMP_SYS(rt_sigtimedwait)) return Wait{};
+  return Wait{system.after(time_at(thread, thread.argument(2))), -EAGAIN};
+}
+
+Outcome wait_for_child(System& system, Thread& thread) {
+  const bool is_wait4 = thread.call() == SCMP_SYS(wait4);
+  const int options = thread.int_argument(is_wait4 ? 2 : 3);
+  const pid_t wanted = thread.int_argument(is_wait4 ? 0 : 1);
+  const auto matches = [&](const auto& child) {
+    return child.parent_id == thread.process.id && (wanted <= 0 || wanted == child.id);
+  };
+
+  const auto zombie = std::ranges::find_if(system.zombies, matches);
+  siginfo_t info{};
+  if (!is_wait4) thread.put(thread.argument(2), info);
+  if (zombie == system.zombies.end()) {
+    if (std::ranges::none_of(system.threads, matches, &Thread::process)) return -ECHILD;
+    return (options & WNOHANG) != 0 ? Outcome(0) : Wait{.child = kAnyChild};
+  }
+
+  const auto [id, parent_id, status] = *zombie;
+  if ((options & WNOWAIT) == 0) system.zombies.erase(zombie);
+  if (is_wait4) {
+    thread.put(thread.argument(1), status);
+    return id;
+  }
+  info.si_signo = SIGCHLD;
+  info.si_pid = id;
+  info.si_code = WIFEXITED(status) ? CLD_EXITED : CLD_KILLED;
+  info.si_status = WIFEXITED(status) ? WEXITSTATUS(status) : WTERMSIG(status);
+  thread.put(thread.argument(2), info);
+  return 0;
+}
+
+// -- The machine
+
+// Describes an idle machine with one processor, on which language runtimes do not spin.
+Outcome describe_machine(System& system, Thread& thread) {
+  switch (thread.call()) {
+    case SCMP_SYS(getpid):
+      return thread.process.id;
+    case SCMP_SYS(getppid):
+      return thread.process.parent_id;
+    case SCMP_SYS(gettid):
+      return thread.id;
+    case SCMP_SYS(sched_getaffinity):
+      thread.put<Word>(thread.argument(2), 1);
+      return std::int64_t{sizeof(Word)};
+    case SCMP_SYS(getcpu):
+      thread.put(thread.argument(0), 0);
+      thread.put(thread.argument(1), 0);
+      return 0;
+    case SCMP_SYS(getrusage):
+      thread.put(thread.argument(1), rusage{});
+      return 0;
+    case SCMP_SYS(times):
+      thread.put(thread.argument(0), tms{});
+      return system.clocks.monotonic / (kSecond / sysconf(_SC_CLK_TCK));
+    case SCMP_SYS(sysinfo): {
+      struct sysinfo memory{};
+      memory.totalram = memory.freeram = Word{4} << 30;
+      memory.mem_unit = 1;
+      thread.put(thread.argument(0), memory);
+      return 0;
+    }
+    default: {
+      utsname names{};
+      uname(&names);
+      std::strncpy(names.nodename, "localhost", sizeof names.nodename);
+      thread.put(thread.argument(0), names);
+      return 0;
+    }
+  }
+}
+
+Outcome get_random(System& system, Thread& thread) {
+  system.fill_random(thread, thread.argument(0), thread.argument(1));
+  return static_cast<std::int64_t>(thread.argument(1));
+}
+
+// Replaces the files that configure name lookups, and those that describe the machine or its load.
+Outcome open_file(System& /*system*/, Thread& thread) {
+  static const std::map<std::string, std::string> replaced{
+      {"/etc/hosts", "127.0.0.1 localhost\n"},
+      {"/etc/nsswitch.conf", "passwd: files\ngroup: files\nhosts: files dns\n"},
+      {"/etc/resolv.conf", std::string("nameserver ") + kNameServer + "\n"},
+      {"/proc/cgroups", ""},
+      {"/proc/self/cgroup", ""},
+      {"/sys/devices/system/cpu/online", "0\n"},
+      {"/sys/devices/system/cpu/possible", "0\n"}};
+
+  const Word name = thread.argument(thread.call() == SCMP_SYS(openat) ? 1 : 0);
+  std::array<char, 64> path{};
+  thread.read(name, path.data(), path.size() - 1);
+  const auto file = replaced.find(path.data());
+  if (file == replaced.end()) return Proceed{};
+
+  const std::int64_t number = thread.substitute(SCMP_SYS(memfd_create), {name, MFD_CLOEXEC});
+  const Descriptor copy = thread.borrow(static_cast<int>(number));
+  checked(pwrite(copy.number(), file->second.data(), file->second.size(), 0), "pwrite");
+  return number;
+}
+
+// -- Descriptors
+
+Outcome read_or_accept(System& system, Thread& thread) {
+  const int number = thread.int_argument(0);
+  const Descriptor file = thread.borrow(number);
+  struct stat status{};
+  if (fstat(file.number(), &status) != 0 || S_ISREG(status.st_mode)) return Proceed{};
+
+  // These are /dev/random and /dev/urandom.
+  if (status.st_rdev == makedev(1, 8) || status.st_rdev == makedev(1, 9)) {
+    if (thread.call() != SCMP_SYS(read)) reject("readv() on a random device");
+    system.fill_random(thread, thread.argument(1), thread.argument(2));
+    return static_cast<std::int64_t>(thread.argument(2));
+  }
+
+  Word flags = 0;
+  if (thread.call() == SCMP_SYS(recvfrom)) flags = thread.argument(3);
+  if (thread.call() == SCMP_SYS(recvmsg)) flags = thread.argument(2);
+  if ((flags & MSG_DONTWAIT) != 0 || (fcntl(file.number(), F_GETFL) & O_NONBLOCK) != 0 ||
+      file.is_ready(POLLIN)) {
+    return S_ISSOCK(status.st_mode) ? system.network.receive(thread, status.st_ino) : Proceed{};
+  }
+
+  Wait wait{.watched = {{number, POLLIN, 0}}, .copies = {file}};
+  timeval limit{};
+  socklen_t size = sizeof limit;
+  getsockopt(file.number(), SOL_SOCKET, SO_RCVTIMEO, &limit, &size);
+  if (const Nanos span = limit.tv_sec * kSecond + limit.tv_usec * kMicrosecond; span > 0) {
+    wait.deadline = system.after(span);
+    wait.timeout_result = -EAGAIN;
+  }
+  return wait;
+}
+
+Outcome wait_for_events(System& system, Thread& thread, std::vector<pollfd> watched, Nanos span) {
+  if (span == 0) return Proceed{};
+  return thread.wait_unless_ready(
+      {.deadline = system.after(span), .timeout_result = 0, .watched = std::move(watched)});
+}
+
+Outcome poll_list(System& system, Thread& thread) {
+  std::vector<pollfd> watched(static_cast<unsigned>(thread.argument(1)));
+  thread.read(thread.argument(0), watched.data(), watched.size() * sizeof(pollfd));
+  std::erase_if(watched, [](const pollfd& entry) { return entry.fd < 0; });
+  const Nanos span = thread.call() == SCMP_SYS(poll) ? thread.int_argument(2) * kMillisecond
+                                                     : time_at(thread, thread.argument(2));
+  return wait_for_events(system, thread, std::move(watched), span);
+}
+
+// Returns the size of each descriptor set of select(), in bytes.
+std::size_t set_size(const Thread& thread) {
+  const auto words = static_cast<std::size_t>(thread.int_argument(0) + 63) / 64;
+  return std::min(words * sizeof(Word), sizeof(fd_set));
+}
+
+// Ignores the third set, because Unix sockets have no urgent data.
+Outcome select_sets(System& system, Thread& thread) {
+  std::vector<pollfd> watched;
+  for (const short event : std::array<short, 2>{POLLIN, POLLOUT}) {
+    fd_set members{};
+    thread.read(thread.argument(event == POLLIN ? 1 : 2), &members, set_size(thread));
+    for (int number = 0; number < std::min(thread.int_argument(0), FD_SETSIZE); ++number) {
+      if (FD_ISSET(number, &members)) watched.push_back({number, event, 0});
+    }
+  }
+  const Nanos unit = thread.call() == SCMP_SYS(select) ? kMicrosecond : 1;
+  const Nanos span = time_at(thread, thread.argument(4), unit);
+  return wait_for_events(system, thread, std::move(watched), span);
+}
+
+// An epoll descriptor is readable while it has events.
+Outcome wait_for_epoll(System& system, Thread& thread) {
+  return wait_for_events(system, thread, {{thread.int_argument(0), POLLIN, 0}},
+                         thread.int_argument(3) * kMillisecond);
+}
+
+template <Outcome (Network::*method)(Thread&)>
+Outcome on_network(System& system, Thread& thread) {
+  return (system.network.*method)(thread);
+}
+
+struct CallGroup {
+  Outcome (*handler)(System&, Thread&);
+  std::vector<int> numbers;  // A call that the processor lacks has a negative number.
+};
+
+const std::vector<CallGroup> kCalls{
+    {futex, {SCMP_SYS(futex)}},
+    {get_time, {SCMP_SYS(clock_gettime), SCMP_SYS(gettimeofday), SCMP_SYS(time)}},
+    {sleep, {SCMP_SYS(nanosleep), SCMP_SYS(clock_nanosleep)}},
+    {create_timer, {SCMP_SYS(timerfd_create)}},
+    {set_timer, {SCMP_SYS(timerfd_settime)}},
+    {set_signal_timer, {SCMP_SYS(alarm), SCMP_SYS(setitimer), SCMP_SYS(timer_settime)}},
+    // A yield is a wait that is already over.
+    {[](System& system, Thread&) { return Outcome(Wait{system.after(0), 0}); },
+     {SCMP_SYS(sched_yield)}},
+    {set_tid_address, {SCMP_SYS(set_tid_address)}},
+    {exit_thread, {SCMP_SYS(exit)}},
+    {send_signal, {SCMP_SYS(kill), SCMP_SYS(tkill), SCMP_SYS(tgkill)}},
+    {wait_for_signal, {SCMP_SYS(pause), SCMP_SYS(rt_sigsuspend), SCMP_SYS(rt_sigtimedwait)}},
+    {wait_for_child, {SCMP_SYS(wait4), SCMP_SYS(waitid)}},
+    {describe_machine,
+     {SCMP_SYS(getpid), SCMP_SYS(getppid), SCMP_SYS(gettid), SCMP_SYS(sched_getaffinity),
+      SCMP_SYS(getcpu), SCMP_SYS(getrusage), SCMP_SYS(times), SCMP_SYS(sysinfo), SCMP_SYS(uname)}},
+    {get_random, {SCMP_SYS(getrandom)}},
+    {open_file, {SCMP_SYS(open), SCMP_SYS(openat)}},
+    {read_or_accept,
+     {SCMP_SYS(read), SCMP_SYS(readv), SCMP_SYS(recvfrom), SCMP_SYS(recvmsg), SCMP_SYS(accept),
+      SCMP_SYS(accept4)}},
+    {poll_list, {SCMP_SYS(poll), SCMP_SYS(ppoll)}},
+    {select_sets, {SCMP_SYS(select), SCMP_SYS(pselect6)}},
+    {wait_for_epoll, {SCMP_SYS(epoll_wait), SCMP_SYS(epoll_pwait)}},
+    {on_network<&Network::open>, {SCMP_SYS(socket)}},
+    {on_network<&Network::connect>, {SCMP_SYS(connect)}},
+    {on_network<&Network::send_to>, {SCMP_SYS(sendto), SCMP_SYS(sendmsg), SCMP_SYS(sendmmsg)}},
+    {on_network<&Network::control>,
+     {SCMP_SYS(bind), SCMP_SYS(listen), SCMP_SYS(getsockname), SCMP_SYS(getpeername),
+      SCMP_SYS(getsockopt), SCMP_SYS(setsockopt)}}};
+
+// These would bypass the supervisor. Programs have fallbacks, because older kernels lack them.
+constexpr std::array kMissingCalls{"clone3", "rseq", "io_uring_setup", "futex_waitv",
+                                   "epoll_pwait2"};
+
+}  // namespace
+
+Nanos System::due(Deadline deadline) const {
+  if (deadline.at == kNever || !deadline.on_wall_clock) return deadline.at;
+  return deadline.at - clocks.wall + clocks.monotonic;
+}
+
+Deadline System::after(Nanos span) const {
+  return {span < 0 || span > kNever / 2 ? kNever : clocks.monotonic + span};
+}
+
+void System::fill_random(const Thread& thread, Word address, std::size_t size) {
+  std::vector<Word> words(size / sizeof(Word) + 1);
+  std::ranges::generate(words, std::ref(entropy));
+  thread.write(address, words.data(), size);
+}
+
+std::int64_t System::wake_futex(pid_t process, Word futex, std::uint32_t bits, std::int64_t limit) {
+  std::map<std::uint64_t, Wait*> queue;
+  for (Thread& thread : threads) {
+    if (thread.process.id != process || !thread.wait_for) continue;
+    Wait& wait = *thread.wait_for;
+    if (wait.futex == futex && (wait.futex_bits & bits) != 0 && !wait.woken) {
+      queue[wait.ticket] = &wait;
+    }
+  }
+
+  std::int64_t count = 0;
+  for (auto next = queue.begin(); next != queue.end() && count < limit; ++next, ++count) {
+    next->second->woken = true;
+  }
+  return count;
+}
+
+Outcome System::handle_call(Thread& thread) {
+  for (const auto& [handler, numbers] : kCalls) {
+    if (std::ranges::count(numbers, thread.call()) > 0) return handler(*this, thread);
+  }
+  return Proceed{};
+}
+
+void System::clear_events(const Thread& thread) {
+  const long call = thread.call();
+  if (call == SCMP_SYS(poll) || call == SCMP_SYS(ppoll)) {
+    for (unsigned i = 0; i < static_cast<unsigned>(thread.argument(1)); ++i) {
+      thread.put<short>(thread.argument(0) + i * sizeof(pollfd) + offsetof(pollfd, revents), 0);
+    }
+  } else if (call == SCMP_SYS(select) || call == SCMP_SYS(pselect6)) {
+    const fd_set none{};
+    for (const int set : {1, 2, 3}) thread.write(thread.argument(set), &none, set_size(thread));
+    thread.put(thread.argument(4), timespec{});
+  }
+}
+
+int System::install_filter() {
+  const std::unique_ptr<void, void (*)(void*)> filter(seccomp_init(SCMP_ACT_ALLOW),
+                                                      seccomp_release);
+  int error = 0;
+  const auto add = [&](std::uint32_t action, int number, std::vector<scmp_arg_cmp> only_if = {}) {
+    if (number < 0 || error != 0) return;
+    const auto count = static_cast<unsigned>(only_if.size());
+    error = -seccomp_rule_add_array(filter.get(), action, number, count, only_if.data());
+  };
+
+  for (const CallGroup& group : kCalls) {
+    for (const int number : group.numbers) {
+      // send() is sendto() without an address, and needs no stop.
+      std::vector<scmp_arg_cmp> only_if;
+      if (number == SCMP_SYS(sendto)) only_if.push_back({4, SCMP_CMP_NE, 0, 0});
+      add(SCMP_ACT_TRACE(0), number, only_if);
+    }
+  }
+  for (const char* name : kMissingCalls) {
+    add(SCMP_ACT_ERRNO(ENOSYS), seccomp_syscall_resolve_name(name));
+  }
+  // These succeed without effect. A snapshot needs all memory, and V8 excludes its heap.
+  add(SCMP_ACT_ERRNO(0), SCMP_SYS(sched_setaffinity));
+  add(SCMP_ACT_ERRNO(0), SCMP_SYS(madvise), {{2, SCMP_CMP_EQ, MADV_DONTFORK, 0}});
+
+  seccomp_attr_set(filter.get(), SCMP_FLTATR_API_SYSRAWRC, 1);
+  // Some kernels would otherwise turn on a costly mitigation, although this is not a sandbox.
+  seccomp_attr_set(filter.get(), SCMP_FLTATR_CTL_SSB, 1);
+  return error != 0 ? error : -seccomp_load(filter.get());
+}
+
+}  // namespace holdfast::runtime

@@ -1,0 +1,57 @@
+// The part of an operating system that the supervisor implements instead of the kernel.
+#pragma once
+
+#include <list>
+#include <map>
+#include <random>
+#include <utility>
+
+#include "scenarios/src/runtime/network.h"
+#include "scenarios/src/runtime/thread.h"
+
+namespace holdfast::runtime {
+
+// A timerfd of the program, which the kernel knows as an eventfd.
+struct Timer {
+  Descriptor counter;
+  Deadline deadline;
+  Nanos interval = 0;
+};
+
+// A child process for which its parent has not waited yet.
+struct Zombie {
+  pid_t id, parent_id;
+  int status;
+};
+
+struct System {
+  // Returns the time of `deadline` on the monotonic clock.
+  Nanos due(Deadline deadline) const;
+  // Returns the deadline that is `span` from now. A negative span means no limit.
+  Deadline after(Nanos span) const;
+  // Writes random bytes into the thread's memory.
+  void fill_random(const Thread& thread, Word address, std::size_t size);
+  // Wakes up to `limit` threads of the process that wait on the futex. Returns their number.
+  std::int64_t wake_futex(pid_t process, Word futex, std::uint32_t bits, std::int64_t limit);
+
+  // Decides what becomes of the call at whose entry the thread is stopped. Throws an error for the
+  // user if the call cannot be simulated.
+  Outcome handle_call(Thread& thread);
+  // Stores the results of a poll() or select() that has timed out.
+  static void clear_events(const Thread& thread);
+  // Makes the calls that handle_call() implements stop this process and its descendants. Returns 0
+  // or an errno.
+  static int install_filter();
+
+  ClockPage clocks;
+  std::mt19937_64 entropy;    // NOLINT(bugprone-random-generator-seed): Machine seeds it.
+  std::list<Thread> threads;  // Oldest first.
+  std::map<std::pair<pid_t, int>, Timer> timers;  // By process and descriptor number.
+  std::vector<Zombie> zombies;
+  Network network;
+  Stream channel;  // Connected to the program's descriptor 3.
+  pid_t last_id = 0;
+  std::uint64_t last_ticket = 0;
+};
+
+}  // namespace holdfast::runtime

@@ -1,0 +1,109 @@
+#include "scenarios/src/runtime/tracee.h"
+
+#include <elf.h>
+#include <sys/uio.h>
+#include <sys/wait.h>
+
+#include <map>
+#include <stdexcept>
+
+#include "scenarios/src/runtime/descriptor.h"
+
+namespace holdfast::runtime {
+namespace {
+
+constexpr int kCallBoundary = SIGTRAP | 0x80;  // See PTRACE_O_TRACESYSGOOD.
+
+// The statuses that arrived while the supervisor waited for another thread.
+std::map<pid_t, int> early_statuses;
+
+iovec remote(Word address, std::size_t size) {
+  return {reinterpret_cast<void*>(address), size};  // NOLINT(performance-no-int-to-ptr)
+}
+
+}  // namespace
+
+// Both fail only if the thread was killed, which the next wait() reports.
+void Tracee::load() {
+  iovec area{&registers_, sizeof registers_};
+  ptrace(PTRACE_GETREGSET, tid, NT_PRSTATUS, &area);
+}
+
+void Tracee::store() const {
+  iovec area{const_cast<user_regs_struct*>(&registers_), sizeof registers_};
+  ptrace(PTRACE_SETREGSET, tid, NT_PRSTATUS, &area);
+}
+
+void Tracee::answer(std::int64_t value) {
+  set_call(-1);
+  set_result(value);
+  store();
+}
+
+void Tracee::rewind() {
+  step_back();
+  store();
+}
+
+std::int64_t Tracee::finish() {
+  advance(PTRACE_SYSCALL, kCallBoundary);
+  load();
+  return result();
+}
+
+std::int64_t Tracee::substitute(long number, Arguments arguments) {
+  Tracee other = *this;
+  other.set_call(number, arguments);
+  other.store();
+  return other.finish();
+}
+
+Word Tracee::inject(long number, Arguments arguments) const {
+  Tracee other = *this;
+  other.set_call(number, arguments);
+  other.rewind();
+  other.advance(PTRACE_SYSCALL, kCallBoundary);
+  const std::int64_t value = other.finish();
+  if (value >= 0) return static_cast<Word>(value);
+  errno = static_cast<int>(-value);
+  util::fail_with_errno("system call " + std::to_string(number) + " in the driver");
+}
+
+void Tracee::advance(__ptrace_request request, int wanted) const {
+  for (int status = 0; status >> 8 != wanted;) {
+    ptrace(request, tid, 0, 0);
+    status = wait();
+    if (!WIFSTOPPED(status)) throw std::runtime_error("the process was killed");
+  }
+}
+
+// Waits for any thread, because the kernel reports the death of a main thread only after the others
+// have been collected.
+int Tracee::wait() const {
+  if (const auto early = early_statuses.extract(tid)) return early.mapped();
+  for (int status = 0;;) {
+    const pid_t changed = checked(waitpid(-1, &status, __WALL), "waitpid");
+    if (changed == tid) return status;
+    early_statuses[changed] = status;
+  }
+}
+
+void Tracee::forget_dead() {
+  while (waitpid(-1, nullptr, __WALL | WNOHANG) > 0) {
+  }
+  early_statuses.clear();
+}
+
+void Tracee::read(Word address, void* to, std::size_t size) const {
+  const iovec here{to, size};
+  const iovec there = remote(address, size);
+  process_vm_readv(tid, &here, 1, &there, 1, 0);
+}
+
+void Tracee::write(Word address, const void* from, std::size_t size) const {
+  const iovec here{const_cast<void*>(from), size};
+  const iovec there = remote(address, size);
+  if (address != 0) process_vm_writev(tid, &here, 1, &there, 1, 0);
+}
+
+}  // namespace holdfast::runtime
