@@ -140,6 +140,10 @@ add_executable(holdfast_fingerprints scenarios/analysis/fingerprints.cc)
 target_link_libraries(holdfast_fingerprints PRIVATE holdfast_warnings holdfast_analysis)
 target_compile_definitions(holdfast_fingerprints PRIVATE HOLDFAST_SOURCE_DIR="${PROJECT_SOURCE_DIR}")
 
+if(CMAKE_SYSTEM_PROCESSOR STREQUAL x86_64)
+  add_subdirectory(runtime)
+endif()
+
 # Real lock libraries.
 holdfast_tests(drivers drivers holdfast_random_runs)
 foreach(world sim live)

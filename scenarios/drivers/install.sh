@@ -19,8 +19,7 @@ install_node() {
   cp node/package-lock.json "$installed"
 }
 
-# Debian 12 fixes the version of tooz. The packages of requirements.txt are pure Python. They come
-# from conda-forge if micromamba is installed, and otherwise from pip.
+# Debian 12 fixes the version of tooz. The packages of requirements.txt come from pip.
 install_python() {
   install_missing python3 python3-greenlet python3-tooz python3-distutils python3-psycopg2
   local target=$state/python/packages
@@ -28,16 +27,9 @@ install_python() {
   echo "installing Python packages in $target"
   staging=$(mktemp -d)
   trap 'rm -rf "$staging"' EXIT
-  local packages=$staging/env/lib/python3.11/site-packages
-  if command -v micromamba >/dev/null; then
-    sed 's/^redis=/redis-py=/' python/requirements.txt >"$staging/specs.txt"
-    quietly xargs -a "$staging/specs.txt" \
-      micromamba create -y -p "$staging/env" -c conda-forge --no-deps --no-pyc python=3.11
-    rm -rf "$packages"/pip "$packages"/pip-*
-  else
-    install_missing python3-pip
-    quietly /usr/bin/python3 -m pip install --no-deps --target "$packages" -r python/requirements.txt
-  fi
+  local packages=$staging/packages
+  install_missing python3-pip
+  quietly /usr/bin/python3 -m pip install --no-deps --target "$packages" -r python/requirements.txt
   rm -rf "$target"
   mkdir -p "$state/python"
   cp -RL "$packages" "$target"

@@ -7,4 +7,4 @@ if ! command -v php >/dev/null; then
 fi
 # PHP includes files from the working directory, which may have come with an untrusted scenario.
 cd "${1%/*}" || exit
-exec php -d display_errors=stderr -d log_errors=0 "$here/host/main.php" "$1"
+exec ${HOLDFAST_RUNTIME:+"$HOLDFAST_RUNTIME"} php -d display_errors=stderr -d log_errors=0 "$here/host/main.php" "$1"

@@ -17,4 +17,6 @@ if [ -z "$HOLDFAST_PYTHON" ]; then
 fi
 # The order of a set of strings must be the same in every process.
 export PYTHONHASHSEED=0
-exec "$python" "$here/run_driver.py" "$1"
+# Simulated processes must find the same files, so none may add to the cache of compiled modules.
+[ -z "$HOLDFAST_RUNTIME" ] || export PYTHONDONTWRITEBYTECODE=1
+exec ${HOLDFAST_RUNTIME:+"$HOLDFAST_RUNTIME"} "$python" "$here/run_driver.py" "$1"

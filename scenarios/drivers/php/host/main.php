@@ -1,6 +1,6 @@
 <?php
 
-// Runs the driver file that is named on the command line, in live runs only.
+// Runs the driver file that is named on the command line.
 
 declare(strict_types=1);
 

@@ -1,4 +1,8 @@
-"""The types that a driver file uses. All durations are in seconds."""
+"""The types that a driver file uses. All durations are in seconds.
+
+Every function of a driver except describe() may return an awaitable. One asyncio event loop per
+process runs them all, and keeps running between calls.
+"""
 
 from dataclasses import dataclass, field
 from typing import Callable, Optional, Sequence, Union
@@ -59,6 +63,8 @@ class Description:
     # What acquire does with Request.wait: "limited" honours it, "once" makes a single attempt, and
     # "unlimited" blocks until it has the lock.
     wait: Optional[str] = None
+    # Whether to simulate the driver with the system-call runtime instead of the Python runtime.
+    system_runtime: bool = False
 
 
 @dataclass

@@ -50,8 +50,11 @@ class DriverFile:
             cluster=hello.get("cluster", False),
         )
 
-    def handshake(self, module, send):
-        """Sets `description` and sends `hello` or `unsupported`."""
+    def handshake(self, module, send, suits_runtime=lambda: True):
+        """Sets `description` and sends `hello` or `unsupported`.
+
+        `suits_runtime()` returns whether the Python runtime can simulate the driver.
+        """
         # This imports much of the standard library, which the runtime must patch first.
         from importlib.metadata import version
 
@@ -65,7 +68,8 @@ class DriverFile:
         send(
             "hello",
             protocol=PROTOCOL,
-            worlds=["sim", "live"],
+            worlds=["sim", "live"] if suits_runtime() else ["live"],
+            snapshot=True,
             backend=description.backend,
             store=description.store,
             permits=description.permits,

@@ -11,7 +11,8 @@ class Inbox:
     """`interrupt(ident)` must raise Cancelled in the thread with that identifier."""
 
     def __init__(self, new_queue, interrupt):
-        self.calls = collections.defaultdict(new_queue)  # A queue for each caller's number.
+        # A queue for each caller's number.
+        self.calls = collections.defaultdict(new_queue, {0: new_queue()})
         self._interrupt = interrupt
         self._lock = threading.Lock()
         self._threads = {}  # The thread of each cancellable call in progress.

@@ -1,9 +1,9 @@
 """Runs a driver with real time, sockets and threads."""
 
-import contextlib
 import ctypes
 import os
 import queue
+import random
 import signal
 import threading
 
@@ -12,9 +12,6 @@ from .channel import error_text
 from .driver_file import DriverFile
 from .inbox import Inbox
 from .session import Session, report_thread_failures
-
-# _thread.interrupt_main() does not wake a blocked main thread, so that thread polls.
-_INTERRUPT_POLL_SECONDS = 0.005
 
 
 def _raise_cancelled(number, frame):
@@ -39,16 +36,25 @@ def serve(channel, path, hello):
         while True:
             inbox.deliver(channel.receive())
 
+    # _thread.interrupt_main() does not wake a blocked main thread, but it writes to this pipe.
+    def wake_main_thread():
+        while os.read(signals, 1):
+            inbox.calls[0].put(None)
+
     def next_call(calls):
-        while True:
-            with contextlib.suppress(queue.Empty):
-                return calls.get(timeout=_INTERRUPT_POLL_SECONDS)
+        while not (call := calls.get()):
+            pass
+        return call
 
     def crash(error):
         channel.send("crash", message=error_text(error))
         os._exit(1)
 
-    threading.Thread(target=read_messages, daemon=True).start()
+    signals, wakeup = os.pipe()
+    os.set_blocking(wakeup, False)
+    signal.set_wakeup_fd(wakeup)
+    for task in (read_messages, wake_main_thread):
+        threading.Thread(target=task, daemon=True).start()
     signal.signal(signal.SIGINT, signal.default_int_handler)
     signal.signal(signal.SIGUSR1, _raise_cancelled)
     report_thread_failures(channel.fail)
@@ -56,6 +62,8 @@ def serve(channel, path, hello):
     module = driver.load()
     driver.handshake(module, channel.send)
     try:
-        Session(driver, module, inbox.calls[0].get(), inbox, channel.send, crash).serve(next_call)
+        start = next_call(inbox.calls[0])
+        random.seed()  # This process may be a copy of a snapshot.
+        Session(driver, module, start, inbox, channel.send, crash).serve(next_call)
     except (SystemExit, KeyboardInterrupt) as error:
         crash(error)

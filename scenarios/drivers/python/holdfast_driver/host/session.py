@@ -5,6 +5,7 @@ from collections.abc import Awaitable
 
 from .. import DriverError, Lease, Request, Store
 from .channel import error_text
+from .event_loop import wait_for
 
 
 def is_driver_failure(error):
@@ -20,9 +21,7 @@ def _invoke(name, function, *arguments):
         if error.__traceback__.tb_next is None:
             raise DriverError(f"cannot call the driver's {name} function: {error}") from None
         raise
-    if isinstance(result, Awaitable):
-        raise DriverError(f"{name} returned an awaitable, but drivers cannot be asyncio functions")
-    return result
+    return wait_for(result) if isinstance(result, Awaitable) else result
 
 
 def _succeeded(result):

@@ -20,14 +20,15 @@ _WRITE_FLAGS = os.O_WRONLY | os.O_RDWR | os.O_CREAT
 
 
 class Guard:
-    def __init__(self, fail):
-        self._fail = fail
-        self._armed = False
+    def __init__(self):
+        self._fail = None
+        self.has_rejected = False
 
-    def reject(self, what, fix='remove it, or set "worlds" to ["live"]'):
+    def reject(self, what, fix="declare system_runtime=True in the Description"):
         """Ends a run with an error. Before a run it raises, because imports probe for features."""
-        error = DriverError(f"{what} is not supported in a simulation; {fix}")
-        if self._armed:
+        error = DriverError(f"{what} is not supported by the Python runtime; {fix}")
+        self.has_rejected = True
+        if self._fail:
             self._fail(error)
         raise error
 
@@ -40,15 +41,15 @@ class Guard:
         def rejecting(*reason):
             return lambda *arguments, **keywords: self.reject(*reason)
 
-        asyncio.BaseEventLoop.__init__ = rejecting("asyncio", "use the library's blocking API")
+        asyncio.BaseEventLoop.__init__ = rejecting("asyncio")
         tls = rejecting("TLS", "connect without it")
         ssl.SSLContext.wrap_socket = ssl.SSLContext.wrap_bio = tls
         signal.alarm = signal.setitimer = rejecting("a signal timer", "use threading.Timer")
         _thread.start_new_thread = rejecting("_thread.start_new_thread", "use threading.Thread")
 
-    def arm(self):
-        """Makes every escape fatal for the rest of this process."""
-        self._armed = True
+    def arm(self, fail):
+        """Passes the error of every escape to `fail`, which must end the process."""
+        self._fail = fail
         sys.dont_write_bytecode = True
         sys.addaudithook(self._audit)
 

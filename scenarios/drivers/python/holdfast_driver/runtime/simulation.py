@@ -8,10 +8,12 @@ import itertools
 import os
 import queue
 import signal
+import threading
 from os import _exit
 
-from ..host.channel import EXIT_DISCONNECTED, error_text
-from ..host.driver_file import DriverFile
+from .. import DriverError
+from ..host.channel import DESCRIPTOR, EXIT_DISCONNECTED, error_text
+from ..host.driver_file import PROTOCOL, DriverFile
 from ..host.inbox import Inbox
 from ..host.session import Session, report_thread_failures
 from . import clock, polling, sockets, threads
@@ -23,6 +25,7 @@ from .scheduler import MAIN_THREAD, Scheduler
 
 # Finalizers close sockets, so cycles are collected at fixed steps and not by allocation count.
 _STEPS_PER_COLLECTION = 500
+_EXIT_UNSUITED = 71
 _PR_SET_PDEATHSIG = 1
 _prctl = ctypes.CDLL(None).prctl
 
@@ -36,7 +39,7 @@ class Simulation:
         self._scheduler = Scheduler(self._clock)
         self._network = Network(channel.queue)
         self._entropy = Entropy()
-        self._guard = Guard(channel.fail)
+        self._guard = Guard()
         self._inbox = Inbox(queue.SimpleQueue, self._scheduler.interrupt)
         self.modules = SharedModules()
 
@@ -49,12 +52,51 @@ class Simulation:
         report_thread_failures(channel.fail)
         os._exit = lambda status: self._crash(SystemExit(status))
 
-    def run(self, driver, start):
-        """Serves the steps from `start` until `stop` or a crash, and exits without cleanup."""
-        self._guard.arm()
+    def load(self, driver):
+        """Returns the driver's module, or None if its import needs what this runtime lacks."""
+        try:
+            return driver.load()
+        except DriverError:
+            if not self._guard.has_rejected:
+                raise
+        return None
+
+    def suits(self, driver):
+        """Returns whether this runtime can simulate the driver, judging from a silent trial."""
+        if driver.description.system_runtime:
+            return False
+        child = _fork()
+        if child == 0:
+            try:
+                self._try_out(driver)
+            finally:
+                _exit(0)
+        return os.waitstatus_to_exitcode(os.waitpid(child, 0)[1]) != _EXIT_UNSUITED
+
+    def _try_out(self, driver):
+        """Connects and begins an acquire. No server answers, and Holdfast sees no message."""
+        for descriptor in (2, DESCRIPTOR):
+            os.dup2(os.open(os.devnull, os.O_WRONLY), descriptor)
+        config, server = driver.config(), {"host": "trial", "port": 6379}
+        node = {**server, "cluster": [], "master": "trial", "sentinels": [server]}
+        step = {"now": 0, "wall": 0, "client": "trial", "seed": 0, "id": 1, "key": "trial"}
+        start = {**step, "type": "start", "nodes": [node] * config.node_count}
+
+        self._begin(driver, start, lambda error: _exit(_EXIT_UNSUITED))
+        self._step(start)
+        self._step({**step, "type": "acquire", "ttl_ms": config.ttl * 1000, "wait_ms": 0})
+        if any(map(_is_ordered_by_address, gc.get_objects())):
+            _exit(_EXIT_UNSUITED)
+
+    def _begin(self, driver, start, on_escape):
+        self._guard.arm(on_escape)
         self._entropy.reset(start["seed"], start["client"])
         self._scheduler.reset(start["seed"])
         self._scheduler.spawn(lambda: self._main_thread(driver, start), MAIN_THREAD)
+
+    def run(self, driver, start):
+        """Serves the steps from `start` until `stop` or a crash, and exits without cleanup."""
+        self._begin(driver, start, self._channel.fail)
         message = start
         for step in itertools.count(1):
             if step % _STEPS_PER_COLLECTION == 0:
@@ -90,6 +132,22 @@ class Simulation:
         _exit(0)
 
 
+def _is_ordered_by_address(value):
+    """Returns whether `value` is a set of objects. Sets of threads and classes are harmless."""
+    if type(value) not in (set, frozenset):
+        return False
+    objects = [member for member in value if type(member).__hash__ is object.__hash__]
+    return sum(not isinstance(member, (threading.Thread, type)) for member in objects) > 1
+
+
+def _fork():
+    child = os.fork()
+    if child == 0:
+        # A run that is stuck in a loop would not notice that Holdfast was killed.
+        _prctl(_PR_SET_PDEATHSIG, ctypes.c_ulong(signal.SIGKILL))
+    return child
+
+
 def _warm_up():
     """Does once what common libraries would otherwise repeat in each run."""
     importlib.import_module("secrets")
@@ -105,16 +163,22 @@ def serve(channel, path, hello):
     simulation = Simulation(channel)
     _warm_up()
     driver = DriverFile(path, hello)
-    driver.handshake(driver.load(), channel.send)
-    simulation.modules.unload_per_run_modules()
-    gc.freeze()
+
+    def suits_runtime():
+        simulation.modules.unload_per_run_modules()
+        gc.freeze()
+        return simulation.suits(driver)
+
+    # Without "sim" in the reply, Holdfast starts the driver again under the system-call runtime.
+    if module := simulation.load(driver):
+        driver.handshake(module, channel.send, suits_runtime)
+    else:
+        channel.send("hello", protocol=PROTOCOL, worlds=["live"])
     while True:
         message = channel.receive()
         if message["type"] == "start":
-            child = os.fork()
+            child = _fork()
             if child == 0:
-                # A run that is stuck in a loop would not notice that Holdfast was killed.
-                _prctl(_PR_SET_PDEATHSIG, ctypes.c_ulong(signal.SIGKILL))
                 simulation.run(driver, message)
             status = os.waitstatus_to_exitcode(os.waitpid(child, 0)[1])
             if status == EXIT_DISCONNECTED:

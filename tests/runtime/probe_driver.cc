@@ -1,0 +1,247 @@
+// A live driver without a lock, for the tests of the system-call runtime. The key of an acquire
+// names an experiment, and the token is its result. With the argument "snapshot", it allows one.
+#include <arpa/inet.h>
+#include <fcntl.h>
+#include <netdb.h>
+#include <poll.h>
+#include <sys/auxv.h>
+#include <sys/epoll.h>
+#include <sys/eventfd.h>
+#include <sys/mman.h>
+#include <sys/select.h>
+#include <sys/socket.h>
+#include <sys/timerfd.h>
+#include <sys/un.h>
+#include <unistd.h>
+
+#include <atomic>
+#include <chrono>
+#include <condition_variable>
+#include <csignal>
+#include <cstdio>
+#include <cstring>
+#include <mutex>
+#include <string>
+#include <thread>
+
+namespace {
+
+using namespace std::chrono_literals;
+using std::string;
+using std::to_string;
+
+string error_name() { return strerrorname_np(errno); }
+
+sockaddr_in ipv4(const string& address, std::uint16_t port) {
+  return {AF_INET, htons(port), {inet_addr(address.c_str())}, {}};
+}
+
+template <class Address>
+int connect_to(int descriptor, const Address& address) {
+  return connect(descriptor, reinterpret_cast<const sockaddr*>(&address), sizeof address);
+}
+
+string random_word() {
+  std::uint64_t word = 0;
+  return getentropy(&word, sizeof word) == 0 ? to_string(word) : error_name();
+}
+
+const string drawn_at_boot = random_word();
+
+// These exist before a snapshot. The thread adds what it reads to `total`.
+const int event = eventfd(0, 0), events = epoll_create1(0);
+std::atomic<std::uint64_t> total;
+
+void add_up_events() {
+  epoll_event ready{EPOLLIN, {}};
+  epoll_ctl(events, EPOLL_CTL_ADD, event, &ready);
+  for (eventfd_t count = 0; epoll_wait(events, &ready, 1, -1) == 1; total += count) {
+    eventfd_read(event, &count);
+  }
+}
+
+// Leaves the shared descriptors in a state that would break the next run.
+string use_old_thread() {
+  eventfd_write(event, 5);
+  std::this_thread::sleep_for(1ms);
+  epoll_ctl(events, EPOLL_CTL_DEL, event, nullptr);
+  eventfd_write(event, 100);
+  return to_string(total);
+}
+
+string race() {
+  std::mutex mutex;
+  string order;
+  const auto add = [&](char letter) {
+    for (int i = 0; i < 6; ++i) {
+      std::this_thread::yield();
+      const std::lock_guard lock(mutex);
+      order += letter;
+    }
+  };
+  std::thread first(add, 'a'), second(add, 'b');
+  first.join();
+  second.join();
+  return order;
+}
+
+string wait_on_condition() {
+  std::mutex mutex;
+  std::condition_variable changed;
+  std::unique_lock lock(mutex);
+  changed.wait_until(lock, std::chrono::system_clock::now() + 1s);
+  const std::jthread other([&] {
+    std::this_thread::sleep_for(2s);
+    changed.notify_one();
+  });
+  return changed.wait_for(lock, 1h) == std::cv_status::timeout ? "timeout" : "notified";
+}
+
+string wait_on_descriptors() {
+  const int timer = timerfd_create(CLOCK_MONOTONIC, 0);
+  const itimerspec period{{1, 0}, {1, 0}};
+  timerfd_settime(timer, 0, &period, nullptr);
+  pollfd entry{timer, POLLIN, POLLIN};
+  const int polled = poll(&entry, 1, 300);
+  fd_set set{};
+  FD_SET(timer, &set);
+  timeval limit{0, 300'000};
+  const int selected = select(timer + 1, &set, nullptr, nullptr, &limit);
+  if (polled != 0 || entry.revents != 0 || selected != 0 || FD_ISSET(timer, &set)) return "early";
+
+  eventfd_t first = 0, second = 0;
+  eventfd_read(timer, &first);
+  std::this_thread::sleep_for(2500ms);
+  eventfd_read(timer, &second);
+  return to_string(first) + "," + to_string(second);
+}
+
+// A signal arrives after 1 s, and the data after 2 s.
+string interrupt_read(int flags) {
+  struct sigaction action{};
+  action.sa_handler = [](int) {};
+  action.sa_flags = flags;
+  sigaction(SIGUSR1, &action, nullptr);
+  const int input = eventfd(0, 0);
+  const std::jthread other([input, reader = pthread_self()] {
+    std::this_thread::sleep_for(1s);
+    pthread_kill(reader, SIGUSR1);
+    std::this_thread::sleep_for(1s);
+    eventfd_write(input, 1);
+  });
+  eventfd_t count = 0;
+  return eventfd_read(input, &count) == 0 ? "read" : error_name();
+}
+
+string entropy() {
+  std::uint64_t device = 0, from_kernel = 0;
+  if (read(open("/dev/urandom", O_RDONLY), &device, sizeof device) < 0) return error_name();
+  std::memcpy(&from_kernel, reinterpret_cast<void*>(getauxval(AT_RANDOM)), sizeof from_kernel);
+  const auto now = std::chrono::steady_clock::now().time_since_epoch().count();
+  return random_word() + " " + to_string(device) + " " + to_string(now) + " " + "tsc" +
+         to_string(__builtin_ia32_rdtsc()) + " / " + drawn_at_boot + " " + to_string(from_kernel) +
+         " " + to_string(getpid()) + " " + to_string(gettid() + 1);
+}
+
+// Sends a command to the host, and returns the reply.
+string ping(const string& host) {
+  addrinfo* found = nullptr;
+  if (getaddrinfo(host.c_str(), "6379", nullptr, &found) != 0) return "unknown host";
+  const int server = socket(AF_INET, SOCK_STREAM, 0);
+  if (connect(server, found->ai_addr, found->ai_addrlen) != 0) return error_name();
+  const timeval limit{2, 0};
+  setsockopt(server, SOL_SOCKET, SO_RCVTIMEO, &limit, sizeof limit);
+  string reply(16, '\0');
+  if (write(server, "PING", 4) < 0 || read(server, reply.data(), 15) < 0) reply = error_name();
+  close(server);
+  return reply.c_str();
+}
+
+string use_network(const string& how, const string& target) {
+  const sockaddr_in address = ipv4("127.0.0.1", static_cast<std::uint16_t>(atoi(target.c_str())));
+  const auto* const generic = reinterpret_cast<const sockaddr*>(&address);
+  if (how == "tcp") connect_to(socket(AF_INET, SOCK_STREAM, 0), address);
+  if (how == "sendto") sendto(socket(AF_INET, SOCK_DGRAM, 0), "x", 1, 0, generic, sizeof address);
+  if (const int udp = socket(AF_INET, SOCK_DGRAM, 0); how == "udp") {
+    connect_to(udp, address);
+    send(udp, "x", 1, 0);
+  }
+  if (const int tcp = socket(AF_INET, SOCK_STREAM, 0); how == "listen") {
+    if (bind(tcp, generic, sizeof address) == 0) listen(tcp, 1);
+  }
+  if (how == "unix") connect_to(socket(AF_UNIX, SOCK_STREAM, 0), sockaddr_un{AF_UNIX, "/run/x"});
+  return socket(AF_INET6, SOCK_STREAM, 0) < 0 ? error_name() : "opened";
+}
+
+string run_shell() {
+  FILE* const output = popen("sleep 2; echo $$ | cat; exit 7", "r");
+  char line[32] = {};
+  if (fscanf(output, "%31s", line) != 1) return "no output";
+  return to_string(WEXITSTATUS(pclose(output))) + " " + line;
+}
+
+string experiment(const string& name, const string& argument) {
+  if (name == "race") return race();
+  if (name == "condition") return wait_on_condition();
+  if (name == "descriptors") return wait_on_descriptors();
+  if (name == "interrupt") return interrupt_read(argument == "restart" ? SA_RESTART : 0);
+  if (name == "entropy") return entropy();
+  if (name == "boot-token") return "boot-" + drawn_at_boot;
+  if (name == "ping") return ping(argument);
+  if (name == "shell") return run_shell();
+  if (name == "old-thread") return use_old_thread();
+  if (name == "wall") return to_string(time(nullptr));
+  if (name == "alarm") return to_string(alarm(1));
+  if (name == "exit") _exit(4);
+  if (name == "abort") abort();
+  if (name == "clock-loop") {
+    const auto end = std::chrono::steady_clock::now() + 50ms;
+    while (std::chrono::steady_clock::now() < end) {
+    }
+    return "done";
+  }
+  if (name == "hang") {
+    if (fork() != 0) creat("hanging", 0600);
+    while (access("hanging", F_OK) != 0) std::this_thread::yield();
+    while (total == 0) {
+    }
+  }
+  return use_network(name, argument);
+}
+
+// Returns the text of a field of a flat JSON object, without its quotes.
+string field(const string& line, const string& name) {
+  const std::size_t at =
+      line.find_first_not_of('"', line.find('"' + name + "\":") + name.size() + 3);
+  return line.substr(at, line.find_first_of("\",}", at) - at);
+}
+
+}  // namespace
+
+int main(int argc, char** argv) {
+  const string mode = argc > 1 ? argv[1] : "";
+  // Copies of a snapshot would all see the same counter here.
+  auto* const shared = static_cast<int*>(
+      mmap(nullptr, sizeof(int), PROT_READ | PROT_WRITE,
+           MAP_ANONYMOUS | (mode == "shared-memory" ? MAP_SHARED : MAP_PRIVATE), -1, 0));
+  std::thread(add_up_events).detach();
+
+  FILE* const input = fdopen(3, "r");
+  for (char line[4096]; fgets(line, sizeof line, input) != nullptr;) {
+    const string type = field(line, "type");
+    if (type == "hello") {
+      dprintf(3, R"({"type":"hello","protocol":1,"claim":"none","key":false,"snapshot":%s}%c)",
+              mode.empty() ? "false" : "true", '\n');
+    } else if (type == "start") {
+      dprintf(3, "{\"type\":\"started\"}\n");
+    } else {
+      const string key = type == "acquire" ? field(line, "key") : "count";
+      const std::size_t colon = key.find(':');
+      const string token = key == "count" ? to_string(++*shared)
+                                          : experiment(key.substr(0, colon), key.substr(colon + 1));
+      dprintf(3, R"({"type":"return","id":%s,"ok":true,"token":"%s"}%c)", field(line, "id").c_str(),
+              token.c_str(), '\n');
+    }
+  }
+  _exit(0);
+}

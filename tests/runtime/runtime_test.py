@@ -1,0 +1,284 @@
+"""Usage: runtime_test.py HOLDFAST RUNTIME PROBE_DRIVER DENY_CALL [unittest options]
+
+Tests the system-call runtime with the experiments of probe_driver.cc. Most tests play Holdfast's
+side of the simulation protocol. The last class runs the whole program.
+"""
+
+import base64
+import errno
+import json
+import os
+import re
+import select
+import shutil
+import socket
+import subprocess
+import sys
+import tempfile
+import time
+import unittest
+from pathlib import Path
+
+HOLDFAST, RUNTIME, PROBE, DENY_CALL = (os.path.abspath(path) for path in sys.argv[1:5])
+WALL_US = 1_700_000_000_000_000
+NOBODY = 65534
+
+
+class Supervisor:
+    """The runtime with the probe driver."""
+
+    def __init__(self, test, mode="", boot=0, command=(RUNTIME, PROBE), **options):
+        self._socket, theirs = socket.socketpair()
+        self._socket.settimeout(60)
+        with theirs:
+            shell = ["sh", "-c", 'exec "$@" 3<&0 </dev/null', "sh"]
+            process = subprocess.Popen([*shell, *command, mode], stdin=theirs, **options)
+        self._lines = self._socket.makefile()
+        for cleanup in (process.wait, process.kill, self._socket.close, self._lines.close):
+            test.addCleanup(cleanup)
+        self.now, self.next, self.wall_offset = 0, None, 0
+        self.hello = self._exchange({"type": "hello", "world": "sim", "boot": boot}, "hello")[-1]
+
+    def _exchange(self, message, last):
+        self._socket.sendall(json.dumps(message).encode() + b"\n")
+        replies = [json.loads(self._lines.readline())]
+        while replies[-1]["type"] not in (last, "error"):
+            replies.append(json.loads(self._lines.readline()))
+        return replies
+
+    def step(self, kind, **fields):
+        clocks = {"now": self.now, "wall": WALL_US + self.now + self.wall_offset}
+        replies = self._exchange({"type": kind, **clocks, **fields}, "idle")
+        self.next = replies[-1].get("next")
+        return [reply for reply in replies if reply["type"] != "idle"]
+
+    def begin(self, key, seed=1):
+        """Starts a new run, and returns the messages of its first acquire."""
+        self.step("stop")
+        self.now = 0
+        self.step("start", seed=seed, nodes=[{"host": "n1", "port": 6379}], hosts=["n1", "Far_2"])
+        return self.step("acquire", id=1, key=key)
+
+    def wait(self, messages=()):
+        """Lets time pass until there are messages, and returns them."""
+        while not messages:
+            self.now = self.next
+            messages = self.step("timer")
+        return messages
+
+    def token(self, key, seed=1):
+        return self.wait(self.begin(key, seed))[0]["token"]
+
+
+class Threads(unittest.TestCase):
+    def test_seed_alone_decides_the_order_of_threads(self):
+        for mode in ("", "snapshot"):
+            first, second = Supervisor(self, mode), Supervisor(self, mode)
+            orders = [first.token("race", seed) for seed in range(8)]
+            again = [second.token("race", seed) for seed in reversed(range(8))]
+            self.assertEqual(orders, again[::-1])
+            self.assertGreater(len(set(orders)), 4)
+
+    def test_waits_take_simulated_time(self):
+        supervisor = Supervisor(self)
+        for key, token, ms in [
+            ("condition", "notified", 3000),
+            ("descriptors", "1,2", 3500),
+            ("interrupt:restart", "read", 2000),
+            ("interrupt:fail", "EINTR", 2000),
+        ]:
+            self.assertEqual((supervisor.token(key), supervisor.now // 1000), (token, ms), key)
+
+    def test_loop_that_polls_the_clock_ends(self):
+        supervisor = Supervisor(self)
+        self.assertEqual(supervisor.token("clock-loop"), "done")
+        self.assertIn(supervisor.now // 1000, range(50, 55))
+
+    def test_step_of_the_wall_clock_moves_its_deadlines(self):
+        supervisor = Supervisor(self)
+        self.assertEqual(supervisor.token("wall"), str(WALL_US // 10**6))
+        supervisor.begin("condition")
+        supervisor.wall_offset = 600_000
+        supervisor.step("timer")
+        self.assertEqual(supervisor.next // 1000, 400)
+
+    def test_child_processes_are_simulated(self):
+        supervisor = Supervisor(self)
+        token = supervisor.token("shell")
+        self.assertEqual((token.split()[0], supervisor.now // 1000), ("7", 2000))
+        self.assertEqual(supervisor.token("shell"), token)
+
+    def test_exit_is_a_crash_but_a_signal_is_an_error(self):
+        supervisor = Supervisor(self, "snapshot")
+        crash = {"type": "crash", "message": "the process ended with exit 4"}
+        self.assertEqual(supervisor.begin("exit"), [crash])
+        self.assertIn("signal 6", supervisor.begin("abort")[0]["message"])
+        self.assertIn("signal timer", Supervisor(self).begin("alarm")[0]["message"])
+
+
+class Entropy(unittest.TestCase):
+    def assert_distinct(self, tokens):
+        words = " ".join(tokens).replace("/", "").split()
+        self.assertEqual(len(set(words)), len(words), tokens)
+
+    def test_no_value_repeats_between_processes_or_seeds(self):
+        def tokens():
+            supervisors = [Supervisor(self, boot=boot) for boot in range(3)]
+            return [one.token("entropy", seed) for one in supervisors for seed in range(3)]
+
+        first = tokens()
+        self.assert_distinct(first)
+        self.assertEqual(tokens(), first)
+
+    def test_copies_of_a_snapshot_share_only_what_was_drawn_before_it(self):
+        supervisors = [Supervisor(self, "snapshot", boot) for boot in range(3)]
+        self.assert_distinct([one.token("entropy") for one in supervisors])
+        parts = [supervisors[0].token("entropy", seed).split("/") for seed in range(3)]
+        self.assert_distinct([after for after, before in parts])
+        self.assertEqual(len({before for after, before in parts}), 1)
+
+
+class Snapshots(unittest.TestCase):
+    def test_run_does_not_change_the_threads_and_descriptors_of_the_next(self):
+        supervisor = Supervisor(self, "snapshot")
+        self.assertEqual([supervisor.token("old-thread") for _ in range(3)], ["5"] * 3)
+
+    def test_run_does_not_change_the_memory_of_the_next(self):
+        for mode in ("snapshot", "shared-memory"):
+            supervisor = Supervisor(self, mode)
+            self.assertEqual([supervisor.token("count") for _ in range(2)], ["1", "1"])
+
+
+class Network(unittest.TestCase):
+    def connect(self, supervisor):
+        connect = {"type": "connect", "socket": 1, "host": "Far_2", "port": 6379}
+        self.assertEqual(supervisor.begin("ping:far_2"), [connect])
+
+    def test_simulated_host_resolves_and_answers(self):
+        supervisor = Supervisor(self, "snapshot")
+        self.connect(supervisor)
+        (write,) = supervisor.step("connected", socket=1)
+        self.assertEqual(base64.b64decode(write["bytes"]), b"PING")
+        close, reply = supervisor.step("data", socket=1, bytes=base64.b64encode(b"PONG").decode())
+        self.assertEqual((close["type"], reply["token"]), ("close", "PONG"))
+
+    def test_failures_have_their_usual_errors(self):
+        supervisor = Supervisor(self)
+        self.connect(supervisor)
+        (reply,) = supervisor.step("closed", socket=1, reason="refused")
+        self.assertEqual(reply["token"], "ECONNREFUSED")
+
+        self.connect(supervisor)
+        supervisor.step("connected", socket=1)
+        (reply,) = supervisor.step("closed", socket=1, reason="reset")
+        self.assertEqual(reply["token"], "ECONNRESET")
+
+        self.connect(supervisor)
+        supervisor.step("connected", socket=1)
+        self.assertEqual(supervisor.wait()[-1]["token"], "EAGAIN")
+        self.assertEqual(supervisor.now // 1000, 2000)
+
+    def test_other_use_is_an_error_with_the_address_and_sends_nothing(self):
+        tcp = self.enterContext(socket.create_server(("127.0.0.1", 0)))
+        udp = self.enterContext(socket.socket(type=socket.SOCK_DGRAM))
+        udp.bind(("127.0.0.1", 0))
+        tcp_port, udp_port = tcp.getsockname()[1], udp.getsockname()[1]
+        for key, text in [
+            (f"tcp:{tcp_port}", f"connects to 127.0.0.1:{tcp_port}"),
+            (f"sendto:{udp_port}", f"datagram to 127.0.0.1:{udp_port}"),
+            (f"udp:{udp_port}", f"datagram to 127.0.0.1:{udp_port}"),
+            ("listen:8080", "listens on 127.0.0.1:8080"),
+            ("unix", "connects to /run/x"),
+            ("ping:redis.example.com", "looks up redis.example.com"),
+        ]:
+            message = Supervisor(self).begin(key)[-1]
+            self.assertEqual(message["type"], "error", key)
+            self.assertIn(text, message["message"])
+        self.assertEqual(select.select([tcp, udp], [], [], 0)[0], [])
+        self.assertEqual(Supervisor(self).token("ipv6"), "EAFNOSUPPORT")
+
+
+class Platform(unittest.TestCase):
+    def test_works_with_address_randomization(self):
+        command = (DENY_CALL, "personality", str(errno.EPERM), RUNTIME, PROBE)
+        tokens = [Supervisor(self, "snapshot", command=command).token("race") for _ in range(2)]
+        self.assertEqual(tokens, [Supervisor(self, "snapshot").token("race")] * 2)
+
+    @unittest.skipUnless(os.getuid() == 0, "all other tests already run as an ordinary user")
+    def test_needs_no_root(self):
+        folder = self.enterContext(tempfile.TemporaryDirectory())
+        os.chmod(folder, 0o755)
+        command = [shutil.copy(program, folder) for program in (RUNTIME, PROBE)]
+        supervisor = Supervisor(self, "snapshot", command=command, user=NOBODY, cwd=folder)
+        self.assertEqual(supervisor.token("old-thread"), "5")
+
+
+class Program(unittest.TestCase):
+    def setUp(self):
+        self.folder = Path(self.enterContext(tempfile.TemporaryDirectory())).resolve()
+
+    def command(self, key, **fields):
+        """Returns the command that runs the experiment in two clients."""
+        scenario = {
+            "holdfast": 1,
+            "name": "probe",
+            "description": "Two clients take a lock that excludes nobody",
+            "servers": {"n1": {}},
+            "lock": {"driver": [PROBE, "snapshot"], "ttl": "10s"},
+            "clients": {name: [{"acquire": key}, {"work": "1s"}, {"release": key}] for name in "AB"},
+            "expect": {"mutual-exclusion": "violated"},
+            **fields,
+        }
+        (self.folder / "probe.json").write_text(json.dumps(scenario))
+        return [HOLDFAST, "run", "probe.json", "--allow-exec", "--seeds=2", "--jobs=2"]
+
+    def run_program(self, command):
+        return subprocess.run(command, cwd=self.folder, capture_output=True, text=True, timeout=60)
+
+    def processes(self):
+        """Returns the names of the live processes that work in the test's folder."""
+        names = []
+        for process in Path("/proc").glob("[0-9]*"):
+            try:
+                if (process / "cwd").readlink() == self.folder:
+                    names.append((process / "comm").read_text())
+            except OSError:
+                pass
+        return names
+
+    def wait_until(self, condition):
+        deadline = time.monotonic() + 30
+        while not condition() and time.monotonic() < deadline:
+            time.sleep(0.01)
+        self.assertTrue(condition(), self.processes())
+
+    def test_clients_and_restarts_come_from_different_boots(self):
+        faults = [{"crash": "A", "at": "200ms", "restart_after": "100ms"}]
+        result = self.run_program(self.command("boot-token", faults=faults))
+        self.assertEqual(result.returncode, 0, result.stdout + result.stderr)
+        reports = "".join(path.read_text() for path in self.folder.rglob("*.json"))
+        self.assertEqual(len(set(re.findall(r"boot-\d+", reports))), 3)
+
+    def test_refusal_names_the_cause_and_the_fix(self):
+        for call, error, fix in [
+            ("ptrace", errno.EPERM, "--cap-add SYS_PTRACE"),
+            ("pidfd_getfd", errno.EPERM, "--cap-add SYS_PTRACE"),
+            ("process_vm_writev", errno.EPERM, "--cap-add SYS_PTRACE"),
+            ("pidfd_getfd", errno.ENOSYS, "Linux 5.6"),
+        ]:
+            result = self.run_program([DENY_CALL, call, str(error), *self.command("race")])
+            self.assertEqual(result.returncode, 3, result.stderr)
+            for text in (f"cannot use {call}", fix, "--world live"):
+                self.assertIn(text, " ".join(result.stderr.split()))
+
+    def test_killed_holdfast_leaves_no_process(self):
+        with subprocess.Popen(self.command("hang"), cwd=self.folder) as holdfast:
+            try:
+                self.wait_until((self.folder / "hanging").exists)
+            finally:
+                holdfast.kill()
+        self.wait_until(lambda: not self.processes())
+
+
+if __name__ == "__main__":
+    unittest.main(argv=[sys.argv[0], *sys.argv[5:]])
