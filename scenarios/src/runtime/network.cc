@@ -121,9 +121,11 @@ Outcome Network::open(Thread& thread) {
 Outcome Network::connect(Thread& thread) {
   Socket* const socket = socket_of(thread);
   if (socket == nullptr) {
-    // The C library asks the name service cache first, and does without it.
+    // System libraries try these daemons first, and can do without them.
     const std::string path = unix_path(thread, thread.argument(1));
-    if (path.ends_with("/nscd/socket")) return -ENOENT;
+    for (const char* optional : {"/nscd/socket", "/uuidd/request", "/dev/log"}) {
+      if (path.ends_with(optional)) return -ENOENT;
+    }
     forbid("connects to " + path);
   }
 

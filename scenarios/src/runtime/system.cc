@@ -248,7 +248,7 @@ Outcome get_random(System& system, Thread& thread) {
   return static_cast<std::int64_t>(thread.argument(1));
 }
 
-// Replaces the files that configure name lookups, and those that describe the machine or its load.
+// Replaces the files that configure name lookups, and those that tell about the machine's state.
 Outcome open_file(System& /*system*/, Thread& thread) {
   static const std::map<std::string, std::string> replaced{
       {"/etc/hosts", "127.0.0.1 localhost\n"},
@@ -257,7 +257,8 @@ Outcome open_file(System& /*system*/, Thread& thread) {
       {"/proc/cgroups", ""},
       {"/proc/self/cgroup", ""},
       {"/sys/devices/system/cpu/online", "0\n"},
-      {"/sys/devices/system/cpu/possible", "0\n"}};
+      {"/sys/devices/system/cpu/possible", "0\n"},
+      {"/var/lib/libuuid/clock.txt", ""}};
 
   const Word name = thread.argument(thread.call() == SCMP_SYS(openat) ? 1 : 0);
   std::array<char, 64> path{};

@@ -41,7 +41,7 @@ final class Session
         return [
             'type' => 'hello',
             'protocol' => self::PROTOCOL,
-            'worlds' => ['live'],
+            'snapshot' => true,
             'claim' => $this->driver->claim,
             'wait' => 'limited', // The host itself retries until the wait has passed.
             'key' => $this->driver->key,
@@ -69,6 +69,7 @@ final class Session
 
     private function start(array $start): array
     {
+        mt_srand(); // This process may be a copy of a snapshot.
         $this->node = $start['nodes'][0];
         return ['type' => 'started'];
     }
