@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Installs the interpreters and the pinned lock libraries that the shipped drivers need.
 #
-# usage: scenarios/drivers/install.sh [node|python|php|java]...    (default: all)
+# usage: scenarios/drivers/install.sh [node|python|php|java|go]...    (default: all)
 set -euo pipefail
 cd "$(dirname "$0")"
 source ../package/packages.sh
@@ -50,19 +50,51 @@ install_php() {
   install_missing php-cli php-redis php-symfony-lock
 }
 
-install_java() {
-  command -v javac >/dev/null || install_missing default-jdk-headless
-  install_missing libcurator-recipes-java libgoogle-gson-java
-  source java/classpath.sh
-  cat java/*/*.java | cmp -s - "$classes/sources" && return
-  quietly javac --release 17 -proc:none -cp "$jars" -d "$classes" java/*/*.java
-  cat java/*/*.java >"$classes/sources"
+# Puts the libraries of the driver NAME or NAME-VERSION, a profile of pom.xml, into a folder.
+install_jars() {
+  local target=$state/java/packages/$1 profile=${1%-[0-9]*} version=()
+  cmp -s java/pom.xml "$target/pom.xml" && return
+  echo "installing Maven packages in $target"
+  [ "$profile" = "$1" ] || version=("-D$profile.version=${1##*-}")
+  rm -rf "$target"
+  quietly mvn -B -f java/pom.xml -P "$profile" "${version[@]}" -DoutputDirectory="$target" \
+    dependency:copy-dependencies
+  cp java/pom.xml "$target/"
 }
 
-[ "$#" -gt 0 ] || set -- node python php java
+# Debian 12 fixes the version of Curator, as it does that of the ZooKeeper server.
+install_java() {
+  command -v javac >/dev/null || install_missing default-jdk-headless
+  command -v mvn >/dev/null || install_missing maven
+  install_missing libcurator-recipes-java
+  mkdir -p "$state/java/packages/curator"
+  ln -sf /usr/share/java/{slf4j-{nop,api},guava,curator-{client,framework,recipes},zookeeper{,-jute}}.jar \
+    "$state/java/packages/curator"
+
+  install_jars starter
+  for file in "$drivers"/java/drivers/*.java; do
+    name=$(basename "$file" .java)
+    [ "$name" = curator ] || install_jars "$name"
+    sh "$drivers/java/launch.sh" "$file" --compile
+  done
+}
+
+# Debian 12's Go is too old for redsync, so the user provides one.
+install_go() {
+  if ! command -v go >/dev/null; then
+    echo "go was not found in PATH; install Go 1.25 or later" >&2
+    exit 3
+  fi
+  quietly go -C go mod download
+  for file in "$drivers"/go/drivers/*.go; do
+    sh "$drivers/go/launch.sh" "$file" --compile
+  done
+}
+
+[ "$#" -gt 0 ] || set -- node python php java go
 for language in "$@"; do
-  if [[ ! $language =~ ^(node|python|php|java)$ ]]; then
-    echo "unknown language: $language; use node, python, php or java" >&2
+  if [[ ! $language =~ ^(node|python|php|java|go)$ ]]; then
+    echo "unknown language: $language; use node, python, php, java or go" >&2
     exit 2
   fi
 done

@@ -1,17 +1,43 @@
 #!/bin/sh
-# Runs the driver file $1. CLASSPATH adds libraries.
+# Runs the driver file $1, which is compiled on first use. With --compile as $2, only compiles it.
 here=${0%/*}
 drivers=${here%/*}
 . "$drivers/state.sh"
-. "$here/classpath.sh"
-if ! command -v java >/dev/null || ! cat "$here"/*/*.java | cmp -s - "$classes/sources"; then
-  echo "the Java host is missing or outdated; run $drivers/install.sh java" >&2
+packages=$state/java/packages
+
+# A shipped driver has its own libraries, and NAME-VERSION.java runs NAME.java with that version.
+# Other drivers use CLASSPATH, or else the libraries of the starter.
+source=$1 name=
+libraries=${CLASSPATH:-$packages/starter/*}
+if [ "${1%/*}" = "$here/drivers" ]; then
+  name=$(basename "$1" .java)
+  source=$here/drivers/${name%-[0-9]*}.java
+  libraries=$packages/$name/*
+fi
+if ! command -v java >/dev/null || [ ! -d "$packages/${name:-starter}" ]; then
+  echo "the Java packages are not installed; run $drivers/install.sh java" >&2
   exit 127
 fi
-# Java compiles a source file at each start. install.sh has compiled the shipped one.
-main=$1
-[ "$main" != "$here/drivers/curator.java" ] || main=CuratorDriver
-# Java cannot open a descriptor by its number. The options keep JVM messages off the channel, and
-# suit a short run.
-exec java -Xlog:disable -XX:+DisplayVMOutputToStderr -XX:-UsePerfData -XX:+UseSerialGC \
-  -XX:TieredStopAtLevel=1 -cp "${CLASSPATH:+$CLASSPATH:}$classes:$jars" "$main" <&3 >&3
+libraries=$libraries:$(echo "$packages"/starter/gson-*.jar)
+
+# The host searches $classes/driver for the driver, so its own classes are moved out of there.
+digest=$(echo "$name:$CLASSPATH" | cat - "$source" "$here"/host/*.java "$here/pom.xml" | sha256sum)
+classes=$state/java/classes/${digest%% *}
+if [ ! -d "$classes" ]; then
+  mkdir -p "$classes.$$/driver" || exit
+  javac -J-XX:TieredStopAtLevel=1 -J-XX:+UseSerialGC -proc:none -nowarn -encoding UTF-8 \
+    -cp "$libraries" -d "$classes.$$/driver" "$source" "$here"/host/*.java >&2 &&
+    mv "$classes.$$/driver/holdfast" "$classes.$$" && mv -T "$classes.$$" "$classes" 2>/dev/null
+  rm -rf "$classes.$$"
+  [ -d "$classes" ] || exit 1
+fi
+[ "$2" != --compile ] || exit 0
+
+# Java cannot open a descriptor by its number. The first options keep JVM messages off the channel,
+# and the next ones shorten the start. The host opens two packages to seed their generators.
+exec ${HOLDFAST_RUNTIME:+"$HOLDFAST_RUNTIME"} java \
+  -Xlog:disable -XX:+DisplayVMOutputToStderr -XX:-PrintWarnings \
+  -XX:-UsePerfData -XX:+UseSerialGC -XX:TieredStopAtLevel=1 \
+  -XX:+UnlockDiagnosticVMOptions -XX:-BytecodeVerificationRemote \
+  --add-opens java.base/java.lang=ALL-UNNAMED --add-opens java.base/java.util.concurrent=ALL-UNNAMED \
+  -cp "$classes:$classes/driver:$libraries" holdfast.Host "$classes/driver" <&3 >&3

@@ -1,12 +1,11 @@
 import static java.util.concurrent.TimeUnit.MILLISECONDS;
 
+import holdfast.Config;
 import holdfast.Driver;
-import holdfast.Host;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.net.URLEncoder;
 import java.util.List;
-import java.util.Map;
 import java.util.Properties;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
@@ -22,34 +21,33 @@ class CuratorDriver implements Driver {
   private boolean fencing;
   private boolean listen;
 
-  public static void main(String[] arguments) {
-    Host.serve(new CuratorDriver());
-  }
-
   @Override
   public Description describe(Config config) {
-    if (!config.watchdog()) {
+    if (!config.watchdog) {
       throw new IllegalArgumentException("a session is always renewed; set \"watchdog\": true");
     }
-    if (config.ttlMs() < 400 || config.ttlMs() > 86_400_000) {
-      throw new IllegalArgumentException("the servers refuse a session timeout of " + config.ttlMs()
+    if (config.ttlMs < 400 || config.ttlMs > 86_400_000) {
+      throw new IllegalArgumentException("the servers refuse a session timeout of " + config.ttlMs
           + " ms; set \"ttl\" between 400ms and 24h");
     }
     fencing = config.flag("fencing", true);
     listen = config.flag("listen", true);
-    return new Description(
-        "zookeeper", "until_lost", Map.of("curator", version()), List.of("fencing", "listen"));
+
+    var description = new Description("until_lost", null, Feature.MULTIPLE_NODES, Feature.WATCHDOG);
+    description.backend = "zookeeper";
+    description.versions.put("curator", version());
+    return description;
   }
 
   @Override
-  public void connect(Config config, List<String> addresses) throws Exception {
-    int ttlMs = (int) config.ttlMs();
+  public void connect(Config config, List<Node> nodes) throws Exception {
+    int ttlMs = (int) config.ttlMs;
     client = CuratorFrameworkFactory.builder()
-                 .connectString(String.join(",", addresses))
+                 .connectString(String.join(",", nodes.stream().map(Node::address).toList()))
                  .ensembleTracker(false) // The servers' own addresses would bypass the faults.
                  .sessionTimeoutMs(ttlMs)
                  .connectionTimeoutMs(ttlMs)
-                 .retryPolicy(new RetryUntilElapsed(ttlMs, (int) config.retryMs()))
+                 .retryPolicy(new RetryUntilElapsed(ttlMs, (int) config.retryMs))
                  .build();
     // Curator's manual says that a lock is uncertain from the state SUSPENDED on.
     client.getConnectionStateListenable().addListener((source, state) -> {
@@ -58,12 +56,14 @@ class CuratorDriver implements Driver {
     client.start();
     client.blockUntilConnected();
     // Load the classes before the scenario's time starts.
-    acquire("warm-up-" + ProcessHandle.current().pid(), ttlMs, () -> {}).release().close();
+    var key = List.of("warm-up-" + ProcessHandle.current().pid());
+    acquire(new Request(key, false, 0, ttlMs, ttlMs, () -> {}, null)).release.close();
   }
 
   @Override
-  public Lease acquire(String key, long waitMs, Runnable onLost) throws Exception {
-    var mutex = new InterProcessMutex(client, "/locks/" + URLEncoder.encode(key, "UTF-8")) {
+  public Lease acquire(Request request) throws Exception {
+    Runnable onLost = request.onLost();
+    var mutex = new InterProcessMutex(client, "/locks/" + URLEncoder.encode(request.key(), "UTF-8")) {
       // The id of the transaction that created the holder's node is the fencing token.
       long creationZxid() throws Exception {
         var node = client.checkExists().forPath(getLockPath());
@@ -71,17 +71,18 @@ class CuratorDriver implements Driver {
         return node.getCzxid();
       }
     };
-    if (!mutex.acquire(waitMs, MILLISECONDS)) return null;
+    if (!mutex.acquire(request.waitMs(), MILLISECONDS)) return null;
     holders.add(onLost);
     if (listen && !client.getZookeeperClient().isConnected()) onLost.run();
-    AutoCloseable release = () -> {
+    var lease = new Lease(() -> {
       holders.remove(onLost);
       mutex.release();
-    };
+    });
     try {
-      return new Lease(release, null, fencing ? mutex.creationZxid() : null);
+      lease.fencingToken = fencing ? mutex.creationZxid() : null;
+      return lease;
     } catch (Exception error) {
-      release.close();
+      lease.release.close();
       throw error;
     }
   }

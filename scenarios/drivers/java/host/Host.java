@@ -1,40 +1,95 @@
 package holdfast;
 
+import static com.google.gson.FieldNamingPolicy.LOWER_CASE_WITH_UNDERSCORES;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import com.google.gson.Gson;
-import com.google.gson.JsonObject;
+import com.google.gson.GsonBuilder;
 import com.google.gson.JsonParser;
+import holdfast.Driver.Feature;
+import holdfast.Driver.Lease;
+import java.io.BufferedReader;
+import java.io.InputStreamReader;
 import java.io.PrintStream;
-import java.util.ArrayList;
+import java.lang.reflect.Constructor;
+import java.nio.file.Files;
+import java.nio.file.Path;
 import java.util.HashMap;
+import java.util.List;
+import java.util.Locale;
 import java.util.Map;
-import java.util.Scanner;
+import java.util.Random;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.Executor;
 import java.util.concurrent.Executors;
+import java.util.concurrent.ThreadLocalRandom;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicLong;
 
 /** Speaks the wire protocol for a Driver. launch.sh connects stdin and stdout to Holdfast. */
 public final class Host {
-  private final Gson gson = new Gson();
-  private final PrintStream channel = new PrintStream(System.out, true, UTF_8);
-  private final Map<Long, Driver.Lease> leases = new HashMap<>();
-  private final Driver driver;
-  private Driver.Config config;
+  /** Holdfast waits 20 s for "started". A connect() that takes longer delays the first acquire. */
+  private static final long CONNECT_SECONDS = 15;
 
-  private Host(Driver driver) {
-    this.driver = driver;
+  /** The fields of all messages from Holdfast, other than those of Config. */
+  private static final class Message {
+    String type, key, mode;
+    long id, lock, seed;
+    int caller;
+    double ttlMs, waitMs;
+    List<String> keys;
+    List<Driver.Node> nodes, warmUp;
   }
 
-  /** Serves one client. Ends the process when Holdfast disconnects, even if a call hangs. */
-  public static void serve(Driver driver) {
-    var host = new Host(driver);
+  private final Gson gson =
+      new GsonBuilder().setFieldNamingPolicy(LOWER_CASE_WITH_UNDERSCORES).create();
+  private final PrintStream channel = new PrintStream(System.out, true, UTF_8);
+  private final Map<Integer, Executor> callers = new HashMap<>();
+  private final Map<Long, Lease> leases = new ConcurrentHashMap<>();
+  /** Each call in progress has a future that a "cancel" completes. Guarded by itself. */
+  private final Map<Long, CompletableFuture<Void>> cancellations = new HashMap<>();
+  private Driver driver;
+  private Config config;
+  private List<Driver.Node> nodes;
+  private boolean connected;
+
+  /** Serves the driver that is compiled in the folder arguments[0], until Holdfast disconnects. */
+  public static void main(String[] arguments) {
+    var host = new Host();
     System.setOut(System.err);
-    var caller = Executors.newSingleThreadExecutor();
-    for (var lines = new Scanner(System.in, UTF_8); lines.hasNextLine();) {
-      var message = JsonParser.parseString(lines.nextLine()).getAsJsonObject();
-      caller.execute(() -> host.handle(message));
+    // As in an application, an uncaught exception in a background thread ends only that thread.
+    Thread.setDefaultUncaughtExceptionHandler((thread, error) -> {
+      if (error instanceof LinkageError) host.exit("error", error);
+      error.printStackTrace();
+    });
+
+    try {
+      var lines = new BufferedReader(new InputStreamReader(System.in, UTF_8));
+      host.hello(findDriver(Path.of(arguments[0])), lines.readLine());
+      for (String line; (line = lines.readLine()) != null;) {
+        host.dispatch(host.gson.fromJson(line, Message.class));
+      }
+    } catch (Exception | Error failure) {
+      host.exit("error", failure);
     }
     Runtime.getRuntime().halt(0);
+  }
+
+  private static Constructor<?> findDriver(Path folder) throws Exception {
+    try (var files = Files.walk(folder)) {
+      for (Path file : files.filter(Files::isRegularFile).sorted().toList()) {
+        String name = folder.relativize(file).toString().replaceAll("\\.class$", "");
+        if (name.contains("$")) continue; // A nested class.
+        Class<?> type = Class.forName(name.replace('/', '.'));
+        if (!Driver.class.isAssignableFrom(type)) continue;
+
+        var constructor = type.getDeclaredConstructor();
+        constructor.setAccessible(true);
+        return constructor;
+      }
+    }
+    throw new ClassNotFoundException("the file needs a class that implements holdfast.Driver");
   }
 
   private void send(String type, Object fields) {
@@ -43,69 +98,174 @@ public final class Host {
     channel.print(message + "\n");
   }
 
-  private void handle(JsonObject message) {
-    try {
-      String type = message.get("type").getAsString();
-      switch (type) {
-        case "hello" -> hello(message);
-        case "start" -> start(message);
-        default -> call(type, message.get("id").getAsLong(), message);
-      }
-    } catch (Exception | Error failure) {
-      failure.printStackTrace();
-      send("error", Map.of("message", failure.toString()));
-    }
+  private void exit(String type, Throwable cause) {
+    cause.printStackTrace();
+    send(type, Map.of("message", cause.toString()));
+    Runtime.getRuntime().halt(1);
   }
 
-  private void hello(JsonObject hello) {
-    config = new Driver.Config(hello.get("ttl_ms").getAsLong(), hello.get("retry_ms").getAsLong(),
-        hello.get("watchdog").getAsBoolean(), hello.get("node_count").getAsInt(),
-        hello.getAsJsonObject("options"));
+  private void hello(Constructor<?> type, String line) throws Exception {
+    driver = (Driver) type.newInstance();
+    config = parseConfig(line);
     try {
-      if (hello.get("sentinel").getAsBoolean()) {
-        throw new IllegalArgumentException("Java drivers lack Sentinel; remove \"sentinels\"");
-      }
-      var reply = gson.toJsonTree(driver.describe(config)).getAsJsonObject();
+      var description = driver.describe(config);
+      var features = description.features;
+      require(config.nodeCount == 1 || features.contains(Feature.MULTIPLE_NODES),
+          "uses one node, but the lock has " + config.nodeCount + "; set \"nodes\" to one server");
+      require(!config.watchdog || features.contains(Feature.WATCHDOG),
+          "has no automatic renewal; remove \"watchdog\"");
+      require(!config.sentinel || features.contains(Feature.SENTINEL),
+          "does not support Sentinel; remove \"sentinels\"");
+
+      var spare = gson.fromJson(line, Message.class).warmUp;
+      if (spare != null) warmUp((Driver) type.newInstance(), line, spare);
+
+      var reply = gson.toJsonTree(description).getAsJsonObject();
       reply.addProperty("protocol", 1);
+      reply.addProperty("callers", true);
+      reply.addProperty("snapshot", true);
+      reply.add("options", gson.toJsonTree(config.accepted));
+      features.forEach(one -> reply.addProperty(one.name().toLowerCase(Locale.ROOT), true));
       send("hello", reply);
     } catch (IllegalArgumentException reason) {
-      send("unsupported", Map.of("message", reason.getMessage()));
+      send("unsupported", Map.of("message", String.valueOf(reason.getMessage())));
     }
   }
 
-  private void start(JsonObject start) throws Exception {
-    var addresses = new ArrayList<String>();
-    for (var element : start.getAsJsonArray("nodes")) {
-      var node = element.getAsJsonObject();
-      addresses.add(node.get("host").getAsString() + ":" + node.get("port"));
-    }
-    driver.connect(config, addresses);
-    send("started", Map.of());
+  /** Reads from a tree, which truncates fractions of a millisecond instead of rejecting them. */
+  private Config parseConfig(String hello) {
+    return gson.fromJson(JsonParser.parseString(hello), Config.class);
   }
 
-  private void call(String type, long id, JsonObject call) {
-    var reply = new HashMap<String, Object>(Map.of("id", id));
-    var lost = new CompletableFuture<Void>();
+  /**
+   * Takes one lock on plain servers, so that the snapshot from which simulated runs start has loaded
+   * the library's classes. Skips a driver that cannot be closed, whose threads would remain.
+   */
+  private void warmUp(Driver spare, String hello, List<Driver.Node> servers) throws Exception {
+    if (!(spare instanceof AutoCloseable closeable)) return;
+    Config plain = parseConfig(hello);
+    plain.sentinel = plain.cluster = false;
+    try (closeable) {
+      spare.describe(plain);
+      spare.connect(plain, servers);
+      Lease lease = spare.acquire(
+          new Driver.Request(List.of("warm-up"), false, 0, plain.ttlMs, 0, () -> {}, () -> {}));
+      if (plain.watchdog) Thread.sleep(plain.ttlMs / 2);
+      lease.release.close();
+    } catch (Exception onlySlower) {
+      // The runs load the remaining classes themselves.
+    }
+    Thread.sleep(2_000); // Netty's global executor ends after an idle second.
+  }
+
+  /** Seeds the JDK's shared generators, which all runs would otherwise inherit from the snapshot. */
+  private static void reseed(long seed) throws ReflectiveOperationException {
+    var random = new Random(seed);
+    var seeder = ThreadLocalRandom.class.getDeclaredField("seeder");
+    var math = Class.forName("java.lang.Math$RandomNumberGeneratorHolder")
+                   .getDeclaredField("randomNumberGenerator");
+    seeder.setAccessible(true);
+    math.setAccessible(true);
+    ((AtomicLong) seeder.get(null)).set(random.nextLong());
+    ((Random) math.get(null)).setSeed(random.nextLong());
+  }
+
+  private static void require(boolean condition, String problem) {
+    if (!condition) throw new IllegalArgumentException("this driver " + problem);
+  }
+
+  /** Passes a message to its caller's thread, so that a blocked call delays no other. */
+  private void dispatch(Message message) throws Exception {
+    if (message.type.equals("start")) {
+      reseed(message.seed);
+      nodes = message.nodes;
+      var connecting = new Thread(this::tryToConnect, "connect");
+      connecting.start();
+      TimeUnit.SECONDS.timedJoin(connecting, CONNECT_SECONDS);
+      send("started", Map.of());
+      return;
+    }
+
+    synchronized (cancellations) {
+      var cancelled = new CompletableFuture<Void>();
+      if (message.type.equals("cancel")) {
+        cancellations.getOrDefault(message.id, cancelled).complete(null);
+        return;
+      }
+      cancellations.put(message.id, cancelled);
+      callers.computeIfAbsent(message.caller, caller -> Executors.newSingleThreadExecutor())
+          .execute(() -> call(message, cancelled));
+    }
+  }
+
+  private void tryToConnect() {
     try {
-      if (type.equals("acquire")) {
-        var lease = driver.acquire(call.get("key").getAsString(), call.get("wait_ms").getAsLong(),
-            () -> lost.complete(null));
-        reply.put("ok", lease != null);
-        if (lease != null) {
-          leases.put(id, lease);
-          reply.put("token", lease.token());
-          reply.put("fencing_token", lease.fencingToken());
+      connect();
+    } catch (Exception serverMayBeDown) {
+      serverMayBeDown.printStackTrace();
+    }
+  }
+
+  private synchronized void connect() throws Exception {
+    if (!connected) driver.connect(config, nodes);
+    connected = true;
+  }
+
+  /** Runs a call on its caller's thread, and sends the "return". */
+  private void call(Message call, CompletableFuture<Void> cancelled) {
+    var reply = new HashMap<String, Object>(Map.of("id", call.id, "ok", true));
+    var lost = new CompletableFuture<Void>();
+    Lease lease = leases.get(call.lock);
+    try {
+      switch (call.type) {
+        case "acquire" -> {
+          cancelled.thenRun(Thread.currentThread()::interrupt);
+          lease = acquire(call, () -> lost.complete(null));
+          reply.put("ok", lease != null);
         }
-      } else if (type.equals("release")) {
-        leases.remove(call.get("lock").getAsLong()).release().close();
-        reply.put("ok", true);
-      } // A reply to "held" without "ok" means held until lost.
+        case "held" -> reply.put("ok", lease.held == null ? null : lease.held.call());
+        case "extend" -> {
+          if (lease.extend == null) exit("error", new Error("EXTEND requires Lease.extend"));
+          lease.extend.close();
+        }
+        default -> leases.remove(call.lock).release.close();
+      }
     } catch (Exception error) {
       reply.put("ok", false);
       reply.put("error", error.toString());
+    } catch (Error fatal) {
+      exit(fatal instanceof LinkageError ? "error" : "crash", fatal);
+    }
+
+    // The executor clears an interrupt before the next call, and no later one can arrive.
+    synchronized (cancellations) {
+      cancellations.remove(call.id);
+    }
+    if (lease != null) {
+      reply.put("token", lease.token);
+      reply.put("fencing_token", lease.fencingToken);
+      if (lease.expiresAt != null) reply.put("valid_ms", validMs(lease));
     }
     send("return", reply);
+
     // Holdfast learns of the lock from the reply, so an earlier loss is sent after that.
-    if (leases.containsKey(id)) lost.thenRun(() -> send("lost", Map.of("lock", id)));
+    if (lease == null || !call.type.equals("acquire")) return;
+    leases.put(call.id, lease);
+    lost.thenRun(() -> send("lost", Map.of("lock", call.id)));
+  }
+
+  private Lease acquire(Message call, Runnable onLost) throws Exception {
+    Runnable onRenewed = () -> {
+      Lease lease = leases.get(call.id);
+      if (lease != null) send("renewed", Map.of("lock", call.id, "valid_ms", validMs(lease)));
+    };
+    connect();
+    return driver.acquire(new Driver.Request(call.keys == null ? List.of(call.key) : call.keys,
+        call.mode.equals("read"), call.caller, (long) call.ttlMs, (long) call.waitMs, onLost,
+        onRenewed));
+  }
+
+  private static long validMs(Lease lease) {
+    return lease.expiresAt == null ? 0 : lease.expiresAt.getAsLong() - System.currentTimeMillis();
   }
 }

@@ -1,0 +1,266 @@
+//go:build ignore
+
+// The host speaks the wire protocol for a Go driver. launch.sh compiles it into the driver's
+// package, which defines:
+//
+//	func describe(config *Config) Description
+//	func connect(config *Config, nodes []Node) Acquire
+package main
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"net"
+	"os"
+	"runtime/debug"
+	"sync"
+	"syscall"
+	"time"
+)
+
+// Config holds the scenario's lock settings.
+type Config struct {
+	TTL, Retry                  time.Duration
+	Watchdog, Sentinel, Cluster bool
+	Permits                     int
+	NodeCount                   int `json:"node_count"`
+	Options                     map[string]json.RawMessage
+	accepted                    []string
+	invalid                     string
+}
+
+// Option returns the option with this name, or the fallback if it is not set. A driver accepts the
+// options that its describe reads. A value that is not a T rejects the scenario.
+func Option[T any](config *Config, name string, fallback T) T {
+	config.accepted = append(config.accepted, name)
+	if value, ok := config.Options[name]; ok && json.Unmarshal(value, &fallback) != nil {
+		config.invalid = fmt.Sprintf("the option %s must be a %T, not %s", name, fallback, value)
+	}
+	return fallback
+}
+
+// Description is the reply to the handshake. scenarios/docs/drivers.md defines the fields. A
+// scenario that needs a feature is rejected unless the driver declares it.
+type Description struct {
+	Claim      string           `json:"claim"`
+	Wait       string           `json:"wait,omitempty"`
+	Backend    string           `json:"backend,omitempty"`
+	Key        string           `json:"key,omitempty"`
+	Permits    int              `json:"permits,omitempty"`
+	Fixes      []map[string]any `json:"fixes"`
+	Cluster    bool             `json:"cluster"`
+	Extend     bool             `json:"extend"`
+	Cancel     bool             `json:"cancel"`
+	Reentrant  bool             `json:"reentrant"`
+	AcquireAll bool             `json:"acquire_all"`
+	ReadMode   bool             `json:"read_mode"`
+
+	MultipleNodes, Sentinel, Watchdog bool
+	Modules                           []string // The paths of the modules whose versions the reports show.
+	Unsupported                       string   // If set, rejects the scenario with this message.
+}
+
+// Node is a server. Behind Sentinel, only Master and Sentinels are set. In a Redis Cluster, Cluster
+// lists the other nodes.
+type Node struct {
+	Host, Master       string
+	Port               int
+	Sentinels, Cluster []Node
+}
+
+// Address returns "host:port".
+func (node Node) Address() string { return net.JoinHostPort(node.Host, fmt.Sprint(node.Port)) }
+
+// Request is an acquire of one lock for all Keys. Key is the first. Any goroutine may call OnLost
+// when the library reports a loss, and OnRenewed when it has moved Lease.ExpiresAt.
+type Request struct {
+	Key               string
+	Keys              []string
+	Read              bool
+	Caller            int
+	TTL, Wait         time.Duration
+	OnLost, OnRenewed func()
+}
+
+// Lease is an acquired lock. Only Release is always required.
+type Lease struct {
+	Release      func() (bool, error)
+	Extend       func() (bool, error) // Restarts the TTL.
+	Held         func() (bool, error) // The library's own opinion, for check_held steps.
+	ExpiresAt    func() time.Time     // Required for the claim "deadline".
+	Token        string               // The owner's value on the server.
+	FencingToken int64
+}
+
+// Acquire returns a nil Lease if it did not get the lock. The callers of a process call it
+// concurrently. A "cancel" fault cancels the context, which otherwise never ends.
+type Acquire func(context.Context, Request) (*Lease, error)
+
+type hostFields = map[string]any
+
+// hostMessage has the fields of all messages from Holdfast.
+type hostMessage struct {
+	Config
+	Type, Key, Mode  string
+	ID, Lock, Caller int
+	Keys             []string
+	Nodes            []Node
+	TTLMs            float64 `json:"ttl_ms"`
+	WaitMs           float64 `json:"wait_ms"`
+	RetryMs          float64 `json:"retry_ms"`
+}
+
+type hostSession struct {
+	channel *os.File // It serializes concurrent writes.
+	acquire Acquire
+	leases  sync.Map // By the id of the acquire.
+	cancels sync.Map // The context.CancelFunc of each call in progress, by id.
+}
+
+func main() {
+	_ = syscall.SetNonblock(3, true) // A blocking read would occupy a thread, and is only slower.
+	session := hostSession{channel: os.NewFile(3, "holdfast")}
+	var config Config
+	for input := json.NewDecoder(session.channel); ; {
+		var message hostMessage
+		if input.Decode(&message) != nil {
+			return
+		}
+
+		switch message.Type {
+		case "hello":
+			config = message.Config
+			config.TTL, config.Retry = hostDuration(message.TTLMs), hostDuration(message.RetryMs)
+			session.hello(&config)
+		case "start":
+			session.acquire = connect(&config, message.Nodes)
+			session.send("started", hostFields{})
+		case "cancel":
+			if cancel, ok := session.cancels.Load(message.ID); ok {
+				cancel.(context.CancelFunc)()
+			}
+		default:
+			ctx, cancel := context.WithCancel(context.Background())
+			session.cancels.Store(message.ID, cancel)
+			go session.call(ctx, message)
+		}
+	}
+}
+
+func hostDuration(ms float64) time.Duration { return time.Duration(ms * float64(time.Millisecond)) }
+
+func (session *hostSession) send(kind string, fields hostFields) {
+	fields["type"] = kind
+	if json.NewEncoder(session.channel).Encode(fields) != nil {
+		os.Exit(0) // Holdfast has gone.
+	}
+}
+
+func (session *hostSession) hello(config *Config) {
+	description := describe(config)
+	problem := description.Unsupported
+	switch {
+	case config.invalid != "":
+		problem = config.invalid
+	case config.NodeCount > 1 && !description.MultipleNodes:
+		problem = fmt.Sprintf(
+			`this driver uses one node, but the lock has %d; set "nodes" to one server`, config.NodeCount)
+	case config.Watchdog && !description.Watchdog:
+		problem = `this driver has no automatic renewal; remove "watchdog"`
+	case config.Sentinel && !description.Sentinel:
+		problem = `this driver does not support Sentinel; remove "sentinels"`
+	}
+	if problem != "" {
+		session.send("unsupported", hostFields{"message": problem})
+		return
+	}
+
+	versions := map[string]string{}
+	build, _ := debug.ReadBuildInfo()
+	for _, module := range build.Deps {
+		for _, path := range description.Modules {
+			if module.Path == path {
+				versions[path] = module.Version
+			}
+		}
+	}
+
+	reply := hostFields{"protocol": 1, "callers": true, "options": config.accepted, "versions": versions}
+	declared, err := json.Marshal(description)
+	if err != nil || json.Unmarshal(declared, &reply) != nil {
+		panic(err)
+	}
+	session.send("hello", reply)
+}
+
+// call runs a call and sends its "return". A panic in it is reported with its text. One in another
+// goroutine ends the process, which Holdfast also counts as a crash.
+func (session *hostSession) call(ctx context.Context, call hostMessage) {
+	defer session.cancels.Delete(call.ID)
+	defer func() {
+		if cause := recover(); cause != nil {
+			session.send("crash", hostFields{"message": fmt.Sprint("panic: ", cause)})
+			panic(cause)
+		}
+	}()
+	if call.Type == "acquire" {
+		session.acquireLock(ctx, call)
+		return
+	}
+
+	stored, _ := session.leases.Load(call.Lock)
+	lease := stored.(*Lease)
+	action := map[string]func() (bool, error){
+		"release": lease.Release, "extend": lease.Extend, "held": lease.Held}[call.Type]
+	switch {
+	case action != nil:
+		ok, err := action()
+		session.reply(call.ID, lease, ok, err)
+	case call.Type == "held":
+		session.send("return", hostFields{"id": call.ID})
+	default:
+		session.send("error", hostFields{"message": "the Lease has no function for " + call.Type})
+	}
+}
+
+func (session *hostSession) acquireLock(ctx context.Context, call hostMessage) {
+	// Holdfast learns of the lock from the reply, so an earlier notification is sent after that.
+	var lease *Lease
+	returned := make(chan struct{})
+	defer close(returned)
+	notify := func(kind string) {
+		if <-returned; lease != nil {
+			session.send(kind, hostFields{"lock": call.ID, "valid_ms": lease.validMs()})
+		}
+	}
+
+	if call.Keys == nil {
+		call.Keys = []string{call.Key}
+	}
+	lease, err := session.acquire(ctx, Request{
+		Key: call.Key, Keys: call.Keys, Read: call.Mode == "read", Caller: call.Caller,
+		TTL: hostDuration(call.TTLMs), Wait: hostDuration(call.WaitMs),
+		OnLost: func() { go notify("lost") }, OnRenewed: func() { go notify("renewed") },
+	})
+	session.leases.Store(call.ID, lease)
+	session.reply(call.ID, lease, lease != nil, err)
+}
+
+func (session *hostSession) reply(id int, lease *Lease, ok bool, err error) {
+	fields := hostFields{"id": id, "ok": ok && err == nil}
+	if err != nil {
+		fields["error"] = err.Error()
+	} else if ok {
+		fields["token"], fields["fencing_token"] = lease.Token, lease.FencingToken
+		fields["valid_ms"] = lease.validMs()
+	}
+	session.send("return", fields)
+}
+
+func (lease *Lease) validMs() any {
+	if lease.ExpiresAt == nil {
+		return nil
+	}
+	return time.Until(lease.ExpiresAt()).Seconds() * 1000
+}

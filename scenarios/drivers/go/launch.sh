@@ -1,0 +1,29 @@
+#!/bin/sh
+# Runs the driver file $1, which is compiled on first use. With --compile as $2, only compiles it.
+here=${0%/*}
+drivers=${here%/*}
+. "$drivers/state.sh"
+
+# A driver is built in the module that contains it, and otherwise with the modules of install.sh.
+folder=${1%/*}
+while [ -n "$folder" ] && [ ! -e "$folder/go.mod" ]; do folder=${folder%/*}; done
+if [ -z "$folder" ] || [ "$folder" = "$here" ]; then
+  folder=$here
+  digest=$(cat "$1" "$here/host/host.go" "$here/go.sum" | sha256sum)
+else
+  folder=${1%/*}
+  digest=$(echo "$1" | sha256sum)
+fi
+program=$state/go/packages/${digest%% *}
+
+# Only Go knows whether a user's module has changed. The overlay puts both files into one folder.
+if [ "$folder" != "$here" ] || [ ! -x "$program" ]; then
+  mkdir -p "${program%/*}" || exit
+  if ! printf '{"Replace":{"holdfast_driver.go":"%s","holdfast_host.go":"%s"}}' "$1" "$here/host/host.go" |
+    CGO_ENABLED=${CGO_ENABLED:-0} GOPROXY=off flock "$program.lock" \
+      go -C "$folder" build -overlay /dev/stdin -o "$program" holdfast_driver.go holdfast_host.go >&2; then
+    echo "if Go or a module is missing, run $drivers/install.sh go, or go mod download in your module" >&2
+    exit 127
+  fi
+fi
+[ "$2" = --compile ] || exec ${HOLDFAST_RUNTIME:+"$HOLDFAST_RUNTIME"} "$program"
