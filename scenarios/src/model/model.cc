@@ -41,6 +41,7 @@ std::string_view driver_language(std::string_view file) {
   }
   if (file.ends_with(".py")) return "python";
   if (file.ends_with(".java")) return "java";
+  if (file.ends_with(".go")) return "go";
   return file.ends_with(".php") ? "php" : "";
 }
 
