@@ -1,8 +1,8 @@
 """Usage: driver_runs.py HOLDFAST [SEEDS]
 
-Measures simulated GC-pause runs per CPU second for each Node.js and Python driver, over SEEDS runs
-(default: 200). The time includes all processes, their start-up, and the replays for the report.
-Exits with 1 if a driver misses the goal of its language.
+Measures simulated GC-pause runs per CPU second for each driver, over SEEDS runs (default: 200), and
+the CPU time of one explained run with Redisson. The time includes all processes, their start-up,
+and the replays for the report. Exits with 1 if a driver misses its goal.
 """
 import ctypes
 import json
@@ -13,7 +13,19 @@ import sys
 import tempfile
 
 DRIVERS = pathlib.Path(__file__).resolve().parents[2] / "scenarios/drivers"
-GOALS = {"node/drivers/*.js": 8, "python/drivers/*.py": 15}
+# Runs per CPU second. The first pattern that matches a driver applies, and None skips it.
+GOALS = {
+    "*/etcd.js": None,
+    "*/pg-*.py": None,
+    "*/redis-py-asyncio.py": 5,
+    "*/pottery.py": 1,
+    "*/redisson.java": 1,
+    "*/redsync.go": 5,
+    "*.js": 8,
+    "*.py": 15,
+    "*.php": 8,
+}
+MAX_EXPLAINED_SECONDS = 8
 PR_SET_CHILD_SUBREAPER = 36
 
 
@@ -41,24 +53,29 @@ def wait_for_descendants():
         seconds += usage.ru_utime + usage.ru_stime
 
 
-def runs_per_cpu_second(driver, seeds):
+def cpu_seconds(driver, seeds, *options):
     with tempfile.TemporaryDirectory() as folder:
         file, report = pathlib.Path(folder, "pause.json"), pathlib.Path(folder, "report.json")
         file.write_text(json.dumps(gc_pause(driver)))
         command = [sys.argv[1], "run", file, f"--seeds={seeds}", "--jobs=1", "--out", folder]
-        with subprocess.Popen(command, stdout=subprocess.DEVNULL):
+        with subprocess.Popen([*command, *options], stdout=subprocess.DEVNULL):
             seconds = wait_for_descendants()
         if not report.exists() or json.loads(report.read_text())["scenarios"][0]["checked"] < seeds:
             sys.exit(f"{driver}: not all runs were checked")
-    return seeds / seconds
+    return seconds
 
 
 # Adopt orphaned driver processes, so that their CPU time is counted.
 ctypes.CDLL(None).prctl(PR_SET_CHILD_SUBREAPER, 1, 0, 0, 0)
 missed = False
-for pattern, goal in GOALS.items():
-    for path in sorted(DRIVERS.glob(pattern)):
-        rate = runs_per_cpu_second(path.stem, int(sys.argv[2]) if len(sys.argv) > 2 else 200)
+seeds = int(sys.argv[2]) if len(sys.argv) > 2 else 200
+for path in sorted(DRIVERS.glob("*/drivers/*.*")):
+    if goal := next((goal for pattern, goal in GOALS.items() if path.match(pattern)), None):
+        rate = seeds / cpu_seconds(path.stem, seeds)
         print(f"{path.name:<28} {rate:6.1f} runs per CPU second (goal: {goal})", flush=True)
         missed |= rate < goal
+
+seconds = cpu_seconds("redisson", 1, "--explain")
+print(f"redisson.java, explained     {seconds:6.1f} CPU seconds (goal: {MAX_EXPLAINED_SECONDS})")
+missed |= seconds > MAX_EXPLAINED_SECONDS
 sys.exit(int(missed))

@@ -49,7 +49,7 @@ for part in "${parts[@]}"; do
       bash tests/bench/serve_throughput.sh build/bench/holdfast
       ;;
     drivers)
-      bash scenarios/drivers/install.sh node python
+      bash scenarios/drivers/install.sh
       quietly cmake --build build/bench --target holdfast
       python3 tests/bench/driver_runs.py build/bench/holdfast || status=1
       ;;

@@ -21,7 +21,7 @@ namespace fs = std::filesystem;
 
 std::vector<std::string> simulated_drivers() {
   std::vector<std::string> names = {HOLDFAST_SOURCE_DIR "/tests/drivers/node/node_redis_driver.js"};
-  for (const char* folder : {"node/drivers", "python/drivers"}) {
+  for (const char* folder : {"node/drivers", "python/drivers", "php/drivers"}) {
     for (const auto& entry : fs::directory_iterator(drivers_folder() / folder)) {
       const std::string stem = entry.path().stem();
       if (stem == "etcd" || stem.starts_with("pg-")) continue;  // These servers are not simulated.

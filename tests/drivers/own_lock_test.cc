@@ -82,9 +82,9 @@ TEST(OwnLock, SemaphoreIsCorrectWithItsOwnPermitsAndRejectedWithOthers) {
   EXPECT_THROW(search_with("3"), external::Failure);
 }
 
-TEST(OwnLock, DefaultSearchFindsTheRaceInBothStarters) {
+TEST(OwnLock, DefaultSearchFindsTheRaceInEachStarter) {
   model::allow_exec();
-  for (const char* starter : {"python/starter.py", "node/starter.js"}) {
+  for (const char* starter : {"python/starter.py", "node/starter.js", "php/starter.php"}) {
     const auto subject =
         std::get<Subject>(parse_subject(model::starter_scenario("own", starter),
                                         HOLDFAST_SOURCE_DIR "/scenarios/drivers/own.json"));

@@ -71,15 +71,17 @@ struct Vdso {
       {{PT_LOAD, PF_R | PF_X, 0, 0, 0, kPageSize, kPageSize, kPageSize},
        {PT_DYNAMIC, PF_R, offsetof(Vdso, dynamic), offsetof(Vdso, dynamic), 0, sizeof dynamic,
         sizeof dynamic, sizeof(Word)}}};
-  std::array<Elf64_Dyn, 6> dynamic{{{DT_HASH, {offsetof(Vdso, hash)}},
+  std::array<Elf64_Dyn, 7> dynamic{{{DT_HASH, {offsetof(Vdso, hash)}},
                                     {DT_SYMTAB, {offsetof(Vdso, symbols)}},
                                     {DT_SYMENT, {sizeof(Elf64_Sym)}},
                                     {DT_STRTAB, {offsetof(Vdso, names)}},
+                                    {DT_VERDEF, {offsetof(Vdso, version)}},
                                     {DT_STRSZ, {sizeof names}}}};
   // The code follows this struct.
   std::array<Elf64_Sym, 2> symbols{
       {{}, {1, ELF64_ST_INFO(STB_GLOBAL, STT_FUNC), STV_DEFAULT, 1, sizeof(Vdso), 0}}};
   std::array<Elf64_Word, 5> hash{1, 2, 1, 0, 0};  // One bucket, which has the second symbol.
+  Elf64_Verdef version{VER_DEF_CURRENT, VER_FLG_BASE, 0, 0, 0, 0, 0};  // Go needs an entry.
   std::array<char, 22> names{"\0__vdso_clock_gettime"};
 
   Vdso() {

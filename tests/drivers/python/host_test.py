@@ -58,12 +58,16 @@ class PythonHost(HostContract, DriverTest):
         def describe(config):
             return Description(claim="deadline", extend=True, options={"limit": float})
 
+        async def fail_later():
+            await asyncio.sleep(0)
+            raise OSError("server is down")
+
         def acquire(request):
             match request.key:
                 case "taken": return None
                 case "throws": raise OSError("server is down")
                 case "typo": misspelled()
-                case "async": return asyncio.sleep(0)
+                case "async": return asyncio.sleep(0, Lease(token="awaited", release=fail_later))
                 case "lost": request.on_lost()
                 case "interrupt": threading.Timer(0.05, _thread.interrupt_main).start()
             return Lease(
@@ -86,9 +90,10 @@ class PythonHost(HostContract, DriverTest):
             reply = self.driver.receive()
         self.assert_message(reply, "crash", "KeyboardInterrupt")
 
-    def test_coroutine_is_rejected(self):
+    def test_awaitable_is_awaited(self):
         self.start()
-        self.assert_message(self.acquire("async"), "error", "asyncio")
+        self.assertEqual(self.acquire("async")["token"], "awaited")
+        self.assertIn("server is down", self.driver.request("release", id=2, lock=1)["error"])
 
     def test_missing_package_names_the_fix(self):
         self.assert_message(self.launch("import absent").hello("live"), "error", "HOLDFAST_PYTHON")

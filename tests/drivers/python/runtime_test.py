@@ -238,5 +238,15 @@ class Escapes(RuntimeTest):
                 messages = self.begin(f"try: {statement}\nexcept BaseException: pass")
                 self.assert_message(messages[0], "error", text)
 
+    def test_driver_is_left_to_the_system_call_runtime(self):
+        for prelude, worlds in [
+            ("asyncio.new_event_loop()", ["live"]),
+            ("def connect(config): return lambda request: asyncio.sleep(1)", ["live"]),
+            ("def connect(config): return {object(), object()}.pop", ["live"]),
+            ("def describe(config): return Description('none', system_runtime=True)", ["live"]),
+            ("def connect(config): return {'a', 'b', object()}.pop", ["sim", "live"]),
+        ]:
+            self.assertEqual(self.load(prelude)["worlds"], worlds, prelude)
+
     def test_connecting_on_import_is_an_error(self):
         self.assert_message(self.load("socket.create_connection(('n1', 1))"), "error", "connect()")
