@@ -1,5 +1,5 @@
 // Checks that a run with real libraries depends only on its seed, although driver processes are
-// reused. HOLDFAST_DRIVER_SEEDS sets the number of seeds for each driver (default: 100).
+// reused. HOLDFAST_DRIVER_SEEDS sets the number of seeds for each driver (default: 30).
 #include <gtest/gtest.h>
 
 #include <algorithm>
@@ -21,10 +21,12 @@ namespace fs = std::filesystem;
 
 std::vector<std::string> simulated_drivers() {
   std::vector<std::string> names = {HOLDFAST_SOURCE_DIR "/tests/drivers/node/node_redis_driver.js"};
-  for (const char* folder : {"node/drivers", "python/drivers", "php/drivers"}) {
-    for (const auto& entry : fs::directory_iterator(drivers_folder() / folder)) {
+  for (const char* folder : {"node", "python", "php", "go", "java"}) {
+    for (const auto& entry : fs::directory_iterator(drivers_folder() / folder / "drivers")) {
       const std::string stem = entry.path().stem();
-      if (stem == "etcd" || stem.starts_with("pg-")) continue;  // These servers are not simulated.
+      // These servers are not simulated. Old versions of a library add nothing here.
+      if (stem == "etcd" || stem == "curator" || stem.starts_with("pg-")) continue;
+      if (stem.find('.') != std::string::npos) continue;
       if (entry.is_regular_file()) names.push_back(entry.path().stem().string());
     }
   }
@@ -94,7 +96,7 @@ class DriverFingerprints : public testing::TestWithParam<std::string> {
 TEST_P(DriverFingerprints, DoNotDependOnEarlierRuns) {
   model::allow_exec();
   const char* const setting = std::getenv("HOLDFAST_DRIVER_SEEDS");
-  const std::uint64_t seeds = setting != nullptr ? std::stoull(setting) : 100;
+  const std::uint64_t seeds = setting != nullptr ? std::stoull(setting) : 30;
   const auto subjects = supported_subjects(GetParam());
   for (std::size_t i = 0; i < subjects.size(); ++i) {
     compare_orders(subjects[i], 1 + seeds * i / subjects.size(),

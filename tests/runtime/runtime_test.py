@@ -225,7 +225,9 @@ class Program(unittest.TestCase):
             "description": "Two clients take a lock that excludes nobody",
             "servers": {"n1": {}},
             "lock": {"driver": [PROBE, "snapshot"], "ttl": "10s"},
-            "clients": {name: [{"acquire": key}, {"work": "1s"}, {"release": key}] for name in "AB"},
+            "clients": {
+                name: [{"acquire": key}, {"work": "1s"}, {"release": key}] for name in "AB"
+            },
             "expect": {"mutual-exclusion": "violated"},
             **fields,
         }

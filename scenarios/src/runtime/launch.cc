@@ -38,7 +38,8 @@ bool is_channel(int number) {
 }
 
 // Runs in the new process, which stops before and after it installs the filter. If it cannot get
-// that far, its exit code is the errno.
+// that far, its exit code is the errno. It may allocate, because the supervisor's other thread
+// never does.
 [[noreturn]] void become_program(const Descriptor& channel, char* const* command) {
   prctl(PR_SET_PDEATHSIG, SIGKILL);
   // A launch script may have redirected the standard streams to the channel.

@@ -235,9 +235,9 @@ void Machine::wake_parent(const Process& child) {
 }
 
 // Removes a thread that has died, and its process unless the thread ended alone.
-void Machine::bury(const Thread& thread, int status) {
-  const Thread dead = thread;
-  system_.threads.remove_if([&](const Thread& other) { return other.id == dead.id; });
+void Machine::bury(Thread& thread, int status) {
+  const Thread dead = std::move(thread);
+  system_.threads.remove_if([id = dead.id](const Thread& other) { return other.id == id; });
   if (dead.call() == SCMP_SYS(exit) && dead.id != dead.process.id) {
     // The kernel has cleared the word, but does not know the waiters.
     system_.wake_futex(dead.process.id, dead.cleared_at_exit, ~0U, 1);

@@ -44,7 +44,7 @@ class Machine {
   bool apply(Thread& thread, Outcome outcome);
   void adopt_child(Thread& parent, bool is_vfork);
   void wake_parent(const Process& child);
-  void bury(const Thread& thread, int status);
+  void bury(Thread& thread, int status);
   void collect_threads(pid_t process);
 
   System system_;

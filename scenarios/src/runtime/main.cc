@@ -6,7 +6,7 @@
 #include <sys/prctl.h>
 #include <sys/wait.h>
 
-#include <csignal>
+#include <array>
 #include <cstdio>
 #include <nlohmann/json.hpp>
 #include <thread>
@@ -98,7 +98,7 @@ class Supervisor {
       const std::string address = machine_->network().add_host("warm-up-" + std::to_string(node));
       hello["warm_up"].push_back({{"host", address}, {"port", 6379}});
     }
-    const std::string line = greet(hello);
+    std::string line = greet(hello);
     Json reply = Json::parse(line, nullptr, /*allow_exceptions=*/false);
     if (!has_type(reply, "hello")) return line;
 

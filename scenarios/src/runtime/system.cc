@@ -453,7 +453,8 @@ int System::install_filter() {
   const std::unique_ptr<void, void (*)(void*)> filter(seccomp_init(SCMP_ACT_ALLOW),
                                                       seccomp_release);
   int error = 0;
-  const auto add = [&](std::uint32_t action, int number, std::vector<scmp_arg_cmp> only_if = {}) {
+  const auto add = [&](std::uint32_t action, int number,
+                       const std::vector<scmp_arg_cmp>& only_if = {}) {
     if (number < 0 || error != 0) return;
     const auto count = static_cast<unsigned>(only_if.size());
     error = -seccomp_rule_add_array(filter.get(), action, number, count, only_if.data());

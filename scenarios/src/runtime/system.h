@@ -44,8 +44,8 @@ struct System {
   static int install_filter();
 
   ClockPage clocks;
-  std::mt19937_64 entropy;    // NOLINT(bugprone-random-generator-seed): Machine seeds it.
-  std::list<Thread> threads;  // Oldest first.
+  std::mt19937_64 entropy;
+  std::list<Thread> threads;                      // Oldest first.
   std::map<std::pair<pid_t, int>, Timer> timers;  // By process and descriptor number.
   std::vector<Zombie> zombies;
   Network network;
