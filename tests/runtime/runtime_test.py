@@ -190,6 +190,7 @@ class Network(unittest.TestCase):
             ("listen:8080", "listens on 127.0.0.1:8080"),
             ("unix", "connects to /run/x"),
             ("ping:redis.example.com", "looks up redis.example.com"),
+            ("ping:redis", "connects to redis"),
         ]:
             message = Supervisor(self).begin(key)[-1]
             self.assertEqual(message["type"], "error", key)

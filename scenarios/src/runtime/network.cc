@@ -79,6 +79,7 @@ Descriptor make_peer(const Descriptor& end, int type) {
 std::string Network::add_host(const std::string& host) {
   const auto index = static_cast<std::size_t>(std::ranges::find(hosts_, host) - hosts_.begin());
   if (index == hosts_.size()) hosts_.push_back(host);
+  reachable_.insert(host);
   return ip_text(address_of_host(index));
 }
 
@@ -144,6 +145,7 @@ Outcome Network::connect(Thread& thread) {
 
     const std::size_t host = ntohl(socket->address.sin_addr.s_addr) - ntohl(address_of_host(0));
     if (host >= hosts_.size()) forbid("connects to " + address_text(socket->address));
+    if (!reachable_.contains(hosts_[host])) forbid("connects to " + hosts_[host]);
     socket->phase = Phase::connecting;
     socket->connection = ++connections_;
     traffic_.push_back({Traffic::Kind::connect, connections_, hosts_[host]});
@@ -309,7 +311,7 @@ bool Network::collect(Socket& socket, short events) {
 }
 
 // Returns the response to a DNS query (RFC 1035, section 4.1). Only hosts have a record, of type A.
-std::string Network::answer_query(const std::string& query) const {
+std::string Network::answer_query(const std::string& query) {
   using namespace std::string_literals;
   constexpr std::size_t kHeaderSize = 12;
 
@@ -319,9 +321,14 @@ std::string Network::answer_query(const std::string& query) const {
     name += (name.empty() ? "" : ".") + query.substr(at, size);
     at += size;
   }
-  const auto host = std::ranges::find_if(
+
+  auto host = std::ranges::find_if(
       hosts_, [&](const std::string& one) { return strcasecmp(one.c_str(), name.c_str()) == 0; });
-  if (host == hosts_.end() && !name.ends_with(".arpa")) forbid("looks up " + name);
+  if (host == hosts_.end() && !name.ends_with(".arpa")) {
+    // A name without a domain may be a placeholder that is never used. go-redis has one.
+    if (name.find('.') != std::string::npos) forbid("looks up " + name);
+    host = hosts_.insert(host, name);
+  }
   const bool has_record = host != hosts_.end() && query.substr(at, 2) == "\0\1"s;
 
   // The id, the flags of an authoritative answer, the counts of the four sections, the question.

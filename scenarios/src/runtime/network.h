@@ -8,6 +8,7 @@
 #include <netinet/in.h>
 
 #include <deque>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -68,9 +69,10 @@ class Network {
   Socket* socket_of(const Thread& thread);
   Socket* open_connection(int connection);
   bool collect(Socket& socket, short events);
-  std::string answer_query(const std::string& query) const;
+  std::string answer_query(const std::string& query);
 
-  std::vector<std::string> hosts_;
+  std::vector<std::string> hosts_;  // In the order of their addresses.
+  std::set<std::string> reachable_;
   std::deque<Socket> sockets_;
   std::vector<Traffic> traffic_;
   int connections_ = 0;

@@ -1,4 +1,4 @@
-"""redis.asyncio.lock.Lock of redis-py. Like the blocking one, it reports no deadline and no loss."""
+"""redis.asyncio.lock.Lock of redis-py. It reports no deadline and no loss."""
 
 import redis.asyncio
 from redis.asyncio.cluster import ClusterNode
