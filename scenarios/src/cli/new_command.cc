@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <cctype>
 #include <filesystem>
+#include <map>
 #include <stdexcept>
 
 #include "reports/render/output_files.h"
@@ -16,11 +17,13 @@ namespace {
 
 // Writes a starter driver and a scenario that uses it to the working directory. Overwrites nothing.
 int write_driver_starter(const std::string& name, const std::string& language) {
-  if (language != "node" && language != "python") {
-    bad_input("new: --driver " + language + ": expected node or python");
+  const std::map<std::string, std::string> extensions{
+      {"go", ".go"}, {"java", ".java"}, {"node", ".js"}, {"python", ".py"}};
+  if (!extensions.contains(language)) {
+    bad_input("new: --driver " + language + ": expected node, python, java or go");
   }
 
-  const std::string extension = language == "node" ? ".js" : ".py";
+  const std::string& extension = extensions.at(language);
   const std::string code = name + extension;
   const std::string json = name + ".json";
   for (const std::string& file : {code, json}) {
@@ -42,7 +45,7 @@ int write_driver_starter(const std::string& name, const std::string& language) {
 
 int new_command(const Arguments& arguments) {
   po::options_description options(
-      "usage: holdfast new NAME [--driver node|python]\n"
+      "usage: holdfast new NAME [--driver node|python|java|go]\n"
       "Prints a commented starter scenario. Redirect it to a file and edit it.\n\n"
       "example: holdfast new my-lock > my-lock.json && holdfast run my-lock.json\n\noptions");
   auto add = options.add_options();
@@ -51,7 +54,7 @@ int new_command(const Arguments& arguments) {
 
   auto [values, names, given] = parse_arguments("new", arguments, options);
   if (names.empty() && values.contains("driver")) names = {"mylock"};
-  if (names.size() != 1) bad_input("usage: holdfast new NAME [--driver node|python]");
+  if (names.size() != 1) bad_input("usage: holdfast new NAME [--driver node|python|java|go]");
 
   // The name becomes part of file names and of suggested commands.
   const std::string& name = names[0];

@@ -148,6 +148,8 @@ TEST_F(FakeDriver, CommandThatIsNotSimulatedGivesNoVerdict) {
   }
   send("CLIENT SETINFO lib-name x");  // Clients try this and ignore the error.
   expect_run("sim", 0, "violated as expected");
+  send("WAITAOF 0 0 0");  // Redis 7.0 lacks this, too.
+  expect_run("sim", 0, "violated as expected");
 }
 
 TEST_F(FakeDriver, HangingProcessIsKilled) {
@@ -189,6 +191,8 @@ TEST_F(FakeDriver, StarterDoesNotOverwriteFiles) {
   expect({"new", "mine", "--driver", "node"}, 0, "mine.js");
   expect({"run", "mine.json"}, 2, "pass --allow-exec");
   expect({"new", "mine", "--driver", "python"}, 2, "already exists");
+  expect({"new", "in-java", "--driver", "java"}, 0, "in-java.java");
+  expect({"new", "in-go", "--driver", "go"}, 0, "in-go.go");
 }
 
 }  // namespace

@@ -29,7 +29,7 @@ status=0 found=0 mutants=0
 printf '%-37s%7s %7s %6s %7s  %s\n' lock runs seconds faults clients finding
 for file in scenarios/protocols/*.json; do
   name=$(basename "$file" .json)
-  if [[ ! $name =~ ^(set-nx-px|semaphore|read-write|redisson-model.*)$ ]]; then row "$name" unmutated 10 "$name" || status=1; fi
+  if [[ ! $name =~ ^(set-nx-px|semaphore|read-write)$ ]]; then row "$name" unmutated 10 "$name" || status=1; fi
 done
 for file in tests/system/mutants/*.mutant; do
   name=$(basename "$file" .mutant)

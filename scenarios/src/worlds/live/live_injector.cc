@@ -1,5 +1,6 @@
 #include "scenarios/src/worlds/live/live_injector.h"
 
+#include <algorithm>
 #include <chrono>
 #include <optional>
 #include <variant>
@@ -288,15 +289,43 @@ faults::Support LiveInjector::supports(const model::FaultSpec& fault) const {
   return {live_limitation(scenario_, fault)};
 }
 
+// A partition or delay of a client's link is unverified until verify() finds that it met traffic.
 Injection LiveInjector::inject(const ResolvedFault& fault) {
+  const bool tracked = fault.is<model::Partition, model::Delay>() && coverage_.track(fault.number);
   Mechanism mechanism{*this, fault};
   Injection result =
       std::visit([&](const auto& kind) { return mechanism.inject(kind); }, fault.effect);
 
   // A fault on a server to which nothing connects cannot have affected the run.
   const bool unused = fault.target_client == 0 && !is_used(scenario_, fault.target);
-  if (unused && result.outcome == Outcome::verified) result.outcome = Outcome::unverified;
+  if ((unused || tracked) && result.outcome == Outcome::verified) {
+    result.outcome = Outcome::unverified;
+  }
   return result;
+}
+
+void LiveInjector::verify(const ResolvedFault& fault) {
+  for (const std::size_t number : coverage_.finish(fault.number)) {
+    recorder().verified(number, "the fault met the client's traffic");
+  }
+}
+
+bool LiveInjector::is_client(const std::string& name) const {
+  return std::ranges::count(scenario_.clients, name, &model::ClientSpec::name) > 0;
+}
+
+// Returns the messages that were held or delayed on a client's link, or its reset connections. The
+// kernel refuses a new connection without the proxy's knowledge, so any action of the client
+// counts as an attempt.
+std::uint64_t LiveInjector::activity(const model::FaultSpec& fault) const {
+  Backend& backend = fault.involves(scenario_.guarded_server.name) ? cluster_ : locks_;
+  LinkCounters link;
+  if (backend.is_address(fault.peer)) link = backend.link(fault.target, fault.peer).counters();
+
+  const auto* const partition = fault.as<model::Partition>();
+  if (partition == nullptr || partition->mode != model::PartitionMode::refuse) return link.impeded;
+  const auto actions = actions_.find(fault.target);
+  return link.resets + (actions == actions_.end() ? 0 : actions->second);
 }
 
 void LiveInjector::heal(const ResolvedFault& fault) {

@@ -4,17 +4,19 @@
 
 #include <cstdint>
 #include <functional>
+#include <map>
 #include <string>
 #include <utility>
 #include <vector>
 
+#include "scenarios/src/faults/fault_coverage.h"
 #include "scenarios/src/faults/fault_injector.h"
 #include "scenarios/src/worlds/live/backends/redis/test_cluster.h"
 #include "scenarios/src/worlds/live/client/client_process.h"
 
 namespace holdfast::live {
 
-class LiveInjector final : public faults::FaultInjector {
+class LiveInjector final : public faults::FaultInjector, faults::FaultCoverage::Probe {
  public:
   struct Hooks {
     std::function<ClientProcess&(const std::string& name)> client;  // The latest incarnation.
@@ -25,17 +27,22 @@ class LiveInjector final : public faults::FaultInjector {
 
   // `locks` is the same object as `cluster` if the lock uses Redis.
   LiveInjector(const model::Scenario& scenario, Backend& locks, TestCluster& cluster, Hooks hooks)
-      : scenario_(scenario), locks_(locks), cluster_(cluster), hooks_(std::move(hooks)) {}
+      : scenario_(scenario), locks_(locks), cluster_(cluster), hooks_(std::move(hooks)) {
+    coverage_.reset();
+  }
 
   faults::Support supports(const model::FaultSpec& fault) const override;
   faults::Injection inject(const faults::ResolvedFault& fault) override;
   void heal(const faults::ResolvedFault& fault) override;
   bool is_running(const faults::ResolvedFault& fault) override;
   void await_self_injection(const faults::ResolvedFault& fault, Instant at) override;
+  void verify(const faults::ResolvedFault& fault) override;
 
   // Verifies each drop_reply fault at its first dropped reply, and ends it when the last affected
   // connection has closed. Must be called periodically.
   void poll();
+  // Notes that a process has reported progress in its steps.
+  void client_acted(const std::string& client) { ++actions_[client]; }
 
  private:
   struct Mechanism;
@@ -46,11 +53,17 @@ class LiveInjector final : public faults::FaultInjector {
     bool verified = false;
   };
 
+  bool is_client(const std::string& name) const override;
+  bool is_hidden_by_pause(const model::FaultSpec& /*fault*/) const override { return false; }
+  std::uint64_t activity(const model::FaultSpec& fault) const override;
+
   const model::Scenario& scenario_;
   Backend& locks_;
   TestCluster& cluster_;
   Hooks hooks_;
   std::vector<PendingDrop> pending_drops_;
+  std::map<std::string, std::uint64_t> actions_;  // By client.
+  faults::FaultCoverage coverage_{scenario_, *this};
 };
 
 }  // namespace holdfast::live

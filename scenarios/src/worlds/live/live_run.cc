@@ -101,6 +101,7 @@ class LiveRun final : faults::FaultHost {
 
     const history::RunEnd how = loop();
     injector_.poll();
+    scheduler_.finish();
     stall_ = host_.longest_stall();
 
     // Stop everything that could still change the servers, and then collect their events.
@@ -127,6 +128,8 @@ class LiveRun final : faults::FaultHost {
   std::string leader() override { return locks_.leader(); }
   void set_timer(Instant at, sim::Action action) override { timers_.emplace(at, action); }
   void record(const Event& event, Instant at, std::string_view note) override {
+    // The last faults are verified after the time limit, from which on events are discarded.
+    if (event.is(Kind::fault_verified)) at = std::min(at, start_ + scenario_.until);
     note.empty() ? record_.add(at, event) : record_.add(at, event, std::string(note));
   }
   bool has_finished(history::ActorId client) override { return process_of(client).over(); }
@@ -182,8 +185,8 @@ class LiveRun final : faults::FaultHost {
     for (const auto& client : clients_) {
       if (client->name() == name) config.incarnation = client->incarnation() + 1;
     }
-    clients_.push_back(std::make_unique<ClientProcess>(config, cluster_.folder() / (name + ".log"),
-                                                       cluster_.environment(name)));
+    clients_.push_back(
+        std::make_unique<ClientProcess>(config, cluster_.folder() / (name + ".log")));
   }
 
   // Starts the clients with drivers, which can take seconds. Returns the time when all are ready.
@@ -319,6 +322,7 @@ class LiveRun final : faults::FaultHost {
       ClientProcess& client = *clients_[i];
       for (const ClientLine& line : client.lines()) {
         if (line.kind != Kind::failpoint_hit) {
+          if (line.kind != Kind::client_done) injector_.client_acted(client.name());
           record_.add(client.actor(), line);
           continue;
         }

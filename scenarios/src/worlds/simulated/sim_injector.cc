@@ -347,6 +347,25 @@ void SimInjector::await_self_injection(const ResolvedFault& fault, Instant /*at*
   kernel().after(Duration(1), Mechanism{*this, fault}.callback<&Mechanism::record_verified>());
 }
 
+bool SimInjector::is_hidden_by_pause(const model::FaultSpec& fault) const {
+  const auto client = static_cast<history::ActorId>(names_.actors.find(fault.target));
+  if (client != 0) return fault.is<model::Pause>() && world_.process(client).paused();
+  return world_.server(static_cast<history::NodeId>(names_.nodes.find(fault.target))).paused();
+}
+
+// Returns the requests that reached a server, the events that a client's pause delayed, or the
+// messages that were impeded on a client's link.
+std::uint64_t SimInjector::activity(const model::FaultSpec& fault) const {
+  const auto traffic = [this](const std::string& client, const std::string& node) {
+    return world_.traffic(static_cast<history::ActorId>(names_.actors.find(client)),
+                          static_cast<history::NodeId>(names_.nodes.find(node)));
+  };
+  const auto client = static_cast<history::ActorId>(names_.actors.find(fault.target));
+  if (client == 0) return traffic(fault.peer, fault.target).requests;
+  if (fault.is<model::Pause>()) return world_.process(client).delayed_events();
+  return traffic(fault.target, fault.peer).impeded;
+}
+
 void SimInjector::verify(const ResolvedFault& fault) {
   for (const std::size_t number : coverage_.finish(fault.number)) recorder().verified(number);
 }

@@ -4,8 +4,9 @@
 #include <string_view>
 #include <vector>
 
+#include "reports/history/history.h"
+#include "scenarios/src/faults/fault_coverage.h"
 #include "scenarios/src/faults/fault_injector.h"
-#include "scenarios/src/worlds/simulated/fault_coverage.h"
 #include "sim/world.h"
 
 namespace holdfast::simulated {
@@ -39,10 +40,10 @@ class SimNodeInjector : public faults::FaultInjector {
 };
 
 // Adds faults on simulated client processes, and detects faults without effect.
-class SimInjector final : public SimNodeInjector {
+class SimInjector final : public SimNodeInjector, faults::FaultCoverage::Probe {
  public:
   SimInjector(const model::Scenario& scenario, const history::History& names, sim::World& world)
-      : SimNodeInjector(scenario, names), world_(world), coverage_(scenario, names, world) {}
+      : SimNodeInjector(scenario, names), world_(world), coverage_(scenario, *this) {}
 
   void reset() { coverage_.reset(); }  // Must be called before each run.
 
@@ -59,8 +60,12 @@ class SimInjector final : public SimNodeInjector {
   sim::RedisServer& server(history::NodeId node) override { return world_.server(node); }
   faults::Injection change_client(const faults::ResolvedFault& fault, bool begins);
 
+  bool is_client(const std::string& name) const override { return names_.actors.find(name) != 0; }
+  bool is_hidden_by_pause(const model::FaultSpec& fault) const override;
+  std::uint64_t activity(const model::FaultSpec& fault) const override;
+
   sim::World& world_;
-  FaultCoverage coverage_;
+  faults::FaultCoverage coverage_;
 };
 
 }  // namespace holdfast::simulated

@@ -207,7 +207,7 @@ TEST(Swarm, FindsAndShrinksTheBugOfEveryBrokenProtocol) {
   for (const std::string& file : model::json_files(kScenarios + "protocols")) {
     const std::string name = model::stem(file);
     const bool is_correct = name == "set-nx-px" || name == "semaphore" || name == "read-write";
-    if (!is_correct && !name.starts_with("redisson-model")) expect_small_bug(with_protocol(name));
+    if (!is_correct) expect_small_bug(with_protocol(name));
   }
 }
 

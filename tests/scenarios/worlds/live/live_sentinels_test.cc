@@ -77,9 +77,18 @@ TEST(LiveSentinels, EverySentinelFaultIsVerified) {
     { "reset": ["s3", "n1"], "at": "200ms" },
     { "delay": ["s3", "n1r"], "by": "10ms", "at": "200ms", "for": "200ms" },
     { "drop_reply": ["s3", "n1"], "reset": true, "at": "500ms" },
-    { "partition": ["A", "s1"], "at": "100ms", "for": "200ms" },
+    { "partition": ["A", "s1"], "at": "0s", "for": "200ms" },
     { "partition": ["n1", "n1r"], "mode": "hold", "at": "100ms", "for": "200ms" })";
   EXPECT_EQ(vacuous_reason(place, watched_master(faults, "A released", "3s")), "");
+}
+
+TEST(LiveSentinels, LinkFaultsThatMeetNoTrafficDoNotCount) {
+  const Sandbox place;
+  // A has released its lock by then, and never connects to the replica.
+  for (const char* fault : {R"({ "partition": ["A", "n1"], "at": "600ms", "for": "100ms" })",
+                            R"({ "delay": ["A", "n1r"], "by": "10ms", "at": "0s" })"}) {
+    EXPECT_NE(vacuous_reason(place, watched_master(fault, "A released", "1s")), "") << fault;
+  }
 }
 
 // A clock jump puts a Sentinel into TILT mode. With two of three in TILT there is no quorum.

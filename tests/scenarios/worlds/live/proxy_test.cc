@@ -54,6 +54,19 @@ TEST(Proxy, ForwardsAndCountsMessages) {
   EXPECT_EQ(fixture.link.requests().size(), 1u);
 }
 
+TEST(Proxy, AliasReplacesTheHostOnlyInRepliesThatNameAServer) {
+  LinkedServer fixture;
+  const std::string port = std::to_string(fixture.redis->port());
+  const ProxyLink& link =
+      fixture.proxy.open_alias("B-n1", fixture.redis->port(), {"127.1.2.3", {port}});
+  EXPECT_EQ(link.port(), fixture.redis->port());
+
+  CommandConnection client{link.host(), link.port()};
+  EXPECT_EQ(client.try_call({"ECHO", "127.0.0.1:" + port}, kLongTimeout),
+            Reply::bulk("127.1.2.3:" + port));
+  EXPECT_EQ(client.try_call({"ECHO", "127.0.0.1:7"}, kLongTimeout), Reply::bulk("127.0.0.1:7"));
+}
+
 TEST(Proxy, HeldRequestRunsOnlyAfterRelease) {
   LinkedServer fixture;
   ASSERT_TRUE(fixture.call({"PING"}));

@@ -18,7 +18,7 @@ void ServerProcess::fail(const std::string& problem) const {
 std::vector<ClientConfig::Address> Backend::addresses(const std::string& client) {
   std::vector<ClientConfig::Address> all;
   for (const auto& one : links_) {
-    if (one.client == client) all.push_back({one.address, "127.0.0.1", one.link->port()});
+    if (one.client == client) all.push_back({one.address, one.link->host(), one.link->port()});
   }
   return all;
 }

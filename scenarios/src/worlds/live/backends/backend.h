@@ -53,7 +53,7 @@ class Backend {
   // Returns the server that accepts writes. By default, that is where the first address leads.
   virtual std::string leader() { return links_.front().target; }
   // Returns the endpoints that `client` uses. An address is named after its initial server.
-  virtual std::vector<ClientConfig::Address> addresses(const std::string& client);
+  std::vector<ClientConfig::Address> addresses(const std::string& client);
   virtual ProxyLink& replication_link(const std::string& replica) = 0;
   // Returns an error message if a server exited although no fault killed it.
   virtual std::optional<std::string> unexpected_exit() = 0;

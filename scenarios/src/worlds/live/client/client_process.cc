@@ -40,8 +40,7 @@ void write_all(int descriptor, const std::string& text) {
 
 }  // namespace
 
-ClientProcess::ClientProcess(const ClientConfig& config, const std::filesystem::path& log,
-                             std::vector<std::pair<std::string, std::string>> environment)
+ClientProcess::ClientProcess(const ClientConfig& config, const std::filesystem::path& log)
     : log_(log),
       name_(config.client),
       actor_(config.actor),
@@ -53,7 +52,6 @@ ClientProcess::ClientProcess(const ClientConfig& config, const std::filesystem::
   util::SpawnOptions plan;
   plan.program = "/proc/self/exe";
   plan.arguments = {"holdfast", "live-client", std::to_string(kEventsDescriptor)};
-  plan.environment = std::move(environment);
   plan.output = log;
   plan.group = util::ProcessGroup::signalled;  // Includes the client's driver.
   plan.descriptors = {{to_client.read, STDIN_FILENO}, {from_client.write, kEventsDescriptor}};

@@ -16,8 +16,7 @@ namespace holdfast::live {
 class ClientProcess {
  public:
   // Starts the process and sends it `config`. Throws EnvironmentFailure.
-  ClientProcess(const ClientConfig& config, const std::filesystem::path& log,
-                std::vector<std::pair<std::string, std::string>> environment);
+  ClientProcess(const ClientConfig& config, const std::filesystem::path& log);
   ~ClientProcess();
   ClientProcess(const ClientProcess&) = delete;
   ClientProcess& operator=(const ClientProcess&) = delete;

@@ -1,17 +1,14 @@
 #include "scenarios/src/worlds/live/network/mesh.h"
 
+#include <fmt/format.h>
+
 #include <utility>
 
 namespace holdfast::live {
 
-Mesh::Member& Mesh::add_member(const std::string& name) {
+void Mesh::add_server(const std::string& name, Traffic outgoing, bool has_cluster_bus) {
   Member& made = members_[name];
   made.host = std::make_unique<HostShim>(folder_ / (name + ".host"));
-  return made;
-}
-
-void Mesh::add_server(const std::string& name, Traffic outgoing, bool has_cluster_bus) {
-  Member& made = add_member(name);
   made.port = std::make_unique<ReservedPort>();
   std::vector<std::uint16_t> ports = {made.port->port()};
   if (has_cluster_bus) {
@@ -21,21 +18,29 @@ void Mesh::add_server(const std::string& name, Traffic outgoing, bool has_cluste
   network_.add(name, *made.host, std::move(ports), outgoing);
 }
 
-void Mesh::add_client(const std::string& name) {
-  network_.add(name, *add_member(name).host, {}, Traffic::commands);
+std::map<std::string, ProxyLink*> Mesh::add_client(const std::string& name) {
+  HostAlias alias{fmt::format("127.1.{}.{}", 1 + clients_ / 9, 1 + clients_ % 9)};
+  ++clients_;
+  for (const auto& [server, member] : members_) alias.ports.push_back(std::to_string(port(server)));
+
+  std::map<std::string, ProxyLink*> links;
+  for (const auto& [server, member] : members_) {
+    links[server] = &proxy_.open_alias(fmt::format("{}>{}", name, server), port(server), alias);
+  }
+  return links;
 }
 
 void Mesh::link_all() { network_.link_all(); }
 
 std::uint16_t Mesh::port(const std::string& name) const {
   const auto found = members_.find(name);
-  if (found == members_.end() || found->second.port == nullptr) return 0;
+  if (found == members_.end()) return 0;
   return found->second.port->port();
 }
 
 std::string Mesh::name_at_port(const std::string& port) const {
   for (const auto& [name, member] : members_) {
-    if (member.port != nullptr && std::to_string(member.port->port()) == port) return name;
+    if (std::to_string(member.port->port()) == port) return name;
   }
   return {};
 }

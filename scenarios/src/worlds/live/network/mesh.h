@@ -1,5 +1,6 @@
 // Mesh is the network of a run with Sentinels or a cluster, where processes discover addresses.
-// Each server announces its real port, but every pair of processes has its own proxied link.
+// Each server announces its real port, but every pair of processes has its own proxied link. The
+// host shim routes the connections between servers. Clients need no shim: see add_client().
 #pragma once
 
 #include <cstdint>
@@ -18,12 +19,16 @@ namespace holdfast::live {
 class Mesh {
  public:
   // `proxy` and `folder` must outlive the processes in the mesh.
-  Mesh(Proxy& proxy, std::filesystem::path folder) : folder_(std::move(folder)), network_(proxy) {}
+  Mesh(Proxy& proxy, std::filesystem::path folder)
+      : proxy_(proxy), folder_(std::move(folder)), network_(proxy) {}
 
   // Adds a server and reserves its port. `outgoing` is the traffic on its outgoing connections.
   void add_server(const std::string& name, Traffic outgoing, bool has_cluster_bus = false);
-  void add_client(const std::string& name);
-  void link_all();  // Call after all servers and clients have been added.
+  void link_all();  // Call after all servers have been added.
+  // Returns a new client's link to each server, by name. These links use the servers' ports on a
+  // loopback address of the client's own, which replaces 127.0.0.1 in the addresses that it
+  // discovers. Supports 81 clients.
+  std::map<std::string, ProxyLink*> add_client(const std::string& name);
 
   // Returns the real port of a server, or 0 if there is no such server.
   std::uint16_t port(const std::string& name) const;
@@ -41,14 +46,15 @@ class Mesh {
  private:
   struct Member {
     std::unique_ptr<HostShim> host;
-    std::unique_ptr<ReservedPort> port;  // Null for a client.
-    std::unique_ptr<ReservedPort> bus;   // Null outside a Redis Cluster.
+    std::unique_ptr<ReservedPort> port;
+    std::unique_ptr<ReservedPort> bus;  // Null outside a Redis Cluster.
   };
-  Member& add_member(const std::string& name);
 
+  Proxy& proxy_;
   std::filesystem::path folder_;
   std::map<std::string, Member> members_;
   Network network_;
+  int clients_ = 0;
 };
 
 }  // namespace holdfast::live

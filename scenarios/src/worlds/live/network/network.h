@@ -16,7 +16,7 @@ namespace holdfast::live {
 class Network {
  public:
   explicit Network(Proxy& proxy) : proxy_(proxy) {}
-  // Adds a process that listens on `ports` (none for a client). `outgoing` is the traffic on its
+  // Adds a process that listens on `ports`, if any. `outgoing` is the traffic on its
   // outgoing connections. `host` must outlive the process's connections.
   void add(std::string_view name, HostShim& host, std::vector<std::uint16_t> ports,
            Traffic outgoing = Traffic::bytes);

@@ -27,15 +27,18 @@ using namespace std::chrono_literals;
 // the set, because a pipe that closes removes itself from it.
 class Link final : public ProxyLink {
  public:
-  Link(util::UvLoop& core, std::string name, const SocketAddress& target, Traffic carries)
+  Link(util::UvLoop& core, std::string name, const SocketAddress& target, Traffic carries,
+       HostAlias alias = {})
       : core_(core), name_(std::move(name)) {
     state_.core = &core;
     state_.target = target;
     state_.carries = carries;
+    state_.alias = std::move(alias);
     state_.on_target_error = [this] { probe_target(); };
   }
 
   const std::string& name() const override { return name_; }
+  const std::string& host() const override { return state_.alias.host; }
   std::uint16_t port() const override { return port_; }
 
   util::FaultEvidence hold(Direction direction) override {
@@ -63,7 +66,7 @@ class Link final : public ProxyLink {
 
     // Verify the fault with a test connection. On a busy host that may time out, so retry.
     const Instant timeout = util::host_now() + 2s;
-    while (!refuses(SocketAddress::loopback(port_), 200ms)) {
+    while (!refuses(own_address(port_), 200ms)) {
       if (util::host_now() > timeout) {
         throw util::EnvironmentFailure("link " + name_ +
                                        " still accepts connections after being partitioned");
@@ -129,9 +132,10 @@ class Link final : public ProxyLink {
     });
     done.get_future().wait();
   }
-  // Binds a free port. Returns 0 or a libuv error. Must run on the proxy thread.
-  int bind_any() {
-    const int result = bind(0);
+  // Binds `port`, or a free one if it is 0. Returns 0 or a libuv error. Must run on the proxy
+  // thread.
+  int start(std::uint16_t port) {
+    const int result = bind(port);
     if (result != 0) return result;
     sockaddr_in address{};
     int length = sizeof address;
@@ -176,15 +180,19 @@ class Link final : public ProxyLink {
     for (ProxyPipe* pipe : std::set(state_.pipes)) pipe->close(true);
   }
 
+  SocketAddress own_address(std::uint16_t port) const {
+    SocketAddress address = SocketAddress::loopback(port);
+    uv_ip4_addr(host().c_str(), port, reinterpret_cast<sockaddr_in*>(&address.storage));
+    return address;
+  }
+
   // Creates a socket that is bound to `port` but does not listen yet. Returns 0 or a libuv error.
   int bind(std::uint16_t port) {
-    sockaddr_in address{};
-    uv_ip4_addr("127.0.0.1", port, &address);
     listener_ = new uv_tcp_t;
     listening_ = false;
     uv_tcp_init(core_.uv(), listener_);
     listener_->data = this;
-    return uv_tcp_bind(listener_, reinterpret_cast<sockaddr*>(&address), 0);
+    return uv_tcp_bind(listener_, own_address(port).get(), 0);
   }
   void close_listener() {
     if (listener_ == nullptr) return;
@@ -261,6 +269,8 @@ struct Proxy::State {
   util::UvLoop core;
   std::vector<std::unique_ptr<Link>> links;
   std::thread thread;
+
+  ProxyLink& add(std::unique_ptr<Link> link, std::uint16_t port);
 };
 
 Proxy::Proxy() : state_(std::make_unique<State>()) {
@@ -277,10 +287,20 @@ Proxy::~Proxy() {
 }
 
 ProxyLink& Proxy::open(std::string name, const SocketAddress& target, Traffic carries) {
-  auto link = std::make_unique<Link>(state_->core, std::move(name), target, carries);
+  return state_->add(std::make_unique<Link>(state_->core, std::move(name), target, carries), 0);
+}
+
+ProxyLink& Proxy::open_alias(std::string name, std::uint16_t port, const HostAlias& alias) {
+  const SocketAddress target = SocketAddress::loopback(port);
+  return state_->add(
+      std::make_unique<Link>(state_->core, std::move(name), target, Traffic::commands, alias),
+      port);
+}
+
+ProxyLink& Proxy::State::add(std::unique_ptr<Link> link, std::uint16_t port) {
   int result = 0;
   link->on_thread([&] {
-    result = link->bind_any();
+    result = link->start(port);
     if (result != 0) link->close();
   });
 
@@ -288,8 +308,8 @@ ProxyLink& Proxy::open(std::string name, const SocketAddress& target, Traffic ca
     throw util::EnvironmentFailure("no port for link " + link->name() + ": " + uv_strerror(result));
   }
 
-  state_->links.push_back(std::move(link));
-  return *state_->links.back();
+  links.push_back(std::move(link));
+  return *links.back();
 }
 
 }  // namespace holdfast::live

@@ -36,6 +36,7 @@ struct LinkCounters {
   Flow to_server, to_client;
   std::uint64_t connections = 0;  // Total connections accepted.
   std::uint64_t open = 0;         // Connections currently open.
+  std::uint64_t impeded = 0;      // Total messages that were held, stalled or delayed.
   std::uint64_t resets = 0;       // Total connections reset by the link.
   std::uint64_t dropped = 0;      // Total replies dropped.
   std::uint64_t to_drop = 0;      // Replies that are still to be dropped.
@@ -55,6 +56,16 @@ struct RequestGate {
   }
 };
 
+// Another name for 127.0.0.1 that one client sees in the addresses of some servers.
+struct HostAlias {
+  std::string host = "127.0.0.1";  // Has nine characters, so that no length in a reply changes.
+  std::vector<std::string> ports = {};
+
+  // Replaces 127.0.0.1 with the alias in a reply that also contains one of the ports. This covers
+  // redirections, topology replies and Sentinel's notifications, in every format.
+  void rewrite(std::string& reply) const;
+};
+
 // A request that the link has passed on to its server.
 struct ForwardedRequest {
   Instant sent, forwarded;  // When it reached the proxy, and when it left.
@@ -67,7 +78,9 @@ class ProxyLink {
  public:
   virtual ~ProxyLink() = default;
   virtual const std::string& name() const = 0;
-  virtual std::uint16_t port() const = 0;  // The port on 127.0.0.1 that clients connect to.
+  // The address that clients connect to. The host is 127.0.0.1 unless the link has an alias.
+  virtual const std::string& host() const = 0;
+  virtual std::uint16_t port() const = 0;
 
   // Buffers all data and connection closes until release(), then delivers them in order. New
   // connections are still accepted. This models a partition that silently drops packets.

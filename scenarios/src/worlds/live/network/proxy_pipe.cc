@@ -23,6 +23,15 @@ struct Write {
 
 }  // namespace
 
+void HostAlias::rewrite(std::string& reply) const {
+  constexpr std::string_view kLoopback = "127.0.0.1";
+  const auto is_named = [&](const std::string& port) { return reply.find(port) != reply.npos; };
+  if (std::ranges::none_of(ports, is_named)) return;
+  for (auto at = reply.find(kLoopback); at != reply.npos; at = reply.find(kLoopback, at + 1)) {
+    reply.replace(at, kLoopback.size(), host);
+  }
+}
+
 ProxyPipe::ProxyPipe(LinkState& link)
     : link_(link),
       to_server_{&client_, &server_, &link.to_server, &link.counters.to_server,
@@ -159,6 +168,8 @@ void ProxyPipe::enqueue(Stream& stream, Message message) {
   message.due = message.arrived + stream.rules->delay;
   if (!stream.queue.empty()) message.due = std::max(message.due, stream.queue.back().due);
   if (stream.rules->held && !message.end) ++stream.counters->held;
+  if (stream.rules->held || stalled_ || message.due > message.arrived) ++link_.counters.impeded;
+  if (&stream == &to_client_) link_.alias.rewrite(message.bytes);
   stream.queue.push_back(std::move(message));
 }
 

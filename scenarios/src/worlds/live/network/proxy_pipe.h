@@ -30,6 +30,7 @@ struct LinkState {
   util::UvLoop* core = nullptr;
   Traffic carries = Traffic::commands;
   SocketAddress target;
+  HostAlias alias;
   Flow to_server, to_client;
   std::uint32_t drop = 0;  // Replies that are still to be dropped.
   bool then_reset = false;

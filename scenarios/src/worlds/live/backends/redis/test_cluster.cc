@@ -181,7 +181,6 @@ void TestCluster::make_mesh() {
     mesh_->add_server(spec.name, Traffic::bytes, scenario_.cluster.has_value());
   }
   for (const auto& name : scenario_.sentinels) mesh_->add_server(name, Traffic::commands);
-  for (const auto& client : scenario_.clients) mesh_->add_client(client.name);
   mesh_->link_all();
 }
 
@@ -248,19 +247,16 @@ void TestCluster::start_server(const ServerSpec& spec, bool needs_clock_shim) {
   servers_.push_back(std::move(one));
 }
 
-// Gives `client` a proxied link to each server that it may use. A mesh already has links to all of
-// its servers and Sentinels. The server of the guarded resources is never in the mesh.
+// Gives `client` a proxied link to each server that it may use. In a mesh, that is every server and
+// Sentinel. The server of the guarded resources is never in the mesh.
 void TestCluster::open_links(const std::string& client) {
-  std::vector<std::string> reached;  // The servers that need a new link.
-  if (mesh_ == nullptr) {
-    if (scenario_.is_redis()) reached = scenario_.lock.nodes;
-  } else {
-    for (const auto& spec : scenario_.servers) {
-      links_.push_back({client, spec.name, &mesh_->link(client, spec.name), spec.name});
+  std::vector<std::string> reached;  // The servers outside the mesh.
+  if (mesh_ != nullptr) {
+    for (const auto& [name, link] : mesh_->add_client(client)) {
+      links_.push_back({client, name, link, name});
     }
-    for (const auto& name : scenario_.sentinels) {
-      links_.push_back({client, name, &mesh_->link(client, name), name});
-    }
+  } else if (scenario_.is_redis()) {
+    reached = scenario_.lock.nodes;
   }
 
   reached.emplace_back(clients::kGuardedServer);
@@ -305,21 +301,6 @@ ProxyLink& TestCluster::replication_link(const std::string& replica) {
   Server& one = find(replica);
   if (one.replication == nullptr) throw util::EnvironmentFailure(replica + " is not a replica");
   return *one.replication;
-}
-
-std::vector<ClientConfig::Address> TestCluster::addresses(const std::string& client) {
-  std::vector<ClientConfig::Address> all = Backend::addresses(client);
-  for (auto& one : all) {
-    // In a mesh, clients use the real ports and the host shim redirects them to the proxy.
-    if (mesh_ != nullptr && mesh_->port(one.name) != 0) one.port = mesh_->port(one.name);
-  }
-  return all;
-}
-
-HostShim::Environment TestCluster::environment(const std::string& client) const {
-  HostShim::Environment environment;
-  if (mesh_ != nullptr) mesh_->add_to(client, environment);
-  return environment;
 }
 
 void TestCluster::stop_monitor(const std::string& name) {

@@ -47,9 +47,6 @@ class TestCluster final : public Backend {
   // Kills the Sentinels, so that no further failover happens.
   void stop_sentinels();
   ProxyLink& replication_link(const std::string& replica) override;
-  std::vector<ClientConfig::Address> addresses(const std::string& client) override;
-  // Returns the environment variables that the client's process needs.
-  HostShim::Environment environment(const std::string& client) const;
   // Returns the name of the server's master according to ROLE, or an empty string for a master.
   std::string master_of(const std::string& server);
   // Detach and attach MONITOR around a restart. The commands recorded so far are kept.

@@ -1,8 +1,8 @@
-#include "scenarios/src/worlds/simulated/fault_coverage.h"
+#include "scenarios/src/faults/fault_coverage.h"
 
 #include <algorithm>
 
-namespace holdfast::simulated {
+namespace holdfast::faults {
 
 using namespace model;
 
@@ -27,7 +27,7 @@ bool same_group(const FaultSpec& a, const FaultSpec& b) {
 // never tracked.
 bool FaultCoverage::needs_tracking(const FaultSpec& fault) const {
   if (fault.when.every) return false;
-  const bool on_client = client(fault.target) != 0;
+  const bool on_client = probe_.is_client(fault.target);
 
   if (fault.is<Pause>()) {
     if (!on_client) return is_standalone(scenario_, fault.target);
@@ -81,9 +81,7 @@ std::vector<std::size_t> FaultCoverage::finish(std::size_t number) {
 
 // Returns true if the fault prolongs an effective fault, or its group has an untracked member.
 bool FaultCoverage::has_certain_effect(const FaultSpec& fault) const {
-  const history::ActorId actor = client(fault.target);
-  if (fault.is<Pause>() && actor != 0 && world_.process(actor).paused()) return true;
-  if (actor == 0 && world_.server(node(fault.target)).paused()) return true;
+  if (probe_.is_hidden_by_pause(fault)) return true;
 
   for (std::size_t i = 0; i < states_.size(); ++i) {
     const FaultSpec& other = scenario_.faults[i];
@@ -98,18 +96,9 @@ bool FaultCoverage::has_certain_effect(const FaultSpec& fault) const {
 std::int64_t FaultCoverage::group_activity(const FaultSpec& fault) const {
   std::uint64_t total = 0;
   for (const FaultSpec& other : scenario_.faults) {
-    if (same_group(other, fault) && needs_tracking(other)) total += activity(other);
+    if (same_group(other, fault) && needs_tracking(other)) total += probe_.activity(other);
   }
   return static_cast<std::int64_t>(total);
 }
 
-// Returns the requests that reached a server, the events that a client's pause delayed, or the
-// messages that were impeded on a client's link.
-std::uint64_t FaultCoverage::activity(const FaultSpec& fault) const {
-  const history::ActorId actor = client(fault.target);
-  if (actor == 0) return world_.traffic(client(fault.peer), node(fault.target)).requests;
-  if (fault.is<Pause>()) return world_.process(actor).delayed_events();
-  return world_.traffic(actor, node(fault.peer)).impeded;
-}
-
-}  // namespace holdfast::simulated
+}  // namespace holdfast::faults

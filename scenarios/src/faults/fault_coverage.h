@@ -1,4 +1,4 @@
-// Detects simulated faults without effect, such as a partition of a link that carried no traffic.
+// Detects faults without effect, such as a partition of a link that carried no traffic.
 // It tracks a fault only if client activity alone decides this: replicas, Sentinels and cluster
 // nodes exchange messages even without clients.
 //
@@ -10,17 +10,26 @@
 #include <string>
 #include <vector>
 
-#include "reports/history/history.h"
 #include "scenarios/src/model/model.h"
-#include "sim/world.h"
 
-namespace holdfast::simulated {
+namespace holdfast::faults {
 
 // Faults are identified by their position in the scenario, counted from 1.
 class FaultCoverage {
  public:
-  FaultCoverage(const model::Scenario& scenario, const history::History& names, sim::World& world)
-      : scenario_(scenario), names_(names), world_(world) {}
+  // What a world knows about its clients and their traffic.
+  class Probe {
+   public:
+    virtual ~Probe() = default;
+    virtual bool is_client(const std::string& name) const = 0;
+    // Returns true if a pause of the fault's target already hides whether the fault has an effect.
+    virtual bool is_hidden_by_pause(const model::FaultSpec& fault) const = 0;
+    // Returns a counter of the messages or timers that the fault can affect.
+    virtual std::uint64_t activity(const model::FaultSpec& fault) const = 0;
+  };
+
+  FaultCoverage(const model::Scenario& scenario, const Probe& probe)
+      : scenario_(scenario), probe_(probe) {}
 
   void reset() { states_.assign(scenario_.faults.size(), {}); }
   // Starts tracking a fault just before its injection. Returns false if it needs no tracking.
@@ -37,20 +46,11 @@ class FaultCoverage {
   };
   bool needs_tracking(const model::FaultSpec& fault) const;
   bool has_certain_effect(const model::FaultSpec& fault) const;
-  // Return a counter of the messages or timers that a fault, or its group, can affect.
-  std::uint64_t activity(const model::FaultSpec& fault) const;
   std::int64_t group_activity(const model::FaultSpec& fault) const;
-  history::ActorId client(const std::string& name) const {
-    return static_cast<history::ActorId>(names_.actors.find(name));
-  }
-  history::NodeId node(const std::string& name) const {
-    return static_cast<history::NodeId>(names_.nodes.find(name));
-  }
 
   const model::Scenario& scenario_;
-  const history::History& names_;
-  sim::World& world_;
+  const Probe& probe_;
   std::vector<State> states_;  // Parallel to Scenario::faults.
 };
 
-}  // namespace holdfast::simulated
+}  // namespace holdfast::faults
