@@ -3,6 +3,8 @@
 // A Holdfast driver. Replace tryLock() and unlock() with your own code, or require it.
 // scenarios/drivers/php/README.md describes this file. All durations are in seconds.
 
+// phpcs:disable PSR1.Files.SideEffects
+
 declare(strict_types=1);
 
 use Holdfast\Driver;

@@ -18,9 +18,9 @@ namespace {
 // Writes a starter driver and a scenario that uses it to the working directory. Overwrites nothing.
 int write_driver_starter(const std::string& name, const std::string& language) {
   const std::map<std::string, std::string> extensions{
-      {"node", ".js"}, {"python", ".py"}, {"php", ".php"}};
+      {"go", ".go"}, {"java", ".java"}, {"node", ".js"}, {"php", ".php"}, {"python", ".py"}};
   if (!extensions.contains(language)) {
-    bad_input("new: --driver " + language + ": expected node, python or php");
+    bad_input("new: --driver " + language + ": expected node, python, java, go or php");
   }
 
   const std::string& extension = extensions.at(language);
@@ -45,7 +45,7 @@ int write_driver_starter(const std::string& name, const std::string& language) {
 
 int new_command(const Arguments& arguments) {
   po::options_description options(
-      "usage: holdfast new NAME [--driver node|python|php]\n"
+      "usage: holdfast new NAME [--driver node|python|java|go|php]\n"
       "Prints a commented starter scenario. Redirect it to a file and edit it.\n\n"
       "example: holdfast new my-lock > my-lock.json && holdfast run my-lock.json\n\noptions");
   auto add = options.add_options();
@@ -54,7 +54,7 @@ int new_command(const Arguments& arguments) {
 
   auto [values, names, given] = parse_arguments("new", arguments, options);
   if (names.empty() && values.contains("driver")) names = {"mylock"};
-  if (names.size() != 1) bad_input("usage: holdfast new NAME [--driver node|python|php]");
+  if (names.size() != 1) bad_input("usage: holdfast new NAME [--driver node|python|java|go|php]");
 
   // The name becomes part of file names and of suggested commands.
   const std::string& name = names[0];
