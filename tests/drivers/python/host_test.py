@@ -67,7 +67,7 @@ class PythonHost(HostContract, DriverTest):
                 case "taken": return None
                 case "throws": raise OSError("server is down")
                 case "typo": misspelled()
-                case "async": return asyncio.sleep(0, Lease(token="awaited", release=fail_later))
+                case "async": return asyncio.sleep(0, Lease(fail_later, "awaited", remaining=int))
                 case "lost": request.on_lost()
                 case "interrupt": threading.Timer(0.05, _thread.interrupt_main).start()
             return Lease(

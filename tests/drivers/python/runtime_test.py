@@ -242,9 +242,15 @@ class Escapes(RuntimeTest):
         for prelude, worlds in [
             ("asyncio.new_event_loop()", ["live"]),
             ("def connect(config): return lambda request: asyncio.sleep(1)", ["live"]),
-            ("def connect(config): return {object(), object()}.pop", ["live"]),
+            (
+                "def connect(config): return lambda request, kept={object(), object()}: None",
+                ["live"],
+            ),
             ("def describe(config): return Description('none', system_runtime=True)", ["live"]),
-            ("def connect(config): return {'a', 'b', object()}.pop", ["sim", "live"]),
+            (
+                "def connect(config): return lambda request, kept={'a', object()}: None",
+                ["sim", "live"],
+            ),
         ]:
             self.assertEqual(self.load(prelude)["worlds"], worlds, prelude)
 
