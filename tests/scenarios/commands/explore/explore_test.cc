@@ -231,7 +231,7 @@ TEST(Swarm, FindsAndShrinksTheBugOfEveryBrokenProtocol) {
       EXPECT_TRUE(result.examples.contains("weakness-wall-clock")) << name;
       continue;
     }
-    if (!is_correct && !name.starts_with("redisson-model")) expect_small_bug(with_protocol(name));
+    if (!is_correct) expect_small_bug(with_protocol(name));
   }
 }
 
