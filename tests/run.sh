@@ -14,7 +14,7 @@ usage: tests/run.sh [STAGE...]
   --determinism compare simulation fingerprints across compilers, optimization levels and threads
   --tidy        clang-format and clang-tidy
   --servers     the live catalogue on Redis 8 and Valkey 9 (needs micromamba)
-  --drivers     the Node.js and Python runtimes, and real lock libraries (needs micromamba)
+  --drivers     the Node.js and Python runtimes, and real lock libraries (needs micromamba and Go)
   --alternatives
                 etcd, ZooKeeper and PostgreSQL locks; HOLDFAST_REPEAT=5 requires five equal tables
   --tls         the lock library with hiredis 1.x and TLS

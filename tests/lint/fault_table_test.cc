@@ -69,7 +69,8 @@ const std::map<std::string, std::string>& table() {
 }
 
 TEST(FaultTable, RefersToExistingScenariosTestsAndMutants) {
-  const auto scenarios = texts_in("scenarios/catalogue", ".json");
+  auto scenarios = texts_in("scenarios/catalogue", ".json");
+  scenarios.merge(texts_in("scenarios/comparisons/libraries", ".json"));
   const auto mutants = texts_in("tests/system/mutants", ".mutant");
   const std::set<std::string> all_tests = tests();
   const std::regex name(R"((mutant )?`([^`]+)`)");
