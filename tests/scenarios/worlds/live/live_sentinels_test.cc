@@ -77,7 +77,7 @@ TEST(LiveSentinels, EverySentinelFaultIsVerified) {
     { "reset": ["s3", "n1"], "at": "200ms" },
     { "delay": ["s3", "n1r"], "by": "10ms", "at": "200ms", "for": "200ms" },
     { "drop_reply": ["s3", "n1"], "reset": true, "at": "500ms" },
-    { "partition": ["A", "s1"], "at": "0s", "for": "200ms" },
+    { "delay": ["A", "s1"], "by": "1ms", "at": "0s", "for": "200ms" },
     { "partition": ["n1", "n1r"], "mode": "hold", "at": "100ms", "for": "200ms" })";
   EXPECT_EQ(vacuous_reason(place, watched_master(faults, "A released", "3s")), "");
 }
