@@ -46,7 +46,8 @@ class RoleWatcherTest : public testing::Test {
   }
   // Returns true if client A can reach `server` through its link.
   bool client_reaches(const std::string& server) {
-    CommandConnection commands("127.0.0.1", cluster_->link("A", server).port());
+    const ProxyLink& link = cluster_->link("A", server);
+    CommandConnection commands(link.host(), link.port());
     return commands.try_call({"PING"}, 200ms).has_value();
   }
   void kill(const std::string& server) {
