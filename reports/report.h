@@ -5,6 +5,8 @@
 #include <cstdint>
 #include <optional>
 #include <string>
+#include <string_view>
+#include <utility>
 #include <vector>
 
 #include "reports/check/checker.h"
@@ -32,6 +34,20 @@ struct Summary {
   std::string sentence() const;
 };
 
+// The Redis command that did the harm, or on which a client was stuck. All of it is empty if no
+// command is to blame, as after a pause, or if the history has no messages. The text is untrusted.
+struct FaultyCommand {
+  // The call and the command, as in "release DEL" or "renewal script". The calls are acquire,
+  // renewal, release and background. It does not depend on clients, keys, tokens or times.
+  std::string id;
+  std::string text;    // When it was sent and by which call, and what the server did.
+  std::string script;  // Its shortened source, if it is a script.
+  std::vector<std::string> before, after;  // Related commands, in the same form as `text`.
+
+  // Returns the texts that are not empty, in order, each after a label such as "command".
+  std::vector<std::pair<std::string_view, std::string>> rows() const;
+};
+
 // Describes one violation and how it came about.
 struct Explanation {
   std::string sentence;  // The text of `summary`.
@@ -50,6 +66,7 @@ struct Explanation {
   std::vector<Also> also = {};
   Mechanism mechanism = Mechanism::other;
   Summary summary = {};
+  FaultyCommand command = {};
 };
 
 // What is not needed to reproduce a violation. Both lists are sorted.

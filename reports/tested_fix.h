@@ -10,7 +10,7 @@ namespace holdfast::report {
 
 enum class FixOutcome : std::uint8_t {
   prevents,
-  moves_window,  // The violation returns with other timing, such as a longer pause.
+  moves_window,  // The violation gets rarer, but returns with other timing.
   blocks_lock,   // The violation disappears only because clients no longer get the lock.
   inconclusive,  // The rerun did not test the change, for example because a fault did not fire.
   still_violated,
@@ -36,12 +36,15 @@ struct TestedFix {
   std::string detail = {};  // Qualifies the outcome. May be empty.
   // Saved reports omit these two.
   FixScope scope = FixScope::option;
-  bool violates_another = false;  // The fix prevents the violation, but breaks another invariant.
+  bool violates_another = false;  // The fix breaks an invariant that held. `detail` names it.
 
   // Returns all of the above in one line.
   std::string text() const {
-    return name + " (" + change + "): " + std::string(report::name(outcome)) +
-           (detail.empty() ? "" : "; ") + detail;
+    if (change.empty() && outcome == FixOutcome::still_violated) {
+      return "tested without success: " + name;
+    }
+    return name + (change.empty() ? "" : " (" + change + ")") + ": " +
+           std::string(report::name(outcome)) + (detail.empty() ? "" : "; ") + detail;
   }
 };
 

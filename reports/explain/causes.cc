@@ -6,6 +6,7 @@
 #include <string>
 
 #include "reports/explain/chain.h"
+#include "reports/explain/commands.h"
 #include "reports/explain/effects.h"
 #include "reports/explain/failover.h"
 #include "reports/explain/key_loss.h"
@@ -32,7 +33,8 @@ std::vector<NodeId> voters(const Record& record, const Grant& grant) {
 // Describes a successful acquire: "A acquired jobs on n1 and n2 with token 7".
 std::string acquired_text(const Record& record, const Grant& grant) {
   std::string text =
-      fmt::format("{} acquired {}", record.actor(grant.actor), record.resource(grant.resource));
+      fmt::format("{} acquired {}{}", record.actor(grant.actor),
+                  grant.setup->permits > 1 ? "a permit of " : "", record.resource(grant.resource));
   if (grant.setup->has_readers) text += grant.reads ? " for reading" : " for writing";
   if (grant.setup->nodes.size() > 1) {
     const std::vector<NodeId> nodes = voters(record, grant);
@@ -76,9 +78,11 @@ void add_aftermath(Chain& chain, const Record& record, const Grant& first, const
   for (EventIndex i = second.returned.event; i < end && i < record.history.events.size(); ++i) {
     const Event& e = record.event(i);
     if (!e.is(Kind::process_resumed) || e.actor != first.actor) continue;
-    const char* reaction = left_immediately(record, first, i)
-                               ? "left its critical section because its lease had ended"
-                               : "continued in its critical section";
+    const bool left = first.section_end != kNoEvent &&
+                      record.event(first.section_end).is(Kind::section_left) &&
+                      record.event(first.section_end).at - e.at < 1'000'000;  // Times show 1 ms.
+    const char* reaction =
+        left ? "left its critical section at once" : "continued in its critical section";
     return chain.add(i, weight::kContext,
                      fmt::format("{} resumed and {}", record.actor(first.actor), reaction));
   }
@@ -232,8 +236,8 @@ void add_shared_holders(Chain& chain, const Record& record, const Witness& witne
   const NodeId node = voters(record, second).front();
   chain.add_decisive(Mechanism::admitted_too_many,
                      record.last_own_key(node, second, second.returned.event)->set.event,
-                     fmt::format("{} stored {}'s key, though no other holder lost its own",
-                                 record.node(node), record.actor(second.actor)));
+                     fmt::format("{} stored {}, though no other holder lost its own",
+                                 record.node(node), record.key_of(second)));
 }
 
 }  // namespace
@@ -270,6 +274,17 @@ EventIndex violation_index(const Record& record, const Witness& witness) {
   return index;
 }
 
+std::string ending_text(const Grant& grant, history::Nanos at) {
+  const auto is_past = [at](const check::Moment& one) { return one.happened() && one.at <= at; };
+  if (is_past(grant.release_called)) {
+    return "it had begun to release it at " + seconds(grant.release_called.at);
+  }
+  if (!grant.acquired && is_past(grant.returned)) {
+    return "its acquire had failed at " + seconds(grant.returned.at);
+  }
+  return is_past(grant.lost) ? "it had been notified of the loss at " + seconds(grant.lost.at) : "";
+}
+
 // Adds a step such as "A acquired jobs; its lease was valid until 9.900 s". For a failed acquire,
 // adds only the call.
 void add_acquired(Chain& chain, const Record& record, const Grant& grant, int weight) {
@@ -299,7 +314,8 @@ void trace_two_holders(Chain& chain, const Record& record, const Witness& witnes
   // 1. The two acquires. The second one is the violation.
   add_acquired(chain, record, *first, weight::kAcquire);
   std::string text = acquired_text(record, *second);
-  if (first->section.begin <= entered_at && entered_at < first->section.end) {
+  const bool overlaps = first->section.begin <= entered_at && entered_at < first->section.end;
+  if (overlaps) {
     text += fmt::format(" while {} was still in its critical section", record.actor(first->actor));
   }
   chain.add(entered, weight::kViolation, text);
@@ -319,6 +335,9 @@ void trace_two_holders(Chain& chain, const Record& record, const Witness& witnes
   add_invalid_quorum(chain, record, *second);
   if (second->setup->is_shared()) add_shared_holders(chain, record, witness, *second);
   if (first->resource != second->resource) chain.mark_decisive(Mechanism::different_locks, entered);
+  if (overlaps && chain.decisive() == kNoEvent && record.history.setup.evidence.server_keys) {
+    chain.culprit = suspect_acquire(*second);
+  }
 
   // 4. What happened to the first client in the meantime: faults, the end of its lease, and an
   // access that it was stuck in.

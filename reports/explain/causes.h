@@ -21,6 +21,10 @@ EventIndex recent_restart(const Record& record, const history::LockSetup& lock,
 // those are the holders: two, or one more than a semaphore's permits.
 std::vector<const Grant*> holders_of(const Record& record, const check::Witness& witness);
 
+// Says what had ended the grant by the time `at`: "its acquire had failed at 2.000 s". Returns ""
+// if nothing had.
+std::string ending_text(const Grant& grant, history::Nanos at);
+
 // Adds the grant's acquire and the end of its lease. For a failed acquire, adds only the call.
 void add_acquired(Chain& chain, const Record& record, const Grant& grant, int weight);
 // Adds the acquires of two holders, the loss of the first holder's key, and any late write.

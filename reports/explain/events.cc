@@ -21,6 +21,7 @@ struct Sentence {
 constexpr Sentence kSentences[] = {
     {Kind::process_crashed, "{client} crashed"},
     {Kind::client_done, "{client} finished its steps"},
+    {Kind::failpoint_hit, "{client} reached the point that triggers a fault"},
     {Kind::call_cancelled, "{client} cancelled its acquire"},
     {Kind::acquire_called, "{client} called acquire on {lock}"},
     {Kind::quorum_counted, "{client} reached a quorum for {lock}"},
@@ -74,7 +75,8 @@ std::string note_suffix(const History& h, const Event& e) {
 }
 
 std::string_view why_not_acquired(const History& h, const Event& e) {
-  if (!h.setup.claims_of(e.actor).records_requests) return "the library gave up";
+  const bool cancelled = e.acquire_outcome() == history::AcquireOutcome::cancelled;
+  if (!cancelled && !h.setup.claims_of(e.actor).records_requests) return "the library gave up";
   // A client that runs a protocol file knows only whether a reply was the expected one.
   if (e.acquire_outcome() == history::AcquireOutcome::taken && !h.setup.claims.tracks_leases()) {
     return "taken, or the reply did not match the protocol file";
@@ -95,9 +97,6 @@ std::string describe_client(const History& h, const Event& e) {
       return client + " was paused" + scope_suffix(e.pause_scope());
     case Kind::process_resumed:
       return client + " resumed" + scope_suffix(e.pause_scope());
-    case Kind::failpoint_hit:
-      return fmt::format("{} hit failpoint {} (hit {})", client, failpoint_name(e.failpoint()),
-                         e.hit_count());
     case Kind::attempt_sent:
       return fmt::format("{} tried to acquire {} with token {}{}", client, lock,
                          token_name(h, e.token),

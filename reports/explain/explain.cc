@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "reports/explain/causes.h"
+#include "reports/explain/commands.h"
 #include "reports/explain/effects.h"
 #include "reports/explain/invariants.h"
 #include "reports/explain/late_writes.h"
@@ -36,6 +37,9 @@ std::string full_blame_text(const Record& record, const check::CheckResult& chec
   std::string text(blame_text(check_result.blame));
   if (check_result.blame == Blame::lock_unsafe && holder != nullptr && holder->setup->permits > 1) {
     text = "lock safety violation: there were more valid leases than permits";
+  }
+  if (check_result.blame == Blame::lock_unsafe && holder != nullptr && holder->setup->has_readers) {
+    text = "lock safety violation: a writer and another client had valid leases at the same time";
   }
   if (check_result.blame != Blame::application_outlived_lease || holder == nullptr) return text;
   if (lease_ended_while_paused(record, *holder)) {
@@ -262,6 +266,7 @@ Explanation explain(const history::History& history, const check::CheckResult& c
                              violation_index(record, witness));
   add_also(record, check_result, chain, explanation);
   explanation.mechanism = chain.mechanism();
+  explanation.command = faulty_command(record, witness, chain);
   Chain::Result result = chain.build();
   explanation.causes = std::move(result.causes);
   explanation.other_faults = std::move(result.other_faults);

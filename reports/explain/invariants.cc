@@ -7,6 +7,7 @@
 #include <set>
 
 #include "reports/explain/causes.h"
+#include "reports/explain/commands.h"
 #include "reports/explain/effects.h"
 #include "reports/explain/key_loss.h"
 #include "reports/explain/late_writes.h"
@@ -197,6 +198,19 @@ void trace_lost_quorum(Chain& chain, const Record& record, const Witness& witnes
               {.actors = {grant->actor}, .from = grant->called.event, .to = violation},
               weight::kIndirect);
   if (grant->renewed.event < violation) chain.add(grant->renewed.event, weight::kContext);
+  if (grant->acquired && chain.decisive() == kNoEvent) chain.culprit = suspect_acquire(*grant);
+}
+
+// Blames the last command that the witness's first grant sent before the violation.
+void trace_last_command(Chain& chain, const Record& record, const Witness& witness) {
+  chain.culprit = {record.grant(witness.first_grant), witness.overlap.begin};
+}
+
+// Blames the write that renewed a lease too late, or else the last command.
+void trace_late_renewal(Chain& chain, const Record& record, const Witness& witness) {
+  const EventIndex write = witness_event(record, witness, Kind::key_ttl_changed, Kind::key_set);
+  trace_last_command(chain, record, witness);
+  if (write != kNoEvent) chain.culprit = suspect_write(record, write, witness.overlap.begin);
 }
 
 // Returns the first other holder that acquired the lock after `change`, while the owner of the
@@ -251,6 +265,7 @@ void trace_non_owner_write(Chain& chain, const Record& record, const Witness& wi
   if (victim != nullptr) add_acquired(chain, record, *victim, weight::kAcquire);
   if (change == kNoEvent) return;
   const Event& e = record.event(change);
+  chain.culprit = suspect_write(record, change);
 
   // If the change removed the victim's key, add it, and any client that then acquired the lock.
   if (victim != nullptr) add_key_loss(chain, record, *victim, {e.node}, change + 1);
@@ -385,6 +400,7 @@ void trace_recreated_key(Chain& chain, const Record& record, const Witness& witn
   const EventIndex write = witness_event(record, witness, Kind::key_set);
   if (write == kNoEvent || record.event(write).at <= witness.first.end) return;
   const Event& e = record.event(write);
+  chain.culprit = suspect_write(record, write);
   chain.add(write, weight::kViolation,
             fmt::format("{} stored a new key from a renewal that {} sent at {}",
                         record.node(e.node), record.actor(e.actor), seconds(e.sent_at())));
@@ -402,14 +418,8 @@ void trace_unreported_loss(Chain& chain, const Record& record, const Witness& wi
 // Describes a renewal that came after the grant was over, and what had ended the grant.
 Summary summarize_zombie_renewal(const Record& record, const Witness& witness) {
   const Grant* grant = record.grant(witness.first_grant);
-  std::string ending = "its lease had ended at " + seconds(witness.first.end);
-  if (grant != nullptr && grant->release_called.happened()) {
-    ending = "it had begun to release it at " + seconds(grant->release_called.at);
-  } else if (grant != nullptr && !grant->acquired && grant->returned.happened()) {
-    ending = "its acquire had failed at " + seconds(grant->returned.at);
-  } else if (grant != nullptr && grant->lost.happened()) {
-    ending = "it had been notified of the loss at " + seconds(grant->lost.at);
-  }
+  std::string ending = grant == nullptr ? "" : ending_text(*grant, witness.overlap.begin);
+  if (ending.empty()) ending = "its lease had ended at " + seconds(witness.first.end);
 
   // The renewal was either sent too late, or it executed too late on a server.
   const EventIndex renewal =
@@ -450,17 +460,23 @@ Summary summarize_failed_acquire(const Record& record, const Grant& grant) {
   } else {
     summary.headline += fmt::format(", although it could have waited for {}", span(grant.wait));
   }
-  summary.details = {"no fault had disturbed the client"};
+  summary.details = {"no fault disturbed the client during the call"};
   return summary;
 }
 
-// Adds what the waiter was doing at the end of the witness, and how the lock had become free.
+// Notes the command on which the first grant's call was stuck at the end of `witness.overlap`, and
+// adds how the lock had become free.
 void trace_stall(Chain& chain, const Record& record, const Witness& witness) {
   const Grant* grant = record.grant(witness.first_grant);
-  if (grant == nullptr || grant->tracks_lease() || grant->returned.at == witness.overlap.begin)
-    return;
+  if (grant == nullptr) return;
+  const history::Nanos returned = grant->time_of(grant->returned, record.end);
+  const bool is_acquire = returned >= witness.overlap.begin;
   const history::Nanos end =
-      std::min(witness.overlap.end, grant->time_of(grant->returned, record.end));
+      is_acquire ? std::min(witness.overlap.end, returned) : witness.overlap.end;
+
+  // The command that ends a stall may be sent in its last instant.
+  chain.waiter = {grant, end - 1};
+  if (!is_acquire || returned == witness.overlap.begin) return;
 
   const StoredKey* last = nullptr;
   for (const StoredKey& key : record.keys) {
@@ -468,24 +484,14 @@ void trace_stall(Chain& chain, const Record& record, const Witness& witness) {
     if (last == nullptr || key.removed.at >= last->removed.at) last = &key;
   }
   if (last != nullptr && last->removed.happened() && last->removed.at < end) {
-    chain.add(
-        last->removed.event, weight::kKeyLoss,
-        describe(record.history, record.event(last->removed.event)) + ", so the lock was free");
-  }
-
-  // Only a replay for a report has the messages.
-  const history::Message* request = nullptr;
-  const history::ActorId process = record.history.setup.process_of(grant->actor);
-  for (const history::Message& message : record.history.messages) {
-    if (message.client != process || message.sent < grant->called.at || message.sent > end)
-      continue;
-    request = message.is_reply ? nullptr : &message;
-  }
-  if (request != nullptr && request->arrived >= 0 && end - request->sent > grant->lease / 2) {
-    chain.add(grant->called.event, weight::kViolation,
-              fmt::format("{}; at {} it sent {}, and at {} it was still waiting for the reply",
-                          describe(record.history, record.event(grant->called.event)),
-                          seconds(request->sent), request->text, seconds(end)));
+    const Event& removal = record.event(last->removed.event);
+    std::string how = removal.is(Kind::key_expired) ? "expired" : "was lost";
+    if (removal.is(Kind::key_deleted)) how = "was deleted";
+    chain.add(last->removed.event, weight::kKeyLoss,
+              fmt::format("{} {} on {}, so {} was free",
+                          record.key_of(record.grants[last->grant], last->setter), how,
+                          record.node(last->node), record.resource(grant->resource)));
+    chain.waiter->related = last->removed.event;
   }
 }
 
@@ -493,11 +499,13 @@ void trace_stall(Chain& chain, const Record& record, const Witness& witness) {
 // votes, or masters in their restart delay.
 Summary summarize_progress(const Record& record, const Witness& witness) {
   const check::Interval wait = witness.overlap;
-  Summary summary{fmt::format(
-      "From {} to {} {} waited {} for {} and no client acquired it, although no lease was valid",
-      seconds(wait.begin), seconds(wait.end), record.actor(witness.first_actor),
-      span(wait.end - wait.begin), lock_name(record, witness))};
   const Grant* grant = record.grant(witness.first_grant);
+  const bool is_semaphore = grant != nullptr && grant->setup->permits > 1;
+  Summary summary{
+      fmt::format("From {} to {} {} waited {} for {} and no client acquired it, although {}",
+                  seconds(wait.begin), seconds(wait.end), record.actor(witness.first_actor),
+                  span(wait.end - wait.begin), lock_name(record, witness),
+                  is_semaphore ? "not all permits were held" : "no lease was valid")};
   if (grant == nullptr) return summary;
   if (witness_event(record, witness, Kind::acquire_returned) != kNoEvent) {
     return summarize_failed_acquire(record, *grant);
@@ -515,7 +523,8 @@ Summary summarize_progress(const Record& record, const Witness& witness) {
     const StoredKey* key = record.held_at(node, grant->resource, end);
     // While votes are split, a key from after the start of the wait is just another short-lived
     // vote.
-    if (key != nullptr && (!votes_split || key->set.at <= wait.begin)) {
+    const bool is_full = record.keys_at(node, grant->resource, end).size() >= lock.permits;
+    if (key != nullptr && is_full && (!votes_split || key->set.at <= wait.begin)) {
       blocked.push_back(record.node(node));
       blocker = key;
     } else if (recent_restart(record, lock, node, wait.end) != kNoEvent) {
@@ -524,9 +533,11 @@ Summary summarize_progress(const Record& record, const Witness& witness) {
   }
 
   if (blocker != nullptr) {
-    summary.details = {fmt::format("blocked by {}'s token{} on {}", record.actor(blocker->setter),
-                                   record.has_ttl(*blocker) ? "" : " without TTL",
-                                   listed(blocked))};
+    summary.details = {
+        fmt::format("blocked by the key {}{} on {}, which {} wrote at {}",
+                    lock.keys.empty() ? record.resource(lock.resource) : listed(lock.keys),
+                    record.has_ttl(*blocker) ? "" : " without TTL", listed(blocked),
+                    record.actor(blocker->setter), seconds(blocker->set.at))};
   } else if (votes_split && lock.quorum != 1) {
     summary.details = {listed(contenders) +
                        " split the votes, so that no attempt reached a quorum"};
@@ -760,24 +771,24 @@ Explainer explainer(Invariant invariant) {
     case Invariant::non_owner_write:
       return {summarize_non_owner_write, {trace_non_owner_write}, {.node = true}};
     case Invariant::zombie_renewal:
-      return {summarize_zombie_renewal, {trace_client}};
+      return {summarize_zombie_renewal, {trace_client, trace_late_renewal}};
     case Invariant::leak:
       return {summarize_leak, {trace_client, trace_leftover_keys}, {.first = false, .node = true}};
     case Invariant::progress:
       return {summarize_progress, {trace_client, trace_leftover_keys, trace_stall}};
     case Invariant::loss_notification:
       return {summarize_loss_notification,
-              {trace_unreported_loss, trace_recreated_key, trace_client}};
+              {trace_unreported_loss, trace_last_command, trace_recreated_key, trace_client}};
     case Invariant::validity:
       return {summarize_validity, {trace_key_deadlines, trace_client}};
     case Invariant::bounded_calls:
       return {summarize_bounded_calls, {trace_client, trace_stall}};
     case Invariant::library_crash:
-      return {summarize_library_crash, {trace_client}};
+      return {summarize_library_crash, {trace_client, trace_last_command}};
     case Invariant::token_order:
       return {summarize_token_order, {trace_overlap}, {.second = true}};
     case Invariant::truthful_outcome:
-      return {summarize_truthful_outcome, {trace_client}};
+      return {summarize_truthful_outcome, {trace_client, trace_last_command}};
     case Invariant::lost_update:
       return {summarize_lost_update, {trace_writers, trace_unlocked_read, trace_client}, kWriters};
     case Invariant::oversold:

@@ -107,7 +107,7 @@ bool tried_to_renew(const Record& record, const Grant& grant, EventIndex from, E
 // A group of servers that lost the grant's key in the same way at about the same time.
 struct KeyLoss {
   Kind kind = Kind::none;       // What removed the key. Kind::none if the servers never had it.
-  EventIndex event = kNoEvent;  // The earliest removal.
+  EventIndex event = kNoEvent;  // The earliest removal, or the restart that revealed an expiry.
   std::vector<const StoredKey*> keys = {};  // One for each node, or none if they never had the key.
   std::vector<NodeId> nodes = {};
 };
@@ -125,6 +125,21 @@ bool is_same_loss(const Record& record, const KeyLoss& loss, const StoredKey* ke
   return !a.is(Kind::key_dropped) || a.drop_cause() == b.drop_cause();
 }
 
+// The simulator reports every key of a server as dropped when that crashes. Returns the restart if
+// it came before `index` and after the key's deadline, so that the key had expired either way.
+// Otherwise returns kNoEvent.
+EventIndex restart_after_deadline(const Record& record, const StoredKey& key, EventIndex index) {
+  const EventIndex removed = key.removed.event;
+  if (!record.event(removed).is(Kind::key_dropped) ||
+      record.event(removed).drop_cause() != history::DropCause::restart) {
+    return kNoEvent;
+  }
+  const EventIndex restart = record.next({Kind::node_started, 0, key.node}, removed);
+  const history::Nanos deadline = record.key_spans[key.last_span].deadline;
+  const bool was_down = record.history.setup.world != history::World::live && restart < index;
+  return was_down && deadline >= 0 && deadline <= record.event(restart).at ? restart : kNoEvent;
+}
+
 // Groups those of `nodes` that lacked the grant's key at event `index` by how they had lost it.
 std::vector<KeyLoss> key_losses(const Record& record, const Grant& grant,
                                 const std::vector<NodeId>& nodes, EventIndex index) {
@@ -133,6 +148,13 @@ std::vector<KeyLoss> key_losses(const Record& record, const Grant& grant,
     const StoredKey* key = record.last_own_key(node, grant, index);
     const bool still_held = key != nullptr && key->removed.event > index;
     if (still_held) continue;
+
+    if (key != nullptr) {
+      if (const auto restart = restart_after_deadline(record, *key, index); restart != kNoEvent) {
+        losses.push_back({Kind::key_expired, restart, {key}, {node}});
+        continue;
+      }
+    }
 
     // Join a group with the same kind of loss, or start a new one.
     auto group = std::ranges::find_if(
@@ -281,16 +303,17 @@ void add_early_expiry(Chain& chain, const Record& record, const Grant& grant, co
         loss.nodes.size() > 1 ? "the servers' own clocks" : "the server's own clock";
     return chain.add_decisive(
         Mechanism::server_clock, loss.event,
-        fmt::format("{}'s key expired on {} by {}, {}", client, where, whose, when));
+        fmt::format("{} expired on {} by {}, {}", record.key_of(grant), where, whose, when));
   }
 
   // A client that computes an absolute deadline (PXAT) shortens the TTL if its clock is behind.
   // Blame that clock if it accounts for more than half of the difference.
   const bool behind = add_wall_clock(chain, record, grant.actor, Skew::behind,
                                      loss.keys.front()->set.event, early / 2);
-  chain.add_decisive(behind ? Mechanism::client_clock : Mechanism::short_ttl, loss.event,
-                     fmt::format("{}'s key expired on {}, {}: {} had set that deadline{}", client,
-                                 where, when, client, behind ? " using its own clock" : ""));
+  chain.add_decisive(
+      behind ? Mechanism::client_clock : Mechanism::short_ttl, loss.event,
+      fmt::format("{} expired on {}, {}: {} had set that deadline{}", record.key_of(grant), where,
+                  when, client, behind ? " using its own clock" : ""));
 }
 
 // Blames the owner's slow clock if that made its validity window last beyond the key's expiry.
@@ -388,10 +411,15 @@ void add_expiry(Chain& chain, const Record& record, const Grant& grant, const Ke
 
   // Add the expiry itself.
   const std::string ttl = grant.lease > 0 ? " of " + span(grant.lease) : "";
-  chain.add_decisive(
-      reason.mechanism, loss.event,
-      fmt::format("{}'s key expired on {} at the end of its TTL{}{}", record.actor(grant.actor),
-                  listed_nodes(record.history, loss.nodes), ttl, reason.clause));
+  const std::string where = listed_nodes(record.history, loss.nodes);
+  std::string text =
+      fmt::format("{} expired on {} at the end of its TTL{}", record.key_of(grant), where, ttl);
+  if (record.event(loss.event).is(Kind::node_started)) {
+    text =
+        fmt::format("{} restarted; {} had reached the end of its TTL{} at {}", where,
+                    record.key_of(grant), ttl, seconds(record.key_spans[key.last_span].deadline));
+  }
+  chain.add_decisive(reason.mechanism, loss.event, text + reason.clause);
 }
 
 const char* removal_verb(const KeyLoss& loss) {
@@ -404,13 +432,12 @@ void add_own_removal(Chain& chain, const Record& record, const Grant& grant, con
   const std::string where = listed_nodes(record.history, loss.nodes);
   if (record.event(loss.event).actor == 0) {
     chain.add(loss.event, weight::kKeyLoss,
-              fmt::format("{}'s key was deleted on {}", owner, where));
+              fmt::format("{} was deleted on {}", record.key_of(grant), where));
   } else {
-    // A deletion before the acquire returned is the delayed cleanup of an earlier attempt.
-    const bool cleanup = grant.returned.happened() && loss.event < grant.returned.event;
+    const bool is_early = grant.returned.happened() && loss.event < grant.returned.event;
     chain.add(loss.event, weight::kKeyLoss,
               fmt::format("{} {} its own key on {}{}", owner, removal_verb(loss), where,
-                          cleanup ? " while cleaning up an earlier attempt" : ""));
+                          is_early ? " before its acquire returned" : ""));
   }
 
   // After a release call, the removal is normal. Before one, it decides the violation.
@@ -429,7 +456,7 @@ void add_foreign_removal(Chain& chain, const Record& record, const Grant& grant,
       record.grant_at(record.latest_before(removal.actor, grant.lock, loss.event));
   const std::string owner = record.actor(grant.actor);
   const std::string by = record.actor(removal.actor);
-  std::string text = fmt::format("{} {} {}'s key on {}", by, removal_verb(loss), owner,
+  std::string text = fmt::format("{} {} {} on {}", by, removal_verb(loss), record.key_of(grant),
                                  listed_nodes(record.history, loss.nodes));
 
   // An acquire that compares a stored timestamp with its own clock may consider the key stale.
@@ -486,7 +513,7 @@ EventIndex restart_without(const Record& record, const KeyLoss& loss) {
 void add_drop(Chain& chain, const Record& record, const Grant& grant, const KeyLoss& loss) {
   using history::DropCause;
   const DropCause cause = record.event(loss.event).drop_cause();
-  const std::string owner = record.actor(grant.actor);
+  const std::string key_name = record.key_of(grant);
   const std::string where = listed_nodes(record.history, loss.nodes);
 
   // Add the faults on these servers from the creation of the key until the last of them lost it.
@@ -501,7 +528,7 @@ void add_drop(Chain& chain, const Record& record, const Grant& grant, const KeyL
   const EventIndex restart = cause == DropCause::restart ? restart_without(record, loss) : kNoEvent;
   if (restart != kNoEvent) {
     return chain.add_decisive(Mechanism::lost_in_restart, restart,
-                              fmt::format("{} restarted without {}'s key", where, owner));
+                              fmt::format("{} restarted without {}", where, key_name));
   }
 
   // Otherwise, it is the loss itself.
@@ -513,7 +540,7 @@ void add_drop(Chain& chain, const Record& record, const Grant& grant, const KeyL
   chain.mark_decisive(mechanism, loss.event);
   chain.add_effects(
       {loss.event}, weight::kKeyLoss,
-      fmt::format("{}'s key was lost on {} due to {}", owner, where, drop_cause_name(cause)));
+      fmt::format("{} was lost on {} due to {}", key_name, where, drop_cause_name(cause)));
 }
 
 // Explains why the replica that became master at `promoted` never had the grant's key.
@@ -535,8 +562,8 @@ void add_promotion_without_key(Chain& chain, const Record& record, const Grant& 
   // The key was written in time, but it was not replicated.
   chain.mark_decisive(Mechanism::lost_in_failover, promoted);
   add_promotion(chain, record, promoted, weight::kFault,
-                fmt::format("{} became master without {}'s key, which had never reached it",
-                            new_master, client));
+                fmt::format("{} became master without {}, which had never reached it", new_master,
+                            record.key_of(grant)));
 }
 
 // Explains why the servers of `loss` had never had the key by event `index`: they were promoted

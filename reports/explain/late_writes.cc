@@ -24,6 +24,24 @@ bool was_refused(const Record& record, EventIndex written) {
   return false;
 }
 
+// Returns true if the holder reacted correctly when it resumed: it learned of the loss, made no
+// further access, and left its critical section at once.
+bool left_immediately(const Record& record, const Grant& grant, EventIndex resumed) {
+  // On a busy host, a resumed process needs some time to notice the loss.
+  constexpr history::Nanos kReactionTime = 250'000'000;
+  if (grant.section_end == kNoEvent) return false;
+  if (record.event(grant.section_end).at - record.event(resumed).at > kReactionTime) return false;
+
+  bool learned_of_loss = false;
+  for (EventIndex i = resumed; i < grant.section_end; ++i) {
+    const Event& e = record.event(i);
+    if (e.grant != grant.id) continue;
+    if (e.is(Kind::write_sent, Kind::read_sent)) return false;
+    if (e.is(Kind::loss_notified) || reveals_loss(e)) learned_of_loss = true;
+  }
+  return learned_of_loss;
+}
+
 }  // namespace
 
 // Finds an access under the grant `first` that reached a resource after a write under `second`.
@@ -71,24 +89,6 @@ IgnoredLoss ignored_loss(const Record& record, const Grant& grant) {
     }
   }
   return {};
-}
-
-// Returns true if the holder reacted correctly when it resumed: it learned of the loss, made no
-// further access, and left its critical section at once.
-bool left_immediately(const Record& record, const Grant& grant, EventIndex resumed) {
-  // On a busy host, a resumed process needs some time to notice the loss.
-  constexpr history::Nanos kReactionTime = 250'000'000;
-  if (grant.section_end == kNoEvent) return false;
-  if (record.event(grant.section_end).at - record.event(resumed).at > kReactionTime) return false;
-
-  bool learned_of_loss = false;
-  for (EventIndex i = resumed; i < grant.section_end; ++i) {
-    const Event& e = record.event(i);
-    if (e.grant != grant.id) continue;
-    if (e.is(Kind::write_sent, Kind::read_sent)) return false;
-    if (e.is(Kind::loss_notified) || reveals_loss(e)) learned_of_loss = true;
-  }
-  return learned_of_loss;
 }
 
 // Returns true if the application was paused when its validity window ended, and then either never

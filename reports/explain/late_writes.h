@@ -26,10 +26,6 @@ struct IgnoredLoss {
 // because no check can prevent that.
 IgnoredLoss ignored_loss(const Record& record, const Grant& grant);
 
-// Returns true if the holder noticed the loss after `resumed` and left its critical section without
-// another access.
-bool left_immediately(const Record& record, const Grant& grant, EventIndex resumed);
-
 // Returns true if the lease ended during a pause and the holder did no further work in its critical
 // section.
 bool lease_ended_while_paused(const Record& record, const Grant& grant);

@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include "reports/explain/causes.h"
+#include "reports/explain/commands.h"
 #include "reports/explain/effects.h"
 #include "reports/explain/text.h"
 
@@ -27,7 +28,6 @@ void add_owner_commands(Chain& chain, const Record& record, const StoredKey& key
   int commands = 0;       // Of the owner, executed on the key's server.
   int changes = 0;        // Those that changed the key since it was last deleted.
   bool acquiring = true;  // The owner has made no other request since the acquire.
-  bool renewed = false;
   for (EventIndex i = owner.called.event; i < end; ++i) {
     // Follow what the owner sends, up to its first acquire call after the release.
     const Event& e = record.event(i);
@@ -35,7 +35,6 @@ void add_owner_commands(Chain& chain, const Record& record, const StoredKey& key
     const bool released = i > owner.release_called.event;
     if (released && e.is(Kind::acquire_called)) return;
     if (e.is(Kind::attempt_sent)) ++attempts;
-    if (e.is(Kind::renewal_sent)) renewed = true;
     const bool is_request = e.is(Kind::renewal_sent, Kind::release_called, Kind::acquire_called);
     if (is_request && i > owner.returned.event) acquiring = false;
 
@@ -54,8 +53,8 @@ void add_owner_commands(Chain& chain, const Record& record, const StoredKey& key
           fmt::format("{}'s acquire ran twice on {}: {} retried an attempt that also took effect",
                       client, node, client));
     } else if (released && i > key.set.event) {
-      // The history does not show which request a command belongs to.
-      const char* request = renewed && e.changed_key() ? "release or a delayed renewal" : "release";
+      const char* request = e.call() == history::Call::release ? "release" : "command";
+      if (e.call() == history::Call::lease) request = "delayed renewal";
       const char* result =
           e.changed_key() ? "changed the key but did not delete it" : "deleted nothing";
       chain.add_decisive(Mechanism::key_left_behind, i,
@@ -81,8 +80,11 @@ void add_foreign_extension(Chain& chain, const Record& record, const StoredKey& 
       weight::kViolation);
 }
 
-// Explains a key that still existed at `end`: how it was set, and why nothing had removed it.
-void add_leftover_key(Chain& chain, const Record& record, const StoredKey& key, EventIndex end) {
+// Explains a key that still existed at the time `until`: how it was set, and why nothing had
+// removed it.
+void add_leftover_key(Chain& chain, const Record& record, const StoredKey& key,
+                      history::Nanos until) {
+  const EventIndex end = index_after(record, until);
   const std::string node = record.node(key.node);
   const std::string client = record.actor(key.setter);
 
@@ -111,6 +113,14 @@ void add_leftover_key(Chain& chain, const Record& record, const StoredKey& key, 
   if (const Grant* owner = record.grant_at(key.grant)) {
     add_owner_commands(chain, record, key, *owner, end);
   }
+
+  // Unless one write is to blame, the owner's last command should have removed the key.
+  const Event& step = record.event(chain.decisive());
+  const bool is_owners = step.actor == 0 || step.actor == key.setter;
+  chain.culprit.reset();
+  if (chain.mechanism() == Mechanism::key_left_behind && is_owners) {
+    chain.culprit = {record.grant_at(key.grant), until, key.node, kNoEvent, key.set.event};
+  }
   add_effects(chain, record, {.actors = {key.setter}, .nodes = {key.node}, .to = end},
               weight::kFault);
 
@@ -129,11 +139,14 @@ Summary summarize_leak(const Record& record, const check::Witness& witness) {
       fmt::format("At {} {}", seconds(witness.overlap.begin), record.node(witness.node));
   const std::string held =
       fmt::format("held {} with {}'s token", record.resource(witness.resource), client);
-  Summary summary{
-      fmt::format("{} still {}, after {} had released or abandoned the lock", head, held, client)};
+  const Grant* owner = record.grant(witness.first_grant);
+  const std::string ending = owner == nullptr ? "" : ending_text(*owner, witness.overlap.begin);
+  Summary summary{fmt::format("{} still {}", head, held)};
+  if (!ending.empty()) {
+    summary.headline += fmt::format(", although {} was done with the lock: {}", client, ending);
+  }
 
   const EventIndex index = index_after(record, witness.overlap.begin);
-  const Grant* owner = record.grant(witness.first_grant);
   const StoredKey* key =
       owner == nullptr ? nullptr : record.own_key_at(witness.node, *owner, index);
   if (key == nullptr) return summary;
@@ -160,13 +173,12 @@ void trace_leftover_keys(Chain& chain, const Record& record, const check::Witnes
   // A leak names one node and begins when the key is overdue. A blocked waiter names no node, and
   // the keys that count are those that are still there at the end of its wait.
   const bool is_leak = witness.node != 0;
-  const EventIndex end =
-      index_after(record, is_leak ? witness.overlap.begin : witness.overlap.end - 1);
+  const history::Nanos until = is_leak ? witness.overlap.begin : witness.overlap.end - 1;
   for (const history::NodeSetup& node : record.history.setup.nodes) {
     if (is_leak && node.node != witness.node) continue;
-    for (const StoredKey* key : record.keys_at(node.node, lock, end)) {
+    for (const StoredKey* key : record.keys_at(node.node, lock, index_after(record, until))) {
       if (!is_leak || key->setter == witness.first_actor)
-        add_leftover_key(chain, record, *key, end);
+        add_leftover_key(chain, record, *key, until);
     }
   }
 }

@@ -54,6 +54,13 @@ EventIndex Record::next(const StateChange& change, EventIndex index) const {
   return found != changes_.end() && found->first == change ? found->second : kNoEvent;
 }
 
+std::string Record::key_of(const Grant& grant, history::ActorId owner) const {
+  if (grant.setup == nullptr) return actor(owner) + "'s key";
+  const std::string client = actor(grant.actor);
+  if (grant.setup->has_readers) return client + (grant.reads ? "'s read lock" : "'s write lock");
+  return client + (grant.setup->permits > 1 ? "'s permit" : "'s key");
+}
+
 const history::LockSetup* Record::lock(history::ResourceId resource) const {
   const check::LockIndex index = lock_of(resource);
   return index == check::kNoLock ? nullptr : &history.setup.locks[index];

@@ -51,6 +51,9 @@ struct Record : check::Timeline {
   std::string actor(history::ActorId id) const { return actor_name(history, id); }
   std::string node(history::NodeId id) const { return node_name(history, id); }
   std::string resource(history::ResourceId id) const { return resource_name(history, id); }
+  // Returns "A's key" or, for a shared lock, "A's permit", "A's read lock" or "A's write lock".
+  // `owner` names the client if `grant` is the unused element 0.
+  std::string key_of(const Grant& grant, history::ActorId owner = 0) const;
 
   // Returns all grants, without the unused element 0.
   std::span<const Grant> all_grants() const { return std::span(grants).subspan(1); }

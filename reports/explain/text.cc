@@ -28,9 +28,6 @@ constexpr std::array<std::string_view, 4> kReleaseOutcomes = {"released", "alrea
                                                               "not_owner", "unknown"};
 constexpr std::array<std::string_view, 5> kLossReasons = {"expired", "stolen", "quorum_lost",
                                                           "max_hold", "released"};
-constexpr std::array<std::string_view, 11> kFailpoints = {
-    "acquire_sent", "quorum_counted", "acquired", "before_write",  "before_read", "before_renew",
-    "renewed",      "before_release", "released", "protocol_step", "command_sent"};
 constexpr std::array<std::string_view, 7> kDropCauses = {
     "", "a flush", "an eviction", "a crash", "a resync", "a failover", "an operator's delete"};
 
@@ -85,7 +82,5 @@ std::string_view release_outcome_name(history::ReleaseOutcome outcome) {
 std::string_view loss_reason_name(history::LossReason reason) {
   return coded(kLossReasons, reason);
 }
-
-std::string_view failpoint_name(std::int64_t point) { return coded(kFailpoints, point); }
 
 }  // namespace holdfast::report

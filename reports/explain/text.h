@@ -28,7 +28,6 @@ std::string_view drop_cause_name(history::DropCause cause);
 std::string_view acquire_outcome_name(history::AcquireOutcome outcome);
 std::string_view release_outcome_name(history::ReleaseOutcome outcome);
 std::string_view loss_reason_name(history::LossReason reason);
-std::string_view failpoint_name(std::int64_t point);
 
 // Describes an event in one sentence, without its time.
 std::string describe(const history::History& history, const history::Event& event);

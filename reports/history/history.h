@@ -233,7 +233,8 @@ struct Setup {
   friend bool operator==(const Setup&, const Setup&) = default;
 };
 
-// A command, a reply or a replicated write. Timelines show messages, and the checker ignores them.
+// A command, a reply or a replicated write. Timelines and explanations show messages, and the
+// checker ignores them. A live run has only the commands that ran, without arrival or reply.
 struct Message {
   Nanos sent = 0;
   Nanos arrived = -1;  // When it reached the host, or the replica applied it. -1 means never.
@@ -242,7 +243,15 @@ struct Message {
   NodeId node = 0;
   bool is_reply = false;  // It goes from `node` to `client`.
   bool overdue = false;   // It had not arrived after the network's longest normal latency.
-  std::string text = {};
+  std::string text = {};  // Shortened. A script or its hash is written as <script>.
+
+  // What became of a client's command. -1 means never, or unknown.
+  Nanos ran = -1;                       // For a command that blocked, its last execution.
+  Nanos answered = -1;                  // When the reply reached the client's host.
+  bool writes = false;                  // It is a write command, or it called one.
+  std::string script = {};              // The shortened source of the script, if it is known.
+  std::vector<std::string> calls = {};  // What its script or transaction ran: "GET job -> nil".
+  std::string reply = {};               // Empty if there was none.
   friend bool operator==(const Message&, const Message&) = default;
 };
 
@@ -252,7 +261,7 @@ struct History {
   std::vector<std::string> fault_text{std::string()};  // Descriptions, indexed by fault number.
   std::vector<std::string> notes{std::string()};
   std::vector<Event> events;           // In chronological order.
-  std::vector<Message> messages = {};  // Only in simulated runs that are replayed for a report.
+  std::vector<Message> messages = {};  // By send time. In live runs, and in replays for a report.
   std::uint64_t fingerprint = 0;       // A hash of the simulated run. 0 for live runs.
   std::uint64_t kernel_events = 0;
 

@@ -134,6 +134,12 @@ constexpr auto kHeaderFields = [](auto& io, auto& history) {
     inner.optional("reply", message.is_reply);
     inner.optional("overdue", message.overdue);
     inner.field("text", message.text);
+    inner.optional("ran", message.ran, Nanos{-1});
+    inner.optional("answered", message.answered, Nanos{-1});
+    inner.optional("writes", message.writes);
+    inner.optional("script", message.script);
+    inner.optional("calls", message.calls);
+    inner.optional("result", message.reply);
   });
 };
 

@@ -40,7 +40,7 @@ Html fix_items(const std::vector<TestedFix>& fixes) {
   constexpr std::array kTones{"good", "warn", "warn", "plain", "plain"};
   static_assert(kTones.size() == kFixOutcomeNames.size());
   Html out;
-  for (const TestedFix& fix : fixes) {
+  for (const TestedFix& fix : by_usefulness(fixes)) {
     const char* tone = kTones[static_cast<std::size_t>(fix.outcome)];
     out += html("<li>{}<p><b>{}</b> <code>{}</code> <span>{}</span></p></li>\n",
                 html_badge(tone, name(fix.outcome)), fix.name, fix.change, prose(fix.detail));
@@ -69,6 +69,11 @@ std::string render_html(const ScenarioResult& scenario, const ViolationRun& run,
   for (const Explanation::Also& other : why.also) {
     also += html("<p><b>{}</b>: {}</p>\n", check::name(other.invariant), also_text(why, other));
   }
+  Html commands;
+  for (const auto& [part, text] : why.command.rows()) {
+    commands +=
+        html("<dt>{}</dt><dd class=\"{}-row\">{}</dd>\n", capitalized(part), part, prose(text));
+  }
   const auto [rerun_label, rerun_note] = rerun_hint(scenario, run);
   const std::string_view subject = run.is_trace ? "trace" : check::name(why.invariant);
   return html_page(
@@ -84,6 +89,7 @@ std::string render_html(const ScenarioResult& scenario, const ViolationRun& run,
        {"causes", cause_items(why)},
        {"other_faults", prose(why.other_faults)},
        {"fixes", fix_items(run.fixes)},
+       {"commands", commands},
        {"also", also},
        {"rerun", run.reproduce},
        {"rerun_label", capitalized(rerun_label)},

@@ -113,6 +113,10 @@ OrderedJson explanation_json(const Explanation& why) {
   json["causes"] = OrderedJson::array();
   for (const Cause& cause : why.causes) json["causes"].push_back(cause_json(cause));
   if (!why.other_faults.empty()) json["other_faults"] = why.other_faults;
+  if (!why.command.id.empty()) json["command"]["id"] = valid_utf8(why.command.id);
+  for (const auto& [part, text] : why.command.rows()) {
+    json["command"]["rows"].push_back({{"part", part}, {"text", valid_utf8(text)}});
+  }
   json["also"] = OrderedJson::array();
   for (const Explanation::Also& also : why.also) {
     json["also"].push_back({{"invariant", check::name(also.invariant)},

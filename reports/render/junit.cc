@@ -67,6 +67,9 @@ std::string details(const ScenarioResult& scenario) {
     if (!run.explanation.other_faults.empty()) {
       text += "     " + run.explanation.other_faults + "\n";
     }
+    for (const auto& [part, line] : run.explanation.command.rows()) {
+      text += fmt::format("{}: {}\n", part, line);
+    }
     if (!run.reproduce.empty()) {
       text += fmt::format("{}: {}\n", rerun_hint(scenario, run).label, run.reproduce);
     }

@@ -4,6 +4,8 @@
 
 #include <algorithm>
 #include <filesystem>
+#include <map>
+#include <tuple>
 
 namespace holdfast::report {
 
@@ -68,6 +70,29 @@ std::string history_file(const ViolationRun& run) {
 
 std::string trace_file(const ViolationRun& run) {
   return run.is_trace ? std::filesystem::path(run.html_path).stem().string() + ".json" : "";
+}
+
+std::vector<TestedFix> by_usefulness(const std::vector<TestedFix>& fixes) {
+  // A fix that fails, but has a detail, still protects something. It follows those that work.
+  std::map<std::tuple<int, bool, std::string>, std::vector<TestedFix>> ranked;
+  for (const TestedFix& fix : fixes) {
+    const bool helps = fix.outcome == FixOutcome::still_violated && !fix.detail.empty();
+    const bool folds = fix.outcome >= FixOutcome::inconclusive && !helps;
+    const int rank = helps ? 1 : 2 * static_cast<int>(fix.outcome);
+    ranked[{rank, fix.violates_another, folds ? fix.detail : ""}].push_back(fix);
+  }
+
+  std::vector<TestedFix> all;
+  for (const auto& [key, group] : ranked) {
+    if (std::get<0>(key) < 2 * static_cast<int>(FixOutcome::inconclusive)) {
+      all.insert(all.end(), group.begin(), group.end());
+      continue;
+    }
+    std::vector<std::string> names(group.size());
+    std::ranges::transform(group, names.begin(), &TestedFix::name);
+    all.push_back({listed(names), "", group.front().outcome, group.front().detail});
+  }
+  return all;
 }
 
 std::string capitalized(std::string_view words) {

@@ -3,6 +3,7 @@
 
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "reports/report.h"
 
@@ -32,6 +33,10 @@ struct RerunHint {
   std::string_view note;   // May be empty.
 };
 RerunHint rerun_hint(const ScenarioResult& scenario, const ViolationRun& run);
+
+// Returns the fixes in the order in which reports list them, the most useful first. Those that tell
+// the user nothing are folded into one entry for each result, which has no `change`.
+std::vector<TestedFix> by_usefulness(const std::vector<TestedFix>& fixes);
 
 // Converts the first character to upper case if it is an ASCII letter.
 std::string capitalized(std::string_view words);

@@ -182,7 +182,10 @@ Picture make_picture(const Record& record, const ViolationRun& run) {
   Picture picture = picture_of_lanes(record, run, shown);
   picture.caption = fmt::format("{} to {} of a {} run.", seconds(shown.begin), seconds(shown.end),
                                 seconds(record.end));
-  if (record.history.messages.empty()) picture.caption += " Lock messages were not recorded.";
+  const auto has_arrived = [](const history::Message& message) { return message.arrived >= 0; };
+  if (std::ranges::none_of(record.history.messages, has_arrived)) {
+    picture.caption += " Lock messages were not recorded.";
+  }
   if (!record.history.setup.excerpt_of.empty()) picture.caption = "An excerpt of the history.";
   limit_lanes(picture, run);
   picture.arrows = message_arrows(record, picture);

@@ -55,21 +55,6 @@ Lines cause_lines(const std::vector<Cause>& causes, std::size_t columns, std::si
   return lines;
 }
 
-void append_fixes(Lines& lines, const std::vector<TestedFix>& fixes, std::size_t columns) {
-  std::string_view label = "fixes";
-  std::vector<std::string> useless;
-  for (const TestedFix& fix : fixes) {
-    if (fix.outcome == FixOutcome::still_violated && fix.detail.empty()) {
-      useless.push_back(fix.name);
-    } else {
-      append_labelled(lines, std::exchange(label, ""), fix.text(), columns);
-    }
-  }
-  if (!useless.empty()) {
-    append_labelled(lines, label, "tested without success: " + listed(useless), columns);
-  }
-}
-
 }  // namespace
 
 std::string render_violation(const ScenarioResult& scenario, const ViolationRun& run, bool colour,
@@ -115,12 +100,16 @@ std::string render_violation(const ScenarioResult& scenario, const ViolationRun&
     if (!why.other_faults.empty()) lines.push_back("     " + escape_terminal(why.other_faults));
   }
 
+  for (const auto& [part, text] : why.command.rows()) append_labelled(lines, part, text, columns);
   for (const Explanation::Also& also : why.also) {
     append_labelled(lines, "also",
                     fmt::format("{}: {}", check::name(also.invariant), also_text(why, also)),
                     columns);
   }
-  append_fixes(lines, run.fixes, columns);
+  std::string_view heading = "fixes";
+  for (const TestedFix& fix : by_usefulness(run.fixes)) {
+    append_labelled(lines, std::exchange(heading, ""), fix.text(), columns);
+  }
   lines.insert(lines.end(), tail.begin(), tail.end());
 
   std::string out;

@@ -1,7 +1,5 @@
 #include "sim/core/network.h"
 
-#include <type_traits>
-
 #include <holdfast/detail/assert.h>
 
 #include "sim/core/event_kind.h"
@@ -69,10 +67,7 @@ std::uint32_t Network::log_sent(const Link& link, const Content& content) {
   if (kernel_.message_log() == nullptr || is_node_actor(link.client)) [[likely]] {
     return 0;
   }
-  return kernel_.message_log()->sent({.client = link.client,
-                                      .node = link.node,
-                                      .is_reply = std::is_same_v<Content, Reply>,
-                                      .text = message_text(content)});
+  return kernel_.message_log()->sent(link.client, link.node, content);
 }
 
 // -- Client side
@@ -216,7 +211,10 @@ void Network::deliver_to_server(Connection& connection, Request&& request) {
     case Request::Kind::command:
       if (connection.session != 0) {
         ++connection.link->traffic.requests;
-        if (request.log_id != 0) kernel_.message_log()->arrived(request.log_id);
+        if (request.log_id != 0) {
+          kernel_.message_log()->delivered({connection.link->node, connection.session},
+                                           request.log_id);
+        }
         Node& server = *ports_[connection.link->node - 1U].server;
         server.receive(connection.session, request.command, request.sent);
       }
@@ -241,6 +239,9 @@ void Network::accept(Connection& connection) {
   }
   connection.session = port.server->open_session(connection.link->client);
   HOLDFAST_CHECK(connection.session != 0);
+  if (MessageLog* const log = kernel_.message_log()) {
+    log->opened({connection.link->node, connection.session});
+  }
   port.sessions.emplace(port.position(connection.session), connection.session, &connection);
   respond(connection, Response::Kind::accepted, Reply());
 }
@@ -260,11 +261,16 @@ Connection* Network::find(history::NodeId node, SessionId session) {
 }
 
 void Network::reply(history::NodeId node, SessionId session, Reply&& reply) {
+  MessageLog* const log = kernel_.message_log();
+  const std::uint32_t command = log == nullptr ? 0 : log->replied({node, session}, reply);
   Connection* const connection = find(node, session);
   if (connection == nullptr || connection->client == nullptr || connection->resetting) return;
   Link& link = *connection->link;
   if (link.replies_to_drop == 0 && !connection->dropping_replies) {
-    return respond(*connection, Response::Kind::reply, std::move(reply));
+    respond(*connection, Response::Kind::reply, std::move(reply));
+    Stream<Response>& responses = connection->responses;
+    if (command != 0) log->answers(responses[responses.size() - 1].log_id, command);
+    return;
   }
   log_sent(link, reply);
   connection->dropping_replies = true;

@@ -1,10 +1,36 @@
 #include "scenarios/src/analysis/batch.h"
 
+#include "reports/explain/commands.h"
 #include "reports/explain/explain.h"
 #include "scenarios/src/analysis/verdict_text.h"
+#include "scenarios/src/model/trigger.h"
 #include "scenarios/src/worlds/simulated/sim_run.h"
 
 namespace holdfast::analysis {
+namespace {
+
+// Rewrites the text of each fault that counts commands, so that it names the command instead.
+void name_triggering_commands(const model::Scenario& scenario, history::History& history) {
+  const report::Record record(history);
+  for (const history::Event& hit : history.events) {
+    if (!hit.is(history::Kind::failpoint_hit)) continue;
+    const model::Trigger::OnFailpoint point{
+        history.actors[hit.actor], static_cast<Failpoint>(hit.failpoint()), hit.hit_count()};
+    const bool after_reply = point.point == Failpoint::protocol_step;
+    if (!after_reply && point.point != Failpoint::command_sent) continue;
+
+    const std::string action = report::triggering_command(record, hit, after_reply);
+    for (std::size_t i = 0; i < scenario.faults.size(); ++i) {
+      const model::FaultSpec& fault = scenario.faults[i];
+      if (fault.when.on != point) continue;
+      std::string text = fault.describe();
+      text.resize(text.size() - describe_trigger(fault.when, fault.target).size());
+      history.fault_text[i + 1] = text + describe_trigger(fault.when, fault.target, action);
+    }
+  }
+}
+
+}  // namespace
 
 void BatchResult::add(const history::History& history, const check::CheckResult& result) {
   statistics.add(history, result);
@@ -87,6 +113,7 @@ report::ViolationRun record_violation(const model::Scenario& scenario, std::uint
   auto messages = again.record_messages(seed, focus);
   violation.rerun_identical = again.history().fingerprint == violation.history.fingerprint;
   if (violation.rerun_identical) violation.history.messages = std::move(messages);
+  name_triggering_commands(scenario, violation.history);
   return violation;
 }
 

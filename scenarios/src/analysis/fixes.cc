@@ -4,8 +4,10 @@
 
 #include <algorithm>
 #include <array>
+#include <bitset>
 #include <map>
 #include <nlohmann/json.hpp>
+#include <optional>
 #include <set>
 #include <utility>
 
@@ -163,19 +165,24 @@ std::string use_redlock(Scenario& scenario) {
   return "two more masters without faults";
 }
 
+bool is_promotion(const history::Event& e) { return e.is(Kind::node_promoted); }
+bool is_server_crash(const history::Event& e) { return e.is(Kind::node_crashed); }
+bool is_clock_error(const history::Event& e) { return e.changes_clock(); }
+
 struct Remedy {
   const char* name;
   std::string (*apply)(Scenario&);
   report::FixScope scope = report::FixScope::option;
+  bool (*acts_on)(const history::Event&) = nullptr;
 };
 constexpr auto kRemedies = std::to_array<Remedy>({
     {"fencing", use_fencing},
     {"watchdog", use_watchdog},
     {"longer TTL", use_longer_ttl, report::FixScope::ttl},
-    {"WAIT", use_wait},
-    {"AOF always", use_aof_always},
-    {"restart delay", use_restart_delay},
-    {"drift allowance", use_drift_allowance},
+    {"WAIT", use_wait, report::FixScope::option, is_promotion},
+    {"AOF always", use_aof_always, report::FixScope::option, is_server_crash},
+    {"restart delay", use_restart_delay, report::FixScope::option, is_server_crash},
+    {"drift allowance", use_drift_allowance, report::FixScope::option, is_clock_error},
     {"Redlock", use_redlock, report::FixScope::deployment},
 });
 
@@ -217,15 +224,34 @@ std::set<std::int64_t> effective_faults(const history::History& history, history
   return verified;
 }
 
+using Invariants = std::bitset<check::kInvariants>;
+
+Invariants violated_in(const check::CheckResult& result) {
+  Invariants all;
+  for (std::size_t i = 0; i < all.size(); ++i) all[i] = result.findings[i].state == State::violated;
+  return all;
+}
+
+std::vector<std::string> invariant_names(const Invariants& invariants) {
+  std::vector<std::string> names;
+  for (const check::Invariant one : check::kBySeverity) {
+    if (invariants[static_cast<std::size_t>(one)]) names.emplace_back(check::name(one));
+  }
+  return names;
+}
+
 // Returns true if an acquire failed after the last critical section of its lock had ended, or
-// waited for one that never ends. Losing to another holder is what a lock is for.
+// waited for one that outlasts its lease and never ends. Losing to a holder is what a lock is for.
 bool became_unavailable(const history::History& history) {
   const report::Record record(history);
   std::map<history::ResourceId, check::EventIndex> last_use;
   for (const report::Grant& grant : record.all_grants()) {
     if (!grant.acquired) continue;
-    const auto end =
-        grant.section_end == check::kNoEvent ? grant.returned.event : grant.section_end;
+    check::EventIndex end = grant.section_end;
+    if (end == check::kNoEvent) {
+      const auto last = static_cast<check::EventIndex>(history.events.size() - 1);
+      end = grant.window_end == check::kNoEvent ? last : grant.returned.event;
+    }
     last_use[grant.resource] = std::max(last_use[grant.resource], end);
   }
   const bool cut_off = history.events.back().run_end() != history::RunEnd::clients_done;
@@ -248,6 +274,8 @@ class FixTrial {
     const check::Witness& witness = report::primary_witness(before_, invariant);
     mechanism_ = report::mechanism(run.history(), invariant, witness);
     faults_ = effective_faults(run.history(), witness.overlap.begin);
+    events_ = run.history().events;
+    violated_ = violated_in(before_);
     finished_ = run.history().events.back().run_end() == history::RunEnd::clients_done;
 
     // Any change shifts the timing, and can hide a race by chance. Use enough seeds to rule that
@@ -256,23 +284,40 @@ class FixTrial {
         std::clamp<std::uint64_t>(kEventsPerFix / (run.history().kernel_events + 1), kMinViolations,
                                   uses_drivers(scenario) ? kMaxSeeds / 10 : kMaxSeeds);
     for (; seeds_ < max_seeds && violations_ < kEnoughViolations; ++seeds_) {
-      if (recurs(run, seed + seeds_)) ++violations_;
+      if (recurs(run, seed + seeds_, violated_)) ++violations_;
     }
   }
 
-  struct Result {
-    FixOutcome outcome;
-    std::string detail;
-    bool violates_another = false;
-  };
+  // Tests the fix, and adds a warning if it breaks an invariant that held in all runs without it.
+  report::TestedFix test(Fix fix) const {
+    Invariants violated;
+    auto [outcome, detail] = judge(fix, violated);
+    violated &= ~violated_;
+    const bool warns =
+        violated.any() && (outcome < FixOutcome::inconclusive ||
+                           (outcome == FixOutcome::still_violated && !detail.empty()));
+    if (warns) {
+      detail += fmt::format("{}but it violates {} instead", detail.empty() ? "" : "; ",
+                            report::listed(invariant_names(violated)));
+    }
+    return {fix.name, fix.change, outcome, detail, fix.scope, warns};
+  }
+
+ private:
+  // With five failing seeds besides the first, a useless change passes by chance in 1 of 32 tests.
+  static constexpr std::uint64_t kMinViolations = 6, kEnoughViolations = 12, kMaxSeeds = 500;
+  static constexpr std::uint64_t kEventsPerFix = 2'000'000;  // Limits the seeds of long runs.
+  using Verdict = std::pair<FixOutcome, std::string>;        // With its detail.
 
   // Replays the violation in the changed scenario, and rules out the ways in which a useless change
-  // can hide it.
-  Result test(Scenario fixed) const {
+  // can hide it. Adds what the replays violate to `violated`.
+  Verdict judge(Fix& fix, Invariants& violated) const {
     // A fix that delays the clients must not push the violation past the end of the run.
+    Scenario& fixed = fix.scenario;
     fixed.until += 2 * fixed.lock.options.ttl + (finished_ ? fixed.until : Duration());
     simulated::SimRun run(fixed);
     const check::CheckResult after = run.run(seed_);
+    violated = violated_in(after);
     const std::string gap = coverage_gap(run.history());
     if (after[invariant_].state == State::violated) {
       return {FixOutcome::still_violated, gap.empty() ? protected_data(after) : ""};
@@ -298,38 +343,49 @@ class FixTrial {
     }
 
     // The violation must not return with other timing.
-    for (std::uint64_t i = 1; i < seeds_; ++i) {
-      if (recurs(run, seed_ + i)) {
-        return {FixOutcome::moves_window, fmt::format("it returns with seed {}", seed_ + i)};
-      }
-    }
+    if (const auto verdict = compare_seeds(fix, run, violated)) return *verdict;
     if (recurs_when_slower(fixed)) {
       return {FixOutcome::moves_window,
               fmt::format("it returns if faults and work take {} times as long", kTtlFactor)};
     }
-    if (violations_ < kMinViolations) {
-      return {FixOutcome::inconclusive,
-              fmt::format("only {} of {} seeds fail even without it", violations_, seeds_)};
-    }
 
-    // The fix works, but it may break an invariant that held before.
-    for (const check::Invariant other : check::kBySeverity) {
-      if (after[other].state != State::violated || before_[other].state == State::violated) {
-        continue;
-      }
-      return {FixOutcome::prevents, fmt::format("but {} is violated instead", check::name(other)),
-              /*violates_another=*/true};
-    }
-    return {FixOutcome::prevents, fewer};
+    // An acquisition that overlapped with another holder is no loss.
+    const std::size_t overlaps =
+        std::max(before_[check::Invariant::mutual_exclusion].witnesses.size(),
+                 before_[check::Invariant::lease_exclusion].witnesses.size());
+    return {FixOutcome::prevents, after.grants + overlaps < before_.grants ? fewer : ""};
   }
 
- private:
-  static constexpr std::uint64_t kMinViolations = 4, kEnoughViolations = 10, kMaxSeeds = 500;
-  static constexpr std::uint64_t kEventsPerFix = 1'000'000;  // Limits the seeds of long runs.
+  // Runs the other seeds with the fix. Returns nothing if that shows the violation to be gone.
+  std::optional<Verdict> compare_seeds(const Fix& fix, simulated::SimRun& run,
+                                       Invariants& violated) const {
+    const bool can_act = fix.acts_on == nullptr || std::ranges::any_of(events_, fix.acts_on);
+    const std::uint64_t without = violations_ - 1;  // The first seed was chosen because it fails.
+    std::uint64_t with = 0;
+    for (std::uint64_t i = 1; i < seeds_; ++i) {
+      if (!recurs(run, seed_ + i, violated)) continue;
+      // Two counts with the same rate seldom differ by twice the square root of their sum.
+      const bool is_rarer =
+          ++with < without && (without - with) * (without - with) >= 4 * (without + with);
+      if (!can_act || !is_rarer) return Verdict{FixOutcome::still_violated, ""};
+    }
 
-  // Returns true if `seed` violates the invariant by a mechanism like the original one.
-  bool recurs(simulated::SimRun& run, std::uint64_t seed) const {
-    return std::ranges::any_of(run.run(seed)[invariant_].witnesses, [&](const check::Witness& one) {
+    if (violations_ < kMinViolations) {
+      return Verdict{FixOutcome::inconclusive,
+                     fmt::format("only {} of {} seeds fail even without it", violations_, seeds_)};
+    }
+    if (!can_act) return Verdict{FixOutcome::inconclusive, "it only shifts the timing"};
+    if (with == 0) return std::nullopt;
+    return Verdict{FixOutcome::moves_window, fmt::format("{} instead of {} of {} other seeds fail",
+                                                         with, without, seeds_ - 1)};
+  }
+
+  // Returns true if `seed` violates the invariant by a mechanism like the original one. Adds all
+  // that it violates to `violated`.
+  bool recurs(simulated::SimRun& run, std::uint64_t seed, Invariants& violated) const {
+    const check::CheckResult& result = run.run(seed);
+    violated |= violated_in(result);
+    return std::ranges::any_of(result[invariant_].witnesses, [&](const check::Witness& one) {
       return is_similar(report::mechanism(run.history(), invariant_, one), mechanism_);
     });
   }
@@ -348,8 +404,9 @@ class FixTrial {
     for (auto& client : slower.clients) scale_step_ttls(client.steps, 1, kTtlFactor);
 
     simulated::SimRun run(slower);
+    Invariants ignored;  // The original scenario was not run at this speed.
     for (std::uint64_t i = 0; i < seeds_; ++i) {
-      if (recurs(run, seed_ + i)) return true;
+      if (recurs(run, seed_ + i, ignored)) return true;
     }
     return false;
   }
@@ -384,6 +441,8 @@ class FixTrial {
   Duration ttl_;
   check::CheckResult before_;
   report::Mechanism mechanism_ = report::Mechanism::other;
+  std::vector<history::Event> events_;
+  Invariants violated_;  // By any seed without a fix.
   std::set<std::int64_t> faults_;
   bool finished_ = false;
   std::uint64_t seeds_ = 1, violations_ = 1;  // Without a fix, counting from seed_.
@@ -395,7 +454,7 @@ std::vector<Fix> applicable_fixes(const Scenario& scenario) {
   std::vector<Fix> fixes;
   add_driver_fixes(scenario, fixes);
   for (const Remedy& remedy : kRemedies) {
-    Fix fix{remedy.name, "", scenario, remedy.scope};
+    Fix fix{remedy.name, "", scenario, remedy.scope, remedy.acts_on};
     fix.change = remedy.apply(fix.scenario);
     if (fix.change.empty()) continue;
     const model::LockSpec& lock = fix.scenario.lock;
@@ -419,10 +478,21 @@ std::vector<report::TestedFix> test_fixes(const Scenario& scenario, std::uint64_
   std::vector<report::TestedFix> results;
   for (Fix& fix : applicable_fixes(scenario)) {
     if (should_stop && should_stop()) break;
-    const auto [outcome, detail, violates_another] = trial.test(std::move(fix.scenario));
-    results.push_back({fix.name, fix.change, outcome, detail, fix.scope, violates_another});
+    results.push_back(trial.test(std::move(fix)));
   }
   return results;
+}
+
+std::vector<std::string> new_violations(const Scenario& original, const Scenario& changed,
+                                        std::uint64_t seeds) {
+  const auto violated_by = [seeds](const Scenario& scenario) {
+    Invariants all;
+    simulated::SimRun run(scenario);
+    for (std::uint64_t seed = 1; seed <= seeds; ++seed) all |= violated_in(run.run(seed));
+    return all;
+  };
+  const Invariants after = violated_by(changed);
+  return invariant_names(after.any() ? after & ~violated_by(original) : after);
 }
 
 }  // namespace holdfast::analysis

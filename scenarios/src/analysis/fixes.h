@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "reports/check/registry.h"
+#include "reports/history/event.h"
 #include "reports/tested_fix.h"
 #include "scenarios/src/model/model.h"
 
@@ -17,6 +18,8 @@ struct Fix {
   // The changed scenario. It has no `requires`, and its `text` is empty.
   model::Scenario scenario;
   report::FixScope scope = report::FixScope::option;
+  // If set, the fix can act only in a run that has such an event. Elsewhere it shifts the timing.
+  bool (*acts_on)(const history::Event&) = nullptr;
 };
 
 // Returns the fixes that the scenario supports and does not use yet, out of: fencing, watchdog,
@@ -26,10 +29,16 @@ std::vector<Fix> applicable_fixes(const model::Scenario& scenario);
 
 // Tests each of applicable_fixes(scenario), in that order, against the violation of `invariant`
 // that `seed` must produce. A fix prevents the violation only if the invariant is checked and
-// holds, the same faults take effect, and the clients still get the lock and finish.
+// holds, the same faults take effect, and the clients still get the lock and finish. It moves the
+// window only if it makes the violation significantly rarer.
 // Skips the remaining fixes once `should_stop`, if set, returns true.
 std::vector<report::TestedFix> test_fixes(const model::Scenario& scenario, std::uint64_t seed,
                                           check::Invariant invariant,
                                           const std::function<bool()>& should_stop = {});
+
+// Returns the names of the invariants that `changed` violates with a seed from 1 to `seeds`, and
+// `original` with none of them.
+std::vector<std::string> new_violations(const model::Scenario& original,
+                                        const model::Scenario& changed, std::uint64_t seeds);
 
 }  // namespace holdfast::analysis

@@ -193,6 +193,7 @@ int compare_command(const Arguments& arguments) {
       run_cell(matrix, row, column, out);
       if (interrupted) return kInterrupted;
     }
+    if (!matrix.alternatives) compare::warn_of_side_effects(matrix, row);
   }
 
   exit_on_error(report::write_file(out + "matrix.md", compare::render_markdown(matrix)));

@@ -373,7 +373,7 @@ struct FaultSpec {
   // Returns true if the client pauses or kills its own process at the failpoint, so that none of
   // its code runs between the failpoint and the fault.
   bool is_self_injected() const;
-  // Returns text such as "pause A for 15 s when it hits before_write (2nd time)".
+  // Returns text such as "pause A for 15 s before its 2nd write".
   std::string describe() const;
 };
 

@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <array>
 #include <cmath>
 
 #include "scenarios/src/model/distribution.h"
@@ -52,6 +53,24 @@ Trigger::OnFailpoint read_failpoint_trigger(const Value& value, const Scenario& 
   }
   return on;
 }
+
+// Each failpoint as a place before or after a countable action, indexed by Failpoint.
+struct FailpointPhrase {
+  std::string_view action;
+  bool is_before = false;
+};
+constexpr auto kFailpointPhrases = std::to_array<FailpointPhrase>({{"acquire request"},
+                                                                   {"quorum of votes"},
+                                                                   {"acquire"},
+                                                                   {"write", true},
+                                                                   {"read", true},
+                                                                   {"renewal", true},
+                                                                   {"renewal"},
+                                                                   {"release", true},
+                                                                   {"release"},
+                                                                   {"follow-up command", true},
+                                                                   {"lock command"}});
+static_assert(kFailpointPhrases.size() == static_cast<std::size_t>(Failpoint::command_sent) + 1);
 
 std::string_view ordinal_suffix(std::uint64_t n) {
   const std::uint64_t last = n % 100 / 10 == 1 ? 0 : n % 10;
@@ -110,7 +129,8 @@ Trigger read_trigger(Fields& fault, const Scenario& scenario) {
   return trigger;
 }
 
-std::string describe_trigger(const Trigger& when, std::string_view subject) {
+std::string describe_trigger(const Trigger& when, std::string_view subject,
+                             std::string_view action) {
   const Duration at = when.at.value_or(Duration::zero());
   if (when.probability_ppm) {
     return fmt::format("in {:.4g} % of the runs, between {} and {}", *when.probability_ppm / 1e4,
@@ -124,11 +144,16 @@ std::string describe_trigger(const Trigger& when, std::string_view subject) {
 
   if (!when.on) return "at " + display_duration(at);
   const auto& [client, point, nth] = *when.on;
-  return fmt::format(
-      "{} {} hits {}{}",
-      when.after > Duration::zero() ? display_duration(when.after) + " after" : "when",
-      client == subject ? "it" : client, kFailpointNames.word(point),
-      nth > 1 ? fmt::format(" ({}{} time)", nth, ordinal_suffix(nth)) : "");
+  const std::string whose = client == subject ? "its" : client + "'s";
+  const std::string delay = when.after > Duration::zero() ? display_duration(when.after) + " " : "";
+  if (!action.empty()) return fmt::format("{}after {} {}", delay, whose, action);
+
+  const FailpointPhrase& phrase = kFailpointPhrases[static_cast<std::size_t>(point)];
+  std::string_view relation = "after";
+  if (phrase.is_before) relation = delay.empty() ? "before" : "after the start of";
+  return fmt::format("{}{} {} {} {}", delay, relation, whose,
+                     nth == 1 ? "first" : fmt::format("{}{}", nth, ordinal_suffix(nth)),
+                     phrase.action);
 }
 
 }  // namespace holdfast::model

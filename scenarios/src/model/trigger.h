@@ -12,7 +12,9 @@ namespace holdfast::model {
 // Reads the keys "at", "on", "after", "probability" and "within" of a fault.
 Trigger read_trigger(Fields& fault, const Scenario& scenario);
 
-// Returns text such as "at 2 s" or "when A hits acquired". The client `subject` is called "it".
-std::string describe_trigger(const Trigger& when, std::string_view subject);
+// Returns text such as "at 2 s" or "before A's 2nd write". The client `subject` is called "it".
+// `action`, such as "release sends GET job", replaces the name of a failpoint.
+std::string describe_trigger(const Trigger& when, std::string_view subject,
+                             std::string_view action = {});
 
 }  // namespace holdfast::model

@@ -3,6 +3,7 @@
 
 #include <utility>
 
+#include "sim/core/message_log.h"
 #include "sim/redis/text/resp.h"
 
 namespace holdfast::sim::redis {
@@ -16,6 +17,9 @@ bool Instance::execute(SessionId id, const CommandSpec& spec, const Command& com
 
   Execution execution{*this, process_, data_, spec, command, result, id};
   if (!slow_.is_interrupted()) process_.observer().command_begins(process_.options().node, command);
+  if (MessageLog* const log = process_.kernel().message_log()) [[unlikely]] {
+    log->runs({process_.options().node, id}, command, (spec.flags & kWrites) != 0);
+  }
   run(execution);
 
   if (slow_.is_executing()) replies_.stop_withholding();
@@ -80,6 +84,12 @@ void Instance::report_ended(const Execution& execution) {
   using Origin = ServerObserver::Ended::Origin;
   Origin origin = execution.in_transaction ? Origin::transaction : Origin::client;
   if (execution.in_script) origin = Origin::script;
+  MessageLog* const log = process_.kernel().message_log();
+  if (log != nullptr && origin != Origin::client) [[unlikely]] {
+    log->called(process_.options().node, execution.command, execution.reply,
+                (execution.spec.flags & kWrites) != 0);
+  }
+
   const SessionId id = execution.session;
   const int database = execution.in_script ? data_.selected() : sessions_[id].database;
   process_.observer().command_ended(

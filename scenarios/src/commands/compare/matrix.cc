@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "reports/render/outcome.h"
+#include "reports/text/plain_text.h"
 #include "scenarios/src/analysis/classify.h"
 #include "scenarios/src/analysis/fixes.h"
 #include "scenarios/src/model/file_text.h"
@@ -169,6 +170,32 @@ void evaluate(Cell& cell, report::ScenarioResult& result) {
     if (!is_remedy(fix)) continue;
     cell.fixes.push_back(fmt::format("{} ({}){}", fix.name, fix.change,
                                      fix.detail.empty() ? "" : ", " + fix.detail));
+  }
+}
+
+void warn_of_side_effects(const Matrix& matrix, LockRow& row) {
+  for (std::size_t column = 0; column < row.cells.size(); ++column) {
+    const std::optional<model::Scenario>& scenario = row.cells[column].scenario;
+    if (!scenario || !scenario->sim) continue;
+
+    for (const analysis::Fix& fix : analysis::applicable_fixes(*scenario)) {
+      // Each recommendation starts with the fix's name and change.
+      std::vector<std::string*> advice;
+      for (Cell& cell : row.cells) {
+        for (std::string& text : cell.fixes) {
+          const bool is_other_fault = &cell != &row.cells[column];
+          if (is_other_fault && text.starts_with(fix.name + " (")) advice.push_back(&text);
+        }
+      }
+      if (advice.empty()) continue;
+
+      const auto broken = analysis::new_violations(*scenario, fix.scenario, matrix.seeds);
+      if (broken.empty()) continue;
+      for (std::string* text : advice) {
+        *text += fmt::format(", but under {} it violates {}", matrix.faults[column].name,
+                             report::listed(broken));
+      }
+    }
   }
 }
 

@@ -72,6 +72,10 @@ struct Matrix {
 // of `result`, explains it and, if it was simulated, tests fixes for it.
 void evaluate(Cell& cell, report::ScenarioResult& result);
 
+// Tries each fix that a cell of the evaluated `row` recommends under the row's other faults, and
+// appends a warning to the recommendation for each invariant that the fix breaks there.
+void warn_of_side_effects(const Matrix& matrix, LockRow& row);
+
 // Like evaluate(), for the one live run of a scenario that states its expectations. If they are
 // met, also fills in the figures of `row` that are measured in this run. `column` indexes
 // `row.cells`.

@@ -11,6 +11,7 @@
 #include <tuple>
 
 #include "reports/render/escape.h"
+#include "reports/render/outcome.h"
 #include "reports/render/output_files.h"
 #include "reports/render/wrap.h"
 #include "reports/text/plain_text.h"
@@ -75,8 +76,33 @@ void search_again(const Subject& fixed, const Scenario& found, const analysis::V
     fix.outcome = report::FixOutcome::inconclusive;
     fix.detail = "it prevents this run, but the new search was too short";
   } else {
-    fix.detail = fmt::format("not found again in {} runs", runs);
+    fix.detail =
+        fmt::format("not found again in {} runs{}{}", runs, fix.violates_another ? "; " : "",
+                    fix.violates_another ? fix.detail : "");
   }
+}
+
+// Searches briefly for bugs under a fix, and warns in `fix` of one that the same search, made four
+// times as long, does not find without it.
+void search_for_side_effects(const Subject& subject, const Subject& fixed,
+                             const SearchOptions& options, report::TestedFix& fix) {
+  const auto bugs_of = [&](const Subject& lock, std::uint64_t runs) {
+    std::set<check::Invariant> bugs;
+    SearchOptions brief{.filter = options.filter, .seed = options.seed, .runs = runs};
+    brief.should_stop = options.should_stop;
+    brief.on_run = [&](const std::optional<analysis::Violation>& found) {
+      if (found && found->is_bug()) bugs.insert(found->invariant);
+    };
+    search(lock, brief);
+    return bugs;
+  };
+
+  std::set<check::Invariant> added = bugs_of(fixed, options.runs / 4);
+  if (added.empty()) return;
+  for (const check::Invariant known : bugs_of(subject, options.runs)) added.erase(known);
+  if (added.empty() || options.should_stop()) return;
+  fix.violates_another = true;
+  fix.detail += fmt::format("; but under other faults it violates {}", name(*added.begin()));
 }
 
 // Repeats the faults that took the key from the lock's server on the masters that a fix adds.
@@ -127,6 +153,9 @@ void add_tested_fixes(const Subject& subject, const Scenario& found, const Searc
     if (tested->outcome != report::FixOutcome::moves_window) {
       repeat_on_added_masters(found, finding, *tested);
     }
+    if (tested->outcome == report::FixOutcome::prevents && !tested->violates_another) {
+      search_for_side_effects(subject, fixed, options, *tested);
+    }
   }
 }
 
@@ -158,7 +187,8 @@ void complete_finding(const Subject& subject, const SearchOptions& options, Find
   };
   comment("Found by `holdfast explore`. " + finding.explanation.sentence);
   if (!finding.fixes.empty()) finding.text += "//\n// Tested fixes:\n";
-  for (const report::TestedFix& fix : finding.fixes) comment("- " + fix.text());
+  for (const report::TestedFix& fix : report::by_usefulness(finding.fixes))
+    comment("- " + fix.text());
   finding.text += subject.file_text(finding.trial, keys.dump());
 }
 

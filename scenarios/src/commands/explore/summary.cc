@@ -33,7 +33,8 @@ std::string fixes_text(const Finding& finding) {
   const auto add = [&](FixOutcome outcome, const std::string& heading) {
     std::vector<std::string> names;
     for (const report::TestedFix& fix : finding.fixes) {
-      if (fix.outcome == outcome) names.push_back(fix.name);
+      if (fix.outcome != outcome) continue;
+      names.push_back(fix.violates_another ? fix.name + " (" + fix.detail + ")" : fix.name);
     }
     if (!names.empty()) {
       sentences.push_back(fmt::format("{}: {}.", heading, fmt::join(names, ", ")));
@@ -67,7 +68,9 @@ std::string finding_page(const Finding& finding) {
 report::Html finding_row(const Finding& finding, const std::string& page) {
   const bool is_bug = finding.violation.is_bug();
   report::Html faults;
-  for (const auto& fault : finding.faults) faults += report::html("<p>{}</p>", fault.describe());
+  for (const std::string& fault : finding.run.history.fault_text) {
+    if (!fault.empty()) faults += report::html("<p>{}</p>", fault);
+  }
   return report::html_template(
       "finding.html",
       {{"kind", is_bug ? "bug" : "limit"},
@@ -90,11 +93,12 @@ std::string render_bug(const Finding& bug) {
   text += row("needs", fmt::format("{} and {}", counted(bug.clients, "client"),
                                    bug.faults.empty() ? "no fault"
                                                       : counted(bug.faults.size(), "fault") + ":"));
-  for (const model::FaultSpec& fault : bug.faults) text += row("", fault.describe());
+  for (const std::string& fault : bug.run.history.fault_text) text += row("", fault);
 
   for (const report::Cause& cause : bug.explanation.causes) {
     text += row(fmt::format("{:>12}", report::seconds(cause.at)), cause.text);
   }
+  for (const auto& [part, line] : bug.explanation.command.rows()) text += row(part, line);
   return text + row("result", bug.explanation.sentence) + row("settings", fixes_text(bug)) +
          row("real Redis", bug.live);
 }

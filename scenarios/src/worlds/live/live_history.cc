@@ -4,6 +4,7 @@
 #include <tuple>
 
 #include "scenarios/src/clients/recorder.h"
+#include "sim/core/message_log.h"
 
 namespace holdfast::live {
 
@@ -41,6 +42,13 @@ void LiveHistory::add(history::ActorId actor, const ClientLine& line) {
 
   if (!line.note.empty()) return add(Instant(Duration(line.at)), event, line.note);
   put(line.at - start, event);
+}
+
+void LiveHistory::add(history::Message command) {
+  auto& all = history_.messages;
+  if (command.sent < 0 || all.size() == sim::MessageLog::kCapacity) return;
+  all.insert(std::ranges::upper_bound(all, command.sent, {}, &history::Message::sent),
+             std::move(command));
 }
 
 // Replaces the clients' watch requests (see kCancelWatch) with a valid_until_reached event at the

@@ -23,6 +23,8 @@ class LiveHistory {
   void add(Instant at, history::Event event, const std::string& note);
   // Adds an event reported by a client process.
   void add(history::ActorId actor, const ClientLine& line);
+  // Adds a command that a server ran. Keeps only the first sim::MessageLog::kCapacity.
+  void add(history::Message command);
 
   history::Nanos since_start(Instant at) const { return (at - start_).count(); }
 

@@ -220,6 +220,23 @@ void KeyTracker::identify_sender(const MonitorLine& line) {
   }
 }
 
+// Records the current command for explanations. Any further lines are the calls of its script.
+void KeyTracker::record_command(std::span<const MonitorLine> lines) {
+  const Command command = command_of(lines.front());
+  history::Message message{
+      .sent = history_.since_start(sent_),
+      .client = actor_,
+      .node = source_.node,
+      .text = sim::message_text(command),
+      .ran = history_.since_start(at_),
+      .writes = std::ranges::any_of(accessed_, [](const auto& key) { return key.second; }),
+      .script = scripts_.source_of(command)};
+  for (const MonitorLine& call : lines.subspan(1)) {
+    sim::add_call(message, sim::message_text(command_of(call)));
+  }
+  history_.add(std::move(message));
+}
+
 void KeyTracker::replay(const std::vector<MonitorLine>& lines,
                         std::optional<KeySnapshot> snapshot) {
   for (auto next = lines.begin(); next != lines.end();) {
@@ -240,6 +257,7 @@ void KeyTracker::replay(const std::vector<MonitorLine>& lines,
 
     // Record each lock key that a scenario client's command accessed.
     if (actor_ == 0) continue;
+    record_command({&command, std::to_address(next)});
     for (const auto& [id, changed] : accessed_) {
       Event event{
           .kind = Kind::command_executed, .actor = actor_, .node = source_.node, .resource = id};

@@ -8,6 +8,7 @@
 
 #include <map>
 #include <optional>
+#include <span>
 #include <string>
 #include <utility>
 #include <vector>
@@ -18,6 +19,7 @@
 #include "scenarios/src/worlds/live/backends/redis/monitor.h"
 #include "scenarios/src/worlds/live/live_history.h"
 #include "scenarios/src/worlds/live/network/proxy_link.h"
+#include "sim/core/message_log.h"
 #include "sim/redis/mirror.h"
 
 namespace holdfast::live {
@@ -68,6 +70,7 @@ class KeyTracker {
   };
 
   void identify_sender(const MonitorLine& line);
+  void record_command(std::span<const MonitorLine> lines);
   void load(const KeySnapshot& snapshot);
   void apply(const MonitorLine& line, WallInstant started);
   void expire_on_access(const Name& name, WallInstant now);
@@ -81,6 +84,7 @@ class KeyTracker {
   history::Evidence& evidence_;
   LiveHistory& history_;
   sim::Mirror mirror_;
+  sim::ScriptSources scripts_;
   std::map<Name, Key> keys_;     // The unexpired keys.
   bool needs_snapshot_ = false;  // The mirror could not decode the payload of a RESTORE.
   // The current command or script: its sender, its time, and whether it changed each of its keys.

@@ -1,0 +1,355 @@
+#include "reports/explain/commands.h"
+
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+
+#include <algorithm>
+#include <array>
+#include <map>
+#include <ranges>
+#include <set>
+#include <tuple>
+#include <utility>
+
+#include "reports/explain/causes.h"
+
+namespace holdfast::report {
+namespace {
+
+using history::Call;
+using history::Event;
+using history::Kind;
+using history::Message;
+
+// A shorter delay is ordinary latency, which an explanation does not mention.
+constexpr history::Nanos kNoticeableDelay = 20'000'000;
+// Four earlier commands cover the other nodes of a Redlock with five.
+constexpr std::size_t kMaxBefore = 4, kMaxAfter = 2;
+
+std::string name_of(const Message& command) {
+  if (command.text.starts_with("EVAL")) return "script";
+  return command.text.substr(0, command.text.find(' '));
+}
+
+// Returns false for a message that is no command, only sets up a connection, or goes to a server
+// without locks.
+bool is_lock_command(const Record& record, const Message& message) {
+  constexpr auto kHousekeeping = std::to_array<std::string_view>(
+      {"ASKING", "AUTH", "CLIENT", "CLUSTER", "COMMAND", "HELLO", "INFO", "MULTI", "PING", "QUIT",
+       "ROLE", "SCRIPT", "SELECT"});
+  const auto& nodes = record.history.setup.nodes;
+  const auto node = std::ranges::find(nodes, message.node, &history::NodeSetup::node);
+  return message.client != 0 && !message.is_reply && node != nodes.end() && !node->guarded &&
+         std::ranges::count(kHousekeeping, name_of(message)) == 0;
+}
+
+bool can_cause(const Record& record, const Message& command, const Event& e) {
+  return e.is_command() && e.actor != 0 && !command.is_reply &&
+         std::tuple(command.ran, command.sent, command.node, command.client) ==
+             std::tuple(e.at, e.sent_at(), e.node, record.history.setup.process_of(e.actor));
+}
+
+// Returns the command that caused an event, or null. The commands of a pipeline share their times.
+// Of those, the first write creates a key, and the last one changes or deletes it.
+const Message* command_behind(const Record& record, EventIndex index) {
+  if (index == kNoEvent) return nullptr;
+  const Event& e = record.event(index);
+  const Message* found = nullptr;
+  for (const Message& command : record.history.messages) {
+    if (!can_cause(record, command, e)) continue;
+    const bool is_better =
+        command.writes && !(found != nullptr && found->writes && e.is(Kind::key_set));
+    if (found == nullptr || is_better) found = &command;
+  }
+  return found;
+}
+
+// Returns what the grant's client was doing with it at the time `at`, which is after its call.
+Call call_at(const Record& record, const Grant& grant, history::Nanos at) {
+  const auto precedes = [at](const check::Moment& end) { return !end.happened() || at < end.at; };
+  if (precedes(grant.returned)) return Call::acquire;
+  if (grant.acquired && precedes(grant.release_called)) return Call::lease;
+  if (grant.acquired && precedes(grant.release_returned)) return Call::release;
+  const bool is_nested = grant.outer != 0 && grant.outer < grant.index;
+  return is_nested ? call_at(record, record.grants[grant.outer], at) : Call::background;
+}
+
+// A command with its sender and its events.
+struct SentCommand {
+  // Without events, assumes that the command is from `client` and concerns `lock`.
+  SentCommand(const Record& record, const Message& command, history::ActorId client,
+              check::LockIndex lock)
+      : message(&command), actor(client) {
+    const auto& all = record.history.events;
+    auto i = static_cast<EventIndex>(std::ranges::lower_bound(all, command.ran, {}, &Event::at) -
+                                     all.begin());
+    for (; i < all.size() && all[i].at == command.ran; ++i) {
+      if (!can_cause(record, command, all[i])) continue;
+      events.push_back(i);
+      changed_key |= command.writes && (all[i].changes_key() || all[i].changed_key());
+    }
+
+    if (!events.empty()) {
+      actor = all[events.front()].actor;
+      lock = record.lock_of(all[events.front()].resource);
+    }
+    grant = record.grant_at(record.latest_before(actor, lock, index_after(record, command.sent)));
+    if (grant != nullptr) call = call_at(record, *grant, command.sent);
+
+    // A holder may also clean up after an earlier attempt, or look at its key.
+    const auto is_no_renewal = [&](EventIndex one) {
+      return all[one].is(Kind::key_deleted) || all[one].call() == Call::nested;
+    };
+    if (call == Call::lease &&
+        (std::ranges::any_of(events, is_no_renewal) || !(changed_key || grant->setup->watchdog))) {
+      call = Call::nested;
+    }
+  }
+
+  std::string_view call_name() const {
+    constexpr std::array kNames{"background", "acquire", "renewal", "background", "release"};
+    return kNames[static_cast<std::size_t>(call)];
+  }
+  // Is equal for the repetitions of a command that have the same outcome.
+  auto kind() const {
+    return std::tuple(message->node, call, name_of(*message), message->script, changed_key,
+                      message->ran < 0, message->answered < 0);
+  }
+
+  const Message* message;
+  history::ActorId actor;
+  const Grant* grant = nullptr;  // The sender's latest acquire call.
+  Call call = Call::background;
+  std::vector<EventIndex> events;
+  bool changed_key = false;
+};
+
+std::string sender_text(const Record& record, const SentCommand& sent) {
+  const std::string client = record.actor(sent.actor);
+  // Only an event tells the callers of a process apart.
+  const bool is_shared = std::ranges::count(record.history.setup.callers, sent.message->client,
+                                            &history::Caller::process) > 0;
+  if (is_shared && sent.events.empty()) return client + "'s process";
+  if (sent.call == Call::background) return client + ", outside any call,";
+  if (sent.call == Call::nested) return client + ", while holding the lock,";
+  return fmt::format("{}'s {}", client, sent.call_name());
+}
+
+// Says what the command did to an existing key, preferably to another client's. May return "".
+std::string effect_text(const Record& record, const SentCommand& sent) {
+  std::string text;
+  for (const EventIndex i : sent.events) {
+    const Event& e = record.event(i);
+    const StoredKey* key = e.changes_key() ? record.changed_by(i) : nullptr;
+    if (key == nullptr || command_behind(record, i) != sent.message) continue;
+
+    const std::string whose = record.key_of(record.grants[key->grant], key->setter);
+    const bool is_foreign = key->setter != e.actor;
+    if (e.is(Kind::key_deleted)) {
+      text = "deleted " + whose;
+    } else if (is_foreign && e.is(Kind::key_set)) {
+      text = "overwrote " + whose + (e.token == key->token ? " with the same token" : "");
+    } else if (e.deadline() >= 0) {
+      text = fmt::format("made {} expire at {}", whose, seconds(e.deadline()));
+    }
+    if (is_foreign) break;
+  }
+  return text;
+}
+
+// Describes a command from its sending to the arrival of its reply.
+std::string command_text(const Record& record, const SentCommand& sent) {
+  const Message& command = *sent.message;
+  const std::string node = record.node(command.node);
+  std::string text = fmt::format("At {} {} sent {}; ", seconds(command.sent),
+                                 sender_text(record, sent), command.text);
+  if (command.ran < 0 && command.reply.empty()) {
+    return text + (command.arrived < 0 ? "it never reached " + node : node + " never ran it");
+  }
+
+  std::vector<std::string> did;
+  if (command.ran > command.sent + kNoticeableDelay) {
+    did.push_back("got to it at " + seconds(command.ran));
+  }
+  if (!command.calls.empty())
+    did.push_back(fmt::format("ran [{}]", fmt::join(command.calls, ", ")));
+  if (std::string effect = effect_text(record, sent); !effect.empty()) did.push_back(effect);
+  if (!command.reply.empty()) did.push_back("replied " + command.reply);
+  text += fmt::format("{} {}", node, did.empty() ? "ran it" : listed(did));
+
+  if (command.reply.empty()) return text;
+  if (command.answered < 0) return text + "; the reply never arrived";
+  const bool is_late = command.answered - kNoticeableDelay > std::max(command.sent, command.ran);
+  return is_late ? text + "; the reply arrived at " + seconds(command.answered) : text;
+}
+
+// Returns the commands that were sent for the suspect's grant, oldest first. Leaves out those that
+// the client had to send again in full, and those that an EXEC ran.
+std::vector<SentCommand> commands_of(const Record& record, const Suspect& suspect) {
+  std::vector<SentCommand> all;
+  const Grant& grant = *suspect.grant;
+  for (const Message& command : record.history.messages) {
+    if (command.sent < grant.called.at || command.sent > suspect.until) continue;
+    if (command.client != record.history.setup.process_of(grant.actor)) continue;
+    if (suspect.node != 0 && command.node != suspect.node) continue;
+    if (command.reply.starts_with("NOSCRIPT") || command.reply == "QUEUED") continue;
+    if (!is_lock_command(record, command)) continue;
+
+    SentCommand sent(record, command, grant.actor, grant.lock);
+    const bool is_nested =
+        sent.grant != nullptr && grant.outer != 0 && sent.grant->outer == grant.outer;
+    if (sent.grant == &grant || is_nested) all.push_back(std::move(sent));
+  }
+  return all;
+}
+
+// Says what the client did from its last command until `until`, if that was a considerable time.
+// Returns "" unless the messages show it.
+std::string silence_text(const Record& record, const SentCommand& last, history::Nanos until) {
+  const history::History& history = record.history;
+  const auto is_unlogged = [&](const Event& e) {
+    return e.is_command() && e.actor != 0 && e.at <= until &&
+           e.sent_at() > history.messages.back().sent;
+  };
+  if (history.setup.world != history::World::sim || last.grant == nullptr ||
+      until - last.message->sent <= last.grant->lease / 4 ||
+      std::ranges::any_of(history.events, is_unlogged)) {
+    return "";
+  }
+
+  const bool was_answered = last.message->answered >= 0 && last.message->answered <= until;
+  return fmt::format("; by {} {} had {}sent no further command for the lock", seconds(until),
+                     record.actor(last.actor), was_answered ? "" : "got no reply and ");
+}
+
+// Describes the suspect's command. Adds the related command, and those of the same grant that
+// belong to the same call, changed the key or were its release. Of repetitions, the last counts.
+FaultyCommand describe_suspect(const Record& record, const Suspect& suspect) {
+  if (suspect.grant == nullptr) return {};
+  const std::vector<SentCommand> all = commands_of(record, suspect);
+  const Message* command = command_behind(record, suspect.write);
+  if (suspect.write == kNoEvent && !all.empty()) command = all.back().message;
+  if (command == nullptr) return {};
+
+  const SentCommand faulty(record, *command, suspect.grant->actor, suspect.grant->lock);
+  FaultyCommand result{fmt::format("{} {}", faulty.call_name(), name_of(*command)),
+                       command_text(record, faulty),
+                       command->script,
+                       {},
+                       {}};
+  if (suspect.write == kNoEvent) result.text += silence_text(record, faulty, suspect.until);
+
+  // The messages are in one vector, so their addresses order them by time.
+  std::map<const Message*, std::string> shown;
+  const auto show = [&](const SentCommand& one) {
+    const auto same_side = std::ranges::count_if(shown, [&](const auto& other) {
+      return (other.first < command) == (one.message < command);
+    });
+    const bool has_room = std::cmp_less(same_side, one.message < command ? kMaxBefore : kMaxAfter);
+    if (has_room && one.message != command) shown.emplace(one.message, command_text(record, one));
+  };
+  if (const Message* related = command_behind(record, suspect.related)) {
+    show({record, *related, related->client, suspect.grant->lock});
+  }
+  std::set<decltype(faulty.kind())> kinds;
+  if (!faulty.changed_key) kinds.insert(faulty.kind());
+  for (const SentCommand& one : all | std::views::reverse) {
+    const bool matters = one.call == faulty.call || one.changed_key || one.call == Call::release;
+    if (matters && one.message != command && kinds.insert(one.kind()).second) show(one);
+  }
+
+  for (auto& [message, text] : shown) {
+    (message < command ? result.before : result.after).push_back(std::move(text));
+  }
+  return result;
+}
+
+// Returns the command that the chain's decisive step implies, if any.
+std::optional<Suspect> suspect_of_mechanism(const Record& record, const check::Witness& witness,
+                                            const Chain& chain) {
+  if (chain.decisive() == kNoEvent) return std::nullopt;
+  const Event& step = record.event(chain.decisive());
+  if (step.is_command() && step.actor != 0) {
+    return suspect_write(record, chain.decisive(), witness.overlap.begin);
+  }
+
+  // Of two holders, the earlier one has lost its key.
+  const Grant* holder = record.grant(witness.first_grant);
+  const Grant* other = record.grant(witness.second_grant);
+  if (holder != nullptr && other != nullptr && other->returned.before(holder->returned)) {
+    holder = other;
+  }
+  if (chain.mechanism() == Mechanism::granted_without_quorum) holder = record.grant(step.grant);
+  if (holder == nullptr || !holder->returned.happened()) return std::nullopt;
+
+  const history::NodeId node = holder->setup->nodes.size() > 1 ? step.node : history::NodeId{0};
+  switch (chain.mechanism()) {
+    case Mechanism::granted_without_quorum:
+    case Mechanism::expired_during_acquire:
+    case Mechanism::lost_in_failover:  // If the acquire sent a WAIT, that was its last command.
+      return suspect_acquire(*holder);
+    case Mechanism::expired_during_work:
+    case Mechanism::expired_during_outage:
+      if (!holder->setup->watchdog) return std::nullopt;
+      [[fallthrough]];
+    case Mechanism::client_clock:
+    case Mechanism::short_ttl:
+      return Suspect{holder, step.at, node};
+    default:
+      return std::nullopt;
+  }
+}
+
+}  // namespace
+
+Suspect suspect_write(const Record& record, EventIndex write, history::Nanos until) {
+  const Event& e = record.event(write);
+  const StoredKey* key = e.changes_key() ? record.changed_by(write) : nullptr;
+  return {record.grant(e.grant), std::max(until, e.sent_at()), e.node, write,
+          key == nullptr ? kNoEvent : key->set.event};
+}
+
+FaultyCommand faulty_command(const Record& record, const check::Witness& witness,
+                             const Chain& chain) {
+  const auto culprit = chain.culprit ? chain.culprit : suspect_of_mechanism(record, witness, chain);
+  FaultyCommand harmful = describe_suspect(record, culprit.value_or(Suspect()));
+  FaultyCommand stuck = describe_suspect(record, chain.waiter.value_or(Suspect()));
+  if (harmful.text.empty()) return stuck;
+
+  const bool is_other_client = !stuck.text.empty() && chain.waiter->grant != culprit->grant;
+  if (is_other_client) harmful.after.push_back(std::move(stuck.text));
+  return harmful;
+}
+
+std::string triggering_command(const Record& record, const Event& hit, bool after_reply) {
+  const Message* found = nullptr;
+  for (const Message& command : record.history.messages) {
+    if (command.client != hit.actor || !is_lock_command(record, command)) continue;
+    const bool is_newer = found == nullptr || command.answered > found->answered;
+    const bool was_answered = command.answered >= 0 && command.answered <= hit.at;
+    if (after_reply ? was_answered && is_newer : found == nullptr && command.sent == hit.at) {
+      found = &command;
+    }
+  }
+  if (found == nullptr) return "";
+
+  // Name the command and its key, but no token.
+  const SentCommand sent(record, *found, hit.actor, 0);
+  const std::string& text = found->text;
+  const bool has_call = sent.call_name() != "background" && sent.actor == hit.actor;
+  return fmt::format("{} sends {}", has_call ? sent.call_name() : "process",
+                     name_of(*found) == "script"
+                         ? "a script"
+                         : text.substr(0, text.find(' ', text.find(' ') + 1)));
+}
+
+std::vector<std::pair<std::string_view, std::string>> FaultyCommand::rows() const {
+  std::vector<std::pair<std::string_view, std::string>> all;
+  for (const std::string& line : before) all.emplace_back("before", line);
+  if (!text.empty()) all.emplace_back("command", text);
+  if (!script.empty()) all.emplace_back("script", script);
+  for (const std::string& line : after) all.emplace_back("after", line);
+  return all;
+}
+
+}  // namespace holdfast::report
