@@ -142,6 +142,9 @@ target_compile_definitions(holdfast_fingerprints PRIVATE HOLDFAST_SOURCE_DIR="${
 
 # Real lock libraries.
 holdfast_tests(drivers drivers holdfast_random_runs)
+holdfast_command_test("libraries: the matrix warns of an option that makes a library crash" drivers bash -c
+  "\"$0\" compare redis-semaphore --fault partition --fault late-reply --seeds 1 --out \"$1\" && grep 'commandTimeout.*under partition it violates library-crash' \"$1/compare/matrix.md\""
+  $<TARGET_FILE:holdfast> ${CMAKE_CURRENT_BINARY_DIR}/side-effects)
 foreach(world sim live)
   holdfast_command_test("libraries: every ${world} scenario meets its expectations" drivers
     holdfast run scenarios/comparisons/libraries --world ${world} --out ${CMAKE_CURRENT_BINARY_DIR}/libraries-${world})

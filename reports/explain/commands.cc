@@ -239,28 +239,29 @@ FaultyCommand describe_suspect(const Record& record, const Suspect& suspect) {
                        {}};
   if (suspect.write == kNoEvent) result.text += silence_text(record, faulty, suspect.until);
 
-  // The messages are in one vector, so their addresses order them by time.
-  std::map<const Message*, std::string> shown;
+  // Order the commands by when they ran. Their addresses are in the order of sending.
+  const auto place = [](const Message* one) {
+    return std::pair(std::max(one->ran, one->sent), one);
+  };
+  std::map<decltype(place(command)), std::string> before, after;
   const auto show = [&](const SentCommand& one) {
-    const auto same_side = std::ranges::count_if(shown, [&](const auto& other) {
-      return (other.first < command) == (one.message < command);
-    });
-    const bool has_room = std::cmp_less(same_side, one.message < command ? kMaxBefore : kMaxAfter);
-    if (has_room && one.message != command) shown.emplace(one.message, command_text(record, one));
+    const bool is_before = place(one.message) < place(command);
+    auto& side = is_before ? before : after;
+    if (one.message == command || side.size() == (is_before ? kMaxBefore : kMaxAfter)) return;
+    side.emplace(place(one.message), command_text(record, one));
   };
   if (const Message* related = command_behind(record, suspect.related)) {
     show({record, *related, related->client, suspect.grant->lock});
   }
   std::set<decltype(faulty.kind())> kinds;
-  if (!faulty.changed_key) kinds.insert(faulty.kind());
+  if (!faulty.changed_key || faulty.call == Call::background) kinds.insert(faulty.kind());
   for (const SentCommand& one : all | std::views::reverse) {
     const bool matters = one.call == faulty.call || one.changed_key || one.call == Call::release;
     if (matters && one.message != command && kinds.insert(one.kind()).second) show(one);
   }
 
-  for (auto& [message, text] : shown) {
-    (message < command ? result.before : result.after).push_back(std::move(text));
-  }
+  for (const auto& [when, text] : before) result.before.push_back(text);
+  for (const auto& [when, text] : after) result.after.push_back(text);
   return result;
 }
 

@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
+#include <set>
 #include <utility>
 
 #include "reports/explain/causes.h"
@@ -113,6 +114,7 @@ Chain trace_violation(const Record& record, Invariant invariant, const Witness& 
 void add_also(const Record& record, const check::CheckResult& check_result, Chain& chain,
               Explanation& explanation) {
   const Cause main_cause = chain.build().decisive;
+  std::set<std::string> shown_commands{"", explanation.command.id};
   for (const Invariant invariant : check::kBySeverity) {
     if (invariant == explanation.invariant || check_result[invariant].witnesses.empty()) continue;
 
@@ -128,7 +130,13 @@ void add_also(const Record& record, const check::CheckResult& check_result, Chai
                                 explainer(invariant).summarize(record, witness).sentence(),
                                 same_cause ? main_cause : steps.decisive});
 
-    // Otherwise, keep the main chain from calling the faults of this violation unnecessary.
+    // Another violation may reveal another faulty command.
+    const FaultyCommand command = faulty_command(record, witness, other);
+    if (!same_cause && shown_commands.insert(command.id).second) {
+      explanation.also.back().cause.text += ". " + command.text;
+    }
+
+    // Keep the main chain from calling the faults of this violation unnecessary.
     if (same_cause) continue;
     for (const Cause& step : steps.causes) chain.rely_on(step.event);
   }
@@ -264,9 +272,9 @@ Explanation explain(const history::History& history, const check::CheckResult& c
   Chain chain = trace_violation(record, invariant, witness, redundant_faults);
   chain.add_remaining_faults(index_after(record, witness.overlap.begin),
                              violation_index(record, witness));
+  explanation.command = faulty_command(record, witness, chain);
   add_also(record, check_result, chain, explanation);
   explanation.mechanism = chain.mechanism();
-  explanation.command = faulty_command(record, witness, chain);
   Chain::Result result = chain.build();
   explanation.causes = std::move(result.causes);
   explanation.other_faults = std::move(result.other_faults);

@@ -80,6 +80,27 @@ void add_foreign_extension(Chain& chain, const Record& record, const StoredKey& 
       weight::kViolation);
 }
 
+// Points to the faulty command, unless that is the one behind the chain's decisive step.
+void blame_command(Chain& chain, const Record& record, const StoredKey& key, history::Nanos until) {
+  // A key that was loaded or replicated goes back to an earlier one with the same token.
+  EventIndex origin = key.set.event;
+  for (const StoredKey& one : record.keys) {
+    const bool is_source = one.token == key.token && one.set.event <= key.set.event;
+    if (is_source && record.event(one.set.event).actor != 0) origin = one.set.event;
+  }
+
+  const history::ActorId writer = record.event(chain.decisive()).actor;
+  chain.culprit.reset();
+  if (chain.mechanism() == Mechanism::key_without_ttl && record.event(origin).is_command()) {
+    chain.culprit = suspect_write(record, origin, until);
+  } else if (chain.mechanism() == Mechanism::key_left_behind &&
+             (writer == 0 || writer == key.setter)) {
+    // The owner's last command should have removed the key.
+    chain.culprit = {record.grant_at(key.grant), until, record.event(origin).node, kNoEvent,
+                     origin};
+  }
+}
+
 // Explains a key that still existed at the time `until`: how it was set, and why nothing had
 // removed it.
 void add_leftover_key(Chain& chain, const Record& record, const StoredKey& key,
@@ -114,13 +135,7 @@ void add_leftover_key(Chain& chain, const Record& record, const StoredKey& key,
     add_owner_commands(chain, record, key, *owner, end);
   }
 
-  // Unless one write is to blame, the owner's last command should have removed the key.
-  const Event& step = record.event(chain.decisive());
-  const bool is_owners = step.actor == 0 || step.actor == key.setter;
-  chain.culprit.reset();
-  if (chain.mechanism() == Mechanism::key_left_behind && is_owners) {
-    chain.culprit = {record.grant_at(key.grant), until, key.node, kNoEvent, key.set.event};
-  }
+  blame_command(chain, record, key, until);
   add_effects(chain, record, {.actors = {key.setter}, .nodes = {key.node}, .to = end},
               weight::kFault);
 

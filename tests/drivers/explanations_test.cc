@@ -5,6 +5,7 @@
 
 #include "scenarios/src/analysis/batch.h"
 #include "scenarios/src/model/parse.h"
+#include "scenarios/src/model/trust.h"
 
 namespace holdfast::analysis {
 namespace {
@@ -22,6 +23,21 @@ TEST(LibraryWatchdog, ExpiryIsAttributedToWhatStoppedTheRenewals) {
             report::Mechanism::expired_during_outage);
   EXPECT_EQ(mechanism_under(R"({ "pause": "A", "at": "2s", "for": "15s" })"),
             report::Mechanism::expired_during_pause);
+}
+
+report::FaultyCommand command_of(const std::string& name, check::Invariant invariant) {
+  model::allow_exec();
+  const auto scenario = std::get<model::Scenario>(
+      model::parse_file(HOLDFAST_SOURCE_DIR "/tests/drivers/regressions/" + name + ".json"));
+  const report::ViolationRun run = record_violation(scenario, 1, "");
+  return report::explain(run.history, run.check_result, invariant).command;
+}
+
+TEST(LibraryCommands, ExplanationNamesTheCallAndTheCommand) {
+  using enum check::Invariant;
+  EXPECT_EQ(command_of("waiter-oversleeps", progress).id, "acquire BLPOP");
+  EXPECT_EQ(command_of("renewal-recreates-key", loss_notification).id, "renewal SET");
+  EXPECT_EQ(command_of("cancelled-watchdog", zombie_renewal).id, "background script");
 }
 
 TEST(DriverHistory, EndsWithTheRunWhileRepliesAreBeingDropped) {

@@ -65,9 +65,8 @@ TEST(Explain, WithoutALateWriteTheSentenceEndsWithTheOverlap) {
 TEST(Explain, TheChainLeadsFromTheInjectedPauseToTheLateWrite) {
   const Explanation why = explained(gc_pause());
   ASSERT_EQ(why.causes.size(), 7u) << text_of(why.causes);
-  EXPECT_EQ(
-      why.causes[1].text,
-      "A was paused until 17.202 s (F1: pause A for 15 s when it hits before_write (2nd time))");
+  EXPECT_EQ(why.causes[1].text,
+            "A was paused until 17.202 s (F1: pause A for 15 s before its 2nd write)");
   EXPECT_EQ(why.causes[1].fault, 1u);
   EXPECT_EQ(why.causes[3].text,
             "A's key expired on n1 at the end of its TTL of 10 s; no watchdog renewed it, and A "
@@ -372,7 +371,7 @@ TEST(ExplainSentence, NonOwnerWriteNamesWriterAndOwner) {
 
 TEST(ExplainSentence, LeakDistinguishesMissingTtlFromLeftoverKey) {
   HistoryBuilder h = sample_history({"n1"}, "leak");
-  fault(h, "crash A when it hits protocol_step");
+  fault(h, "crash A after its acquire sends SETNX jobs/42");
   h.at(100).calls("A").sends("A", "a1").sets("A", "a1", -1);
   inject_fault(h, 1, 101);
   h.does(Kind::process_crashed, "A").ends(30'000);
@@ -390,8 +389,7 @@ TEST(ExplainSentence, LeakDistinguishesMissingTtlFromLeftoverKey) {
       << text_of(why.causes);
   h.history.events[witness.events[0]].set_deadline(10'100 * kMs);
   EXPECT_EQ(explained_as(h, Invariant::leak, witness).sentence,
-            "At 0.351 s n1 still held jobs/42 with A's token, after A had released or abandoned "
-            "the lock");
+            "At 0.351 s n1 still held jobs/42 with A's token");
 }
 
 TEST(ExplainSentence, ProgressNamesWaiterAndBlockingKey) {
@@ -401,7 +399,8 @@ TEST(ExplainSentence, ProgressNamesWaiterAndBlockingKey) {
   Witness witness = of(h, "B", "", 1'000, 31'000);
   EXPECT_EQ(explained_as(h, Invariant::progress, witness).sentence,
             "From 1.000 s to 31.000 s B waited 30 s for jobs/42 and no client acquired it, "
-            "although no lease was valid; blocked by A's token without TTL on n1");
+            "although no lease was valid; blocked by the key jobs/42 without TTL on n1, which A "
+            "wrote at 0.100 s");
   std::erase_if(h.history.events, [](const history::Event& e) { return e.kind == Kind::key_set; });
   EXPECT_NE(explained_as(h, Invariant::progress, witness).sentence.find("no key was blocking it"),
             std::string::npos);
@@ -421,7 +420,8 @@ TEST(ExplainSentence, ProgressNamesServersThatHaveNoVoteYet) {
     h.at(3'000).calls("B", 60'000).ends(61'000).sorted();
     const Summary summary =
         explained_as(h, Invariant::progress, of(h, "B", "", 3'000, 10'500)).summary;
-    std::vector<std::string> details = {"blocked by A's token on n1"};
+    std::vector<std::string> details = {
+        "blocked by the key jobs/42 on n1, which A wrote at 0.100 s"};
     if (delay == 30'000)
       details.emplace_back(
           "free, but excluded from the quorum for 30 s after a restart: n2 and n3");
@@ -518,8 +518,7 @@ TEST(Explain, ReportsHolderThatLeavesRightAfterPause) {
            e.actor == h.actor("A");
   });
   const Explanation why = explained(std::move(h));
-  EXPECT_NE(text_of(why.causes)
-                .find("A resumed and left its critical section because its lease had ended"),
+  EXPECT_NE(text_of(why.causes).find("A resumed and left its critical section at once"),
             std::string::npos)
       << text_of(why.causes);
   EXPECT_EQ(why.blame_text,
@@ -573,7 +572,7 @@ TEST(ExplainSentence, SumNamesTotalAndCrashedClient) {
   account.invariants = {"sum"};
   account.start = 100;
   h.setup().workloads.push_back(account);
-  fault(h, "crash A when it hits before_write (2nd time)");
+  fault(h, "crash A before its 2nd write");
   acquires(h.at(100).calls("A"), "A", "a1", 100);
   access(h, "A", 70, 0, kAcceptedWrite, 200);
   inject_fault(h, 1, 300);

@@ -92,7 +92,7 @@ inline HistoryBuilder sample_history(std::vector<std::string> nodes, const std::
 // late write is refused only if `fenced` is true.
 inline HistoryBuilder gc_pause(bool fenced = false) {
   HistoryBuilder h = sample_history({"n1"}, "gc-pause");
-  fault(h, "pause A for 15 s when it hits before_write (2nd time)");
+  fault(h, "pause A for 15 s before its 2nd write");
   h.at(0).at_node(Kind::node_started, "n1", 0, 1);
   h.does(Kind::process_started, "A", 0, 1).does(Kind::process_started, "B", 0, 1);
   h.at(200).calls("A", 1'000);
@@ -155,7 +155,7 @@ inline HistoryBuilder bare_del() {
   HistoryBuilder h = sample_history({"n1"}, "bare-del");
   h.actor("C");
   h.setup().claims.belief = history::Belief::until_release;
-  fault(h, "pause A for 10 s when it hits before_release");
+  fault(h, "pause A for 10 s before its first release");
   h.at(0).at_node(Kind::node_started, "n1", 0, 1);
   h.at(100).calls("A", 1'000);
   acquires(h, "A", "A1:1", 100);
@@ -187,7 +187,7 @@ inline HistoryBuilder failover() {
   HistoryBuilder h = sample_history({"n1"}, "failover");
   h.setup().nodes.push_back({h.node("n1r"), h.node("n1"), false});
   fault(h, "cut the replication from n1 to n1r (hold)");
-  fault(h, "crash n1 10 ms after A hits acquired");
+  fault(h, "crash n1 10 ms after A's first acquire");
   fault(h, "promote n1r at 300 ms");
   h.at(0).at_node(Kind::node_started, "n1", 0, 1).at_node(Kind::node_started, "n1r", 0, 1);
   inject_fault(h, 1, 0);

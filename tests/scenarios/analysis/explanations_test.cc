@@ -34,6 +34,10 @@ class Explanations : public testing::Test {
     explain(model::parse_file(HOLDFAST_SOURCE_DIR "/tests/scenarios/regressions/" + name + ".json",
                               set));
   }
+  void explain_catalogue(const std::string& name,
+                         const std::map<std::string, std::string>& set = {}) {
+    explain(model::parse_file(HOLDFAST_SOURCE_DIR "/scenarios/catalogue/" + name + ".json", set));
+  }
   // Ten workers take turns. w1 is paused for twice the TTL in the middle of the run.
   void explain_workers(int turns, const std::string& more_faults) {
     explain(model::parse_text(fmt::format(R"({{ "holdfast": 1, "name": "big", "description": "x",
@@ -58,7 +62,7 @@ class Explanations : public testing::Test {
 TEST_F(Explanations, SemaphoreNamesAllHoldersAndBlamesTheOneThatLostItsPermit) {
   explain("explanations/semaphore-loses-one-permit", {});
   EXPECT_EQ(run_.explanation.mechanism, Mechanism::expired_during_pause);
-  for (const char* words : {"A (since", "B (since", "C (since", "B's key expired"}) {
+  for (const char* words : {"A (since", "B (since", "C (since", "B's permit expired"}) {
     EXPECT_NE(text_.find(words), std::string::npos) << text_;
   }
 }
@@ -89,7 +93,7 @@ TEST_F(Explanations, ReleaseThatDeletesNothingIsNotAnExpiry) {
 
 TEST_F(Explanations, DelayedRenewalIsNotReportedAsTheRelease) {
   explain("explanations/renewal-after-release-call", {});
-  EXPECT_TRUE(says("or a delayed renewal"));
+  EXPECT_TRUE(says("n1 ran A's delayed renewal"));
   EXPECT_FALSE(says("release, which changed"));
 }
 
@@ -140,6 +144,88 @@ TEST_F(Explanations, ShowsErrorReplyToRenewal) {
            {"/lock/protocol/every", R"("100ms")"}});
   EXPECT_TRUE(says("ERR value is not an integer"));
   EXPECT_TRUE(says("A's key expired"));
+}
+
+TEST_F(Explanations, ShowsTheDeleteAfterTheCheckAndNamesTheTrigger) {
+  explain_catalogue("basics/get-then-del-race");
+  EXPECT_EQ(run_.explanation.command.id, "release DEL");
+  EXPECT_TRUE(says("A's release sent GET jobs/42; n1 replied "));
+  EXPECT_TRUE(says("A's release sent DEL jobs/42; n1 deleted B's key and replied 1"));
+  EXPECT_TRUE(says(" after its release sends GET jobs/42)"));
+}
+
+TEST_F(Explanations, ShowsBothIncrementsOfACountedRetry) {
+  explain("verdicts/acquire-runs-twice", {});
+  EXPECT_EQ(run_.explanation.command.id, "acquire script");
+  for (const char* call : {"HINCRBY job A 1 -> 1", "HINCRBY job A 1 -> 2", "HINCRBY job A -1 -> 1",
+                           "redis.call('HINCRBY', k, me, 1)"}) {
+    EXPECT_TRUE(says(call));
+  }
+}
+
+TEST_F(Explanations, KeyWithoutTtlIsTracedToItsWriterAcrossARestart) {
+  explain_catalogue("basics/setnx-expire-server-restart");
+  EXPECT_EQ(run_.explanation.command.id, "acquire SETNX");
+}
+
+TEST_F(Explanations, FailoverShowsTheWaitAndItsReply) {
+  explain_catalogue("replication/failover-wait-other-replica");
+  EXPECT_TRUE(says("A's acquire sent WAIT 1 125; n1 replied 1"));
+}
+
+TEST_F(Explanations, OtherViolationShowsItsOwnCommand) {
+  explain_catalogue("basics/get-then-expire-race");
+  EXPECT_EQ(run_.explanation.command.id, "") << "no command causes an expiry during a pause";
+  EXPECT_TRUE(says("A's renewal sent PEXPIRE jobs/42"));
+}
+
+TEST_F(Explanations, StoppedWatchdogShowsItsLastRenewal) {
+  explain("explanations/late-bare-delete",
+          {{"/lock/protocol/renew", R"([{"send": ["PEXPIRE", "$key", "$key"]}])"},
+           {"/lock/protocol/every", R"("100ms")"}});
+  EXPECT_TRUE(says("A's renewal sent PEXPIRE job job; n1 replied ERR value is not an integer"));
+}
+
+TEST_F(Explanations, CommandIsEscapedAndBoundedInEveryFormat) {
+  explain("explanations/serialized-owner",
+          {{"/lock/protocol/release",
+            R"([{"send": ["HDEL", "$key", "\u001b<b>)" + std::string(5'000, 'x') + R"("]}])"}});
+  EXPECT_LT(run_.explanation.command.text.size(), 300U);
+  EXPECT_TRUE(says(R"(HDEL job \x1b<b>xxxx...)"));
+
+  report::Report all;
+  all.scenarios.emplace_back().violations.push_back(run_);
+  EXPECT_NE(report::render_json(all).find("release HDEL"), std::string::npos);
+  EXPECT_NE(report::render_html({}, run_, "").find(R"(HDEL job \x1b&lt;b&gt;)"), std::string::npos);
+}
+
+TEST_F(Explanations, HolderThatWorksOnIsNotSaidToLeave) {
+  explain("explanations/holder-finishes-after-pause", {});
+  EXPECT_EQ(run_.explanation.causes.back().text, "A resumed and continued in its critical section");
+}
+
+TEST_F(Explanations, KeyThatExpiresDuringAnOutageIsNotLostInTheRestart) {
+  explain("explanations/expiry-during-outage", {});
+  EXPECT_EQ(run_.explanation.mechanism, Mechanism::expired_during_work);
+  EXPECT_TRUE(says("reached the end of its TTL of 3 s at 5.00"));
+
+  explain("explanations/expiry-during-outage",
+          {{"/servers/n1/persistence", R"("none")"}, {"/faults/0/restart_after", R"("1s")"}});
+  EXPECT_EQ(run_.explanation.mechanism, Mechanism::lost_in_restart);
+}
+
+TEST_F(Explanations, UsefulFixesComeFirstAndUselessOnesShareALine) {
+  using enum report::FixOutcome;
+  explain("explanations/late-bare-delete", {});
+  run_.fixes = {
+      {"a", "1", still_violated}, {"b", "2", moves_window}, {"c", "3", inconclusive, "rare"},
+      {"d", "4", still_violated}, {"e", "5", prevents},     {"f", "6", inconclusive, "rare"}};
+  text_ = report::render_violation({}, run_, false);
+  EXPECT_TRUE(
+      says("fixes      e (5): prevents it\n"
+           "           b (2): only moves the window\n"
+           "           c and f: inconclusive; rare\n"
+           "           tested without success: a and d\n"));
 }
 
 TEST_F(Explanations, EveryFormatShowsTestedFixes) {

@@ -27,9 +27,19 @@ class TestedFixes : public testing::Test {
         "B": [ { "sleep": "500ms" }, { "acquire": "k" }, { "write": "db" }, { "release": "k" } ]
       } })",
                                           "f.json", set);
+    test_scenario(parsed, 1, invariant);
+  }
+  void test_file(const std::string& name, std::uint64_t seed) {
+    test_scenario(
+        model::parse_file(HOLDFAST_SOURCE_DIR "/tests/scenarios/regressions/explanations/" + name +
+                          ".json"),
+        seed, check::Invariant::mutual_exclusion);
+  }
+  // Tests the fixes on the first violating seed from `seed` on.
+  void test_scenario(const model::ParseResult& parsed, std::uint64_t seed,
+                     check::Invariant invariant) {
     ASSERT_EQ(parsed.index(), 0U) << std::get<1>(parsed).front().text();
     simulated::SimRun run(std::get<0>(parsed));
-    std::uint64_t seed = 1;
     while (run.run(seed)[invariant].state != check::State::violated) ASSERT_LT(++seed, 100U);
     fixes_.clear();
     for (const auto& fix : test_fixes(std::get<0>(parsed), seed, invariant)) fixes_[fix.name] = fix;
@@ -58,7 +68,20 @@ TEST_F(TestedFixes, OnlyFencingSurvivesPause) {
 
 TEST_F(TestedFixes, WatchdogCoversLongWorkEvenIfWaiterGivesUp) {
   test({{"/clients/A/1/work", R"("4s")"}, {"/lock/wait", R"("2s")"}});
-  EXPECT_TRUE(is("watchdog", Outcome::prevents, "from 2 to 1"));
+  EXPECT_TRUE(is("watchdog", Outcome::prevents));
+  EXPECT_EQ(fixes_["watchdog"].detail, "") << "only the overlapping acquisition is gone";
+}
+
+TEST_F(TestedFixes, LeaderThatKeepsItsLockDoesNotBlockIt) {
+  test_file("leader-failover", 1);
+  EXPECT_TRUE(is("Redlock", Outcome::prevents));
+  EXPECT_TRUE(is("WAIT", Outcome::blocks_lock));
+}
+
+// WAIT shifts the schedule of this seed so that the overlap disappears.
+TEST_F(TestedFixes, WaitGetsNoCreditForPause) {
+  test_file("random-pauses", 17);
+  EXPECT_TRUE(is("WAIT", Outcome::still_violated));
 }
 
 TEST_F(TestedFixes, DurabilityCoversRestart) {

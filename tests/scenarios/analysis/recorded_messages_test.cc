@@ -52,6 +52,15 @@ TEST(RecordedMessages, FailoverLosesUnreplicatedWrite) {
   EXPECT_EQ(all[0].arrived, -1);
 }
 
+TEST(RecordedMessages, EvalshaIsShownByTheSourceThatWasLoaded) {
+  sim::ScriptSources scripts;
+  const Command by_hash{"evalsha", "e0e1f9fabfc9d4800c877a703b823ac0578ff8db", "0"};
+  EXPECT_EQ(scripts.source_of(by_hash), "");
+  scripts.source_of({"SCRIPT", "load", "return 1"});
+  EXPECT_EQ(scripts.source_of(by_hash), "return 1");
+  EXPECT_EQ(scripts.source_of({"EVAL", "-- Why.\n  return\t2 -- Two.\n", "0"}), "return 2");
+}
+
 TEST(RecordedMessages, LongRunKeepsThoseAroundTheFocus) {
   sim::Kernel kernel;
   sim::MessageLog log(kernel, 15'000);

@@ -215,7 +215,7 @@ TEST(VacuousFaults, UnreachedFailpointReportsWhyTheAcquireFailed) {
   const check::CheckResult& check_result = run.run(1);
   batch.add(run.history(), check_result);
   EXPECT_TRUE(batch.vacuous_reason.ends_with(
-      "hits acquired) did not fire; A never got the lock k: no_replica_ack"))
+      "first acquire) did not fire; A never got the lock k: no_replica_ack"))
       << batch.vacuous_reason;
 }
 

@@ -221,13 +221,13 @@ TEST(Faults, HaveReadableDescriptions) {
   EXPECT_EQ(described(
                 R"({ "pause": "A", "for": "15s",
                               "on": { "client": "A", "point": "before_write", "nth": 2 } })"),
-            "pause A for 15 s when it hits before_write (2nd time)");
+            "pause A for 15 s before its 2nd write");
   EXPECT_EQ(described(R"({ "pause": "A", "thread": "watchdog", "at": "1500ms" })"),
             "pause the watchdog of A at 1.5 s");
   EXPECT_EQ(described(
                 R"({ "crash": "n1", "after": "10ms",
                               "on": { "client": "A", "point": "acquired", "nth": 11 } })"),
-            "crash n1 10 ms after A hits acquired (11th time)");
+            "crash n1 10 ms after A's 11th acquire");
   EXPECT_EQ(described(
                 R"({ "crash": "n1", "power_loss": true, "at": "1s",
                               "restart_after": "50ms", "persistence": "none" })"),
