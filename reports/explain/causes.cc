@@ -78,9 +78,10 @@ void add_aftermath(Chain& chain, const Record& record, const Grant& first, const
   for (EventIndex i = second.returned.event; i < end && i < record.history.events.size(); ++i) {
     const Event& e = record.event(i);
     if (!e.is(Kind::process_resumed) || e.actor != first.actor) continue;
+    constexpr history::Nanos kAtOnce = 5'000'000;  // Time to notice a loss, but not to work.
     const bool left = first.section_end != kNoEvent &&
                       record.event(first.section_end).is(Kind::section_left) &&
-                      record.event(first.section_end).at - e.at < 1'000'000;  // Times show 1 ms.
+                      record.event(first.section_end).at - e.at < kAtOnce;
     const char* reaction =
         left ? "left its critical section at once" : "continued in its critical section";
     return chain.add(i, weight::kContext,

@@ -192,8 +192,14 @@ void trace_leftover_keys(Chain& chain, const Record& record, const check::Witnes
   for (const history::NodeSetup& node : record.history.setup.nodes) {
     if (is_leak && node.node != witness.node) continue;
     for (const StoredKey* key : record.keys_at(node.node, lock, index_after(record, until))) {
-      if (!is_leak || key->setter == witness.first_actor)
+      // A key that its holder still relies on is in a waiter's way, but not left over.
+      const Grant& owner = record.grants[key->grant];
+      const bool is_in_use = owner.acquired && owner.section.begin <= until &&
+                             until < owner.section.end &&
+                             (!owner.window_known || until < owner.window.end);
+      if (is_leak ? key->setter == witness.first_actor : !is_in_use) {
         add_leftover_key(chain, record, *key, until);
+      }
     }
   }
 }

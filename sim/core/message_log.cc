@@ -12,9 +12,9 @@ namespace holdfast::sim {
 namespace {
 
 // A key may be a hash with a prefix. A value needs only to be told apart from others. The scripts
-// of simple locks fit into four lines of a terminal.
+// of simple locks fit into six lines of a terminal.
 constexpr std::size_t kMaxKeyBytes = 64, kMaxValueBytes = 20, kMaxTextBytes = 160;
-constexpr std::size_t kMaxScriptBytes = 400;
+constexpr std::size_t kMaxScriptBytes = 600;
 
 // Keeps both ends of a long text, because tokens often share a prefix. Escapes as MONITOR does.
 std::string abbreviated(std::string_view text, std::size_t bytes) {

@@ -36,6 +36,7 @@ report::FaultyCommand command_of(const std::string& name, check::Invariant invar
 TEST(LibraryCommands, ExplanationNamesTheCallAndTheCommand) {
   using enum check::Invariant;
   EXPECT_EQ(command_of("waiter-oversleeps", progress).id, "acquire BLPOP");
+  EXPECT_EQ(command_of("gives-up-early", progress).id, "acquire SET");
   EXPECT_EQ(command_of("renewal-recreates-key", loss_notification).id, "renewal SET");
   EXPECT_EQ(command_of("cancelled-watchdog", zombie_renewal).id, "background script");
 }

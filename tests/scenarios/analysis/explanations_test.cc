@@ -176,7 +176,7 @@ TEST_F(Explanations, FailoverShowsTheWaitAndItsReply) {
 TEST_F(Explanations, OtherViolationShowsItsOwnCommand) {
   explain_catalogue("basics/get-then-expire-race");
   EXPECT_EQ(run_.explanation.command.id, "") << "no command causes an expiry during a pause";
-  EXPECT_TRUE(says("A's renewal sent PEXPIRE jobs/42"));
+  EXPECT_TRUE(says("A's renewal sent EXPIRE jobs/42 30"));
 }
 
 TEST_F(Explanations, StoppedWatchdogShowsItsLastRenewal) {
