@@ -297,7 +297,7 @@ class FixTrial {
         violated.any() && (outcome < FixOutcome::inconclusive ||
                            (outcome == FixOutcome::still_violated && !detail.empty()));
     if (warns) {
-      detail += fmt::format("{}but it violates {} instead", detail.empty() ? "" : "; ",
+      detail += fmt::format("{}but it violates {}", detail.empty() ? "" : "; ",
                             report::listed(invariant_names(violated)));
     }
     return {fix.name, fix.change, outcome, detail, fix.scope, warns};

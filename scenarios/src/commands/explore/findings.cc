@@ -76,9 +76,7 @@ void search_again(const Subject& fixed, const Scenario& found, const analysis::V
     fix.outcome = report::FixOutcome::inconclusive;
     fix.detail = "it prevents this run, but the new search was too short";
   } else {
-    fix.detail =
-        fmt::format("not found again in {} runs{}{}", runs, fix.violates_another ? "; " : "",
-                    fix.violates_another ? fix.detail : "");
+    fix.detail = fmt::format("not found again in {} runs", runs);
   }
 }
 
@@ -148,11 +146,14 @@ void add_tested_fixes(const Subject& subject, const Scenario& found, const Searc
     const auto tested = std::ranges::find(finding.fixes, fix.name, &report::TestedFix::name);
     if (tested == finding.fixes.end() || tested->outcome != report::FixOutcome::prevents) continue;
 
+    // The searches replace the detail, which may have a warning.
+    const std::string warning = tested->violates_another ? "; " + tested->detail : "";
     const Subject fixed{.scenario = std::move(fix.scenario), .workload = subject.workload};
     search_again(fixed, found, finding.violation, options, *tested);
     if (tested->outcome != report::FixOutcome::moves_window) {
       repeat_on_added_masters(found, finding, *tested);
     }
+    tested->detail += warning;
     if (tested->outcome == report::FixOutcome::prevents && !tested->violates_another) {
       search_for_side_effects(subject, fixed, options, *tested);
     }

@@ -34,7 +34,8 @@ std::string fixes_text(const Finding& finding) {
     std::vector<std::string> names;
     for (const report::TestedFix& fix : finding.fixes) {
       if (fix.outcome != outcome) continue;
-      names.push_back(fix.violates_another ? fix.name + " (" + fix.detail + ")" : fix.name);
+      const bool warns = fix.violates_another && outcome == FixOutcome::prevents;
+      names.push_back(warns ? fix.name + " (" + fix.detail + ")" : fix.name);
     }
     if (!names.empty()) {
       sentences.push_back(fmt::format("{}: {}.", heading, fmt::join(names, ", ")));
