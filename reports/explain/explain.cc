@@ -3,9 +3,11 @@
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
+#include <set>
 #include <utility>
 
 #include "reports/explain/causes.h"
+#include "reports/explain/commands.h"
 #include "reports/explain/effects.h"
 #include "reports/explain/invariants.h"
 #include "reports/explain/late_writes.h"
@@ -36,6 +38,9 @@ std::string full_blame_text(const Record& record, const check::CheckResult& chec
   std::string text(blame_text(check_result.blame));
   if (check_result.blame == Blame::lock_unsafe && holder != nullptr && holder->setup->permits > 1) {
     text = "lock safety violation: there were more valid leases than permits";
+  }
+  if (check_result.blame == Blame::lock_unsafe && holder != nullptr && holder->setup->has_readers) {
+    text = "lock safety violation: a writer and another client had valid leases at the same time";
   }
   if (check_result.blame != Blame::application_outlived_lease || holder == nullptr) return text;
   if (lease_ended_while_paused(record, *holder)) {
@@ -109,6 +114,7 @@ Chain trace_violation(const Record& record, Invariant invariant, const Witness& 
 void add_also(const Record& record, const check::CheckResult& check_result, Chain& chain,
               Explanation& explanation) {
   const Cause main_cause = chain.build().decisive;
+  std::set<std::string> shown_commands{"", explanation.command.id};
   for (const Invariant invariant : check::kBySeverity) {
     if (invariant == explanation.invariant || check_result[invariant].witnesses.empty()) continue;
 
@@ -124,7 +130,13 @@ void add_also(const Record& record, const check::CheckResult& check_result, Chai
                                 explainer(invariant).summarize(record, witness).sentence(),
                                 same_cause ? main_cause : steps.decisive});
 
-    // Otherwise, keep the main chain from calling the faults of this violation unnecessary.
+    // Another violation may reveal another faulty command.
+    const FaultyCommand command = faulty_command(record, witness, other);
+    if (!same_cause && shown_commands.insert(command.id).second) {
+      explanation.also.back().cause.text += ". " + command.text;
+    }
+
+    // Keep the main chain from calling the faults of this violation unnecessary.
     if (same_cause) continue;
     for (const Cause& step : steps.causes) chain.rely_on(step.event);
   }
@@ -260,6 +272,7 @@ Explanation explain(const history::History& history, const check::CheckResult& c
   Chain chain = trace_violation(record, invariant, witness, redundant_faults);
   chain.add_remaining_faults(index_after(record, witness.overlap.begin),
                              violation_index(record, witness));
+  explanation.command = faulty_command(record, witness, chain);
   add_also(record, check_result, chain, explanation);
   explanation.mechanism = chain.mechanism();
   Chain::Result result = chain.build();

@@ -7,6 +7,7 @@
 #include <atomic>
 #include <filesystem>
 #include <nlohmann/json.hpp>
+#include <set>
 #include <stdexcept>
 #include <tuple>
 
@@ -80,6 +81,31 @@ void search_again(const Subject& fixed, const Scenario& found, const analysis::V
   }
 }
 
+// Searches briefly for bugs under a fix, and warns in `fix` of one that the same search, made four
+// times as long, does not find without it.
+void search_for_side_effects(const Subject& subject, const Subject& fixed,
+                             const SearchOptions& options, report::TestedFix& fix) {
+  const auto bugs_of = [&](const Subject& lock, std::uint64_t runs) {
+    std::set<check::Invariant> bugs;
+    SearchOptions brief{.filter = options.filter, .seed = options.seed, .runs = runs};
+    brief.should_stop = options.should_stop;
+    brief.on_run = [&](const std::vector<analysis::Violation>& found) {
+      for (const analysis::Violation& one : found) {
+        if (one.is_bug()) bugs.insert(one.invariant);
+      }
+    };
+    search(lock, brief);
+    return bugs;
+  };
+
+  std::set<check::Invariant> added = bugs_of(fixed, options.runs / 4);
+  if (added.empty()) return;
+  for (const check::Invariant known : bugs_of(subject, options.runs)) added.erase(known);
+  if (added.empty() || options.should_stop()) return;
+  fix.violates_another = true;
+  fix.detail += fmt::format("; but under other faults it violates {}", name(*added.begin()));
+}
+
 // Repeats the faults that took the key from the lock's server on the masters that a fix adds.
 // A short random search rarely hits a quorum of them during one lease. Updates `fix` if the
 // violation returns.
@@ -123,10 +149,16 @@ void add_tested_fixes(const Subject& subject, const Scenario& found, const Searc
     const auto tested = std::ranges::find(finding.fixes, fix.name, &report::TestedFix::name);
     if (tested == finding.fixes.end() || tested->outcome != report::FixOutcome::prevents) continue;
 
+    // The searches replace the detail, which may have a warning.
+    const std::string warning = tested->violates_another ? "; " + tested->detail : "";
     const Subject fixed{.scenario = std::move(fix.scenario), .workload = subject.workload};
     search_again(fixed, found, finding.violation, options, *tested);
     if (tested->outcome != report::FixOutcome::moves_window) {
       repeat_on_added_masters(found, finding, *tested);
+    }
+    tested->detail += warning;
+    if (tested->outcome == report::FixOutcome::prevents && !tested->violates_another) {
+      search_for_side_effects(subject, fixed, options, *tested);
     }
   }
 }
@@ -163,6 +195,24 @@ void explain_finding(const Subject& subject, const SearchOptions& options, Findi
   finding.faults = found->faults;
 }
 
+// Lists each bug below an earlier one that has the same faulty command, and removes it.
+void merge_symptoms(std::vector<Finding>& findings) {
+  const auto mistake_of = [](const Finding& finding) {
+    return std::tie(finding.explanation.command.id, finding.explanation.command.script);
+  };
+  for (auto next = findings.begin(); next != findings.end() && next->violation.is_bug();) {
+    const auto first = std::ranges::find(findings.begin(), next, mistake_of(*next), mistake_of);
+    const bool is_crash = next->violation.cause == analysis::Cause::library_crash;
+    if (first == next || is_crash || next->explanation.command.id.empty()) {
+      ++next;
+      continue;
+    }
+    first->symptoms.push_back(next->violation.title() + ": " +
+                              std::string(info(next->violation.cause).reason));
+    next = findings.erase(next);
+  }
+}
+
 // Adds a finding's tested fixes and the text of its file.
 void complete_finding(const Subject& subject, const SearchOptions& options, Finding& finding) {
   const auto found = subject.parse(finding.trial);
@@ -185,7 +235,9 @@ void complete_finding(const Subject& subject, const SearchOptions& options, Find
   comment("Found by `holdfast explore`. " + finding.explanation.sentence + ".");
   comment(report::capitalized(finding.violation.labelled().text()));
   if (!finding.fixes.empty()) finding.text += "//\n// Tested fixes:\n";
-  for (const report::TestedFix& fix : finding.fixes) comment("- " + fix.text());
+  for (const report::TestedFix& fix : report::by_usefulness(finding.fixes)) {
+    comment("- " + fix.text());
+  }
   finding.text += subject.file_text(finding.trial, keys.dump());
 }
 
@@ -216,6 +268,7 @@ std::vector<Finding> make_findings(const Subject& subject, const SearchResult& r
     explain_finding(subject, reporting(options, "explaining " + group_of(findings[i])),
                     findings[i]);
   });
+  merge_symptoms(findings);
 
   // A finding has several fixes, so each new search gets only a small share of the runs.
   SearchOptions per_fix = options;

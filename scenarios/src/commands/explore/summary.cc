@@ -35,7 +35,9 @@ std::string fixes_text(const Finding& finding) {
   const auto add = [&](FixOutcome outcome, const std::string& heading) {
     std::vector<std::string> names;
     for (const report::TestedFix& fix : finding.fixes) {
-      if (fix.outcome == outcome) names.push_back(fix.name);
+      if (fix.outcome != outcome) continue;
+      const bool warns = fix.violates_another && outcome == FixOutcome::prevents;
+      names.push_back(warns ? fix.name + " (" + fix.detail + ")" : fix.name);
     }
     if (!names.empty()) {
       sentences.push_back(fmt::format("{}: {}.", heading, fmt::join(names, ", ")));
@@ -71,7 +73,9 @@ report::Html finding_row(const Finding& finding, const std::string& page) {
   const report::Label label = finding.violation.label();
   const auto place = static_cast<std::size_t>(label);
   report::Html faults;
-  for (const auto& fault : finding.faults) faults += report::html("<p>{}</p>", fault.describe());
+  for (const std::string& fault : finding.run.history.fault_text) {
+    if (!fault.empty()) faults += report::html("<p>{}</p>", fault);
+  }
   return report::html_template("finding.html",
                                {{"kind", kTags[place]},
                                 {"badge", report::html_badge(kTones[place], name(label))},
@@ -97,11 +101,12 @@ std::string render_bug(const Finding& bug) {
   text += row("needs", fmt::format("{} and {}", counted(bug.clients, "client"),
                                    bug.faults.empty() ? "no fault"
                                                       : counted(bug.faults.size(), "fault") + ":"));
-  for (const model::FaultSpec& fault : bug.faults) text += row("", fault.describe());
+  for (const std::string& fault : bug.run.history.fault_text) text += row("", fault);
 
   for (const report::Cause& cause : bug.explanation.causes) {
     text += row(fmt::format("{:>12}", report::seconds(cause.at)), cause.text);
   }
+  for (const auto& [part, line] : bug.explanation.command.rows()) text += row(part, line);
   text += row("result", bug.explanation.sentence);
 
   std::vector<std::string> violated{std::string(name(invariant))};
