@@ -374,7 +374,7 @@ ExpiryReason trace_missing_renewal(Chain& chain, const Record& record, const Gra
   }
 
   if (!watchdog) return {usual, "; no watchdog renewed it"};
-  return {usual, fmt::format("; no {}renewal had reached it", command.renewed ? "later " : "")};
+  return {usual, fmt::format("; no {}renewal had extended it", command.renewed ? "later " : "")};
 }
 
 // Explains an expiry: which clock made it early, or why no renewal prevented it.

@@ -249,7 +249,7 @@ TEST(Chain, DoesNotBlameHungWorkerForExpiry) {
     EXPECT_EQ(
         why.causes[why.causes.size() - 2].text,
         std::string("A's key expired on n1 at the end of its TTL of 10 s; ") +
-            (given_up ? "max_hold had ended its renewals" : "no later renewal had reached it"));
+            (given_up ? "max_hold had ended its renewals" : "no later renewal had extended it"));
   }
 }
 

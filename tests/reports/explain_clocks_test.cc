@@ -38,7 +38,7 @@ TEST(ExplainClocks, UnrenewedReplicaKeyExpiresOnTime) {
   const std::string causes = causes_with_second_owner(std::move(h), 10'300, "n1r");
   EXPECT_NE(
       causes.find(
-          "A's key expired on n1r at the end of its TTL of 10 s; no renewal had reached it\n"),
+          "A's key expired on n1r at the end of its TTL of 10 s; no renewal had extended it\n"),
       std::string::npos)
       << causes;
   EXPECT_EQ(causes.find("clock"), std::string::npos) << causes;
