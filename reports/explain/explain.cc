@@ -132,7 +132,7 @@ void add_also(const Record& record, const check::CheckResult& check_result, Chai
 
     // Another violation may reveal another faulty command.
     const FaultyCommand command = faulty_command(record, witness, other);
-    if (!same_cause && shown_commands.insert(command.id).second) {
+    if (shown_commands.insert(command.id).second) {
       explanation.also.back().cause.text += ". " + command.text;
     }
 
