@@ -37,7 +37,7 @@ TEST(LibraryCommands, ExplanationNamesTheCallAndTheCommand) {
   using enum check::Invariant;
   EXPECT_EQ(command_of("waiter-oversleeps", progress).id, "acquire BLPOP");
   EXPECT_EQ(command_of("gives-up-early", progress).id, "acquire SET");
-  EXPECT_EQ(command_of("renewal-recreates-key", loss_notification).id, "renewal SET");
+  EXPECT_EQ(command_of("renewal-recreates-key", loss_notification).id, "renewal script");
   EXPECT_EQ(command_of("cancelled-watchdog", zombie_renewal).id, "background script");
 }
 
