@@ -21,7 +21,7 @@ echo "== the catalogue, in both worlds and with a live clock fault"
 [[ $(holdfast list gc-pause) == *"$data/catalogue/"* ]]
 holdfast run gc-pause --world both
 holdfast run fast-server-clock --world live
-ls "$prefix"/lib/holdfast/holdfast-host-shim.so "$data"/{scenario,protocol}.schema.json \
+ls "$prefix"/lib/holdfast/holdfast-{host-shim.so,runtime} "$data"/{scenario,protocol}.schema.json \
   "$data"/{comparisons/{alternatives,libraries},examples/{explore,sweep}} >/dev/null
 
 echo "== explore and compare"
