@@ -26,7 +26,7 @@ void add_owner_commands(Chain& chain, const Record& record, const StoredKey& key
   const std::string client = record.actor(owner.actor);
   int attempts = 0;       // Sent by the owner.
   int commands = 0;       // Of the owner, executed on the key's server.
-  int changes = 0;        // Those that changed the key since it was last deleted.
+  int changes = 0;        // Those that set or changed this key.
   bool acquiring = true;  // The owner has made no other request since the acquire.
   for (EventIndex i = owner.called.event; i < end; ++i) {
     // Follow what the owner sends, up to its first acquire call after the release.
@@ -40,10 +40,9 @@ void add_owner_commands(Chain& chain, const Record& record, const StoredKey& key
 
     // Follow what the key's server executes.
     if (e.node != key.node) continue;
-    if (e.is(Kind::key_deleted)) changes = -1;  // The deleting command is counted next.
     if (!e.is(Kind::command_executed)) continue;
     ++commands;
-    if (e.changed_key()) ++changes;
+    if (e.changed_key() && i > key.set.event) ++changes;
 
     // With more commands than attempts, two changes may be the steps of a single attempt.
     const bool second_change = e.changed_key() && changes == 2;

@@ -47,6 +47,8 @@ BROKEN_PROTOCOLS = {
     "setnx-only": "BUG: key-without-ttl",
     "try-lock-wall-clock": "WEAKNESS: wall-clock",
 }
+# Its attempts share a token, like those of one-token-for-retries.
+SECOND_BUGS = {"redlock-wall-clock": "BUG: deleted-by-owner"}
 DRIVER_RUNS, OTHER_RUNS = 150, 1000
 
 
@@ -67,7 +69,7 @@ def corpus():
         yield name, protocol(name), expected
     for name in ("set-nx-px", "semaphore", "read-write"):
         yield name, protocol(name), None
-    yield "redlock-protocol", [CORRECT / "redlock-protocol.json", f"--budget={OTHER_RUNS}runs"], None
+    yield "redlock-protocol", [CORRECT / "redlock-protocol.json", "--set", "lock.ttl=3s", f"--budget={OTHER_RUNS}runs"], None
     for name in ("single", "watchdog", "reentrant", "redlock", "replica-wait"):
         yield "built-in " + name, [EXAMPLES / f"{name}.json", f"--budget={OTHER_RUNS}runs"], None
 
@@ -117,7 +119,7 @@ def main():
             print(f"|{name}|{labels}|{', '.join(found.values())}|{search:.1f}|{total:.1f}|", flush=True)
 
             problems += [f"{name}, seed {seed}: unexpected {one}" for one in found
-                         if one.startswith("BUG") and one != expected]
+                         if one.startswith("BUG") and one not in (expected, SECOND_BUGS.get(name))]
             if expected and expected not in found:
                 problems.append(f"{name}: missed {expected}")
             if not expected:

@@ -1,6 +1,6 @@
 // handover: a waiter gets a lock that nobody holds well before a TTL has passed.
 //
-// 1. While nobody holds the lock, no client waits for half a TTL. This applies only until the first
+// 1. While the lock is free, no client waits for half a TTL. This applies only until the first
 //    fault other than a pause of at most 250 ms, which is enough to miss a wake-up message.
 // 2. No calm waiter (see calm.h) is kept out for a quarter of a TTL by keys that its own call has
 //    set on a quorum. This applies only while each node has failed to reply at most once, and
@@ -44,7 +44,15 @@ void check_idle_waiters(CheckContext& context) {
     const Grant& grant = context.grant(index);
     const Nanos limit = at_least_four_polls(*grant.setup, grant.lease / 2);
     const auto stall = find_stall(context, grant, limit, /*needs_calm=*/true);
-    if (stall && stall->end < until) report_waiter(context, grant, *stall);
+    if (!stall || stall->end >= until) continue;
+
+    // A pause can make a request time out, and the key of that attempt then blocks everyone.
+    const auto is_left_over = [&](const StoredKey& key) {
+      const Grant& owner = context.grant(key.grant);
+      const bool is_held = owner.section.end > stall->begin && owner.token == key.token;
+      return key.lock == grant.lock && !is_held && overlap({key.set.at, key.removed.at}, *stall);
+    };
+    if (std::ranges::none_of(timeline.keys, is_left_over)) report_waiter(context, grant, *stall);
   }
 }
 

@@ -54,6 +54,7 @@ void check_validity(CheckContext& context) {
     const GrantIndex index = context.timeline.find(event.actor, event.grant);
     if (index == 0 || !context.grant(index).window_known) continue;
     const bool plain_ttl = event.is(Kind::valid_until);
+    if (plain_ttl && !context.grant(index).acquired) continue;  // The client crashed in the call.
     const bool late = !plain_ttl && won_too_late(context, context.grant(index), check);
     if (!late && event.validity_end() <= event.at) continue;
     any = true;

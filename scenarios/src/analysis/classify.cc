@@ -10,7 +10,6 @@
 
 #include "reports/explain/causes.h"
 #include "reports/explain/explain.h"
-#include "reports/explain/mechanism.h"
 #include "scenarios/src/analysis/guarantees.h"
 #include "scenarios/src/analysis/lost_locks.h"
 
@@ -82,6 +81,7 @@ class Classifier {
       case Invariant::non_owner_write:
         return lost_.foreign_write(last_command(witness));
       case Invariant::validity:
+        if (witness.first.empty()) return lost_.late_grant(grant);
         return lost_.late_deadline(grant, std::max(witness.overlap.begin, grant.returned.at));
       case Invariant::loss_notification:
         return unreported_loss_cause(witness);
@@ -195,12 +195,16 @@ class Classifier {
 
   Cause leak_cause(const Witness& witness) const {
     const Grant& owner = first(witness);
-    using enum report::Mechanism;
-    const report::Mechanism mechanism = report::mechanism(history_, Invariant::leak, witness);
-    if (mechanism == key_without_ttl) return Cause::key_without_ttl;
-    if (mechanism == long_ttl)
+    const auto key = std::ranges::find_if(record_.key_spans, [&](const check::KeySpan& span) {
+      return span.grant == owner.index && span.node == witness.node &&
+             span.from == witness.first.begin && span.to == witness.first.end;
+    });
+    HOLDFAST_CHECK(key != record_.key_spans.end());
+    if (key->deadline == history::kNoTtl) return Cause::key_without_ttl;
+    if (!witness.second.empty()) {
       return lost_.any_clock(witness.overlap.begin).value_or(Cause::long_ttl);
-    if (mechanism == acquire_ran_twice) return Cause::acquire_ran_twice;
+    }
+    if (counted_twice(owner, witness.node)) return Cause::acquire_ran_twice;
 
     const auto& zombies = result_[Invariant::zombie_renewal].witnesses;
     if (std::ranges::count(zombies, owner.id, &Witness::first_grant) > 0)
@@ -209,6 +213,18 @@ class Classifier {
     const bool is_abandoned = owner.acquire_outcome == history::AcquireOutcome::cancelled &&
                               !history_.setup.claims_of(owner.actor).cleans_up;
     return is_abandoned ? Cause::abandoned_key : Cause::key_left_behind;
+  }
+
+  // Returns true if several commands of the acquire changed the key, and the release then changed
+  // it without removing it.
+  bool counted_twice(const Grant& owner, history::NodeId node) const {
+    std::map<history::Call, int> changes;
+    for (const Event& event : history_.events) {
+      if (event.node != node || event.grant != owner.id) continue;
+      if (event.is(Kind::command_executed) && event.changed_key()) ++changes[event.call()];
+      if (event.is(Kind::key_deleted) && event.call() == history::Call::release) return false;
+    }
+    return changes[history::Call::acquire] > 1 && changes[history::Call::release] > 0;
   }
 
   Cause stall_cause(const Witness& witness) const {

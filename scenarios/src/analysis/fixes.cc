@@ -267,7 +267,7 @@ class FixTrial {
  public:
   // Runs the scenario without a fix, and records what the later runs are compared with.
   FixTrial(const Scenario& scenario, std::uint64_t seed, check::Invariant invariant)
-      : seed_(seed), invariant_(invariant), ttl_(scenario.lock.options.ttl) {
+      : scenario_(scenario), seed_(seed), invariant_(invariant), ttl_(scenario.lock.options.ttl) {
     simulated::SimRun run(scenario);
     before_ = run.run(seed);
     HOLDFAST_CHECK(before_[invariant].state == State::violated);
@@ -277,25 +277,20 @@ class FixTrial {
     events_ = run.history().events;
     violated_ = violated_in(before_);
     finished_ = run.history().events.back().run_end() == history::RunEnd::clients_done;
-
-    // Any change shifts the timing, and can hide a race by chance. Use enough seeds to rule that
-    // out.
-    const auto max_seeds =
+    max_seeds_ =
         std::clamp<std::uint64_t>(kEventsPerFix / (run.history().kernel_events + 1), kMinViolations,
                                   uses_drivers(scenario) ? kMaxSeeds / 10 : kMaxSeeds);
-    for (; seeds_ < max_seeds && violations_ < kEnoughViolations; ++seeds_) {
-      if (recurs(run, seed + seeds_, violated_)) ++violations_;
-    }
   }
 
   // Tests the fix, and adds a warning if it breaks an invariant that held in all runs without it.
-  report::TestedFix test(Fix fix) const {
+  report::TestedFix test(Fix fix) {
     Invariants violated;
     auto [outcome, detail] = judge(fix, violated);
+    const bool is_useful = outcome < FixOutcome::inconclusive ||
+                           (outcome == FixOutcome::still_violated && !detail.empty());
+    if (is_useful && (violated & ~violated_).any()) run_seeds_without_fix();
     violated &= ~violated_;
-    const bool warns =
-        violated.any() && (outcome < FixOutcome::inconclusive ||
-                           (outcome == FixOutcome::still_violated && !detail.empty()));
+    const bool warns = is_useful && violated.any();
     if (warns) {
       detail += fmt::format("{}but it violates {}", detail.empty() ? "" : "; ",
                             report::listed(invariant_names(violated)));
@@ -309,9 +304,18 @@ class FixTrial {
   static constexpr std::uint64_t kEventsPerFix = 2'000'000;  // Limits the seeds of long runs.
   using Verdict = std::pair<FixOutcome, std::string>;        // With its detail.
 
+  // Any change shifts the timing, and can hide a race by chance. Runs enough seeds to rule that
+  // out, unless an earlier call has.
+  void run_seeds_without_fix() {
+    simulated::SimRun run(scenario_);
+    for (; seeds_ < max_seeds_ && violations_ < kEnoughViolations; ++seeds_) {
+      if (recurs(run, seed_ + seeds_, violated_)) ++violations_;
+    }
+  }
+
   // Replays the violation in the changed scenario, and rules out the ways in which a useless change
   // can hide it. Adds what the replays violate to `violated`.
-  Verdict judge(Fix& fix, Invariants& violated) const {
+  Verdict judge(Fix& fix, Invariants& violated) {
     // A fix that delays the clients must not push the violation past the end of the run.
     Scenario& fixed = fix.scenario;
     fixed.until += 2 * fixed.lock.options.ttl + (finished_ ? fixed.until : Duration());
@@ -342,12 +346,18 @@ class FixTrial {
       return {FixOutcome::inconclusive, "the invariant is not checked: " + after[invariant_].why};
     }
 
-    // The violation must not return with other timing.
+    // The violation must not return with other timing. Runs with drivers are slow, and one of them
+    // usually shows that a longer TTL only needs a longer fault.
+    const Verdict when_slower{
+        FixOutcome::moves_window,
+        fmt::format("it returns if faults and work take {} times as long", kTtlFactor)};
+    const bool tries_slower_first = fix.scope == report::FixScope::ttl && uses_drivers(fixed) &&
+                                    is_similar(mechanism_, report::Mechanism::expired_during_work);
+    if (tries_slower_first && recurs_when_slower(fixed)) return when_slower;
+
+    run_seeds_without_fix();
     if (const auto verdict = compare_seeds(fix, run, violated)) return *verdict;
-    if (recurs_when_slower(fixed)) {
-      return {FixOutcome::moves_window,
-              fmt::format("it returns if faults and work take {} times as long", kTtlFactor)};
-    }
+    if (recurs_when_slower(fixed)) return when_slower;
 
     // An acquisition that overlapped with another holder is no loss.
     const std::size_t overlaps =
@@ -436,7 +446,8 @@ class FixTrial {
     return names.empty() ? "" : "but this run no longer violates " + report::listed(names);
   }
 
-  std::uint64_t seed_;
+  const Scenario& scenario_;
+  std::uint64_t seed_, max_seeds_ = 0;
   check::Invariant invariant_;
   Duration ttl_;
   check::CheckResult before_;
@@ -474,7 +485,7 @@ std::vector<Fix> applicable_fixes(const Scenario& scenario) {
 std::vector<report::TestedFix> test_fixes(const Scenario& scenario, std::uint64_t seed,
                                           check::Invariant invariant,
                                           const std::function<bool()>& should_stop) {
-  const FixTrial trial(scenario, seed, invariant);
+  FixTrial trial(scenario, seed, invariant);
   std::vector<report::TestedFix> results;
   for (Fix& fix : applicable_fixes(scenario)) {
     if (should_stop && should_stop()) break;

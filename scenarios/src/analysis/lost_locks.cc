@@ -297,7 +297,6 @@ Cause LostLocks::expiry(const Grant& holder, const Loss& loss, Nanos at) const {
   return before_deadline ? late_deadline(holder, at) : missing_renewal(holder, {write.at, at});
 }
 
-// Explains a key that expired on time, but before its acquire returned.
 Cause LostLocks::late_grant(const Grant& holder) const {
   const Interval call{holder.called.at, holder.returned.at};
   if (was_paused(record, holder, call)) return Cause::pause;
@@ -307,7 +306,6 @@ Cause LostLocks::late_grant(const Grant& holder) const {
 
 Cause LostLocks::late_deadline(const Grant& holder, Nanos at) const {
   const Interval lease{holder.called.at, at};
-  if (holder.window.empty() && holder.returned.at >= at) return late_grant(holder);
   if (const auto cause = client_clock(holder.actor, lease)) return *cause;
   if (const auto cause = server_clock(lease)) return *cause;
   if (wrote_to_replaced_master(holder, at)) return failover(holder);

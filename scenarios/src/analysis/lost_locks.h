@@ -36,6 +36,8 @@ class LostLocks {
   std::optional<Cause> cause_at(const check::Grant& holder, history::Nanos at) const;
   // Returns why the command at `event` changed a key of another grant.
   Cause foreign_write(check::EventIndex event) const;
+  // Returns why an acquire returned a lease that had expired on time.
+  Cause late_grant(const check::Grant& holder) const;
   // Returns why the holder's deadline at `at` was later than the expiry of its keys.
   Cause late_deadline(const check::Grant& holder, history::Nanos at) const;
 
@@ -71,7 +73,6 @@ class LostLocks {
   Cause failover(const check::Grant& holder) const;
   Cause own_removal(const check::Grant& holder, check::EventIndex event) const;
   Cause expiry(const check::Grant& holder, const Loss& loss, history::Nanos at) const;
-  Cause late_grant(const check::Grant& holder) const;
   Cause missing_renewal(const check::Grant& holder, check::Interval unrenewed) const;
   Cause overrun(const check::Grant& holder, history::Nanos since) const;
   Cause without_keys(const check::Grant& holder, history::Nanos at) const;

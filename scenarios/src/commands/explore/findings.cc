@@ -86,24 +86,24 @@ void search_again(const Subject& fixed, const Scenario& found, const analysis::V
 void search_for_side_effects(const Subject& subject, const Subject& fixed,
                              const SearchOptions& options, report::TestedFix& fix) {
   const auto bugs_of = [&](const Subject& lock, std::uint64_t runs) {
-    std::set<check::Invariant> bugs;
+    std::set<analysis::Cause> bugs;
     SearchOptions brief{.filter = options.filter, .seed = options.seed, .runs = runs};
     brief.should_stop = options.should_stop;
     brief.on_run = [&](const std::vector<analysis::Violation>& found) {
       for (const analysis::Violation& one : found) {
-        if (one.is_bug()) bugs.insert(one.invariant);
+        if (one.is_bug()) bugs.insert(one.cause);
       }
     };
     search(lock, brief);
     return bugs;
   };
 
-  std::set<check::Invariant> added = bugs_of(fixed, options.runs / 4);
+  std::set<analysis::Cause> added = bugs_of(fixed, options.runs / 4);
   if (added.empty()) return;
-  for (const check::Invariant known : bugs_of(subject, options.runs)) added.erase(known);
+  for (const analysis::Cause known : bugs_of(subject, options.runs)) added.erase(known);
   if (added.empty() || options.should_stop()) return;
   fix.violates_another = true;
-  fix.detail += fmt::format("; but under other faults it violates {}", name(*added.begin()));
+  fix.detail += fmt::format("; but it brings the bug {}", info(*added.begin()).name);
 }
 
 // Repeats the faults that took the key from the lock's server on the masters that a fix adds.

@@ -327,8 +327,12 @@ class KeyResolver {
     Entry& entry = entries_[id];
     const bool own = is_own(entry, write);
     if (write.actor != 0) {
-      // The owner's other acquire calls are contenders, too.
-      const bool by_contender = !own || by_owner(write, entry).grant != entry.grant;
+      // The owner's other acquire calls, and those of other callers in its process, contend too.
+      Event attempt = write;
+      attempt.kind = Kind::key_deleted;  // Unlike a new key, a removal needs no certain sender.
+      attempt = by_sender(attempt, entry.lock, Call::acquire);
+      const bool by_contender = !own || by_owner(write, entry).grant != entry.grant ||
+                                (attempt.call() == Call::acquire && attempt.actor != entry.owner);
       if (by_contender && expire_by_lease(id, member, write)) return;
     }
 
@@ -336,7 +340,10 @@ class KeyResolver {
     Event command = by_sender(write, entry.lock, Call::release);
     if (own) {
       const Event owners = by_owner(write, entry);
-      if (owners.call() != Call::lease || command.call() != Call::release) command = owners;
+      const bool is_winning =
+          calls_.phase(entry.owner, entry.lock, write.sent_at()).succeeded != INT64_MAX;
+      const bool needs_key = owners.call() == Call::lease || is_winning;
+      if (!needs_key || command.call() != Call::release) command = owners;
     }
 
     entry.withdrawn = own;
