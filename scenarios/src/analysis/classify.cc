@@ -42,9 +42,15 @@ class Classifier {
       violation.cause = built_in_cause(violation, witness);
     }
 
-    const bool is_overrun = violation.cause == Cause::pause || violation.cause == Cause::long_work;
-    violation.is_overdetermined = violation.is_limit() && !is_overrun && has_overrun(grant) &&
-                                  violation.cause != Cause::client_clock;
+    // Work that outlasts the lease explains an overlap of critical sections, but not of leases.
+    const bool is_overrun = violation.cause == Cause::pause ||
+                            violation.cause == Cause::long_work ||
+                            violation.cause == Cause::client_clock;
+    const bool needs_lease =
+        violation.cause == Cause::wall_clock || violation.cause == Cause::wrong_deadline;
+    violation.is_overdetermined =
+        has_overrun(grant) && (needs_lease ? invariant == Invariant::mutual_exclusion
+                                           : violation.is_limit() && !is_overrun);
     if (violation.cause == Cause::library_crash) violation.error = error_words(witness);
     return violation;
   }
@@ -256,7 +262,14 @@ class Classifier {
     const Grant& caller = first(witness);
     const Interval call{witness.first.begin, witness.overlap.begin};
     if (caller.tracks_lease()) return Cause::unbounded_call;
-    if (const auto clock = lost_.client_clock(caller.actor, call)) return *clock;
+
+    // Only a clock that falls behind makes a call longer.
+    const auto falls_behind = [&](check::EventIndex index) {
+      const Event& event = record_.event(index);
+      return event.changes_clock() && event.actor == caller.actor && event.clock_change() < 0;
+    };
+    const auto clock = lost_.client_clock(caller.actor, call);
+    if (clock && std::ranges::any_of(record_.disruptions, falls_behind)) return *clock;
 
     const bool was_hindered = 8 * scenario_.latency.p99 > scenario_.lock.options.retry ||
                               !lost_.calm.is_settled(caller.actor, *caller.setup, call);

@@ -245,8 +245,10 @@ Cause LostLocks::foreign_write(EventIndex index) const {
            key.setter != 0 && record.same_process(key.setter, write.actor) &&
            record.grants[key.grant].outer != record.grants[victim->grant].outer;
   };
-  if (victim != nullptr && std::ranges::any_of(record.keys, has_same_token)) {
-    return Cause::shared_token;
+  if (victim != nullptr && victim->token != 0) {
+    const Grant& writer = record.grants[record.find(write.actor, write.grant)];
+    const bool reported_it = writer.token == victim->token && writer.index != victim->grant;
+    if (reported_it || std::ranges::any_of(record.keys, has_same_token)) return Cause::shared_token;
   }
   if (write.is(Kind::key_set)) return Cause::overwritten_by_non_owner;
   return write.is(Kind::key_deleted) ? Cause::deleted_by_non_owner : Cause::extended_by_non_owner;

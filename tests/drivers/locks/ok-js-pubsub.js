@@ -57,7 +57,9 @@ async function lock(redis, subscriber, key, ttlMs, waitMs, retryMs) {
 exports.describe = () => ({ wait: "limited", claim: "none" });
 
 exports.connect = ({ nodes: [{ host, port }], retryMs }) => {
-  const open = () => new Redis({ host, port, commandTimeout: 500 }).on("error", () => {});
+  // ioredis does not catch a timeout of its own SUBSCRIBE after a reconnect, which ends the process.
+  const options = { host, port, commandTimeout: 500, autoResubscribe: false };
+  const open = () => new Redis(options).on("error", () => {});
   const [redis, subscriber] = [open(), open()];
   return async ({ key, ttlMs, waitMs }) => {
     const token = await lock(redis, subscriber, key, ttlMs, waitMs, retryMs);

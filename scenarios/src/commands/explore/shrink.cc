@@ -68,6 +68,8 @@ class Shrinker {
 
     if (uses_drivers(subject.scenario) && !violation_.is_bug()) {
       attempts_left_ = example.is_fixed && violation_.is_limit() ? 0 : kFewAttempts;
+      // Try to do without each fault, so that no weakness is blamed on one that it does not need.
+      if (!violation_.is_limit()) *attempts_left_ += static_cast<int>(size_.first);
     }
   }
 
@@ -93,17 +95,22 @@ class Shrinker {
   std::optional<analysis::Violation> reproduce(const model::Scenario& scenario,
                                                simulated::SimRun& run, std::uint64_t seed) const {
     const check::CheckResult& result = run.run(seed);
-    for (const auto& found :
-         analysis::classify(scenario, run.history(), result, violation_.invariant)) {
-      const bool is_same =
-          found.group() == group_ && found.is_overdetermined <= violation_.is_overdetermined;
-      if (is_same) return found;
-
-      // The lock may have a bug elsewhere, too. Only one that replaces the violation counts.
-      const bool is_alone = result[found.invariant].witnesses.size() == 1;
-      if (!best_.is_null() && is_alone && found.label() < violation_.label()) return found;
+    const auto all = analysis::classify(scenario, run.history(), result, violation_.invariant);
+    const auto same = std::ranges::find(all, group_, &analysis::Violation::group);
+    if (same != all.end()) {
+      const bool gained_cause = same->is_overdetermined && !violation_.is_overdetermined;
+      return gained_cause ? std::nullopt : std::optional(*same);
     }
-    return std::nullopt;
+    if (all.empty() || best_.is_null()) return std::nullopt;
+
+    // A step of the wall clock may have been a coincidence. Otherwise the lock may have a bug
+    // elsewhere, too, so only one that replaces the violation counts.
+    const analysis::Violation& other = all.front();
+    const bool was_coincidence =
+        violation_.cause == analysis::Cause::wall_clock && !other.is_limit();
+    const bool is_worse =
+        other.label() < violation_.label() && result[other.invariant].witnesses.size() == 1;
+    return was_coincidence || is_worse ? std::optional(other) : std::nullopt;
   }
 
   // Makes `candidate` the best trial if it is valid and still has the violation.
