@@ -281,6 +281,10 @@ std::optional<Suspect> suspect_of_mechanism(const Record& record, const check::W
     holder = other;
   }
   if (chain.mechanism() == Mechanism::granted_without_quorum) holder = record.grant(step.grant);
+  if (chain.mechanism() == Mechanism::expired_during_acquire && step.changes_key()) {
+    if (const StoredKey* key = record.changed_by(chain.decisive()))
+      holder = record.grant_at(key->grant);
+  }
   if (holder == nullptr || !holder->returned.happened()) return std::nullopt;
 
   const history::NodeId node = holder->setup->nodes.size() > 1 ? step.node : history::NodeId{0};

@@ -32,6 +32,7 @@ enum class Cause : std::uint8_t {
   loss_not_reported,
   key_left_behind,
   unordered_tokens,
+  unchecked_write,
   broken_guarantee,
   stalled_waiter,
   gives_up_early,
@@ -56,6 +57,7 @@ enum class Cause : std::uint8_t {
   server_clock,
   client_clock,
   abandoned_key,
+  slow_network,
   split_vote,
 };
 
@@ -119,6 +121,9 @@ inline constexpr auto kCauses = std::to_array<CauseInfo>({
     {Cause::unordered_tokens, "unordered-tokens",
      "A later holder did not get a higher fencing token, although no server lost data.",
      "Increment a counter without a TTL in the script that grants the lock."},
+    {Cause::unchecked_write, "unchecked-write",
+     "A store accepted a write that was based on an outdated read.",
+     "Make the write conditional on the version that was read."},
     {Cause::broken_guarantee, "broken-guarantee",
      "Holdfast's lock broke a guarantee that it gives under these faults.",
      "Report this run to the Holdfast project."},
@@ -174,6 +179,8 @@ inline constexpr auto kCauses = std::to_array<CauseInfo>({
     {Cause::abandoned_key, "abandoned-key",
      "A cancelled acquire leaves its key until the TTL ends.",
      "Delete the attempt's key when an acquire is cancelled, or accept the delay."},
+    {Cause::slow_network, "slow-network", "Ordinary replies take too long for the lock's timeouts.",
+     "Raise the request timeout and the TTL well above the slowest round trip."},
     {Cause::split_vote, "split-vote", "Waiters retry so fast that they keep splitting the vote.",
      "Retry after a random delay that is longer than an attempt takes."},
 });

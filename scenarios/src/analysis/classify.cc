@@ -26,6 +26,7 @@ using history::Nanos;
 
 // Covers two rounds of Sentinel's hello messages and one address lookup by the client.
 constexpr Nanos kSentinelsAgreeAfter = 5'000'000'000;
+constexpr Nanos kTimestampResolution = 1'000'000;
 
 // Finds the cause of each witness of one run.
 class Classifier {
@@ -87,7 +88,7 @@ class Classifier {
       case Invariant::non_owner_write:
         return lost_.foreign_write(last_command(witness));
       case Invariant::validity:
-        if (witness.first.empty()) return lost_.late_grant(grant);
+        if (witness.first.empty()) return lost_.late_grant(grant, grant.acquired_until);
         return lost_.late_deadline(grant, std::max(witness.overlap.begin, grant.returned.at));
       case Invariant::loss_notification:
         return unreported_loss_cause(witness);
@@ -101,7 +102,7 @@ class Classifier {
         return stall_cause(witness);
       case Invariant::handover:
         if (last_command(witness) != check::kNoEvent) return Cause::blocked_by_own_key;
-        return lost_.any_clock(witness.overlap.end).value_or(Cause::slow_handover);
+        return stalling_clock(witness).value_or(Cause::slow_handover);
       case Invariant::bounded_calls:
         return slow_call_cause(witness);
       case Invariant::library_crash:
@@ -137,7 +138,11 @@ class Classifier {
       if (has_keys ? is_worse : is_milder) chosen = cause;
     }
 
-    const Cause cause = chosen ? *chosen : lost_.any_clock(at).value_or(Cause::admitted_too_many);
+    // If no key was lost, a contender may have taken what was `left` of a lease for over.
+    const Nanos left = holders.front()->confirmed_at() + holders.front()->lease - at;
+    const Cause cause = chosen ? *chosen
+                               : lost_.wrong_clock(0, at, std::max(kTimestampResolution, left / 2))
+                                     .value_or(Cause::admitted_too_many);
     const history::TokenId token = holders.front()->token;
     const bool took_it_for_own =
         cause == Cause::granted_without_quorum && token != 0 && token == holders.back()->token;
@@ -152,6 +157,11 @@ class Classifier {
     const bool is_fenced = fenced != scenario_.guarded.end() && fenced->fencing;
     if (invariant == Invariant::stale_write && is_fenced && !disorder.empty()) {
       return token_cause(disorder.front());
+    }
+
+    // A store has no lock, and must reject an outdated write by itself.
+    if (!history_.setup.evidence.resource && history_.setup.locks.empty()) {
+      return lost_.lost_data({0, witness.overlap.end}).value_or(Cause::unchecked_write);
     }
 
     const Grant* earlier = record_.grant(witness.first_grant);
@@ -181,7 +191,9 @@ class Classifier {
     // Each of several servers has its own counter, and a deposed master can keep counting.
     const bool has_copies = scenario_.servers.size() > 1;
     const auto cause = lost_.lost_data({has_copies ? 0 : between.begin, between.end});
-    return cause ? *cause : lost_.any_clock(between.end).value_or(Cause::unordered_tokens);
+    return cause ? *cause
+                 : lost_.wrong_clock(0, between.end, kTimestampResolution)
+                       .value_or(Cause::unordered_tokens);
   }
 
   Cause unreported_loss_cause(const Witness& witness) const {
@@ -208,7 +220,11 @@ class Classifier {
     HOLDFAST_CHECK(key != record_.key_spans.end());
     if (key->deadline == history::kNoTtl) return Cause::key_without_ttl;
     if (!witness.second.empty()) {
-      return lost_.any_clock(witness.overlap.begin).value_or(Cause::long_ttl);
+      const Nanos excess = witness.second.end - witness.second.begin - owner.lease;
+      // A slow server clock makes a TTL last longer before it has fallen behind.
+      const Nanos at = witness.overlap.begin;
+      if (excess < 10 * owner.lease && lost_.server_clock({at, at})) return Cause::server_clock;
+      return lost_.wrong_clock(owner.actor, at, excess / 4).value_or(Cause::long_ttl);
     }
     if (counted_twice(owner, witness.node)) return Cause::acquire_ran_twice;
 
@@ -233,11 +249,14 @@ class Classifier {
     return changes[history::Call::acquire] > 1 && changes[history::Call::release] > 0;
   }
 
+  std::optional<Cause> stalling_clock(const Witness& stall) const {
+    return lost_.wrong_clock(0, stall.overlap.end, (stall.overlap.end - stall.overlap.begin) / 8);
+  }
+
   Cause stall_cause(const Witness& witness) const {
     if (witness.overlap.empty()) return Cause::gives_up_early;
-    if (const auto clock = lost_.any_clock(witness.overlap.end)) {
-      if (!first(witness).tracks_lease()) return *clock;
-    }
+    if (!lost_.has_fast_network(first(witness))) return Cause::slow_network;
+    if (const auto clock = stalling_clock(witness)) return *clock;
 
     // Look at the keys that were in the way.
     const Grant& waiter = first(witness);
@@ -254,6 +273,7 @@ class Classifier {
     const bool retries_fast =
         scenario_.lock.options.retry.count() < 2 * waiter.setup->request_timeout;
     const bool splits = waiter.setup->nodes.size() > 1 && contenders.size() > 1 && retries_fast;
+    if (contenders == std::set{waiter.actor}) return Cause::key_left_behind;
     return splits ? Cause::split_vote : Cause::stalled_waiter;
   }
 
@@ -312,7 +332,9 @@ class Classifier {
       return Cause::granted_after_expiry;
     }
     const auto guarantee = guarantee_of(invariant, witness);
-    if (guarantee == nullptr || general.cause == Cause::split_vote) return general.cause;
+    const bool is_timing =
+        general.cause == Cause::split_vote || general.cause == Cause::slow_network;
+    if (guarantee == nullptr || is_timing) return general.cause;
 
     const std::optional<Cause> voiding = voiding_fault(guarantee);
     const bool had_time_to_notice =
@@ -326,8 +348,9 @@ class Classifier {
 
     // The rules for progress and results apply during faults, and hold only as far as the table
     // says.
-    const bool needs_table =
-        invariant == Invariant::progress || invariant == Invariant::truthful_outcome;
+    const bool needs_table = invariant == Invariant::progress ||
+                             invariant == Invariant::truthful_outcome ||
+                             (invariant == Invariant::validity && general.is_bug());
     return needs_table ? *voiding : general.cause;
   }
 

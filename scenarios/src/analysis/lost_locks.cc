@@ -1,7 +1,9 @@
 #include "scenarios/src/analysis/lost_locks.h"
 
 #include <algorithm>
+#include <cmath>
 #include <functional>
+#include <map>
 #include <vector>
 
 namespace holdfast::analysis {
@@ -69,9 +71,54 @@ std::optional<Cause> LostLocks::server_clock(Interval time) const {
   return Cause::server_clock;
 }
 
-std::optional<Cause> LostLocks::any_clock(Nanos at) const {
-  const auto cause = server_clock({0, at});
-  return cause ? cause : client_clock(0, {0, at});
+std::optional<Cause> LostLocks::wrong_clock(history::ActorId client, Nanos at, Nanos least) const {
+  // Add up the steps and the drift of each clock, in floating point because they may be huge.
+  struct Error {
+    double steps = 0, drift = 0;
+  };
+  std::map<std::pair<history::ActorId, history::NodeId>, Error> errors;
+  for (const EventIndex index : record.disruptions) {
+    const Event& event = record.event(index);
+    if (event.at > at || !event.changes_clock()) continue;
+    const auto change = static_cast<double>(event.clock_change());
+    Error& error = errors[{event.actor, event.node}];
+    if (event.is(Kind::clock_stepped)) {
+      error.steps += change;
+      continue;
+    }
+    const EventIndex next = record.next({Kind::clock_rate, event.actor, event.node}, index);
+    const Nanos end = next == kNoEvent ? at : std::min(at, record.event(next).at);
+    error.drift += change * static_cast<double>(end - event.at) / 1e6;
+  }
+
+  std::optional<Cause> found;
+  const auto is_enough = [least](double error) {
+    return std::abs(error) >= static_cast<double>(least);
+  };
+  for (const auto& [clock, error] : errors) {
+    const auto [actor, node] = clock;
+    if (node != 0 && is_sentinel(scenario_, record.history.nodes[node])) continue;
+    if (node != 0 && is_enough(error.steps + error.drift)) return Cause::server_clock;
+
+    const bool is_involved =
+        client != 0 ? actor == client
+                    : std::ranges::count(record.all_grants(), actor, &Grant::actor) > 0;
+    if (actor == 0 || !is_involved) continue;
+    if (is_enough(error.drift)) found = Cause::client_clock;
+    const bool minds_steps = !record.history.setup.claims_of(actor).survives_clock_steps;
+    if (!found && minds_steps && is_enough(error.steps)) found = Cause::wall_clock;
+  }
+  return found;
+}
+
+bool LostLocks::has_fast_network(const Grant& grant) const {
+  // Connecting and running an uncached script takes eight one-way delays.
+  const Nanos slowest = (2 * scenario_.latency.p99 - scenario_.latency.median).count();
+  const auto fell_short = [](const Event& e) {
+    return e.is(Kind::wait_returned) && !e.replicated();
+  };
+  return 2 * slowest < grant.setup->request_timeout && 8 * slowest < grant.lease / 2 &&
+         (!scenario_.replication_lag || std::ranges::none_of(record.history.events, fell_short));
 }
 
 std::optional<Cause> LostLocks::lost_data(Interval time) const {
@@ -199,7 +246,8 @@ Cause LostLocks::cause_of(const Grant& holder, const Loss& loss) const {
   const bool was_released = event.is_command() && loss.event < holder.called.event;
   if (loss.event == 0 || was_released) {
     // A key whose absolute deadline has passed is never stored.
-    return any_clock(holder.returned.at).value_or(Cause::granted_without_quorum);
+    return wrong_clock(holder.actor, holder.returned.at, holder.lease / 2)
+        .value_or(Cause::granted_without_quorum);
   }
 
   if (event.is(Kind::key_expired)) return expiry(holder, loss, event.at);
@@ -288,35 +336,44 @@ Cause LostLocks::expiry(const Grant& holder, const Loss& loss, Nanos at) const {
   const bool has_deadline = holder.window_known && holder.belief != history::Belief::until_release;
   const bool before_deadline = has_deadline && at < holder.window.end && at >= holder.returned.at;
   if (early > (before_deadline ? 0 : holder.lease / 50)) {
-    if (const auto cause = server_clock({write.at, at})) return *cause;
+    const bool was_cut_short = !write.is(Kind::key_set, Kind::key_ttl_changed) ||
+                               write.deadline() < 0 || write.deadline() > at;
+    if (was_cut_short && server_clock({write.at, at})) return Cause::server_clock;
     if (write.node != key.node) return failover(holder);
     if (lost_data({write.at, at}) == Cause::restart) return Cause::restart;
-    if (const auto cause = any_clock(at)) return *cause;
+    if (const auto cause = wrong_clock(0, at, early / 4)) return *cause;
     if (early > holder.lease / 4) return Cause::short_ttl;
   }
 
-  if (at <= holder.returned.at) return late_grant(holder);
+  if (at <= holder.returned.at) return late_grant(holder, at);
   return before_deadline ? late_deadline(holder, at) : missing_renewal(holder, {write.at, at});
 }
 
-Cause LostLocks::late_grant(const Grant& holder) const {
+Cause LostLocks::late_grant(const Grant& holder, Nanos expired) const {
   const Interval call{holder.called.at, holder.returned.at};
-  if (was_paused(record, holder, call)) return Cause::pause;
+  // The lock cannot notice a pause that follows its last look at the clock.
+  const bool ran_out_in_pause =
+      record.client_deadline(holder.actor, expired - holder.lease, holder.lease) > call.end;
+  if (was_paused(record, holder, {ran_out_in_pause ? call.begin : expired - 1, call.end + 1}))
+    return Cause::pause;
   if (!states_validity(holder)) return Cause::unchecked_validity;
   return client_clock(holder.actor, call).value_or(Cause::granted_after_expiry);
 }
 
 Cause LostLocks::late_deadline(const Grant& holder, Nanos at) const {
   const Interval lease{holder.called.at, at};
-  if (const auto cause = client_clock(holder.actor, lease)) return *cause;
   if (const auto cause = server_clock(lease)) return *cause;
+  if (const auto cause = client_clock(holder.actor, lease)) return *cause;
   if (wrote_to_replaced_master(holder, at)) return failover(holder);
-  if (const auto cause = lost_data(lease)) return *cause;
+  if (lost_data(lease) == Cause::failover) return failover(holder);
 
   // An absolute expiry time is wrong for as long as the clocks differ.
   const KeySpan& key = record.key_spans[holder.last_key];
-  const bool has_other_ttl = key.deadline - key.from < holder.lease - holder.lease / 1'000;
-  const auto skew = has_other_ttl ? any_clock(at) : std::nullopt;
+  const Nanos missing = holder.lease - (key.deadline - key.from);
+  const bool has_other_ttl = missing > holder.lease / 1'000;
+  const auto skew = has_other_ttl
+                        ? wrong_clock(holder.actor, at, std::min(missing, holder.lease) / 4)
+                        : std::nullopt;
   return skew.value_or(Cause::wrong_deadline);
 }
 
@@ -326,10 +383,7 @@ Cause LostLocks::missing_renewal(const Grant& holder, Interval unrenewed) const 
     return overrun(holder, unrenewed.begin);
   }
 
-  // Connecting and running an uncached script takes eight one-way delays.
-  const Nanos slowest = (2 * scenario_.latency.p99 - scenario_.latency.median).count();
-  const bool is_fast = !scenario_.replication_lag &&
-                       8 * slowest < std::min(holder.setup->request_timeout, holder.lease / 2);
+  const bool is_fast = has_fast_network(holder);
   const bool told =
       holder.time_of(holder.lost, INT64_MAX) <= unrenewed.end + check::kBackgroundGrace;
   if (is_fast && calm.is_settled(holder.actor, *holder.setup, {holder.called.at, unrenewed.end})) {
@@ -359,11 +413,12 @@ Cause LostLocks::overrun(const Grant& holder, Nanos since) const {
 Cause LostLocks::without_keys(const Grant& holder, Nanos at) const {
   const Interval lease{holder.called.at, at};
   if (const auto cause = lost_data(lease)) return *cause;
-  if (const auto cause = any_clock(at)) return *cause;
+  if (const auto cause = wrong_clock(0, at, holder.lease / 50)) return *cause;
 
   if (calm.is_settled(holder.actor, *holder.setup, lease)) {
     // The last attempt was sent at an unknown time, so only half of the lease is certain.
-    return at - holder.returned.at < holder.lease / 2 ? Cause::admitted_too_many : Cause::long_work;
+    if (at - holder.returned.at < holder.lease / 2) return Cause::admitted_too_many;
+    return missing_renewal(holder, lease);
   }
   if (was_paused(record, holder, lease)) return Cause::pause;
   const bool has_overrun = !has_watchdog(holder) && at - holder.returned.at > holder.lease / 2;

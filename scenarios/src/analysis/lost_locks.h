@@ -36,8 +36,8 @@ class LostLocks {
   std::optional<Cause> cause_at(const check::Grant& holder, history::Nanos at) const;
   // Returns why the command at `event` changed a key of another grant.
   Cause foreign_write(check::EventIndex event) const;
-  // Returns why an acquire returned a lease that had expired on time.
-  Cause late_grant(const check::Grant& holder) const;
+  // Returns why an acquire returned a lease that had expired on time, at `expired`.
+  Cause late_grant(const check::Grant& holder, history::Nanos expired) const;
   // Returns why the holder's deadline at `at` was later than the expiry of its keys.
   Cause late_deadline(const check::Grant& holder, history::Nanos at) const;
 
@@ -46,8 +46,13 @@ class LostLocks {
   std::optional<Cause> client_clock(history::ActorId client, check::Interval time) const;
   std::optional<Cause> server_clock(check::Interval time) const;
   std::optional<Cause> lost_data(check::Interval time) const;  // A failover, restart or eviction.
-  // Returns the fault of any clock up to `at`. A lock with timestamps depends on all of them.
-  std::optional<Cause> any_clock(history::Nanos at) const;
+  // Looks for a clock that is off by `least` or more at the time `at`, which misleads a lock with
+  // timestamps. Considers the servers and `client`, or, if that is 0, all clients that use a lock.
+  std::optional<Cause> wrong_clock(history::ActorId client, history::Nanos at,
+                                   history::Nanos least) const;
+
+  // Returns true if the network's ordinary latency cannot make one of the lock's requests time out.
+  bool has_fast_network(const check::Grant& grant) const;
 
   bool has_watchdog(const check::Grant& holder) const;
   // Returns true if the holder's lock says when its lease has ended, by a deadline or a report.

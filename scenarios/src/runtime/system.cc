@@ -118,13 +118,15 @@ Outcome futex(System& system, Thread& thread) {
   const auto value = static_cast<std::uint32_t>(thread.argument(2));
   const bool has_bits = operation == FUTEX_WAIT_BITSET || operation == FUTEX_WAKE_BITSET;
   const std::uint32_t bits = has_bits ? static_cast<std::uint32_t>(thread.argument(5)) : ~0U;
+  // Forked processes have their shared memory at the same address.
+  const pid_t process = (thread.int_argument(1) & FUTEX_PRIVATE_FLAG) != 0 ? thread.process.id : 0;
 
   if (operation == FUTEX_WAKE || operation == FUTEX_WAKE_BITSET) {
-    return system.wake_futex(thread.process.id, address, bits, value);
+    return system.wake_futex(process, address, bits, value);
   }
   // Waking instead of moving the waiters is correct, because they must expect spurious wake-ups.
   if (operation == FUTEX_REQUEUE || operation == FUTEX_CMP_REQUEUE) {
-    return system.wake_futex(thread.process.id, address, bits, kNever);
+    return system.wake_futex(process, address, bits, kNever);
   }
   if (operation != FUTEX_WAIT && operation != FUTEX_WAIT_BITSET) {
     reject("the futex operation " + std::to_string(operation));
@@ -412,10 +414,11 @@ void System::fill_random(const Thread& thread, Word address, std::size_t size) {
   thread.write(address, words.data(), size);
 }
 
+// A `process` of 0 stands for all processes.
 std::int64_t System::wake_futex(pid_t process, Word futex, std::uint32_t bits, std::int64_t limit) {
   std::map<std::uint64_t, Wait*> queue;
   for (Thread& thread : threads) {
-    if (thread.process.id != process || !thread.wait_for) continue;
+    if ((process != 0 && thread.process.id != process) || !thread.wait_for) continue;
     Wait& wait = *thread.wait_for;
     if (wait.futex == futex && (wait.futex_bits & bits) != 0 && !wait.woken) {
       queue[wait.ticket] = &wait;

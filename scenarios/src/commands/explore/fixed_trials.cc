@@ -27,7 +27,8 @@ class FixedTrials {
  public:
   FixedTrials(const Subject& subject, const FaultFilter& filter)
       : scenario_(subject.scenario), filter_(filter) {
-    if (scenario_.cluster) masters_ = {worlds::server_of(scenario_, "job").name};
+    if (scenario_.cluster)
+      masters_ = {worlds::server_of(scenario_, subject.stored_key("job")).name};
   }
 
   std::vector<Trial> build() {
