@@ -1,5 +1,5 @@
 // The causes of violations. Each has a label, a reason and the usual remedy. classify.h assigns
-// them, and tests/scenarios/analysis/causes has an example of each.
+// them, and tests/scenarios/analysis/causes_test.py has an example of each.
 #pragma once
 
 #include <array>
@@ -128,7 +128,8 @@ inline constexpr auto kCauses = std::to_array<CauseInfo>({
      "Holdfast's lock broke a guarantee that it gives under these faults.",
      "Report this run to the Holdfast project."},
     {Cause::stalled_waiter, "stalled-waiter", "A client kept waiting for a lock that nobody held.",
-     "Try again at least once per TTL without a wake-up message, and let queue entries expire."},
+     "Retry after a random delay of at most a TTL, even without a wake-up message, and let queue "
+     "entries expire."},
     {Cause::gives_up_early, "gives-up-early",
      "An acquire failed on an unused lock, or long before the end of its wait.",
      "Retry until the wait has passed, and reset the client's own state after each failure."},

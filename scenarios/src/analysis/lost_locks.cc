@@ -251,7 +251,12 @@ Cause LostLocks::cause_of(const Grant& holder, const Loss& loss) const {
   }
 
   if (event.is(Kind::key_expired)) return expiry(holder, loss, event.at);
-  if (event.is(Kind::node_started)) return Cause::restart;
+
+  // A key that expires while its server is down disappears only when that restarts.
+  const Nanos deadline = record.key_spans[loss.span].deadline;
+  const bool has_expired = deadline >= 0 && deadline <= event.at;
+  if (event.is(Kind::node_started))
+    return has_expired ? expiry(holder, loss, deadline) : Cause::restart;
   if (event.is(Kind::key_dropped)) {
     using enum history::DropCause;
     if (event.drop_cause() == restart) return Cause::restart;

@@ -17,6 +17,7 @@
 #include "scenarios/src/cli/run_scenario.h"
 #include "scenarios/src/cli/sharding.h"
 #include "scenarios/src/clients/observer_bridge.h"
+#include "scenarios/src/commands/explore/fixed_trials.h"
 #include "scenarios/src/commands/explore/placements.h"
 #include "scenarios/src/commands/explore/summary.h"
 #include "scenarios/src/model/parse.h"
@@ -142,6 +143,14 @@ bool fails_command(const ExploreOptions& options, const explore::Finding& findin
 int print_findings(const ExploreOptions& options, const explore::SearchResult& result,
                    const std::vector<explore::Finding>& findings, const std::string& folder) {
   std::string text = render_findings(findings) + render_coverage(result, options.search);
+  if (!options.search.exhaustive) {
+    const std::size_t fixed = fixed_trials(options.subject, options.search.filter).size();
+    if (result.runs < fixed) {
+      text += fmt::format(
+          "\nThe search ended before its {} fixed trials had run. Raise --budget.\n", fixed);
+    }
+  }
+
   const std::string untested = why_untested(result);
   text += "\n" + (untested.empty() ? count_findings(findings) : "Nothing was tested: " + untested) +
           ".\n";

@@ -59,5 +59,9 @@ foreach(mutant IN LISTS mutants)
 endforeach()
 add_test(NAME "mutants: scenarios.json lists exactly these mutants"
   COMMAND holdfast_unmutated named ${names})
+add_test(NAME "mutants: explore calls a missing drift allowance a broken guarantee"
+  COMMAND holdfast_mutant_no-drift-allowance explore 60)
+set_tests_properties("mutants: explore calls a missing drift allowance a broken guarantee"
+  PROPERTIES PASS_REGULAR_EXPRESSION "broken-guarantee")
 get_property(tests DIRECTORY PROPERTY TESTS)
 set_tests_properties(${tests} PROPERTIES TIMEOUT 120 LABELS unit)

@@ -167,7 +167,7 @@ func (session *hostSession) hello(config *Config) {
 		problem = fmt.Sprintf(
 			`this driver uses one node, but the lock has %d; set "nodes" to one server`, config.NodeCount)
 	case config.Watchdog && !description.Watchdog:
-		problem = `this driver has no automatic renewal; remove "watchdog"`
+		problem = `this driver declares no automatic renewal; remove "watchdog"`
 	case config.Sentinel && !description.Sentinel:
 		problem = `this driver does not support Sentinel; remove "sentinels"`
 	}

@@ -113,7 +113,7 @@ public final class Host {
       require(config.nodeCount == 1 || features.contains(Feature.MULTIPLE_NODES),
           "uses one node, but the lock has " + config.nodeCount + "; set \"nodes\" to one server");
       require(!config.watchdog || features.contains(Feature.WATCHDOG),
-          "has no automatic renewal; remove \"watchdog\"");
+          "declares no automatic renewal; remove \"watchdog\"");
       require(!config.sentinel || features.contains(Feature.SENTINEL),
           "does not support Sentinel; remove \"sentinels\"");
 

@@ -36,7 +36,7 @@ function findUnsupported(description, config) {
     return `this driver uses one node, but the lock has ${config.nodeCount}; set "nodes" to one server`;
   }
   if (config.watchdog && !description.watchdog) {
-    return 'this driver has no automatic renewal; remove "watchdog"';
+    return 'this driver declares no automatic renewal; remove "watchdog"';
   }
   if (config.sentinel && !description.sentinel) {
     return 'this driver does not support Sentinel; remove "sentinels"';

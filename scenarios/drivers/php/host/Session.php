@@ -61,7 +61,7 @@ final class Session
         return match (true) {
             $hello['node_count'] > 1 =>
                 "this driver uses one node, but the lock has {$hello['node_count']}; set \"nodes\" to one server",
-            $hello['watchdog'] => 'this driver has no automatic renewal; remove "watchdog"',
+            $hello['watchdog'] => 'this driver declares no automatic renewal; remove "watchdog"',
             $hello['sentinel'] => 'this driver does not support Sentinel; remove "sentinels"',
             default => null,
         };

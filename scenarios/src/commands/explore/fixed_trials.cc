@@ -26,13 +26,17 @@ constexpr Ms kAfterWarmUp(400);
 class FixedTrials {
  public:
   FixedTrials(const Subject& subject, const FaultFilter& filter)
-      : scenario_(subject.scenario), filter_(filter) {
-    if (scenario_.cluster)
-      masters_ = {worlds::server_of(scenario_, subject.stored_key("job")).name};
+      : scenario_(subject.scenario),
+        filter_(filter),
+        key_(subject.workload ? subject.workload->keys.front() : "job"),
+        // Only the file's own clients know how to use its resources.
+        writes_(!subject.workload && !scenario_.guarded.empty()) {
+    if (scenario_.cluster) masters_ = {worlds::server_of(scenario_, subject.stored_key(key_)).name};
   }
 
   std::vector<Trial> build() {
     add_without_faults();
+    add_interruptions();
     add_design_limits();
     add_failover();
     add_faults_on_calls();
@@ -51,12 +55,12 @@ class FixedTrials {
   ClientSpec client(const char* name, Ms start, Ms wait, Ms length) const {
     using enum Step::Kind;
     std::vector<Step> steps{
-        {.kind = acquire, .target = "job", .wait = wait, .on_failure = Step::OnFailure::skip},
+        {.kind = acquire, .target = key_, .wait = wait, .on_failure = Step::OnFailure::skip},
         {.kind = work, .duration = length}};
     if (start > Ms::zero()) steps.insert(steps.begin(), {.kind = sleep, .duration = start});
-    if (!worlds::claims_of(scenario_).answers_held) steps.push_back({check_held, "job"});
-    if (!scenario_.guarded.empty()) steps.push_back({write, scenario_.guarded.front().name});
-    steps.push_back({release, "job"});
+    if (!worlds::claims_of(scenario_).answers_held) steps.push_back({check_held, key_});
+    if (writes_) steps.push_back({write, scenario_.guarded.front().name});
+    steps.push_back({release, key_});
     return {.name = name, .steps = steps};
   }
   ClientSpec holder(int work) const { return client("A", {}, long_wait_, percent(work)); }
@@ -65,11 +69,11 @@ class FixedTrials {
   }
 
   // Prepends an acquire that opens the client's connections and loads its scripts.
-  static ClientSpec warmed_up(ClientSpec client) {
+  ClientSpec warmed_up(ClientSpec client) const {
     using enum Step::Kind;
     client.steps.insert(client.steps.begin(),
-                        {{.kind = acquire, .target = "job", .wait = 10 * kAfterWarmUp},
-                         {release, "job"},
+                        {{.kind = acquire, .target = key_, .wait = 10 * kAfterWarmUp},
+                         {release, key_},
                          {.kind = sleep, .duration = kAfterWarmUp}});
     return client;
   }
@@ -115,7 +119,7 @@ class FixedTrials {
         faults.size() <= filter_.max_faults &&
         std::ranges::all_of(faults, [&](auto& one) { return filter_.allows(one); });
     Trial& trial = is_allowed ? trials_.emplace_back() : rejected_;
-    trial = {{std::move(clients), {"job"}, 2 * to_ms(ttl_), 5 * long_wait_.count()},
+    trial = {{std::move(clients), {key_}, 2 * to_ms(ttl_), 5 * long_wait_.count()},
              std::move(faults)};
     return trial;
   }
@@ -138,6 +142,18 @@ class FixedTrials {
     // B gives up, and C tries once.
     add({holder(80), client("B", percent(10), percent(20), percent(20)),
          client("C", percent(50), {}, percent(20))});
+  }
+
+  // A is stopped just after the first command of a call, which shows a second one that is unsafe.
+  void add_interruptions() {
+    Trigger releasing = at_hit("A", Failpoint::before_release, 2);
+    releasing.after = Duration(1);
+    add({warmed_up(holder(25)), waiter(90, kAfterWarmUp)},
+        {on_process(model::Pause{}, "A", releasing, percent(110))});
+
+    const std::vector<ClientSpec> pair{holder(50), waiter(75)};
+    add(pair, {on_process(model::Pause{}, "A", at_command("A", 1), percent(50))});
+    add(pair, {on_process(model::Crash{}, "A", at_command("A", 1))});
   }
 
   void add_design_limits() {
@@ -277,6 +293,8 @@ class FixedTrials {
 
   const model::Scenario& scenario_;
   const FaultFilter& filter_;
+  const std::string key_;
+  const bool writes_;
   const Duration ttl_ = scenario_.lock.options.ttl;
   const bool has_watchdog_ = scenario_.lock.options.watchdog;
   // The timeouts of a library take seconds, whatever the TTL.
@@ -292,7 +310,9 @@ class FixedTrials {
 std::vector<Trial> fixed_trials(const Subject& subject, const FaultFilter& filter) {
   // Below this TTL, a tenth of it is no longer a whole number of milliseconds.
   const bool is_too_short = subject.scenario.lock.options.ttl < Ms(10);
-  if (subject.workload || is_too_short || subject.scenario.lock.permits > kMostPermits) return {};
+  const bool mixes_locks = std::ranges::any_of(
+      subject.scenario.clients, [](const ClientSpec& client) { return client.driver.has_value(); });
+  if (mixes_locks || is_too_short || subject.scenario.lock.permits > kMostPermits) return {};
   return FixedTrials(subject, filter).build();
 }
 

@@ -8,8 +8,8 @@
 
 namespace holdfast::explore {
 
-// Returns the trials that the lock supports and the filter allows. There are none for a subject
-// with its own clients.
+// Returns the trials that the lock supports and the filter allows. There are none if some client
+// has a lock of its own.
 std::vector<Trial> fixed_trials(const Subject& subject, const FaultFilter& filter);
 
 // Returns the trial to run. If Trial::heals_during_hold is set, simulates the trial once to find

@@ -118,7 +118,7 @@ std::vector<Trial> client_interruptions(const Subject& subject, const FaultFilte
     const FaultSpec& fault = trial.faults.front();
     const bool stops_client =
         fault.is<model::Pause, model::Crash>() && is_client(subject.scenario, fault.target);
-    // The fixed trials delay commands, but a file's own clients get none of those.
+    // The fixed trials delay commands, too, but not with the timing of a file's own clients.
     const bool is_delay = subject.workload && fault.is<model::Delay>();
     if ((stops_client || is_delay) && fault.when.on) trials.push_back(trial);
     return trials.size() < 200;

@@ -96,7 +96,7 @@ def _find_unsupported(description, config):
             ' set "nodes" to one server'
         )
     if config.watchdog and not description.watchdog:
-        return 'this driver has no automatic renewal; remove "watchdog"'
+        return 'this driver declares no automatic renewal; remove "watchdog"'
     if config.sentinel and not description.sentinel:
         return 'this driver does not support Sentinel; remove "sentinels"'
     for name, kind in description.options.items():

@@ -1,0 +1,142 @@
+"""Usage: causes_test.py HOLDFAST [--drivers]
+
+Checks that each cause of scenarios/src/analysis/causes.h has an example, and that `holdfast run`
+gives the example that cause. With --drivers, runs the examples that need a driver instead.
+"""
+
+import json
+import pathlib
+import re
+import subprocess
+import sys
+import tempfile
+
+ROOT = pathlib.Path(__file__).resolve().parents[3]
+SET = ["SET", "$key", "$token", "NX", "PX", "$lease_ms"]
+IF_OWNER = "if redis.call('GET', KEYS[1]) == ARGV[1] then return redis.call(%s) end return 0"
+RENEW = {"script": IF_OWNER % "'PEXPIRE', KEYS[1], ARGV[2]", "args": ["$token", "$lease_ms"], "expect": 1}
+RENEWS = {"renew": [RENEW], "every": "600ms"}
+
+
+def section(work, start="0s", wait="8s"):
+    return [{"sleep": start}, {"acquire": "job", "wait": wait}, {"work": work}, {"release": "job"}]
+
+
+def scenario(protocol=None, work="4s", faults=(), lock=None, **keys):
+    """Returns a scenario in which A holds a lock with a TTL of 2 s, and B waits for it."""
+    complete = {"holdfast-protocol": 1, "name": "p", "believes": "until_release",
+                "acquire": [{"send": SET, "expect": "OK"}],
+                "release": [{"script": IF_OWNER % "'DEL', KEYS[1]"}], **(protocol or {})}
+    return {"holdfast": 1, "name": "example", "description": "An example", "servers": {"n1": {}},
+            "lock": {"ttl": "2s", **(lock or {"protocol": complete, "request_timeout": "10s"})},
+            "clients": {"A": section(work), "B": section("2s", "500ms"), "Z": [{"sleep": "3s"}]},
+            "faults": list(faults), **keys}
+
+
+def driver(file, **keys):
+    return scenario(lock={"driver": str(ROOT / "tests/drivers" / file)}, **keys)
+
+
+LATE_REPLY = {"partition": ["A", "n1"], "direction": "to_client", "at": "0s", "for": "3s"}
+# These faults have no bearing on the bugs beside which they appear, and must not excuse them.
+OTHER_CLOCK = {"clock": "Z", "rate_ppm": 1, "at": "0s", "for": "1ms"}
+OTHER_KEY = {"evict": "n1", "key": "other", "at": "100ms"}
+SHORT_PAUSE = {"pause": "A", "at": "600ms", "for": "1ms"}
+SLOW_NETWORK = {"latency": {"median": "2ms", "p99": "20ms"}}
+
+# An example is a scenario, or the name of a file in the repository with options for `run`.
+EXAMPLES = {
+    "shared-token": "constant-value-late-release",
+    "overwritten-by-non-owner": scenario(
+        {"renew": [{"send": ["SET", "$key", "$token", "PX", "$lease_ms"]}], "every": "600ms"},
+        faults=[{"flush": "n1", "at": "100ms"}]),
+    "deleted-by-non-owner": "bare-del",
+    "extended-by-non-owner": "get-then-expire-race",
+    "key-without-ttl": "setnx-expire-crash",
+    "short-ttl": scenario({"acquire": [{"send": SET[:-1] + ["$lease_s"], "expect": "OK"}]}, "1s", [OTHER_CLOCK]),
+    "long-ttl": scenario({"acquire": [{"send": SET[:-2] + ["EX", "$lease_ms"], "expect": "OK"}]}, "1s", [OTHER_CLOCK]),
+    "acquire-ran-twice": "acquire-runs-twice",
+    "deleted-by-owner": "release-races-retry-one-token",
+    "granted-without-quorum": scenario({"acquire": [{"send": SET}]}, "1s", [OTHER_CLOCK]),
+    "granted-after-expiry": scenario({"believes": "ttl_from_send"}, "1s", [LATE_REPLY, SHORT_PAUSE]),
+    "admitted-too-many": "semaphore-count-then-add",
+    "renewal-recreates-key": "renewal-recreates-evicted-key",
+    "wrong-deadline": scenario({"believes": "ttl_from_reply"}, "3s", [{**LATE_REPLY, "for": "400ms"}, OTHER_KEY]),
+    "watchdog-stopped": scenario({**RENEWS, "renew": [{"send": ["GET", "$key"]}]}, network=SLOW_NETWORK),
+    "key-left-behind": "transfer-wrong-release-token",
+    "stalled-waiter": "split-vote-livelock",
+    "wait-ignored": scenario(
+        {"acquire": [{"send": SET, "expect": "OK"}, {"send": ["WAIT", "1", "50"]}]}, "1s",
+        [{"partition": ["n1", "r"], "at": "0s"}, {"promote": "r", "at": "300ms"}],
+        servers={"n1": {}, "r": {"replica_of": "n1"}}),
+    "wall-clock": "pxat-client-clock",
+    "unchecked-validity": scenario({}, "1s", [LATE_REPLY]),
+    "watchdog-gives-up": scenario({**RENEWS, "renew_after_error": False},
+                                  faults=[{"error": "n1", "text": "OOM", "client": "A", "at": "500ms", "for": "200ms"}]),
+    "blocked-by-own-key": scenario({}, "1s", [{"drop_reply": ["A", "n1"], "reset": True, "at": "0s"}],
+                                   expect={"handover": "violated"}),
+    "pause": "gc-pause",
+    "long-work": "expiry-during-outage",
+    "outage": scenario(RENEWS, faults=[{"partition": ["A", "n1"], "at": "100ms", "for": "5s"}]),
+    "late-access": "read-before-lock",
+    "failover": "failover-loses-lock",
+    "restart": "redlock-amnesia",
+    "eviction": "flushed-twice",
+    "server-clock": "fast-server-clock",
+    "client-clock": scenario({"believes": "ttl_from_send"}, "1s", [{"clock": "A", "freeze": True, "at": "100ms", "for": "3s"}]),
+    "slow-network": scenario(lock={"request_timeout": "1ms", "retry": "50ms"}, network=SLOW_NETWORK,
+                             clients={"A": section("1s", wait="30s"), "B": section("1s", wait="30s")}),
+    "split-vote": "split-vote-livelock --set lock.retry=200ms",
+}
+DRIVER_EXAMPLES = {
+    "zombie-renewal": "cancelled-watchdog",
+    "loss-not-reported": "redlock5-partitioned-holder",
+    "unordered-tokens": driver("regressions/clock-as-fencing-token.js", clients={"A": section("1ms"), "B": section("1ms", "100ms")}),
+    "unchecked-write": driver("regressions/unconditional-store.py", guarded={"n": {"checked_by": ["lost-update"]}},
+                              clients={"w": {"count": 2, "steps": [{"read": "n"}, {"work": "1s"}, {"write": "n", "add": 1}]}}),
+    "gives-up-early": "gives-up-early",
+    "unbounded-call": driver("regressions/clock-as-fencing-token.js", clients={"A": section("1s"), "B": section("1s", "500ms", "0s")}),
+    "library-crash": "redis-semaphore-read-only",
+    "slow-handover": driver("locks/bug-js-missed-wakeup.js", work="550ms", expect={"handover": "violated"},
+                            faults=[{"pause": "B", "on": {"client": "B", "point": "command_sent"}, "for": "200ms"}]),
+    "no-timeout": "redlock4-dead-node",
+    "abandoned-key": "redis-py-interrupted-acquire",
+}
+# Only a mutant of the lock library has this cause. tests/system/mutants checks it.
+MUTANT_CAUSES = {"broken-guarantee"}
+
+
+def causes_of(example, folder):
+    options = []
+    if isinstance(example, str):
+        example, *options = example.split()
+        places = ["scenarios/catalogue", "scenarios/comparisons/libraries", "tests/scenarios/regressions",
+                  "tests/drivers/regressions"]
+        file = next(found for place in places for found in (ROOT / place).rglob(example + ".json"))
+    else:
+        file = folder / "example.json"
+        file.write_text(json.dumps(example))
+
+    result = subprocess.run([sys.argv[1], "run", file, "--seeds=1", "--allow-exec", "--out", folder, *options],
+                            capture_output=True, text=True)
+    if result.returncode > 1:
+        return [result.stderr]
+    runs = json.loads((folder / "report.json").read_text())["scenarios"][0]["violations"]
+    return [label["name"] for run in runs for label in run["labels"]]
+
+
+def main():
+    table = re.findall(r'\{Cause::\w+,\s+"([\w-]+)"', (ROOT / "scenarios/src/analysis/causes.h").read_text())
+    problems = [f"{name} needs both a row and an example"
+                for name in set(table) ^ {*EXAMPLES, *DRIVER_EXAMPLES, *MUTANT_CAUSES}]
+
+    for name, example in (DRIVER_EXAMPLES if "--drivers" in sys.argv else EXAMPLES).items():
+        with tempfile.TemporaryDirectory() as folder:
+            found = causes_of(example, pathlib.Path(folder))
+        if not any(one.startswith(name) for one in found):
+            problems.append(f"the example of {name} has {found}")
+    sys.exit("\n".join(problems) or 0)
+
+
+if __name__ == "__main__":
+    main()
