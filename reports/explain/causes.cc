@@ -6,7 +6,6 @@
 #include <string>
 
 #include "reports/explain/chain.h"
-#include "reports/explain/commands.h"
 #include "reports/explain/effects.h"
 #include "reports/explain/failover.h"
 #include "reports/explain/key_loss.h"

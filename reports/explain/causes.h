@@ -25,6 +25,9 @@ std::vector<const Grant*> holders_of(const Record& record, const check::Witness&
 // if nothing had.
 std::string ending_text(const Grant& grant, history::Nanos at);
 
+// Points to the last command of the grant's acquire call, which must have returned.
+inline Suspect suspect_acquire(const Grant& grant) { return {&grant, grant.returned.at - 1}; }
+
 // Adds the grant's acquire and the end of its lease. For a failed acquire, adds only the call.
 void add_acquired(Chain& chain, const Record& record, const Grant& grant, int weight);
 // Adds the acquires of two holders, the loss of the first holder's key, and any late write.

@@ -10,8 +10,6 @@ namespace holdfast::report {
 // Points to the command behind `write`, which must be a command event. Later commands of the same
 // grant are shown up to the time `until`.
 Suspect suspect_write(const Record& record, EventIndex write, history::Nanos until = 0);
-// Points to the last command of the grant's acquire call, which must have returned.
-inline Suspect suspect_acquire(const Grant& grant) { return {&grant, grant.returned.at - 1}; }
 
 // Describes the command that `chain`, the trace of `witness`, blames.
 FaultyCommand faulty_command(const Record& record, const check::Witness& witness,

@@ -128,7 +128,9 @@ std::string escape_terminal(std::string_view text) {
     } else {
       out += character;
     }
-    before = character.back();
+    // The digits of an escape that the text already has are not part of a word.
+    const bool ends_escape = out.size() >= 4 && out.compare(out.size() - 4, 2, "\\x") == 0;
+    before = ends_escape ? '\\' : character.back();
     rest.remove_prefix(character.size());
   });
   return out;

@@ -16,6 +16,8 @@ std::vector<SourceFile> sources() {
       const auto extension = entry.path().extension();
       if (extension != ".h" && extension != ".cc") continue;
       SourceFile file{fs::relative(entry.path(), top).string(), {}};
+      // The drivers' installed packages are other people's code.
+      if (file.path.starts_with("scenarios/drivers/")) continue;
       std::ifstream in(entry.path());
       for (std::string line; std::getline(in, line);) file.lines.push_back(line);
       files.push_back(std::move(file));

@@ -483,13 +483,28 @@ void add_labels(const model::Scenario& scenario, report::ViolationRun& run) {
   const std::vector<Witness>& witnesses = run.check_result[invariant].witnesses;
   if (witnesses.empty()) return;
 
+  // Replays may have shown that the violation does not need the steps of a wall clock.
+  history::History history = run.history;
+  for (history::Event& event : history.events) {
+    const auto is_needed = [&](const model::FaultSpec& fault) {
+      const auto number = static_cast<std::uint32_t>(&fault - scenario.faults.data() + 1);
+      return fault.is<model::ClockChange>() &&
+             process_of(scenario, history.actors[event.actor]) == fault.target &&
+             std::ranges::count(run.redundant_faults->faults, number) == 0;
+    };
+    const bool is_step = event.is(Kind::clock_stepped) && event.actor != 0 && event.at > 0;
+    if (is_step && run.redundant_faults && std::ranges::none_of(scenario.faults, is_needed)) {
+      event.set_clock_step(0);
+    }
+  }
+
   const auto index = &report::primary_witness(run.check_result, invariant) - witnesses.data();
-  const Violation explained = Classifier(scenario, run.history, run.check_result)
+  const Violation explained = Classifier(scenario, history, run.check_result)
                                   .classify(invariant, static_cast<std::size_t>(index));
   run.labels = {explained.labelled()};
 
   // A run's further bugs are usually symptoms of its first.
-  const Violation worst = classify(scenario, run.history, run.check_result).front();
+  const Violation worst = classify(scenario, history, run.check_result).front();
   if (worst.label() < explained.label()) run.labels.push_back(worst.labelled());
 }
 

@@ -54,7 +54,8 @@ TEST(CompareCommand, OutcomeDoesNotDependOnTheClaim) {
     "lock": { "protocol": { "holdfast-protocol": 1, "name": "plain", "believes": "until_release",
       "acquire": [ { "send": ["SET", "$key", "$token", "NX", "PX", "$lease_ms"], "expect": "OK" } ],
       "release": [ { "script":
-        "if redis.call('get', KEYS[1]) == ARGV[1] then redis.call('del', KEYS[1]) end" } ] } } })json");
+        "if redis.call('get', KEYS[1]) == ARGV[1] then redis.call('del', KEYS[1]) end" } ]
+    } } })json");
   const Outcome outcome = run_program(
       sandbox, {"compare", "set-nx-px", "plain.json", "--fault=partition", "--seeds=1"});
   const std::regex rows("set-nx-px +2 holders\n +limit\nplain +2 holders\n +limit\n");

@@ -17,7 +17,7 @@ namespace {
 using check::Invariant;
 
 TEST(RandomFaults, DocumentedGuaranteesHold) {
-  const Outcome outcome = run_random(1, 1'000, std::nullopt);
+  const Outcome outcome = run_random(1, 1'500, std::nullopt);
   for (const Violation& violation : outcome.violations) {
     ADD_FAILURE() << check::name(violation.invariant) << " violated with --seed " << violation.seed
                   << " of\n"
@@ -95,7 +95,7 @@ TEST(RandomFaults, AreTheSameOnEveryCompiler) {
   for (std::uint64_t seed = 1; seed <= 1'000; ++seed) {
     sum = text_hash(random_scenario(seed, std::nullopt), sum);
   }
-  EXPECT_EQ(sum, 2'611'806'661'152'321'077U);
+  EXPECT_EQ(sum, 13'129'541'621'423'097'482U);
 }
 
 }  // namespace

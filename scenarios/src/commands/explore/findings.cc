@@ -147,7 +147,10 @@ void add_tested_fixes(const Subject& subject, const Scenario& found, const Searc
 
   for (analysis::Fix& fix : analysis::applicable_fixes(subject.scenario)) {
     const auto tested = std::ranges::find(finding.fixes, fix.name, &report::TestedFix::name);
-    if (tested == finding.fixes.end() || tested->outcome != report::FixOutcome::prevents) continue;
+    if (tested == finding.fixes.end()) continue;
+    if (tested->outcome == report::FixOutcome::inconclusive)
+      repeat_on_added_masters(found, finding, *tested);
+    if (tested->outcome != report::FixOutcome::prevents) continue;
 
     // The searches replace the detail, which may have a warning.
     const std::string warning = tested->violates_another ? "; " + tested->detail : "";

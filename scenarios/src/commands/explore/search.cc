@@ -47,22 +47,53 @@ void remove_symptoms(std::vector<analysis::Violation>& violations) {
   });
 }
 
+// Returns the trial without its steps of clients' wall clocks if a violation that is blamed on them
+// occurs at the same instant without them.
+std::optional<Trial> without_innocent_steps(const Subject& subject, Trial trial,
+                                            const model::Scenario& scenario,
+                                            const check::CheckResult& checked,
+                                            const std::vector<analysis::Violation>& violations) {
+  const auto blamed =
+      std::ranges::find(violations, analysis::Cause::wall_clock, &analysis::Violation::cause);
+  if (blamed == violations.end()) return std::nullopt;
+
+  const auto removed = std::erase_if(trial.faults, [&](const model::FaultSpec& fault) {
+    const auto* const clock = fault.as<model::ClockChange>();
+    return clock != nullptr && clock->mode == model::ClockChange::Mode::step &&
+           is_client(scenario, fault.target);
+  });
+  const auto rest = subject.scenario_of(trial);
+  if (removed == 0 || !rest) return std::nullopt;
+
+  simulated::SimRun run(*rest);
+  const history::Nanos at = checked[blamed->invariant].witnesses[blamed->witness].overlap.begin;
+  const auto is_same = [at](const check::Witness& witness) { return witness.overlap.begin == at; };
+  if (std::ranges::none_of(run.run(kTrialSeed)[blamed->invariant].witnesses, is_same))
+    return std::nullopt;
+  return trial;
+}
+
 // Simulates the trial with the number `index`, and adds its coverage and violations to `result`.
 void run_trial(const Subject& subject, const SearchOptions& options, const Trial& trial,
                std::uint64_t index, bool is_fixed, SearchResult& result) {
-  ++result.runs;
   const auto scenario = subject.scenario_of(trial);
   if (!scenario) {
+    ++result.runs;
     ++result.unfinished;
     return;
   }
 
   simulated::SimRun run(*scenario);
   const check::CheckResult& checked = run.run(kTrialSeed);
+  auto violations = analysis::classify(*scenario, run.history(), checked, options.invariant);
+  if (const auto simpler = without_innocent_steps(subject, trial, *scenario, checked, violations)) {
+    return run_trial(subject, options, *simpler, index, is_fixed, result);
+  }
+
+  ++result.runs;
   if (checked.verdict == check::RunVerdict::out_of_budget) ++result.unfinished;
   add_coverage(*scenario, run.history(), checked, options, result);
 
-  auto violations = analysis::classify(*scenario, run.history(), checked, options.invariant);
   remove_symptoms(violations);
   for (const analysis::Violation& violation : violations) {
     // With drivers, shrinking is too slow to spend on anything but bugs.

@@ -6,6 +6,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <functional>
 #include <iterator>
 #include <set>
 #include <span>
@@ -544,7 +545,15 @@ class KeyResolver {
 
   void choose_keys(const Win& win) {
     const ResourceId lock = translated_[win.event].event.resource;
-    for (const ResourceId key : lock_keys_among(keys_of(win.entries), uses_)) choose(key, lock);
+
+    // An entry of another caller in the process, as in a queue, can look like the winner's.
+    std::vector<EntryId> entries = win.entries;
+    const TokenId token = translated_[win.event].event.token;
+    const auto has_token = [&](EntryId id) { return entries_[id].token == token; };
+    if (ambiguous_.contains(lock) && std::ranges::any_of(entries, has_token)) {
+      std::erase_if(entries, std::not_fn(has_token));
+    }
+    for (const ResourceId key : lock_keys_among(keys_of(entries), uses_)) choose(key, lock);
   }
 
   // If no acquire of the lock succeeded with a key, its key is the one that stands out, if any.
@@ -581,6 +590,9 @@ class KeyResolver {
     }
     if (lock.is_shared() && ambiguous_.contains(lock.resource)) {
       add_gap(lock.resource, "has several holders in one process; report each one's token");
+    } else if (lock.keys.size() > 1 && ambiguous_.contains(lock.resource)) {
+      add_gap(lock.resource,
+              fmt::format("has several keys that callers in one process write; {}", kDeclareKey));
     }
 
     const auto has_token = [&](EntryId id) { return entries_[id].token == acquired.token; };
