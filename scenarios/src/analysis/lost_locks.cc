@@ -71,7 +71,8 @@ std::optional<Cause> LostLocks::server_clock(Interval time) const {
   return Cause::server_clock;
 }
 
-std::optional<Cause> LostLocks::wrong_clock(history::ActorId client, Nanos at, Nanos least) const {
+std::optional<Cause> LostLocks::wrong_clock(history::ActorId client, Nanos at, Nanos least,
+                                            Nanos since) const {
   // Add up the steps and the drift of each clock, in floating point because they may be huge.
   struct Error {
     double steps = 0, drift = 0;
@@ -83,12 +84,13 @@ std::optional<Cause> LostLocks::wrong_clock(history::ActorId client, Nanos at, N
     const auto change = static_cast<double>(event.clock_change());
     Error& error = errors[{event.actor, event.node}];
     if (event.is(Kind::clock_stepped)) {
-      error.steps += change;
+      if (event.at >= since) error.steps += change;
       continue;
     }
     const EventIndex next = record.next({Kind::clock_rate, event.actor, event.node}, index);
     const Nanos end = next == kNoEvent ? at : std::min(at, record.event(next).at);
-    error.drift += change * static_cast<double>(end - event.at) / 1e6;
+    error.drift +=
+        change * static_cast<double>(std::max<Nanos>(0, end - std::max(event.at, since))) / 1e6;
   }
 
   std::optional<Cause> found;
@@ -341,9 +343,7 @@ Cause LostLocks::expiry(const Grant& holder, const Loss& loss, Nanos at) const {
   const bool has_deadline = holder.window_known && holder.belief != history::Belief::until_release;
   const bool before_deadline = has_deadline && at < holder.window.end && at >= holder.returned.at;
   if (early > (before_deadline ? 0 : holder.lease / 50)) {
-    const bool was_cut_short = !write.is(Kind::key_set, Kind::key_ttl_changed) ||
-                               write.deadline() < 0 || write.deadline() > at;
-    if (was_cut_short && server_clock({write.at, at})) return Cause::server_clock;
+    if (wrong_clock(0, at, early / 4, write.at) == Cause::server_clock) return Cause::server_clock;
     if (write.node != key.node) return failover(holder);
     if (lost_data({write.at, at}) == Cause::restart) return Cause::restart;
     if (const auto cause = wrong_clock(0, at, early / 4)) return *cause;
@@ -371,6 +371,10 @@ Cause LostLocks::late_deadline(const Grant& holder, Nanos at) const {
   if (const auto cause = client_clock(holder.actor, lease)) return *cause;
   if (wrote_to_replaced_master(holder, at)) return failover(holder);
   if (lost_data(lease) == Cause::failover) return failover(holder);
+  const EventIndex loss = losses(holder, at)[holder.setup->quorum - 1].event;
+  if (loss != kNoEvent && record.event(loss).is(Kind::key_dropped, Kind::node_started)) {
+    if (const auto cause = lost_data(lease)) return *cause;
+  }
 
   // An absolute expiry time is wrong for as long as the clocks differ.
   const KeySpan& key = record.key_spans[holder.last_key];
@@ -397,7 +401,14 @@ Cause LostLocks::missing_renewal(const Grant& holder, Interval unrenewed) const 
 
   // A watchdog renews every third of the TTL, so 40 % of calm leave it time for one more renewal.
   const Interval last_chance{unrenewed.end - holder.lease * 2 / 5, unrenewed.end};
-  if (is_fast && !told && calm.is_calm(holder.actor, last_chance)) return Cause::watchdog_gives_up;
+  const auto is_refusal = [&](const Event& event) {
+    return event.is(Kind::command_executed) && event.grant == holder.id && !event.changed_key() &&
+           event.call() == Call::lease && event.at > unrenewed.begin && event.at < unrenewed.end;
+  };
+  if (is_fast && !told && calm.is_calm(holder.actor, last_chance) &&
+      std::ranges::none_of(record.history.events, is_refusal)) {
+    return Cause::watchdog_gives_up;
+  }
 
   if (was_paused(record, holder, unrenewed)) return Cause::pause;
   const bool drifted = client_clock(holder.actor, unrenewed) == Cause::client_clock;

@@ -48,8 +48,9 @@ class LostLocks {
   std::optional<Cause> lost_data(check::Interval time) const;  // A failover, restart or eviction.
   // Looks for a clock that is off by `least` or more at the time `at`, which misleads a lock with
   // timestamps. Considers the servers and `client`, or, if that is 0, all clients that use a lock.
-  std::optional<Cause> wrong_clock(history::ActorId client, history::Nanos at,
-                                   history::Nanos least) const;
+  // Counts only the error that arose from `since` on.
+  std::optional<Cause> wrong_clock(history::ActorId client, history::Nanos at, history::Nanos least,
+                                   history::Nanos since = 0) const;
 
   // Returns true if the network's ordinary latency cannot make one of the lock's requests time out.
   bool has_fast_network(const check::Grant& grant) const;

@@ -6,8 +6,8 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <functional>
 #include <iterator>
+#include <ranges>
 #include <set>
 #include <span>
 #include <tuple>
@@ -77,6 +77,8 @@ class KeyResolver {
     // A contender added it beside the holder of an exclusive lock. It is only a note, such as a
     // count of waiters, unless that contender acquires the lock with it alone.
     bool is_note = false;
+    bool is_guess = false;  // Several callers in the owner's process may have written it.
+    Nanos written_at = 0;
   };
   struct Translated {
     Event event;
@@ -329,11 +331,12 @@ class KeyResolver {
     const bool own = is_own(entry, write);
     if (write.actor != 0) {
       // The owner's other acquire calls, and those of other callers in its process, contend too.
-      Event attempt = write;
-      attempt.kind = Kind::key_deleted;  // Unlike a new key, a removal needs no certain sender.
-      attempt = by_sender(attempt, entry.lock, Call::acquire);
+      const auto is_by_other = [&](Call call) {
+        const Event command = by_sender(write, entry.lock, call);
+        return command.call() == call && command.actor != entry.owner;
+      };
       const bool by_contender = !own || by_owner(write, entry).grant != entry.grant ||
-                                (attempt.call() == Call::acquire && attempt.actor != entry.owner);
+                                is_by_other(Call::acquire) || is_by_other(Call::release);
       if (by_contender && expire_by_lease(id, member, write)) return;
     }
 
@@ -379,6 +382,9 @@ class KeyResolver {
     if (entry.token == 0)
       entry.token = history_.tokens.intern(history::token_text(identity_of(member)));
     entry.timed = timed;
+    entry.written_at = write.at;
+    entry.is_guess = calls_.sender(command, Call::acquire).is_ambiguous;
+    if (entry.is_guess && command.call() == Call::acquire) ambiguous_.insert(entry.lock);
     // The previous command may be an EVALSHA with the same timestamp, which waited for the
     // connection and then failed with NOSCRIPT. Waiters for a shared lock prune at every attempt.
     const bool is_shared = locks_.at(entry.lock)->is_shared();
@@ -466,11 +472,7 @@ class KeyResolver {
     command.token = token;
     if (command.actor == 0 || lock == 0) return command;
 
-    const CallIndex::Guess guess = calls_.sender(command, likely);
-    if (guess.is_ambiguous && command.is(Kind::key_set) && likely == Call::acquire) {
-      ambiguous_.insert(lock);
-    }
-    calls_.attribute(command, guess.client);
+    calls_.attribute(command, calls_.sender(command, likely).client);
     return command;
   }
 
@@ -546,13 +548,22 @@ class KeyResolver {
   void choose_keys(const Win& win) {
     const ResourceId lock = translated_[win.event].event.resource;
 
-    // An entry of another caller in the process, as in a queue, can look like the winner's.
-    std::vector<EntryId> entries = win.entries;
-    const TokenId token = translated_[win.event].event.token;
-    const auto has_token = [&](EntryId id) { return entries_[id].token == token; };
-    if (ambiguous_.contains(lock) && std::ranges::any_of(entries, has_token)) {
-      std::erase_if(entries, std::not_fn(has_token));
+    // Another caller's entry in a queue, or the permit of an unanswered attempt, can look like the
+    // winner's. If its token is known, that settles the doubt.
+    const Event& acquired = translated_[win.event].event;
+    const auto has_token = [&](EntryId id) { return entries_[id].token == acquired.token; };
+    std::set<Nanos> proven;
+    for (const EntryId id : win.entries | std::views::filter(has_token)) {
+      proven.insert(entries_[id].written_at);
     }
+    std::vector<EntryId> entries = win.entries;
+    std::erase_if(entries, [&](EntryId id) {
+      const Entry& entry = entries_[id];
+      const bool is_doubtful =
+          entry.is_guess || entry.grant != acquired.grant || locks_.at(lock)->is_shared();
+      return is_doubtful && !proven.empty() && !proven.contains(entry.written_at);
+    });
+
     for (const ResourceId key : lock_keys_among(keys_of(entries), uses_)) choose(key, lock);
   }
 
