@@ -73,7 +73,8 @@ std::optional<Cause> LostLocks::server_clock(Interval time) const {
 
 std::optional<Cause> LostLocks::wrong_clock(history::ActorId client, Nanos at, Nanos least,
                                             Nanos since) const {
-  // Add up the steps and the drift of each clock, in floating point because they may be huge.
+  // Add up the steps and the drift of each clock, in floating point because they may be huge. A
+  // correction does not cancel an error, because keys may have been written in between.
   struct Error {
     double steps = 0, drift = 0;
   };
@@ -81,7 +82,7 @@ std::optional<Cause> LostLocks::wrong_clock(history::ActorId client, Nanos at, N
   for (const EventIndex index : record.disruptions) {
     const Event& event = record.event(index);
     if (event.at > at || !event.changes_clock()) continue;
-    const auto change = static_cast<double>(event.clock_change());
+    const auto change = std::abs(static_cast<double>(event.clock_change()));
     Error& error = errors[{event.actor, event.node}];
     if (event.is(Kind::clock_stepped)) {
       if (event.at >= since) error.steps += change;
@@ -94,9 +95,7 @@ std::optional<Cause> LostLocks::wrong_clock(history::ActorId client, Nanos at, N
   }
 
   std::optional<Cause> found;
-  const auto is_enough = [least](double error) {
-    return std::abs(error) >= static_cast<double>(least);
-  };
+  const auto is_enough = [least](double error) { return error >= static_cast<double>(least); };
   for (const auto& [clock, error] : errors) {
     const auto [actor, node] = clock;
     if (node != 0 && is_sentinel(scenario_, record.history.nodes[node])) continue;
@@ -165,8 +164,13 @@ bool LostLocks::states_validity(const Grant& holder) const {
 // later is not this holder's, but the key of an earlier one may have been passed on.
 bool LostLocks::belongs_to(const KeySpan& key, const Grant& holder) const {
   const Grant& writer = record.grants[key.grant];
-  return record.backs(key, holder.index) &&
-         (writer.outer == holder.index || writer.section.end <= holder.returned.at);
+  if (!record.backs(key, holder.index)) return false;
+  if (writer.outer != holder.index) return writer.section.end <= holder.returned.at;
+
+  // In a shared lock, an unanswered attempt can leave a second member beside the one that won.
+  const auto has_winning_token = [&](const KeySpan& other) { return other.token == holder.token; };
+  return !holder.setup->is_shared() || holder.token == 0 || has_winning_token(key) ||
+         std::ranges::none_of(record.key_spans, has_winning_token);
 }
 
 // Returns the state of each address at `at`, those that backed the holder longest first.

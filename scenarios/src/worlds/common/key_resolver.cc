@@ -270,6 +270,12 @@ class KeyResolver {
     const bool is_shared =
         locks_.at(entry.lock)->is_shared() && !is_string(copy_of(write).owned().front().member);
     const bool own = is_own(entry, write) && (!is_shared || (only_ttl && is_current(id, write)));
+    const auto is_fellows = [&](const KeyOwners::Owned& other) {
+      return entries_[other.id].owner != entry.owner && is_own(entries_[other.id], write);
+    };
+    if (own && is_shared && std::ranges::any_of(copy_of(write).owned(), is_fellows)) {
+      add_gap(entry.lock, "has several holders in one process, whose renewals look alike");
+    }
     if (own) entry.lease_from = std::max(entry.lease_from, previous_send(write));
     if (own && write.deadline() != history::kNoTtl) uses_[entry.key].expires = true;
     if (own && outlasts_lease(entry, write)) uses_[entry.key].outlasts = true;
@@ -561,7 +567,9 @@ class KeyResolver {
       const Entry& entry = entries_[id];
       const bool is_doubtful =
           entry.is_guess || entry.grant != acquired.grant || locks_.at(lock)->is_shared();
-      return is_doubtful && !proven.empty() && !proven.contains(entry.written_at);
+      const bool is_anothers = !has_token(id) && calls_.use_of(entry.token).reported;
+      return !proven.empty() &&
+             (is_anothers || (is_doubtful && !proven.contains(entry.written_at)));
     });
 
     for (const ResourceId key : lock_keys_among(keys_of(entries), uses_)) choose(key, lock);
