@@ -56,6 +56,8 @@ def protocol(name):
     lock = {"protocol": name, "ttl": "2s", **({"permits": 2} if "semaphore" in name else {})}
     if '"lease"' in (ROOT / f"scenarios/protocols/{name}.json").read_text():
         lock = {"protocol": name, "retry": "1s"}  # The protocol sets its own TTL.
+    if name == "one-token-for-retries":
+        lock = {"protocol": name}  # The search finds it with the default TTL, but not with 2 s.
     servers = "redlock" if name.startswith("redlock") else "single"
     return [EXAMPLES / f"{servers}.json", "--set", "lock=" + json.dumps(lock), f"--budget={OTHER_RUNS}runs"]
 
