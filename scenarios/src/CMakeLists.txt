@@ -87,6 +87,11 @@ target_link_libraries(holdfast PRIVATE holdfast_warnings holdfast_live_analysis 
   holdfast_compare holdfast_explore holdfast_sweep Boost::program_options nlohmann_json::nlohmann_json fmt::fmt)
 target_compile_definitions(holdfast PRIVATE HOLDFAST_VERSION="${PROJECT_VERSION}")
 
+# No simulated run spends its time in these. Optimizing them fully would only slow the build.
+foreach(target holdfast holdfast_live holdfast_live_analysis holdfast_serve holdfast_compare)
+  target_compile_options(${target} PRIVATE $<$<CONFIG:Release>:-O1>)
+endforeach()
+
 set(man_page ${CMAKE_BINARY_DIR}/holdfast.1)
 add_custom_command(TARGET holdfast POST_BUILD BYPRODUCTS ${man_page} VERBATIM
   COMMAND bash ${PROJECT_SOURCE_DIR}/scenarios/package/man_page.sh $<TARGET_FILE:holdfast> > ${man_page})

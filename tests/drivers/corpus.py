@@ -47,8 +47,10 @@ BROKEN_PROTOCOLS = {
     "setnx-only": "BUG: key-without-ttl",
     "try-lock-wall-clock": "WEAKNESS: wall-clock",
 }
-# Its attempts share a token, like those of one-token-for-retries.
-SECOND_BUGS = {"redlock-wall-clock": "BUG: deleted-by-owner"}
+# The attempts of these locks share a token. A late cleanup then deletes the key that won, and if
+# another caller in the process is releasing at that time, the server cannot tell who sent it.
+LATE_CLEANUP = ["BUG: deleted-by-owner", "BUG: deleted-by-non-owner"]
+FURTHER_BUGS = {"redlock-wall-clock": LATE_CLEANUP, "one-token-for-retries": LATE_CLEANUP}
 DRIVER_RUNS, OTHER_RUNS = 150, 1000
 
 
@@ -121,7 +123,7 @@ def main():
             print(f"|{name}|{labels}|{', '.join(found.values())}|{search:.1f}|{total:.1f}|", flush=True)
 
             problems += [f"{name}, seed {seed}: unexpected {one}" for one in found
-                         if one.startswith("BUG") and one not in (expected, SECOND_BUGS.get(name))]
+                         if one.startswith("BUG") and one not in (expected, *FURTHER_BUGS.get(name, []))]
             if expected and expected not in found:
                 problems.append(f"{name}: missed {expected}")
             if not expected:

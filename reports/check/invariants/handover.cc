@@ -49,7 +49,7 @@ void check_idle_waiters(CheckContext& context) {
     // A pause can make a request time out, and the key of that attempt then blocks everyone.
     const auto is_left_over = [&](const StoredKey& key) {
       const Grant& owner = context.grant(key.grant);
-      const bool is_held = owner.section.end > stall->begin && owner.token == key.token;
+      const bool is_held = overlap(owner.section, *stall) && owner.token == key.token;
       return key.lock == grant.lock && !is_held && overlap({key.set.at, key.removed.at}, *stall);
     };
     if (std::ranges::none_of(timeline.keys, is_left_over)) report_waiter(context, grant, *stall);

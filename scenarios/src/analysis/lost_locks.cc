@@ -375,13 +375,14 @@ Cause LostLocks::late_deadline(const Grant& holder, Nanos at) const {
   if (const auto cause = client_clock(holder.actor, lease)) return *cause;
   if (wrote_to_replaced_master(holder, at)) return failover(holder);
   if (lost_data(lease) == Cause::failover) return failover(holder);
-  const EventIndex loss = losses(holder, at)[holder.setup->quorum - 1].event;
-  if (loss != kNoEvent && record.event(loss).is(Kind::key_dropped, Kind::node_started)) {
+  const Loss loss = losses(holder, at)[holder.setup->quorum - 1];
+  if (loss.event != kNoEvent &&
+      record.event(loss.event).is(Kind::key_dropped, Kind::node_started)) {
     if (const auto cause = lost_data(lease)) return *cause;
   }
 
   // An absolute expiry time is wrong for as long as the clocks differ.
-  const KeySpan& key = record.key_spans[holder.last_key];
+  const KeySpan& key = record.key_spans[loss.span != 0 ? loss.span : holder.last_key];
   const Nanos missing = holder.lease - (key.deadline - key.from);
   const bool has_other_ttl = missing > holder.lease / 1'000;
   const auto skew = has_other_ttl

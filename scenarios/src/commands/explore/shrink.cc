@@ -67,9 +67,9 @@ class Shrinker {
     }
 
     if (uses_drivers(subject.scenario) && !violation_.is_bug()) {
-      attempts_left_ = example.is_fixed && violation_.is_limit() ? 0 : kFewAttempts;
+      attempts_left_ = example.is_fixed ? 0 : kFewAttempts;
       // Try to do without each fault, so that no weakness is blamed on one that it does not need.
-      if (!violation_.is_limit()) *attempts_left_ += static_cast<int>(size_.first);
+      if (!violation_.is_limit()) attempts_left_ = 2 * kFewAttempts + static_cast<int>(size_.first);
     }
   }
 
@@ -87,8 +87,8 @@ class Shrinker {
   }
 
  private:
-  // Enough to remove the faults and clients of a typical trial that are not needed.
-  static constexpr int kFewAttempts = 12;
+  // Enough to remove most faults of a typical trial. Twice as many also reach its clients.
+  static constexpr int kFewAttempts = 6;
 
   // Simulates one seed. Returns its violation of the group or, better, one with a worse label. The
   // violation must not gain a second cause, which would defeat the fixes for the first.

@@ -42,6 +42,10 @@ class KeyResolver {
       if (calls_.use_of(id).reported) token_lengths_.insert(history.tokens[id].size());
     }
     for (history::LockSetup& lock : history.setup.locks) locks_[lock.resource] = &lock;
+    for (const Event& event : history.events) {
+      if (event.is(Kind::acquire_returned) && event.acquired())
+        winners_.emplace(event.grant, event.token);
+    }
   }
 
   void run() {
@@ -351,7 +355,7 @@ class KeyResolver {
     if (own) {
       const Event owners = by_owner(write, entry);
       const bool is_winning =
-          calls_.phase(entry.owner, entry.lock, write.sent_at()).succeeded != INT64_MAX;
+          owners.call() == Call::acquire && winners_.contains({entry.grant, entry.token});
       const bool needs_key = owners.call() == Call::lease || is_winning;
       if (!needs_key || command.call() != Call::release) command = owners;
     }
@@ -671,7 +675,8 @@ class KeyResolver {
   std::map<std::pair<NodeId, ResourceId>, KeyOwners> copies_;  // By node and key id.
   std::vector<Entry> entries_{Entry()};
   std::set<EntryId> existing_;
-  std::map<history::GrantId, TokenId> winning_tokens_;  // 0 if the lock reports none.
+  std::map<history::GrantId, TokenId> winning_tokens_;      // 0 if the lock reports none.
+  std::set<std::pair<history::GrantId, TokenId>> winners_;  // Of the whole run.
   // The entries that each process wrote for each lock, as long as an acquire may win with them.
   std::map<std::pair<ActorId, ResourceId>, std::vector<EntryId>> written_;
   // The entry that a client last wrote with each key id, name and value.
