@@ -86,7 +86,7 @@ EXAMPLES = {
     "client-clock": scenario({"believes": "ttl_from_send"}, "1s", [{"clock": "A", "freeze": True, "at": "100ms", "for": "3s"}]),
     "slow-network": scenario(lock={"request_timeout": "1ms", "retry": "50ms"}, network=SLOW_NETWORK,
                              clients={"A": section("1s", wait="30s"), "B": section("1s", wait="30s")}),
-    "split-vote": "split-vote-livelock --set lock.retry=200ms",
+    "split-vote": "split-vote-livelock --set lock.retry=400ms",
 }
 DRIVER_EXAMPLES = {
     "zombie-renewal": "cancelled-watchdog",

@@ -263,7 +263,7 @@ TEST(Swarm, FindsBugsThatNoShippedProtocolHas) {
 
 TEST(Swarm, BlamesOnlyARenewalThatIgnoresItsReply) {
   const SearchOptions options{.filter = {{"evict"}}, .runs = 100};
-  const std::string bug = "bug-wrong-deadline";
+  const std::string bug = "bug-loss-not-reported";
   Json patch = Json::parse(renewal("700ms"));
   patch["believes"] = "ttl_from_send";
   EXPECT_FALSE(search(with_protocol("set-nx-px", patch.dump()), options).examples.contains(bug));
