@@ -57,7 +57,7 @@ void print_details(const Scenario& scenario) {
 
 int list_command(const Arguments& arguments) {
   for (const auto& argument : arguments) {
-    if (argument == "--help") {
+    if (argument == "--help" || argument == "-h") {
       print(kListHelp + std::string("\n"));
       return kOk;
     }

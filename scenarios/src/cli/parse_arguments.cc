@@ -25,7 +25,7 @@ void validate(boost::any& result, const std::vector<std::string>& texts, Count*,
 
 ParsedArguments parse_arguments(const std::string& command, const Arguments& arguments,
                                 po::options_description options) {
-  options.add_options()("help", "print this help");
+  options.add_options()("help,h", "print this help");
 
   // `all` adds a hidden option for the positional arguments, which the help must not list.
   ParsedArguments parsed;

@@ -62,6 +62,18 @@ class TextCursor {
   Origin origin_;
 };
 
+// Returns true if the first line that is not blank or a # comment is "---" or starts with "key:".
+bool looks_like_yaml(std::string_view text) {
+  for (;;) {
+    text.remove_prefix(std::min(text.find_first_not_of(" \t\r\n"), text.size()));
+    if (!text.starts_with('#')) break;
+    text.remove_prefix(std::min(text.find('\n'), text.size()));
+  }
+  const std::size_t key_size = text.find_first_not_of("abcdefghijklmnopqrstuvwxyz_");
+  const bool has_key = key_size != 0 && key_size < text.size() && text[key_size] == ':';
+  return has_key || text.starts_with("---");
+}
+
 // Builds the Value tree from SAX events. The parser does not report positions, so a TextCursor
 // advances by one token for each event.
 class TreeBuilder final : public Json::json_sax_t {
@@ -195,6 +207,12 @@ Value* Value::find(std::string_view key) {
 }
 
 std::optional<Value> read_document(std::string_view text, const std::string& file, Errors& errors) {
+  if (looks_like_yaml(text)) {
+    errors.add(Origin{file, 1, 1},
+               "the file looks like YAML, which Holdfast does not read; convert it to JSON");
+    return std::nullopt;
+  }
+
   TreeBuilder builder(text, file, errors);
   constexpr bool kStrict = true;
   constexpr bool kIgnoreComments = true;

@@ -11,7 +11,8 @@ struct Unit {
   std::string_view name;
   std::int64_t nanos;
 };
-constexpr std::array<Unit, 6> kUnits{{{"h", 3'600'000'000'000},
+constexpr std::array<Unit, 7> kUnits{{{"d", 86'400'000'000'000},
+                                      {"h", 3'600'000'000'000},
                                       {"m", 60'000'000'000},
                                       {"s", 1'000'000'000},
                                       {"ms", 1'000'000},
@@ -30,8 +31,8 @@ std::string with_unit(Duration duration, std::string_view gap) {
   const std::int64_t nanos = duration.count();
   const std::int64_t size = nanos < 0 ? -nanos : nanos;
 
-  // Skip hours and minutes, because reports use seconds.
-  constexpr std::size_t kFirst = 2;
+  // Skip days, hours and minutes, because reports use seconds.
+  constexpr std::size_t kFirst = 3;
   std::size_t chosen = kUnits.size() - 1;
   for (std::size_t i = kFirst; i < kUnits.size(); ++i) {
     const std::int64_t thousandth = kUnits[i].nanos / 1000;

@@ -443,6 +443,16 @@ TEST(Help, IncludesExampleForEveryCommand) {
       has_text(run_program(sandbox, {"report", "--help"}).out, "do not affect the exit code"));
 }
 
+TEST(Help, HasAShortOption) {
+  const Sandbox sandbox;
+  for (const char* command :
+       {"run", "list", "new", "explore", "sweep", "compare", "check", "serve", "fault", "report"}) {
+    const Outcome outcome = run_program(sandbox, {command, "-h"});
+    EXPECT_EQ(outcome.code, 0) << command;
+    EXPECT_EQ(outcome.out, run_program(sandbox, {command, "--help"}).out) << command;
+  }
+}
+
 TEST(List, ShowsEveryScenarioOfTheCatalogue) {
   const Sandbox sandbox;
   const Outcome outcome = run_program(sandbox, {"list"});

@@ -71,6 +71,16 @@ TEST(Document, ReportsSyntaxErrorAtOffendingToken) {
   EXPECT_EQ(document_errors("").size(), 1U);
 }
 
+TEST(Document, RecognizesYaml) {
+  for (const char* yaml : {"holdfast: 1\n", "---\n{}", "# A comment\n\nname: x\n"}) {
+    EXPECT_THAT(document_errors(yaml), testing::ElementsAre(testing::HasSubstr("YAML"))) << yaml;
+  }
+  for (const char* other : {"", "#", "word", ": 1", "{ a: 1 }", "# A comment\n{}"}) {
+    EXPECT_THAT(document_errors(other), testing::ElementsAre(testing::HasSubstr("invalid JSON")))
+        << other;
+  }
+}
+
 TEST(Document, HintsAtCommonSyntaxErrors) {
   const auto first_error = [](std::string_view text) {
     const Texts errors = document_errors(text);

@@ -15,6 +15,7 @@ TEST(Durations, ParsesNumberAndUnit) {
   EXPECT_EQ(parse_duration("1.5s"), 1500ms);
   EXPECT_EQ(parse_duration("2m"), 2min);
   EXPECT_EQ(parse_duration("1h"), 1h);
+  EXPECT_EQ(parse_duration("1.5d"), 36h);
   EXPECT_EQ(parse_duration("0s"), 0s);
   EXPECT_EQ(parse_duration("+10.1s"), 10'100ms);
   EXPECT_EQ(parse_duration("-3s"), -3s);
@@ -31,6 +32,8 @@ TEST(Durations, RejectsMalformedText) {
 
 TEST(Durations, RejectsValuesAboveLimit) {
   EXPECT_EQ(parse_duration("8784h"), kMaxDuration);
+  EXPECT_EQ(parse_duration("366d"), kMaxDuration);
+  EXPECT_EQ(parse_duration("366.5d"), std::nullopt);
   EXPECT_EQ(parse_duration("8785h"), std::nullopt);
   EXPECT_EQ(parse_duration("99999999999999999999999999s"), std::nullopt);
   EXPECT_EQ(parse_duration("527040.5m"), std::nullopt);
