@@ -21,8 +21,8 @@ std::optional<Integer> parse_number(std::string_view text) {
   return error == std::errc() && end == text.end() ? std::optional(number) : std::nullopt;
 }
 
-// Parses a duration such as "250ms", "1.5s" or "-3s". The units are ns, us, ms, s, m and h. Returns
-// nullopt if the text is malformed, finer than 1 ns or longer than kMaxDuration.
+// Parses a duration such as "250ms", "1.5s" or "-3s". The units are ns, us, ms, s, m, h and d.
+// Returns nullopt if the text is malformed, finer than 1 ns or longer than kMaxDuration.
 std::optional<Duration> parse_duration(std::string_view text);
 
 // Returns true if `text`, which parse_duration() rejected, is well-formed but too long.
