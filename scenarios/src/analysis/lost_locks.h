@@ -31,12 +31,13 @@ class LostLocks {
   LostLocks(const model::Scenario& scenario, const history::History& history)
       : record(history), calm(history), scenario_(scenario) {}
 
-  // Returns why the holder was not backed at `at`, or nullopt if it was. Without a record of the
-  // keys, assumes that it was not, and blames the faults during its lease.
+  // Returns why the servers no longer had the holder's key at `at`, or nullopt if enough of them
+  // did. Without a record of the keys, assumes a loss, and blames the faults during the lease.
   std::optional<Cause> cause_at(const check::Grant& holder, history::Nanos at) const;
   // Returns why the command at `event` changed a key of another grant.
   Cause foreign_write(check::EventIndex event) const;
-  // Returns why an acquire returned a lease that had expired on time, at `expired`.
+  // Returns why an acquire reported success although its key had already reached the end of its
+  // TTL, at the time `expired`.
   Cause late_grant(const check::Grant& holder, history::Nanos expired) const;
   // Returns why the holder's deadline at `at` was later than the expiry of its keys.
   Cause late_deadline(const check::Grant& holder, history::Nanos at) const;
