@@ -44,6 +44,11 @@ struct FaultyCommand {
   std::string text;    // When it was sent and by which call, and what the server did.
   std::string script;  // Its shortened source, if it is a script.
   std::vector<std::string> before, after;  // Related commands, in the same form as `text`.
+  // The read that a release or renewal sent just before it, such as "GET". May be empty.
+  std::string guard;
+
+  // Returns `id` with its guard, as in "release DEL after GET".
+  std::string guarded_id() const { return guard.empty() ? id : id + " after " + guard; }
 
   // Returns the texts that are not empty, in order, each after a label such as "command".
   std::vector<std::pair<std::string_view, std::string>> rows() const;
@@ -133,6 +138,8 @@ struct ScenarioResult {
   std::string verdict_text;           // For example, "violated in 1,000 of 1,000".
   bool met = false;
   bool starved = false;  // No run had a violation, but a client starved in one.
+  // The scenario is a finding whose cause is gone. Its runs may still have reached design limits.
+  bool is_fixed_finding = false;
   // True if a signal ended the scenario early. It then counts as neither passed nor failed.
   bool interrupted = false;
   std::string not_met_reason = {};
@@ -145,6 +152,8 @@ struct ScenarioResult {
   // first.
   std::vector<ViolationRun> violations;
   std::string text = {};  // The scenario's source text. If empty, it is read from `file`.
+  // For a lock log, the lines that list its overlaps and skipped lines. Saved reports omit them.
+  std::vector<std::string> listing = {};
   std::vector<ViolationRun> traces = {};  // The first run, if a trace was requested.
 };
 

@@ -197,12 +197,16 @@ if(NOT HOLDFAST_SANITIZE)  # An unsanitized project cannot link sanitized librar
   holdfast_command_test("package: another project can install, find and link the library" long
     bash tests/system/package/package_test.sh ${PROJECT_BINARY_DIR} ${PROJECT_SOURCE_DIR}
       ${CMAKE_CURRENT_BINARY_DIR}/package ${CMAKE_CXX_COMPILER})
+  holdfast_command_test("workflow: a finding fails CI in another checkout until its lock is fixed" live
+    bash tests/system/package/workflow_test.sh ${PROJECT_BINARY_DIR})
 endif()
 
 holdfast_command_test("package: without apt, the set-up script lists what it needs" unit
   bash tests/system/package/without_apt_test.sh)
-holdfast_command_test("docs: the commands of the README and tutorial print what is shown" long
+holdfast_command_test("docs: the commands of the README and tutorial print what is shown" live
   ${python} tests/system/docs/commands_test.py $<TARGET_FILE:holdfast>)
+holdfast_command_test("docs: the README's finding in redsync is printed as shown" drivers
+  ${python} tests/system/docs/commands_test.py $<TARGET_FILE:holdfast> --drivers)
 
 # The source rules and the test script.
 holdfast_tests(lint unit)

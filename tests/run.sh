@@ -45,7 +45,7 @@ stage_fast() {
 }
 
 stage_long() {
-  install_missing make chromium python3-redis
+  install_missing make chromium
   command -v node >/dev/null || install_missing nodejs
   command -v npm >/dev/null || install_missing npm
   build release all
@@ -155,7 +155,7 @@ done
 
 # shellcheck disable=SC2086
 install_missing $program_packages git iproute2 libgtest-dev libgmock-dev prometheus-cpp-dev \
-  python3-jsonschema procps
+  python3-jsonschema python3-redis python3-greenlet procps
 install_without_service nutcracker nutcracker
 failed=()
 set +e  # A failure ends only its own stage. Bash would ignore `set -e` on the left side of `||`.

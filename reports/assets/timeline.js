@@ -13,6 +13,7 @@
   const ruler = figure.select(".ruler");
   const causeLinks = new Set(d3.selectAll("#causes a").nodes().map((link) => link.hash));
   const clamp = (value, low, high) => Math.max(low, Math.min(high, value));
+  const intersect = (a, b) => a.left < b.right && b.left < a.right && a.top < b.bottom && b.top < a.bottom;
 
   // The axis is linear between its knots, which are [time, position] pairs.
   const knots = JSON.parse(figure.attr("data-scale"));
@@ -79,21 +80,43 @@
       .map((node) => ({ node, box: node.getBoundingClientRect() }));
     const rows = lanes.selectAll(".lane").nodes().map(measure);
     const messages = measure(lanes.select(".arrows").node());
-    const inner = lanes.selectAll(".lane a:not([hidden]) > i").nodes()
-      .map((node) => [node, node.scrollWidth > node.clientWidth]);
     const edge = lanes.node().getBoundingClientRect().right;
     const placed = rows.flatMap((row) => spread(row, edge));
+    placed.push(...placeInnerLabels(placed));
+
+    // A message to five nodes, or its retries, need only one label.
     const repeated = new Set();
     for (const label of messages) {
       const { box, node } = label;
-      const key = `${node.parentNode.style.getPropertyValue("--from")} ${node.textContent.split(" ", 2)}`;
-      const collides = placed.some(({ box: other }) =>
-        box.left < other.right && other.left < box.right && box.top < other.bottom && other.top < box.bottom);
-      if (node.classList.toggle("crowded", collides || box.right > edge || repeated.has(key))) continue;
+      const text = node.textContent.split(" ", 2);
+      const keys = [`${text} from ${node.parentNode.style.getPropertyValue("--from")}`, `${text} at ${Math.round(box.left / 20)}`];
+      const collides = placed.some((other) => intersect(box, other.box));
+      if (node.classList.toggle("crowded", collides || box.right > edge || keys.some((key) => repeated.has(key)))) continue;
       placed.push(label);
-      repeated.add(key);
+      keys.forEach((key) => repeated.add(key));
     }
-    for (const [node, overflows] of inner) node.classList.toggle("crowded", overflows);
+  }
+
+  // Indents each label inside a shape past the labels that would cover it. Returns those that fit.
+  function placeInnerLabels(floating) {
+    const nodes = lanes.selectAll(".lane a:not([hidden]) > i").style("text-indent", null).nodes();
+    const labels = nodes.map((node) => {
+      const text = document.createRange();
+      text.selectNodeContents(node);
+      return { node, box: text.getBoundingClientRect(), shape: node.getBoundingClientRect() };
+    });
+
+    const shown = [];
+    const obstacles = floating.map(({ box }) => box).sort((a, b) => a.left - b.left);
+    for (const label of labels) {
+      const { node, box, shape } = label;
+      for (const other of obstacles) if (intersect(box, other)) box.x = other.right + 3;
+      const collides = shown.some((other) => intersect(box, other.box));
+      if (node.classList.toggle("crowded", box.right > shape.right || collides)) continue;
+      node.style.textIndent = `${box.left - shape.left}px`;
+      shown.push(label);
+    }
+    return shown;
   }
 
   // Pushes overlapping labels to the right, then pulls them back inside `edge`. Returns those shown.

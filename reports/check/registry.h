@@ -72,6 +72,10 @@ struct InvariantInfo {
   void (*check)(CheckContext&);
   int requirements;  // A bit set of Requirement values.
   std::string_view definition;
+  std::string_view harm;  // What a violation means for the user, as a noun phrase.
+  // The application itself suffers that harm. Reports lead with these invariants, and the others
+  // support them.
+  bool is_felt = false;
 
   constexpr bool needs(Requirement requirement) const { return (requirements & requirement) != 0; }
 };
@@ -79,44 +83,56 @@ struct InvariantInfo {
 // Ordered by decreasing severity. A report explains the first invariant that a run violates.
 inline constexpr auto kRegistry = std::to_array<InvariantInfo>({
     {Invariant::mutual_exclusion, "mutual-exclusion", check_mutual_exclusion, kClientEvents,
-     "no two clients are in a critical section for the same resource at the same time"},
+     "no two clients are in a critical section for the same resource at the same time",
+     "two holders", true},
     {Invariant::lease_exclusion, "lease-exclusion", check_lease_exclusion, kClientEvents,
-     "no two clients have a valid lease on the same lock at the same time"},
+     "no two clients have a valid lease on the same lock at the same time", "two valid leases"},
     {Invariant::oversold, "oversold", check_oversold, kDeclaration | kAccessLog,
-     "the resource accepts no more writes than there were items"},
+     "the resource accepts no more writes than there were items", "an oversold item", true},
     {Invariant::lost_update, "lost-update", check_lost_update, kDeclaration,
-     "no client overwrites a value that has changed since the client read it"},
+     "no client overwrites a value that has changed since the client read it", "a lost update",
+     true},
     {Invariant::sum, "sum", check_sum, kDeclaration | kAccessLog,
-     "when all clients are done, the accounts add up to their initial total"},
+     "when all clients are done, the accounts add up to their initial total", "a wrong total",
+     true},
     {Invariant::runs_once, "runs-once", check_runs_once, kDeclaration | kAccessLog,
-     "the task runs at most once"},
+     "the task runs at most once", "a repeated task", true},
     {Invariant::stale_write, "stale-write", check_stale_write, kAccessLog,
-     "the resource accepts no write from an earlier holder after a write from a later holder"},
+     "the resource accepts no write from an earlier holder after a write from a later holder",
+     "a stale write", true},
     {Invariant::token_order, "token-order", check_token_order, kClientEvents,
-     "fencing tokens are unique, and a later holder gets a higher token"},
+     "fencing tokens are unique, and a later holder gets a higher token",
+     "a fencing token out of order"},
     {Invariant::quorum_backed, "quorum-backed", check_quorum_backed, kServerKeys,
-     "while a client's lease is valid, a quorum of servers holds its token"},
+     "while a client's lease is valid, a quorum of servers holds its token",
+     "a lease without its key"},
     {Invariant::non_owner_write, "non-owner-write", check_non_owner_write, kServerKeys,
-     "no client deletes, overwrites or extends another holder's unexpired key"},
+     "no client deletes, overwrites or extends another holder's unexpired key",
+     "a change to another holder's key"},
     {Invariant::validity, "validity", check_validity, kServerKeys | kLeaseEvents,
-     "a client's validity window ends no later than its key expires on a quorum of servers"},
+     "a client's validity window ends no later than its key expires on a quorum of servers",
+     "a lease that outlasts its key"},
     {Invariant::truthful_outcome, "truthful-outcome", check_truthful_outcome,
      kServerKeys | kLeaseEvents,
-     "the result of acquire or release was true at some instant during the call"},
+     "the result of acquire or release was true at some instant during the call", "a false result"},
     {Invariant::library_crash, "library-crash", check_library_crash, kClientEvents,
-     "the lock library never ends the application with an uncaught error"},
+     "the lock library never ends the application with an uncaught error", "a crash", true},
     {Invariant::loss_notification, "loss-notification", check_loss_notification, kClientEvents,
-     "when a lease ends, the client is notified and held() returns false"},
+     "when a lease ends, the client is notified and held() returns false", "an unreported loss"},
     {Invariant::zombie_renewal, "zombie-renewal", check_zombie_renewal, kClientEvents,
-     "a lease is not renewed after a release, a loss notification or a crash"},
+     "a lease is not renewed after a release, a loss notification or a crash",
+     "the renewal of an unused lock"},
     {Invariant::leak, "leak", check_leak, kServerKeys,
-     "a release or failed acquire leaves no key behind, and no key is set to outlast its lease"},
+     "a release or failed acquire leaves no key behind, and no key is set to outlast its lease",
+     "a leftover key"},
     {Invariant::progress, "progress", check_progress, kClientEvents,
-     "while the lock is free and reachable, some waiter acquires it within a time bound"},
+     "while the lock is free and reachable, some waiter acquires it within a time bound",
+     "a stuck lock", true},
     {Invariant::bounded_calls, "bounded-calls", check_bounded_calls, kClientEvents,
-     "every acquire and release returns within its time bound"},
+     "every acquire and release returns within its time bound", "a late return"},
     {Invariant::handover, "handover", check_handover, kServerKeys,
-     "a waiter takes a released lock promptly, and its own key does not keep it out"},
+     "a waiter takes a released lock promptly, and its own key does not keep it out",
+     "a slow handover"},
 });
 inline constexpr std::size_t kInvariants = kRegistry.size();
 

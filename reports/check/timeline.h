@@ -79,7 +79,7 @@ struct Grant {
   bool acquired = false;
   bool reads = false;            // It asks for a read lock.
   bool records_requests = true;  // These three are from the client's history::LockClaims.
-  history::Belief belief = history::Belief::handle;
+  history::Claim claim = history::Claim::handle;
   history::Waiting waiting = history::Waiting::limited;
   bool window_known = false;  // The history records when the validity window ends.
   bool section_open = false, window_open = false, window_ended = false;
@@ -106,7 +106,7 @@ struct Grant {
   EventIndex section_end = kNoEvent, window_end = kNoEvent;  // kNoEvent if the run ended first.
 
   // Returns true for the lock core, whose attempts and leases allow stricter checks.
-  bool tracks_lease() const { return belief == history::Belief::handle; }
+  bool tracks_lease() const { return claim == history::Claim::handle; }
   // Returns when `moment` happened or, failing that, when the client crashed, or else `never`.
   Nanos time_of(const Moment& moment, Nanos never) const {
     if (moment.happened()) return moment.at;

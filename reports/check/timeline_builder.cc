@@ -7,7 +7,7 @@
 namespace holdfast::check {
 namespace {
 
-using history::Belief;
+using history::Claim;
 
 // Converts a clock's drift to a speed. A fast clock counts as exact, so it never shortens a bound.
 Nanos rate_from_drift(Nanos ppm) { return 1'000'000 + std::clamp<Nanos>(ppm, -1'000'000, 0); }
@@ -252,11 +252,10 @@ GrantIndex TimelineBuilder::grant_for(const Event& event) {
 
   const history::LockClaims& claims = history_->setup.claims_of(event.actor);
   grant.records_requests = claims.records_requests;
-  const Belief belief = claims.belief;
-  grant.belief = belief;
+  grant.claim = claims.claim;
   grant.waiting = claims.waiting;
   grant.window_known =
-      belief == Belief::handle ? history_->setup.evidence.handle : belief != Belief::not_checked;
+      grant.tracks_lease() ? history_->setup.evidence.handle : grant.claim != Claim::none;
 
   last_grant_[event.actor] = by_id_[event.grant] = index;
   of_lock[lock].grants.push_back(index);
@@ -344,8 +343,8 @@ void TimelineBuilder::on_lease(const Event& event, Moment now, Grant& grant) {
     if (grant.valid_until < 0) dated_[grant.actor].push_back(grant.index);
     grant.valid_until = event.validity_end();
     // These locks record no validity_checked events, and compute the time as they report it.
-    const Belief belief = grant.belief;
-    const bool computed = belief == Belief::ttl_from_send || belief == Belief::ttl_from_reply;
+    const bool computed =
+        grant.claim == Claim::deadline || grant.claim == Claim::deadline_from_reply;
     if (computed && !grant.window_ended) validity_checks.push_back(now.event);
   }
 

@@ -17,11 +17,6 @@ using history::Event;
 using history::Kind;
 using history::NodeId;
 
-// Sentinels are the nodes that Setup::nodes does not list.
-bool is_sentinel(const Record& record, NodeId node) {
-  return std::ranges::count(record.history.setup.nodes, node, &history::NodeSetup::node) == 0;
-}
-
 // Returns the master that the promoted replica replaces, or 0 if it is unknown.
 NodeId master_before(const Record& record, EventIndex promoted) {
   // The replica's initial master is also the address of its replication group.
@@ -119,6 +114,10 @@ bool missing_at_promotion(const Record& record, const std::vector<NodeId>& maste
 }
 
 }  // namespace
+
+bool is_sentinel(const Record& record, NodeId node) {
+  return std::ranges::count(record.history.setup.nodes, node, &history::NodeSetup::node) == 0;
+}
 
 // Adds a step for the promotion, and attributes it to the faults that led to it.
 void add_promotion(Chain& chain, const Record& record, EventIndex promoted, int weight,

@@ -9,6 +9,9 @@
 
 namespace holdfast::report {
 
+// Returns true if Setup::nodes does not list the node, which makes it a Sentinel.
+bool is_sentinel(const Record& record, history::NodeId node);
+
 // Adds a promotion and its reason, which is either a fault or a partition between the Sentinels and
 // the master. A non-empty `text` replaces the event's standard description.
 void add_promotion(Chain& chain, const Record& record, EventIndex promoted, int weight,

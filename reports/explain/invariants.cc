@@ -330,7 +330,8 @@ Summary summarize_validity(const Record& record, const Witness& witness) {
     summary.headline += key_deadlines(record, *grant, computed);
   }
   const history::LockSetup* setup = record.lock(e.resource);
-  if (setup != nullptr && record.history.setup.claims.belief == history::Belief::ttl_from_reply) {
+  if (setup != nullptr &&
+      record.history.setup.claims.claim == history::Claim::deadline_from_reply) {
     summary.details = {"the client counts the TTL from the reply instead of the request"};
   }
   return summary;

@@ -320,7 +320,7 @@ void add_early_expiry(Chain& chain, const Record& record, const Grant& grant, co
 void add_slow_clock(Chain& chain, const Record& record, const Grant& grant, EventIndex expired) {
   // A client that assumes ownership until its release does not look at its clock.
   const history::Nanos beyond = grant.window.end - record.event(expired).at;
-  if (record.history.setup.claims.belief == history::Belief::until_release || beyond <= 0) return;
+  if (record.history.setup.claims.claim == history::Claim::until_lost || beyond <= 0) return;
 
   for (EventIndex i = 0; i < expired; ++i) {
     // Consider each slowdown of the owner's clock that lasted into the lease.

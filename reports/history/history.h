@@ -10,6 +10,7 @@
 #include <string_view>
 #include <vector>
 
+#include "reports/history/claim.h"
 #include "reports/history/event.h"
 
 namespace holdfast::history {
@@ -57,15 +58,6 @@ struct Evidence {
   friend bool operator==(const Evidence&, const Evidence&) = default;
 };
 
-// How a client decides that its validity window has ended.
-enum class Belief : std::uint8_t {
-  handle,         // The lease reports its own expiry or loss, as the lock core does.
-  until_release,  // The client assumes ownership until it releases the lock.
-  ttl_from_send,  // The window ends one TTL after the acquire was sent.
-  ttl_from_reply,
-  not_checked,
-};
-
 // What an acquire does while another client holds the lock.
 enum class Waiting : std::uint8_t {
   undeclared,  // The driver does not say. The checker assumes whichever excuses the lock.
@@ -80,7 +72,7 @@ inline constexpr std::array<std::string_view, 4> kWaitingNames = {"", "limited",
 // What one client's lock promises, and what it records. The checker and the classifier know a lock
 // only through this. The default value claims nothing. worlds::claims_of() fills it in.
 struct LockClaims {
-  Belief belief = Belief::not_checked;
+  Claim claim = Claim::none;
   Waiting waiting = Waiting::undeclared;
 
   // The history has the lock's attempts, renewals and cleanup, and the token of every attempt.
@@ -106,7 +98,7 @@ struct LockClaims {
 
   // Returns true if the lock follows its leases and ends them by itself when they expire or are
   // lost.
-  bool tracks_leases() const { return belief == Belief::handle; }
+  bool tracks_leases() const { return claim == Claim::handle; }
   friend bool operator==(const LockClaims&, const LockClaims&) = default;
 };
 
@@ -203,7 +195,7 @@ struct Setup {
   bool checks_handover = false;  // That invariant is checked only on request.
   Evidence evidence;
   // The claims of every client that is not in `drivers`.
-  LockClaims claims = {.belief = Belief::handle,
+  LockClaims claims = {.claim = Claim::handle,
                        .waiting = Waiting::limited,
                        .records_requests = true,
                        .plain_keys = true};

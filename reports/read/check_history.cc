@@ -4,6 +4,7 @@
 
 #include "reports/explain/text.h"
 #include "reports/read/json_fields.h"
+#include "reports/render/outcome.h"
 
 namespace holdfast::report {
 namespace {
@@ -55,6 +56,17 @@ void check_own_history(LineReader& lines, ScenarioResult& result) {
   if (run.check_result.verdict == check::RunVerdict::violated) {
     result.violations.push_back(std::move(run));
   }
+}
+
+// Returns true if the input starts with Jepsen operations, in EDN or JSON. Anything else may be the
+// unrelated lines of a log.
+bool is_jepsen_history(LineReader& lines) {
+  constexpr std::size_t kLinesOfFirstOperations = 100;  // Even if they are pretty-printed.
+  const std::string head = lines.peek(kLinesOfFirstOperations);
+  const auto has = [&head](const char* word) { return head.find(word) != head.npos; };
+  if (has("\"event\"") && (has("\"acquired\"") || has("\"released\""))) return false;
+  return (has(":process") && (has(":invoke") || has(":nemesis"))) ||
+         (has("\"process\"") && (has("invoke\"") || has("nemesis\"")));
 }
 
 }  // namespace
@@ -112,14 +124,13 @@ std::variant<ScenarioResult, HistoryError> check_history(std::istream& in,
     if (!lines.next()) throw FormatError("the file is empty, so there is nothing to check");
     if (lines.text.starts_with("\xEF\xBB\xBF")) lines.text.erase(0, 3);  // A byte order mark.
 
-    // The first key of a JSON object is quoted, and that of an EDN map starts with a colon.
-    const bool is_json = lines.text.find('"') < lines.text.find_first_of(":;");
-    if (is_json && lines.text.find("\"holdfast-history\"") == std::string::npos) {
+    const bool is_own = lines.text.find("\"holdfast-history\"") != std::string::npos;
+    if (!is_own && !is_jepsen_history(lines)) {
       check_lock_log(lines, clock_skew.value_or(0), result);
     } else if (clock_skew) {
       throw FormatError("--clock-skew applies only to a lock log in JSON lines; remove it");
     } else {
-      is_json ? check_own_history(lines, result) : check_jepsen_history(lines, result);
+      is_own ? check_own_history(lines, result) : check_jepsen_history(lines, result);
     }
   } catch (const FormatError& bad) {
     return HistoryError{std::max(lines.number, 1U), bad.what()};
@@ -128,7 +139,11 @@ std::variant<ScenarioResult, HistoryError> check_history(std::istream& in,
   result.runs = 1;
   result.met &= result.violations.empty();
   result.expectation_text = "no violation";
-  result.verdict_text = result.checked == 0 ? "not checked" : result.met ? "valid" : "violated";
+  if (result.verdict_text.empty() && !result.violations.empty()) {
+    result.verdict_text = what_happened(result.violations.front());
+  }
+  if (result.verdict_text.empty())
+    result.verdict_text = result.checked == 0 ? "not checked" : "no violation";
   return result;
 }
 

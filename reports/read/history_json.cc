@@ -19,11 +19,12 @@ using history::Nanos;
 using Strings = std::vector<std::string>;
 
 constexpr int kHistoryVersion = 1;
-constexpr std::array kBeliefNames = {"handle", "until_release", "ttl_from_send", "ttl_from_reply",
-                                     "not_checked"};
+// Version 1 of the file format has its own words for history::Claim.
+constexpr std::array kBeliefNames = {"not_checked", "ttl_from_send", "until_release",
+                                     "ttl_from_reply", "handle"};
 
 constexpr auto kClaimFields = [](auto& io, auto& claims) {
-  io.word("belief", claims.belief, kBeliefNames);
+  io.word("belief", claims.claim, kBeliefNames);
   io.word("waiting", claims.waiting, history::kWaitingNames);
   io.field("records_requests", claims.records_requests);
   io.field("records_crashes", claims.records_crashes);
@@ -71,7 +72,7 @@ constexpr auto kSetupFields = [](auto& io, auto& setup) {
   io.duration("slack", setup.slack);
   io.objects("locks", setup.locks, [&](auto& inner, auto& lock) {
     kLockFields(inner, lock);
-    inner.word("belief", setup.claims.belief, kBeliefNames);  // Version 0.2.0 has no "claims".
+    inner.word("belief", setup.claims.claim, kBeliefNames);  // Version 0.2.0 has no "claims".
   });
   io.object("claims", setup.claims, kClaimFields);
   io.objects("nodes", setup.nodes, [&](auto& inner, auto& node) {

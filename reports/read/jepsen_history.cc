@@ -17,7 +17,7 @@ namespace {
 using check::Invariant;
 using history::Kind;
 
-// Splits EDN into tokens and forms. It does not recurse, so any depth of nesting is safe.
+// Splits EDN or JSON into tokens and forms. It does not recurse, so any depth of nesting is safe.
 class EdnReader {
  public:
   explicit EdnReader(LineReader& lines) : lines_(lines) {}
@@ -49,7 +49,25 @@ class EdnReader {
     }
   }
 
+  // Reads the start of the value that follows a key. Translates JSON, in which "type":"ok" is the
+  // EDN :type :ok.
+  std::string value_of(std::string& key) {
+    std::string value = next();
+    if (!key.starts_with('"') || !value.starts_with(':')) return value;
+    key = keyword(key);
+    value = value == ":" ? next() : value.substr(1);
+    if (value.starts_with('"')) return keyword(value);
+    return value == "null" ? "nil" : value;
+  }
+
+  bool is_at_end() const { return lines_.text.empty(); }
+
  private:
+  static std::string keyword(const std::string& quoted) {
+    const std::string word = quoted.substr(1, quoted.size() - 2);
+    return word.starts_with(':') ? word : ':' + word;
+  }
+
   static constexpr std::string_view kOpeners = "([{", kClosers = ")]}";
 
   // Skips comments and tags. The # of a set or a regular expression counts as a tag.
@@ -129,7 +147,7 @@ struct JepsenHistory {
     std::string type, function, process, lock = "the lock";
     for (std::string key = edn.next(); key != "}"; key = edn.next()) {
       key = edn.form(key);
-      std::string value = edn.next();
+      std::string value = edn.value_of(key);
       if (key == ":value" && value == "[") {  // The [key value] of jepsen.independent.
         const std::string first = edn.next();
         if (first == "]") continue;
@@ -263,12 +281,20 @@ void check_jepsen_history(LineReader& lines, ScenarioResult& result) {
   std::string token = edn.next();
   const std::string closer = token == "[" ? "]" : token == "(" ? ")" : "";
   if (!closer.empty()) token = edn.next();
-  for (; token == "{"; token = edn.next()) history.read(edn, lines.number);
-  const bool closed = token == closer;
+  bool is_cut = false;
+  try {
+    for (; token == "{"; token = edn.next()) history.read(edn, lines.number);
+  } catch (const FormatError&) {
+    // A prefix of a history is a history, so drop an operation in which the file ends.
+    if (!edn.is_at_end() || history.entries.empty()) throw;
+    is_cut = true;
+    token.clear();
+  }
+
+  const bool closed = !is_cut && token == closer;
   if (closed) token = edn.next();
   if (!token.empty()) {
-    throw FormatError("unexpected '{:.60}'; expected JSON lines, or Jepsen operations in EDN",
-                      token);
+    throw FormatError("unexpected '{:.60}'; expected Jepsen operations in EDN or JSON", token);
   }
   if (history.entries.empty()) throw FormatError("the history has no client operations");
   result.world = history::World::jepsen;

@@ -5,6 +5,7 @@
 
 #include <concepts>
 #include <cstdint>
+#include <deque>
 #include <istream>
 #include <nlohmann/json.hpp>
 #include <stdexcept>
@@ -25,11 +26,25 @@ struct FormatError : std::runtime_error {
 struct LineReader {
   std::istream& in;
   std::string text = {};
-  std::uint32_t number = 0;  // From 1.
+  std::uint32_t number = 0;            // From 1.
+  std::deque<std::string> ahead = {};  // The lines that peek() has read.
+
+  // Returns the current line and up to `count` more, without advancing.
+  std::string peek(std::size_t count) {
+    for (std::string line; ahead.size() < count && std::getline(in, line);)
+      ahead.push_back(std::move(line));
+    std::string all = text;
+    for (const std::string& line : ahead) all.append("\n").append(line);
+    return all;
+  }
 
   // Advances to the next line that is not blank. Returns false at the end of the input.
   bool next() {
-    while (std::getline(in, text)) {
+    while (!ahead.empty() || std::getline(in, text)) {
+      if (!ahead.empty()) {
+        text = std::move(ahead.front());
+        ahead.pop_front();
+      }
       ++number;
       if (text.find_first_not_of(" \t\r") != std::string::npos) return true;
     }

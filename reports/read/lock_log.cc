@@ -1,5 +1,7 @@
 // Checks the "acquired" and "released" lines that a service logs. scenarios/docs/check.md has the
 // rules.
+#include <fmt/chrono.h>
+
 #include <algorithm>
 #include <cmath>
 #include <ctime>
@@ -38,6 +40,14 @@ Nanos parse_timestamp(const std::string& text) {
   const int day = time.tm_mday;  // timegm() changes a day that the month does not have.
   const Nanos whole = timegm(&time) - zone.tm_gmtoff;
   return day != time.tm_mday || whole < 0 || whole > kYear2100 ? -1 : whole * kLogSecond + fraction;
+}
+
+// Formats a time of the log. One before 2001 cannot be a date, and counts from some other start.
+std::string time_of_day(Nanos at) {
+  constexpr Nanos kYear2001 = 978'307'200;
+  if (at / kLogSecond < kYear2001) return seconds(at);
+  return fmt::format("{:%F %T}.{:03} UTC", fmt::gmtime(at / kLogSecond),
+                     at % kLogSecond / 1'000'000);
 }
 
 Nanos read_log_time(const Json& line) {
@@ -89,13 +99,22 @@ struct LockLog {
     bool has_modes = false;
     friend bool operator==(const Sharing&, const Sharing&) = default;
   };
+  // The sections that a lock should have kept apart. The first is the one that began last.
+  using Overlap = std::vector<Section>;
 
   ScenarioResult& result;
   Nanos skew = 0;
   history::Names clients = {}, locks = {};
   std::deque<Entry> entries = {};
   std::vector<Section> sections = {};
-  std::vector<Sharing> sharing = {Sharing()};  // Indexed by lock.
+  std::map<std::uint32_t, Sharing> sharing = {};    // By lock.
+  std::set<std::uint32_t> inconsistent_locks = {};  // Their lines disagree on that.
+
+  std::uint64_t unrelated_lines = 0, unusable_lines = 0;
+  std::uint32_t first_unusable = 0;  // That line's number and its problem.
+  std::string first_problem = {};
+  // The numbers of the unusable lines, by the client that they name. 0 stands for an unknown one.
+  std::map<std::uint32_t, std::vector<std::uint32_t>> lost_events = {};
 
   // Validates the line's "permits" and "mode". Returns true for a reader.
   bool read_sharing(const Json& json, std::uint32_t lock) {
@@ -113,25 +132,57 @@ struct LockLog {
       throw FormatError(R"("mode" conflicts with "permits"; remove one)");
     }
 
-    if (lock == sharing.size()) sharing.push_back(own);
-    if (own != sharing[lock]) {
+    const Sharing& earlier = sharing.try_emplace(lock, own).first->second;
+    if (own != earlier) {
+      inconsistent_locks.insert(lock);
       throw FormatError(
           R"(earlier lines of this lock have "permits": {} and {} "mode"; log them on all lines)",
-          sharing[lock].permits, sharing[lock].has_modes ? "a" : "no");
+          earlier.permits, earlier.has_modes ? "a" : "no");
     }
     return mode == "read";
   }
 
-  void read(const Json& json, std::uint32_t line) {
+  // Reads the JSON object at the end of a line, after any prefix that a log collector has added.
+  void read_line(std::string_view text, std::uint32_t line) {
+    text.remove_prefix(std::min(text.find('{'), text.size()));
+    const Json json = Json::parse(text, nullptr, /*allow_exceptions=*/false);
+    const auto event = json.find("event");
+    const bool is_truncated = json.is_discarded() && text.starts_with("{\"");
+    if (!is_truncated && (event == json.end() || (*event != "acquired" && *event != "released"))) {
+      ++unrelated_lines;
+      return;
+    }
+
+    try {
+      if (is_truncated) throw FormatError("the JSON object is incomplete");
+      read_event(json, *event == "released", line);
+    } catch (const FormatError& bad) {
+      if (unusable_lines++ == 0)
+        std::tie(first_unusable, first_problem) = std::pair(line, bad.what());
+      add_lost_events(text, line);
+    }
+  }
+
+  // Records whose events an unusable line may hide. There can be several, because a writer that
+  // crashes in mid-line appends its next line to the fragment.
+  void add_lost_events(std::string_view text, std::uint32_t line) {
+    constexpr std::string_view kKey = "\"client\"";
+    if (text.find(kKey) == text.npos) lost_events[0].push_back(line);
+    for (std::size_t at = 0; (at = text.find(kKey, at)) != text.npos;) {
+      at = std::min(text.find_first_not_of(": ", at + kKey.size()), text.size());
+      const std::string_view value = text.substr(at, text.find_first_of(",}{", at) - at);
+      const Json name = Json::parse(value, nullptr, /*allow_exceptions=*/false);
+      // The digits of a number may be cut off.
+      lost_events[name.is_string() ? clients.intern(name.get<std::string>()) : 0].push_back(line);
+    }
+  }
+
+  void read_event(const Json& json, bool released, std::uint32_t line) {
     Entry entry{read_log_name(json, "lock", locks), read_log_name(json, "client", clients)};
     entry.at = read_log_time(json);
     entry.reads = read_sharing(json, entry.lock);
-    const auto event = value_of<std::string>(required_field(json, "event"), "event");
     entry.line = line;
-    entry.released = event == "released";
-    if (!entry.released && event != "acquired") {
-      throw FormatError(R"("event" is "{:.60}"; expected "acquired" or "released")", event);
-    }
+    entry.released = released;
     if (const auto token = json.find("fencing_token"); token != json.end() && !token->is_null()) {
       entry.token = value_of<std::int64_t>(*token, "fencing_token");
       if (entry.token < 0) {
@@ -195,8 +246,8 @@ struct LockLog {
     std::ranges::sort(holders, {}, [](Section s) { return std::pair(s.begin->at, s.begin->line); });
     const auto text = [&](const Entry& e) {
       return fmt::format(
-          "{} {} {}{} (line {}{})", clients[e.client], e.released ? "released" : "acquired",
-          locks[e.lock], e.reads ? " for reading" : "", e.line,
+          "{} {} {}{} at {} (line {}{})", clients[e.client], e.released ? "released" : "acquired",
+          locks[e.lock], e.reads ? " for reading" : "", time_of_day(e.at), e.line,
           e.token == kNoFencingToken ? "" : fmt::format(", fencing token {}", e.token));
     };
     std::vector<ExcerptStep> steps;
@@ -210,7 +261,10 @@ struct LockLog {
       steps.push_back({end->at, Kind::section_left, grant, client,
                        end->released ? text(*end) : "no release is paired with this acquisition"});
     }
-    add_excerpt(result, invariant, locks[holders[0].begin->lock], summary, steps);
+    const std::uint32_t lock = holders[0].begin->lock;
+    add_excerpt(result, invariant, locks[lock], summary, steps);
+    result.violations.back().history.setup.locks.front().permits =
+        static_cast<std::uint32_t>(sharing.at(lock).permits);
   }
 
   // Two sections conflict if no clock offset up to `skew` puts one entirely before the other.
@@ -218,33 +272,40 @@ struct LockLog {
     return a.begin->at + skew < b.end->at && b.begin->at + skew < a.end->at;
   }
 
-  // Returns the earliest sections that a lock should have kept apart, or none.
-  std::vector<Section> find_overlap() const {
+  // Returns an overlap for each acquisition of a lock that was not free, earliest first.
+  std::vector<Overlap> find_overlaps() const {
     std::vector<Section> by_start = sections;
     std::ranges::sort(by_start, {},
                       [](Section s) { return std::pair(s.begin->at, s.begin->line); });
 
     // The open sections of each lock, by client. Readers are kept apart, and ignore each other.
     std::map<std::pair<std::uint32_t, bool>, std::map<std::uint32_t, Section>> open;
+    std::set<const Entry*> reported;
+    std::vector<Overlap> overlaps;
     for (const Section& section : by_start) {
       const Entry& entry = *section.begin;
-      std::vector<Section> found{section};
+      Overlap found{section};
+      const auto is_too_many = [&] { return std::ssize(found) > sharing.at(entry.lock).permits; };
       for (const bool readers : {false, true}) {
         if (readers && entry.reads) continue;
-        std::erase_if(open[{entry.lock, readers}], [&](const auto& other) {
-          const bool is_rival = other.first != entry.client && overlap(other.second, section);
-          if (is_rival && std::ssize(found) <= sharing[entry.lock].permits) {
-            found.push_back(other.second);
-          }
-          return other.second.end->at <= entry.at + skew;
-        });
+        auto& others = open[{entry.lock, readers}];
+        for (auto other = others.begin(); other != others.end() && !is_too_many();) {
+          if (other->first != entry.client && overlap(other->second, section))
+            found.push_back(other->second);
+          other = other->second.end->at <= entry.at + skew ? others.erase(other) : std::next(other);
+        }
       }
-      if (std::ssize(found) > sharing[entry.lock].permits) return found;
-
+      // A holder that enters again adds no overlap.
       Section& own = open[{entry.lock, entry.reads}][entry.client];
+      const bool is_nested =
+          own.end != nullptr && own.end->at > entry.at && reported.contains(own.begin);
+      if (is_too_many() && !is_nested) {
+        overlaps.push_back(found);
+        reported.insert(section.begin);
+      }
       if (own.end == nullptr || own.end->at < section.end->at) own = section;
     }
-    return {};
+    return overlaps;
   }
 
   // Returns true if some lock has more clients than permits, a writer, and a section that is longer
@@ -259,30 +320,97 @@ struct LockLog {
     return std::ranges::any_of(sections, [&](Section s) {
       const std::uint32_t lock = s.begin->lock;
       return s.end->at - s.begin->at > skew && written.contains(lock) &&
-             std::ssize(users[lock]) > sharing[lock].permits;
+             std::ssize(users[lock]) > sharing.at(lock).permits;
     });
   }
 
-  // Lost or repeated lines look like nesting, so a `damaged` log must also conflict without it.
-  void check_exclusion(bool damaged, std::string doubt = "") {
-    const std::vector<Section> holders = find_overlap();
-    if (!holders.empty() && damaged) {
-      doubt = fmt::format(
-          "line {} starts an overlap, unless lines are lost or repeated; log \"fencing_token\" on "
-          "releases, too",
-          std::ranges::min(holders, {}, [](Section s) { return s.begin->at; }).begin->line);
-      result.met = false;  // Even an unproven overlap needs attention.
-      pair_entries(/*nest=*/false);
-      return check_exclusion(/*damaged=*/false, doubt);
+  // Reduces a section to its first instant if unusable lines inside it could hide that it is really
+  // two. A token on its release rules that out. One line of its client suffices, because a crash
+  // may have prevented the release. Lines of unknown clients must account for both events.
+  void shorten_interrupted_sections() {
+    for (Section& section : sections) {
+      const auto lost_inside = [&](std::uint32_t client) {
+        const std::vector<std::uint32_t>& lines = lost_events[client];
+        const auto [first, last] = std::minmax(section.begin->line, section.end->line);
+        return std::ranges::upper_bound(lines, last) - std::ranges::lower_bound(lines, first);
+      };
+      const bool may_be_two = lost_inside(section.begin->client) >= 1 || lost_inside(0) >= 2;
+      if (may_be_two && section.end->token == kNoFencingToken) section.end = section.begin;
     }
+  }
 
-    if (!could_overlap()) {
-      const bool is_shared = std::ranges::count(sharing, Sharing()) < std::ssize(sharing);
+  std::string overlap_text(const Overlap& holders) const {
+    const Entry& entry = *holders.front().begin;
+    std::vector<std::string> others;
+    Nanos first_release = INT64_MAX;
+    for (const auto& [begin, end] : holders) {
+      if (begin != &entry)
+        others.push_back(fmt::format("{} (line {})", clients[begin->client], begin->line));
+      first_release = std::min(first_release, end->at);
+    }
+    return fmt::format(
+        "  {}  {} (line {}) acquired it{} while {} held it{}", time_of_day(entry.at),
+        clients[entry.client], entry.line, entry.reads ? " for reading" : "", listed(others),
+        first_release > entry.at ? "; overlap " + span(first_release - entry.at) : "");
+  }
+
+  // Counts the overlaps in the verdict, and lists them by lock.
+  void list_overlaps(const std::vector<Overlap>& overlaps) {
+    std::map<std::string_view, std::vector<const Overlap*>> by_lock;
+    for (const Overlap& one : overlaps) by_lock[locks[one.front().begin->lock]].push_back(&one);
+    result.verdict_text =
+        counted(overlaps.size(), "overlap") + " on " + counted(by_lock.size(), "lock");
+    for (const auto& [lock, own] : by_lock) {
+      result.listing.push_back(fmt::format("{}: {}", lock, counted(own.size(), "overlap")));
+      for (const Overlap* one : own) result.listing.push_back(overlap_text(*one));
+    }
+  }
+
+  // Returns the overlaps that remain without nesting and without interrupted sections. Sets `doubt`
+  // if some do not.
+  std::vector<Overlap> proven_overlaps(std::size_t pairs, std::string& doubt) {
+    const std::vector<Overlap> apparent = find_overlaps();
+    // Lost or repeated lines look like nesting.
+    const bool is_damaged = entries.size() != 2 * pairs || unusable_lines > 0 ||
+                            std::ranges::adjacent_find(entries, is_repeat) != entries.end();
+    if (apparent.empty() || !is_damaged) return apparent;
+
+    pair_entries(/*nest=*/false);
+    shorten_interrupted_sections();
+    std::vector<Overlap> proven = find_overlaps();
+    std::set<const Entry*> starts;
+    for (const Overlap& one : proven) starts.insert(one.front().begin);
+    const auto is_unproven = [&](const Overlap& one) {
+      return !starts.contains(one.front().begin);
+    };
+    const auto first = std::ranges::find_if(apparent, is_unproven);
+    if (first == apparent.end()) return proven;
+
+    doubt = fmt::format(
+        R"(lost or repeated lines may explain {}, the first at line {}; )"
+        R"(log "fencing_token" on releases, too)",
+        counted(static_cast<std::uint64_t>(std::ranges::count_if(apparent, is_unproven)),
+                "apparent overlap"),
+        first->front().begin->line);
+    result.met = false;  // Even an unproven overlap needs attention.
+    return proven;
+  }
+
+  void check_exclusion(std::size_t pairs) {
+    std::string doubt;
+    const std::vector<Overlap> overlaps = proven_overlaps(pairs, doubt);
+    if (doubt.empty() && overlaps.empty() && !could_overlap()) {
+      const bool is_shared =
+          std::ranges::any_of(sharing, [](const auto& one) { return one.second != Sharing(); });
       doubt = fmt::format("no lock has {} and a critical section longer than the skew",
                           is_shared ? "clients that exclude each other" : "two clients");
     }
-    add_verdict(result, Invariant::mutual_exclusion, !holders.empty(), doubt);
-    if (holders.empty()) return;
+    add_verdict(result, Invariant::mutual_exclusion, !overlaps.empty(), doubt);
+    if (overlaps.empty()) return;
+
+    list_overlaps(overlaps);
+    if (!doubt.empty()) result.listing.push_back("Not counted: " + doubt + ".");
+    const Overlap& holders = overlaps.front();
     add_violation(Invariant::mutual_exclusion, holders,
                   holders.size() == 2 ? "Two holders"
                                       : fmt::format("{} holders of {} permits", holders.size(),
@@ -317,7 +445,19 @@ struct LockLog {
 
 void check_lock_log(LineReader& lines, Nanos clock_skew, ScenarioResult& result) {
   LockLog log{result, clock_skew};
-  for (bool more = true; more; more = lines.next()) log.read(lines.json(), lines.number);
+  for (bool more = true; more; more = lines.next()) log.read_line(lines.text, lines.number);
+  log.unusable_lines += std::erase_if(log.entries, [&](const LockLog::Entry& entry) {
+    return log.inconsistent_locks.contains(entry.lock);
+  });
+  if (log.entries.empty()) {
+    lines.number = log.first_unusable;
+    throw FormatError(
+        "no line is usable: {}",
+        log.first_problem.empty()
+            ? R"(expected JSON lines with "event": "acquired" or "released", or a Jepsen history)"
+            : log.first_problem);
+  }
+
   std::ranges::sort(log.entries);
   const std::size_t pairs = log.pair_entries(/*nest=*/true);
   result.world = history::World::log;
@@ -326,9 +466,16 @@ void check_lock_log(LineReader& lines, Nanos clock_skew, ScenarioResult& result)
       "lock log; acquisitions: {}, never released: {}, unpaired releases: {}, clock skew: {}",
       grouped(result.grants), grouped(result.grants - pairs),
       grouped(log.entries.size() - result.grants - pairs), span(clock_skew));
-  const bool repeats =
-      std::ranges::adjacent_find(log.entries, LockLog::is_repeat) != log.entries.end();
-  log.check_exclusion(repeats || log.entries.size() != 2 * pairs);
+  if (log.unrelated_lines + log.unusable_lines > 0) {
+    result.description += fmt::format(", skipped lines: {} unrelated and {} unusable",
+                                      grouped(log.unrelated_lines), grouped(log.unusable_lines));
+  }
+  if (log.unusable_lines > 0) {
+    result.listing.push_back(fmt::format("Line {} is the first unusable one: {}.",
+                                         log.first_unusable, log.first_problem));
+  }
+
+  log.check_exclusion(pairs);
   log.check_tokens();
   // Ordered tokens alone do not make a log valid.
   if (result.violations.empty()) result.checked = result.invariants.front().held;

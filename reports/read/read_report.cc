@@ -138,6 +138,7 @@ ScenarioResult read_scenario(const Json& json, const fs::path& dir) {
   read_field(json, "source", result.source);
   read_required(json, "met", result.met);
   if (json.contains("starved")) read_required(json, "starved", result.starved);
+  read_field(json, "fixed", result.is_fixed_finding);
   read_field(json, "interrupted", result.interrupted);
   read_required(json, "expectation", result.expectation_text);
   read_required(json, "verdict", result.verdict_text);

@@ -52,7 +52,7 @@ Html verdict_badge(const ScenarioResult& scenario, const ViolationRun& run) {
   const check::RunVerdict verdict = run.check_result.verdict;
   if (scenario.world == history::World::serve) return html_badge("warn", "POSSIBLE OVERLAP");
   if (verdict == check::RunVerdict::violated) {
-    return html_badge("bad", fmt::format("{} violated", check::name(run.explanation.invariant)));
+    return html_badge("bad", what_happened(run));
   }
   return html_badge(verdict == check::RunVerdict::no_violation ? "good" : "warn", name(verdict));
 }

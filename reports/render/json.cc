@@ -202,6 +202,7 @@ OrderedJson scenario_json(const ScenarioResult& s) {
 
   json["met"] = s.met;
   if (s.starved) json["starved"] = true;
+  if (s.is_fixed_finding) json["fixed"] = true;
   json["interrupted"] = s.interrupted;
   json["expectation"] = valid_utf8(s.expectation_text);
   json["verdict"] = valid_utf8(s.verdict_text);

@@ -7,12 +7,39 @@
 #include <map>
 #include <tuple>
 
+#include "reports/text/plain_text.h"
+
 namespace holdfast::report {
 
 std::string_view mark(const ScenarioResult& scenario) {
   if (scenario.interrupted) return "stopped";
   if (!scenario.met) return "NOT MET";
   return scenario.starved ? "starved" : "ok";
+}
+
+std::string what_happened(const std::vector<check::Invariant>& violated, bool is_semaphore) {
+  std::vector<std::string> felt;
+  std::string most_severe;
+  for (const check::InvariantInfo& invariant : check::kRegistry) {
+    if (std::ranges::count(violated, invariant.id) == 0) continue;
+    const bool exceeds_permits = is_semaphore && invariant.id <= check::Invariant::lease_exclusion;
+    std::string harm(invariant.harm);
+    if (exceeds_permits) harm.replace(0, harm.find(' '), "too many");
+    if (invariant.is_felt) felt.push_back(harm);
+    if (most_severe.empty()) most_severe = harm;
+  }
+  return felt.empty() ? most_severe : listed(felt);
+}
+
+std::string what_happened(const ViolationRun& run) {
+  std::vector<check::Invariant> violated{run.explanation.invariant};
+  for (const Explanation::Also& also : run.explanation.also) violated.push_back(also.invariant);
+  return what_happened(violated, is_semaphore(run));
+}
+
+bool is_semaphore(const ViolationRun& run) {
+  return std::ranges::any_of(run.history.setup.locks,
+                             [](const auto& lock) { return lock.permits > 1; });
 }
 
 std::string full_verdict(const ScenarioResult& scenario) {

@@ -12,6 +12,13 @@ namespace holdfast::report {
 // Returns "ok", "NOT MET" or, for an interrupted scenario, "stopped".
 std::string_view mark(const ScenarioResult& scenario);
 
+// Says what the violations did to the user, as in "two holders and a stale write". If the
+// application felt none of them, names the most severe. Returns "" if `violated` is empty.
+std::string what_happened(const std::vector<check::Invariant>& violated, bool is_semaphore);
+// Does the same for the violations of a run.
+std::string what_happened(const ViolationRun& run);
+bool is_semaphore(const ViolationRun& run);
+
 // Returns "sim" or, for example, "live on Redis 7.0.15".
 std::string world_text(const ScenarioResult& scenario);
 // Returns the same text, followed by the run's seed if it has one.

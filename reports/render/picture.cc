@@ -11,6 +11,7 @@
 
 #include "reports/explain/causes.h"
 #include "reports/explain/explain.h"
+#include "reports/explain/failover.h"
 #include "reports/explain/invariants.h"
 #include "reports/text/plain_text.h"
 
@@ -91,12 +92,50 @@ check::Interval narrowed(const Record& record, check::Interval range, Nanos focu
   return range;
 }
 
+// Returns true if a fault on a Sentinel, or on one of its links, is among the causes. A trace shows
+// every such fault.
+bool involves_sentinels(const Record& record, const ViolationRun& run) {
+  const auto is_on_sentinel = [&](const history::Event& e) {
+    return e.node != 0 && is_sentinel(record, e.node);
+  };
+  const std::vector<Cause>& causes = run.explanation.causes;
+  const auto is_cause = [&](const history::Event& e) {
+    if (!e.is(history::Kind::fault_fired) || !is_on_sentinel(e)) return false;
+    return run.is_trace || std::ranges::count(causes, static_cast<std::uint32_t>(e.fault_number()),
+                                              &Cause::fault) > 0;
+  };
+  return std::ranges::any_of(record.history.events, is_cause) ||
+         std::ranges::any_of(causes, [&](const Cause& cause) {
+           return cause.event < record.history.events.size() &&
+                  is_on_sentinel(record.event(cause.event));
+         });
+}
+
+// Restyles the accepted writes that are witnesses of stale-write.
+void mark_stale_writes(Picture& picture, const ViolationRun& run) {
+  for (const check::Witness& witness : run.check_result[check::Invariant::stale_write].witnesses) {
+    for (Lane& lane : picture.lanes) {
+      for (Shape& shape : lane.shapes) {
+        // The other events of the witness come before the write.
+        if (shape.kind != "access" || shape.event != witness.events.back()) continue;
+        shape.variant = "stale";
+        shape.label += " stale";
+      }
+    }
+  }
+}
+
 // Builds all lanes, without the shapes outside `shown`.
 Picture picture_of_lanes(const Record& record, const ViolationRun& run, check::Interval shown) {
   Picture picture{.shown = shown, .lanes = {cause_lane(run.explanation), fault_lane(record)}};
   for (const auto build : {client_lanes, resource_lanes, server_lanes}) {
     std::ranges::move(build(record, shown), std::back_inserter(picture.lanes));
   }
+  if (involves_sentinels(record, run)) {
+    std::ranges::move(sentinel_lanes(record, shown), std::back_inserter(picture.lanes));
+  }
+
+  mark_stale_writes(picture, run);
   if (const check::Witness* witness = explained_witness(run)) {
     Lane lane = mark_violation(picture, record, *witness, run.explanation.invariant);
     picture.lanes.insert(picture.lanes.begin() + 2, std::move(lane));
@@ -184,7 +223,8 @@ Picture make_picture(const Record& record, const ViolationRun& run) {
                                 seconds(record.end));
   const auto has_arrived = [](const history::Message& message) { return message.arrived >= 0; };
   if (std::ranges::none_of(record.history.messages, has_arrived)) {
-    picture.caption += " Lock messages were not recorded.";
+    picture.caption += record.history.messages.empty() ? " Lock messages were not recorded."
+                                                       : " Replies were not recorded.";
   }
   if (!record.history.setup.excerpt_of.empty()) picture.caption = "An excerpt of the history.";
   limit_lanes(picture, run);

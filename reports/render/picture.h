@@ -66,6 +66,7 @@ Picture make_full_picture(const Record& record, const ViolationRun& run);
 std::vector<Lane> client_lanes(const Record& record, check::Interval shown);
 std::vector<Lane> resource_lanes(const Record& record, check::Interval shown);
 std::vector<Lane> server_lanes(const Record& record, check::Interval shown);
+std::vector<Lane> sentinel_lanes(const Record& record, check::Interval shown);
 Lane fault_lane(const Record& record);
 std::vector<Arrow> message_arrows(const Record& record, const Picture& picture);
 

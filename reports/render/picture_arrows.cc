@@ -39,6 +39,15 @@ Arrow message_arrow(const Picture& picture, const history::Message& message) {
   return arrow;
 }
 
+// A live run sees a command at the proxy and then in MONITOR, but not its arrival between them.
+history::Message ending_at_execution(history::Message command) {
+  // A busy host alone delays a command on the loopback interface by less than this.
+  constexpr history::Nanos kLongestNormalDelay = 50'000'000;
+  command.arrived = command.ran;
+  command.overdue = command.ran - command.sent > kLongestNormalDelay;
+  return command;
+}
+
 }  // namespace
 
 std::vector<Arrow> message_arrows(const Record& record, const Picture& picture) {
@@ -60,6 +69,8 @@ std::vector<Arrow> message_arrows(const Record& record, const Picture& picture) 
     // A message that was sent just before the end of the run is neither delivered nor lost.
     if (message.arrived >= 0 || message.overdue) {
       add(message_arrow(picture, message), message.client);
+    } else if (message.ran >= 0) {
+      add(message_arrow(picture, ending_at_execution(message)), message.client);
     }
   }
 

@@ -8,6 +8,7 @@
 
 #include "reports/explain/causes.h"
 #include "reports/explain/effects.h"
+#include "reports/explain/failover.h"
 #include "reports/explain/text.h"
 #include "reports/render/picture.h"
 
@@ -258,6 +259,31 @@ std::vector<Lane> server_lanes(const Record& record, check::Interval shown) {
       add_marks(lane, record, shown, entry);
       lanes.push_back(std::move(lane));
     }
+  }
+  return lanes;
+}
+
+std::vector<Lane> sentinel_lanes(const Record& record, check::Interval shown) {
+  std::vector<Lane> lanes;
+  for (std::uint32_t id = 1; id < record.history.nodes.size(); ++id) {
+    const auto node = static_cast<history::NodeId>(id);
+    if (!is_sentinel(record, node)) continue;
+    Lane lane{.kind = "server", .title = record.node(node), .subtitle = "Sentinel", .node = node};
+    add_states(lane, record);
+    add_marks(lane, record, shown);
+
+    // Only the fault itself records that a Sentinel's link to another node is down or slow.
+    for (EventIndex i = 0; i < record.history.events.size(); ++i) {
+      const Event& e = record.event(i);
+      if (!e.is(Kind::fault_fired) || e.node != node || e.peer() == 0) continue;
+      const bool is_cut = e.symptom() == history::Symptom::partitioned;
+      if (!is_cut && e.symptom() != history::Symptom::slow_replies) continue;
+      const std::string label =
+          (is_cut ? "cut off from " : "slow link to ") + record.node(e.peer());
+      add_bar(lane, "partition", time_between(record, i, end_of_effect(record, i)), label, i)
+          .floats = true;
+    }
+    lanes.push_back(std::move(lane));
   }
   return lanes;
 }

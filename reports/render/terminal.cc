@@ -19,9 +19,13 @@ std::string run_count(std::uint64_t runs) { return grouped(runs) + (runs == 1 ? 
 std::string short_verdict(const ScenarioResult& scenario) {
   if (scenario.interrupted) return "interrupted";
   if (!scenario.environment_failure.empty()) return "environment failure";
-  std::vector<std::string> violated;
+  if (scenario.is_fixed_finding) return "fixed";
+
+  std::vector<check::Invariant> violated, unexpected;
   for (const InvariantCount& count : scenario.invariants) {
-    if (count.violated > 0) violated.emplace_back(check::name(count.invariant));
+    if (count.violated == 0) continue;
+    violated.push_back(count.invariant);
+    if (count.expected == "holds") unexpected.push_back(count.invariant);
   }
   if (violated.empty()) {
     if (scenario.checked == 0) return "not checked";
@@ -30,8 +34,11 @@ std::string short_verdict(const ScenarioResult& scenario) {
         scenario.invariants, [](const InvariantCount& count) { return count.expected != "holds"; });
     return missing ? "the expected violation did not occur" : "too little was checked";
   }
-  if (violated.size() > 2) violated = {violated[0], fmt::format("{} more", violated.size() - 1)};
-  return (scenario.met ? "violated as expected: " : "violated: ") + listed(violated);
+
+  const bool has_permits = std::ranges::any_of(scenario.violations, is_semaphore);
+  if (!unexpected.empty()) return "unexpected: " + what_happened(unexpected, has_permits);
+  return what_happened(violated, has_permits) +
+         (scenario.met ? ", as expected" : ", but not as expected");
 }
 
 }  // namespace
@@ -53,8 +60,8 @@ std::string render_details(const Report& report, bool colour) {
   std::string out;
   for (const ScenarioResult& scenario : report.scenarios) {
     if (!single && (scenario.met || scenario.interrupted)) continue;
-    const auto title =
-        fmt::format("{} ({}): {}", scenario.name, world_text(scenario), scenario.description);
+    const auto title = fmt::format("{} ({}){}{}", scenario.name, world_text(scenario),
+                                   scenario.description.empty() ? "" : ": ", scenario.description);
     out += painted(escape_terminal(title), scenario.met ? "1" : "1;31", colour) + "\n";
     out += "  expect: " + escape_terminal(scenario.expectation_text) + "\n";
     // The verdict may quote a stack trace or a script's error. Mark its further lines as quoted.

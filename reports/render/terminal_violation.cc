@@ -63,11 +63,11 @@ std::string render_violation(const ScenarioResult& scenario, const ViolationRun&
   const Explanation& why = run.explanation;
 
   Lines head;
-  for (const std::string& line :
-       wrap(fmt::format("{}  {} ({})",
-                        scenario.world == history::World::serve ? "POSSIBLE OVERLAP" : "VIOLATED",
-                        scenario.name, run_text(scenario, run)),
-            columns)) {
+  const bool is_served = scenario.world == history::World::serve;
+  const std::string title =
+      fmt::format("{}  {} ({}){}", is_served ? "POSSIBLE OVERLAP" : "VIOLATED", scenario.name,
+                  run_text(scenario, run), is_served ? "" : ": " + what_happened(run));
+  for (const std::string& line : wrap(title, columns)) {
     head.push_back(painted(line, "1;31", colour));
   }
   for (const std::string& line : wrap(why.sentence, columns)) {

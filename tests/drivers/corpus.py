@@ -101,7 +101,7 @@ def explore(options, name, arguments, seed):
         (options.keep / f"{name}.{seed}.txt").write_text(text)
     if "Nothing was tested" in text:
         sys.exit(f"{name}:\n{text}")
-    return dict(re.findall(r"^((?:BUG|WEAKNESS): \S+) \(first in run (\S+)\)$", text, re.M)), search, search + rest
+    return dict(re.findall(r"^((?:BUG|WEAKNESS): \S+) causes .* \(first in run (\S+)\)$", text, re.M)), search, search + rest
 
 
 def main():

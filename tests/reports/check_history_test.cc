@@ -3,13 +3,14 @@
 #include <gtest/gtest.h>
 
 #include <algorithm>
+#include <nlohmann/json.hpp>
 #include <random>
 #include <sstream>
 
 namespace holdfast::report {
 namespace {
 
-// Returns "valid", "not checked", the violated invariants, or "LINE: error".
+// Returns "no violation", "not checked", the violated invariants, or "LINE: error".
 std::string history_verdict(const std::string& text, std::optional<history::Nanos> skew = {}) {
   std::istringstream in(text);
   const auto checked = check_history(in, skew);
@@ -39,20 +40,20 @@ std::string lock_log(const std::string& script, const std::string& lock = "L",
 
 TEST(LockLog, ReportsOnlyWhatTheLinesProve) {
   const std::pair<const char*, const char*> cases[] = {
-      {"A+1 A-2 B+3 B-4", "valid"},
-      {"A+1 B+2 A-2 B-4", "valid"},
+      {"A+1 A-2 B+3 B-4", "no violation"},
+      {"A+1 B+2 A-2 B-4", "no violation"},
       {"B-4 B+2 A-3 A+1", "mutual-exclusion"},
       {"A+1 B+1 A-2 B-2", "mutual-exclusion"},
       {"A+1 A-2 A+3 A-4", "not checked"},
       {"A+1 B+2", "not checked"},
-      {"A+1 B+2 B-3 A+4 A-5", "valid"},     // A crashed and restarted.
-      {"A+1 B+2 A-3", "mutual-exclusion"},  // B needs no release.
-      {"B+1 B-2 A-3 A+4 A-5", "valid"},
+      {"A+1 B+2 B-3 A+4 A-5", "no violation"},  // A crashed and restarted.
+      {"A+1 B+2 A-3", "mutual-exclusion"},      // B needs no release.
+      {"B+1 B-2 A-3 A+4 A-5", "no violation"},
       {"A+1 A+2 A-3 B+4 B-5 A-6", "mutual-exclusion"},  // Reentrant.
       {"A+1 A+2 A-2 B+4 B-5 A-6", "mutual-exclusion"},
-      {"A+1 A-5 B+5 B-5 A+5 A-9", "valid"},  // A coarse clock.
-      {"A-1 A+1 B+2 B-3 A-4 A+4", "valid"},
-      {"A+1#1 B+3#2 B-4#2 A-6#3", "valid"},  // Two of A's lines are lost.
+      {"A+1 A-5 B+5 B-5 A+5 A-9", "no violation"},  // A coarse clock.
+      {"A-1 A+1 B+2 B-3 A-4 A+4", "no violation"},
+      {"A+1#1 B+3#2 B-4#2 A-6#3", "no violation"},  // Two of A's lines are lost.
       {"A+1#1 B+2#2", "not checked"},
       // Lost and repeated lines neither cause a violation nor hide one.
       {"A+1 B+2 B-3 A+4 A-5 A-5", "not checked"},
@@ -60,24 +61,68 @@ TEST(LockLog, ReportsOnlyWhatTheLinesProve) {
       {"A+1 B+2 B-3 A+4 A-5 A-7 B+8", "not checked"},
       {"A+1 B+2 B-3 A+4 B+5 A-6 A-6", "mutual-exclusion"},
       {"A+1 B+2 A-3 A+3 A-4", "mutual-exclusion"},
-      {"A+1#1 A+1#1 A-2#1 B+3#2 B-4#2 A+5#3 A-6#3 A-6#3", "valid"},
+      {"A+1#1 A+1#1 A-2#1 B+3#2 B-4#2 A+5#3 A-6#3 A-6#3", "no violation"},
       {"A+1#1 A+2#2 B+3#3 B-4#3 A-5#2 A-9#4", "mutual-exclusion"},
       {"A+1#1 A+2#2 A-3#1 B+4#3 B-5#3 A-6#2", "mutual-exclusion"},
       {"A+1#1 A+2#1 A-3#1 B+4#2 A-6#1", "mutual-exclusion"},
       {"A+1#1 A-2 B+3#0 B-4", "token-order"},
       {"A+1#1 A-2 B+3#1 B-4", "token-order"},
       {"A+1#1 A-2 B+3#2 B-4 A+5#1", "token-order"},
-      {"A+1#1 A+2#1 A-3 A-4 B+5#2", "valid"},
-      {"A+1#2 B+1#1 B-1 A-2", "valid"},
+      {"A+1#1 A+2#1 A-3 A-4 B+5#2", "no violation"},
+      {"A+1#2 B+1#1 B-1 A-2", "no violation"},
       {"A+1#2 B+2#1 A-3", "mutual-exclusion token-order"},
   };
   for (const auto& [script, verdict] : cases)
     EXPECT_EQ(history_verdict(lock_log(script)), verdict) << script;
 }
 
+ScenarioResult checked_log(const std::string& text) {
+  std::istringstream in(text);
+  return std::get<ScenarioResult>(check_history(in));
+}
+
+TEST(LockLog, ListsEveryOverlapByLockWithItsTimeOfDay) {
+  const ScenarioResult result =
+      checked_log(lock_log(R"(A+"2025-03-01T12:00:00Z" B+"2025-03-01T13:00:10.250+01:00" )"
+                           R"(B-"2025-03-01T12:00:11Z" A-"2025-03-01T12:00:15Z")",
+                           "M") +
+                  lock_log("A+1 B+2 B+3 B-4 B-5 C+6 C-7 A-8 B+9 B-10"));
+  EXPECT_EQ(result.verdict_text, "3 overlaps on 2 locks");
+  EXPECT_EQ(result.listing,
+            (std::vector<std::string>{
+                "L: 2 overlaps",
+                "  2.000 s  B (line 6) acquired it while A (line 5) held it; overlap 3 s",
+                "  6.000 s  C (line 10) acquired it while A (line 5) held it; overlap 1 s",
+                "M: 1 overlap",
+                "  2025-03-01 12:00:10.250 UTC  B (line 2) acquired it while A (line 1) held it; "
+                "overlap 750 ms"}));
+}
+
+TEST(LockLog, SkipsAndCountsOtherLines) {
+  const ScenarioResult result = checked_log(
+      "[INFO] starting\n{\"msg\":\"health check\"}\n" + lock_log("A+1") + "{\"level\":\"in\n" +
+      "web-2 stdout " + lock_log("B+2") + lock_log("C+-5 B-3 A-4") + R"({"client":"B","lo)");
+  EXPECT_EQ(result.verdict_text, "1 overlap on 1 lock");
+  EXPECT_TRUE(result.description.ends_with("2 unrelated and 3 unusable")) << result.description;
+}
+
+TEST(LockLog, SkippedLinesDoNotBlameACorrectLock) {
+  const std::string cut = R"({"client":"A","lock":"L","eve)", unknown = "{\"level\":\"in\n";
+  const std::string other = lock_log("B+3 B-4");
+  for (const std::string& middle :
+       {other + cut + "\n",             // A crashed, and its next acquisition is cut off.
+        other + cut + lock_log("A+5"),  // It crashed while it logged its release.
+        unknown + other + unknown, other + lock_log("A+\"noon\"")}) {
+    const ScenarioResult result = checked_log(lock_log("A+1") + middle + lock_log("A-6"));
+    EXPECT_EQ(result.verdict_text, "not checked") << middle;
+    EXPECT_FALSE(result.met);
+    EXPECT_EQ(history_verdict(lock_log("A+1#1") + middle + lock_log("A-6#1")), "mutual-exclusion");
+  }
+}
+
 TEST(LockLog, LocksAreIndependent) {
   EXPECT_EQ(history_verdict(lock_log("A+1#8 A-5 B+6#9") + lock_log("B+2#1 B-7 A+8#8", "M")),
-            "valid");
+            "no violation");
 }
 
 TEST(LockLog, PermitsAndModesDecideWhoMayShare) {
@@ -87,25 +132,26 @@ TEST(LockLog, PermitsAndModesDecideWhoMayShare) {
   };
   const std::string two = R"(permits":2)", read = R"(mode":"read")", write = R"(mode":"write")";
   const std::pair<std::string, const char*> cases[] = {
-      {with(two, "A+1 B+2 A-3 C+4 B-5 C-6"), "valid"},
+      {with(two, "A+1 B+2 A-3 C+4 B-5 C-6"), "no violation"},
       {with(two, "A+1 B+2 C+3 A-4 B-5"), "mutual-exclusion"},
       {with(two, "A+1 B+2 A-3 B-4"), "not checked"},
       {with(read, "A+1 B+2 A-3 B-4"), "not checked"},
-      {with(read, "A+1#1 B+2#1 A-3 B-4") + with(write, "C+5 C-6"), "valid"},
+      {with(read, "A+1#1 B+2#1 A-3 B-4") + with(write, "C+5 C-6"), "no violation"},
       {with(read, "A+1 B+2 A-3 B-6") + with(write, "C+5 C-7"), "mutual-exclusion"},
-      {with(write, "A+1 A-3") + with(read, "A+2 B+4 B-5 A-6"), "valid"},  // A downgrade.
-      {with(two, "A+1") + lock_log("A-2"), "2: earlier lines"}};
+      {with(write, "A+1 A-3") + with(read, "A+2 B+4 B-5 A-6"), "no violation"},  // A downgrade.
+      // A lock whose lines disagree is skipped as a whole.
+      {lock_log("A+1 B+2 B-3 A-4") + with(two, "A+5"), "5: no line is usable: earlier lines"}};
   for (const auto& [log, verdict] : cases)
     EXPECT_TRUE(history_verdict(log).starts_with(verdict)) << log;
 }
 
 TEST(LockLog, SkewExcusesOnlyWhatAClockOffsetExplains) {
   constexpr history::Nanos kSkew = 1'000'000'000;
-  EXPECT_EQ(history_verdict(lock_log("A+1 B+4 A-5 B-9"), kSkew), "valid");
+  EXPECT_EQ(history_verdict(lock_log("A+1 B+4 A-5 B-9"), kSkew), "no violation");
   EXPECT_EQ(history_verdict(lock_log("A+1 B+4 A-5 B-9"), kSkew - 1), "mutual-exclusion");
-  EXPECT_EQ(history_verdict(lock_log("A+1 B+1.5 B-2 A-9"), kSkew), "valid");
+  EXPECT_EQ(history_verdict(lock_log("A+1 B+1.5 B-2 A-9"), kSkew), "no violation");
   EXPECT_EQ(history_verdict(lock_log("A+1 B+4 B-4.1 A-9"), kSkew), "mutual-exclusion");
-  EXPECT_EQ(history_verdict(lock_log("A+1#2 B+2#1 B-9"), kSkew), "valid");
+  EXPECT_EQ(history_verdict(lock_log("A+1#2 B+2#1 B-9"), kSkew), "no violation");
   EXPECT_EQ(history_verdict(lock_log("A+1#2 B+2#1 B-9"), kSkew - 1), "token-order");
 }
 
@@ -114,7 +160,8 @@ TEST(LockLog, TimeFormatsAgreeToTheNanosecond) {
        {lock_log(R"(A+1 A-"2025-03-01T12:00:00.123Z")"),
         lock_log(R"(A+1 A-"2025-03-01T06:30:00.123000000-05:30")"),
         lock_log("A+1 A-1740830400.123"), lock_log("A+1 A-1740830400123", "L", "time_ms")}) {
-    EXPECT_EQ(history_verdict(holder + lock_log("B+1740830400123000000", "L", "time_ns")), "valid");
+    EXPECT_EQ(history_verdict(holder + lock_log("B+1740830400123000000", "L", "time_ns")),
+              "no violation");
     EXPECT_EQ(history_verdict(holder + lock_log("B+1740830400122999999", "L", "time_ns")),
               "mutual-exclusion");
   }
@@ -140,7 +187,7 @@ TEST(LockLog, CorrectLockPassesWhenSkewedTruncatedAndShuffled) {
     std::string script;
     for (const std::string& line : lines) script += line;
     const auto verdict = history_verdict(lock_log(script), skew * 1'000'000'000);
-    ASSERT_TRUE(verdict == "valid" || verdict == "not checked") << verdict << ": " << script;
+    ASSERT_TRUE(verdict == "no violation" || verdict == "not checked") << verdict << ": " << script;
   }
 }
 
@@ -158,7 +205,7 @@ TEST(LockLog, LostAndRepeatedLinesDoNotBlameACorrectLock) {
         script += word;
     }
     const auto verdict = history_verdict(lock_log(script));
-    ASSERT_TRUE(verdict == "valid" || (!fenced && verdict == "not checked")) << script;
+    ASSERT_TRUE(verdict == "no violation" || (!fenced && verdict == "not checked")) << script;
   }
 }
 
@@ -187,8 +234,31 @@ TEST(JepsenHistory, SkipsEveryKindOfEdnValue) {
 
 TEST(JepsenHistory, IndependentKeysAreSeparateLocks) {
   const std::string two = edn_acquire(0, ":value [1 nil]") + edn_acquire(1, ":value [2 nil]");
-  EXPECT_EQ(history_verdict(two), "valid");
+  EXPECT_EQ(history_verdict(two), "no violation");
   EXPECT_EQ(history_verdict(two + edn_acquire(2, ":value [1 nil]")), "mutual-exclusion");
+}
+
+TEST(JepsenHistory, ReadsJsonAsLinesOrAsAnArray) {
+  using Json = nlohmann::json;
+  Json operations = {
+      {{"process", "nemesis"}, {"type", "info"}, {"f", "start"}, {"value", nullptr}}};
+  for (const auto& [process, key] : {std::pair(0, "a"), std::pair(1, "b"), std::pair(2, "a")}) {
+    for (const char* type : {"invoke", "ok"}) {
+      operations.push_back({{"process", process},
+                            {"type", type},
+                            {"f", "acquire"},
+                            {"index", operations.size()},
+                            {"value", {key, nullptr}},
+                            {"error", {{"type", "fail"}, {"text", "; #_ ]"}}}});
+    }
+    std::string lines;
+    for (const Json& one : operations) lines += one.dump() + "\n";
+    const char* const verdict = std::array{"not checked", "no violation",
+                                           "mutual-exclusion"}[static_cast<std::size_t>(process)];
+    for (const std::string& text :
+         {lines, operations.dump(), operations.dump(2), lines + R"({"ty)"})
+      EXPECT_EQ(history_verdict(text), verdict) << text;
+  }
 }
 
 struct MutexOperation {
@@ -248,24 +318,24 @@ TEST(CheckHistory, MalformedInputNamesItsLine) {
   const std::string invoke = edn_entry(0, "invoke", false);
   const std::pair<std::string, const char*> cases[] = {
       {"", "1: the file is empty"},
-      {"[]", "1: the history has no client operations"},
+      {"{:process :nemesis :type :info}", "1: the history has no client operations"},
       {R"({"holdfast-history":1})", "1: the history has no events"},
-      {"\nINFO started", "2: unexpected 'INFO'"},
-      {lock_log("A+1") + "\n{\"client\":", "3: expected one complete JSON object"},
-      {lock_log("A+1", "L", "ts"), "1: expected the field \"time\""},
-      {lock_log("A+1", ""), "1: \"lock\" is empty"},
-      {lock_log("A+1 A-1740830400123"), "2: \"time\" is 1740830400123"},
-      {lock_log(R"(A+"2025-03-01T12:00:00")"), "1: \"time\" is"},
-      {lock_log(R"(A+"2025-02-30T12:00:00Z")"), "1: \"time\" is"},
-      {lock_log("A+1#1.5"), "1: \"fencing_token\" is not an integer"},
-      {R"({"client":1,"lock":2,"time":3,"event":"locked"})", "1: \"event\" is \"locked\""},
+      {"\nINFO started", "1: no line is usable: expected JSON lines"},
+      {"\n{\"client\":", "2: no line is usable: the JSON object is incomplete"},
+      {lock_log("A+1", "L", "ts"), "1: no line is usable: expected the field \"time\""},
+      {lock_log("A+1", ""), "1: no line is usable: \"lock\" is empty"},
+      {lock_log("A-1740830400123"), "1: no line is usable: \"time\" is 1740830400123"},
+      {lock_log(R"(A+"2025-03-01T12:00:00")"), "1: no line is usable: \"time\" is"},
+      {lock_log(R"(A+"2025-02-30T12:00:00Z")"), "1: no line is usable: \"time\" is"},
+      {lock_log("A+1#1.5"), "1: no line is usable: \"fencing_token\" is not an integer"},
+      {R"({"client":1,"lock":2,"time":3,"event":"locked"})", "1: no line is usable: expected"},
       {invoke + invoke, "2: process 0 has not completed"},
       {invoke + edn_entry(0, "ok", true), "2: process 0 completes"},
       {invoke + edn_entry(1, "ok", false), "2: process 1 completes"},
       {edn_acquire(0, ":index 4"), "2: :index 4 follows 4"},
-      {invoke + "{:type :ok", "2: the file ends inside"},
+      {"{:process 0 :type :invoke", "1: the file ends inside"},
       {invoke + "{:a [1)}", "2: unexpected ')'"},
-      {invoke + "{:a \"b}", "2: the string from line 2"},
+      {"{:process 0 :type :invoke\n:a \"b}", "2: the string from line 2"},
       {"{:process 0 :type :invoke :f :read}", "1: unknown mutex operation \":read\""},
   };
   for (const auto& [text, error] : cases)

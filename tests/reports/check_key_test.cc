@@ -511,7 +511,7 @@ TEST(Validity, QuorumMustKeepKeyUntilValidUntil) {
 TEST(Validity, ChecksLockThatCountsPlainTtl) {
   for (const std::int64_t claimed : {10'000, 10'200}) {
     HistoryBuilder h;
-    h.setup().claims.belief = history::Belief::ttl_from_reply;
+    h.setup().claims.claim = history::Claim::deadline_from_reply;
     h.at(0).calls("A").sends("A", "a1").sets("A", "a1", 10'000);
     h.at(claimed - 10'000).does(Kind::valid_until, "A", claimed * kMs).returns("A").ends(300);
     EXPECT_EQ(state(h.check(), kValidity), claimed == 10'000 ? "held" : "violated");

@@ -167,9 +167,9 @@ TEST(LeaseExclusion, NotCheckedIfWindowEndIsUnknown) {
   EXPECT_EQ(state(h.check(), kLeases), unknown);
   EXPECT_EQ(state(h.check(), kBacked), unknown);
   EXPECT_EQ(h.check().blame, Blame::none);
-  h.setup().claims.belief = history::Belief::until_release;  // This needs no lease events.
+  h.setup().claims.claim = history::Claim::until_lost;  // This needs no lease events.
   EXPECT_EQ(state(h.check(), kLeases), "violated");
-  h.setup().claims.belief = history::Belief::not_checked;
+  h.setup().claims.claim = history::Claim::none;
   EXPECT_EQ(state(h.check(), kLeases), unknown);
 }
 

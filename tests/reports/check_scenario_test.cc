@@ -118,7 +118,7 @@ TEST(Scenario, RestartWithinMinimalQuorumViolatesLockSafety) {
 // A crashes between SETNX and EXPIRE. B waits for three lease durations.
 TEST(Scenario, CrashBetweenSetnxAndExpireLeaksKey) {
   HistoryBuilder h;
-  h.setup().claims.belief = history::Belief::until_release;
+  h.setup().claims.claim = history::Claim::until_lost;
   h.at(0).calls("A", 60'000).sends("A", "a1").sets("A", "a1", -1);
   h.at(1).does(Kind::process_crashed, "A");
   h.at(500).calls("B", 31'000);
@@ -133,7 +133,7 @@ TEST(Scenario, CrashBetweenSetnxAndExpireLeaksKey) {
 // A's delayed, unconditional DEL removes B's key, so C can acquire the lock.
 TEST(Scenario, UnconditionalDelRemovesNewOwnersKey) {
   HistoryBuilder h;
-  h.setup().claims.belief = history::Belief::ttl_from_send;
+  h.setup().claims.claim = history::Claim::deadline;
   h.at(0).acquires("A", "a1", 10'000).writes("A");
   h.at(5'000).does(Kind::section_left, "A").does(Kind::release_called, "A", 500 * kMs);
   h.does(Kind::process_paused, "A");

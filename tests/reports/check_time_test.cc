@@ -324,7 +324,7 @@ TEST(Progress, NotCheckedWithoutWaiterOrEvidence) {
   EXPECT_EQ(state(none.check(), kProgress), no_grant);
   HistoryBuilder h;
   waits(h, 20'000);
-  h.ends(20'000).setup().claims.belief = history::Belief::not_checked;
+  h.ends(20'000).setup().claims.claim = history::Claim::none;
   EXPECT_EQ(state(h.check(), kProgress), "not checked: no client acquired the lock");
 }
 
@@ -387,7 +387,7 @@ TEST(LossNotification, LockWithoutExpiryMustNotConfirmVanishedKey) {
   for (const bool requested : {true, false}) {
     for (const bool vanished : {true, false}) {
       HistoryBuilder h;
-      h.setup().claims.belief = history::Belief::until_release;
+      h.setup().claims.claim = history::Claim::until_lost;
       h.at(0).acquires("A", "a1", vanished ? 10'000 : -1);
       if (vanished) h.at(10'000).key(Kind::key_expired, "n1", "", "a1");
       h.at(12'000).does(Kind::held_called, "A", requested ? 1 : 0);
@@ -407,7 +407,7 @@ TEST(LossNotification, NotCheckedWithoutLostLease) {
   crashed.at(0).acquires("A", "a1", 10'000).at(100).does(Kind::process_crashed, "A");
   EXPECT_EQ(state(crashed.ends(20'000).check(), kNotification), none);
   HistoryBuilder protocol = expired();
-  protocol.ends(20'000).setup().claims.belief = history::Belief::ttl_from_send;
+  protocol.ends(20'000).setup().claims.claim = history::Claim::deadline;
   EXPECT_EQ(state(protocol.check(), kNotification), none);
 }
 

@@ -156,7 +156,7 @@ TEST(TruthfulOutcome, FaultContentionOrLeftoverExcusesFailure) {
 
 TEST(TruthfulOutcome, NotCheckedForProtocolFiles) {
   HistoryBuilder h = releasing();
-  h.setup().claims.belief = history::Belief::until_release;
+  h.setup().claims.claim = history::Claim::until_lost;
   EXPECT_EQ(answered(h, kReleased), "not checked: no call returned a verifiable result");
 }
 

@@ -276,7 +276,7 @@ TEST(Chain, MentionsPauseOnlyIfItLastedUntilExpiry) {
 TEST(Chain, BlamesDelayForDeletionOfOtherClientsKey) {
   HistoryBuilder h = sample_history({"n1"}, "late-del");
   h.actor("C");
-  h.setup().claims.belief = history::Belief::until_release;
+  h.setup().claims.claim = history::Claim::until_lost;
   fault(h, "delay traffic from A to n1 by 8 s for 1 s before its first release");
   acquires(h.at(100).calls("A"), "A", "a1", 100);
   h.at(5'000).releases("A");

@@ -39,7 +39,7 @@ TEST(Text, FailedProtocolAcquireDoesNotImplyHolder) {
   check::HistoryBuilder h;
   h.calls("A").returns("A", 1);
   EXPECT_EQ(describe(h.history, h.history.events.back()), "A did not acquire L: taken");
-  h.setup().claims.belief = history::Belief::until_release;
+  h.setup().claims.claim = history::Claim::until_lost;
   EXPECT_EQ(describe(h.history, h.history.events.back()),
             "A did not acquire L: taken, or the reply did not match the protocol file");
 }

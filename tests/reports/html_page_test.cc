@@ -52,7 +52,7 @@ TEST(HtmlPage, MatchesGoldenFile) {
 TEST(HtmlPage, PartsAppearInOrder) {
   const std::string page = page_of(result_of(gc_pause(), "description"));
   const char* kOrder[] = {
-      "mutual-exclusion violated",
+      ">two holders and a stale write<",
       "<h1>At 10.900&#160;s two clients held jobs/42",
       "The application outlived its lease",
       "id=\"timeline\"",

@@ -41,7 +41,7 @@ History full() {
       .slack = 20'000'000,
       .low_latency = true,
       .evidence = {true, false, true}};
-  h.setup.claims = {.belief = history::Belief::ttl_from_reply, .stored_at = "lock:$key"};
+  h.setup.claims = {.claim = history::Claim::deadline_from_reply, .stored_at = "lock:$key"};
   h.setup.drivers.push_back({2, {.cleans_up = true, .tolerated_drift_ppm = 5}, "driver d"});
   h.setup.locks.push_back({.resource = 1,
                            .nodes = {1},
@@ -129,10 +129,10 @@ TEST(HistoryFile, ReadsTheClaimsOfVersion020) {
                            R"({"at":0,"kind":"process_started"})");
   const history::Setup& setup = std::get<History>(result).setup;
 
-  EXPECT_EQ(setup.claims_of(1).belief, history::Belief::until_release);
+  EXPECT_EQ(setup.claims_of(1).claim, history::Claim::until_lost);
   EXPECT_TRUE(setup.claims_of(1).records_requests);
   const history::LockClaims driver{
-      .belief = history::Belief::ttl_from_send, .records_crashes = true, .stored_at = "l:$key"};
+      .claim = history::Claim::deadline, .records_crashes = true, .stored_at = "l:$key"};
   EXPECT_EQ(setup.claims_of(2), driver);
 }
 

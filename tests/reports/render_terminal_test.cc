@@ -110,12 +110,16 @@ TEST(TerminalLine, IsOneLine) {
             "(retried)\n");
 }
 
-TEST(TerminalLine, AbbreviatesLongListOfInvariants) {
+TEST(TerminalLine, LeadsWithWhatTheApplicationFelt) {
   ScenarioResult result = small_report().scenarios[0];
   result.invariants.push_back({check::Invariant::leak, "violated", 0, 1});
-  EXPECT_TRUE(render_line(result, 0, false).ends_with(": mutual-exclusion and leak\n"));
-  result.invariants.push_back({check::Invariant::sum, "violated", 0, 1});
-  EXPECT_TRUE(render_line(result, 0, false).ends_with(": mutual-exclusion and 2 more\n"));
+  EXPECT_TRUE(render_line(result, 0, false).ends_with("  two holders, as expected\n"));
+  result.invariants.push_back({check::Invariant::progress, "violated", 0, 1});
+  EXPECT_TRUE(
+      render_line(result, 0, false).ends_with("  two holders and a stuck lock, as expected\n"));
+  result.invariants.push_back({check::Invariant::token_order, "holds", 0, 1});
+  EXPECT_TRUE(
+      render_line(result, 0, false).ends_with("  unexpected: a fencing token out of order\n"));
   result.invariants.clear();
   EXPECT_TRUE(render_line(result, 0, false).ends_with("no violation\n"));
   result.checked = 0;

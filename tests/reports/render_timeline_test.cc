@@ -44,6 +44,25 @@ TEST(Picture, HighlightsOverlapOfCriticalSections) {
   }
 }
 
+TEST(Picture, MarksOnlyTheStaleWrite) {
+  const std::string lanes = lanes_of(run_of(gc_pause()));
+  EXPECT_EQ(lanes.find("access stale"), lanes.rfind("access stale"));
+  EXPECT_NE(tag_with(lanes, "access stale").find("A&#39;s write"), std::string::npos)
+      << tag_with(lanes, "access stale");
+  EXPECT_EQ(lanes_of(run_of(gc_pause(true))).find("access stale"), std::string::npos);
+}
+
+TEST(Picture, DrawsALiveCommandUntilItRan) {
+  ViolationRun run = run_of(gc_pause());
+  const history::NodeId node = run.history.setup.nodes.front().node;
+  run.history.messages = {
+      {.sent = 1'000'000'000, .client = 1, .node = node, .text = "GET k", .ran = 1'000'200'000},
+      {.sent = 2'000'000'000, .client = 1, .node = node, .text = "DEL k", .ran = 3'000'000'000}};
+  const std::string lanes = lanes_of(run);
+  EXPECT_EQ(attribute(tag_with(lanes, "class=\"routine"), "data-ns"), "1000000000 1000200000");
+  EXPECT_NE(lanes.find("DEL took 1 s"), std::string::npos);
+}
+
 TEST(Picture, IsTrueToScale) {
   const std::string lanes = lanes_of(run_of(gc_pause()));
   // The axis covers 18.901 s without a break.

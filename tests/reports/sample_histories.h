@@ -154,7 +154,7 @@ inline HistoryBuilder clock_step() {
 inline HistoryBuilder bare_del() {
   HistoryBuilder h = sample_history({"n1"}, "bare-del");
   h.actor("C");
-  h.setup().claims.belief = history::Belief::until_release;
+  h.setup().claims.claim = history::Claim::until_lost;
   fault(h, "pause A for 10 s before its first release");
   h.at(0).at_node(Kind::node_started, "n1", 0, 1);
   h.at(100).calls("A", 1'000);

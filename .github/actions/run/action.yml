@@ -1,15 +1,18 @@
 name: Holdfast
-description: Runs a folder of lock scenarios and publishes the summary, JUnit XML and HTML reports
+description: Runs or explores a folder of lock scenarios and publishes the summary, JUnit XML and HTML reports
 
 inputs:
+  command:
+    description: run or explore
+    default: run
   scenarios:
     description: A scenario folder or file
     required: true
   world:
-    description: sim, live or both
+    description: For run, sim, live or both
     default: sim
   arguments:
-    description: More options for `holdfast run`, separated by white space
+    description: More options for the command, separated by white space
     default: ""
   drivers:
     description: The driver languages to install, such as "node python"
@@ -24,7 +27,7 @@ outputs:
     value: ${{ steps.run.outputs.reports }}
   junit:
     description: The JUnit XML file
-    value: ${{ steps.run.outputs.reports }}/junit.xml
+    value: ${{ steps.run.outputs.junit }}
 
 runs:
   using: composite
@@ -74,17 +77,26 @@ runs:
       id: run
       shell: bash
       env:
+        COMMAND: ${{ inputs.command }}
         SCENARIOS: ${{ inputs.scenarios }}
         WORLD: ${{ inputs.world }}
         ARGUMENTS: ${{ inputs.arguments }}
       run: |
         reports=$(mktemp -d "$RUNNER_TEMP/holdfast-reports.XXXXXX")
-        echo "reports=$reports" >>"$GITHUB_OUTPUT"
+        summaries=$reports
+        [ "$COMMAND" != explore ] || summaries=$reports/explore
+        printf '%s\n' "reports=$reports" "junit=$summaries/junit.xml" >>"$GITHUB_OUTPUT"
+
         read -ra arguments <<<"${ARGUMENTS//$'\n'/ }"
+        case "$COMMAND/$WORLD" in
+          run/*) arguments+=(--world "$WORLD") ;;
+          explore/sim) ;;
+          *) echo "set the input command to run, or to explore without a world" >&2; exit 2 ;;
+        esac
         status=0
-        holdfast run "${SCENARIOS:?set the input scenarios}" --world "$WORLD" --out "$reports" \
+        holdfast "$COMMAND" "${SCENARIOS:?set the input scenarios}" --out "$reports" \
           "${arguments[@]}" || status=$?
-        if [ -f "$reports/report.md" ]; then cat "$reports/report.md" >>"$GITHUB_STEP_SUMMARY"; fi
+        if [ -f "$summaries/report.md" ]; then cat "$summaries/report.md" >>"$GITHUB_STEP_SUMMARY"; fi
         exit "$status"
 
     - if: always() && steps.run.outputs.reports != ''

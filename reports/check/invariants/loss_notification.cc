@@ -24,7 +24,7 @@
 namespace holdfast::check {
 namespace {
 
-using history::Belief;
+using history::Claim;
 
 constexpr Nanos kNotificationDelay = 1'000'000;
 
@@ -41,7 +41,7 @@ bool had_slow_clock(const CheckContext& context, ActorId client, Nanos until) {
 Moment lease_end(const CheckContext& context, const Grant& grant, const Event& result,
                  bool requested) {
   if (!grant.acquired || !grant.window_known) return {};
-  if (grant.belief != Belief::until_release && grant.records_requests) {
+  if (grant.claim != Claim::until_lost && grant.records_requests) {
     return {grant.window.end, grant.window_end};
   }
 
@@ -102,7 +102,7 @@ bool check_notification(CheckContext& context, GrantIndex index) {
   if (grant.lost.happened() && grant.lost.at <= due) return true;
 
   // None is owed if the lock does not notify, or if the run or the grant was over by then.
-  if (grant.belief != Belief::handle || due >= context.timeline.end) return false;
+  if (grant.claim != Claim::handle || due >= context.timeline.end) return false;
   if (grant.release_called.happened() && grant.release_called.at <= due) return false;
   if (grant.crashed.happened() && grant.crashed.at <= due) return false;
 

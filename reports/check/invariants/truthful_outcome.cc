@@ -179,7 +179,7 @@ void check_truthful_outcome(CheckContext& context) {
   const auto count = static_cast<GrantIndex>(context.timeline.grants.size());
   for (GrantIndex i = 1; i < count; ++i) {
     const Grant& grant = context.grant(i);
-    if (grant.outer != i || grant.belief != history::Belief::handle) continue;
+    if (grant.outer != i || grant.claim != history::Claim::handle) continue;
     checked = outcomes.acquire(i) || checked;
     checked = outcomes.release(i) || checked;
   }

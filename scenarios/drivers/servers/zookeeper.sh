@@ -1,4 +1,4 @@
-# One member of a ZooKeeper ensemble. scenarios/docs/backends.md describes the actions and variables.
+# One member of a ZooKeeper ensemble. README.md describes the actions and variables.
 set -euo pipefail
 jars=/usr/share/java
 

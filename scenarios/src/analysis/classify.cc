@@ -203,7 +203,7 @@ class Classifier {
 
     // A lock without a deadline learns of a loss from its next renewal, so it has one TTL.
     const Nanos due = record_.client_deadline(holder.actor, witness.first.end, holder.lease);
-    const bool is_excused = holder.belief == history::Belief::until_release &&
+    const bool is_excused = holder.claim == history::Claim::until_lost &&
                             (!lost_.states_validity(holder) || witness.overlap.begin < due);
     if (is_excused) return lost_.cause_at(holder, witness.overlap.begin).value_or(Cause::long_work);
 

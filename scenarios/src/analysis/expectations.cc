@@ -244,6 +244,9 @@ ScenarioResult conclude(const Scenario& scenario, history::World world, std::uin
   ScenarioResult result;
   result.name = scenario.name;
   result.description = scenario.description;
+  if (result.description.empty() && scenario.has_default_clients) {
+    result.description = "The default workload";
+  }
   if (!scenario.overrides.empty()) {
     result.description += fmt::format(" (with{})", model::as_options(scenario.overrides));
   }

@@ -344,7 +344,7 @@ Cause LostLocks::expiry(const Grant& holder, const Loss& loss, Nanos at) const {
   // can take. A TTL that is rounded to whole seconds can lack more, so only a quarter is a bug.
   const Nanos sent = write.is_command() ? write.sent_at() : write.at;
   const Nanos early = sent + holder.lease - at;
-  const bool has_deadline = holder.window_known && holder.belief != history::Belief::until_release;
+  const bool has_deadline = holder.window_known && holder.claim != history::Claim::until_lost;
   const bool before_deadline = has_deadline && at < holder.window.end && at >= holder.returned.at;
   if (early > (before_deadline ? 0 : holder.lease / 50)) {
     if (wrong_clock(0, at, early / 4, write.at) == Cause::server_clock) return Cause::server_clock;

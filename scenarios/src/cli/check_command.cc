@@ -19,9 +19,10 @@ namespace {
 po::options_description check_options_description() {
   po::options_description options(
       "usage: holdfast check HISTORY [options]\n"
-      "Checks a Holdfast history, a Jepsen mutex history in EDN, or a log of lines such as\n"
+      "Checks a Holdfast history, a Jepsen mutex history in EDN or JSON, or a log of lines such "
+      "as\n"
       R"(  {"client":"A","lock":"jobs","event":"acquired","time":12.5,"fencing_token":7})"
-      "\nExit codes: 0 no violation, 1 violated, 2 malformed, 3 unproven overlap.\n\n"
+      "\nExit codes: 0 no violation, 1 violated, 2 nothing usable, 3 unproven overlap.\n\n"
       "example: holdfast check locks.jsonl --clock-skew 50ms\n\noptions");
   auto add = options.add_options();
   add("out", po::value<std::string>()->default_value("reports-out/check"),
@@ -85,6 +86,8 @@ int check_command(const Arguments& arguments) {
                       report::escape_terminal(count.not_checked_reason)));
   }
   print("\n");
+  for (const std::string& line : result.listing) print(report::escape_terminal(line) + "\n");
+  if (!result.listing.empty()) print("\n");
   print_violations(result);
   if (problem) throw std::runtime_error(*problem);
   print("report: " + report.index_path + "\n");

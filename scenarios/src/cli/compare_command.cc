@@ -3,7 +3,6 @@
 #include <fmt/ranges.h>
 
 #include <algorithm>
-#include <array>
 #include <filesystem>
 #include <stdexcept>
 
@@ -15,6 +14,7 @@
 #include "scenarios/src/clients/external/description.h"
 #include "scenarios/src/commands/compare/matrix.h"
 #include "scenarios/src/model/document.h"
+#include "scenarios/src/model/enum_names.h"
 #include "scenarios/src/model/file_text.h"
 #include "scenarios/src/model/overrides.h"
 #include "scenarios/src/model/parse.h"
@@ -57,18 +57,18 @@ std::string lock_setup_text(const model::Scenario& cell) {
   model::Errors errors;
   model::Value document = model::read_document(cell.text, cell.file, errors).value();
   model::apply_overrides(cell.overrides, document, errors);
-  std::string text = fmt::format("{}. World: {}. {}: {}. Options: {}.", cell.description,
+  std::string text = fmt::format("{}. World: {}. {}: {}. Options: {}.",
+                                 cell.description.empty() ? cell.file : cell.description,
                                  cell.sim ? "sim" : "live", cell.is_redis() ? "Masters" : "Nodes",
                                  cell.lock.nodes.size(), to_json(*document.find("lock")));
   if (!cell.lock.driver()) return text + " Version: holdfast " HOLDFAST_VERSION ".";
   const external::Description& declared = external::describe(cell, *cell.lock.driver());
-  constexpr std::array kClaims = {"none", "deadline", "until_lost"};
   Arguments versions;
   for (const auto& [name, version] : declared.versions) {
     versions.push_back(fmt::format("{} {}", name, version));
   }
   return fmt::format("{} Checked for the claim: {}. Versions: {}.", text,
-                     kClaims[static_cast<std::size_t>(declared.claim)], fmt::join(versions, ", "));
+                     model::kClaimNames.word(declared.claim), fmt::join(versions, ", "));
 }
 
 // Adds a row with the scenario of each cell.

@@ -20,6 +20,7 @@
 #include "scenarios/src/commands/explore/fixed_trials.h"
 #include "scenarios/src/commands/explore/placements.h"
 #include "scenarios/src/commands/explore/summary.h"
+#include "scenarios/src/model/overrides.h"
 #include "scenarios/src/model/parse.h"
 #include "scenarios/src/model/trust.h"
 #include "scenarios/src/model/write.h"
@@ -125,110 +126,127 @@ bool confirm_live(const explore::Subject& subject, explore::Finding& finding) {
   return result.environment_failures == 0;
 }
 
-// Returns why the search tested nothing, or "".
-std::string why_untested(const explore::SearchResult& result) {
-  if (!result.examples.empty()) return "";
-  if (result.unfinished == result.runs) return "no run finished";
-  if (result.grants == 0) return "no client acquired the lock. `run` shows why";
-  return result.checked.empty() ? "no run could check the invariant" : "";
-}
-
-// Returns true for a new bug. With --strict, a new weakness or design limit fails the command, too.
-bool fails_command(const ExploreOptions& options, const explore::Finding& finding) {
-  const bool is_known = options.baseline && !is_new(finding, *options.baseline);
-  return !is_known && (finding.violation.is_bug() || options.strict);
-}
-
-// Prints the result and returns the exit code.
-int print_findings(const ExploreOptions& options, const explore::SearchResult& result,
-                   const std::vector<explore::Finding>& findings, const std::string& folder) {
-  std::string text = render_findings(findings) + render_coverage(result, options.search);
+// Prints the result of one search.
+void print_exploration(const ExploreOptions& options, const explore::Subject& subject,
+                       const explore::Exploration& done, const std::string& folder) {
+  std::string text = render_findings(done.findings) + done.coverage;
   if (!options.search.exhaustive) {
-    const std::size_t fixed = fixed_trials(options.subject, options.search.filter).size();
-    if (result.runs < fixed) {
+    const std::size_t fixed = fixed_trials(subject, options.search.filter).size();
+    if (done.result.runs < fixed) {
       text += fmt::format(
           "\nThe search ended before its {} fixed trials had run. Raise --budget.\n", fixed);
     }
   }
+  text += "\n" + done.headline() + ".\n";
 
-  const std::string untested = why_untested(result);
-  text += "\n" + (untested.empty() ? count_findings(findings) : "Nothing was tested: " + untested) +
-          ".\n";
-
-  if (!findings.empty()) {
-    text += fmt::format(
-        "Each is a scenario in {0}. To see the first step by step:\n  {1} run {0}/{2}.json "
-        "--explain{3}\n",
-        folder, program_name, findings.front().name, allow_exec_option());
+  if (!done.findings.empty()) {
+    text += fmt::format("Each is a scenario in {}. To see the first step by step:\n  {}\n", folder,
+                        done.findings.front().run.reproduce);
   }
-
-  bool failed = !untested.empty();
-  for (const explore::Finding& finding : findings) {
-    if (options.baseline) {
-      text += (is_new(finding, *options.baseline) ? "NEW    " : "known  ") + finding.name + "\n";
-    }
-    failed = failed || fails_command(options, finding);
+  for (const explore::Finding& finding : done.findings) {
+    if (!options.baseline) break;
+    text += finding.objection ? fmt::format("NEW    {} {}\n", finding.name, *finding.objection)
+                              : fmt::format("known  {}\n", finding.name);
   }
   print(text);
-  return failed ? kNotMet : kOk;
 }
 
-// Writes the HTML pages and junit.xml, and prints the path of the index. Returns the first error.
-std::optional<std::string> write_pages(const ExploreOptions& options,
-                                       const explore::SearchResult& result,
-                                       const std::vector<explore::Finding>& findings) {
-  const std::filesystem::path folder = std::filesystem::path(options.out) / "explore";
-  if (auto problem = report::create_folder(options.out, "explore")) return problem;
-  const std::string& subject = options.subject.scenario.name;
-  auto pages = render_pages(subject, findings, result, options.search);
-  const auto fails = [&](const explore::Finding& one) { return fails_command(options, one); };
-  pages["junit.xml"] = render_junit(subject, findings, fails, why_untested(result));
-
-  for (const auto& [file, page] : pages) {
+// Writes the pages, junit.xml and report.md, and prints the path of the index. Returns the first
+// error.
+std::optional<std::string> write_pages(const std::string& out,
+                                       const std::vector<explore::Exploration>& explorations) {
+  const std::filesystem::path folder = std::filesystem::path(out) / "explore";
+  if (auto problem = report::create_folder(out, "explore")) return problem;
+  for (const auto& [file, page] : render_pages(explorations)) {
     if (auto problem = report::write_file(folder / file, page)) return problem;
   }
   print("report: " + folder.string() + "/index.html\n");
   return std::nullopt;
 }
 
-// Shrinks, saves and prints the findings. Returns the exit code.
-int conclude_search(const ExploreOptions& options, const explore::SearchResult& result,
-                    steady_clock::time_point deadline, const std::string& folder) {
-  // After Ctrl-C, spend a moment on shrinking. Another Ctrl-C ends that, too.
-  const bool was_interrupted = interrupted.exchange(false);
-  if (was_interrupted) deadline = steady_clock::now() + std::chrono::seconds(2);
-  explore::SearchOptions search = options.search;
-  search.should_stop = [&] { return interrupted || steady_clock::now() >= deadline; };
+// The searches of one command.
+struct Explorer {
+  const ExploreOptions& options;
+  std::string folder;  // For the findings.
+  std::vector<explore::Exploration> done = {};
+  bool has_environment_failure = false, was_interrupted = false;
 
-  SearchProgress progress;
-  search.on_progress = [&](const std::string& activity) { progress.note(activity); };
-  auto findings = make_findings(options.subject, result, search);
-
-  archive_findings(options.subject, folder);
-  bool failed = false;
-  for (explore::Finding& finding : findings) {
-    const std::string file = folder + "/" + finding.name + ".json";
-    finding.run.reproduce =
-        fmt::format("{} run {} --explain{}", program_name, file, allow_exec_option());
-    failed |= print_error(report::write_file(file, finding.text));
+  // Returns the end of the subject's time budget, counted from now.
+  steady_clock::time_point deadline_of(const explore::Subject& subject) const {
+    const auto time = time_for(subject);
+    return time ? steady_clock::now() + *time : steady_clock::time_point::max();
+  }
+  std::optional<Duration> time_for(const explore::Subject& subject) const {
+    return uses_drivers(subject.scenario) ? options.time_with_drivers : options.time;
   }
 
-  for (explore::Finding& finding : findings) {
-    if (!options.confirm_live || was_interrupted || interrupted) break;
-    progress.note("replaying " + finding.name + " on real Redis");
-    if (!confirm_live(options.subject, finding)) failed = true;
-  }
-  show_status("");
+  explore::SearchResult search(const explore::Subject& subject, steady_clock::time_point deadline,
+                               analysis::Share share = {}) const {
+    // The last quarter of a time budget is for shrinking and for testing fixes. With drivers, only
+    // bugs get those, and need half. The other findings then need a tenth.
+    SearchProgress progress;
+    const auto search_end = [&] {
+      const int driver_parts = progress.has_bug() ? 2 : 10;
+      const int parts = uses_drivers(subject.scenario) ? driver_parts : 4;
+      return deadline - time_for(subject).value_or(Duration()) / parts;
+    };
 
-  const int code = print_findings(options, result, findings, folder);
-  failed |= print_error(write_pages(options, result, findings));
-  if (was_interrupted || interrupted) return kInterrupted;
-  return failed ? kEnvironmentFailure : code;
-}
+    explore::SearchOptions search = options.search;
+    search.share = share;
+    search.should_stop = [&] { return interrupted || steady_clock::now() >= search_end(); };
+    search.on_run = [&](const auto& violations) { progress.add(violations); };
+    explore::SearchResult result = explore::search(subject, search);
+    show_status("");
+    return result;
+  }
+
+  // Shrinks, saves and prints the findings.
+  void conclude(const explore::Subject& subject, const explore::SearchResult& result,
+                steady_clock::time_point deadline) {
+    for (const auto& [group, example] : result.examples) {
+      const bool is_known = static_cast<std::size_t>(example.invariant) < check::kInvariants;
+      if (!is_known) throw explore::NotReproducible();  // A shard is forged.
+    }
+
+    // After Ctrl-C, spend a moment on shrinking. Another Ctrl-C ends that, too.
+    was_interrupted = interrupted.exchange(false);
+    if (was_interrupted) deadline = steady_clock::now() + std::chrono::seconds(2);
+    explore::SearchOptions search = options.search;
+    search.should_stop = [&] { return interrupted || steady_clock::now() >= deadline; };
+
+    SearchProgress progress;
+    search.on_progress = [&](const std::string& activity) { progress.note(activity); };
+    auto findings = make_findings(subject, result, search);
+
+    archive_findings(subject, folder);
+    for (explore::Finding& finding : findings) {
+      const std::string file = folder + "/" + finding.name + ".json";
+      finding.run.reproduce = fmt::format("{} run {} --explain{}", program_name,
+                                          model::shell_word(file), allow_exec_option());
+      has_environment_failure |= print_error(report::write_file(file, finding.text));
+
+      if (options.baseline) finding.objection = options.baseline->objection(finding);
+      const bool is_accepted = options.baseline && !finding.objection;
+      finding.fails = !is_accepted && (finding.violation.is_bug() || options.strict);
+    }
+
+    for (explore::Finding& finding : findings) {
+      if (!options.confirm_live || was_interrupted || interrupted) break;
+      progress.note("replaying " + finding.name + " on real Redis");
+      has_environment_failure |= !confirm_live(subject, finding);
+    }
+    show_status("");
+
+    was_interrupted = was_interrupted || interrupted;
+    done.push_back({subject.scenario.name, result, std::move(findings),
+                    render_coverage(result, options.search), was_interrupted});
+    print_exploration(options, subject, done.back(), folder);
+  }
+};
 
 // Says what the search will do, and warns about settings that make it slow.
-void print_search_plan(const ExploreOptions& options) {
-  const explore::Subject& subject = options.subject;
+void print_search_plan(const ExploreOptions& options, const explore::Subject& subject) {
+  if (&subject != &options.subjects.front()) print("\n");
   print(fmt::format("Exploring {} with {}.\n", report::escape_terminal(subject.scenario.name),
                     subject.workload ? "the file's clients" : "generated clients"));
   if (!subject.ignored.empty()) {
@@ -254,42 +272,39 @@ void print_search_plan(const ExploreOptions& options) {
 }  // namespace
 
 int explore_command(const Arguments& arguments, Sharding& sharding) {
-  const auto start = steady_clock::now();
   const auto options = parse_explore_options(arguments, sharding);
-  const std::string folder = std::filesystem::path(options.out) / "findings";
   if (const auto problem = report::create_folder(options.out, "findings")) {
     bad_input("--out: " + *problem);
   }
-  print_search_plan(options);
+  Explorer explorer{options, std::filesystem::path(options.out) / "findings"};
 
-  // The last quarter of a time budget is for shrinking and for testing fixes. With drivers, only
-  // bugs get those, and need half. The other findings then need a tenth.
-  const auto deadline = options.time ? start + *options.time : steady_clock::time_point::max();
-  const auto search_end = [&](bool has_bug) {
-    const int driver_parts = has_bug ? 2 : 10;
-    const int parts = uses_drivers(options.subject.scenario) ? driver_parts : 4;
-    return deadline - options.time.value_or(Duration()) / parts;
-  };
-
-  const auto compute = [&](std::size_t, analysis::Share share) {
-    SearchProgress progress;
-    explore::SearchOptions search = options.search;
-    search.share = share;
-    search.should_stop = [&] {
-      return interrupted || steady_clock::now() >= search_end(progress.has_bug());
-    };
-    search.on_run = [&](const auto& violations) { progress.add(violations); };
-    explore::SearchResult partial = explore::search(options.subject, search);
-    show_status("");
-    return partial;
-  };
-  const explore::SearchResult result =
-      sharding.collect({&options.subject.scenario, 1}, options.out, compute).front();
-  for (const auto& [group, example] : result.examples) {
-    const bool is_known = static_cast<std::size_t>(example.invariant) < check::kInvariants;
-    if (!is_known) throw explore::NotReproducible();  // A shard is forged.
+  // A sharded search has no time budget. Without shards, each file is concluded within its own.
+  std::vector<explore::SearchResult> merged;
+  if (sharding.is_sharded()) {
+    std::vector<model::Scenario> inputs(options.subjects.size());
+    std::ranges::transform(options.subjects, inputs.begin(), &explore::Subject::scenario);
+    merged = sharding.collect(inputs, options.out, [&](std::size_t i, analysis::Share share) {
+      return explorer.search(options.subjects[i], steady_clock::time_point::max(), share);
+    });
   }
-  return conclude_search(options, result, deadline, folder);
+
+  for (std::size_t i = 0; i < options.subjects.size() && !explorer.was_interrupted; ++i) {
+    const explore::Subject& subject = options.subjects[i];
+    print_search_plan(options, subject);
+    const auto deadline = explorer.deadline_of(subject);
+    explorer.conclude(subject, merged.empty() ? explorer.search(subject, deadline) : merged[i],
+                      deadline);
+  }
+
+  const auto failing = std::ranges::count_if(explorer.done, &explore::Exploration::fails);
+  if (options.subjects.size() > 1) {
+    print(fmt::format("\nExplored {}: {} failed.\n", report::counted(explorer.done.size(), "file"),
+                      failing));
+  }
+  const bool is_unwritten = print_error(write_pages(options.out, explorer.done));
+  if (explorer.was_interrupted) return kInterrupted;
+  if (is_unwritten || explorer.has_environment_failure) return kEnvironmentFailure;
+  return failing > 0 ? kNotMet : kOk;
 }
 
 }  // namespace holdfast::cli

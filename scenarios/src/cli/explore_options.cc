@@ -2,11 +2,14 @@
 
 #include <algorithm>
 #include <filesystem>
+#include <map>
 #include <sstream>
 
 #include "scenarios/src/cli/parse_arguments.h"
 #include "scenarios/src/cli/sharding.h"
+#include "scenarios/src/clients/external/description.h"
 #include "scenarios/src/commands/explore/placements.h"
+#include "scenarios/src/model/document.h"
 #include "scenarios/src/model/duration.h"
 #include "scenarios/src/model/fault_kinds.h"
 #include "scenarios/src/model/file_text.h"
@@ -18,27 +21,31 @@ namespace {
 
 po::options_description explore_options_description() {
   po::options_description options(
-      "usage: holdfast explore SCENARIO [options]\n"
+      "usage: holdfast explore SCENARIO... [options]\n"
       "Searches for faults and client timing that break the lock, and saves each finding as a\n"
-      "small scenario. The file needs only \"servers\" and \"lock\". Exits with 1 if it finds a "
-      "bug.\n\nexample: holdfast explore my-lock.json --budget 30s\n\noptions");
+      "small scenario. SCENARIO is a file or a folder. A file needs only \"servers\" and "
+      "\"lock\".\n"
+      "Exits with 1 if it finds a bug.\n\nexample: holdfast explore my-lock.json --budget "
+      "30s\n\noptions");
   auto add = options.add_options();
   add("budget", po::value<std::string>()->default_value("10s"),
-      "a time (1m with drivers), or a count: 10000runs");
+      "per file: a time (1m with drivers), or a count: 10000runs");
   add("strategy", po::value<std::string>()->default_value("swarm"),
       "swarm (random) or exhaustive (every command and failpoint)");
   add("faults", po::value<std::string>(), "use only these kinds, as in pause,partition");
   add("max-faults", po::value<Count>(), "per run (default: 50 swarm, 2 exhaustive)");
   add("invariant", po::value<std::string>(), "check only this invariant; implies --strict");
   add("strict", po::bool_switch(), "also exit with 1 for weaknesses and design limits");
-  add("baseline", po::value<std::string>(), "fail only on findings that are not in this folder");
+  add("baseline", po::value<std::string>(),
+      "fail only on findings that are not in this folder, or have become worse");
   add("confirm-live", po::bool_switch(), "replay the findings on real Redis");
   add("seed", po::value<Count>(), "swarm: the random seed (default: 1)");
   add("set", po::value<Arguments>(), kSetHelp);
   add("allow-exec", kAllowExecHelp);
   add("jobs", po::value<Count>(), "parallel jobs (default: one per core)");
   add("shard", po::value<std::string>(), kShardHelp);
-  add("out", po::value<std::string>()->default_value("reports-out"), "folder for findings/");
+  add("out", po::value<std::string>()->default_value("reports-out"),
+      "folder for findings/ and explore/");
   return options;
 }
 
@@ -47,6 +54,7 @@ void read_search_options(const po::variables_map& values, bool sharded, ExploreO
 
   const BudgetOption budget = read_budget(values, sharded);
   options.time = budget.time;
+  options.time_with_drivers = values["budget"].defaulted() ? std::chrono::minutes(1) : budget.time;
   if (!budget.time) search.runs = budget.runs;
 
   const auto strategy = values["strategy"].as<std::string>();
@@ -64,31 +72,58 @@ void read_search_options(const po::variables_map& values, bool sharded, ExploreO
   search.invariant = read_invariant(values);
 }
 
-// Parses the one scenario file, or prints its errors and throws Exit.
-void read_subject(const ParsedArguments& parsed, ExploreOptions& options) {
-  const auto& files = parsed.positional;
-  if (files.size() != 1) bad_input("explore needs one scenario; see holdfast explore --help");
-  const auto text = model::read_text_file(files.front());
-  if (!text) bad_input(files.front() + ": the file cannot be read");
+// Returns true if the file has the key "finding".
+bool is_finding(const std::string& text, const std::string& file) {
+  model::Errors ignored;
+  const auto document = model::read_document(text, file, ignored);
+  return document && document->find("finding") != nullptr;
+}
 
-  auto subject = explore::parse_subject(*text, files.front(), read_overrides(parsed.values));
-  if (const auto* errors = std::get_if<std::vector<model::ParseError>>(&subject)) {
-    print_all(*errors);
-    throw Exit{kBadInput};
+// Parses the scenario files, or prints their errors and throws Exit. A folder may also hold the
+// findings of earlier searches, so a finding is explored only if it is the only file.
+void read_subjects(const ParsedArguments& parsed, ExploreOptions& options) {
+  bool failed = false;
+  std::map<std::string, std::string> files_by_prefix;
+  for (const std::string& file : parsed.positional) {
+    const auto text = model::read_text_file(file);
+    if (!text) bad_input(file + ": the file cannot be read");
+    if (parsed.positional.size() > 1 && is_finding(*text, file)) continue;
+
+    auto result = explore::parse_subject(*text, file, read_overrides(parsed.values));
+    if (const auto* errors = std::get_if<std::vector<model::ParseError>>(&result)) {
+      failed = print_all(*errors);
+      continue;
+    }
+    const auto& subject =
+        options.subjects.emplace_back(std::get<explore::Subject>(std::move(result)));
+    print_all(subject.scenario.warnings);
+    const auto [other, is_first] = files_by_prefix.emplace(finding_prefix(subject), file);
+    if (!is_first) {
+      bad_input("explore: the findings of " + other->second + " and " + file +
+                " would have the same names; rename one file");
+    }
   }
-  options.subject = std::get<explore::Subject>(std::move(subject));
-  print_all(options.subject.scenario.warnings);
+
+  if (failed) throw Exit{kBadInput};
+  if (options.subjects.empty()) {
+    bad_input("explore: all of these files are findings; test them with holdfast run --fixed");
+  }
+  // Find a missing driver before the first search, not after it.
+  for (const explore::Subject& subject : options.subjects)
+    external::check_drivers(subject.scenario);
 }
 
 // Reads --faults, a comma-separated list. Accepts only the kinds that the strategy can inject into
-// the subject.
+// some subject.
 void read_fault_filter(const std::string& list, ExploreOptions& options) {
   std::vector<std::string> usable;
   for (const model::FaultKind& kind : model::fault_kinds()) {
     const explore::FaultFilter filter{.kinds = {std::string(kind.name())}};
-    const bool applies = options.search.exhaustive ? !fault_menu(options.subject, filter).empty()
-                                                   : has_random_faults(options.subject, filter);
-    if (applies) usable.emplace_back(kind.name());
+    const auto applies = [&](const explore::Subject& subject) {
+      return options.search.exhaustive ? !fault_menu(subject, filter).empty()
+                                       : has_random_faults(subject, filter);
+    };
+    if (std::ranges::any_of(options.subjects, applies)) usable.emplace_back(kind.name());
   }
 
   // The extra comma turns an empty list or a trailing comma into an empty name, which is an error.
@@ -114,7 +149,7 @@ ExploreOptions parse_explore_options(const Arguments& arguments, Sharding& shard
 
   if (values.count("baseline")) {
     const auto folder = values["baseline"].as<std::string>();
-    std::string problem = explore::read_baseline(folder, options.baseline.emplace());
+    std::string problem = options.baseline.emplace().read(folder);
 
     // A baseline that contains the output would accept every finding in the next search.
     const auto findings = std::filesystem::absolute(options.out) / "findings";
@@ -125,11 +160,8 @@ ExploreOptions parse_explore_options(const Arguments& arguments, Sharding& shard
   }
 
   read_search_options(values, sharding.is_sharded(), options);
-  read_subject(parsed, options);
+  read_subjects(parsed, options);
   if (values.count("faults")) read_fault_filter(values["faults"].as<std::string>(), options);
-  if (values["budget"].defaulted() && uses_drivers(options.subject.scenario)) {
-    options.time = std::chrono::minutes(1);
-  }
   return options;
 }
 

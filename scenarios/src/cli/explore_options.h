@@ -3,23 +3,25 @@
 
 #include <optional>
 #include <string>
+#include <vector>
 
 #include "scenarios/src/cli/command_line.h"
-#include "scenarios/src/commands/explore/findings.h"
+#include "scenarios/src/commands/explore/baseline.h"
 
 namespace holdfast::cli {
 
 struct ExploreOptions {
-  explore::Subject subject;
+  std::vector<explore::Subject> subjects;
   explore::SearchOptions search;
-  std::optional<Duration> time;  // The budget, unless it is a number of runs.
+  // The budget of each subject, unless it is a number of runs.
+  std::optional<Duration> time, time_with_drivers;
   std::string out;
   std::optional<explore::Baseline> baseline;
   bool strict = false;  // Design limits also set exit code 1.
   bool confirm_live = false;
 };
 
-// Returns the options and the parsed file. Throws Exit after printing the help or an error.
+// Returns the options and the parsed files. Throws Exit after printing the help or an error.
 ExploreOptions parse_explore_options(const Arguments& arguments, Sharding& sharding);
 
 }  // namespace holdfast::cli

@@ -66,6 +66,15 @@ bool print_all(const std::vector<model::ParseError>& messages) {
   return !messages.empty();
 }
 
+void print_warnings(const model::Scenario& scenario) {
+  print_all(scenario.warnings);
+  if (!scenario.has_default_clients) return;
+  print_note(report::escape_terminal(scenario.file) +
+             " has no \"clients\", so it runs the default workload: " +
+             std::to_string(scenario.clients.size()) + " workers contend for one lock." +
+             (scenario.faults.empty() ? " To inject faults, use holdfast explore." : ""));
+}
+
 std::optional<std::string> output_error() {
   const int reason = stdout_errno;
   if (reason == 0 || reason == EPIPE) return std::nullopt;

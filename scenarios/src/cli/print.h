@@ -26,6 +26,9 @@ bool print_error(const std::optional<std::string>& problem);
 // Prints each error or warning as one line on stderr. Returns true if there are any.
 bool print_all(const std::vector<model::ParseError>& messages);
 
+// Prints the warnings of a scenario that is about to run, and says if it uses the default clients.
+void print_warnings(const model::Scenario& scenario);
+
 // Returns why stdout could not be written, or nullopt. A closed pipe, as in `holdfast list | head`,
 // is not an error.
 std::optional<std::string> output_error();

@@ -22,6 +22,7 @@
 #include "scenarios/src/cli/run_scenario.h"
 #include "scenarios/src/cli/sharding.h"
 #include "scenarios/src/clients/external/description.h"
+#include "scenarios/src/commands/explore/regression.h"
 #include "scenarios/src/model/parse.h"
 #include "scenarios/src/model/scale.h"
 #include "scenarios/src/model/trust.h"
@@ -49,22 +50,40 @@ using model::Scenario;
 
 namespace {
 
+// Parses a file. With --fixed, a finding gets the corrected lock.
+model::ParseResult parse_one(const std::string& file, const RunOptions& options) {
+  if (options.fixed) {
+    // The overrides are meant for the corrected lock, and may not fit the finding's own.
+    const auto saved = model::parse_file(file);
+    const auto* const scenario = std::get_if<Scenario>(&saved);
+    if (scenario != nullptr && scenario->finding) {
+      return explore::with_current_lock(*scenario, options.overrides);
+    }
+  }
+  const bool as_written = options.live || options.overrides.empty();
+  return model::parse_file(file, options.overrides,
+                           as_written ? model::Worlds::as_written : model::Worlds::sim_only);
+}
+
 // Parses all files and prints their errors and warnings. Throws Exit if any file is invalid.
 std::vector<Scenario> parse_all(const RunOptions& options) {
   std::vector<Scenario> scenarios;
   bool failed = false;
   for (const auto& file : options.files) {
-    const auto worlds = options.live || options.overrides.empty() ? model::Worlds::as_written
-                                                                  : model::Worlds::sim_only;
-    auto result = model::parse_file(file, options.overrides, worlds);
+    auto result = parse_one(file, options);
     if (auto* errors = std::get_if<std::vector<model::ParseError>>(&result)) {
       failed |= print_all(*errors);
     } else {
-      print_all(std::get<Scenario>(result).warnings);
-      scenarios.push_back(std::move(std::get<Scenario>(result)));
+      print_warnings(scenarios.emplace_back(std::move(std::get<Scenario>(result))));
     }
   }
+
   if (failed) throw Exit{kBadInput};
+  const auto is_finding = [](const Scenario& one) { return one.finding.has_value(); };
+  if (options.fixed && std::ranges::none_of(scenarios, is_finding)) {
+    bad_input(
+        "--fixed: none of the scenarios is a finding; pass files that holdfast explore saved");
+  }
   return scenarios;
 }
 
@@ -122,8 +141,9 @@ bool validate_scenarios(const std::vector<Scenario>& scenarios, const RunOptions
   }
 
   if (any_runs) return good;
-  bad_input(fmt::format("nothing to run: no scenario lists \"{}\" in \"worlds\"; use --world {}",
-                        options.live ? "live" : "sim", options.live ? "sim" : "live"));
+  bad_input(fmt::format(
+      "nothing to run: no scenario lists \"{}\" in \"worlds\"; add it, or use --world {}",
+      options.live ? "live" : "sim", options.live ? "sim" : "live"));
 }
 
 using Scenarios = std::vector<const Scenario*>;
@@ -165,9 +185,12 @@ report::Report run_all(const std::vector<Scenario>& scenarios, const RunOptions&
 
   for (std::size_t i = 0; i < scenarios.size() && !interrupted; ++i) {
     if (!options.sim || !scenarios[i].sim) continue;
-    const analysis::BatchResult batch =
-        merged.empty() ? simulate(scenarios[i], options) : merged[i];
-    report.scenarios.push_back(evaluate_batch(scenarios[i], options, batch));
+    if (options.fixed && scenarios[i].finding) {
+      report.scenarios.push_back(run_as_fixed(scenarios[i], options));
+    } else {
+      const auto batch = merged.empty() ? simulate(scenarios[i], options) : merged[i];
+      report.scenarios.push_back(evaluate_batch(scenarios[i], options, batch));
+    }
     print_line(report.scenarios.back(), name_width);
   }
 

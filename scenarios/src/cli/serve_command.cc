@@ -100,7 +100,7 @@ int serve_file(const std::string& file, const po::variables_map& values) {
                                                          : serve::default_control_path();
   const double scale = values["scale"].as<double>();
 
-  auto parsed = model::parse_file(file, {}, model::Worlds::sim_only);
+  auto parsed = model::parse_file(file, {}, model::Worlds::served);
   if (const auto* errors = std::get_if<std::vector<model::ParseError>>(&parsed)) {
     print_all(*errors);
     return kBadInput;

@@ -157,6 +157,9 @@ ParsedArguments Sharding::parse(const std::string& command, Arguments arguments,
   }
 
   ParsedArguments parsed = parse_arguments(command, arguments, options);
+  if (parsed.positional.empty() && command != "run") {  // Only `run` defaults to the catalogue.
+    bad_input(fmt::format("{0} needs one scenario; see holdfast {0} --help", command));
+  }
   parsed.positional = scenario_files(parsed.positional);
   if (!parsed.values.contains("shard")) return parsed;
 
@@ -166,6 +169,8 @@ ParsedArguments Sharding::parse(const std::string& command, Arguments arguments,
   for (const std::string& option : parsed.options) {
     if (is_among(option, kSavedOptions)) {
       command_.push_back(option);
+    } else if (option == "--fixed") {
+      bad_input("--fixed cannot be divided into shards; remove --shard");
     } else if (!is_among(option, kLocalOptions)) {
       bad_input(option_name(option) + " has no effect with --shard; pass it to holdfast merge");
     }

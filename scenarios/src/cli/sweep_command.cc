@@ -93,7 +93,7 @@ void load_scenarios(const std::string& file, const po::variables_map& values, sw
       throw Exit{kBadInput};
     }
   }
-  print_all(sweep.scenarios.back().warnings);
+  print_warnings(sweep.scenarios.back());
 }
 
 // Reads --seeds or --budget. `sweep` must have its variants.

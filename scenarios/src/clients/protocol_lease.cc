@@ -5,8 +5,6 @@
 
 namespace holdfast::clients {
 
-using model::ValidityRule;
-
 ProtocolLease::ProtocolLease(std::shared_ptr<ProtocolContext> context, ProtocolArgs args,
                              std::uint64_t acquisition, Instant sent, Duration min_hold)
     : context_(std::move(context)),
@@ -18,10 +16,10 @@ ProtocolLease::ProtocolLease(std::shared_ptr<ProtocolContext> context, ProtocolA
 }
 
 void ProtocolLease::update_validity(Instant sent, bool renewal) {
-  const ValidityRule rule = context_->protocol.validity_rule;
-  if (rule != ValidityRule::until_release) {
-    valid_until_ = (rule == ValidityRule::ttl_from_send ? sent : context_->env.now()) + args_.lease;
-
+  const model::Protocol& protocol = context_->protocol;
+  if (protocol.has_deadline()) {
+    const Instant start = protocol.claim == history::Claim::deadline ? sent : context_->env.now();
+    valid_until_ = start + args_.lease;
     if (!renewal) emit(LockEvent::Kind::acquired);
   }
   if (renewal) emit(LockEvent::Kind::renewed);

@@ -1,4 +1,4 @@
-// A lease acquired through a protocol file. The file's `believes` key defines its validity window.
+// A lease acquired through a protocol file. The file's `claim` key defines its validity window.
 //
 // Only a client with abort_on_loss listens for a loss. Its lease also ends when a renewal is
 // refused, and its watchdog stops when the lease ends.

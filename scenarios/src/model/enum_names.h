@@ -49,8 +49,8 @@ inline constexpr EnumNames<Failpoint> kFailpointNames{
 inline constexpr EnumNames<ThreadRole> kThreadRoleNames{"caller", "watchdog"};
 inline constexpr EnumNames<LockSpec::Algorithm> kAlgorithmNames{"single", "redlock", "protocol"};
 inline constexpr EnumNames<Wake> kWakeNames{"poll", "publish"};
-inline constexpr EnumNames<ValidityRule> kValidityRuleNames{"until_release", "ttl_from_send",
-                                                            "ttl_from_reply"};
+inline constexpr EnumNames<history::Claim> kClaimNames{"none", "deadline", "until_lost",
+                                                       "deadline_from_reply"};
 inline constexpr EnumNames<TokenKind> kTokenKindNames{"random", "per_call", "constant", "process"};
 inline constexpr EnumNames<ProtocolClock> kProtocolClockNames{"monotonic", "wall"};
 inline constexpr EnumNames<Step::OnFailure> kOnFailureNames{"stop", "skip"};

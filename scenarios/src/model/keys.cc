@@ -11,8 +11,10 @@ const ObjectKeys scenario{
     {"$schema", "holdfast",      "name",    "description", "source",  "worlds",
      "backend", "servers",       "cluster", "network",     "guarded", "lock",
      "clients", "abort_on_loss", "faults",  "requires",    "until",   "negative_controls",
-     "expect",  "min_checked",   "seeds",   "live_scale"},
-    {"holdfast", "name", "description", "servers", "lock", "clients"}};
+     "expect",  "min_checked",   "seeds",   "live_scale",  "finding"},
+    {"servers"}};
+const ObjectKeys finding{
+    "finding", "the finding", {"file", "set", "cause", "command"}, {"file", "cause"}};
 const ObjectKeys server{"server",
                         "a server",
                         {"version", "persistence", "replica_of", "clock", "sentinels", "quorum",
@@ -76,7 +78,7 @@ const ObjectKeys protocol{"protocol",
                           {"$schema",      "holdfast-protocol",
                            "name",         "description",
                            "source",       "lease",
-                           "believes",     "token",
+                           "claim",        "token",
                            "stored_at",    "quorum",
                            "sequential",   "check_elapsed",
                            "clock",        "cleanup_tries",
@@ -85,7 +87,7 @@ const ObjectKeys protocol{"protocol",
                            "reconnect",    "release",
                            "read_acquire", "read_renew",
                            "read_release"},
-                          {"holdfast-protocol", "name", "believes", "acquire", "release"}};
+                          {"holdfast-protocol", "name", "claim", "acquire", "release"}};
 const ObjectKeys command{"command", "a protocol step", {"send", "expect"}, {"send"}};
 const ObjectKeys script{
     "script", "a protocol step with a script", {"script", "keys", "args", "expect"}, {"script"}};
@@ -122,7 +124,7 @@ std::vector<DefinedKeys> all_object_keys() {
   // The flag says whether the object belongs in a protocol file.
   for (const ObjectKeys* object :
        {&scenario, &server, &cluster, &clock, &network, &latency, &guarded, &lock, &client,
-        &client_lock, &negative_control, &on_point, &distribution, &lognormal}) {
+        &client_lock, &finding, &negative_control, &on_point, &distribution, &lognormal}) {
     all.push_back({false, object});
   }
   for (const ObjectKeys& step : steps) all.push_back({false, &step});

@@ -17,7 +17,7 @@ struct ObjectKeys {
 namespace keys {
 
 extern const ObjectKeys scenario, server, cluster, clock, network, latency, guarded, lock, client,
-    negative_control, distribution, lognormal;
+    finding, negative_control, distribution, lognormal;
 extern const ObjectKeys protocol, command, script;
 
 // Indexed by Step::Kind. The first key names the kind.

@@ -16,6 +16,8 @@
 #include <holdfast/env.h>
 #include <holdfast/lock.h>
 
+#include "reports/history/claim.h"
+
 namespace holdfast::model {
 
 // A position in a file. Lines and columns start at 1.
@@ -102,11 +104,6 @@ struct ProtocolStep {
   // The required reply, such as "OK", "1", "nil" or "$token". If unset, any non-error reply passes.
   std::optional<std::string> expect = {};
 };
-enum class ValidityRule : std::uint8_t {
-  until_release,   // The client assumes ownership until it calls release.
-  ttl_from_send,   // Ownership lasts one TTL from sending the first acquire or renew step.
-  ttl_from_reply,  // Ownership lasts one TTL from the reply to the last step.
-};
 enum class TokenKind : std::uint8_t {
   random,    // A new token for each attempt.
   per_call,  // One token for all attempts of an acquire call.
@@ -117,7 +114,7 @@ enum class ProtocolClock : std::uint8_t { monotonic, wall };
 struct Protocol {
   std::string name;
   Duration lease{};  // Equal to LockOptions::ttl after parsing.
-  ValidityRule validity_rule = ValidityRule::until_release;
+  history::Claim claim = history::Claim::none;
   TokenKind token = TokenKind::random;
   std::string stored_at =
       {};                   // The server key of a lock, such as "lock:$key". Empty means inferred.
@@ -140,6 +137,9 @@ struct Protocol {
   std::vector<const std::vector<ProtocolStep>*> step_lists() const {
     return {&acquire, &renew, &release, &read_acquire, &read_renew, &read_release};
   }
+  bool has_deadline() const {
+    return claim == history::Claim::deadline || claim == history::Claim::deadline_from_reply;
+  }
   // Returns true if an argument of some step contains `variable`, such as "$permits".
   bool uses(std::string_view variable) const;
   // Returns true if some operation sends two commands in a row, and so hits protocol_step.
@@ -153,7 +153,8 @@ inline constexpr std::size_t kMaxDriverClients = 32;  // Each is a child process
 struct DriverSpec {
   std::string name = {};                  // As written in the scenario.
   std::string file = {};                  // An absolute path.
-  std::vector<std::string> command = {};  // Works in any directory.
+  std::vector<std::string> command = {};  // As written in the scenario.
+  std::string folder = {};                // Where `command` runs and `name` was found. Absolute.
   std::string options = "{}";             // A JSON object.
   std::optional<bool> watchdog = {};      // Overrides LockOptions::watchdog.
   Origin origin = {};
@@ -399,6 +400,14 @@ struct NegativeControl {
   Origin origin = {};
 };
 
+// Where a scenario that `holdfast explore` saved comes from.
+struct FindingSource {
+  std::string file;                             // The explored file. See checkout.h.
+  std::map<std::string, std::string> set = {};  // The search's overrides of that file.
+  std::string cause = {};                       // For example, "deleted-by-non-owner".
+  Origin origin = {};
+};
+
 struct Scenario {
   std::string name;
   std::string description;
@@ -415,6 +424,7 @@ struct Scenario {
   ServerSpec guarded_server = {.name = "guarded"};
   LockSpec lock;
   std::vector<ClientSpec> clients;
+  bool has_default_clients = false;  // The file has no "clients". The parser supplies some.
   std::vector<FaultSpec> faults;
   std::vector<RequiredFact> required_facts;
   Duration until = std::chrono::seconds(120);
@@ -426,6 +436,7 @@ struct Scenario {
   double min_checked = 0.9;                   // The fraction of runs that must be checked.
   std::uint64_t seeds = 1000;                 // The default --seeds for simulated runs.
   std::optional<double> live_scale = {};      // The default --scale for live runs.
+  std::optional<FindingSource> finding = {};
   std::string file = {};
   std::string text = {};                         // The file's contents, for reports.
   std::vector<std::string> included_files = {};  // The paths of other files that the parser read.

@@ -1,7 +1,12 @@
 #include "scenarios/src/model/parse.h"
 
+#include <fmt/format.h>
+
+#include <algorithm>
+
 #include "scenarios/src/model/distribution.h"
 #include "scenarios/src/model/document.h"
+#include "scenarios/src/model/duration.h"
 #include "scenarios/src/model/errors.h"
 #include "scenarios/src/model/fields.h"
 #include "scenarios/src/model/file_text.h"
@@ -49,7 +54,7 @@ bool read_backend(Fields& fields, Scenario& scenario, Worlds worlds) {
     return false;
   }
 
-  if (scenario.sim || worlds == Worlds::sim_only) {
+  if (scenario.sim || worlds != Worlds::as_written) {
     fields.error("backend", "{} cannot be simulated; {}use holdfast run --world live",
                  scenario.backend, scenario.sim ? "set \"worlds\": [\"live\"] and " : "");
   } else if (fields.has("lock") && fields.find("lock")->find("driver") == nullptr) {
@@ -65,6 +70,7 @@ void read_head(Fields& fields, Scenario& scenario) {
   fields.read("holdfast", version, 1, 1);
   fields.read("$schema", schema);
 
+  scenario.name = stem(scenario.file);
   fields.read("name", scenario.name);
   fields.read("description", scenario.description);
   fields.read("source", scenario.source);
@@ -75,6 +81,7 @@ void read_head(Fields& fields, Scenario& scenario) {
     fields.read("live_scale", scenario.live_scale.emplace(1), kMinScale, kMaxScale);
   }
   read_worlds(fields, scenario);
+  if (const Value* value = fields.find("finding")) read_finding(*value, scenario, fields.errors());
 }
 
 constexpr Duration kLongestDefault = std::chrono::hours(24);
@@ -102,6 +109,73 @@ void extend_default_time_limit(Scenario& scenario) {
   scenario.until = std::max(scenario.until, all);
 }
 
+// Returns the value of a key that the file at `origin` omits. An error in it names both.
+Value default_value(std::string_view key, const std::string& json, const Origin& origin) {
+  Errors none;
+  return read_document(json, fmt::format("{} (default \"{}\")", origin.file, key), none).value();
+}
+
+// Adds the keys that a file may omit, except "clients", which depends on the parsed lock.
+void add_default_keys(Value& document, Worlds worlds, Errors& errors) {
+  const auto add = [&](const char* key, const std::string& json) {
+    document.members.push_back({key, document.origin, default_value(key, json, document.origin)});
+  };
+
+  // The default clients write to a resource, which checks fencing tokens if the lock issues them.
+  const Value* const lock = document.find("lock");
+  const bool has_lock = lock != nullptr;
+  if (document.find("clients") == nullptr && document.find("guarded") == nullptr) {
+    const Value* const fencing = has_lock ? lock->find("fencing") : nullptr;
+    add("guarded", fmt::format(R"({{ "data": {{ "fencing": {} }} }})",
+                               fencing != nullptr && fencing->boolean));
+  }
+
+  const Value* const servers = document.find("servers");
+  if (has_lock || servers == nullptr) return;
+  if (worlds != Worlds::served) {
+    errors.add(document.origin,
+               R"("lock" is missing in a scenario file; "lock": {} selects the built-in lock)");
+  }
+
+  // A lock on several independent masters needs a quorum.
+  const auto is_master = [](const Member& one) { return one.value.find("replica_of") == nullptr; };
+  const auto masters = std::ranges::count_if(servers->members, is_master);
+  const bool is_cluster = document.find("cluster") != nullptr;
+  if (is_cluster && masters > 0) {
+    const Value seed{.type = Value::Type::string,
+                     .text = std::ranges::find_if(servers->members, is_master)->key,
+                     .members = {}};
+    add("lock", fmt::format(R"({{ "nodes": [{}] }})", to_json(seed)));
+  } else {
+    add("lock", masters > 1 ? R"({ "algorithm": "redlock" })" : "{}");
+  }
+}
+
+// Adds two more workers than the lock admits. They start at once and take the lock twice each.
+void add_default_clients(const Fields& fields, bool abort_on_loss, Scenario& scenario,
+                         Errors& errors) {
+  const LockSpec& lock = scenario.lock;
+  // A hold ends well within the lease. A wait outlasts a dead holder's key and a default failover.
+  const Duration work = lock.options.ttl / 4;
+  const Duration wait = std::min(3 * lock.options.ttl + std::chrono::minutes(1), kMaxDuration);
+  const bool has_wait = fields.find("lock")->find("wait") != nullptr;
+  const std::string write = scenario.guarded.empty()
+                                ? ""
+                                : fmt::format(R"({{ "write": "{}" }},)", scenario.guarded[0].name);
+
+  const std::string json = fmt::format(
+      R"({{ "worker": {{ "count": {0}, "steps": [ {{ "repeat": 2, "steps": [
+        {{ "acquire": "job", "wait": "{1}", "on_failure": "skip" }}, {{ "work": "{2}" }}, {3}
+        {{ "release": "job" }}, {{ "sleep": "{2}" }} ] }} ] }} }})",
+      lock.permits + 2, duration_literal(has_wait ? lock.options.wait : wait),
+      duration_literal(work), write);
+  read_clients(default_value("clients", json, fields.value().origin), abort_on_loss, scenario,
+               errors);
+  scenario.has_default_clients = true;
+  if (!fields.has("until"))
+    scenario.until = std::max(scenario.until, std::min(2 * wait, kMaxDuration));
+}
+
 // Reads the sections in an order in which each refers only to earlier ones.
 void read_sections(Fields& fields, const std::string& folder, Scenario& scenario, Errors& errors) {
   bool abort_on_loss = false;
@@ -113,6 +187,9 @@ void read_sections(Fields& fields, const std::string& folder, Scenario& scenario
   if (const Value* value = fields.find("lock")) read_lock(*value, folder, scenario, errors);
   if (const Value* value = fields.find("clients")) {
     read_clients(*value, abort_on_loss, scenario, errors);
+  } else if (fields.has("lock")) {
+    if (!errors.empty()) return;  // The clients would be built from invalid values.
+    add_default_clients(fields, abort_on_loss, scenario, errors);
   }
 
   // Triggers are checked against the time limit, and the faults may then extend it again.
@@ -142,6 +219,7 @@ void infer_guarding_keys(Scenario& scenario) {
 
 void clear_workload(Scenario& scenario) {
   scenario.clients.clear();
+  scenario.has_default_clients = false;
   scenario.faults.clear();
   scenario.text.clear();
   scenario.warnings.clear();
@@ -191,6 +269,8 @@ ParseResult parse_text(std::string_view text, const std::string& file,
   include_sample_files(*document, scenario, errors);
   if (errors.size() > earlier_errors) return errors.sorted();
 
+  if (document->type == Value::Type::object) add_default_keys(*document, worlds, errors);
+
   // Checks across sections assume valid sections, so they run only while there are no errors.
   Fields fields(*document, keys::scenario, errors);
   if (fields.is_object()) {
@@ -200,7 +280,7 @@ ParseResult parse_text(std::string_view text, const std::string& file,
     if (uses_drivers(scenario) && !fields.has("seeds")) scenario.seeds = kDriverSeeds;
     if (errors.empty()) check_backend(*document, scenario, errors);
     if (errors.empty()) check_cluster(scenario, errors);
-    if (worlds == Worlds::sim_only) {
+    if (worlds != Worlds::as_written) {
       scenario.live = false;
     } else if (errors.empty()) {
       check_live(*document, scenario, errors);

@@ -17,7 +17,8 @@ namespace holdfast::model {
 using ParseResult = std::variant<Scenario, std::vector<ParseError>>;
 
 // `sim_only` removes "live" from the scenario's worlds, so the limits of live runs do not apply.
-enum class Worlds : std::uint8_t { as_written, sim_only };
+// So does `served`. Its clients are the user's own programs, so the file needs no "lock".
+enum class Worlds : std::uint8_t { as_written, sim_only, served };
 
 // Parses a scenario after applying the overrides in `set` (see overrides.h).
 ParseResult parse_file(const std::string& path, const std::map<std::string, std::string>& set = {},

@@ -13,6 +13,7 @@
 
 namespace holdfast::model {
 
+void read_finding(const Value& finding, Scenario& scenario, Errors& errors);
 void read_servers(const Value& servers, Scenario& scenario, Errors& errors);
 void read_cluster(const Value& cluster, Scenario& scenario, Errors& errors);
 void read_network(const Value& network, Scenario& scenario, Errors& errors);

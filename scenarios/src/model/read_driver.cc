@@ -83,10 +83,12 @@ std::optional<DriverSpec> read_driver(const Value& lock, const Scenario& scenari
     }
   }
 
-  // An array is a command, which runs in the scenario's folder.
-  const auto folder = std::filesystem::absolute(folder_of(scenario.file) + ".").lexically_normal();
+  // An array is a command, which runs in the scenario's folder. A finding shares its drivers with
+  // the explored file.
+  const std::string& owner = scenario.finding ? scenario.finding->file : scenario.file;
+  const auto folder = std::filesystem::absolute(folder_of(owner) + ".").lexically_normal();
   if (!value->items.empty()) {
-    driver.command = {"env", "-C", folder};
+    driver.folder = folder;
     for (const std::string& word : strings_of(*value, "\"driver\"", errors)) {
       driver.name += (driver.name.empty() ? "" : " ") + word;
       driver.command.push_back(word);
@@ -97,9 +99,11 @@ std::optional<DriverSpec> read_driver(const Value& lock, const Scenario& scenari
   // A string is a file if it has a known extension, and otherwise the name of a shipped driver.
   driver.name = string_of(*value, "\"driver\"", errors).value_or("");
   if (driver_language(driver.name).empty()) return driver;
+  driver.folder = folder;
   driver.file = folder / driver.name;
   if (!is_file(driver.file)) {
-    errors.add(value->origin, "the driver file \"{}\" does not exist", driver.file);
+    errors.add(value->origin, "the driver file \"{}\" does not exist{}", driver.file,
+               scenario.finding ? R"(; correct "file" in "finding" if it has moved)" : "");
   }
   return driver;
 }

@@ -1,6 +1,7 @@
-// Reads "requires", "expect" and "negative_controls".
+// Reads "requires", "expect", "negative_controls" and "finding".
 #include <algorithm>
 
+#include "scenarios/src/model/checkout.h"
 #include "scenarios/src/model/fields.h"
 #include "scenarios/src/model/read.h"
 #include "scenarios/src/model/requires.h"
@@ -28,6 +29,26 @@ bool check_invariant(const std::string& name, const Scenario& scenario, const Or
   return false;
 }
 
+// Reads the overrides under the key "set", if there is one. See overrides.h.
+std::map<std::string, std::string> read_set(Fields& fields) {
+  std::map<std::string, std::string> overrides;
+  const Value* const set = fields.find("set");
+  if (set == nullptr) return overrides;
+
+  if (set->type != Value::Type::object) {
+    fields.error("set", "\"set\" must be an object of JSON pointers, not {}", describe(*set));
+  }
+  for (const Member& change : set->members) {
+    if (!change.key.starts_with('/')) {
+      fields.errors().add(change.origin,
+                          R"("{}" is not a JSON pointer; expected a path as in "/lock/watchdog")",
+                          change.key);
+    }
+    overrides[change.key] = to_json(change.value);
+  }
+  return overrides;
+}
+
 NegativeControl read_negative_control(const Value& value, const Scenario& scenario,
                                       Errors& errors) {
   NegativeControl control;
@@ -45,20 +66,7 @@ NegativeControl read_negative_control(const Value& value, const Scenario& scenar
     check_invariant(control.violates[i], scenario, violates->items[i].origin, errors);
   }
 
-  if (const Value* set = fields.find("set")) {
-    if (set->type != Value::Type::object) {
-      fields.error("set", "\"set\" must be an object of JSON pointers, not {}", describe(*set));
-    }
-    for (const Member& change : set->members) {
-      if (!change.key.starts_with('/')) {
-        errors.add(change.origin,
-                   "\"{}\" is not a JSON pointer; expected a path as in "
-                   "\"/lock/watchdog\"",
-                   change.key);
-      }
-      control.set[change.key] = to_json(change.value);
-    }
-  }
+  control.set = read_set(fields);
   return control;
 }
 
@@ -78,6 +86,17 @@ void read_negative_controls(const Value& negative_controls, Scenario& scenario, 
   for (const Value& value : negative_controls.items) {
     scenario.negative_controls.push_back(read_negative_control(value, scenario, errors));
   }
+}
+
+void read_finding(const Value& finding, Scenario& scenario, Errors& errors) {
+  Fields fields(finding, keys::finding, errors);
+  FindingSource source{.file = "", .set = read_set(fields), .origin = finding.origin};
+  std::string command;  // Only a baseline uses it.
+  fields.read("file", source.file);
+  fields.read("cause", source.cause);
+  fields.read("command", command);
+  source.file = find_in_checkout(source.file, scenario.file);
+  scenario.finding = std::move(source);
 }
 
 void read_expect(const Value& expect, Scenario& scenario, Errors& errors) {

@@ -66,7 +66,7 @@ std::optional<Protocol> load_protocol(const Value& value, const std::string& fol
 
     Errors file_errors;
     const auto document = read_document(*text, path, file_errors);
-    if (document && document->find("holdfast") != nullptr) continue;
+    if (document && document->find("servers") != nullptr) continue;
     if (!looks_like_protocol(*text)) {
       errors.add(value.origin, R"("{}" is not a protocol; add "holdfast-protocol": 1 to it)", path);
       return std::nullopt;

@@ -156,9 +156,15 @@ void read_reader_steps(Fields& fields, Protocol& protocol, Errors& errors) {
 }  // namespace
 
 Protocol read_protocol(const Value& value, Errors& errors) {
-  Fields fields(value, keys::protocol, errors);
   Protocol protocol;
   protocol.origin = value.origin;
+  if (const Value* const old = value.find("believes")) {
+    errors.add(old->origin,
+               R"("believes" is now "claim"; write "until_lost" for until_release, "deadline" for )"
+               R"(ttl_from_send, or "deadline_from_reply" for ttl_from_reply)");
+    return protocol;
+  }
+  Fields fields(value, keys::protocol, errors);
 
   // Of these keys, only the name is kept. The others are only validated.
   std::int64_t version = 1;
@@ -171,7 +177,7 @@ Protocol read_protocol(const Value& value, Errors& errors) {
   fields.read("source", texts);
 
   fields.read("lease", protocol.lease, LowerBound::above_zero);
-  fields.read("believes", protocol.validity_rule, kValidityRuleNames);
+  fields.read("claim", protocol.claim, kClaimNames);
   fields.read("token", protocol.token, kTokenKindNames);
   fields.read("stored_at", protocol.stored_at);
   fields.read("quorum", protocol.quorum);

@@ -161,12 +161,12 @@ void warn_of_non_durable_nodes(const Scenario& scenario, std::vector<ParseError>
 // Warns if a client wants to abort on a loss that its protocol can never detect.
 void warn_of_undetectable_loss(const Scenario& scenario, std::vector<ParseError>& warnings) {
   const auto* const protocol = scenario.lock.protocol();
-  if (!protocol || protocol->validity_rule != ValidityRule::until_release) return;
+  if (!protocol || protocol->has_deadline()) return;
   const auto client = std::ranges::find_if(scenario.clients, &ClientSpec::abort_on_loss);
   if (client == scenario.clients.end() || !protocol->renew.empty()) return;
   warnings.push_back(warning(client->origin,
                              "\"abort_on_loss\" never aborts, because the protocol cannot detect a "
-                             "loss; change its \"believes\" or add \"renew\""));
+                             "loss; change its \"claim\" or add \"renew\""));
 }
 
 }  // namespace

@@ -175,7 +175,8 @@ Written write_client(const Scenario& scenario, const ClientSpec& client, bool al
   if (!client.process.empty()) {
     entry["process"] = client.process;
   } else if (const auto& driver = client.driver) {
-    entry["lock"] = {{"driver", write_driver(*driver)}};
+    entry["lock"] = {{"driver", driver->name}};
+    if (!driver->command.empty()) entry["lock"]["driver"] = driver->command;
     if (driver->options != DriverSpec().options) {
       entry["lock"]["options"] = Written::parse(driver->options);
     }
@@ -188,11 +189,6 @@ Written write_client(const Scenario& scenario, const ClientSpec& client, bool al
 }
 
 }  // namespace
-
-Written write_driver(const DriverSpec& driver) {
-  if (!driver.command.empty()) return driver.command;
-  return driver.file.empty() ? driver.name : driver.file;
-}
 
 Written write_fault(const FaultSpec& fault) {
   const FaultKind& kind = kind_of(fault);

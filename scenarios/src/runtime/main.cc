@@ -1,7 +1,7 @@
 // usage: holdfast-runtime COMMAND...
 //
 // The system-call runtime. It speaks the simulation protocol with Holdfast, and the live protocol
-// with the driver COMMAND. Both are described in scenarios/docs/drivers.md.
+// with the driver COMMAND. Both are described in scenarios/drivers/README.md.
 #include <sched.h>
 #include <sys/prctl.h>
 #include <sys/wait.h>

@@ -46,6 +46,7 @@ function writeReports() {
     faults: [{ pause: "payment-reconciliation-cron", at: "10ms", for: "2s" }],
   });
   holdfast("run crowd.json --seeds 1 --explain --out crowd", 1);
+  holdfast("run redlock sentinel --seeds 1 --out topologies");
   holdfast("run big.json --seeds 1 --trace --out big");
   holdfast("explore bare-del --budget 20runs --out .", 1);
   holdfast("sweep gc-pause --vary lock.ttl=5s,10s --seeds 5 --out sweep");
@@ -129,8 +130,38 @@ describe("HTML reports", () => {
   it("among many clients, both holders and their writes can be identified", () => visit(CROWD, async (page) => {
     assert.deepEqual(await page.$$eval(".name.client b", (names) =>
       names.map((name) => name.scrollWidth <= name.clientWidth && name.scrollHeight < name.clientHeight + 5)), [true, true]);
-    assert.deepEqual(await texts(page, ".access.c1 b"), ["1001"]);
+    assert.deepEqual(await texts(page, ".access.c1 b"), ["1001 stale"]);
     assert.equal((await texts(page, ".access.c2 b")).length, 1);
+  }));
+
+  it("no two labels collide with five nodes or with Sentinels", async () => {
+    const files = fs.readdirSync("topologies").filter((file) => /seed-1.*html$/.test(file));
+    assert.ok(files.length > 8);
+    for (const file of [CROWD, ...files.map((name) => `topologies/${name}`)]) {
+      await visit(file, async (page) => assert.deepEqual(await page.$$eval(".lanes a > :is(b, i)", (nodes) => {
+        const labels = nodes.filter((node) => node.checkVisibility({ visibilityProperty: true })).map((node) => {
+          const text = document.createRange();
+          text.selectNodeContents(node);
+          return { text: node.textContent, box: text.getBoundingClientRect() };
+        });
+        const covers = (a, b) => Math.min(a.right - b.left, b.right - a.left, a.bottom - b.top, b.bottom - a.top) > 1;
+        return labels.flatMap((a, i) => labels.slice(i + 1).filter((b) => covers(a.box, b.box)).map((b) => `${a.text} / ${b.text}`));
+      }), [], file));
+    }
+  });
+
+  it("Sentinels have lanes only if they are among the causes", async () => {
+    await visit("topologies/sentinel-zombie-master-sim-seed-1.html", async (page) => {
+      assert.equal((await texts(page, ".name small")).filter((text) => text === "Sentinel").length, 3);
+      assert.deepEqual(await texts(page, ".partition b"), Array(3).fill("A partitioned"));
+    });
+    await visit(FAILOVER, async (page) => assert.ok(!(await texts(page, ".name small")).includes("Sentinel")));
+  });
+
+  it("a live run shows its commands", () => visit("both/gc-pause-live-seed-1.html", async (page) => {
+    await page.check("#all-messages");
+    assert.ok(await page.locator(".routine[aria-label^='A to n1: SET']").count() > 0);
+    assert.ok(await page.locator(".routine:visible").count() > 3);
   }));
 
   it("the wheel zooms at the pointer, dragging pans, and Reset undoes both", () => visit(PAUSE, async (page) => {

@@ -24,7 +24,7 @@ def section(work, start="0s", wait="8s"):
 
 def scenario(protocol=None, work="4s", faults=(), lock=None, **keys):
     """Returns a scenario in which A holds a lock with a TTL of 2 s, and B waits for it."""
-    complete = {"holdfast-protocol": 1, "name": "p", "believes": "until_release",
+    complete = {"holdfast-protocol": 1, "name": "p", "claim": "until_lost",
                 "acquire": [{"send": SET, "expect": "OK"}],
                 "release": [{"script": IF_OWNER % "'DEL', KEYS[1]"}], **(protocol or {})}
     return {"holdfast": 1, "name": "example", "description": "An example", "servers": {"n1": {}},
@@ -58,10 +58,10 @@ EXAMPLES = {
     "acquire-ran-twice": "acquire-runs-twice",
     "deleted-by-owner": "release-races-retry-one-token",
     "granted-without-quorum": scenario({"acquire": [{"send": SET}]}, "1s", [OTHER_CLOCK]),
-    "granted-after-expiry": scenario({"believes": "ttl_from_send"}, "1s", [LATE_REPLY, SHORT_PAUSE]),
+    "granted-after-expiry": scenario({"claim": "deadline"}, "1s", [LATE_REPLY, SHORT_PAUSE]),
     "admitted-too-many": "semaphore-count-then-add",
     "renewal-recreates-key": "renewal-recreates-evicted-key",
-    "wrong-deadline": scenario({"believes": "ttl_from_reply"}, "3s", [{**LATE_REPLY, "for": "400ms"}, OTHER_KEY]),
+    "wrong-deadline": scenario({"claim": "deadline_from_reply"}, "3s", [{**LATE_REPLY, "for": "400ms"}, OTHER_KEY]),
     "watchdog-stopped": scenario({**RENEWS, "renew": [{"send": ["GET", "$key"]}]}, network=SLOW_NETWORK),
     "key-left-behind": "transfer-wrong-release-token",
     "stalled-waiter": "split-vote-livelock",
@@ -83,7 +83,7 @@ EXAMPLES = {
     "restart": "redlock-amnesia",
     "eviction": "flushed-twice",
     "server-clock": "fast-server-clock",
-    "client-clock": scenario({"believes": "ttl_from_send"}, "1s", [{"clock": "A", "freeze": True, "at": "100ms", "for": "3s"}]),
+    "client-clock": scenario({"claim": "deadline"}, "1s", [{"clock": "A", "freeze": True, "at": "100ms", "for": "3s"}]),
     "slow-network": scenario(lock={"request_timeout": "1ms", "retry": "50ms"}, network=SLOW_NETWORK,
                              clients={"A": section("1s", wait="30s"), "B": section("1s", wait="30s")}),
     "split-vote": "split-vote-livelock --set lock.retry=400ms",

@@ -67,7 +67,8 @@ TEST(CheckCommand, ExplainsTheHistoryOfARunAndKeepsIt) {
 
 TEST(CheckCommand, MalformedFileExitsWithItsLineAndWritesNothing) {
   const Sandbox sandbox;
-  const Outcome outcome = run_program(sandbox, {"check", sandbox.write("bad.edn", "\n{:f}")});
+  const Outcome outcome =
+      run_program(sandbox, {"check", sandbox.write("bad.edn", "\n{:process 0 :type :invoke :f}")});
   EXPECT_EQ(outcome.code, 2);
   EXPECT_EQ(outcome.err, "holdfast: bad.edn:2: unexpected '}'\n");
   EXPECT_EQ(sandbox.files().size(), 1U);

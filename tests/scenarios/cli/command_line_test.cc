@@ -111,7 +111,7 @@ TEST(BadInput, OptionsThatContradictEachOtherOrTheFile) {
   expect_refused(sandbox, {"run", good, "--world", "live", "--scale", "0.05"},
                  "gc-pause.json:13:11: at scale 0.05 the lease of 10s becomes 500ms");
   expect_refused(sandbox, {"run", "sim.json", "--world", "live"},
-                 "nothing to run: no scenario lists \"live\" in \"worlds\"; use --world sim");
+                 "nothing to run: no scenario lists \"live\" in \"worlds\"; add it");
   sandbox.write("live.json", changed("gc-pause", "[\"sim\", \"live\"]", "[\"live\"]"));
   expect_refused(sandbox, {"run", "live.json"}, "use --world live");
 }
@@ -293,7 +293,7 @@ std::string with_first_step(const Sandbox& sandbox, const std::string& step) {
   sandbox.write("own.json", R"({ "holdfast": 1, "name": "own", "description": "a lock of ours",
     "servers": { "n1": {} },
     "lock": { "ttl": "10s", "protocol": { "holdfast-protocol": 1, "name": "p",
-      "believes": "until_release", "acquire": [ )" +
+      "claim": "until_lost", "acquire": [ )" +
                                 step + R"( ],
       "release": [ { "send": ["DEL", "$key"] } ] } },
     "clients": { "A": [ { "acquire": "jobs/42" }, { "release": "jobs/42" } ] } })");

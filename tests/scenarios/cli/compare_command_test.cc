@@ -51,7 +51,7 @@ TEST(CompareCommand, OutcomeDoesNotDependOnTheClaim) {
   const Sandbox sandbox;
   sandbox.write("plain.json", R"json({ "holdfast": 1, "name": "plain", "description": "No deadline",
     "servers": { "n1": {} }, "clients": { "X": [ { "acquire": "k" } ] },
-    "lock": { "protocol": { "holdfast-protocol": 1, "name": "plain", "believes": "until_release",
+    "lock": { "protocol": { "holdfast-protocol": 1, "name": "plain", "claim": "until_lost",
       "acquire": [ { "send": ["SET", "$key", "$token", "NX", "PX", "$lease_ms"], "expect": "OK" } ],
       "release": [ { "script":
         "if redis.call('get', KEYS[1]) == ARGV[1] then redis.call('del', KEYS[1]) end" } ]

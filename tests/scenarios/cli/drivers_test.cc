@@ -72,15 +72,15 @@ TEST_F(FakeDriver, DoesNotStartWithoutPermission) {
 TEST_F(FakeDriver, ShardFileCannotGrantPermission) {
   expect({"run", "s.json", "--allow-exec", "--shard=1/1", "--out=shards"}, 0, "shard 1");
   expect({"merge", "shards"}, 2, "pass --allow-exec");
-  expect({"merge", "shards", "--allow-exec"}, 0, "violated as expected");
+  expect({"merge", "shards", "--allow-exec"}, 0, ", as expected");
 }
 
 TEST_F(FakeDriver, OnlyItsClaimIsChecked) {
-  expect_run("sim", 0, "violated as expected");
+  expect_run("sim", 0, ", as expected");
   set_behaviour("claim=until_lost");
   expect_run("sim", 1, "unexpected violation: lease-exclusion");
   scenario_["expect"]["lease-exclusion"] = "violated";
-  expect_run("sim", 0, "violated as expected");  // Without a token, the keys are not checked.
+  expect_run("sim", 0, ", as expected");  // Without a token, the keys are not checked.
   expect({"report", "reports-out"}, 0, "");
 }
 
@@ -88,7 +88,7 @@ TEST_F(FakeDriver, CompetesWithTheBuiltInLockAndReceivesItsSettings) {
   scenario_["clients"]["B"]["lock"] = {
       {"driver", scenario_["lock"]["driver"]}, {"options", {{"size", 7}}}, {"watchdog", true}};
   scenario_["lock"].erase("driver");
-  expect_run("sim", 0, "violated as expected");
+  expect_run("sim", 0, ", as expected");
   const std::string messages = contents(sandbox_.work() / "messages");
   for (const char* part : {R"("size":7)", R"("watchdog":true)", R"("client":"B")"})
     EXPECT_TRUE(has_text(messages, part)) << part;
@@ -147,9 +147,9 @@ TEST_F(FakeDriver, CommandThatIsNotSimulatedGivesNoVerdict) {
     expect_run("sim", 3, "is not simulated");
   }
   send("CLIENT SETINFO lib-name x");  // Clients try this and ignore the error.
-  expect_run("sim", 0, "violated as expected");
+  expect_run("sim", 0, ", as expected");
   send("WAITAOF 0 0 0");  // Redis 7.0 lacks this, too.
-  expect_run("sim", 0, "violated as expected");
+  expect_run("sim", 0, ", as expected");
 }
 
 TEST_F(FakeDriver, HangingProcessIsKilled) {
@@ -184,7 +184,7 @@ TEST_F(FakeDriver, ExploreSavesAFindingThatRunsFromItsOwnFolder) {
   scenario_["lock"]["driver"] = {"sh", "local.sh"};
   expect({"explore", "s.json", "--allow-exec", "--budget=4runs", "--max-faults=0", "--jobs=1"}, 1,
          "Found 1 bug");
-  expect({"run", "reports-out/findings", "--allow-exec"}, 0, "violated as expected");
+  expect({"run", "reports-out/findings", "--allow-exec"}, 0, ", as expected");
 }
 
 TEST_F(FakeDriver, StarterDoesNotOverwriteFiles) {

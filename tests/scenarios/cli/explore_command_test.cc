@@ -174,7 +174,7 @@ TEST_F(ExploreCommand, BadInputGetsOneErrorBeforeAnythingRuns) {
       {"--strategy all", "expected swarm or exhaustive"},
       {"--out lock.json", "--out: cannot create"},
       {"--set servers=null", "lock.json:1:1: "},
-      {"lock.json", "needs one scenario"}};
+      {"lock.json", "would have the same names"}};
   for (const auto& [options, message] : errors) {
     const Outcome outcome = explore(options);
     EXPECT_EQ(outcome.code, 2) << options;

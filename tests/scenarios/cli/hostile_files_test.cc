@@ -41,7 +41,7 @@ class HostileFile : public testing::Test {
   // Uses a correct lock whose acquire first sends `steps`.
   void use_protocol(const std::string& steps) {
     Json protocol = Json::parse(R"({ "holdfast-protocol": 1, "name": "p",
-        "believes": "until_release", "release": [ { "send": ["DEL", "$key"] } ] })");
+        "claim": "until_lost", "release": [ { "send": ["DEL", "$key"] } ] })");
     protocol["acquire"] = Json::parse(
         "[" + steps + R"(, { "send": ["SET", "$key", "$token", "NX"], "expect": "OK" }])");
     scenario_["lock"]["protocol"] = protocol;

@@ -9,7 +9,7 @@ Texts with_lock(const std::string& lock) {
 }
 Texts at_lock(const std::string& message) { return Texts{"set /lock:1:1: " + message}; }
 
-const std::string kInline = R"({ "holdfast-protocol": 1, "name": "p", "believes": "ttl_from_send",
+const std::string kInline = R"({ "holdfast-protocol": 1, "name": "p", "claim": "deadline",
   "acquire": [ { "send": ["SET", "$key", "$token", "NX", "EX", "$lease_s"], "expect": "OK" } ],
   "release": [ { "send": ["DEL", "$key"] } ] })";
 
@@ -257,9 +257,11 @@ TEST(Protocols, RejectInvalidDefinitions) {
             "set /lock:1:1: \"every\" requires \"renew\"");
   EXPECT_EQ(message("[ { \"send\": [\"DEL\", \"$key\"] } ]", "[]"),
             "set /lock:1:1: \"release\" must be an array of at least one step, not an empty one");
-  EXPECT_EQ(message("\"believes\": \"ttl_from_send\"", "\"believes\": \"always\""),
-            "set /lock:1:1: \"believes\" must be one of \"until_release\", \"ttl_from_send\", "
-            "\"ttl_from_reply\", not \"always\"");
+  EXPECT_TRUE(message("\"claim\"", "\"believes\"")
+                  .starts_with("set /lock:1:1: \"believes\" is now \"claim\""));
+  EXPECT_EQ(message("\"claim\": \"deadline\"", "\"claim\": \"always\""),
+            "set /lock:1:1: \"claim\" must be one of \"none\", \"deadline\", \"until_lost\", "
+            "\"deadline_from_reply\", not \"always\"");
 }
 
 TEST(Protocols, ScriptStepBecomesEval) {

@@ -74,7 +74,8 @@ Texts scenario_examples(const std::string& page) {
   for (auto at = page.find(kFence); at != std::string::npos; at = page.find(kFence, at)) {
     at += kFence.size();
     const std::string block = page.substr(at, page.find("```", at) - at);
-    if (block.find("\"holdfast\":") != std::string::npos) examples.push_back(block);
+    if (block.starts_with('{') && block.find("\"servers\":") != std::string::npos)
+      examples.push_back(block);
   }
   return examples;
 }

@@ -37,8 +37,9 @@ TEST(Keys, RejectsDuplicate) {
 }
 
 TEST(Keys, ReportsMissingRequiredKey) {
-  EXPECT_EQ(errors_of(changed("\"description\": \"nothing\",", "")),
-            Texts{"1:1: \"description\" is missing in a scenario file"});
+  EXPECT_EQ(errors_of(R"({ "lock": {} })").front(),
+            "1:1: \"servers\" is missing in a scenario file");
+  EXPECT_EQ(errors_of(R"({ "servers": { "n1": {} }, "lock": {} })"), Texts{});
 }
 
 TEST(Values, TypeErrorNamesExpectedType) {

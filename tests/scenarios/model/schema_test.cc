@@ -94,7 +94,7 @@ TEST(Schema, EnumValuesMatchParser) {
   EXPECT_EQ(words_of(schema(false).at("properties").at("expect").at("additionalProperties")),
             as_set(kExpectationNames.words()));
   const Json protocol = schema(true).at("properties");
-  EXPECT_EQ(words_of(protocol.at("believes")), as_set(kValidityRuleNames.words()));
+  EXPECT_EQ(words_of(protocol.at("claim")), as_set(kClaimNames.words()));
   EXPECT_EQ(words_of(protocol.at("token")), as_set(kTokenKindNames.words()));
   EXPECT_EQ(words_of(protocol.at("clock")), as_set(kProtocolClockNames.words()));
 }

@@ -61,7 +61,7 @@ class SchemaValidation(unittest.TestCase):
 
     def test_rejects_invalid_protocols(self):
         valid = load("scenarios/protocols/set-nx-px.json")
-        for change in ({"acquire": []}, {"every": "1s"}, {"believes": "always"}):
+        for change in ({"acquire": []}, {"every": "1s"}, {"claim": "always"}):
             with self.subTest(change=change):
                 self.assertTrue(errors("protocol", valid | change))
 

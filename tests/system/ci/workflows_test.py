@@ -186,6 +186,18 @@ class Workflows(unittest.TestCase):
             self.assertIn(f"{1 - status} of 1 expectations", (job.home / "summary").read_text())
             self.assertTrue((self.store / name / "junit.xml").exists())
 
+    def test_action_explores_a_folder(self):
+        job = Job(self.store)
+        (job.work / "locks").mkdir()
+        for name in ("bare-del", "set-nx-px"):
+            lock = f'{{"servers": {{"n1": {{}}}}, "lock": {{"protocol": "{name}", "ttl": "1s"}}}}'
+            (job.work / "locks" / f"{name}.json").write_text(lock)
+        job.composite({"command": "explore", "scenarios": "locks", "arguments": "--budget 10runs"})
+        self.assertEqual(job.status, 1, job.log)
+        self.assertEqual(len(ElementTree.parse(job.outputs["junit"]).findall(".//failure")), 1)
+        self.assertIn("deleted-by-non-owner", (job.home / "summary").read_text())
+        self.assertTrue(list(self.store.glob("holdfast-reports/findings/bare-del-bug-*.json")))
+
     def test_action_does_not_evaluate_its_inputs(self):
         job = Job(self.store)
         job.composite({"scenarios": "$(touch a)", "arguments": "; touch b"})

@@ -1,7 +1,8 @@
 """Follows the README and the tutorial as a reader would, and compares the output that they show.
 
-usage: commands_test.py HOLDFAST
+usage: commands_test.py HOLDFAST [--drivers]
 
+The README's finding in a real library needs Go, so only --drivers checks it.
 The `bash` commands build the project, so clean_root.sh and the workflow test run those.
 """
 
@@ -15,6 +16,7 @@ from pathlib import Path
 
 ROOT = Path(__file__).resolve().parents[3]
 PROGRAM = Path(sys.argv[1]).resolve()
+LIBRARY_SECTION = re.compile(r"^## A real finding\n.*?(?=^## )", re.M | re.S)
 # Matches a fenced block or inline code.
 PARTS = re.compile(r"^```(\w*)\n(.*?)^```|`([^`]+)`", re.M | re.S)
 # The edits that the tutorial describes in prose: its inline code, the old text and the new text.
@@ -85,8 +87,7 @@ class Pages(unittest.TestCase):
         elif language == "sh" and not text.startswith("bash "):
             self.execute(text)
 
-    def follow(self, page):
-        text = (ROOT / page).read_text()
+    def follow(self, text, least_commands):
         for script in re.findall(r"bash (\S+\.sh)", text):
             self.assertTrue((ROOT / script).exists(), script)
         names = iter(re.findall(r"Save\s+it\s+as\s+`(.*?)`", text))
@@ -102,13 +103,16 @@ class Pages(unittest.TestCase):
             elif inline == "--world live":
                 self.execute(f"{self.commands[-1]} {inline}")
         self.check_status()
-        self.assertGreaterEqual(len(self.commands), 7)
+        self.assertGreaterEqual(len(self.commands), least_commands)
 
     def test_readme(self):
-        self.follow("README.md")
+        self.follow(LIBRARY_SECTION.sub("", (ROOT / "README.md").read_text()), 7)
 
     def test_tutorial(self):
-        self.follow("scenarios/docs/tutorial.md")
+        self.follow((ROOT / "scenarios/docs/tutorial.md").read_text(), 7)
+
+    def library_finding(self):
+        self.follow(LIBRARY_SECTION.search((ROOT / "README.md").read_text())[0], 1)
 
 
-unittest.main(argv=sys.argv[:1] + sys.argv[2:])
+unittest.main(argv=sys.argv[:1] + ["Pages.library_finding"] * ("--drivers" in sys.argv))

@@ -95,7 +95,7 @@ TEST(RandomFaults, AreTheSameOnEveryCompiler) {
   for (std::uint64_t seed = 1; seed <= 1'000; ++seed) {
     sum = text_hash(random_scenario(seed, std::nullopt), sum);
   }
-  EXPECT_EQ(sum, 13'129'541'621'423'097'482U);
+  EXPECT_EQ(sum, 7'522'182'201'845'459'148U);
 }
 
 }  // namespace

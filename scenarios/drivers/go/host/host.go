@@ -40,7 +40,7 @@ func Option[T any](config *Config, name string, fallback T) T {
 	return fallback
 }
 
-// Description is the reply to the handshake. scenarios/docs/drivers.md defines the fields. A
+// Description is the reply to the handshake. scenarios/drivers/README.md defines the fields. A
 // scenario that needs a feature is rejected unless the driver declares it.
 type Description struct {
 	Claim      string           `json:"claim"`

@@ -29,7 +29,7 @@ public interface Driver {
     MULTIPLE_NODES, SENTINEL, CLUSTER, WATCHDOG, EXTEND, CANCEL, REENTRANT, ACQUIRE_ALL, READ_MODE
   }
 
-  /** The reply to the handshake. scenarios/docs/drivers.md defines the fields. */
+  /** The reply to the handshake. scenarios/drivers/README.md defines the fields. */
   final class Description {
     public final String claim;
     public final String wait;

@@ -1,4 +1,4 @@
-// Runs a driver file under the wire protocol of docs/drivers.md.
+// Runs a driver file under the wire protocol of scenarios/drivers/README.md.
 "use strict";
 
 const { realpathSync } = require("node:fs");

@@ -18,11 +18,9 @@
 #include "reports/text/plain_text.h"
 #include "scenarios/src/analysis/batch.h"
 #include "scenarios/src/analysis/fixes.h"
-#include "scenarios/src/model/catalogue_files.h"
-#include "scenarios/src/model/document.h"
+#include "scenarios/src/model/checkout.h"
 #include "scenarios/src/model/fault_kinds.h"
 #include "scenarios/src/model/file_text.h"
-#include "scenarios/src/model/trust.h"
 #include "scenarios/src/worlds/simulated/sim_run.h"
 
 namespace holdfast::explore {
@@ -30,10 +28,6 @@ namespace {
 
 using Json = nlohmann::ordered_json;
 using model::Scenario;
-
-std::string finding_prefix(const Subject& subject) {
-  return report::file_name(model::stem(subject.scenario.file)) + "-";
-}
 
 // Returns the expectations that the scenario meets, as keys of a scenario file.
 Json observed_expectations(const Scenario& scenario, std::uint64_t seeds) {
@@ -191,6 +185,17 @@ void explain_finding(const Subject& subject, const SearchOptions& options, Findi
   const auto& witnesses = finding.run.check_result[finding.violation.invariant].witnesses;
   if (finding.violation.witness >= witnesses.size()) throw NotReproducible();
 
+  // The run may also have violations with other causes.
+  std::vector<check::Invariant> caused;
+  for (const check::Invariant invariant : check::kBySeverity) {
+    const auto all =
+        analysis::classify(*found, finding.run.history, finding.run.check_result, invariant);
+    if (std::ranges::count(all, finding.violation.cause, &analysis::Violation::cause) > 0) {
+      caused.push_back(invariant);
+    }
+  }
+  finding.harm = report::what_happened(caused, found->lock.permits > 1);
+
   analysis::explain_violation(finding.violation, finding.run);
   finding.explanation = finding.run.explanation;
   finding.name = finding_prefix(subject) + finding.violation.group();
@@ -216,6 +221,34 @@ void merge_symptoms(std::vector<Finding>& findings) {
   }
 }
 
+// Returns the value of the key "finding". If the subject is itself a finding, names its source.
+Json source_of(const Subject& subject, const Finding& finding) {
+  const Scenario& explored = subject.scenario;
+  const auto source =
+      explored.finding.value_or(model::FindingSource{explored.file, explored.overrides});
+  Json keys = {{"file", model::path_in_checkout(source.file)}};
+  for (const auto& [pointer, json] : source.set) {
+    keys["set"][pointer] =
+        Json::parse(json, nullptr, /*allow_exceptions=*/true, /*ignore_comments=*/true);
+  }
+  keys["cause"] = finding.violation.title();
+  if (const std::string id = finding.explanation.command.guarded_id(); !id.empty())
+    keys["command"] = report::valid_utf8(id);
+  return keys;
+}
+
+// Shortens each absolute path in the text of an uncaught error to its file name.
+std::string without_folders(std::string text) {
+  constexpr std::string_view kDelimiters = " \n\t\"'(";
+  for (std::size_t at = 0; (at = text.find('/', at)) != text.npos; ++at) {
+    if (at > 0 && text[at - 1] != ':' && kDelimiters.find(text[at - 1]) == kDelimiters.npos)
+      continue;
+    const std::size_t last_slash = text.rfind('/', text.find_first_of(kDelimiters, at));
+    text.erase(at, last_slash + 1 - at);
+  }
+  return text;
+}
+
 // Adds a finding's tested fixes and the text of its file.
 void complete_finding(const Subject& subject, const SearchOptions& options, Finding& finding) {
   const auto found = subject.parse(finding.trial);
@@ -228,6 +261,7 @@ void complete_finding(const Subject& subject, const SearchOptions& options, Find
   std::string_view reason = info(finding.violation.cause).reason;
   reason.remove_suffix(1);  // A description has no full stop.
   keys["description"] = reason;
+  keys["finding"] = source_of(subject, finding);
   if (has_time) add_tested_fixes(subject, *found, options, finding);
   if (options.should_stop()) finding.complete = false;
 
@@ -235,7 +269,10 @@ void complete_finding(const Subject& subject, const SearchOptions& options, Find
   const auto comment = [&](const std::string& text) {
     for (const std::string& line : report::wrap(text, 97)) finding.text += "// " + line + "\n";
   };
-  comment("Found by `holdfast explore`. " + finding.explanation.sentence + ".");
+  const std::string& sentence = finding.explanation.sentence;
+  const bool is_crash = finding.violation.cause == analysis::Cause::library_crash;
+  comment("Found by `holdfast explore`. " + (is_crash ? without_folders(sentence) : sentence) +
+          ".");
   comment(report::capitalized(finding.violation.labelled().text()));
   if (!finding.fixes.empty()) finding.text += "//\n// Tested fixes:\n";
   for (const report::TestedFix& fix : report::by_usefulness(finding.fixes)) {
@@ -284,38 +321,8 @@ std::vector<Finding> make_findings(const Subject& subject, const SearchResult& r
   return findings;
 }
 
-std::string read_baseline(const std::string& folder, Baseline& baseline) {
-  if (!std::filesystem::is_directory(folder)) return "expected a folder of findings";
-  for (const std::string& file : model::catalogue_files(folder)) {
-    model::Errors errors;
-    const auto text = model::read_included_file(file, folder, {}, errors);
-    if (!text) return errors.sorted().front().message;
-    const auto document = model::read_document(*text, file, errors);
-    const model::Value* const name = document ? document->find("name") : nullptr;
-    if (name == nullptr || name->text.empty()) {
-      return file + " is not a finding; repair or remove it";
-    }
-
-    // Accept each invariant that the file expects to be violated, always or sometimes.
-    const model::Value* const expect = document->find("expect");
-    for (const check::InvariantInfo& invariant : check::kRegistry) {
-      const model::Value* const word = expect != nullptr ? expect->find(invariant.name) : nullptr;
-      if (word == nullptr) continue;
-      const auto expected = model::kExpectationNames.find(word->text);
-      if (expected && expected != model::Expectation::holds) {
-        baseline.emplace(name->text, invariant.id);
-      }
-    }
-  }
-  return "";
-}
-
-bool is_new(const Finding& finding, const Baseline& baseline) {
-  return std::ranges::none_of(baseline, [&](const auto& entry) {
-    const analysis::Violation known{entry.second, finding.violation.cause};
-    return entry.first == finding.name &&
-           known.severity_rank() <= finding.violation.severity_rank();
-  });
+std::string finding_prefix(const Subject& subject) {
+  return report::file_name(model::stem(subject.scenario.file)) + "-";
 }
 
 void archive_findings(const Subject& subject, const std::string& folder) {

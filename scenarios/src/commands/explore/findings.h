@@ -2,7 +2,7 @@
 #pragma once
 
 #include <cstdint>
-#include <map>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -16,12 +16,17 @@ struct Finding : Shrunk {
   report::Explanation explanation = {};
   std::vector<model::FaultSpec> faults = {};
   std::size_t clients = 0;
+  std::string harm = {};        // What the cause did to the user, such as "two holders".
   std::uint64_t first_run = 0;  // As in Example.
   std::vector<report::TestedFix> fixes = {};
   std::vector<std::string> symptoms = {};  // Other findings with the same faulty command.
   std::string text = {};                   // A scenario file that meets its expectations.
-  std::string live = {};                   // The result on real Redis. The caller sets it.
   report::ViolationRun run = {};           // The history and its check result.
+
+  // The caller sets these.
+  std::string live = {};                      // The result on real Redis.
+  std::optional<std::string> objection = {};  // Why the baseline, if there is one, rejects it.
+  bool fails = false;                         // It fails the command.
 };
 
 // Returns one finding per mistake or design limit, bugs first. Searches again under each fix that
@@ -30,14 +35,8 @@ struct Finding : Shrunk {
 std::vector<Finding> make_findings(const Subject& subject, const SearchResult& result,
                                    const SearchOptions& options);
 
-// Maps the names of accepted findings to the invariants that they are expected to violate.
-using Baseline = std::multimap<std::string, check::Invariant>;
-
-// Adds the scenarios in `folder` and its subfolders. Returns an error message, or "".
-std::string read_baseline(const std::string& folder, Baseline& baseline);
-
-// Returns true unless the baseline has the finding, with a violation that is at least as severe.
-bool is_new(const Finding& finding, const Baseline& baseline);
+// Returns the start of the names of the subject's findings.
+std::string finding_prefix(const Subject& subject);
 
 // Moves the subject's saved findings to `folder`/.previous. Throws filesystem_error.
 void archive_findings(const Subject& subject, const std::string& folder);

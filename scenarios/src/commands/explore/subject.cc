@@ -16,16 +16,6 @@ namespace {
 
 using Json = nlohmann::ordered_json;
 
-// Returns values for the keys that a file may omit.
-Json default_keys(const Json& document, const std::string& file) {
-  Json keys = {{"holdfast", 1}, {"name", model::stem(file)}, {"description", "Explored"}};
-  if (document.contains("clients")) return keys;
-  const Json::json_pointer fencing("/lock/fencing");
-  keys["guarded"]["data"]["fencing"] = document.contains(fencing) && document[fencing] == true;
-  keys["clients"] = Json::parse(R"({ "A": [ { "acquire": "job" }, { "release": "job" } ] })");
-  return keys;
-}
-
 // Runs the file's clients without faults, to learn their keys and how long they are active.
 Workload measure_workload(const model::Scenario& scenario) {
   simulated::SimRun run(scenario);
@@ -68,13 +58,19 @@ void keep_shared_keys(Subject& subject, Json document) {
   for (const char* key : {"abort_on_loss", "until"}) {  // The file's own clients keep these.
     if (document.erase(key) > 0 && !subject.workload) subject.ignored.emplace_back(key);
   }
-  for (const char* key : {"$schema", "source", "worlds", "live_scale", "min_checked", "clients"}) {
+  for (const char* key :
+       {"$schema", "source", "worlds", "live_scale", "min_checked", "clients", "finding"}) {
     document.erase(key);
   }
 
-  // Findings are saved in another folder, so they must not contain relative paths.
+  // A trial has its own clients, so it would not get the default resource.
+  if (!subject.workload && !document.contains("guarded")) {
+    const model::GuardedSpec& resource = subject.scenario.guarded.front();
+    document["guarded"][resource.name]["fencing"] = resource.fencing;
+  }
+
+  // A finding is saved in another folder, from which a protocol file would not be found.
   const model::LockSpec& lock = subject.scenario.lock;
-  if (lock.driver()) document["lock"]["driver"] = write_driver(*lock.driver());
   if (lock.protocol() && document["lock"]["protocol"].is_string()) {
     const auto protocol = model::read_text_file(lock.protocol()->origin.file);
     document["lock"]["protocol"] = Json::parse(protocol.value_or(""), nullptr,
@@ -117,15 +113,16 @@ std::optional<model::Scenario> Subject::parse(const std::string& trial) const {
   return std::nullopt;
 }
 
-std::string Subject::file_text(const std::string& trial, const std::string& patch) const {
+std::string Subject::file_text(const std::string& trial, const std::string& keys) const {
   Json document = Json::parse(setup);
   document.update(Json::parse(trial));
-  document.merge_patch(Json::parse(patch));
+  document.update(Json::parse(keys));
   return model::format_json(document) + "\n";
 }
 
 std::variant<Subject, std::vector<model::ParseError>> parse_subject(
-    const std::string& text, const std::string& file, std::map<std::string, std::string> set) {
+    const std::string& text, const std::string& file,
+    const std::map<std::string, std::string>& set) {
   // Read the document as the parser does, so that findings contain the overrides and the samples.
   model::Errors errors;
   auto located = model::read_document(text, file, errors);
@@ -135,29 +132,23 @@ std::variant<Subject, std::vector<model::ParseError>> parse_subject(
   subject.scenario.file = file;
   include_sample_files(*located, subject.scenario, errors);
   if (!errors.empty()) return errors.sorted();
-  const Json document = Json::parse(model::to_json(*located));
 
-  // Supply the missing keys as overrides, so that errors keep their positions in the file.
-  Json completed = default_keys(document, file);
-  for (const auto& item : completed.items()) {
-    if (document.is_object() && !document.contains(item.key())) {
-      set["/" + item.key()] = item.value().dump();
-    }
-  }
   auto parsed = model::parse_text(text, file, set, model::Worlds::sim_only);
   if (auto* problems = std::get_if<std::vector<model::ParseError>>(&parsed)) return *problems;
   subject.scenario = std::get<model::Scenario>(std::move(parsed));
   remove_faults_and_expectations(subject.scenario);
 
-  if (document.contains("clients")) subject.workload = measure_workload(subject.scenario);
+  if (!subject.scenario.has_default_clients) subject.workload = measure_workload(subject.scenario);
   if (subject.workload && subject.workload->keys.empty()) {
     errors.add(located->find("clients")->origin,
                "no client acquires a lock; add an \"acquire\" step or remove \"clients\"");
     return errors.sorted();
   }
 
-  completed.update(document);
-  keep_shared_keys(subject, std::move(completed));
+  // A finding lists these keys first.
+  Json document = {{"holdfast", 1}, {"name", subject.scenario.name}, {"description", "Explored"}};
+  document.update(Json::parse(model::to_json(*located)));
+  keep_shared_keys(subject, std::move(document));
   return subject;
 }
 

@@ -40,13 +40,13 @@ struct Subject {
   std::string stored_key(const std::string& name) const;
   // Returns the scenario for the text of a trial, or nullopt if it is invalid. Trusts nothing.
   std::optional<model::Scenario> parse(const std::string& trial) const;
-  // Returns a self-contained scenario file for a trial's text. `patch` is a JSON merge patch (RFC
-  // 7386).
-  std::string file_text(const std::string& trial, const std::string& patch = "{}") const;
+  // Returns a scenario file for a trial's text. The JSON object `keys` adds or replaces keys.
+  std::string file_text(const std::string& trial, const std::string& keys = "{}") const;
 };
 
-// Parses a scenario in which only "servers" and "lock" are required. See overrides.h for `set`.
+// Parses a scenario file. See overrides.h for `set`.
 std::variant<Subject, std::vector<model::ParseError>> parse_subject(
-    const std::string& text, const std::string& file, std::map<std::string, std::string> set = {});
+    const std::string& text, const std::string& file,
+    const std::map<std::string, std::string>& set = {});
 
 }  // namespace holdfast::explore

@@ -9,7 +9,9 @@
 
 #include "reports/render/html.h"
 #include "reports/render/junit.h"
+#include "reports/render/markdown.h"
 #include "reports/render/markup.h"
+#include "reports/render/outcome.h"
 #include "reports/render/wrap.h"
 #include "reports/text/plain_text.h"
 
@@ -67,8 +69,43 @@ std::size_t count_labelled(const std::vector<Finding>& findings, report::Label l
       findings, label, [](const Finding& finding) { return finding.violation.label(); }));
 }
 
-// Returns the finding's entry in index.html, which links to `page`.
-report::Html finding_row(const Finding& finding, const std::string& page) {
+std::string count_findings(std::size_t bugs, std::size_t weaknesses, std::size_t limits) {
+  return fmt::format("Found {}, {} weakness{} and {}", counted(bugs, "bug"), weaknesses,
+                     weaknesses == 1 ? "" : "es", counted(limits, "design limit"));
+}
+
+// Returns each search and each finding as the result of a scenario, which is met unless it fails
+// the command.
+report::Report as_report(const std::vector<Exploration>& explorations) {
+  report::Report all;
+  for (const Exploration& one : explorations) {
+    report::ScenarioResult& search = all.scenarios.emplace_back();
+    search.name = one.name;
+    search.description = "A search of " + counted(one.result.runs, "run");
+    search.world = history::World::sim;
+    search.interrupted = one.was_interrupted;
+    search.met = one.why_untested().empty() && !one.was_interrupted;
+    search.expectation_text = "the lock is tested";
+    search.verdict_text = one.headline();
+
+    for (const Finding& finding : one.findings) {
+      report::ScenarioResult& result = all.scenarios.emplace_back(finding_result(finding));
+      result.met = !finding.fails;
+      result.expectation_text = finding.fails ? "no such finding" : "accepted";
+      result.verdict_text = finding.harm;
+      if (!finding.fails) {
+        if (!finding.violation.is_bug()) result.violations.clear();  // Its page explains it.
+        continue;
+      }
+      result.not_met_reason = finding.violation.labelled().text();
+      if (finding.objection) result.not_met_reason += " The finding " + *finding.objection + ".";
+    }
+  }
+  return all;
+}
+
+// Returns the finding's entry in index.html, which links to `page`. `file` may be empty.
+report::Html finding_row(const Finding& finding, const std::string& page, const std::string& file) {
   constexpr std::array kTags = {"bug", "weakness", "limit"}, kTones = {"bad", "warn", "info"};
   const report::Label label = finding.violation.label();
   const auto place = static_cast<std::size_t>(label);
@@ -81,6 +118,8 @@ report::Html finding_row(const Finding& finding, const std::string& page) {
                                 {"badge", report::html_badge(kTones[place], name(label))},
                                 {"page", page},
                                 {"title", finding.violation.title()},
+                                {"harm", report::capitalized(finding.harm)},
+                                {"file", file},
                                 {"remedy", info(finding.violation.cause).remedy},
                                 {"sentence", finding.explanation.sentence},
                                 {"live", finding.live},
@@ -93,9 +132,10 @@ report::Html finding_row(const Finding& finding, const std::string& page) {
 std::string render_bug(const Finding& bug) {
   const check::Invariant invariant = bug.violation.invariant;
   const analysis::CauseInfo& mistake = info(bug.violation.cause);
-  std::string text =
-      fmt::format("\n{}: {} (first in run {})\n", bug.violation.is_bug() ? "BUG" : "WEAKNESS",
-                  bug.violation.title(), report::grouped(bug.first_run));
+  std::string text = fmt::format("\n{}: {} causes {} (first in run {})\n",
+                                 bug.violation.is_bug() ? "BUG" : "WEAKNESS", bug.violation.title(),
+                                 bug.harm, report::grouped(bug.first_run));
+  text += row("result", bug.explanation.sentence);
   text += row("mistake", std::string(mistake.reason));
 
   text += row("needs", fmt::format("{} and {}", counted(bug.clients, "client"),
@@ -107,7 +147,6 @@ std::string render_bug(const Finding& bug) {
     text += row(fmt::format("{:>12}", report::seconds(cause.at)), cause.text);
   }
   for (const auto& [part, line] : bug.explanation.command.rows()) text += row(part, line);
-  text += row("result", bug.explanation.sentence);
 
   std::vector<std::string> violated{std::string(name(invariant))};
   for (const auto& also : bug.explanation.also) violated.emplace_back(name(also.invariant));
@@ -128,7 +167,8 @@ std::string render_findings(const std::vector<Finding>& findings) {
       text += render_bug(finding);
       continue;
     }
-    limits += row(violation.title(), std::string(info(violation.cause).reason));
+    limits += row(violation.title(), fmt::format("{}. {}", report::capitalized(finding.harm),
+                                                 info(violation.cause).reason));
     limits += row("", std::string(info(violation.cause).remedy));
     limits += row("", fixes_text(finding));
     if (!finding.live.empty()) limits += row("", "Real Redis: " + finding.live + ".");
@@ -143,31 +183,22 @@ std::string render_findings(const std::vector<Finding>& findings) {
   return text;
 }
 
-std::string count_findings(const std::vector<Finding>& findings) {
-  const std::size_t weaknesses = count_labelled(findings, report::Label::weakness);
-  return fmt::format(
-      "Found {}, {} weakness{} and {}",
-      counted(count_labelled(findings, report::Label::bug), "bug"), weaknesses,
-      weaknesses == 1 ? "" : "es",
-      counted(count_labelled(findings, report::Label::design_limit), "design limit"));
+std::string Exploration::why_untested() const {
+  if (!result.examples.empty()) return "";
+  if (result.unfinished == result.runs) return "no run finished";
+  if (result.grants == 0) return "no client acquired the lock. `run` shows why";
+  return result.checked.empty() ? "no run could check the invariant" : "";
 }
 
-std::string render_junit(const std::string& subject, const std::vector<Finding>& findings,
-                         const std::function<bool(const Finding&)>& fails,
-                         const std::string& untested) {
-  report::Report all;
-  report::ScenarioResult& search = all.scenarios.emplace_back();
-  search.name = subject;
-  search.world = history::World::sim;
-  search.met = untested.empty();
-  search.not_met_reason = untested;
+std::string Exploration::headline() const {
+  using enum report::Label;
+  if (!why_untested().empty()) return "Nothing was tested: " + why_untested();
+  return count_findings(count_labelled(findings, bug), count_labelled(findings, weakness),
+                        count_labelled(findings, design_limit));
+}
 
-  for (const Finding& finding : findings) {
-    report::ScenarioResult& result = all.scenarios.emplace_back(finding_result(finding));
-    result.met = !fails(finding);
-    if (!result.met) result.not_met_reason = finding.violation.labelled().text();
-  }
-  return report::render_junit(all);
+bool Exploration::fails() const {
+  return !why_untested().empty() || std::ranges::any_of(findings, &Finding::fails);
 }
 
 std::string render_coverage(const SearchResult& result, const SearchOptions& options) {
@@ -211,37 +242,47 @@ std::string render_coverage(const SearchResult& result, const SearchOptions& opt
   return text + row("unfinished", counted(result.unfinished, "run") + " (invalid or too long)");
 }
 
-std::map<std::string, std::string> render_pages(const std::string& subject,
-                                                const std::vector<Finding>& findings,
-                                                const SearchResult& result,
-                                                const SearchOptions& options) {
-  std::map<std::string, std::string> pages;
-  report::Html rows;
-  for (const Finding& finding : findings) {
-    const std::string page = report::file_name(finding.name) + ".html";
-    const report::ScenarioResult shown = finding_result(finding);
-    pages[page] = report::render_html(shown, shown.violations.front(), finding.text);
-    rows += finding_row(finding, page);
+std::map<std::string, std::string> render_pages(const std::vector<Exploration>& explorations) {
+  const report::Report all = as_report(explorations);
+  std::map<std::string, std::string> pages{{"junit.xml", render_junit(all)},
+                                           {"report.md", render_markdown(all)}};
+
+  const bool is_single = explorations.size() == 1;
+  std::array<report::Html, 3> rows;  // Both by label.
+  std::array<std::size_t, 3> counts{};
+  std::uint64_t runs = 0, grants = 0;
+  std::string coverage, untested;
+  for (const Exploration& one : explorations) {
+    runs += one.result.runs;
+    grants += one.result.grants;
+    coverage += (is_single ? "" : "\n" + one.name + ": " + one.headline()) + one.coverage;
+    if (!one.why_untested().empty()) untested = "; nothing was tested in " + one.name;
+
+    for (const Finding& finding : one.findings) {
+      const std::string page = report::file_name(finding.name) + ".html";
+      const report::ScenarioResult shown = finding_result(finding);
+      pages[page] = report::render_html(shown, shown.violations.front(), finding.text);
+      const auto label = static_cast<std::size_t>(finding.violation.label());
+      rows[label] += finding_row(finding, page, is_single ? "" : one.name);
+      ++counts[label];
+    }
   }
 
-  const auto total = [&](report::Label label) {
-    return report::grouped(count_labelled(findings, label));
-  };
-  std::string headline = count_findings(findings);
-  if (findings.empty() && (result.grants == 0 || result.checked.empty())) {
-    headline = "Nothing was tested";
-  }
-
-  pages["index.html"] = report::html_page(subject + ": exploration", "explore.html",
-                                          {{"name", subject},
-                                           {"headline", headline},
-                                           {"bugs", total(report::Label::bug)},
-                                           {"weaknesses", total(report::Label::weakness)},
-                                           {"limits", total(report::Label::design_limit)},
-                                           {"runs", report::grouped(result.runs)},
-                                           {"grants", report::grouped(result.grants)},
-                                           {"findings", rows},
-                                           {"coverage", render_coverage(result, options)}});
+  const std::string name = is_single ? explorations[0].name : counted(explorations.size(), "file");
+  const std::string headline = is_single
+                                   ? explorations[0].headline()
+                                   : count_findings(counts[0], counts[1], counts[2]) + untested;
+  pages["index.html"] =
+      report::html_page(name + ": exploration", "explore.html",
+                        {{"name", name},
+                         {"headline", headline},
+                         {"bugs", report::grouped(counts[0])},
+                         {"weaknesses", report::grouped(counts[1])},
+                         {"limits", report::grouped(counts[2])},
+                         {"runs", report::grouped(runs)},
+                         {"grants", report::grouped(grants)},
+                         {"findings", report::html("{}{}{}", rows[0], rows[1], rows[2])},
+                         {"coverage", coverage}});
   return pages;
 }
 

@@ -1,7 +1,6 @@
-// Renders the result of a search for a terminal and as HTML.
+// Renders the result of a search for a terminal and as report files.
 #pragma once
 
-#include <functional>
 #include <map>
 #include <string>
 #include <vector>
@@ -10,25 +9,28 @@
 
 namespace holdfast::explore {
 
+// The search of one file.
+struct Exploration {
+  std::string name;
+  SearchResult result;
+  std::vector<Finding> findings;
+  std::string coverage;  // From render_coverage().
+  bool was_interrupted = false;
+
+  std::string why_untested() const;  // Returns "" if the search tested something.
+  // Returns a sentence without a full stop: "Found 1 bug, 0 weaknesses and 7 design limits".
+  std::string headline() const;
+  bool fails() const;  // Returns true if nothing was tested, or if some finding fails.
+};
+
 // Describes each bug in a paragraph, and each design limit in about two lines.
 std::string render_findings(const std::vector<Finding>& findings);
 
 // States what the search covered.
 std::string render_coverage(const SearchResult& result, const SearchOptions& options);
 
-// Returns index.html and a page for each finding, by file name.
-std::map<std::string, std::string> render_pages(const std::string& subject,
-                                                const std::vector<Finding>& findings,
-                                                const SearchResult& result,
-                                                const SearchOptions& options);
-
-// Returns a sentence without a full stop: "Found 1 bug, 0 weaknesses and 7 design limits".
-std::string count_findings(const std::vector<Finding>& findings);
-
-// Returns JUnit XML with a test case for each finding, and one for the search itself. That one
-// fails if `untested`, the reason why nothing was tested, is not empty.
-std::string render_junit(const std::string& subject, const std::vector<Finding>& findings,
-                         const std::function<bool(const Finding&)>& fails,
-                         const std::string& untested);
+// Returns index.html, a page for each finding, junit.xml and report.md, by file name. The last two
+// have an entry for each search and for each finding.
+std::map<std::string, std::string> render_pages(const std::vector<Exploration>& explorations);
 
 }  // namespace holdfast::explore

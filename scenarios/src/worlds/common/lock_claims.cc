@@ -8,7 +8,7 @@
 namespace holdfast::worlds {
 namespace {
 
-using history::Belief;
+using history::Claim;
 using history::LockClaims;
 
 // A driver claims only what it declares in its handshake.
@@ -17,8 +17,7 @@ LockClaims driver_claims(const external::Description& declared) {
   claims.waiting = declared.waiting;
   claims.keyless = declared.keyless;
   claims.stored_at = declared.key;
-  if (declared.claim == external::Claim::deadline) claims.belief = Belief::ttl_from_send;
-  if (declared.claim == external::Claim::until_lost) claims.belief = Belief::until_release;
+  claims.claim = declared.claim;
   return claims;
 }
 
@@ -34,18 +33,15 @@ LockClaims claims_of(const model::Scenario& scenario, const model::ClientSpec& c
   claims.waiting = history::Waiting::limited;
 
   if (const model::Protocol* const protocol = scenario.lock.protocol()) {
-    // Indexed by model::ValidityRule.
-    constexpr Belief kBeliefs[] = {Belief::until_release, Belief::ttl_from_send,
-                                   Belief::ttl_from_reply};
-    claims.belief = kBeliefs[static_cast<std::size_t>(protocol->validity_rule)];
-    claims.signals_loss = claims.belief != Belief::until_release;
+    claims.claim = protocol->claim;
+    claims.signals_loss = protocol->has_deadline();
     claims.can_extend = !protocol->renew.empty();
     claims.stored_at = protocol->stored_at;
     return claims;
   }
 
   const LockOptions& options = scenario.lock.options;
-  claims.belief = Belief::handle;
+  claims.claim = Claim::handle;
   claims.cleans_up = claims.signals_loss = claims.can_extend = claims.can_fence = true;
   claims.plain_keys = claims.survives_clock_steps = true;
   claims.tolerated_drift_ppm = options.drift_ppm;

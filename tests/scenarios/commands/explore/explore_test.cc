@@ -265,7 +265,7 @@ TEST(Swarm, BlamesOnlyARenewalThatIgnoresItsReply) {
   const SearchOptions options{.filter = {{"evict"}}, .runs = 100};
   const std::string bug = "bug-loss-not-reported";
   Json patch = Json::parse(renewal("700ms"));
-  patch["believes"] = "ttl_from_send";
+  patch["claim"] = "deadline";
   EXPECT_FALSE(search(with_protocol("set-nx-px", patch.dump()), options).examples.contains(bug));
   patch["renew"][0].erase("expect");
   EXPECT_TRUE(search(with_protocol("set-nx-px", patch.dump()), options).examples.contains(bug));
@@ -273,7 +273,7 @@ TEST(Swarm, BlamesOnlyARenewalThatIgnoresItsReply) {
 
 TEST(Swarm, BlamesNoCorrectProtocol) {
   for (const std::string& patch : std::vector<std::string>{
-           "{}", R"({ "believes": "until_release" })", renewal("700ms"),
+           "{}", R"({ "claim": "until_lost" })", renewal("700ms"),
            R"({ "quorum": true, "check_elapsed": true, "cleanup_tries": 1 })"}) {
     expect_no_bug(with_protocol("set-nx-px", patch), 150);
   }

@@ -48,7 +48,7 @@ inline nlohmann::json encoded_lock(const LockCase& lock, const Encoding& encodin
   Json scenario = Json::parse(R"({
     "holdfast": 1, "description": "x", "worlds": ["sim", "live"], "servers": {"n1": {}},
     "lock": {"ttl": "2s", "retry": "100ms", "request_timeout": "250ms",
-             "protocol": {"holdfast-protocol": 1, "name": "x", "believes": "ttl_from_send"}},
+             "protocol": {"holdfast-protocol": 1, "name": "x", "claim": "deadline"}},
     "clients": {
       "A": [{"acquire": "job"}, {"work": "1s"}, {"release": "job"}],
       "B": [{"sleep": "500ms"}, {"acquire": "job", "wait": "8s"}, {"work": "1200ms"},

@@ -29,7 +29,7 @@ check::CheckResult run_checked(const std::string& more, std::uint64_t seed = 1) 
 
 std::string protocol(const std::string& acquire, const std::string& release) {
   return R"("lock": { "ttl": "10s", "retry": "100ms", "request_timeout": "250ms", "protocol":
-    { "holdfast-protocol": 1, "name": "own", "believes": "ttl_from_send", "acquire": [ )" +
+    { "holdfast-protocol": 1, "name": "own", "claim": "deadline", "acquire": [ )" +
          acquire + R"( ], "release": [ )" + release + " ] } }";
 }
 constexpr const char* kSet =
@@ -70,7 +70,7 @@ TEST(HiddenViolations, CommandsForOtherLocksDoNotExcuseLeak) {
 TEST(HiddenViolations, ReplicatedConstantTokenKeepsItsOwner) {
   const std::string constant =
       R"("lock": { "nodes": ["n1"], "ttl": "5s", "retry": "100ms", "request_timeout": "250ms",
-    "protocol": { "holdfast-protocol": 1, "name": "own", "believes": "ttl_from_send",
+    "protocol": { "holdfast-protocol": 1, "name": "own", "claim": "deadline",
     "token": "constant", "acquire": [ )" +
       std::string(kSet) + R"( ], "release": [ )" + kDelete + " ] } }";
   int violated = 0;

@@ -220,7 +220,7 @@ TEST(SimRun, ImpairmentEndsWhenReplicaReturns) {
 TEST(SimRun, KeyWithoutTtlLeaksDespitePartition) {
   const std::string lock = R"("lock": { "nodes": ["n1"], "ttl": "3s", "request_timeout": "100ms",
     "retry": "200ms", "protocol": { "holdfast-protocol": 1, "name": "setnx-expire", "lease": "3s",
-      "believes": "until_release",
+      "claim": "until_lost",
       "acquire": [ { "send": ["SETNX", "$key", "$token"], "expect": 1 },
                    { "send": ["EXPIRE", "$key", "$lease_s"], "expect": 1 } ],
       "release": [ { "send": ["DEL", "$key"] } ] } })";

@@ -1,5 +1,5 @@
 // Runs etcd, ZooKeeper or PostgreSQL through its script in scenarios/drivers/servers. See
-// scenarios/docs/backends.md for what a script must do.
+// scenarios/drivers/servers/README.md for what a script must do.
 #pragma once
 
 #include <atomic>
