@@ -64,6 +64,8 @@ bool is_jepsen_history(LineReader& lines) {
   constexpr std::size_t kLinesOfFirstOperations = 100;  // Even if they are pretty-printed.
   const std::string head = lines.peek(kLinesOfFirstOperations);
   const auto has = [&head](const char* word) { return head.find(word) != head.npos; };
+  const char first = head[std::min(head.find_first_not_of(" \t"), head.size())];
+  if (std::string_view("{[(#;").find(first) == std::string_view::npos) return false;
   if (has("\"event\"") && (has("\"acquired\"") || has("\"released\""))) return false;
   return (has(":process") && (has(":invoke") || has(":nemesis"))) ||
          (has("\"process\"") && (has("invoke\"") || has("nemesis\"")));

@@ -60,7 +60,12 @@ class EdnReader {
     return value == "null" ? "nil" : value;
   }
 
-  bool is_at_end() const { return lines_.text.empty(); }
+  // Returns true if the input has ended inside the operation that began at the last call of
+  // begin_operation(). A missing quote or bracket instead swallows the later operations.
+  bool is_cut_off() const {
+    return lines_.text.empty() && operation_.find("process") == operation_.rfind("process");
+  }
+  void begin_operation() { operation_.clear(); }
 
  private:
   static std::string keyword(const std::string& quoted) {
@@ -86,24 +91,27 @@ class EdnReader {
       at_ = line.find_first_of(" \t\r,;\"()[]{}", line[begin] == '\\' ? begin + 2 : begin);
       at_ = std::max(at_, begin + 1);
       std::string text = line.substr(begin, at_ - begin);
+      operation_ += text;
       if (text[0] != '#' || text[1] == '#' || text[1] == '\'') return text;
     }
   }
 
   std::string string_literal(std::size_t begin) {
     const std::uint32_t first_line = lines_.number;
-    std::string text;
+    const std::size_t start = operation_.size();
     for (at_ = begin + 1;; at_ = begin = 0) {
       for (; at_ < lines_.text.size(); at_ += lines_.text[at_] == '\\' ? 2U : 1U) {
-        if (lines_.text[at_] == '"') return text + lines_.text.substr(begin, ++at_ - begin);
+        if (lines_.text[at_] == '"')
+          return operation_.append(lines_.text, begin, ++at_ - begin).substr(start);
       }
-      text += lines_.text.substr(begin);
+      operation_.append(lines_.text, begin);
       if (!lines_.next()) throw FormatError("the string from line {} has no end", first_line);
     }
   }
 
   LineReader& lines_;
   std::size_t at_ = 0;
+  std::string operation_;  // Its atoms and strings so far.
 };
 
 struct JepsenHistory {
@@ -144,6 +152,7 @@ struct JepsenHistory {
   void read(EdnReader& edn, std::uint32_t line) {
     Entry entry{.index = position, .time = position * 1'000'000, .line = line};
     ++position;
+    edn.begin_operation();
     std::string type, function, process, lock = "the lock";
     for (std::string key = edn.next(); key != "}"; key = edn.next()) {
       key = edn.form(key);
@@ -286,7 +295,7 @@ void check_jepsen_history(LineReader& lines, ScenarioResult& result) {
     for (; token == "{"; token = edn.next()) history.read(edn, lines.number);
   } catch (const FormatError&) {
     // A prefix of a history is a history, so drop an operation in which the file ends.
-    if (!edn.is_at_end() || history.entries.empty()) throw;
+    if (!edn.is_cut_off() || history.entries.empty()) throw;
     is_cut = true;
     token.clear();
   }

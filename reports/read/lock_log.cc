@@ -118,8 +118,8 @@ struct LockLog {
 
   // Validates the line's "permits" and "mode". Returns true for a reader.
   bool read_sharing(const Json& json, std::uint32_t lock) {
-    const Sharing own{value_of<std::int64_t>(json.value("permits", Json(1)), "permits"),
-                      json.contains("mode")};
+    Sharing own{.has_modes = json.contains("mode")};
+    read_field(json, "permits", own.permits);
     const auto mode = own.has_modes ? value_of<std::string>(json.at("mode"), "mode") : "write";
     constexpr std::int64_t kMaxPermits = 1'000;  // Each section is compared with every open one.
     if (own.permits < 1 || own.permits > kMaxPermits) {
@@ -144,33 +144,45 @@ struct LockLog {
 
   // Reads the JSON object at the end of a line, after any prefix that a log collector has added.
   void read_line(std::string_view text, std::uint32_t line) {
-    text.remove_prefix(std::min(text.find('{'), text.size()));
-    const Json json = Json::parse(text, nullptr, /*allow_exceptions=*/false);
-    const auto event = json.find("event");
-    const bool is_truncated = json.is_discarded() && text.starts_with("{\"");
-    if (!is_truncated && (event == json.end() || (*event != "acquired" && *event != "released"))) {
-      ++unrelated_lines;
-      return;
+    constexpr int kMaxBracesInPrefix = 8;  // Each costs a pass over the line.
+    Json json(Json::value_t::discarded);
+    std::size_t start = text.find('{');
+    for (int i = 0; i <= kMaxBracesInPrefix && start != text.npos; ++i) {
+      json = Json::parse(text.substr(start), nullptr, /*allow_exceptions=*/false);
+      if (json.is_object()) break;
+      start = text.find('{', start + 1);
     }
 
+    // The prefix, or a line without an object, may be what remains of another event.
+    const std::string_view rest = json.is_object() ? text.substr(0, start) : text;
+    const auto has = [&](const char* part) { return rest.find(part) != rest.npos; };
+    const bool is_damaged = has("{\"") || has("\"acquired\"") || has("\"released\"");
+    if (is_damaged) skip_unusable(rest, line, "the JSON object is incomplete");
+
+    const auto event = json.find("event");
+    if (event == json.end() || (*event != "acquired" && *event != "released")) {
+      unrelated_lines += is_damaged ? 0 : 1;
+      return;
+    }
     try {
-      if (is_truncated) throw FormatError("the JSON object is incomplete");
       read_event(json, *event == "released", line);
     } catch (const FormatError& bad) {
-      if (unusable_lines++ == 0)
-        std::tie(first_unusable, first_problem) = std::pair(line, bad.what());
-      add_lost_events(text, line);
+      skip_unusable(text.substr(start), line, bad.what());
     }
   }
 
   // Records whose events an unusable line may hide. There can be several, because a writer that
   // crashes in mid-line appends its next line to the fragment.
-  void add_lost_events(std::string_view text, std::uint32_t line) {
+  void skip_unusable(std::string_view text, std::uint32_t line, const char* problem) {
+    if (unusable_lines++ == 0) std::tie(first_unusable, first_problem) = std::pair(line, problem);
+
+    constexpr std::size_t kLongestName = 1'000;
     constexpr std::string_view kKey = "\"client\"";
     if (text.find(kKey) == text.npos) lost_events[0].push_back(line);
     for (std::size_t at = 0; (at = text.find(kKey, at)) != text.npos;) {
       at = std::min(text.find_first_not_of(": ", at + kKey.size()), text.size());
-      const std::string_view value = text.substr(at, text.find_first_of(",}{", at) - at);
+      std::string_view value = text.substr(at, kLongestName);
+      value = value.substr(0, value.find_first_of(",}{"));
       const Json name = Json::parse(value, nullptr, /*allow_exceptions=*/false);
       // The digits of a number may be cut off.
       lost_events[name.is_string() ? clients.intern(name.get<std::string>()) : 0].push_back(line);
@@ -399,6 +411,11 @@ struct LockLog {
   void check_exclusion(std::size_t pairs) {
     std::string doubt;
     const std::vector<Overlap> overlaps = proven_overlaps(pairs, doubt);
+    if (!inconsistent_locks.empty()) {
+      doubt = fmt::format(R"(the lines of {} disagree on "permits" or "mode"{})",
+                          locks[*inconsistent_locks.begin()], doubt.empty() ? "" : "; " + doubt);
+      result.met = false;
+    }
     if (doubt.empty() && overlaps.empty() && !could_overlap()) {
       const bool is_shared =
           std::ranges::any_of(sharing, [](const auto& one) { return one.second != Sharing(); });

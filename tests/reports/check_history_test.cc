@@ -99,9 +99,10 @@ TEST(LockLog, ListsEveryOverlapByLockWithItsTimeOfDay) {
 }
 
 TEST(LockLog, SkipsAndCountsOtherLines) {
-  const ScenarioResult result = checked_log(
-      "[INFO] starting\n{\"msg\":\"health check\"}\n" + lock_log("A+1") + "{\"level\":\"in\n" +
-      "web-2 stdout " + lock_log("B+2") + lock_log("C+-5 B-3 A-4") + R"({"client":"B","lo)");
+  const ScenarioResult result =
+      checked_log("INFO std::process app::invoke\n{\"msg\":\"health check\"}\n" + lock_log("A+1") +
+                  "{\"level\":\"in\n" + "web-2 job{id=7}: " + lock_log("B+2") +
+                  lock_log("C+-5 B-3 A-4") + R"({"client":"B","lo)");
   EXPECT_EQ(result.verdict_text, "1 overlap on 1 lock");
   EXPECT_TRUE(result.description.ends_with("2 unrelated and 3 unusable")) << result.description;
 }
@@ -110,14 +111,28 @@ TEST(LockLog, SkippedLinesDoNotBlameACorrectLock) {
   const std::string cut = R"({"client":"A","lock":"L","eve)", unknown = "{\"level\":\"in\n";
   const std::string other = lock_log("B+3 B-4");
   for (const std::string& middle :
-       {other + cut + "\n",             // A crashed, and its next acquisition is cut off.
-        other + cut + lock_log("A+5"),  // It crashed while it logged its release.
+       {other + cut + "\n",  // A crashed, and its next acquisition is cut off.
+        other + R"(nt":"A","event":"released"})" + "\n" + R"(vent":"acquired"})" + "\n",
         unknown + other + unknown, other + lock_log("A+\"noon\"")}) {
     const ScenarioResult result = checked_log(lock_log("A+1") + middle + lock_log("A-6"));
     EXPECT_EQ(result.verdict_text, "not checked") << middle;
     EXPECT_FALSE(result.met);
     EXPECT_EQ(history_verdict(lock_log("A+1#1") + middle + lock_log("A-6#1")), "mutual-exclusion");
   }
+}
+
+TEST(LockLog, ReadsTheLineThatFollowsAFragment) {
+  EXPECT_EQ(history_verdict(lock_log("A+1 B+3 B-4") + R"({"client":"A","ev)" + lock_log("A+5 A-6")),
+            "no violation");
+}
+
+TEST(LockLog, SurvivesHostileLines) {
+  const std::string deep = std::string(200'000, '[') + std::string(200'000, ']');
+  std::string repeated = "{";
+  for (int i = 0; i < 20'000; ++i) repeated += R"("client")";
+  EXPECT_EQ(history_verdict(lock_log("C+9", "L", R"(permits":)" + deep + R"(,"time)") + repeated +
+                            "\n" + lock_log("A+1 B+2 B-3 A-4")),
+            "mutual-exclusion");
 }
 
 TEST(LockLog, LocksAreIndependent) {
@@ -140,6 +155,8 @@ TEST(LockLog, PermitsAndModesDecideWhoMayShare) {
       {with(read, "A+1 B+2 A-3 B-6") + with(write, "C+5 C-7"), "mutual-exclusion"},
       {with(write, "A+1 A-3") + with(read, "A+2 B+4 B-5 A-6"), "no violation"},  // A downgrade.
       // A lock whose lines disagree is skipped as a whole.
+      {lock_log("A+1 A-2 B+3 B-4", "M") + with(write, "A+1 B+2 B-3 A-4") + lock_log("C+5"),
+       "not checked"},
       {lock_log("A+1 B+2 B-3 A-4") + with(two, "A+5"), "5: no line is usable: earlier lines"}};
   for (const auto& [log, verdict] : cases)
     EXPECT_TRUE(history_verdict(log).starts_with(verdict)) << log;
@@ -334,6 +351,7 @@ TEST(CheckHistory, MalformedInputNamesItsLine) {
       {invoke + edn_entry(1, "ok", false), "2: process 1 completes"},
       {edn_acquire(0, ":index 4"), "2: :index 4 follows 4"},
       {"{:process 0 :type :invoke", "1: the file ends inside"},
+      {edn_acquire(0) + "{:process 1 :a \"b}\n" + edn_acquire(2), "5: the string from line 3"},
       {invoke + "{:a [1)}", "2: unexpected ')'"},
       {"{:process 0 :type :invoke\n:a \"b}", "2: the string from line 2"},
       {"{:process 0 :type :invoke :f :read}", "1: unknown mutex operation \":read\""},

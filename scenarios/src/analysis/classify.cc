@@ -442,6 +442,12 @@ class Classifier {
 
 std::string Violation::title() const { return std::string(info(cause).name) + error; }
 
+std::optional<Cause> cause_of_title(std::string_view title) {
+  if (title.starts_with(info(Cause::library_crash).name)) return Cause::library_crash;
+  const auto* const row = std::ranges::find(kCauses, title, &CauseInfo::name);
+  return row == kCauses.end() ? std::nullopt : std::optional(row->cause);
+}
+
 std::string Violation::group() const {
   constexpr std::array kPrefixes = {"bug-", "weakness-", "limit-"};
   return kPrefixes[static_cast<std::size_t>(label())] + title();

@@ -32,6 +32,9 @@ struct Violation {
   report::LabelledCause labelled() const;
 };
 
+// Reverses Violation::title(). Returns nullopt for an unknown title.
+std::optional<Cause> cause_of_title(std::string_view title);
+
 // Returns the most severe violation of each group, in the order of `Cause`: bugs come first. If
 // `only` is set, ignores the other invariants.
 std::vector<Violation> classify(const model::Scenario& scenario, const history::History& history,

@@ -295,6 +295,7 @@ Cause LostLocks::foreign_write(EventIndex index) const {
   // A contender that compares timestamps takes a valid lease for an expired one.
   if (write.call() == Call::acquire && victim != nullptr) {
     for (const history::ActorId client : {write.actor, victim->setter}) {
+      if (client != 0 && record.history.setup.claims_of(client).survives_clock_steps) continue;
       if (const auto cause = client_clock(client, {0, write.at})) return *cause;
     }
   }

@@ -94,6 +94,11 @@ void load_scenarios(const std::string& file, const po::variables_map& values, sw
     }
   }
   print_warnings(sweep.scenarios.back());
+  if (sweep.scenarios.back().has_default_clients) {
+    print_note(
+        "For rates that mean something, describe your own: see \"Realistic workloads\" in "
+        "format.md.");
+  }
 }
 
 // Reads --seeds or --budget. `sweep` must have its variants.

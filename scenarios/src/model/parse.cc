@@ -139,16 +139,9 @@ void add_default_keys(Value& document, Worlds worlds, Errors& errors) {
 
   // A lock on several independent masters needs a quorum.
   const auto is_master = [](const Member& one) { return one.value.find("replica_of") == nullptr; };
-  const auto masters = std::ranges::count_if(servers->members, is_master);
-  const bool is_cluster = document.find("cluster") != nullptr;
-  if (is_cluster && masters > 0) {
-    const Value seed{.type = Value::Type::string,
-                     .text = std::ranges::find_if(servers->members, is_master)->key,
-                     .members = {}};
-    add("lock", fmt::format(R"({{ "nodes": [{}] }})", to_json(seed)));
-  } else {
-    add("lock", masters > 1 ? R"({ "algorithm": "redlock" })" : "{}");
-  }
+  const bool is_redlock =
+      std::ranges::count_if(servers->members, is_master) > 1 && document.find("cluster") == nullptr;
+  add("lock", is_redlock ? R"({ "algorithm": "redlock" })" : "{}");
 }
 
 // Adds two more workers than the lock admits. They start at once and take the lock twice each.

@@ -101,7 +101,7 @@ void read_algorithm(Fields& fields, const std::string& folder, LockSpec& lock) {
   }
 }
 
-// Reads "nodes", which must be distinct masters. The default is all masters.
+// Reads "nodes", which must be distinct masters. The default is all masters, or a cluster's first.
 void read_nodes(Fields& fields, Scenario& scenario) {
   LockSpec& lock = scenario.lock;
   const Value* value = fields.find("nodes");
@@ -109,6 +109,7 @@ void read_nodes(Fields& fields, Scenario& scenario) {
     for (const ServerSpec& server : scenario.servers) {
       if (server.replica_of.empty()) lock.nodes.push_back(server.name);
     }
+    if (scenario.cluster && !lock.nodes.empty()) lock.nodes.resize(1);
     return;
   }
 

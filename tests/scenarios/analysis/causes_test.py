@@ -88,6 +88,17 @@ EXAMPLES = {
                              clients={"A": section("1s", wait="30s"), "B": section("1s", wait="30s")}),
     "split-vote": "split-vote-livelock --set lock.retry=400ms",
 }
+# Further examples, which once got another cause.
+REGRESSIONS = [
+    # The sender's own token is not a value that means "free", even if its release writes it.
+    ("overwritten-by-non-owner", scenario(
+        {"release": [{"send": ["SET", "$key", "$token", "XX", "PX", "$lease_ms"]}, {"script": IF_OWNER % "'DEL', KEYS[1]"}]},
+        "3s", expect={"mutual-exclusion": "violated"})),
+    # A protocol that stores no timestamps cannot misjudge one.
+    ("overwritten-by-non-owner", scenario(
+        {"acquire": [{"send": ["SET", "$key", "$token", "PX", "$lease_ms"]}]}, "1s",
+        [{"clock": "B", "rate_ppm": 500000, "at": "100ms"}])),
+]
 DRIVER_EXAMPLES = {
     "zombie-renewal": "cancelled-watchdog",
     "loss-not-reported": "redlock5-partitioned-holder",
@@ -130,7 +141,7 @@ def main():
     problems = [f"{name} needs both a row and an example"
                 for name in set(table) ^ {*EXAMPLES, *DRIVER_EXAMPLES, *MUTANT_CAUSES}]
 
-    for name, example in (DRIVER_EXAMPLES if "--drivers" in sys.argv else EXAMPLES).items():
+    for name, example in DRIVER_EXAMPLES.items() if "--drivers" in sys.argv else [*EXAMPLES.items(), *REGRESSIONS]:
         with tempfile.TemporaryDirectory() as folder:
             found = causes_of(example, pathlib.Path(folder))
         if not any(one.startswith(name) for one in found):

@@ -109,6 +109,27 @@ TEST_F(Workflow, FixedOptionFailsUntilTheBugIsGone) {
   expect("run known", 0, "as expected");
 }
 
+TEST_F(Workflow, FixedOptionRejectsAPartialFixThatNeedsOtherFaults) {
+  write_lock("bare-del");
+  expect("explore my-lock.json --budget 5runs", 1, "and no fault");
+  keep(kBug);
+  write_lock("get-then-del");
+  expect("run known --fixed", 1, "only partly fixed");
+}
+
+TEST_F(Workflow, ClusterNeedsNoSeedNode) {
+  sandbox.write("cluster.json", R"({ "servers": { "n1": {}, "n2": {}, "n3": {} }, "cluster": {},
+                                     "lock": { "ttl": "2s" } })");
+  expect("run cluster.json --seeds 2", 0, "no violation");
+}
+
+TEST_F(Workflow, SearchKeepsTheFindingsOfAFileWithALongerName) {
+  write_lock("bare-del", "rate.json");
+  write_lock("bare-del", "rate-limit.json");
+  expect("explore . --budget 5runs", 1);
+  EXPECT_FALSE(fs::exists(sandbox.work() / "reports-out/findings/.previous"));
+}
+
 TEST_F(Workflow, DesignLimitIsFixedByTheSettingThatPreventsIt) {
   sandbox.write("own.json", R"({ "servers": { "n1": {} }, "lock": { "ttl": "2s" } })");
   expect("explore own.json --budget 40runs --faults pause,restart", 0);
@@ -126,19 +147,23 @@ TEST_F(Workflow, FixedOptionRejectsWhatItCannotTest) {
   expect("explore my-lock.json --budget 5runs", 1);
   keep(kBug);
   expect("run known --fixed --shard 1/2", 2, "remove --shard");
+  expect("run known --fixed --set until=1s", 2, "--set /until has no effect");
   expect("run known --fixed --world live", 2, "--fixed only simulates");
 
   sandbox.write("my-lock.json", R"({ "servers": { "n1": {} }, "lock": {}, "guarded": {} })");
   edit_known(kBug, R"({ "clients": { "Z": [ { "acquire": "job" }, { "write": "data" } ] } })");
   expect("run known --fixed", 2, "the finding no longer fits");
 
-  // A finding from a stranger reads nothing outside the checkout.
-  std::ofstream(sandbox.path("private.json")) << R"({ "servers": { "hunter2": 1 } })";
-  for (const std::string file : {"../private.json", "missing.json", "known"}) {
-    edit_known(kBug, R"({ "finding": { "file": ")" + file + R"(" } })");
-    EXPECT_FALSE(has_text(expect("run known --fixed", 2, "is not a scenario in this checkout").err,
-                          "hunter2"));
+  // A finding from a stranger reads nothing outside the checkout, and reveals nothing inside it.
+  for (const char* file : {"private.json", "work/private.json"}) {
+    std::ofstream(sandbox.path(file)) << R"({ "servers": { "db": "hunter2" } })";
   }
+  for (const std::string file : {"../private.json", "private.json", "missing.json", "known"}) {
+    edit_known(kBug, R"({ "finding": { "file": ")" + file + R"(" } })");
+    EXPECT_FALSE(has_text(expect("run known --fixed", 2, "the explored file").err, "hunter2"));
+  }
+  edit_known(kBug, R"({ "finding": { "cause": "misspelled" } })");
+  expect("run known --fixed", 2, "unknown cause");
 }
 
 TEST_F(Workflow, BaselineRejectsABugThatLostItsGuard) {

@@ -69,7 +69,8 @@ std::optional<std::string> Baseline::objection(const Finding& finding) const {
     } else if (faults < known.faults) {
       reason =
           fmt::format("now needs {} instead of {}", report::counted(faults, "fault"), known.faults);
-    } else if (!command.empty() && !known.command.empty() && command != known.command) {
+    } else if (!finding.violation.is_limit() && !command.empty() && !known.command.empty() &&
+               command != known.command) {
       reason = fmt::format(R"(now comes from "{}" instead of "{}")", command, known.command);
     } else {
       return std::nullopt;

@@ -330,8 +330,12 @@ void archive_findings(const Subject& subject, const std::string& folder) {
   const std::filesystem::path archive = folder + "/.previous";
   for (const std::string& file : model::json_files(folder)) {
     const std::string name = model::stem(file) + ".json";
-    const auto has_label = [&](const char* label) { return name.starts_with(prefix + label); };
-    if (std::ranges::none_of(std::array{"bug-", "weakness-", "limit-"}, has_label)) continue;
+    // The prefix of rate.json also starts the findings of rate-limit.json.
+    const auto is_own = [&, stem = model::stem(file)](const char* label) {
+      const std::string start = prefix + label;
+      return stem.starts_with(start) && analysis::cause_of_title(stem.substr(start.size()));
+    };
+    if (std::ranges::none_of(std::array{"bug-", "weakness-", "limit-"}, is_own)) continue;
     if (const auto problem = report::create_folder(folder, archive.filename())) {
       throw std::runtime_error(*problem);
     }

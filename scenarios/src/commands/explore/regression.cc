@@ -3,13 +3,15 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <array>
 #include <chrono>
+#include <functional>
 #include <optional>
 #include <vector>
 
 #include "reports/text/plain_text.h"
 #include "scenarios/src/analysis/classify.h"
-#include "scenarios/src/commands/explore/subject.h"
+#include "scenarios/src/commands/explore/shrink.h"
 #include "scenarios/src/model/checkout.h"
 #include "scenarios/src/model/duration.h"
 #include "scenarios/src/model/file_text.h"
@@ -26,28 +28,57 @@ using ParseErrors = std::vector<model::ParseError>;
 constexpr std::size_t kNearbyCommands = 20;
 constexpr std::uint64_t kSeedsPerNearbyCommand = 2;
 
-// Reads the explored file. A finding is data from a stranger, so it may name only a scenario in the
-// checkout, and no error quotes any other file.
+// The search that follows the replays. These budgets find most mistakes of the test corpus.
+constexpr std::uint64_t kSearchRuns = 500, kSearchRunsWithDrivers = 60;
+
+// Returns an error unless the test can use the finding's cause and the overrides.
+std::optional<model::ParseError> check_request(const model::FindingSource& source,
+                                               const std::map<std::string, std::string>& set) {
+  if (!analysis::cause_of_title(source.cause)) {
+    return model::ParseError{source.origin, fmt::format(R"(unknown cause "{}")", source.cause),
+                             "correct it, or explore the file again"};
+  }
+  for (const auto& [pointer, json] : set) {
+    constexpr std::array kSections = {"/lock", "/servers", "/cluster", "/network", "/guarded"};
+    if (std::ranges::any_of(kSections,
+                            [&path = pointer](auto one) { return path.starts_with(one); }))
+      continue;
+    return model::ParseError{source.origin,
+                             fmt::format("--set {} has no effect with --fixed", pointer),
+                             "set only the lock, the servers, the network or the resources"};
+  }
+  return std::nullopt;
+}
+
+// Reads the explored file. A finding is data from a stranger and may name a file with secrets, so
+// errors quote that file only with --allow-exec.
 std::variant<Subject, ParseErrors> read_explored_file(const model::Scenario& finding,
+                                                      const model::FindingSource& source,
                                                       std::map<std::string, std::string> set) {
-  HOLDFAST_CHECK(finding.finding.has_value());
-  const model::FindingSource& source = *finding.finding;
+  const auto error = [&](const std::string& problem, const std::string& advice) {
+    return ParseErrors{
+        {source.origin, fmt::format(R"(the explored file "{}" {})", source.file, problem), advice}};
+  };
   model::Errors ignored;
   const auto text = model::read_included_file(source.file, model::checkout_root(), {}, ignored);
-  if (!text || text->find("\"servers\"") == text->npos) {
-    return ParseErrors{
-        {source.origin,
-         fmt::format(R"(the explored file "{}" is not a scenario in this checkout)", source.file),
-         R"(run in the checkout's root, or correct "file")"}};
-  }
+  if (!text) return error("is not in this checkout", R"(run in the checkout, or correct "file")");
 
   set.insert(source.set.begin(), source.set.end());
   auto subject = parse_subject(*text, source.file, set);
   const auto* const valid = std::get_if<Subject>(&subject);
-  const Duration ttl = finding.lock.options.ttl;
-  if (valid == nullptr || valid->scenario.lock.options.ttl == ttl) return subject;
-  set.emplace("/lock/ttl", fmt::format(R"("{}")", model::duration_literal(ttl)));
-  return parse_subject(*text, source.file, set);
+  if (valid == nullptr && model::is_exec_allowed()) return subject;
+  if (valid == nullptr) {
+    return error("is not a valid scenario",
+                 "to see why, run holdfast run on it" +
+                     (set.empty() ? "" : " with" + model::as_options(set)));
+  }
+
+  const std::string ttl = model::duration_literal(finding.lock.options.ttl);
+  if (valid->scenario.lock.options.ttl == finding.lock.options.ttl) return subject;
+  set.emplace("/lock/ttl", fmt::format(R"("{}")", ttl));
+  subject = parse_subject(*text, source.file, set);
+  if (std::holds_alternative<Subject>(subject)) return subject;
+  return error("no longer works with the finding's TTL of " + ttl, "explore it again");
 }
 
 bool is_command(Failpoint point) {
@@ -90,10 +121,10 @@ struct CorrectedLockTest {
   std::string cause;
   report::ScenarioResult result = {};
 
-  void run(const model::Scenario& scenario, std::uint64_t seeds) {
+  void run(const model::Scenario& scenario, std::uint64_t first_seed, std::uint64_t seeds) {
     simulated::SimRun simulation(scenario);
     for (std::uint64_t i = 0; i < seeds && result.violations.empty() && !stop; ++i) {
-      const check::CheckResult& checked = simulation.run(plan.first_seed + i);
+      const check::CheckResult& checked = simulation.run(first_seed + i);
       ++result.runs;
       result.grants += checked.grants;
       result.contended_grants += checked.contended_grants;
@@ -117,8 +148,41 @@ struct CorrectedLockTest {
       const auto found = analysis::classify(scenario, simulation.history(), checked);
       auto worst = std::ranges::find_if(found, is_back);
       if (worst == found.end()) worst = std::ranges::find_if(found, &analysis::Violation::is_bug);
-      if (worst != found.end()) fail(scenario, plan.first_seed + i, *worst);
+      if (worst != found.end()) fail(scenario, first_seed + i, *worst);
     }
+  }
+
+  // Searches briefly for violations that `counts`, and fails with the first.
+  void search_for(const Subject& subject, SearchOptions options,
+                  const std::function<bool(const analysis::Violation&)>& counts) {
+    std::string group;
+    options.seed = plan.first_seed;
+    options.should_stop = [&] { return !group.empty() || !result.violations.empty() || stop; };
+    options.on_run = [&](const std::vector<analysis::Violation>& found) {
+      const auto first = std::ranges::find_if(found, counts);
+      if (first != found.end()) group = first->group();
+    };
+    const SearchResult searched = search(subject, options);
+    result.runs += searched.runs;
+    if (group.empty()) return;
+
+    const Shrunk shrunk =
+        shrink(subject, group, searched.examples.at(group), [&] { return stop.load(); });
+    const auto found = subject.parse(shrunk.trial);
+    HOLDFAST_CHECK(found.has_value());
+    fail(*found, shrunk.seed, shrunk.violation);
+    result.verdict_text = "only partly fixed: a new search failed with other clients or faults";
+  }
+
+  // A partial fix, such as GET and DEL in place of a bare DEL, needs other faults than the finding
+  // has. Other bugs may be known and accepted, so they count only if they need no fault at all.
+  void search_again(model::Scenario scenario) {
+    scenario.expect.clear();
+    const std::uint64_t runs = uses_drivers(scenario) ? kSearchRunsWithDrivers : kSearchRuns;
+    const Subject subject{.scenario = std::move(scenario)};
+    search_for(subject, {.runs = runs}, [&](const auto& one) { return one.title() == cause; });
+    search_for(subject, {.filter = {.max_faults = 0}, .runs = runs / 5},
+               &analysis::Violation::is_bug);
   }
 
   void fail(const model::Scenario& scenario, std::uint64_t seed, const analysis::Violation& found) {
@@ -130,6 +194,7 @@ struct CorrectedLockTest {
                                  .violated = 1,
                                  .met = false,
                                  .first_violated_seed = seed});
+    result.verdict_text = "not fixed";
     result.not_met_reason = found.labelled().text();
   }
 };
@@ -138,9 +203,11 @@ struct CorrectedLockTest {
 
 model::ParseResult with_current_lock(const model::Scenario& finding,
                                      std::map<std::string, std::string> set) {
-  const auto subject = read_explored_file(finding, std::move(set));
-  if (const auto* errors = std::get_if<ParseErrors>(&subject)) return *errors;
   HOLDFAST_CHECK(finding.finding.has_value());
+  const model::FindingSource& source = *finding.finding;
+  if (const auto error = check_request(source, set)) return ParseErrors{*error};
+  const auto subject = read_explored_file(finding, source, std::move(set));
+  if (const auto* errors = std::get_if<ParseErrors>(&subject)) return *errors;
 
   // The corrected lock may lack a failpoint, which the parser would reject. Every lock has this
   // one.
@@ -150,10 +217,10 @@ model::ParseResult with_current_lock(const model::Scenario& finding,
   }
   auto parsed = model::parse_workload(std::get<Subject>(subject).scenario, trial_text(trial));
   if (const auto* errors = std::get_if<ParseErrors>(&parsed)) {
-    return ParseErrors{{finding.finding->origin,
-                        fmt::format("the finding no longer fits {}: {}", finding.finding->file,
-                                    errors->front().message),
-                        "explore that file again"}};
+    return ParseErrors{
+        {source.origin,
+         fmt::format("the finding no longer fits {}: {}", source.file, errors->front().message),
+         "explore that file again"}};
   }
 
   auto& scenario = std::get<model::Scenario>(parsed);
@@ -168,7 +235,8 @@ model::ParseResult with_current_lock(const model::Scenario& finding,
   scenario.text = finding.text;
   scenario.finding = finding.finding;
   scenario.expect = finding.expect;
-  scenario.seeds = finding.seeds;
+  // A fix may only narrow a race. Without drivers, more seeds cost almost nothing.
+  scenario.seeds = uses_drivers(scenario) ? finding.seeds : std::max(finding.seeds, kSearchRuns);
   return parsed;
 }
 
@@ -179,12 +247,18 @@ report::ScenarioResult test_corrected_lock(const model::Scenario& scenario,
   const auto start = std::chrono::steady_clock::now();
   CorrectedLockTest test{plan, stop, scenario.finding->cause};
   report::ScenarioResult& result = test.result;
-  test.run(scenario, plan.seeds);
+  test.run(scenario, plan.first_seed, plan.seeds);
   if (result.violations.empty() && !stop) {
     for (const model::Scenario& variant : with_moved_faults(scenario, plan.first_seed)) {
-      test.run(variant, std::min(plan.seeds, kSeedsPerNearbyCommand));
+      test.run(variant, plan.first_seed, std::min(plan.seeds, kSeedsPerNearbyCommand));
     }
   }
+
+  // Some schedule reaches a design limit with any lock.
+  const bool is_limit =
+      label_of(analysis::cause_of_title(test.cause).value_or(analysis::Cause::pause)) ==
+      report::Label::design_limit;
+  if (result.violations.empty() && result.checked > 0 && !is_limit) test.search_again(scenario);
 
   result.name = scenario.name;
   result.description = scenario.description;
@@ -195,9 +269,8 @@ report::ScenarioResult test_corrected_lock(const model::Scenario& scenario,
   result.seconds = analysis::seconds_since(start);
   result.expectation_text = fmt::format("no {} and no other bug", test.cause);
 
-  if (!result.violations.empty()) {
-    result.verdict_text = "not fixed";
-  } else if (stop) {
+  if (!result.violations.empty()) return result;
+  if (stop) {
     result.interrupted = true;
     result.verdict_text = "interrupted";
   } else if (result.checked == 0) {
@@ -206,7 +279,8 @@ report::ScenarioResult test_corrected_lock(const model::Scenario& scenario,
   } else {
     result.met = result.is_fixed_finding = true;
     result.verdict_text =
-        fmt::format("fixed: not found again in {}", report::counted(result.runs, "run"));
+        fmt::format("fixed: not found again in {}; explore again to look for other bugs",
+                    report::counted(result.runs, "run"));
   }
   return result;
 }

@@ -22,7 +22,8 @@ model::ParseResult with_current_lock(const model::Scenario& finding,
 
 // Simulates a result of with_current_lock(). The result is not met if a run has a bug or the
 // finding's cause, or if no run could have shown one. A fault that waits for a client's nth command
-// is also tried at the commands nearby, so that merely renumbering them does not pass.
+// is also tried at the commands nearby, so that merely renumbering them does not pass. A short
+// search for the cause follows, unless it is a design limit.
 report::ScenarioResult test_corrected_lock(const model::Scenario& scenario,
                                            const analysis::RunPlan& plan,
                                            const std::atomic<bool>& stop);

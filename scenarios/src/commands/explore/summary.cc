@@ -92,13 +92,11 @@ report::Report as_report(const std::vector<Exploration>& explorations) {
       report::ScenarioResult& result = all.scenarios.emplace_back(finding_result(finding));
       result.met = !finding.fails;
       result.expectation_text = finding.fails ? "no such finding" : "accepted";
-      result.verdict_text = finding.harm;
-      if (!finding.fails) {
-        if (!finding.violation.is_bug()) result.violations.clear();  // Its page explains it.
-        continue;
-      }
-      result.not_met_reason = finding.violation.labelled().text();
-      if (finding.objection) result.not_met_reason += " The finding " + *finding.objection + ".";
+      result.verdict_text = fmt::format("{}, {}", finding.harm, name(finding.violation.label()));
+      if (finding.objection) result.verdict_text += "; new, because it " + *finding.objection;
+      if (finding.fails) result.not_met_reason = finding.violation.labelled().text();
+      // Its own page explains a weakness or design limit that passes.
+      if (!finding.fails && !finding.violation.is_bug()) result.violations.clear();
     }
   }
   return all;

@@ -311,8 +311,12 @@ class KeyResolver {
       keys_[entry.key].counts = true;
     }
 
-    // A release may overwrite the owner with a value that means "free", or count down to 0.
-    const bool renamed = identity_of(member) != identity_of(change.before) && token != entry.token;
+    // A release may overwrite the owner with a value that means "free", or count down to 0. The
+    // sender's own token is no such value: it comes from a last renewal that races with the
+    // release.
+    const bool is_takeover = !own && token != 0 && token == winning_tokens_[command.grant];
+    const bool renamed =
+        identity_of(member) != identity_of(change.before) && token != entry.token && !is_takeover;
     if (command.call() == Call::release && (renamed || member.value == "0")) {
       keys_[entry.key].has_marker = true;
       copy_of(write).disown(change.id);

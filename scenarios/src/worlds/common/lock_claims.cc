@@ -35,6 +35,8 @@ LockClaims claims_of(const model::Scenario& scenario, const model::ClientSpec& c
   if (const model::Protocol* const protocol = scenario.lock.protocol()) {
     claims.claim = protocol->claim;
     claims.signals_loss = protocol->has_deadline();
+    claims.survives_clock_steps =
+        protocol->clock != model::ProtocolClock::wall && !protocol->uses("$lease_end_ms");
     claims.can_extend = !protocol->renew.empty();
     claims.stored_at = protocol->stored_at;
     return claims;
