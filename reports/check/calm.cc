@@ -27,8 +27,9 @@ class Calm::Builder {
   Builder(Calm& calm, const history::History& history) : calm_(calm) {
     reach_.reset(history);
     for (const history::LockSetup& lock : history.setup.locks) {
-      if (lock.request_timeout > 0)
+      if (lock.request_timeout > 0) {
         overdue_after_ = std::min(overdue_after_, lock.request_timeout / 2);
+      }
     }
     for (const history::NodeSetup& node : history.setup.nodes) {
       if (node.guarded) guarded_ = node.node;

@@ -23,8 +23,9 @@ void add_crowded_periods(const Timeline& timeline, LockIndex lock, OverlapIndex&
   std::ranges::sort(changes);
   for (std::size_t i = 0; i + 1 < changes.size(); ++i) {
     free -= changes[i].second;
-    if (free < 0)
+    if (free < 0) {
       crowded.add(OverlapIndex::key_of(lock, 0), {changes[i].first, changes[i + 1].first});
+    }
   }
 }
 

@@ -247,8 +247,9 @@ std::vector<const Grant*> holders_of(const Record& record, const Witness& witnes
   for (const EventIndex index : witness.events) {
     if (index >= record.history.events.size()) continue;
     const Grant* grant = record.grant(record.event(index).grant);
-    if (grant != nullptr && grant->acquired && grant->returned.event == index)
+    if (grant != nullptr && grant->acquired && grant->returned.event == index) {
       holders.push_back(grant);
+    }
   }
   return holders;
 }

@@ -171,8 +171,9 @@ std::string command_text(const Record& record, const SentCommand& sent) {
   if (command.ran > command.sent + kNoticeableDelay) {
     did.push_back("got to it at " + seconds(command.ran));
   }
-  if (!command.calls.empty())
+  if (!command.calls.empty()) {
     did.push_back(fmt::format("ran [{}]", fmt::join(command.calls, ", ")));
+  }
   if (std::string effect = effect_text(record, sent); !effect.empty()) did.push_back(effect);
   if (!command.reply.empty()) did.push_back("replied " + command.reply);
   text += fmt::format("{} {}", node, did.empty() ? "ran it" : listed(did));
@@ -229,8 +230,9 @@ std::string guard_of(const std::vector<SentCommand>& all, const SentCommand& fau
   for (const SentCommand& one : all) {
     if (one.message < faulty.message && one.message->node == faulty.message->node) previous = &one;
   }
-  if (previous == nullptr || previous->message->writes || name_of(*previous->message) == "script")
+  if (previous == nullptr || previous->message->writes || name_of(*previous->message) == "script") {
     return "";
+  }
   return previous->call == faulty.call ? name_of(*previous->message) : "";
 }
 
@@ -295,8 +297,9 @@ std::optional<Suspect> suspect_of_mechanism(const Record& record, const check::W
   }
   if (chain.mechanism() == Mechanism::granted_without_quorum) holder = record.grant(step.grant);
   if (chain.mechanism() == Mechanism::expired_during_acquire && step.changes_key()) {
-    if (const StoredKey* key = record.changed_by(chain.decisive()))
+    if (const StoredKey* key = record.changed_by(chain.decisive())) {
       holder = record.grant_at(key->grant);
+    }
   }
   if (holder == nullptr || !holder->returned.happened()) return std::nullopt;
 
@@ -363,6 +366,7 @@ std::string triggering_command(const Record& record, const Event& hit, bool afte
 
 std::vector<std::pair<std::string_view, std::string>> FaultyCommand::rows() const {
   std::vector<std::pair<std::string_view, std::string>> all;
+  all.reserve(before.size() + after.size() + 2);
   for (const std::string& line : before) all.emplace_back("before", line);
   if (!text.empty()) all.emplace_back("command", text);
   if (!script.empty()) all.emplace_back("script", script);

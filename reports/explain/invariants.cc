@@ -130,8 +130,9 @@ Summary overlap_summary(const Record& record, const Witness& witness, std::strin
   if (const auto holders = holders_of(record, witness); holders.size() > 2) {
     std::vector<std::string> names;
     names.reserve(holders.size());
-    for (const Grant* one : holders)
+    for (const Grant* one : holders) {
       names.push_back(holder_text(record, one->actor, one->id, one->returned.at));
+    }
     summary.headline = fmt::format("At {} the {} permits of {} were exceeded: {} {} it",
                                    seconds(witness.overlap.begin), names.size() - 1,
                                    shared_resource(record, witness), listed(names), verb);

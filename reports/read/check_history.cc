@@ -144,8 +144,9 @@ std::variant<ScenarioResult, HistoryError> check_history(std::istream& in,
   if (result.verdict_text.empty() && !result.violations.empty()) {
     result.verdict_text = what_happened(result.violations.front());
   }
-  if (result.verdict_text.empty())
+  if (result.verdict_text.empty()) {
     result.verdict_text = result.checked == 0 ? "not checked" : "no violation";
+  }
   return result;
 }
 

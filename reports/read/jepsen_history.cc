@@ -101,8 +101,9 @@ class EdnReader {
     const std::size_t start = operation_.size();
     for (at_ = begin + 1;; at_ = begin = 0) {
       for (; at_ < lines_.text.size(); at_ += lines_.text[at_] == '\\' ? 2U : 1U) {
-        if (lines_.text[at_] == '"')
+        if (lines_.text[at_] == '"') {
           return operation_.append(lines_.text, begin, ++at_ - begin).substr(start);
+        }
       }
       operation_.append(lines_.text, begin);
       if (!lines_.next()) throw FormatError("the string from line {} has no end", first_line);

@@ -31,8 +31,9 @@ struct LineReader {
 
   // Returns the current line and up to `count` more, without advancing.
   std::string peek(std::size_t count) {
-    for (std::string line; ahead.size() < count && std::getline(in, line);)
+    for (std::string line; ahead.size() < count && std::getline(in, line);) {
       ahead.push_back(std::move(line));
+    }
     std::string all = text;
     for (const std::string& line : ahead) all.append("\n").append(line);
     return all;

@@ -302,8 +302,9 @@ struct LockLog {
         if (readers && entry.reads) continue;
         auto& others = open[{entry.lock, readers}];
         for (auto other = others.begin(); other != others.end() && !is_too_many();) {
-          if (other->first != entry.client && overlap(other->second, section))
+          if (other->first != entry.client && overlap(other->second, section)) {
             found.push_back(other->second);
+          }
           other = other->second.end->at <= entry.at + skew ? others.erase(other) : std::next(other);
         }
       }
@@ -356,8 +357,9 @@ struct LockLog {
     std::vector<std::string> others;
     Nanos first_release = INT64_MAX;
     for (const auto& [begin, end] : holders) {
-      if (begin != &entry)
+      if (begin != &entry) {
         others.push_back(fmt::format("{} (line {})", clients[begin->client], begin->line));
+      }
       first_release = std::min(first_release, end->at);
     }
     return fmt::format(
@@ -381,7 +383,7 @@ struct LockLog {
   // Returns the overlaps that remain without nesting and without interrupted sections. Sets `doubt`
   // if some do not.
   std::vector<Overlap> proven_overlaps(std::size_t pairs, std::string& doubt) {
-    const std::vector<Overlap> apparent = find_overlaps();
+    std::vector<Overlap> apparent = find_overlaps();
     // Lost or repeated lines look like nesting.
     const bool is_damaged = entries.size() != 2 * pairs || unusable_lines > 0 ||
                             std::ranges::adjacent_find(entries, is_repeat) != entries.end();

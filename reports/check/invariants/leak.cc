@@ -146,8 +146,9 @@ std::optional<std::pair<const KeySpan*, Nanos>> overstay(CheckContext& context,
 
   // Without send times, a slow network looks like a slow cleanup.
   const Event& creation = context.event(key.set.event);
-  if (creation.is_command() && creation.actor != 0 && creation.connection() == 0)
+  if (creation.is_command() && creation.actor != 0 && creation.connection() == 0) {
     return std::nullopt;
+  }
 
   if (key.removed.happened()) {
     const Event& removal = context.event(key.removed.event);

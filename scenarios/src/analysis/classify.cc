@@ -229,8 +229,9 @@ class Classifier {
     if (counted_twice(owner, witness.node)) return Cause::acquire_ran_twice;
 
     const auto& zombies = result_[Invariant::zombie_renewal].witnesses;
-    if (std::ranges::count(zombies, owner.id, &Witness::first_grant) > 0)
+    if (std::ranges::count(zombies, owner.id, &Witness::first_grant) > 0) {
       return Cause::zombie_renewal;
+    }
 
     const bool is_abandoned = owner.acquire_outcome == history::AcquireOutcome::cancelled &&
                               !history_.setup.claims_of(owner.actor).cleans_up;
@@ -519,8 +520,9 @@ void explain_violation(const Violation& violation, report::ViolationRun& run) {
   std::vector<Witness>& witnesses = run.check_result[violation.invariant].witnesses;
   const auto chosen = witnesses.begin() + static_cast<std::ptrdiff_t>(violation.witness);
   std::rotate(witnesses.begin(), chosen, chosen + 1);
-  if (witnesses.front().blame != check::Blame::none)
+  if (witnesses.front().blame != check::Blame::none) {
     run.check_result.blame = witnesses.front().blame;
+  }
 
   run.redundant_faults.reset();
   run.explanation = report::explain(run.history, run.check_result, violation.invariant);

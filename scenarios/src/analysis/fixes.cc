@@ -93,8 +93,9 @@ std::string use_wait(Scenario& scenario) {
     const auto timeout =
         std::chrono::ceil<std::chrono::milliseconds>(clients::request_timeout(lock.options) / 2);
     for (auto* steps : {&lock.protocol()->acquire, &lock.protocol()->read_acquire}) {
-      if (!steps->empty())
+      if (!steps->empty()) {
         steps->push_back({{"WAIT", count, std::to_string(timeout.count())}, count});
+      }
     }
     return fmt::format("WAIT {} after acquire", count);
   }

@@ -261,8 +261,9 @@ Cause LostLocks::cause_of(const Grant& holder, const Loss& loss) const {
   // A key that expires while its server is down disappears only when that restarts.
   const Nanos deadline = record.key_spans[loss.span].deadline;
   const bool has_expired = deadline >= 0 && deadline <= event.at;
-  if (event.is(Kind::node_started))
+  if (event.is(Kind::node_started)) {
     return has_expired ? expiry(holder, loss, deadline) : Cause::restart;
+  }
   if (event.is(Kind::key_dropped)) {
     using enum history::DropCause;
     if (event.drop_cause() == restart) return Cause::restart;
@@ -364,8 +365,9 @@ Cause LostLocks::late_grant(const Grant& holder, Nanos expired) const {
   // The lock cannot notice a pause that follows its last look at the clock.
   const bool ran_out_in_pause =
       record.client_deadline(holder.actor, expired - holder.lease, holder.lease) > call.end;
-  if (was_paused(record, holder, {ran_out_in_pause ? call.begin : expired - 1, call.end + 1}))
+  if (was_paused(record, holder, {ran_out_in_pause ? call.begin : expired - 1, call.end + 1})) {
     return Cause::pause;
+  }
   if (!states_validity(holder)) return Cause::unchecked_validity;
   return client_clock(holder.actor, call).value_or(Cause::granted_after_expiry);
 }
@@ -425,8 +427,9 @@ Cause LostLocks::missing_renewal(const Grant& holder, Interval unrenewed) const 
 // is the cause only if the rest of the section would have fitted into the lease.
 Cause LostLocks::overrun(const Grant& holder, Nanos since) const {
   const Interval rest{since, holder.section.end};
-  if (record.client_deadline(holder.actor, since, holder.lease) <= rest.end)
+  if (record.client_deadline(holder.actor, since, holder.lease) <= rest.end) {
     return Cause::long_work;
+  }
   if (was_paused(record, holder, rest)) return Cause::pause;
   const bool drifted = client_clock(holder.actor, rest) == Cause::client_clock;
   return drifted ? Cause::client_clock : Cause::long_work;

@@ -109,8 +109,9 @@ void read_subjects(const ParsedArguments& parsed, ExploreOptions& options) {
     bad_input("explore: all of these files are findings; test them with holdfast run --fixed");
   }
   // Find a missing driver before the first search, not after it.
-  for (const explore::Subject& subject : options.subjects)
+  for (const explore::Subject& subject : options.subjects) {
     external::check_drivers(subject.scenario);
+  }
 }
 
 // Reads --faults, a comma-separated list. Accepts only the kinds that the strategy can inject into

@@ -82,8 +82,9 @@ struct LockCheck {
       problem = fmt::format(R"("{}" needs a single holder; remove its "{}")", resource->name,
                             resource->fencing ? "fencing" : "checked_by");
     }
-    if (!problem.empty())
+    if (!problem.empty()) {
       fields.error("permits", R"("permits" is {}, but {})", lock.permits, problem);
+    }
   }
 
   // Rejects the options that only the built-in lock has.
@@ -190,8 +191,9 @@ std::string read_mode_problem(const Scenario& scenario, const ClientSpec& client
     return R"(conflicts with "fencing", which rejects all but the latest reader; remove one)";
   }
   if (driver_of(scenario, client) != nullptr) return "";
-  if (!lock.protocol())
+  if (!lock.protocol()) {
     return R"(is not supported by the built-in lock; set a "protocol" or a "driver")";
+  }
   if (!lock.protocol()->read_acquire.empty()) return "";
   return fmt::format(R"(requires "read_acquire" steps; add them to protocol "{}")",
                      lock.protocol()->name);

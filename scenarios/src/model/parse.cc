@@ -165,8 +165,9 @@ void add_default_clients(const Fields& fields, bool abort_on_loss, Scenario& sce
   read_clients(default_value("clients", json, fields.value().origin), abort_on_loss, scenario,
                errors);
   scenario.has_default_clients = true;
-  if (!fields.has("until"))
+  if (!fields.has("until")) {
     scenario.until = std::max(scenario.until, std::min(2 * wait, kMaxDuration));
+  }
 }
 
 // Reads the sections in an order in which each refers only to earlier ones.

@@ -160,7 +160,7 @@ describe("HTML reports", () => {
 
   it("a live run shows its commands", () => visit("both/gc-pause-live-seed-1.html", async (page) => {
     await page.check("#all-messages");
-    assert.ok(await page.locator(".routine[aria-label^='A to n1: SET']").count() > 0);
+    assert.ok(await page.locator(".routine[aria-label^='A to n1: EVAL']").count() > 0);
     assert.ok(await page.locator(".routine:visible").count() > 3);
   }));
 

@@ -142,8 +142,9 @@ void add_tested_fixes(const Subject& subject, const Scenario& found, const Searc
   for (analysis::Fix& fix : analysis::applicable_fixes(subject.scenario)) {
     const auto tested = std::ranges::find(finding.fixes, fix.name, &report::TestedFix::name);
     if (tested == finding.fixes.end()) continue;
-    if (tested->outcome == report::FixOutcome::inconclusive)
+    if (tested->outcome == report::FixOutcome::inconclusive) {
       repeat_on_added_masters(found, finding, *tested);
+    }
     if (tested->outcome != report::FixOutcome::prevents) continue;
 
     // The searches replace the detail, which may have a warning.
@@ -232,8 +233,9 @@ Json source_of(const Subject& subject, const Finding& finding) {
         Json::parse(json, nullptr, /*allow_exceptions=*/true, /*ignore_comments=*/true);
   }
   keys["cause"] = finding.violation.title();
-  if (const std::string id = finding.explanation.command.guarded_id(); !id.empty())
+  if (const std::string id = finding.explanation.command.guarded_id(); !id.empty()) {
     keys["command"] = report::valid_utf8(id);
+  }
   return keys;
 }
 
@@ -241,8 +243,9 @@ Json source_of(const Subject& subject, const Finding& finding) {
 std::string without_folders(std::string text) {
   constexpr std::string_view kDelimiters = " \n\t\"'(";
   for (std::size_t at = 0; (at = text.find('/', at)) != text.npos; ++at) {
-    if (at > 0 && text[at - 1] != ':' && kDelimiters.find(text[at - 1]) == kDelimiters.npos)
+    if (at > 0 && text[at - 1] != ':' && kDelimiters.find(text[at - 1]) == kDelimiters.npos) {
       continue;
+    }
     const std::size_t last_slash = text.rfind('/', text.find_first_of(kDelimiters, at));
     text.erase(at, last_slash + 1 - at);
   }

@@ -412,8 +412,9 @@ Trial random_trial(const Subject& subject, const FaultFilter& filter, std::uint6
   }
 
   for (FaultSpec& fault : faults.added) {
-    if (auto* evict = std::get_if<model::Evict>(&fault.effect))
+    if (auto* evict = std::get_if<model::Evict>(&fault.effect)) {
       evict->key = subject.stored_key(evict->key);
+    }
     if (auto* migration = std::get_if<model::MigrateSlot>(&fault.effect)) {
       migration->key = subject.stored_key(migration->key);
     }

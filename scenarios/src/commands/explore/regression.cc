@@ -41,8 +41,9 @@ std::optional<model::ParseError> check_request(const model::FindingSource& sourc
   for (const auto& [pointer, json] : set) {
     constexpr std::array kSections = {"/lock", "/servers", "/cluster", "/network", "/guarded"};
     if (std::ranges::any_of(kSections,
-                            [&path = pointer](auto one) { return path.starts_with(one); }))
+                            [&path = pointer](auto one) { return path.starts_with(one); })) {
       continue;
+    }
     return model::ParseError{source.origin,
                              fmt::format("--set {} has no effect with --fixed", pointer),
                              "set only the lock, the servers, the network or the resources"};
@@ -225,8 +226,9 @@ model::ParseResult with_current_lock(const model::Scenario& finding,
 
   auto& scenario = std::get<model::Scenario>(parsed);
   HOLDFAST_CHECK(scenario.faults.size() == finding.faults.size());
-  for (std::size_t i = 0; i < scenario.faults.size(); ++i)
+  for (std::size_t i = 0; i < scenario.faults.size(); ++i) {
     scenario.faults[i].when = finding.faults[i].when;
+  }
   scenario.description =
       fmt::format("{} (with {}{})", finding.description, model::path_in_checkout(scenario.file),
                   model::as_options(scenario.overrides));

@@ -68,8 +68,9 @@ std::optional<Trial> without_innocent_steps(const Subject& subject, Trial trial,
   simulated::SimRun run(*rest);
   const history::Nanos at = checked[blamed->invariant].witnesses[blamed->witness].overlap.begin;
   const auto is_same = [at](const check::Witness& witness) { return witness.overlap.begin == at; };
-  if (std::ranges::none_of(run.run(kTrialSeed)[blamed->invariant].witnesses, is_same))
+  if (std::ranges::none_of(run.run(kTrialSeed)[blamed->invariant].witnesses, is_same)) {
     return std::nullopt;
+  }
   return trial;
 }
 

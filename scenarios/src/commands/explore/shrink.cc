@@ -259,8 +259,9 @@ class Shrinker {
                           "thread", "power_loss", "restart_after", "direction", "mode", "reset",
                           "writes_only", "old_master_returns_after"});
       const bool is_lock_mode = key == "mode" && parent.contains("acquire");
-      if (optional && !is_lock_mode && attempt(path, [&](Json& object) { object.erase(key); }))
+      if (optional && !is_lock_mode && attempt(path, [&](Json& object) { object.erase(key); })) {
         continue;
+      }
       for (const Json& simpler : simpler_values(key, item.value())) {
         if (attempt(path / key, [&](Json& value) { value = simpler; })) break;
       }

@@ -24,8 +24,9 @@ void add_access(Steps& steps, StepKind kind, const Scenario& scenario) {
 // Returns true if the workload may contain readers. They cannot use permits or fencing tokens.
 bool has_read_mode(const Scenario& scenario) {
   const model::LockSpec& lock = scenario.lock;
-  if (lock.permits > 1 || std::ranges::any_of(scenario.guarded, &model::GuardedSpec::fencing))
+  if (lock.permits > 1 || std::ranges::any_of(scenario.guarded, &model::GuardedSpec::fencing)) {
     return false;
+  }
   if (lock.driver()) return external::describe(scenario, *lock.driver()).read_mode;
   return lock.protocol() && !lock.protocol()->read_acquire.empty();
 }

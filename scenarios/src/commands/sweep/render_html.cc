@@ -24,7 +24,7 @@ struct ValueAxis {
   ValueAxis(const Column& column, double target) {
     std::vector<double> values{target};
     for (const std::optional<Cell>& cell : column.cells) {
-      if (cell) values.insert(values.end(), {cell->low, cell->high});
+      if (cell) values.insert(values.end(), {cell->low, cell->value, cell->high});
     }
     std::erase(values, 0.0);
     if (values.empty()) values.push_back(1);

@@ -43,8 +43,9 @@ class KeyResolver {
     }
     for (history::LockSetup& lock : history.setup.locks) locks_[lock.resource] = &lock;
     for (const Event& event : history.events) {
-      if (event.is(Kind::acquire_returned) && event.acquired())
+      if (event.is(Kind::acquire_returned) && event.acquired()) {
         winners_.emplace(event.grant, event.token);
+      }
     }
   }
 
@@ -194,8 +195,9 @@ class KeyResolver {
     const bool is_first = earlier_sent_[sender] < called || earlier_sent_[sender] == 0;
     const bool has_other_keys =
         std::ranges::count(uses, occupied[0], &Event::resource) < std::ssize(uses);
-    if (attempt.call() == Call::acquire && (is_first || has_other_keys))
+    if (attempt.call() == Call::acquire && (is_first || has_other_keys)) {
       uses_[occupied[0]].blocks = true;
+    }
   }
 
   // Applies the key's new content to its entries, and gives a new member an owner.
@@ -393,8 +395,9 @@ class KeyResolver {
     const auto id = static_cast<EntryId>(entries_.size());
     const Nanos called = calls_.phase(command.actor, command.resource, write.sent_at()).from;
     Entry entry{write.resource, command.resource, token_in(member), command.actor, command.grant};
-    if (entry.token == 0)
+    if (entry.token == 0) {
       entry.token = history_.tokens.intern(history::token_text(identity_of(member)));
+    }
     entry.timed = timed;
     entry.written_at = write.at;
     entry.is_guess = calls_.sender(command, Call::acquire).is_ambiguous;

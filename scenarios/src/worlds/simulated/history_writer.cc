@@ -32,9 +32,10 @@ void HistoryWriter::begin(sim::Kernel& kernel) {
   history_.clear_run();
   keys_.reset();
   history::Evidence& evidence = history_.setup.evidence;
-  if (!evidence.server_keys)
+  if (!evidence.server_keys) {
     evidence = {.handle = evidence.handle};  // That gap was the last run's.
-  history_.tokens.truncate(1);               // Token ids must not depend on earlier runs.
+  }
+  history_.tokens.truncate(1);  // Token ids must not depend on earlier runs.
   announced_master_.assign(history_.nodes.size(), 0);
 }
 
