@@ -151,7 +151,8 @@ void prepare_program(System& system, Thread& thread) {
   Word at = thread.stack_pointer();
   at += (thread.get<Word>(at) + 2) * sizeof(Word);
   while (thread.get<Word>(at) != 0) at += sizeof(Word);
-  for (at += sizeof(Word); const Word type = thread.get<Word>(at); at += 2 * sizeof(Word)) {
+  for (at += sizeof(Word); thread.get<Word>(at) != AT_NULL; at += 2 * sizeof(Word)) {
+    const Word type = thread.get<Word>(at);
     const Word value = at + sizeof(Word);
     if (type == AT_SYSINFO_EHDR) thread.put(value, vdso);
     if (type == AT_RANDOM) system.fill_random(thread, thread.get<Word>(value), 16);
