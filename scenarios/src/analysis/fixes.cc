@@ -349,7 +349,7 @@ class FixTrial {
 
     // The violation must not return with other timing. Runs with drivers are slow, and one of them
     // usually shows that a longer TTL only needs a longer fault.
-    const Verdict when_slower{
+    Verdict when_slower{
         FixOutcome::moves_window,
         fmt::format("it returns if faults and work take {} times as long", kTtlFactor)};
     const bool tries_slower_first = fix.scope == report::FixScope::ttl && uses_drivers(fixed) &&
@@ -375,9 +375,10 @@ class FixTrial {
     std::uint64_t with = 0;
     for (std::uint64_t i = 1; i < seeds_; ++i) {
       if (!recurs(run, seed_ + i, violated)) continue;
+      ++with;
       // Two counts with the same rate seldom differ by twice the square root of their sum.
       const bool is_rarer =
-          ++with < without && (without - with) * (without - with) >= 4 * (without + with);
+          with < without && (without - with) * (without - with) >= 4 * (without + with);
       if (!can_act || !is_rarer) return Verdict{FixOutcome::still_violated, ""};
     }
 

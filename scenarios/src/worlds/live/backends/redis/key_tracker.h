@@ -50,7 +50,7 @@ class KeyTracker {
 
   KeyTracker(Source source, worlds::LockKeys& ids, history::Evidence& evidence,
              LiveHistory& history)
-      : source_(std::move(source)),
+      : source_(source),
         ids_(ids),
         evidence_(evidence),
         history_(history),
