@@ -61,7 +61,7 @@ report::ScenarioResult evaluate_batch(const Scenario& scenario, const RunOptions
 report::ScenarioResult run_as_fixed(const Scenario& scenario, const RunOptions& options) {
   // The test is deterministic and ends at its first failure, so it needs no particular seed.
   const std::uint64_t seeds = options.seeds.value_or(scenario.seeds);
-  const std::string again =
+  std::string again =
       fmt::format("{} run {}{}{} --fixed --seed {} --seeds {} --explain", program_name,
                   model::shell_word(scenario.file), model::as_options(options.overrides),
                   allow_exec_option(), options.seed, seeds);
