@@ -1,4 +1,4 @@
-// Whose fault a violation is. scenarios/src/analysis/causes.h has the rules.
+// Whose fault a violation is. reports/explain/diagnosis/causes.h has the rules.
 #pragma once
 
 #include <array>

@@ -10,7 +10,7 @@
 #include <vector>
 
 #include "reports/check/checker.h"
-#include "reports/explain/mechanism.h"
+#include "reports/explain/diagnosis/diagnosis.h"
 #include "reports/history/history.h"
 #include "reports/label.h"
 #include "reports/tested_fix.h"
@@ -18,7 +18,7 @@
 namespace holdfast::report {
 
 // One step on the way from the injected faults to a violation.
-struct Cause {
+struct CausalStep {
   history::Nanos at = 0;
   std::string text;
   std::uint32_t event = 0;  // An index into History::events.
@@ -60,17 +60,18 @@ struct Explanation {
   check::Invariant invariant = check::Invariant::mutual_exclusion;
   check::Blame blame = check::Blame::none;
   std::string blame_text;  // States whether the lock or the application is at fault. May be empty.
-  std::vector<Cause> causes;  // At most 7, in chronological order.
+  std::vector<CausalStep> causes;  // At most 7, in chronological order.
   // Lists the injected faults that `causes` does not mention. May be empty.
   std::string other_faults = {};
   // Another invariant that the same run violated. `also` lists the most severe first.
   struct Also {
     check::Invariant invariant = check::Invariant::mutual_exclusion;
     std::string sentence;
-    Cause cause = {};  // The decisive step, which may be one of `causes`. Its text may be empty.
+    CausalStep cause =
+        {};  // The decisive step, which may be one of `causes`. Its text may be empty.
   };
   std::vector<Also> also = {};
-  Mechanism mechanism = Mechanism::other;
+  Diagnosis diagnosis = {};
   Summary summary = {};
   FaultyCommand command = {};
 };
@@ -79,15 +80,19 @@ struct Explanation {
 struct Redundancy {
   std::vector<std::uint32_t> faults = {};  // Fault numbers, from 1.
   std::vector<std::uint32_t> clocks = {};  // The event indices of initial clock offsets and drifts.
+  // The diagnosis of the violation in a replay without all of these. Saved reports omit it.
+  std::optional<Diagnosis> diagnosis = {};
 };
 // This is nullopt unless the run was replayed without each fault, which requires a simulation.
 using RedundantFaults = std::optional<Redundancy>;
 
 // Explains the violation of `focus`. If `focus` is unset or was not violated, explains the most
-// severe violation instead.
+// severe violation instead. If a replay has shown more than the history does, `replayed` is its
+// diagnosis.
 Explanation explain(const history::History& history, const check::CheckResult& check_result,
                     std::optional<check::Invariant> focus = std::nullopt,
-                    const RedundantFaults& redundant_faults = std::nullopt);
+                    const RedundantFaults& redundant_faults = std::nullopt,
+                    const std::optional<Diagnosis>& replayed = std::nullopt);
 
 // The full record of a run that violated an invariant or was traced.
 struct ViolationRun {

@@ -148,6 +148,11 @@ if(CMAKE_SYSTEM_PROCESSOR STREQUAL x86_64)
   add_subdirectory(runtime)
 endif()
 
+foreach(suite Excuses Renewals Findings Guesses)
+  holdfast_command_test("verdicts: ${suite}" live
+    ${python} tests/drivers/verdicts/verdicts_test.py $<TARGET_FILE:holdfast> ${suite})
+endforeach()
+
 # Real lock libraries.
 holdfast_tests(drivers drivers holdfast_random_runs)
 holdfast_command_test("libraries: the matrix warns of an option that makes a library crash" drivers bash -c

@@ -6,7 +6,7 @@ source scenarios/package/packages.sh
 
 usage() {
   cat <<'TEXT'
-usage: tests/run.sh [STAGE...]
+usage: tests/run.sh [STAGE...] [--filter REGEX]
 
   --fast        unit tests, simulated tests and short live tests (the default)
   --long        the live catalogue, soak, third-party clients, packaging and other slow tests
@@ -26,6 +26,8 @@ usage: tests/run.sh [STAGE...]
   --package     the Debian package, as an ordinary user in a clean Debian 12 root (needs root or sudo)
   --readme      the README's two commands in a clean Debian 12 root (needs root or sudo)
   --all         all of the above
+
+  --filter      runs only the tests whose name matches, as in --filter 'reports: CalmTest'
 TEXT
 }
 
@@ -35,10 +37,11 @@ build() {  # preset, targets...
   quietly cmake --build --preset "$1" --target "${@:2}"
 }
 
-run_tests() { bash tests/support/run_ctest.sh "build/$1" "${@:2}"; }  # preset, label, ctest options
+run_tests() { bash tests/support/run_ctest.sh "build/$1" "${@:2}" "${filter[@]}"; }  # preset, label, ctest options
 
 stage_fast() {
   build release holdfast_fast_tests
+  [ "${#filter[@]}" -eq 0 ] || { run_tests release 'unit|live'; return; }
   local status=0
   run_tests release unit || status=1
   run_tests release live || status=1
@@ -144,9 +147,14 @@ stage_builds() {
   build dev all  # The unity builds of the other presets can hide a missing #include.
 }
 
-stages=()
-for option in "${@:---fast}"; do
-  if [ "$option" = --all ]; then
+stages=() filter=()
+while [ $# -gt 0 ]; do
+  option=$1
+  shift
+  if [ "$option" = --filter ]; then
+    filter=(-R "${1:?--filter needs a regular expression}")
+    shift
+  elif [ "$option" = --all ]; then
     stages+=(fast long sanitizers determinism servers drivers benchmark alternatives tls slurm fuzz builds tidy ci package readme)
   elif [[ $option == --* ]] && declare -F "stage_${option#--}" >/dev/null; then
     stages+=("${option#--}")
@@ -158,6 +166,7 @@ for option in "${@:---fast}"; do
     exit 2
   fi
 done
+[ "${#stages[@]}" -gt 0 ] || stages=(fast)
 
 # shellcheck disable=SC2086
 install_missing $program_packages git iproute2 libgtest-dev libgmock-dev prometheus-cpp-dev \

@@ -117,6 +117,7 @@ const CheckResult& Checker::check(const history::History& history,
 
   const Timeline& timeline = scratch_->builder.build(history);
   CheckContext context(history, timeline, result, scratch_->workspace, scratch_->spare);
+  result.ttl_margin = 0;
   count_grants(context);
   for (const InvariantInfo& invariant : kRegistry) context.run(invariant);
 

@@ -26,6 +26,19 @@ enum class Blame : std::uint8_t {
 };
 inline constexpr std::size_t kBlames = 4;
 
+// Tells apart the rules of an invariant that has several. The invariant's file defines them.
+enum class Rule : std::uint8_t {
+  general,
+  long_ttl,        // leak
+  no_cleanup,      // leak: the owner did not try to remove a key that it may not know of.
+  failed_acquire,  // progress
+  own_key,         // handover
+  refused,         // handover
+  late_grant,      // validity
+  recreated_key,   // loss-notification
+  shrinking_ttl,   // effective-renewal
+};
+
 // The evidence for one violation. The second actor and grant are 0 if only one client is involved.
 struct Witness {
   history::ResourceId resource = 0;
@@ -36,12 +49,13 @@ struct Witness {
   Interval overlap;                   // Their intersection, or the instant of the violation.
   std::vector<std::uint32_t> events;  // Sorted indices into History::events.
   Blame blame = Blame::none;          // Set only by mutual-exclusion and lease-exclusion.
+  Rule rule = Rule::general;
 };
 
 struct Finding {
   State state = State::not_checked;
   std::string why = {};                 // Why the invariant was not checked, such as "no write".
-  std::vector<Witness> witnesses = {};  // At most 8, earliest first.
+  std::vector<Witness> witnesses = {};  // The earliest 8, and the earliest of each rule.
   // The number of violations, without that limit. Those with the same first grant count once.
   std::uint64_t violations = 0;
   // False if the scenario has no use for the invariant, as for a workload invariant that no
@@ -80,6 +94,8 @@ struct CheckResult {
   std::vector<Unserved> unserved = {};
   // The clients that waited for over 2.5 TTLs in vain, whether or not the lock is to blame. Sorted.
   std::vector<history::ActorId> starved = {};
+  // The most by which a key's TTL exceeded the lease, if that was too little for a `leak`, or 0.
+  history::Nanos ttl_margin = 0;
 
   const Finding& operator[](Invariant invariant) const {
     return findings[static_cast<std::size_t>(invariant)];

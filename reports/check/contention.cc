@@ -62,13 +62,14 @@ std::optional<Interval> find_stall(CheckContext& context, const Grant& grant, Na
   return std::nullopt;
 }
 
-Witness& report_waiter(CheckContext& context, const Grant& grant, Interval in_vain) {
+Witness& report_waiter(CheckContext& context, const Grant& grant, Interval in_vain, Rule rule) {
   Witness& witness = context.add_violation();
   witness.resource = grant.resource;
   witness.first_actor = grant.actor;
   witness.first_grant = grant.id;
   witness.first = {grant.called.at, grant.time_of(grant.returned, context.timeline.end)};
   witness.overlap = in_vain;
+  witness.rule = rule;
   add_event(witness, grant.called.event);
   return witness;
 }

@@ -20,7 +20,8 @@ std::optional<Interval> find_stall(CheckContext& context, const Grant& grant, Na
                                    bool needs_calm);
 
 // Reports that the grant's client waited in vain during `in_vain`.
-Witness& report_waiter(CheckContext& context, const Grant& grant, Interval in_vain);
+Witness& report_waiter(CheckContext& context, const Grant& grant, Interval in_vain,
+                       Rule rule = Rule::general);
 
 // Returns true if an owner other than `except` has an interval that overlaps `wanted` and excludes
 // `asking`. The keys of `index` are key_of(place, 1) for readers, and otherwise key_of(place, 0).

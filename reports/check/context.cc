@@ -27,12 +27,13 @@ void CheckContext::run(const InvariantInfo& invariant) {
   // A history from `holdfast serve` has either two leases or two critical sections.
   const Invariant served =
       setup.evidence.handle ? Invariant::lease_exclusion : Invariant::mutual_exclusion;
-  const bool is_undeclared =
-      invariant.id == Invariant::handover
-          ? !setup.checks_handover
-          : invariant.needs(kDeclaration) && std::ranges::none_of(setup.workloads, declares);
+  const bool lacks_driver = setup.all_claim(std::not_fn(&history::LockClaims::records_crashes));
+  const bool is_unwanted =
+      (invariant.id == Invariant::handover && !setup.checks_handover) ||
+      (invariant.needs(kDriver) && lacks_driver) ||
+      (invariant.needs(kDeclaration) && std::ranges::none_of(setup.workloads, declares));
 
-  if (is_undeclared) {
+  if (is_unwanted) {
     skip();
   } else if (setup.world == history::World::serve && invariant.id != served) {
     finish("the clients were not observed");
@@ -52,8 +53,13 @@ void CheckContext::keep_earliest(std::vector<Witness>& witnesses) {
   std::ranges::sort(witnesses, {}, [](const Witness& witness) {
     return std::tie(witness.overlap.begin, witness.events);
   });
-  for (; witnesses.size() > kMaxWitnesses; witnesses.pop_back()) {
-    spare_.push_back(std::move(witnesses.back()));
+
+  // A rule that is violated all the time must not crowd out the others.
+  for (std::size_t i = witnesses.size(); i-- > kMaxWitnesses;) {
+    const auto late = witnesses.begin() + static_cast<std::ptrdiff_t>(i);
+    if (std::ranges::find(witnesses, late->rule, &Witness::rule) == late) continue;
+    spare_.push_back(std::move(*late));
+    witnesses.erase(late);
   }
 }
 
@@ -178,7 +184,6 @@ std::string format_instant(history::Nanos at) {
 }
 
 std::string format_seconds(history::Nanos length) {
-  constexpr history::Nanos kSecond = 1'000'000'000;
   // Rounds up without overflow, because a history file may contain any number.
   std::string digits = std::to_string(length / kSecond + (length % kSecond > 0 ? 1 : 0));
   for (std::size_t at = digits.size(); at > 3;) digits.insert(at -= 3, ",");

@@ -1,6 +1,7 @@
 // The input and output of an invariant's check function.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <optional>
 #include <string>
@@ -57,7 +58,9 @@ class CheckContext {
   bool has_enough_witnesses() const {
     return result[current_->id].witnesses.size() >= kMaxWitnesses;
   }
-  bool has_violation() const { return !result[current_->id].witnesses.empty(); }
+  bool has_violation(Rule rule = Rule::general) const {
+    return std::ranges::count(result[current_->id].witnesses, rule, &Witness::rule) > 0;
+  }
   // Ends the check. Without a violation, the invariant held if `reason` is empty. Otherwise it
   // counts as not checked for that reason.
   void finish(std::string_view reason);

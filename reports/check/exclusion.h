@@ -30,7 +30,7 @@ class Exclusion {
     std::vector<GrantIndex>& holders = open_[2 * place];
     std::vector<GrantIndex>& readers = open_[2 * place + 1];
     const Interval period = grant.*period_;
-    if (period.empty()) return;
+    if (period.empty() && !grant.left_at_once()) return;
     const auto has_ended = [&](GrantIndex other) { return period_of(other).end <= period.begin; };
 
     if (grant.setup->permits > 1) {

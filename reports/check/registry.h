@@ -33,6 +33,8 @@ enum class Invariant : std::uint8_t {
   runs_once,
   library_crash,
   handover,
+  effective_renewal,
+  request_rate,
 };
 
 // A check function calls add_violation() for each violation that it finds, and then finish().
@@ -56,6 +58,8 @@ void check_sum(CheckContext& context);
 void check_runs_once(CheckContext& context);
 void check_library_crash(CheckContext& context);
 void check_handover(CheckContext& context);
+void check_effective_renewal(CheckContext& context);
+void check_request_rate(CheckContext& context);
 
 // What a history must contain for an invariant to be checked. See history::Evidence.
 enum Requirement : std::uint8_t {
@@ -64,6 +68,7 @@ enum Requirement : std::uint8_t {
   kLeaseEvents = 2,
   kAccessLog = 4,
   kDeclaration = 8,  // A guarded resource must list the invariant in `checked_by`.
+  kDriver = 16,      // Some client's lock must be an external library.
 };
 
 struct InvariantInfo {
@@ -115,8 +120,11 @@ inline constexpr auto kRegistry = std::to_array<InvariantInfo>({
     {Invariant::truthful_outcome, "truthful-outcome", check_truthful_outcome,
      kServerKeys | kLeaseEvents,
      "the result of acquire or release was true at some instant during the call", "a false result"},
-    {Invariant::library_crash, "library-crash", check_library_crash, kClientEvents,
+    {Invariant::library_crash, "library-crash", check_library_crash, kDriver,
      "the lock library never ends the application with an uncaught error", "a crash", true},
+    {Invariant::effective_renewal, "effective-renewal", check_effective_renewal, kServerKeys,
+     "a renewal that succeeds extends the key, and by no less than the renewals before it",
+     "an ineffective renewal"},
     {Invariant::loss_notification, "loss-notification", check_loss_notification, kClientEvents,
      "when a lease ends, the client is notified and held() returns false", "an unreported loss"},
     {Invariant::zombie_renewal, "zombie-renewal", check_zombie_renewal, kClientEvents,
@@ -133,6 +141,8 @@ inline constexpr auto kRegistry = std::to_array<InvariantInfo>({
     {Invariant::handover, "handover", check_handover, kServerKeys,
      "a waiter takes a released lock promptly, and its own key does not keep it out",
      "a slow handover"},
+    {Invariant::request_rate, "request-rate", check_request_rate, kServerKeys | kDriver,
+     "a client does not send hundreds of commands for a lock without a pause", "a busy loop"},
 });
 inline constexpr std::size_t kInvariants = kRegistry.size();
 

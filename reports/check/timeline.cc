@@ -37,6 +37,28 @@ GrantIndex Timeline::latest_before(ActorId actor, LockIndex lock, EventIndex eve
   return grants[index].actor == actor && grants[index].lock == lock ? index : 0;
 }
 
+std::optional<Renewal> Timeline::renewal_at(const Grant& grant, Nanos at) const {
+  const auto time_of = [this](EventIndex index) { return history_->events[index].at; };
+  auto next = std::ranges::upper_bound(renewals, at, {}, time_of);
+  while (next != renewals.begin() && *--next > grant.called.event) {
+    if (history_->events[*next].grant == grant.id) return renewal_from(*next);
+  }
+  return std::nullopt;
+}
+
+Renewal Timeline::renewal_from(EventIndex called) const {
+  const std::vector<Event>& events = history_->events;
+  HOLDFAST_CHECK(events[called].is(Kind::renewal_sent));
+  const Moment start{events[called].at, called};
+  for (EventIndex i = called + 1; i < events.size(); ++i) {
+    const bool is_own = events[i].grant == events[called].grant;
+    if (is_own && events[i].is(Kind::renewed, Kind::renewal_failed, Kind::renewal_sent)) {
+      return {start, {events[i].at, i}, events[i].is(Kind::renewed)};
+    }
+  }
+  return {start, {end}};
+}
+
 std::vector<KeySpan> Timeline::deadlines(const StoredKey& key) const {
   std::vector<KeySpan> spans;
   for (KeySpanIndex i = key.last_span; i != 0; i = key_spans[i].previous) {

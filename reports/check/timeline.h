@@ -92,9 +92,10 @@ struct Grant {
   Nanos acquired_until = -1, renewed_until = -1;
   Nanos wait = 0;  // How long the caller was willing to wait for the lock.
   Nanos acquire_bound = 0, release_bound = 0;
-  Nanos lease = 0;             // The declared TTL.
-  KeySpanIndex last_key = 0;   // The grant's key that disappeared last.
-  bool exceeds_lease = false;  // The last TTL that the client set was longer than `lease`.
+  Nanos lease = 0;            // The declared TTL.
+  KeySpanIndex last_key = 0;  // The grant's key that disappeared last.
+  Nanos ttl_excess = 0;       // By how much the last TTL that the client set exceeds `lease`.
+  bool watchdog = false;      // The lock renews the lease by itself.
 
   Moment called, last_attempt, returned;
   Moment sent;  // When the successful attempt was sent.
@@ -115,11 +116,23 @@ struct Grant {
   // Returns the event after which the client has no more use for its keys: the failure of the
   // acquire, or the return of the release.
   const Moment& finished() const { return acquired ? release_returned : returned; }
+  // Returns true if the client believed that it held the lock, but had no work to do under it.
+  bool left_at_once() const {
+    return section.empty() && release_called.happened() && release_called.at == returned.at &&
+           !denied.happened() && !lost.happened() && window_end == release_called.event;
+  }
   // Returns when the acquire or the last renewal succeeded.
   Nanos confirmed_at() const { return std::max(returned.at, renewed.at); }
   // Returns a number that identifies the client and its incarnation.
   std::uint64_t owner() const { return std::uint64_t{incarnation} << 16 | actor; }
   bool same_owner(const Grant& other) const { return owner() == other.owner(); }
+};
+
+// A renewal whose call the history shows. A library's own watchdog makes none.
+struct Renewal {
+  Moment called;
+  Moment returned;  // If it never returned, `at` is the run's end.
+  bool succeeded = false;
 };
 
 // Where a lock key is stored.
@@ -147,8 +160,10 @@ struct StoredKey : KeyIdentity {
 // A change of the TTL or of the node's clock starts a new span. Unlike its StoredKey, a span
 // continues while the node is down, because no other client can take the key then.
 struct KeySpan : KeyIdentity {
-  KeySpanIndex previous = 0;   // The span that gave the same StoredKey its previous deadline, or 0.
-  bool visible = false;        // The node served one of the lock's addresses when the span began.
+  KeySpanIndex previous = 0;  // The span that gave the same StoredKey its previous deadline, or 0.
+  bool visible = false;       // The node served one of the lock's addresses when the span began.
+  // By how much the TTL that the owner last set exceeds its lease, by the node's clock.
+  Nanos ttl_excess = 0;
   bool exceeds_lease = false;  // The owner set a TTL that is longer than its declared lease.
   EventIndex opened = kNoEvent, closed = kNoEvent;  // `closed` is kNoEvent if the run ended first.
   Nanos from = 0, to = 0;
@@ -232,6 +247,10 @@ class Timeline {
   GrantIndex find(ActorId actor, GrantId id) const;
   // Returns the client's last acquire call for `lock` before `event`, or 0.
   GrantIndex latest_before(ActorId actor, LockIndex lock, EventIndex event) const;
+  // Returns the grant's last renewal that was called by the time `at`. It may have returned since.
+  std::optional<Renewal> renewal_at(const Grant& grant, Nanos at) const;
+  // Returns the renewal that begins with the renewal_sent event `called`.
+  Renewal renewal_from(EventIndex called) const;
   // Returns the first time at or after `at` from which the client runs unpaused for `duration`.
   Nanos running_from(ActorId actor, Nanos at, Nanos duration) const;
   // Returns the true time at which the client has run for `duration` since `at`, measured by its
@@ -261,15 +280,16 @@ class Timeline {
     return span.token == grants[grant].token &&
            (span.setter == 0 || same_process(span.setter, grants[grant].actor));
   }
-  // Returns the number of the lock's cells with a key that backs the grant and passes `counts`.
+  // Returns the number of the lock's cells with enough keys that back the grant and pass `counts`.
   std::uint32_t votes(const CellKeys& visible, GrantIndex grant, const auto& counts) const {
     const auto is_vote = [&](KeySpanIndex span) {
       return backs(key_spans[span], grant) && counts(key_spans[span]);
     };
     std::uint32_t count = 0;
     for (std::uint32_t i = 0; i < grants[grant].setup->nodes.size(); ++i) {
-      count +=
-          std::ranges::any_of(visible.in(first_cell(grants[grant].lock) + i), is_vote) ? 1U : 0U;
+      const auto found =
+          std::ranges::count_if(visible.in(first_cell(grants[grant].lock) + i), is_vote);
+      if (found >= std::max<std::ptrdiff_t>(1, grants[grant].setup->keys_needed)) ++count;
     }
     return count;
   }

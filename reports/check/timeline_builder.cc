@@ -254,6 +254,7 @@ GrantIndex TimelineBuilder::grant_for(const Event& event) {
   grant.records_requests = claims.records_requests;
   grant.claim = claims.claim;
   grant.waiting = claims.waiting;
+  grant.watchdog = grant.setup->watchdog != claims.inverts_watchdog;
   grant.window_known =
       grant.tracks_lease() ? history_->setup.evidence.handle : grant.claim != Claim::none;
 
@@ -484,10 +485,11 @@ KeySpanIndex TimelineBuilder::original_of(const Event& copy, LockIndex lock) {
   return 0;
 }
 
-// Returns true if the owner's latest TTL, by the node's clock, exceeds its lease by more than a
-// request timeout. A deadline that results from replication or a clock fault does not count.
-bool TimelineBuilder::exceeds_lease(const KeySpan& span, KeySpanIndex previous) {
-  if (span.grant == 0) return false;
+// Compares the owner's latest TTL, by the node's clock, with its lease. It counts as longer if the
+// difference exceeds a request timeout. A deadline from replication or a clock fault does not
+// count.
+void TimelineBuilder::measure_ttl(KeySpan& span, KeySpanIndex previous) {
+  if (span.grant == 0) return;
   Grant& grant = grants[span.grant];
 
   const bool changed = previous == 0 || key_spans[previous].deadline != span.deadline;
@@ -495,10 +497,10 @@ bool TimelineBuilder::exceeds_lease(const KeySpan& span, KeySpanIndex previous) 
     const auto& rates = node_rates_[span.node];
     const Nanos ttl =
         (span.deadline - span.from) / kMillion * (rates.empty() ? kMillion : rates.back().ppm);
-    const history::Setup& setup = history_->setup;
-    grant.exceeds_lease = ttl > grant.lease + setup.locks[span.lock].request_timeout + setup.slack;
+    grant.ttl_excess = ttl - grant.lease;
   }
-  return grant.exceeds_lease;
+  span.ttl_excess = grant.ttl_excess;
+  span.exceeds_lease = span.ttl_excess > grant.setup->request_timeout + history_->setup.slack;
 }
 
 // Determines whose key was set or revived, and opens its span.
@@ -536,7 +538,7 @@ void TimelineBuilder::open(KeySpan span, Moment now) {
 
   span.from = now.at;
   span.opened = now.event;
-  span.exceeds_lease = exceeds_lease(span, state.span);
+  measure_ttl(span, state.span);
   state.span = static_cast<KeySpanIndex>(key_spans.size());
   state.lost_at_restart = false;
   span.visible = publish(span, now);

@@ -58,7 +58,7 @@ class TimelineBuilder : private Timeline {
   void update_stored_key(const Event& event, Moment now, KeyState& state);
   GrantIndex writer_of(const Event& event, LockIndex lock) const;
   KeySpanIndex original_of(const Event& copy, LockIndex lock);
-  bool exceeds_lease(const KeySpan& span, KeySpanIndex previous);
+  void measure_ttl(KeySpan& span, KeySpanIndex previous);
   KeyState& state_of(KeyPlace place);
   std::vector<KeyPlace> places_on(NodeId node) const;
   void open(KeySpan span, Moment now);

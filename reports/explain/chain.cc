@@ -37,6 +37,7 @@ bool can_merge(const Record& record, EventIndex first, EventIndex second) {
   if (a.kind != b.kind || b.at - a.at >= kMergeWindow) return false;
 
   if (a.is(Kind::replication_held)) return true;
+  if (a.changes_clock()) return a.node != 0 && b.node != 0 && a.clock_change() == b.clock_change();
   if (a.is(Kind::fault_fired)) return a.symptom() == b.symptom();
   if (a.is(Kind::link_down)) return a.link_failure() == b.link_failure();
 
@@ -82,6 +83,17 @@ std::string target_of(const Record& record, EventIndex index) {
 
 }  // namespace
 
+Chain::Chain(const Record& record, RedundantFaults redundant_faults, EventIndex since,
+             Diagnosis found)
+    : diagnosis(std::move(found)),
+      record_(record),
+      redundant_faults_(std::move(redundant_faults)),
+      since_(since) {
+  mark_decisive(diagnosis.event);
+  add(diagnosis.event, weight::kFiller);
+  for (const EventIndex fault : diagnosis.faults) add_effect(fault, weight::kFault);
+}
+
 // Adds the step. An event has at most one step, so a second one competes with the first.
 void Chain::add(Step step) {
   const auto known = std::ranges::find(steps_, step.event, &Step::event);
@@ -115,15 +127,9 @@ void Chain::limit_repetitions(const Event& added) {
   steps_.erase(std::ranges::find(steps_, std::ranges::min(alike).second, &Step::event));
 }
 
-void Chain::add_decisive(Mechanism mechanism, EventIndex event, std::string text, int weight) {
-  mark_decisive(mechanism, event);
-  add(event, weight, std::move(text));
-}
-
-void Chain::mark_decisive(Mechanism mechanism, EventIndex event) {
+void Chain::mark_decisive(EventIndex event) {
+  if (event >= record_.history.events.size()) return;
   rely_on(event);
-  if (mechanism < mechanism_) return;
-  mechanism_ = mechanism;
   decisive_ = event;
 }
 
@@ -233,7 +239,7 @@ std::string Chain::full_text(const Step& step) const {
   return fmt::format("{} ({})", step.text, numbered(step.faults));
 }
 
-Cause Chain::cause(const Step& step) const {
+CausalStep Chain::cause(const Step& step) const {
   const std::uint32_t fault = step.faults.empty() ? 0 : *step.faults.begin();
   return {record_.event(step.event).at, full_text(step), step.event, fault};
 }
@@ -317,7 +323,7 @@ Chain::Result Chain::build() const {
   const std::size_t count = std::min(kept.size(), std::clamp(important, kMinSteps, kMaxSteps));
   const std::vector<Step> dropped(kept.begin() + static_cast<std::ptrdiff_t>(count), kept.end());
   kept.resize(count);
-  Result result{{}, other_faults(dropped, kept), kept.empty() ? Cause() : cause(kept.front())};
+  Result result{{}, other_faults(dropped, kept), kept.empty() ? CausalStep() : cause(kept.front())};
 
   // A clock change is recorded after the expiry that it causes. Show the cause first.
   std::ranges::sort(kept, {}, [this](const Step& step) {

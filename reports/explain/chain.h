@@ -7,6 +7,7 @@
 #include <utility>
 #include <vector>
 
+#include "reports/explain/diagnosis/diagnosis.h"
 #include "reports/explain/record.h"
 #include "reports/report.h"
 
@@ -43,10 +44,13 @@ class Chain {
   static constexpr std::size_t kMinSteps = 3;
   static constexpr std::size_t kMaxSteps = 7;
 
-  // Effects that ended before the event `since` are ignored.
+  // Effects that ended before the event `since` are ignored. The diagnosis's event is the decisive
+  // step, and its faults are steps.
   explicit Chain(const Record& record, RedundantFaults redundant_faults = std::nullopt,
-                 EventIndex since = 0)
-      : record_(record), redundant_faults_(std::move(redundant_faults)), since_(since) {}
+                 EventIndex since = 0, Diagnosis found = {});
+
+  const Diagnosis diagnosis;
+  bool blames(auto... causes) const { return ((diagnosis.cause == causes) || ...); }
 
   // Adds a step. If the event already has one, keeps the text that names a fault or, failing that,
   // the text with the higher weight.
@@ -66,12 +70,12 @@ class Chain {
   void rely_on(EventIndex effect);
   // Returns true if a replay reproduced the violation without the cause of `effect`.
   bool is_unnecessary(EventIndex effect) const;
-  // Adds a step that decided the violation. Of several, the one with the highest mechanism counts.
-  void add_decisive(Mechanism mechanism, EventIndex event, std::string text,
-                    int weight = weight::kKeyLoss);
-  // Marks an existing step in the same way.
-  void mark_decisive(Mechanism mechanism, EventIndex event);
-  Mechanism mechanism() const { return mechanism_; }
+  // Makes the step of `event` the decisive one, because it tells the diagnosis better.
+  void mark_decisive(EventIndex event);
+  // Does so if the diagnosis blames a failover.
+  void mark_failover(EventIndex event) {
+    if (blames(Cause::failover, Cause::wait_ignored)) mark_decisive(event);
+  }
   EventIndex decisive() const { return decisive_; }
 
   // A tracer sets `culprit` if it knows the faulty command better than the decisive step shows it,
@@ -84,9 +88,9 @@ class Chain {
   void add_remaining_faults(EventIndex violation, EventIndex end);
 
   struct Result {
-    std::vector<Cause> causes;
+    std::vector<CausalStep> causes;
     std::string other_faults;  // Lists the faults that `causes` does not mention.
-    Cause decisive = {};       // Defaults to the most important step.
+    CausalStep decisive = {};  // Defaults to the most important step.
   };
   // Merges similar steps and returns the kMaxSteps most important ones in chronological order.
   Result build() const;
@@ -106,7 +110,7 @@ class Chain {
   void absorb(Step& first, Step& next) const;
   std::vector<Step> merged() const;
   std::string full_text(const Step& step) const;
-  Cause cause(const Step& step) const;
+  CausalStep cause(const Step& step) const;
   std::string other_faults(const std::vector<Step>& dropped, const std::vector<Step>& kept) const;
 
   bool is_redundant(std::uint32_t fault) const;
@@ -117,7 +121,6 @@ class Chain {
   std::vector<Step> steps_;
   std::set<std::uint32_t> dismissed_;  // The faults to list separately, unless a step names them.
   std::set<std::uint32_t> relied_on_;  // The faults that some text blames.
-  Mechanism mechanism_ = Mechanism::other;
   EventIndex decisive_ = kNoEvent;
 };
 

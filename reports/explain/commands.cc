@@ -11,7 +11,7 @@
 #include <tuple>
 #include <utility>
 
-#include "reports/explain/causes.h"
+#include "reports/explain/tracing.h"
 
 namespace holdfast::report {
 namespace {
@@ -37,9 +37,7 @@ bool is_lock_command(const Record& record, const Message& message) {
   constexpr auto kHousekeeping = std::to_array<std::string_view>(
       {"ASKING", "AUTH", "CLIENT", "CLUSTER", "COMMAND", "HELLO", "INFO", "MULTI", "PING", "QUIT",
        "ROLE", "SCRIPT", "SELECT"});
-  const auto& nodes = record.history.setup.nodes;
-  const auto node = std::ranges::find(nodes, message.node, &history::NodeSetup::node);
-  return message.client != 0 && !message.is_reply && node != nodes.end() && !node->guarded &&
+  return message.client != 0 && !message.is_reply && record.stores_locks(message.node) &&
          std::ranges::count(kHousekeeping, name_of(message)) == 0;
 }
 
@@ -100,10 +98,12 @@ struct SentCommand {
     const auto is_no_renewal = [&](EventIndex one) {
       return all[one].is(Kind::key_deleted) || all[one].call() == Call::nested;
     };
-    if (call == Call::lease &&
-        (std::ranges::any_of(events, is_no_renewal) || !(changed_key || grant->setup->watchdog))) {
-      call = Call::nested;
-    }
+    if (call != Call::lease) return;
+    const auto renewal = record.renewal_at(*grant, command.sent);
+    in_extend = renewal && renewal->returned.at > command.sent;
+    const bool looks_like_renewal =
+        std::ranges::none_of(events, is_no_renewal) && (changed_key || grant->watchdog);
+    if (!in_extend && !looks_like_renewal) call = Call::nested;
   }
 
   std::string_view call_name() const {
@@ -122,6 +122,7 @@ struct SentCommand {
   Call call = Call::background;
   std::vector<EventIndex> events;
   bool changed_key = false;
+  bool in_extend = false;  // A renewal was in progress whose call the history shows.
 };
 
 std::string sender_text(const Record& record, const SentCommand& sent) {
@@ -132,7 +133,8 @@ std::string sender_text(const Record& record, const SentCommand& sent) {
   if (is_shared && sent.events.empty()) return client + "'s process";
   if (sent.call == Call::background) return client + ", outside any call,";
   if (sent.call == Call::nested) return client + ", while holding the lock,";
-  return fmt::format("{}'s {}", client, sent.call_name());
+  const bool is_extend = sent.in_extend && !sent.grant->records_requests;
+  return fmt::format("{}'s {}", client, is_extend ? "extend" : sent.call_name());
 }
 
 // Says what the command did to an existing key, preferably to another client's. May return "".
@@ -185,7 +187,7 @@ std::string command_text(const Record& record, const SentCommand& sent) {
 }
 
 // Returns the commands that were sent for the suspect's grant, oldest first. Leaves out those that
-// the client had to send again in full, and those that an EXEC ran.
+// the client then sent again in full, and those that an EXEC ran.
 std::vector<SentCommand> commands_of(const Record& record, const Suspect& suspect) {
   std::vector<SentCommand> all;
   const Grant& grant = *suspect.grant;
@@ -193,13 +195,18 @@ std::vector<SentCommand> commands_of(const Record& record, const Suspect& suspec
     if (command.sent < grant.called.at || command.sent > suspect.until) continue;
     if (command.client != record.history.setup.process_of(grant.actor)) continue;
     if (suspect.node != 0 && command.node != suspect.node) continue;
-    if (command.reply.starts_with("NOSCRIPT") || command.reply == "QUEUED") continue;
-    if (!is_lock_command(record, command)) continue;
+    if (command.reply == "QUEUED" || !is_lock_command(record, command)) continue;
 
     SentCommand sent(record, command, grant.actor, grant.lock);
     const bool is_nested =
         sent.grant != nullptr && grant.outer != 0 && sent.grant->outer == grant.outer;
-    if (sent.grant == &grant || is_nested) all.push_back(std::move(sent));
+    if (sent.grant != &grant && !is_nested) continue;
+
+    std::erase_if(all, [&](const SentCommand& earlier) {
+      return earlier.message->node == command.node &&
+             earlier.message->reply.starts_with("NOSCRIPT");
+    });
+    all.push_back(std::move(sent));
   }
   return all;
 }
@@ -280,45 +287,39 @@ FaultyCommand describe_suspect(const Record& record, const Suspect& suspect) {
   return result;
 }
 
-// Returns the command that the chain's decisive step implies, if any.
-std::optional<Suspect> suspect_of_mechanism(const Record& record, const check::Witness& witness,
+// Returns the command that the diagnosis implies, if any.
+std::optional<Suspect> suspect_of_diagnosis(const Record& record, const check::Witness& witness,
                                             const Chain& chain) {
-  if (chain.decisive() == kNoEvent) return std::nullopt;
-  const Event& step = record.event(chain.decisive());
+  const Event step = chain.decisive() == kNoEvent ? Event() : record.event(chain.decisive());
   if (step.is_command() && step.actor != 0) {
     return suspect_write(record, chain.decisive(), witness.overlap.begin);
   }
 
-  // Of two holders, the earlier one has lost its key.
-  const Grant* holder = record.grant(witness.first_grant);
-  const Grant* other = record.grant(witness.second_grant);
-  if (holder != nullptr && other != nullptr && other->returned.before(holder->returned)) {
-    holder = other;
-  }
-  if (chain.mechanism() == Mechanism::granted_without_quorum) holder = record.grant(step.grant);
-  if (chain.mechanism() == Mechanism::expired_during_acquire && step.changes_key()) {
-    if (const StoredKey* key = record.changed_by(chain.decisive())) {
-      holder = record.grant_at(key->grant);
-    }
-  }
-  if (holder == nullptr || !holder->returned.happened()) return std::nullopt;
+  const Grant* const holder = record.grant_at(chain.diagnosis.grant);
+  if (holder == nullptr || !holder->acquired) return std::nullopt;
 
-  const history::NodeId node = holder->setup->nodes.size() > 1 ? step.node : history::NodeId{0};
-  switch (chain.mechanism()) {
-    case Mechanism::granted_without_quorum:
-    case Mechanism::expired_during_acquire:
-    case Mechanism::lost_in_failover:  // If the acquire sent a WAIT, that was its last command.
-      return suspect_acquire(*holder);
-    case Mechanism::expired_during_work:
-    case Mechanism::expired_during_outage:
-      if (!holder->setup->watchdog) return std::nullopt;
-      [[fallthrough]];
-    case Mechanism::client_clock:
-    case Mechanism::short_ttl:
-      return Suspect{holder, step.at, node};
-    default:
-      return std::nullopt;
+  // Of several keys on one node, only the one that expired matters.
+  const StoredKey* const key =
+      step.is(Kind::key_expired) ? record.changed_by(chain.decisive()) : nullptr;
+  if (key != nullptr && holder->setup->keys.size() > 1) {
+    return suspect_write(record, record.key_spans[key->last_span].opened, step.at);
   }
+  const history::NodeId node = holder->setup->nodes.size() > 1 ? step.node : history::NodeId{0};
+  const Suspect last_command{holder, std::max(step.at, holder->returned.at - 1), node};
+
+  using enum Cause;
+  if (chain.blames(unchecked_validity, granted_after_expiry)) {
+    return chain.diagnosis.call == LockCall::acquire ? suspect_acquire(*holder) : last_command;
+  }
+  // If the acquire sent a WAIT, that was its last command.
+  if (chain.blames(granted_without_quorum, admitted_too_many, shared_token, failover,
+                   wait_ignored)) {
+    return suspect_acquire(*holder);
+  }
+  const bool shows_last_command =
+      chain.blames(short_ttl, wall_clock, client_clock, wrong_deadline, false_renewal, outage,
+                   watchdog_stopped, watchdog_gives_up);
+  return shows_last_command ? std::optional(last_command) : std::nullopt;
 }
 
 }  // namespace
@@ -332,7 +333,7 @@ Suspect suspect_write(const Record& record, EventIndex write, history::Nanos unt
 
 FaultyCommand faulty_command(const Record& record, const check::Witness& witness,
                              const Chain& chain) {
-  const auto culprit = chain.culprit ? chain.culprit : suspect_of_mechanism(record, witness, chain);
+  const auto culprit = chain.culprit ? chain.culprit : suspect_of_diagnosis(record, witness, chain);
   FaultyCommand harmful = describe_suspect(record, culprit.value_or(Suspect()));
   FaultyCommand stuck = describe_suspect(record, chain.waiter.value_or(Suspect()));
   if (harmful.text.empty()) return stuck;

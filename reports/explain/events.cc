@@ -28,7 +28,7 @@ constexpr Sentence kSentences[] = {
     {Kind::valid_until_reached, "{client}'s lease on {lock} ended according to the client's clock"},
     {Kind::held_called, "{client} called held() on {lock}"},
     {Kind::renewal_sent, "{client} sent a renewal of {lock}"},
-    {Kind::renewed, "{client}'s renewal of {lock} was confirmed"},
+    {Kind::renewed, "{client}'s renewal of {lock} reported success"},
     {Kind::renewal_failed, "{client}'s renewal of {lock} failed"},
     {Kind::release_called, "{client} began to release {lock}"},
     {Kind::section_left, "{client} left its critical section for {lock}"},
@@ -293,6 +293,14 @@ std::string describe_several(const History& history, const Event& event,
   if (event.is(Kind::replication_held)) return fmt::format("replication to {} stalled", names);
   if (event.is(Kind::link_down)) {
     return fmt::format("the links {} {}", names, link_failure_text(event.link_failure(), "were"));
+  }
+
+  if (event.is(Kind::clock_stepped)) {
+    return fmt::format("the clocks of {} jumped by {}{}", names, event.clock_step() < 0 ? "" : "+",
+                       span(event.clock_step()));
+  }
+  if (event.is(Kind::clock_rate)) {
+    return fmt::format("the clocks of {} drifted by {}", names, rate(event.drift_ppm()));
   }
 
   const bool crashed = event.is(Kind::process_crashed, Kind::node_crashed);

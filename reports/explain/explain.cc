@@ -6,13 +6,14 @@
 #include <set>
 #include <utility>
 
-#include "reports/explain/causes.h"
 #include "reports/explain/commands.h"
+#include "reports/explain/diagnosis/diagnose.h"
 #include "reports/explain/effects.h"
 #include "reports/explain/invariants.h"
 #include "reports/explain/late_writes.h"
 #include "reports/explain/record.h"
 #include "reports/explain/text.h"
+#include "reports/explain/tracing.h"
 #include "reports/report.h"
 
 namespace holdfast::report {
@@ -72,7 +73,7 @@ std::string full_blame_text(const Record& record, const check::CheckResult& chec
 
 // Collects the candidate steps of one violation.
 Chain trace_violation(const Record& record, Invariant invariant, const Witness& witness,
-                      const RedundantFaults& redundant_faults) {
+                      const RedundantFaults& redundant_faults, Diagnosis diagnosis) {
   // Faults that had ended before the witness's earliest acquire call are irrelevant.
   EventIndex first_call = kNoEvent;
   for (const history::GrantId id : {witness.first_grant, witness.second_grant}) {
@@ -80,7 +81,8 @@ Chain trace_violation(const Record& record, Invariant invariant, const Witness& 
       first_call = std::min(first_call, grant->called.event);
     }
   }
-  Chain chain(record, redundant_faults, first_call == kNoEvent ? 0 : first_call);
+  Chain chain(record, redundant_faults, first_call == kNoEvent ? 0 : first_call,
+              std::move(diagnosis));
 
   // Let the invariant trace its own causes.
   const Explainer entry = explainer(invariant);
@@ -113,19 +115,19 @@ Chain trace_violation(const Record& record, Invariant invariant, const Witness& 
 // `chain` belongs to the main violation.
 void add_also(const Record& record, const check::CheckResult& check_result, Chain& chain,
               Explanation& explanation) {
-  const Cause main_cause = chain.build().decisive;
+  const CausalStep main_cause = chain.build().decisive;
   std::set<std::string> shown_commands{"", explanation.command.id};
   for (const Invariant invariant : check::kBySeverity) {
     if (invariant == explanation.invariant || check_result[invariant].witnesses.empty()) continue;
 
     // The replays were made for the main violation, so their results do not apply to this one.
     const Witness& witness = primary_witness(check_result, invariant);
-    const Chain other = trace_violation(record, invariant, witness, std::nullopt);
+    const Chain other = trace_violation(record, invariant, witness, std::nullopt,
+                                        diagnose(record, check_result, invariant, witness));
     const Chain::Result steps = other.build();
 
     // If both have the same cause, prefer the main chain's text, which replays have confirmed.
-    const bool same_cause = steps.decisive.event == main_cause.event &&
-                            is_similar(other.mechanism(), chain.mechanism());
+    const bool same_cause = steps.decisive.event == main_cause.event;
     explanation.also.push_back({invariant,
                                 explainer(invariant).summarize(record, witness).sentence(),
                                 same_cause ? main_cause : steps.decisive});
@@ -138,7 +140,7 @@ void add_also(const Record& record, const check::CheckResult& check_result, Chai
 
     // Keep the main chain from calling the faults of this violation unnecessary.
     if (same_cause) continue;
-    for (const Cause& step : steps.causes) chain.rely_on(step.event);
+    for (const CausalStep& step : steps.causes) chain.rely_on(step.event);
   }
 }
 
@@ -150,46 +152,12 @@ std::string Summary::sentence() const {
   return details.empty() ? headline : headline + "; " + details_text();
 }
 
-// Looks up the name in a table that follows the order of the enum.
-std::string_view name(Mechanism mechanism) {
-  constexpr auto kNames = std::to_array<std::string_view>({"other",
-                                                           "expired-during-work",
-                                                           "expired-during-outage",
-                                                           "expired-during-pause",
-                                                           "expired-during-acquire",
-                                                           "client-clock",
-                                                           "server-clock",
-                                                           "evicted",
-                                                           "lost-in-restart",
-                                                           "lost-in-failover",
-                                                           "short-ttl",
-                                                           "deleted-by-owner",
-                                                           "overwritten-by-non-owner",
-                                                           "deleted-by-non-owner",
-                                                           "extended-by-non-owner",
-                                                           "granted-without-quorum",
-                                                           "admitted-too-many",
-                                                           "different-locks",
-                                                           "delayed-write",
-                                                           "key-left-behind",
-                                                           "key-without-ttl",
-                                                           "long-ttl",
-                                                           "acquire-ran-twice"});
-  static_assert(kNames.size() == static_cast<std::size_t>(Mechanism::acquire_ran_twice) + 1);
-  return kNames[static_cast<std::size_t>(mechanism)];
-}
-
-Mechanism mechanism(const history::History& history, Invariant invariant, const Witness& witness) {
-  const Record record(history);
-  return trace_violation(record, invariant, witness, std::nullopt).mechanism();
-}
-
 // Appends the cause to the sentence: by its number if the main explanation lists it, or else in
 // full.
 std::string also_text(const Explanation& explanation, const Explanation::Also& also) {
   if (also.cause.text.empty()) return also.sentence;
   const auto& causes = explanation.causes;
-  const auto step = std::ranges::find(causes, also.cause.event, &Cause::event);
+  const auto step = std::ranges::find(causes, also.cause.event, &CausalStep::event);
   if (step != causes.end() && step->text == also.cause.text) {
     return fmt::format("{} (cause {})", also.sentence, step - causes.begin() + 1);
   }
@@ -239,7 +207,8 @@ std::string_view blame_label(Blame blame) {
 
 // Chooses one violation of the run, summarizes it, and traces its causes.
 Explanation explain(const history::History& history, const check::CheckResult& check_result,
-                    std::optional<Invariant> focus, const RedundantFaults& redundant_faults) {
+                    std::optional<Invariant> focus, const RedundantFaults& redundant_faults,
+                    const std::optional<Diagnosis>& replayed) {
   // Choose `focus` if it was violated, and otherwise the most severe violated invariant.
   Explanation explanation;
   const bool use_focus = focus && check_result[*focus].state == check::State::violated;
@@ -269,12 +238,14 @@ Explanation explain(const history::History& history, const check::CheckResult& c
   if (entry.has_blame) explanation.blame_text = full_blame_text(record, check_result, witness);
 
   // Say why it happened. add_also() must precede build(), because it affects `other_faults`.
-  Chain chain = trace_violation(record, invariant, witness, redundant_faults);
+  explanation.diagnosis = diagnose(record, check_result, invariant, witness);
+  if (replayed) explanation.diagnosis.adopt(*replayed);
+  Chain chain =
+      trace_violation(record, invariant, witness, redundant_faults, explanation.diagnosis);
   chain.add_remaining_faults(index_after(record, witness.overlap.begin),
                              violation_index(record, witness));
   explanation.command = faulty_command(record, witness, chain);
   add_also(record, check_result, chain, explanation);
-  explanation.mechanism = chain.mechanism();
   Chain::Result result = chain.build();
   explanation.causes = std::move(result.causes);
   explanation.other_faults = std::move(result.other_faults);

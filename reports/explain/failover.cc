@@ -187,7 +187,7 @@ void add_demotions(Chain& chain, const Record& record, const Grant& grant, Event
         {i}, weight::kKeyLoss,
         fmt::format("{}: the resync from {} discarded {}'s {}", describe(record.history, e),
                     record.node(e.master()), record.actor(grant.actor), *lost));
-    chain.mark_decisive(Mechanism::lost_in_failover, i);
+    chain.mark_failover(i);
 
     // Also add the promotion that the demotion reverted, if there was one.
     add_promotion(chain, record, record.previous({Kind::node_promoted, 0, e.node}, i),

@@ -6,13 +6,13 @@
 #include <map>
 #include <set>
 
-#include "reports/explain/causes.h"
 #include "reports/explain/commands.h"
 #include "reports/explain/effects.h"
 #include "reports/explain/key_loss.h"
 #include "reports/explain/late_writes.h"
 #include "reports/explain/leftover_keys.h"
 #include "reports/explain/text.h"
+#include "reports/explain/tracing.h"
 
 namespace holdfast::report {
 namespace {
@@ -21,16 +21,6 @@ using check::Invariant;
 using check::Witness;
 using history::Event;
 using history::Kind;
-
-// Returns the witness's last event of one of these kinds, or kNoEvent.
-template <typename... Kinds>
-EventIndex witness_event(const Record& record, const Witness& witness, Kinds... kinds) {
-  for (auto it = witness.events.rbegin(); it != witness.events.rend(); ++it) {
-    if (*it >= record.history.events.size()) continue;
-    if (record.event(*it).is(kinds...)) return *it;
-  }
-  return kNoEvent;
-}
 
 // Returns the name of the first grant's lock, or else of the witness's resource.
 std::string lock_name(const Record& record, const Witness& witness) {
@@ -199,7 +189,6 @@ void trace_lost_quorum(Chain& chain, const Record& record, const Witness& witnes
               {.actors = {grant->actor}, .from = grant->called.event, .to = violation},
               weight::kIndirect);
   if (grant->renewed.event < violation) chain.add(grant->renewed.event, weight::kContext);
-  if (grant->acquired && chain.decisive() == kNoEvent) chain.culprit = suspect_acquire(*grant);
 }
 
 // Blames the last command that the witness's first grant sent before the violation.
@@ -280,10 +269,9 @@ void trace_non_owner_write(Chain& chain, const Record& record, const Witness& wi
   // lost its own key, so explain that loss, too.
   if (!e.is(Kind::key_ttl_changed)) return;
   if (writer->acquired) add_key_loss(chain, record, *writer, {e.node}, change);
-  chain.add_decisive(Mechanism::extended_by_non_owner, change,
-                     fmt::format("{} changed the TTL of {}'s key on {}", record.actor(e.actor),
-                                 record.actor(witness.second_actor), record.node(e.node)),
-                     weight::kViolation);
+  chain.add(change, weight::kViolation,
+            fmt::format("{} changed the TTL of {}'s key on {}", record.actor(e.actor),
+                        record.actor(witness.second_actor), record.node(e.node)));
 }
 
 // Lists when each server was due to expire the grant's key, as of `index`: ": n1 until 5.000 s, n2
@@ -359,8 +347,9 @@ void trace_key_deadlines(Chain& chain, const Record& record, const Witness& witn
           set.opened == key.set.event
               ? fmt::format("{} stored {}'s key, due to expire", node, client)
               : fmt::format("{} changed {}'s key to expire", node, client);
-      chain.add_decisive(Mechanism::other, set.opened,
-                         fmt::format("{} at {}", action, seconds(set.deadline)));
+      if (chain.diagnosis.event == kNoEvent) chain.mark_decisive(set.opened);
+      chain.add(set.opened, weight::kKeyLoss,
+                fmt::format("{} at {}", action, seconds(set.deadline)));
     }
   }
 }
@@ -372,12 +361,11 @@ Summary summarize_loss_notification(const Record& record, const Witness& witness
   const std::string client = record.actor(witness.first_actor);
   const std::string lock = lock_name(record, witness);
 
-  const EventIndex write = witness_event(record, witness, Kind::key_set);
-  if (write != kNoEvent && record.event(write).at > witness.first.end) {
+  if (witness.rule == check::Rule::recreated_key) {
     return {fmt::format(
         "At {} {}'s renewal created its key of {} again, and {} was not told that it had lost the "
         "lock at {}",
-        seconds(record.event(write).at), client, lock, client, seconds(witness.first.end))};
+        seconds(witness.overlap.begin), client, lock, client, seconds(witness.first.end))};
   }
 
   // Prefer the event that ended the validity window. The checker's own end is the fallback.
@@ -399,8 +387,8 @@ Summary summarize_loss_notification(const Record& record, const Witness& witness
 
 // Adds the renewal that silently created the holder's key again, if the witness has one.
 void trace_recreated_key(Chain& chain, const Record& record, const Witness& witness) {
-  const EventIndex write = witness_event(record, witness, Kind::key_set);
-  if (write == kNoEvent || record.event(write).at <= witness.first.end) return;
+  if (witness.rule != check::Rule::recreated_key) return;
+  const EventIndex write = witness.events.back();
   const Event& e = record.event(write);
   chain.culprit = suspect_write(record, write);
   chain.add(write, weight::kViolation,
@@ -445,6 +433,17 @@ std::vector<std::string> failed_contenders(const Record& record, check::LockInde
   return {clients.begin(), clients.end()};
 }
 
+// Names the lock's masters that the waiter lacked during `time`, if it has several. May return "".
+std::string missing_servers(const Record& record, const Grant& waiter, check::Interval time) {
+  std::vector<history::NodeId> missing = waiter.setup->nodes;
+  std::erase_if(missing, [&](history::NodeId node) {
+    return record.calm.path_disturbed_until(waiter.actor, node, time.end) <= time.begin;
+  });
+  if (missing.empty() || waiter.setup->nodes.size() == 1) return "";
+  return fmt::format("a fault affected only {}, and a quorum was free",
+                     listed_nodes(record.history, missing));
+}
+
 // Describes an acquire that failed without a reason: long before its wait was over, or on a lock
 // that nobody was using.
 Summary summarize_failed_acquire(const Record& record, const Grant& grant) {
@@ -452,6 +451,9 @@ Summary summarize_failed_acquire(const Record& record, const Grant& grant) {
   Summary summary{fmt::format("At {} {}'s acquire of {} failed after {}",
                               seconds(grant.returned.at), record.actor(grant.actor),
                               record.resource(grant.resource), span(took))};
+  const std::string missing = missing_servers(record, grant, {grant.called.at, grant.returned.at});
+  if (!missing.empty()) return {summary.headline, {missing}};
+
   const auto is_in_the_way = [&](const StoredKey& key) {
     return key.lock == grant.lock && key.set.at <= grant.returned.at &&
            key.removed.at > grant.called.at;
@@ -509,9 +511,7 @@ Summary summarize_progress(const Record& record, const Witness& witness) {
                   span(wait.end - wait.begin), lock_name(record, witness),
                   is_semaphore ? "not all permits were held" : "no lease was valid")};
   if (grant == nullptr) return summary;
-  if (witness_event(record, witness, Kind::acquire_returned) != kNoEvent) {
-    return summarize_failed_acquire(record, *grant);
-  }
+  if (witness.rule == check::Rule::failed_acquire) return summarize_failed_acquire(record, *grant);
   if (!record.history.setup.evidence.server_keys) return summary;
 
   // Find the masters that a key blocked, and those that were free but had just restarted.
@@ -526,7 +526,10 @@ Summary summarize_progress(const Record& record, const Witness& witness) {
     // While votes are split, a key from after the start of the wait is just another short-lived
     // vote.
     const bool is_full = record.keys_at(node, grant->resource, end).size() >= lock.permits;
-    if (key != nullptr && is_full && (!votes_split || key->set.at <= wait.begin)) {
+    const bool is_own_attempt = key != nullptr && key->grant == grant->index &&
+                                key->removed.at - key->set.at <= check::kBackgroundGrace;
+    if (key != nullptr && is_full && !is_own_attempt &&
+        (!votes_split || key->set.at <= wait.begin)) {
       blocked.push_back(record.node(node));
       blocker = key;
     } else if (recent_restart(record, lock, node, wait.end) != kNoEvent) {
@@ -546,6 +549,11 @@ Summary summarize_progress(const Record& record, const Witness& witness) {
   } else {
     summary.details = {"no key was blocking it"};
   }
+  if (const std::string missing = missing_servers(record, *grant, wait); !missing.empty()) {
+    summary.details.push_back(missing);
+  }
+  if (grant->acquired)
+    summary.details.push_back("it got the lock at " + seconds(grant->returned.at));
   if (!restarted.empty()) {
     summary.details.push_back(
         fmt::format("free, but excluded from the quorum for {} after a restart: {}",
@@ -581,6 +589,41 @@ Summary summarize_library_crash(const Record& record, const Witness& witness) {
   return {fmt::format("At {} {}'s lock library crashed the application{}",
                       seconds(witness.overlap.begin), record.actor(witness.first_actor),
                       note != 0 && note < notes.size() ? ": " + notes[note] : "")};
+}
+
+// Describes a renewal that reported success in vain, or renewals whose TTL shrinks.
+Summary summarize_effective_renewal(const Record& record, const Witness& witness) {
+  const std::string client = record.actor(witness.first_actor);
+  const std::string lock = lock_name(record, witness);
+  if (witness.rule == check::Rule::shrinking_ttl) {
+    return {
+        fmt::format("From {} to {} each of {}'s renewals of {} gave its key less time",
+                    seconds(witness.first.begin), seconds(witness.second.begin), client, lock),
+        {fmt::format("the TTL fell from {} to {}", span(witness.first.end - witness.first.begin),
+                     span(witness.second.end - witness.second.begin))}};
+  }
+
+  Summary summary{
+      fmt::format("At {} {}'s renewal of {} reported success, but had not extended its key",
+                  seconds(witness.overlap.begin), client, lock)};
+  if (const Grant* grant = record.grant(witness.first_grant)) {
+    summary.headline += key_deadlines(record, *grant, index_after(record, witness.overlap.begin));
+  }
+  return summary;
+}
+
+// Adds how the key was lost, if it was, and the last command of the renewal.
+void trace_ineffective_renewal(Chain& chain, const Record& record, const Witness& witness) {
+  const bool is_shrinking = witness.rule == check::Rule::shrinking_ttl;
+  (is_shrinking ? trace_key_deadlines : trace_lost_quorum)(chain, record, witness);
+  if (chain.blames(Cause::false_renewal)) trace_last_command(chain, record, witness);
+}
+
+Summary summarize_request_rate(const Record& record, const Witness& witness) {
+  return {fmt::format("From {} to {} {} sent {} commands for {} to {} without a pause",
+                      seconds(witness.first.begin), seconds(witness.first.end),
+                      record.actor(witness.first_actor), check::kBusyCommands,
+                      lock_name(record, witness), record.node(witness.node))};
 }
 
 std::string with_token(const Record& record, const Grant* grant, history::ActorId actor) {
@@ -788,6 +831,10 @@ Explainer explainer(Invariant invariant) {
       return {summarize_bounded_calls, {trace_client, trace_stall}};
     case Invariant::library_crash:
       return {summarize_library_crash, {trace_client, trace_last_command}};
+    case Invariant::effective_renewal:
+      return {summarize_effective_renewal, {trace_ineffective_renewal, trace_client}};
+    case Invariant::request_rate:
+      return {summarize_request_rate, {trace_client}};
     case Invariant::token_order:
       return {summarize_token_order, {trace_overlap}, {.second = true}};
     case Invariant::truthful_outcome:

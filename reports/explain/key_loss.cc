@@ -7,6 +7,7 @@
 #include <set>
 #include <string>
 
+#include "reports/explain/diagnosis/lost_locks.h"
 #include "reports/explain/effects.h"
 #include "reports/explain/failover.h"
 #include "reports/explain/text.h"
@@ -17,68 +18,6 @@ namespace {
 using history::Event;
 using history::Kind;
 using history::NodeId;
-
-// A replica's deadline may differ this much from the master's because of rounding and normal drift.
-constexpr history::Nanos kDeadlineTolerance = 100'000'000;
-constexpr std::int64_t kOrdinaryPpm = 1'000;
-
-// Returns true if the deadline that event `index` gave a key results from a change of the server's
-// clock at the same instant, and not from a command.
-bool moved_by_clock(const Record& record, EventIndex index) {
-  const Event& change = record.event(index);
-  for (const Kind kind : {Kind::clock_stepped, Kind::clock_rate}) {
-    const StateChange clock{kind, 0, change.node};
-    for (const EventIndex i : {record.previous(clock, index), record.next(clock, index)}) {
-      if (i != kNoEvent && record.event(i).at == change.at) return true;
-    }
-  }
-  return false;
-}
-
-// Returns true if a server's clock jumped, or drifted more than normal clocks do, before `before`.
-bool has_clock_fault(const Record& record, EventIndex before) {
-  const auto begin = record.history.events.begin();
-  return std::any_of(begin, begin + before, [](const Event& e) {
-    const bool ordinary = e.kind == Kind::clock_rate && std::abs(e.drift_ppm()) <= kOrdinaryPpm;
-    return e.changes_clock() && e.node != 0 && !ordinary;
-  });
-}
-
-// The client command that set a key's deadline.
-struct TtlCommand {
-  EventIndex event = kNoEvent;
-  history::Nanos at = 0;
-  bool renewed = false;  // True for a renewal, false for the initial SET.
-};
-
-// Returns the client command behind the key's last deadline, even if it ran on another server.
-TtlCommand last_ttl_command(const Record& record, const StoredKey& key) {
-  // Find the last deadline on the key's own server that no clock change produced.
-  EventIndex index = key.set.event;
-  for (const KeySpan& set : record.deadlines(key)) {
-    if (!moved_by_clock(record, set.opened)) index = set.opened;
-  }
-  const Event& change = record.event(index);
-  TtlCommand command{index, change.at, index != key.set.event};
-  if (change.actor != 0) return command;
-
-  // No client set it, so it was replicated. Find the last client command with the same token. Skip
-  // commands with a later deadline, which did not reach this replica, but never the first one.
-  // Deadlines cannot be compared after a clock fault.
-  const bool comparable = !has_clock_fault(record, index);
-  bool found = false;
-  for (EventIndex i = 0; i < index; ++i) {
-    const Event& e = record.event(i);
-    if (!e.is(Kind::key_set, Kind::key_ttl_changed) || e.actor == 0 || e.token != change.token) {
-      continue;
-    }
-    const bool not_replicated = comparable && e.deadline() > change.deadline() + kDeadlineTolerance;
-    if (found && not_replicated) continue;
-    command = {i, e.at, e.is(Kind::key_ttl_changed)};
-    found = true;
-  }
-  return command;
-}
 
 // Returns true if the owner sent a renewal between the events `from` and `to`, whether or not it
 // succeeded.
@@ -93,7 +32,7 @@ bool tried_to_renew(const Record& record, const Grant& grant, EventIndex from, E
 
   // A library's watchdog does not report its attempts. If it was running in this period, assume
   // that it tried whenever an outage could have hidden the attempt from the servers.
-  const bool unreported = grant.setup->watchdog && !grant.records_requests;
+  const bool unreported = grant.watchdog && !grant.records_requests;
   if (!unreported || std::max(from, grant.returned.event) >= to) return false;
   for (EventIndex i = 0; i < to; ++i) {
     const Event& e = record.event(i);
@@ -142,10 +81,17 @@ EventIndex restart_after_deadline(const Record& record, const StoredKey& key, Ev
 
 // Groups those of `nodes` that lacked the grant's key at event `index` by how they had lost it.
 std::vector<KeyLoss> key_losses(const Record& record, const Grant& grant,
-                                const std::vector<NodeId>& nodes, EventIndex index) {
+                                const std::vector<NodeId>& nodes, EventIndex index,
+                                EventIndex blamed = kNoEvent) {
   std::vector<KeyLoss> losses;
   for (const NodeId node : nodes) {
+    // Of a lock's several keys on one node, tell about the one that the diagnosis names.
     const StoredKey* key = record.last_own_key(node, grant, index);
+    if (blamed < index && record.event(blamed).changes_key() && record.event(blamed).node == node) {
+      const StoredKey* const named = record.changed_by(blamed);
+      if (named != nullptr && named->grant == grant.index && grant.setup->keys.size() > 1)
+        key = named;
+    }
     const bool still_held = key != nullptr && key->removed.event > index;
     if (still_held) continue;
 
@@ -169,257 +115,133 @@ std::vector<KeyLoss> key_losses(const Record& record, const Grant& grant,
   return losses;
 }
 
-// Returns the start of the client's pause that covers the most time between the events `from` and
-// `to`, or kNoEvent. `watchdog` says whether the lock has one.
-EventIndex longest_pause(const Record& record, history::ActorId actor, EventIndex from,
-                         EventIndex to, bool watchdog) {
-  EventIndex longest = kNoEvent;
-  history::Nanos longest_overlap = 0;
-  for (EventIndex i = 0; i < to; ++i) {
-    const Event& e = record.event(i);
-    if (!e.is(Kind::process_paused) || e.actor != actor) continue;
-    // The watchdog keeps renewing while only the application thread is paused.
-    if (watchdog && e.pause_scope() == history::PauseScope::caller) continue;
-
-    // A pause ends when the client resumes or crashes.
-    const EventIndex crash = record.next({Kind::process_crashed, actor}, i);
-    const EventIndex end = std::min({end_of_effect(record, i), crash, to});
-    const history::Nanos overlap = record.event(end).at - record.event(std::max(i, from)).at;
-    if (overlap <= longest_overlap) continue;
-    longest = i;
-    longest_overlap = overlap;
-  }
-  return longest;
+// Returns true if one of the keys was removed by the event `index`.
+bool includes(const KeyLoss& loss, EventIndex index) {
+  const auto is_removed = [index](const StoredKey* key) { return key->removed.event == index; };
+  return index != kNoEvent && (loss.event == index || std::ranges::any_of(loss.keys, is_removed));
 }
 
-bool reached_max_hold(const Record& record, const Grant& grant, EventIndex before) {
-  return grant.lost.event < before &&
-         record.event(grant.lost.event).loss_reason() == history::LossReason::max_hold;
+// Returns why the keys expired: the chain's own diagnosis if that is about them.
+Diagnosis why_expired(const Chain& chain, const Record& record, const Grant& grant,
+                      const KeyLoss& loss) {
+  const Diagnosis& main = chain.diagnosis;
+  const bool is_about_renewal = chain.blames(Cause::false_renewal) && main.grant == grant.index;
+  if (includes(loss, main.event) || is_about_renewal) return main;
+
+  const KeySpan& last = record.key_spans[loss.keys.front()->last_span];
+  const bool was_down = record.event(loss.event).is(Kind::node_started);
+  return diagnose_expiry(record, grant, last,
+                         was_down ? last.deadline : record.event(loss.event).at);
 }
 
-// Returns the clock faults that can have made the key expire early: those that put one of the
-// expiring servers ahead, and those that put behind the other server that had computed the
-// deadline.
-std::vector<EventIndex> clocks_ahead(const Record& record, const KeyLoss& loss) {
-  const NodeId origin = record.event(last_ttl_command(record, *loss.keys.front()).event).node;
-
-  // A clock jump is recorded after the expiry that it causes, so search slightly past the expiry.
-  const history::Nanos until = record.event(loss.event).at + kSameLossWindow;
-  std::vector<EventIndex> clocks;
-  for (const EventIndex i : record.disruptions) {
-    const Event& e = record.event(i);
-    if (e.at > until || !e.changes_clock() || e.node == 0) continue;
-    const bool expired_here = contains(loss.nodes, e.node);
-    if (expired_here && e.clock_change() > 0) clocks.push_back(i);
-    if (!expired_here && e.node == origin && e.clock_change() < 0) clocks.push_back(i);
-  }
-  return clocks;
+// Returns true if the key lasted for its whole TTL and its owner did not try to renew it. Server
+// faults are then irrelevant.
+bool expired_normally(const Chain& chain, const Record& record, const Grant& grant,
+                      const KeyLoss& loss) {
+  if (loss.kind != Kind::key_expired) return false;
+  const Diagnosis why = why_expired(chain, record, grant, loss);
+  const EventIndex written = record.key_spans[loss.keys.front()->last_span].opened;
+  return why.early == 0 && why.cause != Cause::failover && why.cause != Cause::wait_ignored &&
+         !tried_to_renew(record, grant, written + 1, loss.event);
 }
 
-// Adds the clock faults of servers. If several servers had the same fault, they share one step.
-void add_clocks(Chain& chain, const Record& record, const std::vector<EventIndex>& clocks) {
-  const Event& first = record.event(clocks.front());
-  std::set<NodeId> nodes;
-  bool all_same = true;
-  for (const EventIndex i : clocks) {
-    const Event& e = record.event(i);
-    nodes.insert(e.node);
-    all_same = all_same && e.kind == first.kind && e.clock_change() == first.clock_change();
-  }
-
-  if (nodes.size() < 2 || !all_same) {
-    for (const EventIndex i : clocks) chain.add_effect(i, weight::kFault);
-    return;
-  }
-
-  const std::string change = first.is(Kind::clock_stepped)
-                                 ? "jumped by +" + span(first.clock_step())
-                                 : "drifted by " + rate(first.drift_ppm());
-  chain.add_effects(
-      clocks, weight::kFault,
-      fmt::format("the clocks of {} {}", listed_nodes(record.history, {nodes.begin(), nodes.end()}),
-                  change));
-}
-
-// Returns how long before the end of its lease the key expired, or 0 if it expired on time or the
-// lease is unknown. The lease counts from the last command that set the key's TTL.
-history::Nanos early_by(const Record& record, const Grant& grant, const KeyLoss& loss) {
-  if (grant.lease <= 0) return 0;
-  // Allow for a normal drift of 0.1 %, and 2 ms for Redis's rounding to milliseconds.
-  const history::Nanos tolerance = grant.lease / 1000 + 2'000'000;
-  const TtlCommand command = last_ttl_command(record, *loss.keys.front());
-
-  // An expiry counts as early only with a reason: a short TTL, or a server's clock fault.
-  const history::Nanos deadline = record.event(command.event).deadline();
-  const bool short_ttl = deadline >= 0 && deadline - command.at < grant.lease - tolerance;
-  if (!short_ttl && clocks_ahead(record, loss).empty()) return 0;
-
-  const history::Nanos early = command.at + grant.lease - record.event(loss.event).at;
-  return early > tolerance ? early : 0;
-}
-
-// Returns true if the key expired on time and its owner did not try to renew it. Server faults are
-// then irrelevant.
-bool expired_normally(const Record& record, const Grant& grant, const KeyLoss& loss) {
-  if (loss.kind != Kind::key_expired || early_by(record, grant, loss) > 0) return false;
-  const EventIndex command = last_ttl_command(record, *loss.keys.front()).event;
-  return !tried_to_renew(record, grant, command + 1, loss.event);
-}
-
-enum class Skew : std::int8_t { behind = -1, ahead = 1 };
-
-// Adds the offsets and jumps of a client's wall clock before `end`, if together they put the clock
-// more than `least` in the given direction. Returns false, and adds nothing, if they do not.
-bool add_wall_clock(Chain& chain, const Record& record, history::ActorId client, Skew direction,
-                    EventIndex end, history::Nanos least = 0) {
-  // Sum the jumps, except those that replays showed to be unnecessary.
-  const StateChange jump{Kind::clock_stepped, client};
-  std::vector<EventIndex> jumps;
-  history::Nanos error = 0;
-  for (EventIndex i = record.previous(jump, end); i != kNoEvent; i = record.previous(jump, i)) {
-    if (chain.is_unnecessary(i)) continue;
-    error += static_cast<int>(direction) * record.event(i).clock_step();
-    jumps.push_back(i);
-  }
-  if (error <= least) return false;
-
-  for (const EventIndex i : jumps) chain.add_effect(i, weight::kFault);
-  return true;
-}
-
-// Explains a key that expired `early` before the end of its lease. Blames a server's clock, or else
-// the client's clock, or else a TTL that was simply too short.
-void add_early_expiry(Chain& chain, const Record& record, const Grant& grant, const KeyLoss& loss,
-                      history::Nanos early) {
-  const std::string client = record.actor(grant.actor);
-  const std::string where = listed_nodes(record.history, loss.nodes);
+// Continues "A's key expired on n1" for a key that expired before the end of its TTL.
+std::string early_clause(const Record& record, const Grant& grant, const KeyLoss& loss,
+                         const Diagnosis& why) {
   const std::string when =
-      fmt::format("{} before the end of its TTL of {}", span(early), span(grant.lease));
-
-  const std::vector<EventIndex> clocks = clocks_ahead(record, loss);
-  if (!clocks.empty()) {
-    add_clocks(chain, record, clocks);
-    const char* whose =
-        loss.nodes.size() > 1 ? "the servers' own clocks" : "the server's own clock";
-    return chain.add_decisive(
-        Mechanism::server_clock, loss.event,
-        fmt::format("{} expired on {} by {}, {}", record.key_of(grant), where, whose, when));
+      fmt::format("{} before the end of its TTL of {}", span(why.early), span(grant.lease));
+  if (!why.faults.empty() && record.event(why.faults.front()).node != 0) {
+    return fmt::format(" by the {}, {}",
+                       loss.nodes.size() > 1 ? "servers' own clocks" : "server's own clock", when);
   }
-
-  // A client that computes an absolute deadline (PXAT) shortens the TTL if its clock is behind.
-  // Blame that clock if it accounts for more than half of the difference.
-  const bool behind = add_wall_clock(chain, record, grant.actor, Skew::behind,
-                                     loss.keys.front()->set.event, early / 2);
-  chain.add_decisive(
-      behind ? Mechanism::client_clock : Mechanism::short_ttl, loss.event,
-      fmt::format("{} expired on {}, {}: {} had set that deadline{}", record.key_of(grant), where,
-                  when, client, behind ? " using its own clock" : ""));
+  return fmt::format(", {}: {} had set that deadline{}", when, record.actor(grant.actor),
+                     why.cause == Cause::short_ttl ? "" : " using its own clock");
 }
 
-// Blames the owner's slow clock if that made its validity window last beyond the key's expiry.
-void add_slow_clock(Chain& chain, const Record& record, const Grant& grant, EventIndex expired) {
-  // A client that assumes ownership until its release does not look at its clock.
-  const history::Nanos beyond = grant.window.end - record.event(expired).at;
-  if (record.history.setup.claims.claim == history::Claim::until_lost || beyond <= 0) return;
-
-  for (EventIndex i = 0; i < expired; ++i) {
-    // Consider each slowdown of the owner's clock that lasted into the lease.
-    const Event& e = record.event(i);
-    const bool on_owner = e.actor != 0 && e.actor == grant.actor;
-    if (!e.is(Kind::clock_rate) || !on_owner || end_of_effect(record, i) < grant.returned.event) {
-      continue;
-    }
-
-    // Ignore a drift that, over one TTL, explains at most half of the difference.
-    const history::Nanos lag = grant.setup->ttl / 1'000'000 * -e.drift_ppm();
-    if (2 * lag <= beyond) continue;
-    chain.add_effect(i, weight::kFault);
-    chain.mark_decisive(Mechanism::client_clock, expired);
-  }
-}
-
-// Why a key's TTL ran out.
-struct ExpiryReason {
-  Mechanism mechanism = Mechanism::other;
-  std::string clause;  // Continues "A's key expired on n1 at the end of its TTL".
-};
-
-// Determines why no renewal prevented an expiry, and adds the owner's pause if that is the reason.
-// `renewing` says whether the owner tried to renew the key after `command`.
-ExpiryReason trace_missing_renewal(Chain& chain, const Record& record, const Grant& grant,
-                                   const KeyLoss& loss, const TtlCommand& command, bool renewing) {
+// Continues "A's key expired on n1 at the end of its TTL" with why no renewal prevented that.
+std::string unrenewed_clause(const Record& record, const Grant& grant, const KeyLoss& loss,
+                             const Diagnosis& why) {
   const std::string client = record.actor(grant.actor);
-  const bool watchdog = grant.setup->watchdog;
-  const Mechanism usual =
-      renewing ? Mechanism::expired_during_outage : Mechanism::expired_during_work;
+  const StoredKey& key = *loss.keys.front();
+  if (grant.acquired && loss.event < grant.returned.event) {
+    return ", before the acquire had returned";
+  }
+  if (why.cause == Cause::unchecked_validity || why.cause == Cause::granted_after_expiry) {
+    return ", before the renewal had returned success";
+  }
+  if (why.cause == Cause::false_renewal) return "; its successful renewal had not extended it";
 
   // The renewals had stopped for good.
-  if (reached_max_hold(record, grant, loss.event)) {
-    return {usual, "; max_hold had ended its renewals"};
+  if (grant.lost.event < loss.event &&
+      record.event(grant.lost.event).loss_reason() == history::LossReason::max_hold) {
+    return "; max_hold had ended its renewals";
   }
-  const EventIndex crash =
-      record.next({Kind::process_crashed, grant.actor}, loss.keys.front()->set.event);
-  if (crash < loss.event) return {usual, fmt::format("; {} had crashed", client)};
-
-  // A pause is the reason if it lasted until the expiry, or if the watchdog never tried to renew.
-  const EventIndex pause = longest_pause(record, grant.actor, command.event, loss.event, watchdog);
-  const bool paused = pause != kNoEvent && !chain.is_unnecessary(pause);
-  if (paused && (end_of_effect(record, pause) > loss.event || (watchdog && !renewing))) {
-    chain.add_effect(pause, weight::kFault);
-    const bool only_watchdog = record.event(pause).pause_scope() == history::PauseScope::watchdog;
-    const std::string who = only_watchdog ? client + "'s watchdog" : client;
-    return {Mechanism::expired_during_pause,
-            watchdog ? fmt::format("; {} was paused and could not renew it", who)
-                     : fmt::format("; no watchdog renewed it, and {} was paused", client)};
+  if (record.next({Kind::process_crashed, grant.actor}, key.set.event) < loss.event) {
+    return fmt::format("; {} had crashed", client);
   }
 
-  if (!watchdog) return {usual, "; no watchdog renewed it"};
-  return {usual, fmt::format("; no {}renewal had extended it", command.renewed ? "later " : "")};
+  const bool is_paused = why.cause == Cause::pause && !why.faults.empty();
+  if (!grant.watchdog) {
+    return is_paused ? fmt::format("; no watchdog renewed it, and {} was paused", client)
+                     : "; no watchdog renewed it";
+  }
+  if (is_paused) {
+    const bool only_watchdog =
+        record.event(why.faults.back()).pause_scope() == history::PauseScope::watchdog;
+    return fmt::format("; {}{} was paused and could not renew it", client,
+                       only_watchdog ? "'s watchdog" : "");
+  }
+  const bool was_renewed = record.key_spans[key.last_span].previous != 0;
+  return fmt::format("; no {}renewal had extended it", was_renewed ? "later " : "");
 }
 
-// Explains an expiry: which clock made it early, or why no renewal prevented it.
-void add_expiry(Chain& chain, const Record& record, const Grant& grant, const KeyLoss& loss) {
-  if (const history::Nanos early = early_by(record, grant, loss); early > 0) {
-    return add_early_expiry(chain, record, grant, loss, early);
-  }
-
-  // The key lasted for its whole TTL. Find out why that was not enough.
-  const StoredKey& key = *loss.keys.front();
-  const TtlCommand command = last_ttl_command(record, key);
-  const bool renewing = !expired_normally(record, grant, loss);
-  ExpiryReason reason = trace_missing_renewal(chain, record, grant, loss, command, renewing);
-  if (grant.acquired && loss.event < grant.returned.event) {
-    reason = {Mechanism::expired_during_acquire, ", before the acquire had returned"};
-  }
-
-  // Add the faults during the key's lifetime. Those on servers matter only if they can have blocked
-  // a renewal. A client that cannot reach Sentinel never contacts a new master.
-  EffectFilter filter{
-      .actors = {grant.actor}, .from = std::min(key.set.event, command.event), .to = loss.event};
-  if (renewing) {
+// Adds the faults on the owner during the life of a key that expired on time. Those on servers
+// matter only if they can have blocked a renewal.
+void add_faults_before_expiry(Chain& chain, const Record& record, const Grant& grant,
+                              const KeyLoss& loss) {
+  EffectFilter filter{.actors = {grant.actor}, .from = grant.called.event, .to = loss.event};
+  if (!expired_normally(chain, record, grant, loss)) {
+    // A client that cannot reach Sentinel never contacts a new master.
     const bool finds_new_master = sentinel_partitions(record, grant.actor, loss.event).empty();
     for (const NodeId node : loss.nodes) {
       if (finds_new_master || contains(grant.setup->nodes, node)) filter.nodes.push_back(node);
     }
-  } else {
-    add_slow_clock(chain, record, grant, loss.event);
   }
   add_effects(chain, record, filter, weight::kIndirect);
   for (const EventIndex outage : replica_outages(record, grant, loss.nodes, loss.event)) {
     chain.add_effect(outage, weight::kFault);
   }
+}
 
-  // Add the expiry itself.
-  const std::string ttl = grant.lease > 0 ? " of " + span(grant.lease) : "";
-  const std::string where = listed_nodes(record.history, loss.nodes);
-  std::string text =
-      fmt::format("{} expired on {} at the end of its TTL{}", record.key_of(grant), where, ttl);
-  if (record.event(loss.event).is(Kind::node_started)) {
-    text =
-        fmt::format("{} restarted; {} had reached the end of its TTL{} at {}", where,
-                    record.key_of(grant), ttl, seconds(record.key_spans[key.last_span].deadline));
+// Tells how a key expired, in the terms of its diagnosis.
+void add_expiry(Chain& chain, const Record& record, const Grant& grant, const KeyLoss& loss) {
+  const Diagnosis why = why_expired(chain, record, grant, loss);
+  for (const EventIndex fault : why.faults) chain.add_effect(fault, weight::kFault);
+  if (why.cause == Cause::server_clock) {
+    // The diagnosis is about one of the servers, and the others lost their keys in the same way.
+    for (const StoredKey* key : loss.keys) {
+      const Diagnosis same =
+          diagnose_expiry(record, grant, record.key_spans[key->last_span], key->removed.at);
+      for (const EventIndex fault : same.faults) chain.add_effect(fault, weight::kFault);
+    }
   }
-  chain.add_decisive(reason.mechanism, loss.event, text + reason.clause);
+
+  const std::string key = record.key_of(grant);
+  const std::string where = listed_nodes(record.history, loss.nodes);
+  if (why.early > 0) {
+    return chain.add(
+        loss.event, weight::kKeyLoss,
+        fmt::format("{} expired on {}{}", key, where, early_clause(record, grant, loss, why)));
+  }
+
+  add_faults_before_expiry(chain, record, grant, loss);
+  const std::string ttl = grant.lease > 0 ? " of " + span(grant.lease) : "";
+  std::string text = fmt::format("{} expired on {} at the end of its TTL{}", key, where, ttl);
+  if (record.event(loss.event).is(Kind::node_started)) {
+    text = fmt::format("{} restarted; {} had reached the end of its TTL{} at {}", where, key, ttl,
+                       seconds(record.key_spans[loss.keys.front()->last_span].deadline));
+  }
+  chain.add(loss.event, weight::kKeyLoss, text + unrenewed_clause(record, grant, loss, why));
 }
 
 const char* removal_verb(const KeyLoss& loss) {
@@ -440,11 +262,13 @@ void add_own_removal(Chain& chain, const Record& record, const Grant& grant, con
                           is_early ? " before its acquire returned" : ""));
   }
 
-  // After a release call, the removal is normal. Before one, it decides the violation.
-  if (grant.release_called.event < loss.event) {
+  // After a release call, the removal is normal. A renewal may be reacting to a server's fault.
+  if (grant.release_called.event < loss.event)
     chain.add(grant.release_called.event, weight::kIndirect);
-  } else {
-    chain.mark_decisive(Mechanism::deleted_by_owner, loss.event);
+  if (chain.blames(Cause::deleted_by_owner)) {
+    add_effects(chain, record,
+                {.actors = {grant.actor}, .nodes = grant.setup->nodes, .to = loss.event},
+                weight::kFault);
   }
 }
 
@@ -459,16 +283,10 @@ void add_foreign_removal(Chain& chain, const Record& record, const Grant& grant,
   std::string text = fmt::format("{} {} {} on {}", by, removal_verb(loss), record.key_of(grant),
                                  listed_nodes(record.history, loss.nodes));
 
-  // An acquire that compares a stored timestamp with its own clock may consider the key stale.
-  const bool was_acquiring = intruder != nullptr && loss.event < intruder->returned.event;
-  if (was_acquiring) {
-    const bool ahead = add_wall_clock(chain, record, removal.actor, Skew::ahead, loss.event);
-    const bool behind = add_wall_clock(chain, record, grant.actor, Skew::behind, loss.event);
-    if (ahead || behind) text += fmt::format("; {}'s clock was ahead of {}'s", by, owner);
-  }
-  chain.add_decisive(loss.kind == Kind::key_set ? Mechanism::overwritten_by_non_owner
-                                                : Mechanism::deleted_by_non_owner,
-                     loss.event, text, weight::kViolation);
+  const bool compared_clocks =
+      includes(loss, chain.diagnosis.event) && chain.blames(Cause::wall_clock, Cause::client_clock);
+  if (compared_clocks) text += fmt::format("; {}'s clock was ahead of {}'s", by, owner);
+  chain.add(loss.event, weight::kViolation, text);
   if (intruder == nullptr) return;
 
   // If the removal was the intruder's release, add that call and the faults that delayed it.
@@ -526,18 +344,15 @@ void add_drop(Chain& chain, const Record& record, const Grant& grant, const KeyL
 
   // After a crash, the decisive step is the restart, because only then can another client acquire.
   const EventIndex restart = cause == DropCause::restart ? restart_without(record, loss) : kNoEvent;
+  const bool is_blamed = includes(loss, chain.diagnosis.event) ||
+                         (chain.blames(Cause::restart) && cause == DropCause::restart);
+  if (is_blamed) chain.mark_decisive(restart != kNoEvent ? restart : loss.event);
   if (restart != kNoEvent) {
-    return chain.add_decisive(Mechanism::lost_in_restart, restart,
-                              fmt::format("{} restarted without {}", where, key_name));
+    return chain.add(restart, weight::kKeyLoss,
+                     fmt::format("{} restarted without {}", where, key_name));
   }
 
-  // Otherwise, it is the loss itself.
-  Mechanism mechanism = Mechanism::evicted;
-  if (cause == DropCause::restart) mechanism = Mechanism::lost_in_restart;
-  if (cause == DropCause::resync || cause == DropCause::failover) {
-    mechanism = Mechanism::lost_in_failover;
-  }
-  chain.mark_decisive(mechanism, loss.event);
+  if (cause == DropCause::resync || cause == DropCause::failover) chain.mark_failover(loss.event);
   chain.add_effects(
       {loss.event}, weight::kKeyLoss,
       fmt::format("{} was lost on {} due to {}", key_name, where, drop_cause_name(cause)));
@@ -553,14 +368,15 @@ void add_promotion_without_key(Chain& chain, const Record& record, const Grant& 
   const auto key = std::ranges::find(record.keys, grant.index, &StoredKey::grant);
   if (key != record.keys.end() && key->set.event > promoted) {
     add_promotion(chain, record, promoted, weight::kFault);
-    return chain.add_decisive(Mechanism::lost_in_failover, key->set.event,
-                              fmt::format("{} stored {}'s key, though {} had been master since {}",
-                                          record.node(key->node), client, new_master,
-                                          seconds(record.event(promoted).at)));
+    chain.mark_failover(key->set.event);
+    return chain.add(key->set.event, weight::kKeyLoss,
+                     fmt::format("{} stored {}'s key, though {} had been master since {}",
+                                 record.node(key->node), client, new_master,
+                                 seconds(record.event(promoted).at)));
   }
 
   // The key was written in time, but it was not replicated.
-  chain.mark_decisive(Mechanism::lost_in_failover, promoted);
+  chain.mark_failover(promoted);
   add_promotion(chain, record, promoted, weight::kFault,
                 fmt::format("{} became master without {}, which had never reached it", new_master,
                             record.key_of(grant)));
@@ -637,8 +453,10 @@ void add_key_loss(Chain& chain, const Record& record, const Grant& grant,
   }
 
   // If the TTL ran out anywhere, it does not matter that other servers lacked the key even earlier.
-  std::vector<KeyLoss> losses = key_losses(record, grant, nodes, index);
-  const auto is_normal = [&](const KeyLoss& loss) { return expired_normally(record, grant, loss); };
+  std::vector<KeyLoss> losses = key_losses(record, grant, nodes, index, chain.diagnosis.event);
+  const auto is_normal = [&](const KeyLoss& loss) {
+    return expired_normally(chain, record, grant, loss);
+  };
   if (std::ranges::any_of(losses, is_normal)) {
     std::erase_if(losses, [](const KeyLoss& loss) {
       return loss.kind == Kind::none || loss.kind == Kind::key_dropped;
@@ -658,6 +476,7 @@ void add_key_loss(Chain& chain, const Record& record, const Grant& grant,
   }
 
   for (const KeyLoss& loss : losses) {
+    if (includes(loss, chain.diagnosis.event)) chain.mark_decisive(loss.event);
     if (loss.kind == Kind::none) {
       add_never_stored(chain, record, grant, loss, index);
     } else if (loss.kind == Kind::key_expired) {

@@ -1,4 +1,5 @@
-// Explains why a holder's key disappeared. Another client's SET NX can succeed only after that.
+// Tells how a holder's key disappeared. Another client's SET NX can succeed only after that. Which
+// of the losses is to blame, and why, comes from the chain's diagnosis.
 #pragma once
 
 #include <vector>

@@ -2,10 +2,10 @@
 
 #include <fmt/format.h>
 
-#include "reports/explain/causes.h"
 #include "reports/explain/commands.h"
 #include "reports/explain/effects.h"
 #include "reports/explain/text.h"
+#include "reports/explain/tracing.h"
 
 namespace holdfast::report {
 namespace {
@@ -18,47 +18,23 @@ std::string excess_text(const Record& record, const KeySpan& set) {
                      span(record.grants[set.grant].lease));
 }
 
-// Adds the owner's commands that explain why its key stayed on the server until `end`: an acquire
-// that took effect twice, and a release that did not remove the key.
-void add_owner_commands(Chain& chain, const Record& record, const StoredKey& key,
+// Adds the owner's commands on the key's server from its release until `end`. None removed the key.
+void add_failed_release(Chain& chain, const Record& record, const StoredKey& key,
                         const Grant& owner, EventIndex end) {
-  const std::string node = record.node(key.node);
-  const std::string client = record.actor(owner.actor);
-  int attempts = 0;       // Sent by the owner.
-  int commands = 0;       // Of the owner, executed on the key's server.
-  int changes = 0;        // Those that set or changed this key.
-  bool acquiring = true;  // The owner has made no other request since the acquire.
-  for (EventIndex i = owner.called.event; i < end; ++i) {
-    // Follow what the owner sends, up to its first acquire call after the release.
+  for (EventIndex i = std::max(owner.release_called.event, key.set.event); i < end; ++i) {
     const Event& e = record.event(i);
     if (e.actor != owner.actor || e.resource != owner.resource) continue;
-    const bool released = i > owner.release_called.event;
-    if (released && e.is(Kind::acquire_called)) return;
-    if (e.is(Kind::attempt_sent)) ++attempts;
-    const bool is_request = e.is(Kind::renewal_sent, Kind::release_called, Kind::acquire_called);
-    if (is_request && i > owner.returned.event) acquiring = false;
+    if (e.is(Kind::acquire_called)) return;
+    if (e.node != key.node || !e.is(Kind::command_executed)) continue;
 
-    // Follow what the key's server executes.
-    if (e.node != key.node) continue;
-    if (!e.is(Kind::command_executed)) continue;
-    ++commands;
-    if (e.changed_key() && i > key.set.event) ++changes;
-
-    // With more commands than attempts, two changes may be the steps of a single attempt.
-    const bool second_change = e.changed_key() && changes == 2;
-    if (acquiring && second_change && commands <= attempts) {
-      chain.add_decisive(
-          Mechanism::acquire_ran_twice, i,
-          fmt::format("{}'s acquire ran twice on {}: {} retried an attempt that also took effect",
-                      client, node, client));
-    } else if (released && i > key.set.event) {
-      const char* request = e.call() == history::Call::release ? "release" : "command";
-      if (e.call() == history::Call::lease) request = "delayed renewal";
-      const char* result =
-          e.changed_key() ? "changed the key but did not delete it" : "deleted nothing";
-      chain.add_decisive(Mechanism::key_left_behind, i,
-                         fmt::format("{} ran {}'s {}, which {}", node, client, request, result));
-    }
+    const char* request = e.call() == history::Call::release ? "release" : "command";
+    if (e.call() == history::Call::lease) request = "delayed renewal";
+    const char* result =
+        e.changed_key() ? "changed the key but did not delete it" : "deleted nothing";
+    if (chain.blames(Cause::key_left_behind)) chain.mark_decisive(i);
+    chain.add(i, weight::kKeyLoss,
+              fmt::format("{} ran {}'s {}, which {}", record.node(key.node),
+                          record.actor(owner.actor), request, result));
   }
 }
 
@@ -72,11 +48,9 @@ void add_foreign_extension(Chain& chain, const Record& record, const StoredKey& 
   const history::ActorId writer = record.event(last.opened).actor;
   if (!extended || writer == 0 || writer == key.setter) return;
 
-  chain.add_decisive(
-      Mechanism::key_left_behind, last.opened,
-      fmt::format("{} extended {}'s key on {} until {}", record.actor(writer),
-                  record.actor(key.setter), record.node(key.node), seconds(last.deadline)),
-      weight::kViolation);
+  chain.add(last.opened, weight::kViolation,
+            fmt::format("{} extended {}'s key on {} until {}", record.actor(writer),
+                        record.actor(key.setter), record.node(key.node), seconds(last.deadline)));
 }
 
 // Points to the faulty command, unless that is the one behind the chain's decisive step.
@@ -88,12 +62,10 @@ void blame_command(Chain& chain, const Record& record, const StoredKey& key, his
     if (is_source && record.event(one.set.event).actor != 0) origin = one.set.event;
   }
 
-  const history::ActorId writer = record.event(chain.decisive()).actor;
-  chain.culprit.reset();
-  if (chain.mechanism() == Mechanism::key_without_ttl && record.event(origin).is_command()) {
+  if (key.grant != chain.diagnosis.grant) return;
+  if (chain.blames(Cause::key_without_ttl) && record.event(origin).is_command()) {
     chain.culprit = suspect_write(record, origin, until);
-  } else if (chain.mechanism() == Mechanism::key_left_behind &&
-             (writer == 0 || writer == key.setter)) {
+  } else if (chain.diagnosis.event == kNoEvent) {
     // The owner's last command should have removed the key.
     chain.culprit = {record.grant_at(key.grant), until, record.event(origin).node, kNoEvent,
                      origin};
@@ -111,10 +83,8 @@ void add_leftover_key(Chain& chain, const Record& record, const StoredKey& key,
   // Add the command that gave the key a longer TTL than the lease, if there was one.
   const KeySpan& current = record.deadline_before(key, end);
   if (current.exceeds_lease) {
-    chain.add_decisive(
-        Mechanism::long_ttl, current.opened,
-        fmt::format("{} gave its key on {} {}", client, node, excess_text(record, current)),
-        weight::kViolation);
+    chain.add(current.opened, weight::kViolation,
+              fmt::format("{} gave its key on {} {}", client, node, excess_text(record, current)));
   }
 
   // Add the creation of the key. If only a later command added the TTL, mention no expiry.
@@ -123,15 +93,23 @@ void add_leftover_key(Chain& chain, const Record& record, const StoredKey& key,
   std::string expiry = expires ? "" : ", without TTL";
   if (first_deadline >= 0) expiry = ", to expire at " + seconds(first_deadline);
   const char* verb = record.event(key.set.event).actor != 0 ? "stored" : "loaded or replicated";
-  chain.add_decisive(expires ? Mechanism::key_left_behind : Mechanism::key_without_ttl,
-                     key.set.event, fmt::format("{} {} {}'s key{}", node, verb, client, expiry),
-                     weight::kViolation);
+  chain.add(key.set.event, weight::kViolation,
+            fmt::format("{} {} {}'s key{}", node, verb, client, expiry));
+  if (chain.decisive() == kNoEvent && key.grant == chain.diagnosis.grant) {
+    chain.mark_decisive(key.set.event);
+  }
+  if (chain.blames(Cause::acquire_ran_twice) && key.grant == chain.diagnosis.grant) {
+    chain.add(
+        chain.diagnosis.event, weight::kKeyLoss,
+        fmt::format("{}'s acquire ran twice on {}: {} retried an attempt that also took effect",
+                    client, node, client));
+  }
 
   // Add the commands that prolonged the key or failed to delete it, and the faults on its owner and
   // its server.
   add_foreign_extension(chain, record, key, end);
   if (const Grant* owner = record.grant_at(key.grant)) {
-    add_owner_commands(chain, record, key, *owner, end);
+    add_failed_release(chain, record, key, *owner, end);
   }
 
   blame_command(chain, record, key, until);
@@ -196,7 +174,11 @@ void trace_leftover_keys(Chain& chain, const Record& record, const check::Witnes
       const bool is_in_use = owner.acquired && owner.section.begin <= until &&
                              until < owner.section.end &&
                              (!owner.window_known || until < owner.window.end);
-      if (is_leak ? key->setter == witness.first_actor : !is_in_use) {
+      // An attempt's key that its owner is about to undo blocks nobody.
+      const bool is_undone = key->removed.happened() && key->set.at >= witness.overlap.begin &&
+                             key->setter == witness.first_actor &&
+                             key->removed.at - key->set.at <= check::kBackgroundGrace;
+      if (is_leak ? key->setter == witness.first_actor : !is_in_use && !is_undone) {
         add_leftover_key(chain, record, *key, until);
       }
     }

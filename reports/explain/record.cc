@@ -135,4 +135,22 @@ const StoredKey* Record::last_own_key(history::NodeId node, const Grant& grant,
   return found;
 }
 
+std::vector<const Grant*> holders_of(const Record& record, const check::Witness& witness) {
+  std::vector<const Grant*> holders;
+  for (const EventIndex index : witness.events) {
+    if (index >= record.history.events.size()) continue;
+    const Grant* grant = record.grant(record.event(index).grant);
+    if (grant != nullptr && grant->acquired && grant->returned.event == index) {
+      holders.push_back(grant);
+    }
+  }
+  return holders;
+}
+
+EventIndex index_after(const Record& record, history::Nanos at) {
+  const auto& events = record.history.events;
+  return static_cast<EventIndex>(std::ranges::upper_bound(events, at, {}, &Event::at) -
+                                 events.begin());
+}
+
 }  // namespace holdfast::report

@@ -10,6 +10,7 @@
 #include <utility>
 #include <vector>
 
+#include "reports/check/calm.h"
 #include "reports/check/checker.h"
 #include "reports/check/timeline.h"
 #include "reports/explain/text.h"
@@ -45,6 +46,7 @@ struct Record : check::Timeline {
   explicit Record(const history::History& history);
 
   const history::History& history;
+  const check::Calm calm{history};
 
   const history::Event& event(EventIndex index) const { return history.events[index]; }
   // Return the names for these ids.
@@ -64,6 +66,11 @@ struct Record : check::Timeline {
   }
   const history::LockSetup* lock(history::ResourceId resource) const;
 
+  // Returns false for a Sentinel, for the server of the guarded resources, and for the id 0.
+  bool stores_locks(history::NodeId id) const {
+    const auto found = std::ranges::find(history.setup.nodes, id, &history::NodeSetup::node);
+    return found != history.setup.nodes.end() && !found->guarded;
+  }
   // Returns the lock's masters just before `index`, taking failovers into account.
   std::vector<history::NodeId> masters(const history::LockSetup& lock, EventIndex index) const;
   // Returns true if `node` was one of the lock's masters at any time before `index`.
@@ -99,5 +106,20 @@ struct Record : check::Timeline {
   std::set<std::pair<StateChange, EventIndex>> changes_;
   std::vector<EventIndex> master_changes_;
 };
+
+// Returns the index of the first event later than `at`.
+EventIndex index_after(const Record& record, history::Nanos at);
+
+// Returns the grants whose successful acquires are in the witness, earliest first. For an overlap,
+// those are the holders: two, or one more than a semaphore's permits.
+std::vector<const Grant*> holders_of(const Record& record, const check::Witness& witness);
+
+// Returns the witness's last event of one of these kinds, or kNoEvent.
+EventIndex witness_event(const Record& record, const check::Witness& witness, auto... kinds) {
+  for (const EventIndex index : witness.events | std::views::reverse) {
+    if (index < record.history.events.size() && record.event(index).is(kinds...)) return index;
+  }
+  return kNoEvent;
+}
 
 }  // namespace holdfast::report

@@ -74,8 +74,25 @@ std::string token_text(std::string_view bytes) {
   return text;
 }
 
+std::vector<std::string> key_patterns(std::string_view stored_at) {
+  std::vector<std::string> patterns(1);
+  for (const char c : stored_at) {
+    c == ',' ? void(patterns.emplace_back()) : patterns.back().push_back(c);
+  }
+  const auto is_valid = [](const std::string& one) {
+    return one.find("$key") != one.npos && one.find('$') == one.rfind('$');
+  };
+  if (std::ranges::all_of(patterns, is_valid)) return patterns;
+
+  // A single key may have a comma in its name.
+  patterns = {std::string(stored_at)};
+  return is_valid(patterns.front()) ? patterns : std::vector<std::string>();
+}
+
 void History::clear_run() {
   events.clear();
+  messages.clear();
+  messages_until = -1;
   notes.resize(1);
   fingerprint = 0;
   kernel_events = 0;

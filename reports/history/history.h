@@ -92,15 +92,20 @@ struct LockClaims {
   bool can_extend = false;
   bool can_fence = false;  // The lock can issue fencing tokens.
 
-  bool keyless = false;        // The lock is not stored in a key, so keys are no evidence.
-  bool plain_keys = false;     // The key has the lock's name, and its value is the token.
-  std::string stored_at = {};  // Otherwise the declared key, such as "lock:$key", or empty.
+  bool keyless = false;           // The lock is not stored in a key, so keys are no evidence.
+  bool plain_keys = false;        // The key has the lock's name, and its value is the token.
+  std::string stored_at = {};     // Otherwise the declared keys, or empty. See key_patterns().
+  bool inverts_watchdog = false;  // The client has the opposite of LockSetup::watchdog.
 
   // Returns true if the lock follows its leases and ends them by itself when they expire or are
   // lost.
   bool tracks_leases() const { return claim == Claim::handle; }
   friend bool operator==(const LockClaims&, const LockClaims&) = default;
 };
+
+// Splits LockClaims::stored_at into its patterns, such as "lock:$key". Commas separate several, of
+// which a holder needs a majority. Returns nothing unless each has $key as its only variable.
+std::vector<std::string> key_patterns(std::string_view stored_at);
 
 struct LockSetup {
   ResourceId resource = 0;
@@ -120,6 +125,7 @@ struct LockSetup {
   bool has_readers = false;   // Some step acquires it as a read lock.
   // The keys on the servers that turned out to store the lock. Empty for LockClaims::plain_keys.
   std::vector<std::string> keys = {};
+  std::uint32_t keys_needed = 1;  // How many of them a holder needs on a node.
 
   bool is_shared() const { return permits > 1 || has_readers; }
   friend bool operator==(const LockSetup&, const LockSetup&) = default;
@@ -191,6 +197,7 @@ struct Setup {
   Nanos slack = 0;                        // The tolerance that live runs add to time bounds.
   // True if network latency alone cannot cause a timeout, so an uncontended acquire must succeed.
   bool low_latency = false;
+  Nanos slowest_round_trip = 0;  // Without a fault. Only a simulation knows it.
   bool replicas_lag = false;     // WAIT can time out although no event shows a fault.
   bool checks_handover = false;  // That invariant is checked only on request.
   Evidence evidence;
@@ -226,8 +233,9 @@ struct Setup {
   friend bool operator==(const Setup&, const Setup&) = default;
 };
 
-// A command, a reply or a replicated write. Timelines and explanations show messages, and the
-// checker ignores them. A live run has only the commands that ran, without arrival or reply.
+// A command, a reply or a replicated write. Timelines and explanations show messages. The checker
+// reads them only to see whether a driver tried to clean up. A live run has only the commands that
+// ran, without arrival or reply.
 struct Message {
   Nanos sent = 0;
   Nanos arrived = -1;  // When it reached the host, or the replica applied it. -1 means never.
@@ -245,6 +253,8 @@ struct Message {
   std::string script = {};              // The shortened source of the script, if it is known.
   std::vector<std::string> calls = {};  // What its script or transaction ran: "GET job -> nil".
   std::string reply = {};               // Empty if there was none.
+  bool failed = false;                  // The reply is an error.
+  bool waits = false;                   // It is a WAIT or WAITAOF, whose reply may take long.
   friend bool operator==(const Message&, const Message&) = default;
 };
 
@@ -253,9 +263,12 @@ struct History {
   Names actors, nodes, resources, tokens;
   std::vector<std::string> fault_text{std::string()};  // Descriptions, indexed by fault number.
   std::vector<std::string> notes{std::string()};
-  std::vector<Event> events;           // In chronological order.
-  std::vector<Message> messages = {};  // By send time. In live runs, and in replays for a report.
-  std::uint64_t fingerprint = 0;       // A hash of the simulated run. 0 for live runs.
+  std::vector<Event> events;  // In chronological order.
+  // By send time. Runs with drivers, live runs and replays for a report have them.
+  std::vector<Message> messages = {};
+  // From the first of them until this time, no request of a client is missing. -1 if some may be.
+  Nanos messages_until = -1;
+  std::uint64_t fingerprint = 0;  // A hash of the simulated run. 0 for live runs.
   std::uint64_t kernel_events = 0;
 
   void clear_run();  // Removes the events but keeps the setup, the names and the capacity.

@@ -40,6 +40,7 @@ constexpr auto kClaimFields = [](auto& io, auto& claims) {
   io.optional("keyless", claims.keyless);
   io.field("plain_keys", claims.plain_keys);
   io.field("stored_at", claims.stored_at);
+  io.optional("inverts_watchdog", claims.inverts_watchdog);
 };
 
 constexpr auto kLockFields = [](auto& io, auto& lock) {
@@ -58,6 +59,7 @@ constexpr auto kLockFields = [](auto& io, auto& lock) {
   io.optional("permits", lock.permits, std::uint32_t{1});
   io.optional("has_readers", lock.has_readers);
   io.optional("keys", lock.keys);
+  io.optional("keys_needed", lock.keys_needed, std::uint32_t{1});
   io.require("lock");
 };
 
@@ -87,6 +89,7 @@ constexpr auto kSetupFields = [](auto& io, auto& setup) {
     inner.field("checked_by", workload.invariants);
   });
   io.optional("low_latency", setup.low_latency);
+  io.duration("slowest_round_trip", setup.slowest_round_trip);
   io.optional("replicas_lag", setup.replicas_lag);
   io.optional("checks_handover", setup.checks_handover);
   io.names("clients", setup.clients, history.actors);
@@ -142,7 +145,10 @@ constexpr auto kHeaderFields = [](auto& io, auto& history) {
     inner.optional("script", message.script);
     inner.optional("calls", message.calls);
     inner.optional("result", message.reply);
+    inner.optional("failed", message.failed);
+    inner.optional("waits", message.waits);
   });
+  io.optional("messages_until", history.messages_until, Nanos{-1});
 };
 
 constexpr auto kEventFields = [](auto& io, auto& event) {

@@ -8,7 +8,7 @@ Excerpt excerpt(const ViolationRun& run) {
   constexpr std::uint32_t kMaxEvents = 2'000;
   const auto count = static_cast<std::uint32_t>(run.history.events.size());
   Excerpt centres;
-  for (const Cause& cause : run.explanation.causes) centres.insert(cause.event);
+  for (const CausalStep& cause : run.explanation.causes) centres.insert(cause.event);
   for (const auto& also : run.explanation.also) centres.insert(also.cause.event);
   if (centres.empty()) centres.insert(0);
   const std::uint32_t radius =

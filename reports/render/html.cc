@@ -28,7 +28,7 @@ Html prose(std::string_view text) {
 Html cause_items(const Explanation& why) {
   Html out;
   int number = 0;
-  for (const Cause& cause : why.causes) {
+  for (const CausalStep& cause : why.causes) {
     out += html(R"(<li id="cause-{0}"><a class="number" href="#cause-{0}">{0}</a>)"
                 "<a class=\"time\" href=\"#e{1}\">{2}</a><span>{3}</span></li>\n",
                 ++number, cause.event, seconds(cause.at), prose(cause.text));

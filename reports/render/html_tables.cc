@@ -49,7 +49,7 @@ Html event_rows(const ViolationRun& run, const Excerpt& rows) {
   Html out;
   for (const EventIndex index : rows) {
     const Event& e = run.history.events[index];
-    const bool is_cause = std::ranges::count(run.explanation.causes, index, &Cause::event) > 0;
+    const bool is_cause = std::ranges::count(run.explanation.causes, index, &CausalStep::event) > 0;
     out += html(R"(<tr id="e{0}" data-tags="a{1} n{2}{3}"><td>{0}</td>)"
                 "<td>{4}</td><td>{5}</td><td>{6}</td><td>{7}</td><td>{8}</td></tr>\n",
                 index, e.actor, e.node, is_cause ? " cause" : "", exact_seconds(e.at),
@@ -187,7 +187,8 @@ Html fault_rows(const ViolationRun& run) {
   }
   Html out;
   for (std::size_t i = 1; i < run.history.fault_text.size(); ++i) {
-    if (i > kMaxSettingRows && std::ranges::count(run.explanation.causes, i, &Cause::fault) == 0) {
+    if (i > kMaxSettingRows &&
+        std::ranges::count(run.explanation.causes, i, &CausalStep::fault) == 0) {
       continue;
     }
     const std::vector<Nanos>& times = injections[i];

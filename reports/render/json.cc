@@ -94,7 +94,7 @@ OrderedJson event_json(const History& h, EventIndex index) {
   return json;
 }
 
-OrderedJson cause_json(const Cause& cause) {
+OrderedJson cause_json(const CausalStep& cause) {
   OrderedJson json;
   json["at_ns"] = cause.at;
   json["text"] = valid_utf8(cause.text);
@@ -109,9 +109,10 @@ OrderedJson explanation_json(const Explanation& why) {
   json["invariant"] = check::name(why.invariant);
   json["definition"] = check::definition(why.invariant);
   json["blame"] = valid_utf8(why.blame_text);
-  json["mechanism"] = name(why.mechanism);
+  json["cause"] = info(why.diagnosis.cause).name;
+  json["call"] = name(why.diagnosis.call);
   json["causes"] = OrderedJson::array();
-  for (const Cause& cause : why.causes) json["causes"].push_back(cause_json(cause));
+  for (const CausalStep& cause : why.causes) json["causes"].push_back(cause_json(cause));
   if (!why.other_faults.empty()) json["other_faults"] = why.other_faults;
   if (!why.command.id.empty()) json["command"]["id"] = valid_utf8(why.command.id);
   for (const auto& [part, text] : why.command.rows()) {

@@ -62,7 +62,7 @@ std::string details(const ScenarioResult& scenario) {
     }
 
     for (std::size_t i = 0; i < run.explanation.causes.size(); ++i) {
-      const Cause& cause = run.explanation.causes[i];
+      const CausalStep& cause = run.explanation.causes[i];
       text += fmt::format("  {}. {}: {}\n", i + 1, seconds(cause.at), cause.text);
     }
     if (!run.explanation.other_faults.empty()) {

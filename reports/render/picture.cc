@@ -9,10 +9,10 @@
 #include <tuple>
 #include <utility>
 
-#include "reports/explain/causes.h"
 #include "reports/explain/explain.h"
 #include "reports/explain/failover.h"
 #include "reports/explain/invariants.h"
+#include "reports/explain/tracing.h"
 #include "reports/text/plain_text.h"
 
 namespace holdfast::report {
@@ -47,7 +47,7 @@ Lane mark_violation(Picture& picture, const Record& record, const check::Witness
 
 Lane cause_lane(const Explanation& explanation) {
   Lane lane{.kind = "steps", .title = "causes"};
-  for (const Cause& cause : explanation.causes) {
+  for (const CausalStep& cause : explanation.causes) {
     const std::string number = std::to_string(lane.shapes.size() + 1);
     lane.shapes.push_back({"cause", {cause.at, cause.at}, number, cause.text, cause.event});
     lane.shapes.back().floats = true;
@@ -60,7 +60,7 @@ check::Interval relevant_range(const Record& record, const Explanation& explanat
                                const check::Witness& witness) {
   Nanos from = std::min(witness.first.begin, witness.overlap.begin);
   Nanos to = std::max(witness.overlap.end, witness.overlap.begin);
-  for (const Cause& cause : explanation.causes) {
+  for (const CausalStep& cause : explanation.causes) {
     from = std::min(from, cause.at);
     to = std::max(to, cause.at);
   }
@@ -98,14 +98,14 @@ bool involves_sentinels(const Record& record, const ViolationRun& run) {
   const auto is_on_sentinel = [&](const history::Event& e) {
     return e.node != 0 && is_sentinel(record, e.node);
   };
-  const std::vector<Cause>& causes = run.explanation.causes;
+  const std::vector<CausalStep>& causes = run.explanation.causes;
   const auto is_cause = [&](const history::Event& e) {
     if (!e.is(history::Kind::fault_fired) || !is_on_sentinel(e)) return false;
     return run.is_trace || std::ranges::count(causes, static_cast<std::uint32_t>(e.fault_number()),
-                                              &Cause::fault) > 0;
+                                              &CausalStep::fault) > 0;
   };
   return std::ranges::any_of(record.history.events, is_cause) ||
-         std::ranges::any_of(causes, [&](const Cause& cause) {
+         std::ranges::any_of(causes, [&](const CausalStep& cause) {
            return cause.event < record.history.events.size() &&
                   is_on_sentinel(record.event(cause.event));
          });
@@ -158,7 +158,7 @@ Picture picture_of_lanes(const Record& record, const ViolationRun& run, check::I
 bool is_involved(const Lane& lane, const Explanation& explanation) {
   return std::ranges::any_of(lane.shapes, [&](const Shape& shape) {
     return shape.kind == "involved" ||
-           std::ranges::count(explanation.causes, shape.event, &Cause::event) > 0;
+           std::ranges::count(explanation.causes, shape.event, &CausalStep::event) > 0;
   });
 }
 

@@ -6,10 +6,10 @@
 #include <span>
 #include <utility>
 
-#include "reports/explain/causes.h"
 #include "reports/explain/effects.h"
 #include "reports/explain/failover.h"
 #include "reports/explain/text.h"
+#include "reports/explain/tracing.h"
 #include "reports/render/picture.h"
 
 namespace holdfast::report {

@@ -34,7 +34,8 @@ void append_unwrapped(Lines& lines, std::string_view label, std::string_view tex
 
 // Formats the causes in `max_lines` lines. Truncates long ones so that each cause gets at least one
 // line.
-Lines cause_lines(const std::vector<Cause>& causes, std::size_t columns, std::size_t max_lines) {
+Lines cause_lines(const std::vector<CausalStep>& causes, std::size_t columns,
+                  std::size_t max_lines) {
   constexpr std::size_t kIndent = 16;
   Lines lines;
   for (std::size_t i = 0; i < causes.size(); ++i) {

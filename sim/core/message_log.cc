@@ -72,8 +72,11 @@ std::string ScriptSources::source_of(const Command& command) {
 }
 
 std::uint32_t MessageLog::sent(history::Message message) {
-  if (messages_.size() == kCapacity) {
-    if (messages_[kCapacity / 2].sent >= focus_) return 0;
+  if (focus_ && messages_.size() == kCapacity) {
+    if (messages_[kCapacity / 2].sent >= *focus_) {
+      full_at_ = full_at_.value_or(now());
+      return 0;
+    }
     messages_.pop_front();
     ++first_id_;
   }
@@ -84,10 +87,12 @@ std::uint32_t MessageLog::sent(history::Message message) {
 
 std::uint32_t MessageLog::sent(history::ActorId client, history::NodeId node,
                                const Command& command) {
+  const std::string name = command.empty() ? "" : in_capitals(command[0]);
   return sent({.client = client,
                .node = node,
                .text = message_text(command),
-               .script = scripts_.source_of(command)});
+               .script = scripts_.source_of(command),
+               .waits = name == "WAIT" || name == "WAITAOF"});
 }
 
 std::uint32_t MessageLog::sent(history::ActorId client, history::NodeId node, const Reply& reply) {
@@ -135,17 +140,17 @@ std::uint32_t MessageLog::replied(Session session, const Reply& reply) {
   const std::uint32_t id = ids.front();
   ids.pop_front();
   at(id).reply = message_text(reply);
+  at(id).failed = reply.is_error();
   return id;
 }
 
-std::vector<history::Message> MessageLog::finish(Duration max_latency) {
-  std::vector<history::Message> all;
+void MessageLog::finish(Duration max_latency, history::History& history) {
+  history.messages_until = full_at_ ? *full_at_ - 1 : now();
   for (history::Message& message : messages_) {
     const history::Nanos end = message.arrived < 0 ? now() : message.arrived;
     message.overdue = end - message.sent > max_latency.count();
-    if (!message.text.empty()) all.push_back(std::move(message));
+    if (!message.text.empty()) history.messages.push_back(std::move(message));
   }
-  return all;
 }
 
 std::string message_text(const Command& command) {

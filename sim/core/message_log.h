@@ -5,6 +5,7 @@
 #include <cstdint>
 #include <deque>
 #include <map>
+#include <optional>
 #include <string>
 #include <utility>
 #include <vector>
@@ -31,8 +32,9 @@ class MessageLog {
  public:
   static constexpr std::size_t kCapacity = 20'000;
 
-  // In a run with more than kCapacity messages, keeps those around the time `focus`.
-  MessageLog(const Kernel& kernel, history::Nanos focus) : kernel_(kernel), focus_(focus) {}
+  // If `focus` is set, keeps only the kCapacity messages around that time.
+  MessageLog(const Kernel& kernel, std::optional<history::Nanos> focus)
+      : kernel_(kernel), focus_(focus) {}
 
   // Adds a message that is sent now and returns its id. The other functions ignore the id 0.
   std::uint32_t sent(history::Message message);
@@ -52,8 +54,9 @@ class MessageLog {
   std::uint32_t replied(Session session, const Reply& reply);
   void answers(std::uint32_t reply, std::uint32_t command) { commands_[reply] = command; }
 
-  // Returns the messages that have a text. Those that took longer than `max_latency` are overdue.
-  std::vector<history::Message> finish(Duration max_latency);
+  // Moves the messages that have a text into `history`, and sets its `messages_until`. Those that
+  // took longer than `max_latency` are overdue.
+  void finish(Duration max_latency, history::History& history);
 
  private:
   history::Nanos now() const { return kernel_.now().time_since_epoch().count(); }
@@ -63,7 +66,8 @@ class MessageLog {
   }
 
   const Kernel& kernel_;
-  history::Nanos focus_;
+  std::optional<history::Nanos> focus_;
+  std::optional<history::Nanos> full_at_;  // When the first message found no room.
   std::deque<history::Message> messages_;
   std::uint32_t first_id_ = 1;
   history::Message discarded_;

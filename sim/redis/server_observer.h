@@ -85,6 +85,9 @@ class ServerObserver {
   // Called after every command. Commands inside EXEC or a script end before the enclosing command.
   virtual void command_ended(const Ended&) {}
 
+  // Called when a client uses a command or an option that a real server of some version may have,
+  // but the simulator does not. The client gets an error. `feature` is untrusted text.
+  virtual void not_simulated(std::string_view /*feature*/) {}
   // Called when a client's WAIT or WAITAOF for at least one replica gets its reply.
   virtual void wait_returned(history::NodeId, history::ActorId, bool /*replicated*/) {}
   // Called when a master starts or stops rejecting writes with NOREPLICAS or CLUSTERDOWN.

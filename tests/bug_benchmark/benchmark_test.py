@@ -11,10 +11,10 @@ from unittest import mock
 
 import planted
 import tables
-from entries import Decision, Entry, Error, Library, entry_folders, known_causes, read_entry
+from entries import Decision, Entry, Error, Library, entry_folders, read_entry
 from measure import Row
 from program import Finding, Program
-from score import CALL_OF_CAUSE, Outcome, Score, score_scenario, score_search
+from score import Outcome, Score, score_scenario, score_search
 
 HOLDFAST = pathlib.Path(sys.argv.pop(1))
 REPORTED = Finding("bug", "deleted-by-non-owner", "release", 7)
@@ -45,10 +45,6 @@ class SearchScore(unittest.TestCase):
         for finding in (Finding("bug", REPORTED.cause, "acquire"), Finding("bug", REPORTED.cause),
                         Finding("bug", "long-ttl", "release")):
             self.expect(Outcome.MISSED, entry(), [finding], [])
-
-    def test_cause_that_names_the_call_needs_no_command(self):
-        finding = Finding("bug", "watchdog-stopped")
-        self.expect(Outcome.RIGHT, entry(call="renewal", cause="watchdog-stopped"), [finding], [])
 
     def test_same_finding_in_the_fixed_version_is_not_right_even_if_it_is_real(self):
         self.expect(Outcome.BOTH_VERSIONS, entry(decided(REPORTED, True)), [REPORTED], [REPORTED])
@@ -137,9 +133,6 @@ class RealProgram(unittest.TestCase):
 
 class Entries(unittest.TestCase):
     entries = [read_entry(folder) for folder in entry_folders().values()]
-
-    def test_causes_that_name_a_call_exist(self):
-        self.assertLessEqual(set(CALL_OF_CAUSE), set(known_causes()))
 
     def test_mistake_in_an_entry_is_an_error_and_not_a_miss(self):
         folder = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))

@@ -101,7 +101,7 @@ def check_choice(file, key, value, choices):
 
 @functools.cache
 def known_causes():
-    header = (ROOT / "scenarios/src/analysis/causes.h").read_text()
+    header = (ROOT / "reports/explain/diagnosis/causes.h").read_text()
     return re.findall(r'\{Cause::\w+, "([\w-]+)"', header)
 
 

@@ -112,8 +112,9 @@ class Program:
 
 
 def cause_of(title):
-    """Removes the words that tell one library crash from another."""
-    return "library-crash" if title.startswith("library-crash") else title
+    """Removes the call, and the words that tell one library crash from another."""
+    crashes = [name for name in ("library-crash", "throws-on-loss") if title.startswith(name)]
+    return crashes[0] if crashes else title.split("-in-")[0]
 
 
 def digest(*parts):

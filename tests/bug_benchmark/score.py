@@ -3,20 +3,6 @@
 import dataclasses
 import enum
 
-# The description of each of these causes names the call, so the finding need not show a command.
-CALL_OF_CAUSE = {
-    "acquire-ran-twice": "acquire",
-    "gives-up-early": "acquire",
-    "granted-after-expiry": "acquire",
-    "granted-without-quorum": "acquire",
-    "unchecked-validity": "acquire",
-    "wait-ignored": "acquire",
-    "renewal-recreates-key": "renewal",
-    "watchdog-gives-up": "renewal",
-    "watchdog-stopped": "renewal",
-    "zombie-renewal": "renewal",
-}
-
 
 class Outcome(enum.Enum):
     RIGHT = "right"
@@ -38,7 +24,7 @@ class Score:
 
 def matches(entry, finding):
     """Returns true if a search's finding has the entry's cause and call."""
-    return finding.cause in entry.causes and entry.call in (finding.call, CALL_OF_CAUSE.get(finding.cause))
+    return finding.cause in entry.causes and entry.call == finding.call
 
 
 def decision_about(library, version, finding):

@@ -157,7 +157,7 @@ TEST(RandomHistories, MatchBruteForceModel) {
     for (const Witness& one : check_result[Invariant::mutual_exclusion].witnesses) {
       const int a = one.first_actor - 1, b = one.second_actor - 1;
       pairs.insert({std::min(a, b), std::max(a, b)});
-      ASSERT_FALSE(one.overlap.empty());
+      ASSERT_LE(one.overlap.begin, one.overlap.end);
     }
     const auto named = [&](int i) {
       return static_cast<int>(trial.h.history.actors.find(kNames[i])) - 1;

@@ -87,7 +87,7 @@ TEST(Chain, AttributesCrashToCrashFault) {
   inject_fault(h, 1, 2'000);
   inject_fault(h, 2, 4'000);
   h.at(5'000).at_node(Kind::node_crashed, "n1");
-  const std::vector<Cause> causes = chain_of_all(h, weight::kFault).causes;
+  const std::vector<CausalStep> causes = chain_of_all(h, weight::kFault).causes;
   ASSERT_EQ(causes.size(), 1U);
   EXPECT_EQ(causes[0].fault, 1U);
 }
@@ -182,7 +182,7 @@ TEST(Chain, DatesKeyLossAtRestartInBothWorlds) {
     const check::CheckResult check_result = h.check();
     const Explanation why = explain(h.history, check_result);
     ASSERT_EQ(why.causes.size(), 4U) << why.sentence << live;
-    EXPECT_EQ(why.mechanism, Mechanism::lost_in_restart);
+    EXPECT_EQ(why.diagnosis.cause, Cause::restart);
     EXPECT_EQ(fault_at(h, why, Kind::node_crashed, "n1"), 1);
     EXPECT_EQ(why.causes[2].text, "n1 restarted without A's key");
     EXPECT_EQ(why.causes[2].at, 3'000 * kMs) << live;
@@ -222,7 +222,7 @@ TEST(Chain, BlamesClientClockForAbsoluteDeadline) {
   const check::CheckResult check_result = h.check();
   const Explanation why = explain(h.history, check_result);
   std::string chain;
-  for (const Cause& cause : why.causes) chain += cause.text + "\n";
+  for (const CausalStep& cause : why.causes) chain += cause.text + "\n";
   EXPECT_NE(chain.find(
                 "before the end of its TTL of 10 s: A had set that deadline using its own clock\n"),
             std::string::npos)
@@ -263,11 +263,11 @@ TEST(Chain, MentionsPauseOnlyIfItLastedUntilExpiry) {
     h.sends("A", "A1").at(1'001).sets("A", "A1", 5'000).returns("A");
     h.at(2'000).does(Kind::process_paused, "A");
     if (goes_on) h.at(3'000).does(Kind::process_resumed, "A");
+    h.at(5'950).does(Kind::valid_until_reached, "A", 5'950 * kMs);
     h.at(6'002).key(Kind::key_expired, "n1", "", "A1");
     acquires(h.calls("B"), "B", "B1", 6'100);
     const Explanation why = explained(std::move(h.ends(20'000)));
-    EXPECT_EQ(why.mechanism,
-              goes_on ? Mechanism::expired_during_work : Mechanism::expired_during_pause);
+    EXPECT_EQ(why.diagnosis.cause, goes_on ? Cause::long_work : Cause::pause);
     EXPECT_NE(text_of(why.causes).find("TTL of 5 s"), std::string::npos) << text_of(why.causes);
   }
 }
@@ -288,7 +288,7 @@ TEST(Chain, BlamesDelayForDeletionOfOtherClientsKey) {
   h.at(13'000).key(Kind::key_deleted, "n1", "A", "b1");
   acquires(h.at(13'100).calls("C"), "C", "c1", 13'100);
   const Explanation why = explained(h.ends(15'000));
-  EXPECT_EQ(why.mechanism, Mechanism::deleted_by_non_owner);
+  EXPECT_EQ(why.diagnosis.cause, Cause::deleted_by_non_owner);
   EXPECT_EQ(fault_at(h, why, Kind::release_called, "A"), 0);
   EXPECT_EQ(fault_at(h, why, Kind::node_impaired, "n1"), 1);
   EXPECT_EQ(why.other_faults, "");

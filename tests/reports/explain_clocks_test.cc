@@ -60,7 +60,7 @@ TEST(ExplainClocks, MeasuresEarlyExpiryFromClientCommand) {
   acquires(h.at(200).calls("A"), "A", "a1", 200);
   h.at(1'000).key(Kind::key_ttl_changed, "n1", "", "a1", 9'000 * kMs);
   h.at_node(Kind::clock_rate, "n1", 83'333);
-  h.at(5'000).key(Kind::key_ttl_changed, "n1", "", "a1", 9'700 * kMs);
+  h.at(7'000).key(Kind::key_ttl_changed, "n1", "", "a1", 9'700 * kMs);
   h.at_node(Kind::clock_rate, "n1", 0);
   h.at(9'700).key(Kind::key_expired, "n1", "", "a1");
   const std::string causes = causes_with_second_owner(std::move(h), 9'800);

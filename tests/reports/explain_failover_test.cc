@@ -231,6 +231,7 @@ TEST(ExplainFailover, HarmlessFailoverIsNotCause) {
     if (renewal) h.at(2'500).does(Kind::renewal_sent, "A");
     inject_fault(h, 2, 3'000);
     h.at_node(Kind::node_promoted, "n3").at_node(Kind::master_changed, "n3", h.node("n1"));
+    h.at(10'098).does(Kind::valid_until_reached, "A", 10'098 * kMs);
     h.at(10'200).key(Kind::key_expired, "n3", "", "a1");
     const Explanation why = second_owner_at_n3(h, 10'300);
     EXPECT_EQ(fault_at(h, why, Kind::node_crashed, "n1"), renewal ? 1 : kNoStep);

@@ -33,7 +33,7 @@ TEST(Page, PictureAndTextAgreeOnLossOfQuorum) {
   EXPECT_EQ(witness.overlap.begin, 6'000 * kMs);
   EXPECT_TRUE(run.explanation.sentence.starts_with("From 6.000 s until 8.000 s"));
   // B acquires after A's release, so B is not involved.
-  for (const Cause& cause : run.explanation.causes) {
+  for (const CausalStep& cause : run.explanation.causes) {
     EXPECT_NE(run.history.events[cause.event].actor, run.history.actors.find("B")) << cause.text;
   }
   const Record record(run.history);
@@ -56,7 +56,7 @@ TEST(Page, MentionsThatFencingRefusedWriteAfterLoss) {
   const Explanation why = run_of(h.ends(23'000)).explanation;
   EXPECT_TRUE(why.blame_text.ends_with("; fencing rejected its write")) << why.blame_text;
   std::string causes;
-  for (const Cause& cause : why.causes) causes += cause.text + "\n";
+  for (const CausalStep& cause : why.causes) causes += cause.text + "\n";
   EXPECT_NE(causes.find("a write anyway at 22.001 s, which fencing rejected"), std::string::npos)
       << causes;
   EXPECT_NE(causes.find("stock refused A's write of value 3 with stale fencing token 1\n"),

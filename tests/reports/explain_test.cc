@@ -84,7 +84,7 @@ TEST(Explain, CauseTimesMatchTheirEvents) {
     const Explanation why = explained(copy);
     ASSERT_GE(why.causes.size(), 3u);
     ASSERT_LE(why.causes.size(), 7u);
-    for (const Cause& cause : why.causes) {
+    for (const CausalStep& cause : why.causes) {
       ASSERT_LT(cause.event, builder.history.events.size());
       EXPECT_EQ(builder.history.events[cause.event].at, cause.at);
     }
@@ -107,7 +107,7 @@ TEST(Explain, AClockStepIsTheCauseOfAnEarlyExpiry) {
 TEST(Explain, TracesNonOwnerDeleteToPause) {
   const HistoryBuilder h = bare_del();
   const Explanation why = explained(h);
-  EXPECT_EQ(why.mechanism, Mechanism::deleted_by_non_owner);
+  EXPECT_EQ(why.diagnosis.cause, Cause::deleted_by_non_owner);
   EXPECT_EQ(fault_at(h, why, Kind::process_paused, "A"), 1);
   EXPECT_EQ(fault_at(h, why, Kind::key_expired, "n1"), 0);
   EXPECT_EQ(fault_at(h, why, Kind::acquire_returned, "C"), 0);
@@ -117,7 +117,7 @@ TEST(Explain, TracesNonOwnerDeleteToPause) {
 TEST(Explain, TracesFailoverToStalledReplicationAndCrash) {
   const HistoryBuilder h = failover();
   const Explanation why = explained(h);
-  EXPECT_EQ(why.mechanism, Mechanism::lost_in_failover);
+  EXPECT_EQ(why.diagnosis.cause, Cause::failover);
   EXPECT_EQ(fault_at(h, why, Kind::replication_held, "n1r"), 1);
   EXPECT_EQ(fault_at(h, why, Kind::node_crashed, "n1"), 2);
   const std::string chain = text_of(why.causes);
@@ -151,7 +151,7 @@ TEST(Explain, TracesKeyOnFormerMasterToFailover) {
   h.at(3'500).releases("B").at(3'501).released("B");
   h.ends(3'501);
   const Explanation why = explained(h);
-  EXPECT_EQ(why.mechanism, Mechanism::lost_in_failover);
+  EXPECT_EQ(why.diagnosis.cause, Cause::failover);
   EXPECT_EQ(fault_at(h, why, Kind::node_paused, "n1"), 1);
   EXPECT_EQ(fault_at(h, why, Kind::node_promoted, "n1r"), 0);
   const std::string chain = text_of(why.causes);
@@ -162,7 +162,7 @@ TEST(Explain, TracesKeyOnFormerMasterToFailover) {
       0U)
       << chain;
   // A run without a failover must not mention one.
-  EXPECT_EQ(explained(gc_pause()).mechanism, Mechanism::expired_during_pause);
+  EXPECT_EQ(explained(gc_pause()).diagnosis.cause, Cause::pause);
 }
 
 // A live run observes a replica's keys only after its promotion.
@@ -175,13 +175,14 @@ TEST(Explain, KeyFirstObservedAfterPromotionExpiresOnTime) {
   h.at_node(Kind::master_changed, "n1r", h.node("n1"));
   h.at(5'010).key(Kind::key_set, "n1r", "", "A1:1", 10'200 * kMs);
   h.at(9'000).calls("B", 61'000);
+  h.at(10'098).does(Kind::valid_until_reached, "A", 10'098 * kMs);
   h.at(10'200).key(Kind::key_expired, "n1r", "", "A1:1");
   acquires(h, "B", "B1:1", 10'900, {"n1r"});
   access(h, "B", 2, 0, kAcceptedWrite, 10'902);
   access(h, "A", 3, 0, kAcceptedWrite, 17'202);
   h.ends(18'901);
   const Explanation why = explained(h);
-  EXPECT_EQ(why.mechanism, Mechanism::expired_during_work);
+  EXPECT_EQ(why.diagnosis.cause, Cause::long_work);
   EXPECT_EQ(fault_at(h, why, Kind::key_expired, "n1r"), 0);
 }
 
@@ -195,7 +196,7 @@ TEST(Explain, DoesNotBlameUnrelatedFault) {
   h.history.events.insert(h.history.events.begin() + 9, idle);
   const Explanation why = explained(h);
   EXPECT_EQ(fault_at(h, why, Kind::process_paused, "A"), 1);
-  for (const Cause& cause : why.causes) EXPECT_NE(cause.fault, 2U) << cause.text;
+  for (const CausalStep& cause : why.causes) EXPECT_NE(cause.fault, 2U) << cause.text;
 }
 
 TEST(Explain, ARunThatViolatesNothingHasNoCauses) {
@@ -377,13 +378,14 @@ TEST(ExplainSentence, LeakDistinguishesMissingTtlFromLeftoverKey) {
   h.does(Kind::process_crashed, "A").ends(30'000);
   Witness witness = of(h, "A", "", 351, 30'000);
   witness.node = h.node("n1");
+  witness.first = {100 * kMs, 30'000 * kMs};
   witness.events = {first_event(h, Kind::key_set)};
   const Explanation why = explained_as(h, Invariant::leak, witness);
   EXPECT_EQ(why.sentence,
             "At 0.351 s n1 held jobs/42 with A's token and no TTL, so Redis itself would not free "
             "the lock; "
             "still present at the end of the run, 30.000 s");
-  EXPECT_EQ(why.mechanism, Mechanism::key_without_ttl);
+  EXPECT_EQ(why.diagnosis.cause, Cause::key_without_ttl);
   EXPECT_EQ(fault_at(h, why, Kind::process_crashed, "A"), 1);
   EXPECT_NE(text_of(why.causes).find("n1 stored A's key, without TTL"), std::string::npos)
       << text_of(why.causes);
@@ -485,6 +487,7 @@ TEST(Explain, DistinguishesPausedWatchdogFromPausedClient) {
   h.at(3'500).key(Kind::key_ttl_changed, "n1", "A", "a1", 13'500 * kMs);
   h.does(Kind::validity_checked, "A", 13'398 * kMs, 1, "a1");
   h.at(5'000).does(Kind::process_paused, "A", 2);
+  h.at(13'398).does(Kind::valid_until_reached, "A", 13'398 * kMs);
   h.at(13'500).key(Kind::key_expired, "n1", "", "a1");
   acquires(h.calls("B"), "B", "b1", 14'000);
   const Explanation why = explained(std::move(h.ends(20'000)));
@@ -541,7 +544,7 @@ TEST(Explain, ALostKeyNamesItsFaultAndNoLaterRelease) {
     acquires(h.at(1'000).calls("B"), "B", "b1", 1'000);
     h.at(5'000).releases("A").released("A").ends(8'000);
     const Explanation why = explained(h);
-    EXPECT_EQ(why.mechanism, flushed ? Mechanism::evicted : Mechanism::deleted_by_owner);
+    EXPECT_EQ(why.diagnosis.cause, flushed ? Cause::eviction : Cause::deleted_by_owner);
     EXPECT_EQ(fault_at(h, why, Kind::key_dropped, "n1"), flushed ? 1 : kNoStep);
     EXPECT_EQ(fault_at(h, why, Kind::fault_fired, "n1"), kNoStep);
     EXPECT_EQ(fault_at(h, why, Kind::release_called, "A"), kNoStep);
@@ -612,6 +615,7 @@ TEST(ExplainSentence, BoundedCallsNamesTheBound) {
 // The HTML page shows the headline and the details separately.
 TEST(ExplainSentence, SemicolonInLibraryErrorStaysInHeadline) {
   HistoryBuilder h = sample_history({"n1"}, "crash");
+  h.setup().drivers.push_back({h.actor("A")});
   h.history.notes.emplace_back("lock lost; giving up");
   h.at(100).calls("A").does(Kind::process_crashed, "A", 1);
   h.history.events.back().note = 1;

@@ -79,7 +79,7 @@ TEST(HtmlPage, PartsAppearInOrder) {
 TEST(HtmlPage, EveryCauseLinksToItsRowInTheEventTable) {
   const ScenarioResult result = result_of(bare_del(), "description");
   const std::string page = page_of(result);
-  for (const Cause& cause : result.violations.front().explanation.causes) {
+  for (const CausalStep& cause : result.violations.front().explanation.causes) {
     const std::string row = "id=\"e" + std::to_string(cause.event) + "\"";
     EXPECT_NE(page.find("href=\"#e" + std::to_string(cause.event) + "\""), std::string::npos);
     EXPECT_NE(tag_with(page, row).find(" cause\""), std::string::npos);

@@ -38,7 +38,7 @@ ScenarioResult hostile_result() {
   run.explanation.summary = {kHostile, {kHostile}};
   run.explanation.sentence = run.reproduce = run.explanation.blame_text = kHostile;
   run.html_path = kHostile;
-  for (Cause& cause : run.explanation.causes) cause.text = kHostile;
+  for (CausalStep& cause : run.explanation.causes) cause.text = kHostile;
   return result;
 }
 

@@ -138,7 +138,7 @@ TEST(TerminalViolation, OneViolationTakesAtMostTwentyFiveLines) {
   ViolationRun& run = result.violations.front();
   EXPECT_LE(lines_of(render_violation(result, run, false)).size(), kViolationLines);
   run.explanation.also.clear();
-  for (Cause& cause : run.explanation.causes) cause.text = std::string(2'000, 'x');
+  for (CausalStep& cause : run.explanation.causes) cause.text = std::string(2'000, 'x');
   run.explanation.sentence = std::string(9'000, 's');
   result.name = std::string(4'000, 'n');
   run.html_path = "page.html";

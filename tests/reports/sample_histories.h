@@ -216,9 +216,9 @@ inline HistoryBuilder failover() {
   return h;
 }
 
-inline std::string text_of(const std::vector<Cause>& causes) {
+inline std::string text_of(const std::vector<CausalStep>& causes) {
   std::string text;
-  for (const Cause& cause : causes) text += cause.text + "\n";
+  for (const CausalStep& cause : causes) text += cause.text + "\n";
   return text;
 }
 
@@ -228,7 +228,7 @@ inline std::string text_of(const std::vector<Cause>& causes) {
 inline constexpr int kNoStep = -1;
 inline int fault_at(const HistoryBuilder& h, const Explanation& why, Kind kind,
                     std::string_view target) {
-  for (const Cause& cause : why.causes) {
+  for (const CausalStep& cause : why.causes) {
     const history::Event& e = h.history.events[cause.event];
     const std::string& name = e.node != 0 ? h.history.nodes[e.node] : h.history.actors[e.actor];
     if (e.is(kind) && name == target) return static_cast<int>(cause.fault);

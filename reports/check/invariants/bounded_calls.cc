@@ -38,7 +38,7 @@ bool check_call(CheckContext& context, GrantIndex index, const Call& call) {
     open.end = grant.crashed.at;
   }
 
-  const Nanos bound = call.bound + call.bound / 100 + context.history.setup.slack;
+  const Nanos bound = with_timer_drift(call.bound) + context.history.setup.slack;
   if (open.end - open.begin <= bound) return true;
   // The client's timeouts follow its own clock, so they fire late if that clock is slow or frozen.
   const Nanos due = context.timeline.client_deadline(grant.actor, open.begin, bound);

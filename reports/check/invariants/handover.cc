@@ -5,9 +5,12 @@
 // 2. No calm waiter (see calm.h) is kept out for a quarter of a TTL by keys that its own call has
 //    set on a quorum. This applies only while each node has failed to reply at most once, and
 //    there has been no other fault. After two faults, the cleanup itself may have been lost.
+// 3. The server does not keep refusing a waiter for a TTL while the lock has no key (see
+//    free_quorum.h). The history does not show how long a library's queue entries are meant to
+//    live.
 //
-// Both times are at least four retry intervals. No lock promises this, so the invariant is checked
-// only if Setup::checks_handover is set. `progress` is the bound that every lock must meet.
+// thresholds.h has the exact times. No lock promises them, so the invariant is checked only if
+// Setup::checks_handover is set. `progress` is the bound that every lock must meet.
 //
 // Not checked without contention or a lost reply.
 #include <algorithm>
@@ -16,19 +19,17 @@
 
 #include "reports/check/contention.h"
 #include "reports/check/context.h"
+#include "reports/check/free_quorum.h"
 
 namespace holdfast::check {
 namespace {
 
-Nanos at_least_four_polls(const history::LockSetup& lock, Nanos length) {
-  return std::max(length, 4 * lock.poll) + lock.min_hold;
-}
-
-// Returns the time of the first fault for which `is_mild` is false, or INT64_MAX.
-Nanos first_fault_unless(const CheckContext& context, const auto& is_mild) {
+// Returns the time of the first fault that is neither negligible nor `is_mild`, or INT64_MAX.
+Nanos first_fault_unless(CheckContext& context, const auto& is_mild) {
   for (const EventIndex index : context.timeline.faults) {
     const Event& fault = context.event(index);
-    if (fault.is(Kind::fault_fired) && !is_mild(fault)) return fault.at;
+    if (!fault.is(Kind::fault_fired) || context.calm().is_negligible(fault)) continue;
+    if (!is_mild(fault)) return fault.at;
   }
   return INT64_MAX;
 }
@@ -42,7 +43,7 @@ void check_idle_waiters(CheckContext& context) {
 
   for (const GrantIndex index : timeline.calls) {
     const Grant& grant = context.grant(index);
-    const Nanos limit = at_least_four_polls(*grant.setup, grant.lease / 2);
+    const Nanos limit = slowest_handover(*grant.setup, grant.lease);
     const auto stall = find_stall(context, grant, limit, /*needs_calm=*/true);
     if (!stall || stall->end >= until) continue;
 
@@ -68,7 +69,7 @@ bool check_own_keys(CheckContext& context) {
   for (const StoredKey& key : context.timeline.keys) {
     if (key.grant == 0) continue;
     const Grant& grant = context.grant(key.grant);
-    const Nanos limit = at_least_four_polls(*grant.setup, grant.lease / 4);
+    const Nanos limit = longest_self_block(*grant.setup, grant.lease);
     const Nanos end = std::min(key.removed.at, grant.time_of(grant.returned, context.timeline.end));
     const Interval stall{end - limit - context.history.setup.slack, end};
     if (stall.begin < key.set.at || end >= until || !context.calm().is_calm(grant.actor, stall) ||
@@ -79,10 +80,20 @@ bool check_own_keys(CheckContext& context) {
     std::set<NodeId>& nodes = blocked[key.grant];
     const bool is_new = nodes.insert(context.timeline.address_of(key.node)).second;
     if (is_new && nodes.size() == grant.setup->quorum) {
-      add_event(report_waiter(context, grant, stall), key.set.event);
+      add_event(report_waiter(context, grant, stall, Rule::own_key), key.set.event);
     }
   }
   return true;
+}
+
+void check_refused_waiters(CheckContext& context) {
+  FreeQuorum free_quorum(context);
+  for (const GrantIndex index : context.timeline.calls) {
+    const Grant& grant = context.grant(index);
+    const auto refused =
+        free_quorum.find_refusals(grant, longest_refusal(*grant.setup, grant.lease));
+    if (refused) report_waiter(context, grant, *refused, Rule::refused);
+  }
 }
 
 }  // namespace
@@ -96,6 +107,7 @@ void check_handover(CheckContext& context) {
   }
 
   check_idle_waiters(context);
+  if (!context.has_violation()) check_refused_waiters(context);
   const bool lost_reply = check_own_keys(context);
   context.finish(lost_reply || context.result.contended_grants > 0 ? "" : "no contention");
 }

@@ -6,12 +6,14 @@
 //    - the client was settled from the start of the acquire on; or
 //    - a successful release reached a quorum of the keys, which all remained. In a shared lock, a
 //      member that an unanswered attempt added does not count; or
+//    - the client saw its write succeed and never tried to remove the key (see neglect.h). If it
+//      may have missed the reply, the rule applies only if Setup::checks_handover is set; or
 //    - a stray write (see stray_writes.h) created or prolonged the key.
 // 2. No lock key lacks a TTL for longer than one request timeout while its owner has no call in
 //    progress. This also applies if the owner has crashed or cannot reach the node, because nothing
 //    else would free the lock. Time does not count while the node is down.
-// 3. No client gives its key a TTL that exceeds the declared lease by more than one request
-//    timeout, unless it corrects the TTL before the acquire returns.
+// 3. No client gives its key a TTL that exceeds the declared lease by more than a margin (see
+//    thresholds.h), unless it corrects the TTL before the acquire returns.
 //
 // The lock core must clean up under every fault. Its key disappears from each node within one
 // request timeout. The timeout starts when the release has been sent, the node is reachable and the
@@ -32,6 +34,7 @@
 
 #include "reports/check/cleanup.h"
 #include "reports/check/context.h"
+#include "reports/check/neglect.h"
 #include "reports/check/stray_writes.h"
 
 namespace holdfast::check {
@@ -177,7 +180,7 @@ bool survived_release(CheckContext& context, Moment last_command, const Grant& g
   return is_certain || context.calm().is_calm(grant.actor, {grant.release_called.at, due});
 }
 
-// Checks the first two cases of rule 1. Returns true if a fault excused some key.
+// Checks the first three cases of rule 1. Returns true if a fault excused some key.
 bool check_outlived_grants(CheckContext& context, Cleanup& cleanup) {
   bool excused = false;
   OverlapIndex adopted;  // By token: when a later grant relied on a key with that token.
@@ -205,9 +208,17 @@ bool check_outlived_grants(CheckContext& context, Cleanup& cleanup) {
                             (!grant.setup->is_shared() || key.token == grant.token) &&
                             survived_release(context, last_command, grant, due);
     if (was_spared) spared[key.grant].insert(key.node);
-    if ((was_spared && spared[key.grant].size() >= grant.setup->quorum) ||
-        context.calm().is_settled(grant.actor, *grant.setup, {grant.called.at, due})) {
-      report_leak(context, *span, {due, key.removed.at}, grant.finished().event);
+    const bool has_no_excuse =
+        (was_spared && spared[key.grant].size() >= grant.setup->quorum) ||
+        context.calm().is_settled(grant.actor, *grant.setup, {grant.called.at, due});
+    const Neglect neglect = has_no_excuse ? Neglect::known_key : find_neglect(context, key, due);
+
+    const bool is_reported =
+        neglect == Neglect::known_key ||
+        (neglect == Neglect::possible_key && context.history.setup.checks_handover);
+    if (is_reported) {
+      Witness& witness = report_leak(context, *span, {due, key.removed.at}, grant.finished().event);
+      if (neglect == Neglect::possible_key) witness.rule = Rule::no_cleanup;
     } else if (!grant.tracks_lease()) {
       excused = true;
     }
@@ -250,17 +261,27 @@ bool check_idle_interval(CheckContext& context, const KeySpan& span, Moment sinc
   return true;
 }
 
-// Checks rule 3. Returns true on a violation.
+// Checks rule 3, and notes a TTL with a small margin. Returns true on a violation.
 bool check_long_ttl(CheckContext& context, const KeySpan& span) {
   const Grant& grant = context.grant(span.grant);
-  constexpr Nanos kRounding = 1'000'000'000;  // Some libraries count whole seconds.
-  if (!grant.tracks_lease() && span.deadline - span.from <= grant.lease + kRounding) return false;
-  if (!span.exceeds_lease || context.event(span.opened).actor != grant.actor) return false;
+  if (span.ttl_excess <= 0 || context.event(span.opened).actor != grant.actor) return false;
+
+  const Nanos slack = context.history.setup.slack;
+  if (!grant.tracks_lease() && span.ttl_excess <= largest_ttl_margin(grant.lease) + slack) {
+    // A wrong clock can make an absolute expiry time look like a margin.
+    const auto is_clock = [&](EventIndex index) { return context.event(index).changes_clock(); };
+    const bool is_deliberate = span.ttl_excess > harmless_drift(grant.lease) + kRounding + slack &&
+                               std::ranges::none_of(context.timeline.disruptions, is_clock);
+    if (is_deliberate)
+      context.result.ttl_margin = std::max(context.result.ttl_margin, span.ttl_excess);
+    return false;
+  }
+  if (!span.exceeds_lease) return false;
 
   // The owner may still correct the TTL until its acquire returns.
   const Moment idle = grant.returned.happened() ? grant.returned : grant.crashed;
   if (!idle.happened() || span.to <= std::max(span.from, idle.at)) return false;
-  report_leak(context, span, {span.from, span.to}, kNoEvent).second = {span.from, span.deadline};
+  report_leak(context, span, {span.from, span.to}, kNoEvent).rule = Rule::long_ttl;
   return true;
 }
 

@@ -23,9 +23,6 @@ void check_library_crash(CheckContext& context) {
       add_event(witness, index);
     }
   }
-
-  const auto hides_crashes = std::not_fn(&history::LockClaims::records_crashes);
-  if (context.history.setup.all_claim(hides_crashes)) return context.skip();
   context.finish("");
 }
 

@@ -1,12 +1,14 @@
 // loss-notification: a holder learns that it has lost the lock. backing.h defines "backed".
 //
 // 1. A holder that has lost its key on every node does not silently get it back from a write that
-//    it sent during its lease. It has 250 ms of calm (see calm.h) to report the loss. A nested
-//    acquire may create the key, because it cannot tell that from a first acquire.
+//    it sent during its lease. It has 250 ms of calm (see calm.h) to report the loss, but none
+//    once the renewal has returned success. A nested acquire may create the key, because it cannot
+//    tell that from a first acquire.
 // 2. If the lock can signal a loss, a validity window ends before the holder has run unbacked for
 //    one TTL plus 250 ms. Pauses do not count, and time follows the holder's clock if that is slow.
 //    With replicas, the time starts when no node has the key, because a deposed master still
-//    accepts renewals.
+//    accepts renewals. Without a record of the keys, a disturbed holder on a single server counts
+//    as unbacked from when another client acquires the lock.
 // 3. A held() call that starts after the validity window has ended returns false. A lock that
 //    assumes ownership until release claims nothing unless the application asks. If it does ask,
 //    held() must not return true once all of the grant's keys are gone and a TTL has passed since
@@ -25,8 +27,6 @@ namespace holdfast::check {
 namespace {
 
 using history::Claim;
-
-constexpr Nanos kNotificationDelay = 1'000'000;
 
 bool had_slow_clock(const CheckContext& context, ActorId client, Nanos until) {
   return std::ranges::any_of(context.timeline.disruptions, [&](EventIndex index) {
@@ -129,6 +129,11 @@ bool is_silently_recreated(CheckContext& context, const Unbacked& gap) {
   if (!write.is(Kind::key_set) || write.call() != history::Call::lease) return false;
 
   const Grant& grant = context.grant(gap.grant);
+  const std::optional<Renewal> renewal = context.timeline.renewal_at(grant, write.sent_at());
+  if (renewal && renewal->succeeded && renewal->returned.at >= write.at) return true;
+
+  // A command that was sent as the acquire returned is one of its attempts.
+  if (write.sent_at() <= grant.returned.at) return false;
   const Nanos due = write.at + kBackgroundGrace + context.history.setup.slack;
   return due < unaware_period(grant).end && context.calm().is_calm(grant.actor, {write.at, due});
 }
@@ -145,27 +150,45 @@ Nanos report_due(const CheckContext& context, const Unbacked& gap) {
                                           grant.lease + kBackgroundGrace + setup.slack);
 }
 
-// Checks rules 1 and 2. Returns true if either applied to some holder.
-bool check_unbacked_holders(CheckContext& context) {
-  bool any = false;
-  find_unbacked(context, unaware_period, [&](const Unbacked& gap) {
-    const Grant& grant = context.grant(gap.grant);
-    const bool must_report =
-        grant.window_known && context.history.setup.claims_of(grant.actor).signals_loss;
-    const Nanos unaware_until = std::min(gap.until.at, grant.window.end);
-    any = any || must_report;
+// Checks rules 1 and 2 for one gap. Returns true if the holder's lock can signal a loss.
+bool check_gap(CheckContext& context, const Unbacked& gap) {
+  const Grant& grant = context.grant(gap.grant);
+  const bool must_report =
+      grant.window_known && context.history.setup.claims_of(grant.actor).signals_loss;
+  const Nanos unaware_until = std::min(gap.until.at, grant.window.end);
 
-    const bool recreated = is_silently_recreated(context, gap);
-    const Nanos due = recreated ? gap.until.at : report_due(context, gap);
-    if (!recreated && (!must_report || unaware_until <= due)) return;
+  const bool recreated = is_silently_recreated(context, gap);
+  const Nanos due = recreated ? gap.until.at : report_due(context, gap);
+  if (!recreated && (!must_report || unaware_until <= due)) return must_report;
 
-    Witness& witness = context.add_violation(gap.grant, 0);
-    witness.first = {grant.returned.at, gap.since.at};
-    witness.overlap = {due, recreated ? due : unaware_until};
-    add_event(witness, gap.since.event);
-    if (recreated) add_event(witness, gap.until.event);
-  });
-  return any;
+  Witness& witness = context.add_violation(gap.grant, 0);
+  witness.first = {grant.returned.at, gap.since.at};
+  witness.overlap = {due, recreated ? due : unaware_until};
+  add_event(witness, gap.since.event);
+  if (recreated) {
+    witness.rule = Rule::recreated_key;
+    add_event(witness, gap.until.event);
+  }
+  return must_report;
+}
+
+// Returns the gaps that overlapping leases prove, for a run without a record of the keys. If
+// nothing disturbed the first holder, it may be the second one that never had the lock.
+std::vector<Unbacked> gaps_from_overlaps(CheckContext& context) {
+  const auto& nodes = context.history.setup.nodes;
+  if (std::ranges::count(nodes, false, &history::NodeSetup::guarded) != 1) return {};
+
+  std::vector<Unbacked> gaps;
+  for (const Witness& overlap : context.result[Invariant::lease_exclusion].witnesses) {
+    const Grant& first =
+        context.grant(context.timeline.find(overlap.first_actor, overlap.first_grant));
+    const Grant& second =
+        context.grant(context.timeline.find(overlap.second_actor, overlap.second_grant));
+    const Interval before{first.returned.at, second.returned.at};
+    if (first.setup->permits > 1 || context.calm().is_calm(first.actor, before)) continue;
+    gaps.push_back({first.index, second.returned, {unaware_period(first).end}});
+  }
+  return gaps;
 }
 
 }  // namespace
@@ -175,8 +198,12 @@ void check_loss_notification(CheckContext& context) {
   for (const GrantIndex index : context.timeline.acquired) {
     any = check_notification(context, index) || any;
   }
-  if (context.history.setup.evidence.server_keys && !context.has_violation()) {
-    any = check_unbacked_holders(context) || any;
+
+  const auto check = [&](const Unbacked& gap) { any = check_gap(context, gap) || any; };
+  if (context.history.setup.evidence.server_keys) {
+    find_unbacked(context, unaware_period, check);
+  } else {
+    std::ranges::for_each(gaps_from_overlaps(context), check);
   }
   context.finish(any ? "" : "no lease was lost");
 }

@@ -3,8 +3,9 @@
 //
 // An owner is one incarnation of a client process. A critical section starts when the outermost
 // acquire returns. It ends when the client leaves it, the client crashes or the run ends. A pause
-// does not end it, so no lease-based lock satisfies this invariant under unbounded pauses. Empty or
-// adjacent intervals do not overlap. Different locks conflict if they guard the same resource.
+// does not end it, so no lease-based lock satisfies this invariant under unbounded pauses.
+// Adjacent intervals do not overlap. A section of length zero counts, unless the client had already
+// lost the lock or crashed. Different locks conflict if they guard the same resource.
 //
 // Not checked without contention: a client must request the lock while another owner waits for it,
 // holds it or has left its key behind. Two readers do not contend, and a semaphore is contended
@@ -21,7 +22,8 @@ namespace {
 // Classifies an overlap. Validity windows are only comparable if they belong to the same lock.
 Blame blame_of(const Grant& a, const Grant& b) {
   if (a.lock != b.lock || !a.window_known || !b.window_known) return Blame::none;
-  return overlap(a.window, b.window) ? Blame::lock_unsafe : Blame::application_outlived_lease;
+  const Interval later = b.left_at_once() ? Interval{b.window.begin, b.window.end + 1} : b.window;
+  return overlap(a.window, later) ? Blame::lock_unsafe : Blame::application_outlived_lease;
 }
 
 // Reports overlapping critical sections. The lock is unsafe only if all validity windows overlap.

@@ -10,11 +10,14 @@
 //    left: a lock may give up when its next attempt would come too late. This does not apply to a
 //    lock that tries only once. If a driver does not say, a call that took less than half a TTL
 //    counts as a single try.
+// 4. Rules 1 and 2 also apply during faults that leave the waiter a free quorum (free_quorum.h). A
+//    lock on several masters must work without a minority of them.
 //
 // Rules 2 and 3 ignore a cancelled call. They ignore an error unless Setup::low_latency rules out a
-// timeout, and in a client's first call, when its library may still be connecting. Replication lag
-// can make any WAIT time out, so it turns off all three rules. Locks that are acquired together
-// count as one. The lock core also has to meet the rule in retry_progress.h.
+// timeout. They also ignore it in a client's first call, when its library may still be connecting,
+// and in its first call after a connection broke, when its library finds that out. Replication lag
+// can make any WAIT time out, so it turns off all rules. Locks that are acquired together count as
+// one.
 //
 // Not checked if no client acquired the lock, or if a client starved while the lock was unheld but
 // disturbed.
@@ -23,7 +26,7 @@
 
 #include "reports/check/contention.h"
 #include "reports/check/context.h"
-#include "reports/check/retry_progress.h"
+#include "reports/check/free_quorum.h"
 
 namespace holdfast::check {
 namespace {
@@ -34,11 +37,13 @@ using history::Waiting;
 // Applies rules 2 and 3 to failed acquires.
 class Failures {
  public:
-  explicit Failures(CheckContext& context) : context_(context) {}
+  Failures(CheckContext& context, FreeQuorum& free_quorum)
+      : context_(context), free_quorum_(free_quorum) {}
 
   bool is_unjustified(const Grant& grant) {
     if (grant.acquired || !grant.returned.happened() || !is_the_locks_choice(grant)) return false;
     const Interval call{grant.called.at, grant.returned.at};
+    if (free_quorum_.failed_alone(grant)) return true;
     if (gave_up_early(grant)) return context_.calm().is_settled(grant.actor, *grant.setup, call);
     return was_unused(grant) && context_.calm().is_everyone_settled(*grant.setup, call);
   }
@@ -49,15 +54,32 @@ class Failures {
     const Grant& previous = context_.grant(grant.previous_of_actor);
     return context_.history.setup.low_latency && previous.same_owner(grant) &&
            grant.acquire_outcome != AcquireOutcome::cancelled &&
-           grant.acquire_outcome != AcquireOutcome::invalid;
+           grant.acquire_outcome != AcquireOutcome::invalid &&
+           !may_have_dead_connection(grant, previous);
+  }
+
+  // Returns true if a connection broke since the `previous` call, and its node is reachable again.
+  // A pool hands out such a connection once more.
+  bool may_have_dead_connection(const Grant& grant, const Grant& previous) const {
+    const auto is_healed_break = [&](EventIndex index) {
+      const Event& event = context_.event(index);
+      const bool is_own =
+          event.actor == 0 || context_.timeline.same_process(event.actor, grant.actor);
+      return index < grant.called.event && is_own &&
+             event.is(Kind::connection_lost, Kind::node_crashed, Kind::link_down) &&
+             context_.calm().path_disturbed_until(grant.actor, event.node, event.at) <
+                 grant.called.at;
+    };
+    return std::ranges::any_of(context_.timeline.disruptions_from(previous.called.event),
+                               is_healed_break);
   }
 
   static bool gave_up_early(const Grant& grant) {
-    const Nanos clearly_left = std::max<Nanos>(2'000'000'000, 2 * grant.setup->poll);
     const Nanos took = grant.returned.at - grant.called.at;
-    const bool tries_once = grant.waiting == Waiting::once ||
-                            (grant.waiting == Waiting::undeclared && took < grant.lease / 2);
-    return !tries_once && took < grant.wait / 2 && grant.wait - took >= clearly_left;
+    const bool tries_once =
+        grant.waiting == Waiting::once ||
+        (grant.waiting == Waiting::undeclared && took < certain_lease(grant.lease));
+    return !tries_once && left_wait_unused(*grant.setup, grant.wait, took);
   }
 
   // Returns true if the lock had no key, and no other call or lease, during the grant's call.
@@ -82,25 +104,30 @@ class Failures {
   }
 
   CheckContext& context_;
+  FreeQuorum& free_quorum_;
   OverlapIndex uses_;  // The owner of a call is its grant, and that of a key is 0.
 };
 
-// Applies the three rules to every acquire. Returns why they were not checked, or "".
+// Applies the rules to every acquire. Returns why they were not checked, or "".
 std::string check_acquires(CheckContext& context) {
   if (context.history.setup.replicas_lag) return "replication lag can make WAIT time out";
 
   std::string reason = context.timeline.acquired.empty() ? "no client acquired the lock" : "";
-  Failures failures(context);
+  FreeQuorum free_quorum(context);
+  Failures failures(context, free_quorum);
   for (const GrantIndex index : context.timeline.calls) {
     const Grant& grant = context.grant(index);
     if (grant.setup->ttl == 0) return "the lock's TTL is unknown";
+    if (grant.setup->nodes.empty()) return "the lock's servers are unknown";
 
     const Nanos limit = longest_stall(*grant.setup);
-    if (const auto stall = find_stall(context, grant, limit, /*needs_calm=*/true)) {
+    auto stall = find_stall(context, grant, limit, /*needs_calm=*/true);
+    if (!stall) stall = free_quorum.find_stall(grant, limit);
+    if (stall) {
       report_waiter(context, grant, *stall);
     } else if (failures.is_unjustified(grant)) {
-      add_event(report_waiter(context, grant, {grant.returned.at, grant.returned.at}),
-                grant.returned.event);
+      const Interval instant{grant.returned.at, grant.returned.at};
+      add_event(report_waiter(context, grant, instant, Rule::failed_acquire), grant.returned.event);
     } else if (has_starved(context.timeline, grant) && find_stall(context, grant, limit, false)) {
       reason = "a client starved while nobody held the lock, but faults may be the cause";
     }
@@ -110,15 +137,6 @@ std::string check_acquires(CheckContext& context) {
 
 }  // namespace
 
-void check_progress(CheckContext& context) {
-  const history::Setup& setup = context.history.setup;
-  if (!setup.all_claim(&history::LockClaims::tracks_leases) || !setup.evidence.server_keys) {
-    return context.finish(check_acquires(context));
-  }
-
-  const std::string reason = check_retry_progress(context);
-  if (reason.empty() && !context.has_violation()) check_acquires(context);
-  context.finish(reason);
-}
+void check_progress(CheckContext& context) { context.finish(check_acquires(context)); }
 
 }  // namespace holdfast::check

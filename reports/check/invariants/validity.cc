@@ -15,8 +15,6 @@
 namespace holdfast::check {
 namespace {
 
-constexpr Nanos kExpiryResolution = 1'000'000;
-
 // Counts the lock's nodes on which the grant's key lasts at least to `until`, or has no known end.
 std::uint32_t long_enough(const CheckContext& context, GrantIndex index, Nanos until) {
   const auto lasts = [until](const KeySpan& key) {
@@ -66,6 +64,7 @@ void check_validity(CheckContext& context) {
     Witness& witness = context.add_violation(index, 0);
     witness.first = {event.at, std::max(event.at, event.validity_end())};
     witness.overlap = {event.at, event.at};
+    if (late) witness.rule = Rule::late_grant;
     add_event(witness, context.grant(index).sent.event);
     add_event(witness, check);
   }

@@ -34,6 +34,7 @@ void name_triggering_commands(const model::Scenario& scenario, history::History&
 
 void BatchResult::add(const history::History& history, const check::CheckResult& result) {
   statistics.add(history, result);
+  ttl_margin = std::max(ttl_margin, result.ttl_margin);
 
   // Keep each reason of this run if no lower seed has one.
   const std::uint64_t seed = history.setup.seed;
@@ -52,6 +53,7 @@ void BatchResult::add(const history::History& history, const check::CheckResult&
 void BatchResult::add(const BatchResult& other) {
   statistics.add(other.statistics);
   seconds += other.seconds;
+  ttl_margin = std::max(ttl_margin, other.ttl_margin);
 
   // Take each reason from `other` if it has the lowest seed with such a reason.
   if (statistics.first_vacuous_seed == other.statistics.first_vacuous_seed) {
@@ -110,9 +112,12 @@ report::ViolationRun record_violation(const model::Scenario& scenario, std::uint
 
   // Repeat the run in a new world. Equal fingerprints confirm that it is deterministic.
   simulated::SimRun again(scenario);
-  auto messages = again.record_messages(seed, focus);
+  again.record_messages(seed, focus);
   violation.rerun_identical = again.history().fingerprint == violation.history.fingerprint;
-  if (violation.rerun_identical) violation.history.messages = std::move(messages);
+  if (violation.rerun_identical) {
+    violation.history.messages = again.history().messages;
+    violation.history.messages_until = again.history().messages_until;
+  }
   name_triggering_commands(scenario, violation.history);
   return violation;
 }

@@ -24,6 +24,7 @@ struct BatchResult {
   // Whether the run that supplied each of those reasons lacked evidence about the servers' keys.
   std::array<bool, check::kInvariants> had_key_gap = {};
   std::string environment_failure = {};  // Set by the caller of a live run.
+  history::Nanos ttl_margin = 0;         // The largest CheckResult::ttl_margin.
   double seconds = 0;  // The wall-clock time of the runs. Adding batches adds their times.
 
   void add(const history::History& history, const check::CheckResult& result);

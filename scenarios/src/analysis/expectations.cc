@@ -105,21 +105,30 @@ std::string how_often_violated(Expectation expectation, const InvariantCount& co
   return text;
 }
 
-// Returns true for the invariants in `expect`, or for mutual-exclusion if `expect` is empty.
-bool must_be_checked(const Scenario& scenario, Invariant invariant) {
-  if (scenario.expect.empty()) return invariant == Invariant::mutual_exclusion;
-  return scenario.expect.contains(std::string(name(invariant)));
-}
-
 bool is_checked_enough(const Scenario& scenario, const RunStatistics::Count& count,
                        const RunStatistics& statistics) {
   const auto checked = static_cast<double>(count.held + count.violated);
   return checked >= scenario.min_checked * static_cast<double>(statistics.checked);
 }
 
+// Returns true for the invariants in `expect`. Without any, the runs must have tested the lock
+// somehow. Contention is not required of a lock that was taken and given back, because only a
+// broken version may make the clients of a scenario contend.
+bool must_be_checked(const Scenario& scenario, Invariant invariant,
+                     const RunStatistics& statistics) {
+  if (!scenario.expect.empty()) return scenario.expect.contains(std::string(name(invariant)));
+
+  const auto was_checked = [&](Invariant other) {
+    return is_checked_enough(scenario, statistics.invariants[static_cast<std::size_t>(other)],
+                             statistics);
+  };
+  const bool was_used = was_checked(Invariant::progress) && was_checked(Invariant::leak);
+  return invariant == Invariant::mutual_exclusion && !was_used;
+}
+
 // Returns true for a workload invariant that no guarded resource declares.
 bool is_undeclared(const Scenario& scenario, Invariant invariant) {
-  if (invariant == check::Invariant::library_crash) {
+  if (check::info(invariant).needs(check::kDriver)) {
     return !uses_drivers(scenario) && !scenario.expect.contains(std::string(name(invariant)));
   }
   if (invariant == check::Invariant::handover) return !checks_handover(scenario);
@@ -150,7 +159,7 @@ InvariantCount count_of(const Scenario& scenario, Invariant invariant, const Bat
   count.met = met(expected, counted, statistics);
   if (!count.met) {
     mismatches.add(mismatch_of(expected), how_often_violated(expected, count, batch), invariant);
-  } else if (must_be_checked(scenario, invariant) &&
+  } else if (must_be_checked(scenario, invariant, statistics) &&
              !is_checked_enough(scenario, counted, statistics)) {
     count.met = false;
     mismatches.add(Mismatch::not_checked,
@@ -275,13 +284,19 @@ ScenarioResult conclude(const Scenario& scenario, history::World world, std::uin
   result.starved = statistics.runs_violated == 0 && !statistics.starved.empty();
   result.verdict_text = verdict_text(scenario, result, statistics);
 
-  // Without evidence about keys, "no violation" covers less than a reader would assume.
+  // Without contention or evidence about keys, "no violation" covers less than a reader would
+  // assume.
+  const InvariantCount& exclusion = result.invariants.front();
+  if (result.met && scenario.expect.empty() && exclusion.held == 0 && statistics.checked > 0) {
+    result.verdict_text += "; mutual-exclusion not checked: " + exclusion.not_checked_reason;
+  }
   constexpr auto kBacked = static_cast<std::size_t>(Invariant::quorum_backed);
   constexpr auto kLeak = static_cast<std::size_t>(Invariant::leak);
   if (batch.had_key_gap[kBacked] && batch.had_key_gap[kLeak]) {
     result.verdict_text += scenario.is_redis() ? "; lock keys not checked: " : "; ";
     result.verdict_text += batch.not_checked_reasons[kBacked];
   }
+  if (batch.ttl_margin > 0) result.verdict_text += "; " + ttl_margin_text(batch.ttl_margin);
   return result;
 }
 

@@ -12,7 +12,8 @@ namespace holdfast::analysis {
 bool is_expected(const model::Scenario& scenario, check::Invariant violated);
 
 // Builds the scenario's result and decides whether its expectations are met. Each invariant in
-// `expect` (mutual-exclusion by default) must also be checked in `min_checked` of the runs.
+// `expect` must also be checked in `min_checked` of the runs. Without `expect`, that applies to
+// mutual-exclusion, or else to both progress and leak.
 report::ScenarioResult conclude(const model::Scenario& scenario, history::World world,
                                 std::uint64_t first_seed, const BatchResult& batch);
 

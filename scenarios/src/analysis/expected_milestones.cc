@@ -67,8 +67,8 @@ std::map<Promotion, std::string> promotions(const Scenario& scenario,
 }
 
 // Simulates a few seeds and counts those under which each milestone occurs. Finds no milestones if
-// the scenario's drivers cannot be simulated.
-Milestones sample_milestones(const Scenario& scenario) {
+// the scenario's drivers or commands cannot be simulated.
+Milestones sample_milestones(const Scenario& scenario) try {
   if (uses_drivers(scenario) && !scenario.sim) return {};
   simulated::SimRun run(scenario);
   Milestones sampled;
@@ -87,6 +87,8 @@ Milestones sample_milestones(const Scenario& scenario) {
     }
   }
   return sampled;
+} catch (const simulated::NotSimulated&) {
+  return {};
 }
 
 }  // namespace

@@ -11,6 +11,7 @@
 #include <set>
 #include <utility>
 
+#include "reports/explain/diagnosis/diagnose.h"
 #include "reports/explain/explain.h"
 #include "reports/explain/record.h"
 #include "reports/text/plain_text.h"
@@ -273,7 +274,7 @@ class FixTrial {
     before_ = run.run(seed);
     HOLDFAST_CHECK(before_[invariant].state == State::violated);
     const check::Witness& witness = report::primary_witness(before_, invariant);
-    mechanism_ = report::mechanism(run.history(), invariant, witness);
+    diagnosis_ = diagnose(report::Record(run.history()), before_, invariant, witness);
     faults_ = effective_faults(run.history(), witness.overlap.begin);
     events_ = run.history().events;
     violated_ = violated_in(before_);
@@ -353,7 +354,7 @@ class FixTrial {
         FixOutcome::moves_window,
         fmt::format("it returns if faults and work take {} times as long", kTtlFactor)};
     const bool tries_slower_first = fix.scope == report::FixScope::ttl && uses_drivers(fixed) &&
-                                    is_similar(mechanism_, report::Mechanism::expired_during_work);
+                                    is_end_of_ttl(diagnosis_.cause);
     if (tries_slower_first && recurs_when_slower(fixed)) return when_slower;
 
     run_seeds_without_fix();
@@ -392,21 +393,23 @@ class FixTrial {
                                                          with, without, seeds_ - 1)};
   }
 
-  // Returns true if `seed` violates the invariant by a mechanism like the original one. Adds all
+  // Returns true if `seed` violates the invariant for a cause like the original one. Adds all
   // that it violates to `violated`.
   bool recurs(simulated::SimRun& run, std::uint64_t seed, Invariants& violated) const {
     const check::CheckResult& result = run.run(seed);
     violated |= violated_in(result);
     return std::ranges::any_of(result[invariant_].witnesses, [&](const check::Witness& one) {
-      return is_similar(report::mechanism(run.history(), invariant_, one), mechanism_);
+      const auto found = diagnose(report::Record(run.history()), result, invariant_, one);
+      // A fix must not get the credit if the TTL merely runs out for another reason.
+      return diagnosis_.persists_as(found) ||
+             (is_end_of_ttl(diagnosis_.cause) && is_end_of_ttl(found.cause));
     });
   }
 
   // Returns true if the violation returns when everything but the lease and its renewal is slower.
   bool recurs_when_slower(const Scenario& fixed) const {
     // Slower work outlives the lease, which says nothing about a fix for a lost key.
-    const bool concerns_ttl = fixed.lock.options.ttl != ttl_ ||
-                              is_similar(mechanism_, report::Mechanism::expired_during_work);
+    const bool concerns_ttl = fixed.lock.options.ttl != ttl_ || is_end_of_ttl(diagnosis_.cause);
     if (!concerns_ttl) return false;
 
     Scenario slower = scaled(fixed, kTtlFactor);
@@ -453,7 +456,7 @@ class FixTrial {
   check::Invariant invariant_;
   Duration ttl_;
   check::CheckResult before_;
-  report::Mechanism mechanism_ = report::Mechanism::other;
+  report::Diagnosis diagnosis_;
   std::vector<history::Event> events_;
   Invariants violated_;  // By any seed without a fix.
   std::set<std::int64_t> faults_;

@@ -8,7 +8,7 @@
 #include "scenarios/src/analysis/fixes.h"
 #include "scenarios/src/analysis/negative_controls.h"
 #include "scenarios/src/analysis/protocol_smoke_test.h"
-#include "scenarios/src/analysis/redundant_faults.h"
+#include "scenarios/src/analysis/replays.h"
 #include "scenarios/src/analysis/witness_runs.h"
 
 namespace holdfast::analysis {

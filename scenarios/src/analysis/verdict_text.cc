@@ -131,6 +131,13 @@ std::string verdict_text(const Scenario& scenario, const ScenarioResult& result,
       counted_text(statistics.promoted_with_key, "had the lock when it was promoted", statistics));
 }
 
+std::string ttl_margin_text(history::Nanos margin) {
+  // Redis rounds each expiry time up to a millisecond, so the last digits are noise.
+  constexpr history::Nanos kShown = 10'000'000;
+  return fmt::format("note: keys get up to {} more than the lease",
+                     report::span(std::max(margin / kShown * kShown, std::min(margin, kShown))));
+}
+
 std::string last_acquire_text(const history::History& history, history::ActorId actor,
                               history::ResourceId lock) {
   const auto last = std::find_if(history.events.rbegin(), history.events.rend(), [&](auto& event) {

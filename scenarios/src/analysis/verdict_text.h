@@ -16,6 +16,9 @@ std::string expectation_text(const model::Scenario& scenario);
 std::string verdict_text(const model::Scenario& scenario, const report::ScenarioResult& result,
                          const RunStatistics& statistics);
 
+// Describes CheckResult::ttl_margin, which must be positive.
+std::string ttl_margin_text(history::Nanos margin);
+
 // Lists the clients that never got their lock, which is a common cause of a vacuous run. Returns
 // clauses such as "; B never got the lock k: refused", or "".
 std::string unserved_in_run_text(const history::History& history,

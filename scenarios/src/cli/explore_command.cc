@@ -28,7 +28,7 @@
 namespace holdfast::explore {
 HOLDFAST_SHARD_MEMBERS(Example, trial, invariant, rank, first_run, is_fixed)
 HOLDFAST_SHARD_MEMBERS(SearchResult, runs, unfinished, grants, contended_grants, faults, checked,
-                       examples, incomplete_depth)
+                       examples, incomplete_depth, ttl_margin, key_gap)
 }  // namespace holdfast::explore
 
 namespace holdfast::cli {

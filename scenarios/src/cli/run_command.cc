@@ -13,6 +13,7 @@
 #include "reports/render/junit.h"
 #include "reports/render/output_files.h"
 #include "reports/render/write.h"
+#include "scenarios/src/analysis/expectations.h"
 #include "scenarios/src/analysis/expected_milestones.h"
 #include "scenarios/src/analysis/negative_controls.h"
 #include "scenarios/src/cli/command_line.h"
@@ -40,7 +41,7 @@ HOLDFAST_SHARD_MEMBERS(RunStatistics, runs, checked, vacuous, out_of_budget, env
                        promoted_with_key, random_faults, invariants, kinds, first_violated_seed,
                        first_vacuous_seed, fingerprints)
 HOLDFAST_SHARD_MEMBERS(BatchResult, statistics, vacuous_reason, unmet_requirement,
-                       not_checked_reasons, had_key_gap, environment_failure, seconds)
+                       not_checked_reasons, had_key_gap, environment_failure, ttl_margin, seconds)
 
 }  // namespace holdfast::analysis
 
@@ -93,9 +94,13 @@ std::optional<std::string> check_live_scale(const Scenario& scenario, const RunO
   const double scale = options.scale.value_or(scenario.live_scale.value_or(1.0));
   if (const auto refused = model::validate_scale(scenario, scale)) return refused->text();
   if (uses_drivers(scenario) && !scenario.sim) return std::nullopt;
-  if (simulated::SimRun(scenario).run(1).verdict == check::RunVerdict::out_of_budget) {
-    return scenario.file +
-           ": the scenario exceeds the event budget; shorten its loops or raise --max-events";
+  try {
+    if (simulated::SimRun(scenario).run(1).verdict == check::RunVerdict::out_of_budget) {
+      return scenario.file +
+             ": the scenario exceeds the event budget; shorten its loops or raise --max-events";
+    }
+  } catch (const simulated::NotSimulated&) {
+    return std::nullopt;
   }
 
   if (scale >= 1) return std::nullopt;
@@ -169,6 +174,21 @@ void run_all_live(const Scenarios& wanted, const RunOptions& options, std::size_
   }
 }
 
+// Evaluates the batch of a merge, or else simulates the scenario. A command that the simulator
+// lacks fails only this result, so that the other scenarios and the live runs still take place.
+report::ScenarioResult run_simulated(const Scenario& scenario, const RunOptions& options,
+                                     const analysis::BatchResult* merged) {
+  try {
+    return evaluate_batch(scenario, options,
+                          merged != nullptr ? *merged : simulate(scenario, options));
+  } catch (const simulated::NotSimulated& missing) {
+    analysis::BatchResult failed;
+    failed.statistics.runs = failed.statistics.environment_failures = 1;
+    failed.environment_failure = missing.what();
+    return analysis::conclude(scenario, history::World::sim, options.seed, failed);
+  }
+}
+
 // Runs and prints the simulated scenarios, and then the live ones. During a merge, `merged` has the
 // batch of each scenario, and replaces its simulation.
 report::Report run_all(const std::vector<Scenario>& scenarios, const RunOptions& options,
@@ -188,8 +208,8 @@ report::Report run_all(const std::vector<Scenario>& scenarios, const RunOptions&
     if (options.fixed && scenarios[i].finding) {
       report.scenarios.push_back(run_as_fixed(scenarios[i], options));
     } else {
-      const auto batch = merged.empty() ? simulate(scenarios[i], options) : merged[i];
-      report.scenarios.push_back(evaluate_batch(scenarios[i], options, batch));
+      report.scenarios.push_back(
+          run_simulated(scenarios[i], options, merged.empty() ? nullptr : &merged[i]));
     }
     print_line(report.scenarios.back(), name_width);
   }

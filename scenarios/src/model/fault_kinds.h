@@ -65,7 +65,7 @@ struct FaultKind {
   Fault prototype;
   FaultTarget target;
   Symptom symptom;
-  // What the fault can do to one of the lock's servers. analysis::fault_classes() refines it.
+  // What the fault can do to one of the lock's servers. The random tests refine it.
   FaultClass fault_class;
   ObjectKeys object;  // The first key names the kind, and its value is the target.
   std::vector<CommandForm> commands;

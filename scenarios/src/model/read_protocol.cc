@@ -2,6 +2,7 @@
 #include <algorithm>
 #include <cctype>
 
+#include "reports/history/history.h"
 #include "scenarios/src/model/fields.h"
 #include "scenarios/src/model/protocol_variables.h"
 #include "scenarios/src/model/read.h"
@@ -113,8 +114,7 @@ std::vector<ProtocolStep> read_steps(Fields& fields, std::string_view key, Error
 // Checks the keys that depend on each other.
 void check_protocol(Fields& fields, const Protocol& protocol) {
   const std::string& key = protocol.stored_at;
-  if (fields.has("stored_at") &&
-      (key.find("$key") == key.npos || key.find('$') != key.rfind('$'))) {
+  if (fields.has("stored_at") && history::key_patterns(key).empty()) {
     fields.error("stored_at",
                  "\"stored_at\" is \"{}\"; it must contain $key as its "
                  "only variable, as in \"lock:$key\"",

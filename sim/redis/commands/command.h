@@ -74,6 +74,9 @@ std::string unknown_sentinel_command(const Command& command, const VersionTraits
 inline std::string not_simulated(std::string_view feature) {
   return "ERR the simulated Redis does not support " + std::string(feature);
 }
+// Tells the observer about a command that the server does not know, unless a real one would not
+// know it either, or clients only try it when they connect.
+void note_unknown_command(const Command& command, const ServerProcess& process);
 
 inline bool has_valid_arity(const CommandSpec& spec, std::size_t size) {
   const auto count = static_cast<std::int64_t>(size);
@@ -142,6 +145,10 @@ struct Execution {
   void error(std::string_view text);  // `text` starts with the error code.
   void syntax_error() { error(kSyntaxError); }
   void wrong_arity();
+  // Calls reject_unsimulated() if the argument is IFDEQ or IFDNE, and the version has those.
+  void reject_if_digest_comparison(std::size_t index) const;
+  // Tells the observer, and throws the CommandError of not_simulated().
+  [[noreturn]] void reject_unsimulated(std::string_view feature) const;
 
   // These functions parse argument `index` or throw CommandError. `message` replaces its text.
   std::int64_t integer(std::size_t index, std::string_view message = {}) const;

@@ -67,7 +67,7 @@ void command_info(Execution& run) {
 void docs(Execution& run) { run.reply.type = Reply::Type::map; }
 
 void command_list(Execution& run) {
-  if (run.size() > 2) return run.error(not_simulated("COMMAND LIST FILTERBY"));
+  if (run.size() > 2) run.reject_unsimulated("COMMAND LIST FILTERBY");
   run.array();
   for (const CommandSpec* spec : all_commands()) {
     if (run.process.if_supported(spec) != nullptr) run.element(spec->name);

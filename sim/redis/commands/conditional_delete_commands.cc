@@ -22,7 +22,10 @@ void delex(Execution& run) {
   const bool equal = run.size() == 4 && equals_lowercase(run[2], "ifeq");
   const bool unequal = run.size() == 4 && equals_lowercase(run[2], "ifne");
   if (run.size() != 2 && run.size() != 4) return run.wrong_arity();
-  if (run.size() == 4 && !equal && !unequal) return run.syntax_error();
+  if (run.size() == 4 && !equal && !unequal) {
+    run.reject_if_digest_comparison(2);
+    return run.syntax_error();
+  }
   Entry* entry = run.data.find(run[1]);
   if (entry == nullptr) return run.number(0);
   if (run.size() == 2) return remove(run, *entry);

@@ -84,7 +84,7 @@ void debug(Execution& run) {
         subcommand.arity >= 0 ? size == subcommand.arity : size >= -subcommand.arity;
     if (valid_arity && equals_lowercase(run[1], subcommand.name)) return subcommand.run(run);
   }
-  run.error(not_simulated("this DEBUG subcommand or its arguments"));
+  run.reject_unsimulated("this DEBUG subcommand or its arguments");
 }
 
 constexpr std::uint32_t kDebugFlags = kAdmin | kNoScript | kLoading | kStale;

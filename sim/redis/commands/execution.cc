@@ -3,8 +3,10 @@
 
 #include "sim/redis/commands/command.h"
 #include "sim/redis/server/instance.h"
+#include "sim/redis/server/server_process.h"
 #include "sim/redis/text/float_text.h"
 #include "sim/redis/text/integer_text.h"
+#include "sim/redis/text/letter_case.h"
 
 namespace holdfast::sim::redis {
 
@@ -14,6 +16,29 @@ void Execution::call_handler() {
   } catch (const CommandError& failure) {
     error(failure.text);
   }
+}
+
+void Execution::reject_unsimulated(std::string_view feature) const {
+  process.observer().not_simulated(feature);
+  throw CommandError(not_simulated(feature));
+}
+
+void Execution::reject_if_digest_comparison(std::size_t index) const {
+  const bool is_digest =
+      equals_lowercase(command[index], "ifdeq") || equals_lowercase(command[index], "ifdne");
+  if (is_digest && process.version().set_ifne) reject_unsimulated("IFDEQ or IFDNE");
+}
+
+void note_unknown_command(const Command& command, const ServerProcess& process) {
+  // A command in the table is missing only from this version, or only from a Sentinel.
+  const CommandSpec* const container = find_command(command[0]);
+  if (find_command(command) != nullptr || (container != nullptr && container->name == "client")) {
+    return;
+  }
+  const std::string name(truncate_argument(command[0], 32));
+  process.observer().not_simulated(
+      "the command " + name +
+      (container != nullptr ? " " + std::string(truncate_argument(command[1], 32)) : ""));
 }
 
 void Execution::status(std::string_view text) {

@@ -245,7 +245,7 @@ bool requests_section(const Execution& run, std::string_view word) {
 
 void info(Execution& run) {
   if (requests_section(run, "commandstats") || requests_section(run, "errorstats")) {
-    return run.error(not_simulated("INFO commandstats or errorstats"));
+    run.reject_unsimulated("INFO commandstats or errorstats");
   }
   const bool all = run.size() == 1 || requests_section(run, "default") ||
                    requests_section(run, "all") || requests_section(run, "everything");

@@ -63,6 +63,7 @@ bool parse_options(const Execution& run, std::size_t first, SetCommandKind comma
                    SetOptions& options) {
   for (std::size_t i = first; i < run.size(); ++i) {
     const SetOptionSpec* option = find_set_option(run[i]);
+    if (option == nullptr && command == SetCommandKind::set) run.reject_if_digest_comparison(i);
     if (option == nullptr || options.is(option->excludes)) return false;
     if (command == SetCommandKind::set ? !option->for_set : !option->for_getex) return false;
     options.flags = static_cast<std::uint16_t>(options.flags | option->flag);

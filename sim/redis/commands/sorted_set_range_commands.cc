@@ -36,7 +36,7 @@ void read_range_options(Execution& run, RangeSyntax& syntax, RangeOptions& optio
     } else if (!reverse_given && equals_lowercase(run[i], "rev")) {
       syntax.reverse = reverse_given = true;
     } else if (!by_given && equals_lowercase(run[i], "bylex")) {
-      throw CommandError(not_simulated("ZRANGE BYLEX"));
+      run.reject_unsimulated("ZRANGE BYLEX");
     } else if (!by_given && equals_lowercase(run[i], "byscore")) {
       syntax.by = RangeBy::score;
       by_given = true;

@@ -250,7 +250,9 @@ std::string Admission::check_script_call(const CommandSpec* spec, const Command&
   const ScriptErrorTexts& texts = *version.script_texts;
   const auto error = [](std::string_view text) { return "ERR " + std::string(text); };
   if (spec == nullptr) {
-    return error(barred_from_scripts(command[0]) ? texts.not_allowed : texts.unknown_command);
+    if (barred_from_scripts(command[0])) return error(texts.not_allowed);
+    note_unknown_command(command, server_.process());
+    return error(texts.unknown_command);
   }
   if (!has_valid_arity(*spec, command.size())) return error(texts.wrong_arity);
 

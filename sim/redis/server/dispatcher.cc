@@ -7,6 +7,7 @@
 #include "sim/redis/sentinel/sentinel.h"
 #include "sim/redis/server/event_kinds.h"
 #include "sim/redis/server/instance.h"
+#include "sim/redis/server/server_process.h"
 #include "sim/redis/text/letter_case.h"
 
 namespace holdfast::sim::redis {
@@ -185,8 +186,10 @@ void Dispatcher::reject_invalid(SessionId id, const CommandSpec* spec, const Com
   if (spec != nullptr) {
     error = "ERR wrong number of arguments for '" + std::string(spec->name) + "' command";
   } else if (server_.sentinel() != nullptr) {
+    if (equals_lowercase(command[0], "sentinel")) note_unknown_command(command, process_);
     error = unknown_sentinel_command(command, process_.version());
   } else {
+    note_unknown_command(command, process_);
     error = unknown_command(command, find_command(command[0]), process_.version());
   }
   finish(id, server_.admission().reject(id, spec, error));

@@ -1,7 +1,8 @@
 """Usage: causes_test.py HOLDFAST [--drivers]
 
-Checks that each cause of scenarios/src/analysis/causes.h has an example, and that `holdfast run`
-gives the example that cause. With --drivers, runs the examples that need a driver instead.
+Checks that each cause of reports/explain/diagnosis/causes.h has an example, and that `holdfast run`
+gives the example that cause, also after a negligible drift, pause or eviction has been added. With
+--drivers, runs the examples that need a driver instead.
 """
 
 import json
@@ -22,19 +23,24 @@ def section(work, start="0s", wait="8s"):
     return [{"sleep": start}, {"acquire": "job", "wait": wait}, {"work": work}, {"release": "job"}]
 
 
-def scenario(protocol=None, work="4s", faults=(), lock=None, **keys):
+def scenario(protocol=None, work="4s", faults=(), lock=None, ttl="2s", **keys):
     """Returns a scenario in which A holds a lock with a TTL of 2 s, and B waits for it."""
     complete = {"holdfast-protocol": 1, "name": "p", "claim": "until_lost",
                 "acquire": [{"send": SET, "expect": "OK"}],
                 "release": [{"script": IF_OWNER % "'DEL', KEYS[1]"}], **(protocol or {})}
     return {"holdfast": 1, "name": "example", "description": "An example", "servers": {"n1": {}},
-            "lock": {"ttl": "2s", **(lock or {"protocol": complete, "request_timeout": "10s"})},
+            "lock": {"ttl": ttl, **(lock or {"protocol": complete, "request_timeout": "10s"})},
             "clients": {"A": section(work), "B": section("2s", "500ms"), "Z": [{"sleep": "3s"}]},
             "faults": list(faults), **keys}
 
 
 def driver(file, **keys):
     return scenario(lock={"driver": str(ROOT / "tests/drivers" / file)}, **keys)
+
+
+def flawed(options, watchdog=False, **keys):
+    path = str(ROOT / "tests/drivers/verdicts/flawed_lock.py")
+    return scenario(lock={"driver": path, "options": options, "watchdog": watchdog}, **keys)
 
 
 LATE_REPLY = {"partition": ["A", "n1"], "direction": "to_client", "at": "0s", "for": "3s"}
@@ -62,7 +68,8 @@ EXAMPLES = {
     "admitted-too-many": "semaphore-count-then-add",
     "renewal-recreates-key": "renewal-recreates-evicted-key",
     "wrong-deadline": scenario({"claim": "deadline_from_reply"}, "3s", [{**LATE_REPLY, "for": "400ms"}, OTHER_KEY]),
-    "watchdog-stopped": scenario({**RENEWS, "renew": [{"send": ["GET", "$key"]}]}, network=SLOW_NETWORK),
+    "false-renewal": scenario({**RENEWS, "renew": [{"send": ["GET", "$key"]}]}, network=SLOW_NETWORK),
+    "watchdog-stopped": scenario({**RENEWS, "every": "3s"}),
     "key-left-behind": "transfer-wrong-release-token",
     "stalled-waiter": "split-vote-livelock",
     "wait-ignored": scenario(
@@ -75,6 +82,8 @@ EXAMPLES = {
                                   faults=[{"error": "n1", "text": "OOM", "client": "A", "at": "500ms", "for": "200ms"}]),
     "blocked-by-own-key": scenario({}, "1s", [{"drop_reply": ["A", "n1"], "reset": True, "at": "0s"}],
                                    expect={"handover": "violated"}),
+    "no-cleanup": scenario({}, faults=[{"drop_reply": ["A", "n1"], "reset": True, "at": "0s"}],
+                           clients={"A": section("1s", wait="0s") + [{"sleep": "3s"}]}, expect={"handover": "holds"}),
     "pause": "gc-pause",
     "long-work": "expiry-during-outage",
     "outage": scenario(RENEWS, faults=[{"partition": ["A", "n1"], "at": "100ms", "for": "5s"}]),
@@ -84,8 +93,9 @@ EXAMPLES = {
     "eviction": "flushed-twice",
     "server-clock": "fast-server-clock",
     "client-clock": scenario({"claim": "deadline"}, "1s", [{"clock": "A", "freeze": True, "at": "100ms", "for": "3s"}]),
-    "slow-network": scenario(lock={"request_timeout": "1ms", "retry": "50ms"}, network=SLOW_NETWORK,
-                             clients={"A": section("1s", wait="30s"), "B": section("1s", wait="30s")}),
+    "slow-network": scenario({"claim": "deadline", "check_elapsed": True}, ttl="10ms",
+                             network={"latency": {"median": "9ms", "p99": "10ms"}},
+                             clients={"A": section("1ms", wait="3s")}),
     "split-vote": "split-vote-livelock --set lock.retry=400ms",
 }
 # Further examples, which once got another cause.
@@ -111,23 +121,46 @@ DRIVER_EXAMPLES = {
     "slow-handover": driver("locks/bug-js-missed-wakeup.js", work="550ms", expect={"handover": "violated"},
                             faults=[{"pause": "B", "on": {"client": "B", "point": "command_sent"}, "for": "200ms"}]),
     "no-timeout": "redlock4-dead-node",
+    "slow-recovery": flawed({"cool_down": 30.0}, clients={"A": section("1ms") + section("1ms", "1s", "60s")},
+                            faults=[{"error": "n1", "text": "OOM", "at": "500ms", "for": "2s"}]),
+    "busy-loop": flawed({"mistake": "renewal-spins"}, watchdog=True),
+    "throws-on-loss": scenario(lock={"driver": str(ROOT / "tests/drivers/regressions/throws-on-loss.js"), "watchdog": True},
+                               faults=[{"flush": "n1", "at": "100ms"}]),
     "abandoned-key": "redis-py-interrupted-acquire",
 }
 # Only a mutant of the lock library has this cause. tests/system/mutants checks it.
-MUTANT_CAUSES = {"broken-guarantee"}
+MUTANT_CAUSES = {"false-result"}
 
 
-def causes_of(example, folder):
-    options = []
-    if isinstance(example, str):
-        example, *options = example.split()
-        places = ["scenarios/catalogue", "scenarios/comparisons/libraries", "tests/scenarios/regressions",
-                  "tests/drivers/regressions"]
-        file = next(found for place in places for found in (ROOT / place).rglob(example + ".json"))
-    else:
-        file = folder / "example.json"
-        file.write_text(json.dumps(example))
+def negligible_faults(document):
+    """Returns lists of faults, none of which can explain anything."""
+    servers = list(document.get("servers", {"n1": {}}))
+    clients = [f"each {name}" if "count" in steps else name for name, steps in document["clients"].items()]
+    drifts = [[{"clock": name, "rate_ppm": 1, "at": "0s"} for name in servers],
+              [{"clock": name, "rate_ppm": -1, "at": "0s"} for name in clients]]
+    # A drift would replace the example's own.
+    if re.search(r'"rate_ppm": -?\d\d', json.dumps(document)):
+        drifts = []
+    return [*drifts,
+            [{"pause": name, "at": "250ms", "for": "1ms"} for name in clients],
+            [{"evict": servers[0], "key": "unrelated", "at": "100ms"}]]
 
+
+def locate(example, folder):
+    """Returns the file of an example, its content, and the options for `run`."""
+    if not isinstance(example, str):
+        (folder / "example.json").write_text(json.dumps(example))
+        return folder / "example.json", example, []
+
+    name, *options = example.split()
+    places = ["scenarios/catalogue", "scenarios/comparisons/libraries", "tests/scenarios/regressions",
+              "tests/drivers/regressions"]
+    file = next(found for place in places for found in (ROOT / place).rglob(name + ".json"))
+    without_comments = re.sub(r'("(?:\\.|[^"\\])*")|//.*', lambda match: match[1] or "", file.read_text())
+    return file, json.loads(without_comments), options
+
+
+def causes_of(file, options, folder):
     result = subprocess.run([sys.argv[1], "run", file, "--seeds=1", "--allow-exec", "--out", folder, *options],
                             capture_output=True, text=True)
     if result.returncode > 1:
@@ -136,16 +169,27 @@ def causes_of(example, folder):
     return [label["name"] for run in runs for label in run["labels"]]
 
 
+def check(name, example, folder):
+    """Yields what is wrong with the labels of the example and its variants."""
+    file, document, options = locate(example, folder)
+    labels = causes_of(file, options, folder)
+    if not any(label.startswith(name) for label in labels):
+        yield f"the example of {name} has {labels}"
+
+    for faults in negligible_faults(document):
+        changed = ["--set", "faults=" + json.dumps(document.get("faults", []) + faults)]
+        if (found := causes_of(file, options + changed, folder)) != labels:
+            yield f"with {faults}, the example of {name} has {found} instead of {labels}"
+
+
 def main():
-    table = re.findall(r'\{Cause::\w+,\s+"([\w-]+)"', (ROOT / "scenarios/src/analysis/causes.h").read_text())
+    table = re.findall(r'\{Cause::\w+,\s+"([\w-]+)"', (ROOT / "reports/explain/diagnosis/causes.h").read_text())
     problems = [f"{name} needs both a row and an example"
                 for name in set(table) ^ {*EXAMPLES, *DRIVER_EXAMPLES, *MUTANT_CAUSES}]
 
     for name, example in DRIVER_EXAMPLES.items() if "--drivers" in sys.argv else [*EXAMPLES.items(), *REGRESSIONS]:
         with tempfile.TemporaryDirectory() as folder:
-            found = causes_of(example, pathlib.Path(folder))
-        if not any(one.startswith(name) for one in found):
-            problems.append(f"the example of {name} has {found}")
+            problems += check(name, example, pathlib.Path(folder))
     sys.exit("\n".join(problems) or 0)
 
 

@@ -69,7 +69,9 @@ TEST(RecordedMessages, LongRunKeepsThoseAroundTheFocus) {
     kernel.advance(sim::SimTime(Duration(i)));
     log.arrived(id);
   }
-  const auto all = log.finish(Duration(1));
+  history::History recorded;
+  log.finish(Duration(1), recorded);
+  const auto& all = recorded.messages;
   EXPECT_EQ(all.front().sent, 5'000);
   EXPECT_EQ(all.back().arrived, 25'000);
   EXPECT_TRUE(std::ranges::none_of(all, &history::Message::overdue));

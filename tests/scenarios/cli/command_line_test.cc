@@ -289,7 +289,7 @@ TEST(Output, HasOneLinePerScenarioAndDetailsOnlyForFailures) {
 }
 
 // Runs a protocol with this faulty acquire step and returns the output.
-std::string with_first_step(const Sandbox& sandbox, const std::string& step) {
+std::string with_first_step(const Sandbox& sandbox, const std::string& step, int code = 1) {
   sandbox.write("own.json", R"({ "holdfast": 1, "name": "own", "description": "a lock of ours",
     "servers": { "n1": {} },
     "lock": { "ttl": "10s", "protocol": { "holdfast-protocol": 1, "name": "p",
@@ -298,14 +298,15 @@ std::string with_first_step(const Sandbox& sandbox, const std::string& step) {
       "release": [ { "send": ["DEL", "$key"] } ] } },
     "clients": { "A": [ { "acquire": "jobs/42" }, { "release": "jobs/42" } ] } })");
   const Outcome outcome = run_program(sandbox, {"run", "own.json", "--seeds", "3"});
-  EXPECT_EQ(outcome.code, 1);
+  EXPECT_EQ(outcome.code, code);
   return outcome.out;
 }
 
 TEST(Output, DiagnosesBrokenProtocolFile) {
   const Sandbox sandbox;
-  const std::string misspelt = with_first_step(sandbox, R"({ "send": ["SETTNX", "$key", "1"] })");
-  EXPECT_TRUE(has_text(misspelt, "SETTNX returned ERR unknown command 'SETTNX'")) << misspelt;
+  const std::string misspelt =
+      with_first_step(sandbox, R"({ "send": ["SETTNX", "$key", "1"] })", 3);
+  EXPECT_TRUE(has_text(misspelt, "SETTNX, which is not simulated; correct it")) << misspelt;
   const std::string wrong = with_first_step(
       sandbox, R"({ "send": ["SET", "$key", "$token", "NX", "PX", "$lease_ms"], "expect": 1 })");
   EXPECT_TRUE(has_text(wrong, "SET returned OK, the file expects 1")) << wrong;

@@ -38,7 +38,7 @@ TEST_F(ExploreCommand, ReportsBugsFirstAndWritesScenariosThatPass) {
   const Outcome found = explore("--budget 60runs --faults pause");
   EXPECT_EQ(found.code, 1) << found.err;
   EXPECT_LT(found.out.find("BUG: deleted-by-non-owner"), found.out.find("Design limits"));
-  EXPECT_TRUE(has_text(found.out, "Found 1 bug, 0 weaknesses and")) << found.out;
+  EXPECT_TRUE(has_text(found.out, "Found 1 bug, 1 weakness and")) << found.out;
   EXPECT_TRUE(has_text(found.out, "Compare the caller's own token and delete"));
   EXPECT_TRUE(has_text(found.out, "Make the resource check fencing tokens."));
   EXPECT_TRUE(has_text(found.out, "Renew the lease while working"));

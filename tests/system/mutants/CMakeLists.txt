@@ -13,7 +13,7 @@
 file(GLOB mutants CONFIGURE_DEPENDS *.mutant)
 
 add_library(holdfast_mutant_main OBJECT mutant_test_main.cc first_bug.cc)
-target_link_libraries(holdfast_mutant_main PUBLIC holdfast_explore
+target_link_libraries(holdfast_mutant_main PUBLIC holdfast_random_runs
   PRIVATE holdfast_warnings nlohmann_json::nlohmann_json)
 target_compile_definitions(holdfast_mutant_main PUBLIC
   HOLDFAST_CATALOGUE="${PROJECT_SOURCE_DIR}/scenarios/catalogue")
@@ -23,7 +23,7 @@ target_precompile_headers(holdfast_mutant_main PRIVATE <algorithm> <chrono> <cor
   <map> <memory> <optional> <span> <string> <variant> <vector>)
 
 add_executable(holdfast_unmutated $<TARGET_OBJECTS:holdfast_mutant_main>)
-target_link_libraries(holdfast_unmutated PRIVATE holdfast_explore)
+target_link_libraries(holdfast_unmutated PRIVATE holdfast_random_runs)
 add_custom_target(holdfast_mutants DEPENDS holdfast_unmutated)
 
 # Adds the executable holdfast_mutant_NAME. The sources are patched at build time, so a mutant that
@@ -59,9 +59,9 @@ foreach(mutant IN LISTS mutants)
 endforeach()
 add_test(NAME "mutants: scenarios.json lists exactly these mutants"
   COMMAND holdfast_unmutated named ${names})
-add_test(NAME "mutants: explore calls a missing drift allowance a broken guarantee"
+add_test(NAME "mutants: explore calls a missing drift allowance a bug"
   COMMAND holdfast_mutant_no-drift-allowance explore 60)
-set_tests_properties("mutants: explore calls a missing drift allowance a broken guarantee"
-  PROPERTIES PASS_REGULAR_EXPRESSION "broken-guarantee")
+set_tests_properties("mutants: explore calls a missing drift allowance a bug"
+  PROPERTIES PASS_REGULAR_EXPRESSION "wrong-deadline")
 get_property(tests DIRECTORY PROPERTY TESTS)
 set_tests_properties(${tests} PROPERTIES TIMEOUT 120 LABELS unit)

@@ -3,7 +3,6 @@
 //   silent NAME     Without it: none may be violated, unless the scenario expects that.
 //   named NAMES...  scenarios.json must list exactly these mutants.
 //   explore SECONDS [PROTOCOL]  Searches for a bug instead. See first_bug.h.
-#include <atomic>
 #include <cstdint>
 #include <cstdio>
 #include <fstream>
@@ -22,7 +21,9 @@
 #include "scenarios/src/analysis/expectations.h"
 #include "scenarios/src/model/catalogue_files.h"
 #include "scenarios/src/model/parse.h"
+#include "scenarios/src/worlds/simulated/sim_run.h"
 #include "tests/system/mutants/first_bug.h"
+#include "tests/system/random/retry_progress.h"
 
 namespace {
 
@@ -55,8 +56,13 @@ bool expects(const Scenario& scenario, const std::string& invariant) {
 // because they often occur only with the bug.
 bool check_control(const NegativeControl& control, Scenario scenario, bool mutated) {
   if (!mutated) scenario.required_facts.clear();
-  const std::atomic<bool> stop{false};
-  const analysis::BatchResult batch = analysis::run_seeds(scenario, 1, kSeeds, 1, stop);
+  analysis::BatchResult batch;
+  simulated::SimRun run(scenario);
+  for (std::uint64_t seed = 1; seed <= kSeeds; ++seed) {
+    const check::CheckResult& result = run.run(seed);
+    batch.add(run.history(), check::with_retry_progress(run.history(), result));
+  }
+
   bool good = true;
   bool distinguishes = false;
   std::printf("%s: %s: %llu of %llu runs checked\n", scenario.name.c_str(), control.name.c_str(),

@@ -8,6 +8,7 @@
 #include "scenarios/src/commands/explore/random_faults.h"
 #include "scenarios/src/model/file_text.h"
 #include "scenarios/src/worlds/simulated/sim_run.h"
+#include "tests/system/random/lock_core_rules.h"
 
 namespace holdfast::random {
 namespace {
@@ -40,11 +41,12 @@ void run_trial(const explore::Subject& subject, std::uint64_t number, Outcome& o
     if (state == check::State::violated) ++count.violated;
   }
 
+  const auto bug = find_bug(scenario, run.history(), result);
+  if (!bug || ++outcome.violation_count > 20) return;
   const auto found = analysis::classify(scenario, run.history(), result);
-  if (found.empty() || !found.front().is_bug() || ++outcome.violation_count > 20) return;
+  const std::string group = found.empty() ? "retry_progress.h" : found.front().group();
   outcome.violations.push_back(
-      {number, found.front().invariant,
-       "// " + found.front().group() + "\n" + subject.file_text(explore::trial_text(scenario))});
+      {number, *bug, "// " + group + "\n" + subject.file_text(explore::trial_text(scenario))});
 }
 
 }  // namespace

@@ -48,9 +48,9 @@ TEST(RandomFaults, DocumentedGuaranteesHold) {
 
 std::string_view word(std::optional<Guarantees> guarantees) {
   if (!guarantees) return "";
-  if (*guarantees == analysis::kAll) return "all";
-  if (*guarantees == analysis::kLeaseExclusion) return "lease-exclusion";
-  return *guarantees == analysis::kOrder ? "tokens" : "nothing";
+  if (*guarantees == kAll) return "all";
+  if (*guarantees == kLeaseExclusion) return "lease-exclusion";
+  return *guarantees == kOrder ? "tokens" : "nothing";
 }
 
 TEST(GuaranteeTable, MatchReadmeTable) {

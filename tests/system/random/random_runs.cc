@@ -3,9 +3,9 @@
 #include <stdexcept>
 #include <variant>
 
-#include "scenarios/src/analysis/classify.h"
 #include "scenarios/src/model/parse.h"
 #include "scenarios/src/worlds/simulated/sim_run.h"
+#include "tests/system/random/lock_core_rules.h"
 #include "tests/system/random/random_scenario.h"
 
 namespace holdfast::random {
@@ -13,17 +13,13 @@ namespace {
 
 using check::State;
 
-using analysis::FaultClass;
-using analysis::kAll;
-
 // The position of a run in the table of guarantees.
 struct Conditions {
   Deployment servers;
-  analysis::FaultClasses classes;
+  FaultClasses classes;
 
   Conditions(const model::Scenario& scenario, const history::History& history)
-      : servers(analysis::deployment_of(scenario)),
-        classes(analysis::fault_classes(scenario, history)) {}
+      : servers(deployment_of(scenario)), classes(fault_classes(scenario, history)) {}
   bool has(FaultClass fault_class) const { return classes[static_cast<std::size_t>(fault_class)]; }
 };
 
@@ -87,9 +83,9 @@ void record_result(Outcome& outcome, const model::Scenario& scenario,
   for (std::size_t i = 0; i < check::kInvariants; ++i) {
     count(outcome.counts[i], check_result.findings[i].state);
   }
-  const auto found = analysis::classify(scenario, history, check_result);
-  if (found.empty() || !found.front().is_bug() || ++outcome.violation_count > 20) return;
-  outcome.violations.push_back({history.setup.seed, found.front().invariant, scenario.text});
+  const auto bug = find_bug(scenario, history, check_result);
+  if (!bug || ++outcome.violation_count > 20) return;
+  outcome.violations.push_back({history.setup.seed, *bug, scenario.text});
 }
 
 }  // namespace
@@ -121,7 +117,7 @@ std::uint64_t find_counterexample(const Row& row, Deployment servers,
   for (std::uint64_t seed = 1; seed <= 100'000; ++seed) {
     model::Scenario scenario =
         parsed(random_scenario(seed, std::nullopt, filter_for(row.fault_class)));
-    if (analysis::deployment_of(scenario) != servers) continue;
+    if (deployment_of(scenario) != servers) continue;
     if (row.fault_class ==
         FaultClass::failover_with_skew) {  // The result of hours of slight drift.
       scenario.servers.back().clock_offset = scenario.lock.options.ttl / 2;

@@ -8,15 +8,9 @@
 #include <vector>
 
 #include "reports/check/checker.h"
-#include "scenarios/src/analysis/guarantees.h"
+#include "tests/system/random/guarantees.h"
 
 namespace holdfast::random {
-
-using analysis::Deployment;
-using analysis::Guarantees;
-using analysis::kDeployments;
-using analysis::kGuaranteeTable;
-using analysis::Row;
 
 struct Violation {
   std::uint64_t seed = 0;

@@ -8,6 +8,7 @@
 
 #include "scenarios/src/model/parse.h"
 #include "scenarios/src/worlds/simulated/sim_run.h"
+#include "tests/system/random/retry_progress.h"
 
 namespace holdfast::random {
 namespace {
@@ -72,7 +73,9 @@ TEST(RandomRegressions, InvariantsHold) {
     ASSERT_TRUE(std::holds_alternative<model::Scenario>(parsed)) << name;
     const auto& scenario = std::get<model::Scenario>(parsed);
     simulated::SimRun run(scenario);
-    const check::Finding& finding = run.run(found.seed)[found.invariant];
+    const check::CheckResult& result = run.run(found.seed);
+    const check::Finding finding =
+        check::with_retry_progress(run.history(), result)[found.invariant];
     EXPECT_EQ(finding.state, check::State::held) << name << ": " << finding.why;
   }
 }

@@ -15,6 +15,7 @@
 #include "scenarios/src/analysis/witness_runs.h"
 #include "scenarios/src/model/requires.h"
 #include "scenarios/src/model/scale.h"
+#include "scenarios/src/worlds/simulated/sim_run.h"
 
 namespace holdfast::analysis {
 namespace {
@@ -39,6 +40,9 @@ CheckedRun run_and_check_live(const model::Scenario& scenario, const live::LiveO
   CheckedRun result{live::run_live(scenario, options, interrupted)};
   const model::Scenario scaled = model::scaled(scenario, options.scale);
   const bool completed = result.environment_failure.empty();
+  if (const std::string misfit = simulated::probe_keys(scenario); !misfit.empty()) {
+    result.history.setup.evidence.add_key_gap(misfit);
+  }
   check::Checker checker;
   result.check_result =
       checker.check(result.history, completed ? missing_precondition(scaled, result.history) : "");

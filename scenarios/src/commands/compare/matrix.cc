@@ -104,7 +104,7 @@ std::string violation_text(const analysis::Violation& worst, const report::Scena
                   count->violated, result.runs, why.sentence);
   if (text.back() != '.') text += '.';
 
-  return fmt::format("{} Cause ({}): {}", text, worst.title(), info(worst.cause).reason);
+  return fmt::format("{} Cause ({}): {}", text, worst.title(), worst.labelled().reason);
 }
 
 }  // namespace

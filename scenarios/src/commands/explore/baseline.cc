@@ -56,7 +56,7 @@ std::optional<std::string> Baseline::objection(const Finding& finding) const {
   const std::size_t faults = nlohmann::json::parse(finding.trial).at("faults").size();
   const std::string command = report::valid_utf8(finding.explanation.command.guarded_id());
   const auto is_as_severe = [&](check::Invariant invariant) {
-    const analysis::Violation accepted{invariant, finding.violation.cause};
+    const analysis::Violation accepted{invariant, 0, finding.violation.diagnosis};
     return accepted.severity_rank() <= finding.violation.severity_rank();
   };
 

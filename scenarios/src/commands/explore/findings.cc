@@ -18,6 +18,7 @@
 #include "reports/text/plain_text.h"
 #include "scenarios/src/analysis/batch.h"
 #include "scenarios/src/analysis/fixes.h"
+#include "scenarios/src/analysis/replays.h"
 #include "scenarios/src/model/checkout.h"
 #include "scenarios/src/model/fault_kinds.h"
 #include "scenarios/src/model/file_text.h"
@@ -34,7 +35,7 @@ Json observed_expectations(const Scenario& scenario, std::uint64_t seeds) {
   const std::atomic<bool> never{false};
   const auto statistics = analysis::run_seeds(scenario, kTrialSeed, seeds, 1, never).statistics;
 
-  Json keys = {{"seeds", seeds}};
+  Json keys = {{"seeds", seeds}, {"expect", Json::object()}};
   for (const check::InvariantInfo& invariant : check::kRegistry) {
     const auto& count = statistics.invariants[static_cast<std::size_t>(invariant.id)];
     if (count.violated == 0) continue;
@@ -43,6 +44,12 @@ Json observed_expectations(const Scenario& scenario, std::uint64_t seeds) {
 
     // Unchecked runs must not make the finding fail.
     if (statistics.checked < seeds || count.not_checked > 0) keys["min_checked"] = 0;
+  }
+
+  // A key that is only a weakness counts as a leak if the file mentions `handover`.
+  if (keys["expect"].contains("leak") && !keys["expect"].contains("handover")) {
+    keys["expect"]["handover"] = "holds";
+    keys["min_checked"] = 0;
   }
   return keys;
 }
@@ -80,21 +87,21 @@ void search_again(const Subject& fixed, const Scenario& found, const analysis::V
 void search_for_side_effects(const Subject& subject, const Subject& fixed,
                              const SearchOptions& options, report::TestedFix& fix) {
   const auto bugs_of = [&](const Subject& lock, std::uint64_t runs) {
-    std::set<analysis::Cause> bugs;
+    std::set<report::Cause> bugs;
     SearchOptions brief{.filter = options.filter, .seed = options.seed, .runs = runs};
     brief.should_stop = options.should_stop;
     brief.on_run = [&](const std::vector<analysis::Violation>& found) {
       for (const analysis::Violation& one : found) {
-        if (one.is_bug()) bugs.insert(one.cause);
+        if (one.is_bug()) bugs.insert(one.cause());
       }
     };
     search(lock, brief);
     return bugs;
   };
 
-  std::set<analysis::Cause> added = bugs_of(fixed, options.runs / 4);
+  std::set<report::Cause> added = bugs_of(fixed, options.runs / 4);
   if (added.empty()) return;
-  for (const analysis::Cause known : bugs_of(subject, options.runs)) added.erase(known);
+  for (const report::Cause known : bugs_of(subject, options.runs)) added.erase(known);
   if (added.empty() || options.should_stop()) return;
   fix.violates_another = true;
   fix.detail += fmt::format("; but it brings the bug {}", info(*added.begin()).name);
@@ -106,7 +113,7 @@ void search_for_side_effects(const Subject& subject, const Subject& fixed,
 void repeat_on_added_masters(const Scenario& found, const Finding& finding,
                              report::TestedFix& fix) {
   // Independent masters have no failover to repeat.
-  if (finding.violation.cause == analysis::Cause::failover) return;
+  if (finding.violation.cause() == report::Cause::failover) return;
 
   for (analysis::Fix& changed : analysis::applicable_fixes(found)) {
     const std::vector<std::string>& nodes = changed.scenario.lock.nodes;
@@ -163,7 +170,8 @@ void add_tested_fixes(const Subject& subject, const Scenario& found, const Searc
 
 // Returns true if the finding is worth replays that take a driver seconds.
 bool deserves_replays(const Subject& subject, const Finding& finding) {
-  return finding.violation.is_bug() || !uses_drivers(subject.scenario);
+  return (finding.violation.is_bug() && !finding.violation.symptom_of) ||
+         !uses_drivers(subject.scenario);
 }
 
 // Returns `options` with a should_stop() that also reports what is being done.
@@ -191,34 +199,68 @@ void explain_finding(const Subject& subject, const SearchOptions& options, Findi
   for (const check::Invariant invariant : check::kBySeverity) {
     const auto all =
         analysis::classify(*found, finding.run.history, finding.run.check_result, invariant);
-    if (std::ranges::count(all, finding.violation.cause, &analysis::Violation::cause) > 0) {
+    if (std::ranges::count(all, finding.violation.cause(), &analysis::Violation::cause) > 0) {
       caused.push_back(invariant);
     }
   }
+  if (caused.empty()) caused = {finding.violation.invariant};  // A replay decided its cause.
   finding.harm = report::what_happened(caused, found->lock.permits > 1);
 
   analysis::explain_violation(finding.violation, finding.run);
   finding.explanation = finding.run.explanation;
+  finding.violation.diagnosis = finding.explanation.diagnosis;
   finding.name = finding_prefix(subject) + finding.violation.group();
   finding.clients = found->clients.size();
   finding.faults = found->faults;
 }
 
-// Lists each bug below an earlier one that has the same faulty command, and removes it.
-void merge_symptoms(std::vector<Finding>& findings) {
+// Returns true if `later` is the mistake of `earlier` again: it occurred only together with that
+// bug, or the same call sent the same faulty command in both.
+bool is_symptom_of(const Finding& later, const Finding& earlier) {
+  if (later.violation.symptom_of) return later.violation.symptom_of == earlier.violation.cause();
+
   const auto mistake_of = [](const Finding& finding) {
-    return std::tie(finding.explanation.command.id, finding.explanation.command.script);
+    const report::FaultyCommand& command = finding.explanation.command;
+    return std::tuple(finding.violation.diagnosis.call, command.id.substr(command.id.find(' ') + 1),
+                      command.script);
   };
-  for (auto next = findings.begin(); next != findings.end() && next->violation.is_bug();) {
-    const auto first = std::ranges::find(findings.begin(), next, mistake_of(*next), mistake_of);
-    const bool is_crash = next->violation.cause == analysis::Cause::library_crash;
-    if (first == next || is_crash || next->explanation.command.id.empty()) {
+  // A late grant is a mistake in handling the reply, whatever the command was.
+  const report::Cause cause = later.violation.cause();
+  return is_shown_by_command(cause) && cause != report::Cause::granted_after_expiry &&
+         !later.explanation.command.id.empty() && mistake_of(later) == mistake_of(earlier);
+}
+
+// Lists each symptom below the earlier finding that it belongs to, and removes it.
+void merge_symptoms(std::vector<Finding>& findings) {
+  for (auto next = findings.begin(); next != findings.end();) {
+    const auto first = std::find_if(findings.begin(), next, [&](const Finding& earlier) {
+      const auto is_its_cause = [&](const analysis::Violation& listed) {
+        return next->violation.symptom_of == listed.cause();
+      };
+      return is_symptom_of(*next, earlier) || std::ranges::any_of(earlier.symptoms, is_its_cause);
+    });
+    if (first == next) {
       ++next;
       continue;
     }
     first->symptoms.push_back(next->violation);
     next = findings.erase(next);
   }
+}
+
+// Finds out whether the stalled waiter of a finding recovers if it waits for longer.
+void await_recovery(const Subject& subject, Finding& finding) {
+  analysis::Violation& violation = finding.violation;
+  if (violation.cause() != report::Cause::stalled_waiter || violation.symptom_of) return;
+
+  const auto found = subject.parse(finding.trial);
+  HOLDFAST_CHECK(found.has_value());
+  simulated::SimRun run(*found);
+  const auto& witnesses = run.run(finding.seed)[violation.invariant].witnesses;
+  if (violation.witness >= witnesses.size()) throw NotReproducible();
+  analysis::await_recovery(
+      {*found, report::Record(run.history()), violation.invariant, witnesses[violation.witness]},
+      violation.diagnosis);
 }
 
 // Returns the value of the key "finding". If the subject is itself a finding, names its source.
@@ -261,7 +303,7 @@ void complete_finding(const Subject& subject, const SearchOptions& options, bool
   const bool has_time = !options.should_stop() && deserves_replays(subject, finding);
   Json keys = observed_expectations(*found, has_time ? kSeedsPerFinding : finding.seed);
   keys["name"] = finding.name;
-  std::string_view reason = info(finding.violation.cause).reason;
+  std::string_view reason = info(finding.violation.cause()).reason;
   reason.remove_suffix(1);  // A description has no full stop.
   keys["description"] = reason;
   keys["finding"] = source_of(subject, finding);
@@ -273,8 +315,8 @@ void complete_finding(const Subject& subject, const SearchOptions& options, bool
     for (const std::string& line : report::wrap(text, 97)) finding.text += "// " + line + "\n";
   };
   const std::string& sentence = finding.explanation.sentence;
-  const bool is_crash = finding.violation.cause == analysis::Cause::library_crash;
-  comment("Found by `holdfast explore`. " + (is_crash ? without_folders(sentence) : sentence) +
+  const bool has_paths = is_crash(finding.violation.cause());
+  comment("Found by `holdfast explore`. " + (has_paths ? without_folders(sentence) : sentence) +
           ".");
   comment(report::capitalized(finding.violation.labelled().text()));
   if (!finding.fixes.empty()) finding.text += "//\n// Tested fixes:\n";
@@ -296,13 +338,14 @@ std::vector<Finding> make_findings(const Subject& subject, const SearchResult& r
     const SearchOptions shrinking = reporting(options, "shrinking " + group);
     findings[i] = {shrink(subject, group, example, shrinking.should_stop)};
     findings[i].first_run = example.first_run;
+    await_recovery(subject, findings[i]);
   });
 
   // Shrinking can move an example to another group. Keep the most severe and smallest of each.
   std::ranges::sort(findings, {}, [](const Finding& finding) {
     const analysis::Violation& violation = finding.violation;
-    return std::tuple(violation.cause, violation.error, violation.severity_rank(),
-                      finding.trial.size(), finding.trial);
+    return std::tuple(violation.cause(), violation.title(), violation.symptom_of.has_value(),
+                      violation.severity_rank(), finding.trial.size(), finding.trial);
   });
   const auto group_of = [](const Finding& finding) { return finding.violation.group(); };
   findings.erase(std::ranges::unique(findings, {}, group_of).begin(), findings.end());

@@ -19,7 +19,7 @@ struct Finding : Shrunk {
   std::string harm = {};        // What the cause did to the user, such as "two holders".
   std::uint64_t first_run = 0;  // As in Example.
   std::vector<report::TestedFix> fixes = {};
-  std::vector<analysis::Violation> symptoms = {};  // Other findings with the same faulty command.
+  std::vector<analysis::Violation> symptoms = {};  // Further harm from the same mistake.
   std::string text = {};                           // A scenario file that meets its expectations.
   report::ViolationRun run = {};                   // The history and its check result.
 

@@ -5,7 +5,6 @@
 #include <algorithm>
 #include <array>
 
-#include "scenarios/src/analysis/guarantees.h"
 #include "scenarios/src/commands/explore/fault_list.h"
 #include "scenarios/src/worlds/common/lock_claims.h"
 
@@ -342,7 +341,7 @@ void set_wall_clock(FaultList& faults) { step_clock(faults, faults.client()); }
 // Adds permanent drift to one server and one client. Together, they stay within the lock's
 // allowance.
 void drift_clocks(FaultList& faults) {
-  const std::int64_t most = analysis::tolerated_drift_ppm(faults.scenario) * 2 / 5;
+  const std::int64_t most = worlds::tolerated_drift_ppm(faults.scenario) * 2 / 5;
   if (most == 0) return;
   for (const std::string& target : {faults.server(), faults.client()}) {
     const ClockChange drift{.mode = ClockChange::Mode::drift,
@@ -399,7 +398,11 @@ Trial random_trial(const Subject& subject, const FaultFilter& filter, std::uint6
 
   // Choose generators until enough of them have added a fault. The number of attempts is limited,
   // because the filter may reject every fault.
-  const bool majority = analysis::deployment_of(subject.scenario) == analysis::Deployment::majority;
+  const bool majority =
+      subject.scenario.lock.nodes.size() > 1 && !subject.scenario.cluster &&
+      std::ranges::count(subject.scenario.servers, "", &model::ServerSpec::replica_of) ==
+          std::ssize(subject.scenario.servers) &&
+      worlds::all_claim(subject.scenario, &history::LockClaims::delays_restarted);
   int generators_left = draw.pick({0, 1, 1, 2, 2, 2, 3, 4, 6, 9});
   for (int attempt = 0; attempt < 100 && generators_left > 0; ++attempt) {
     const Generator& generator = kGenerators[draw.below(kGenerators.size())];

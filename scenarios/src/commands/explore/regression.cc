@@ -143,7 +143,7 @@ struct CorrectedLockTest {
       const bool is_fenced = scenario.expect.contains("stale-write") &&
                              checked[check::Invariant::stale_write].state != check::State::violated;
       const auto is_back = [&](const analysis::Violation& one) {
-        return one.title() == cause && !(is_fenced && one.cause == analysis::Cause::pause);
+        return one.title() == cause && !(is_fenced && one.cause() == report::Cause::pause);
       };
 
       const auto found = analysis::classify(scenario, simulation.history(), checked);
@@ -258,7 +258,7 @@ report::ScenarioResult test_corrected_lock(const model::Scenario& scenario,
 
   // Some schedule reaches a design limit with any lock.
   const bool is_limit =
-      label_of(analysis::cause_of_title(test.cause).value_or(analysis::Cause::pause)) ==
+      label_of(analysis::cause_of_title(test.cause).value_or(report::Cause::pause)) ==
       report::Label::design_limit;
   if (result.violations.empty() && result.checked > 0 && !is_limit) test.search_again(scenario);
 

@@ -24,6 +24,10 @@ void add_coverage(const model::Scenario& scenario, const history::History& histo
                   SearchResult& result) {
   result.grants += checked.grants;
   result.contended_grants += checked.contended_grants;
+  result.ttl_margin = std::max(result.ttl_margin, checked.ttl_margin);
+  if (!history.setup.evidence.server_keys) {
+    result.key_gap = std::max(result.key_gap, history.setup.evidence.key_gap);
+  }
 
   for (const check::InvariantInfo& invariant : check::kRegistry) {
     const bool is_wanted = !options.invariant || options.invariant == invariant.id;
@@ -36,42 +40,6 @@ void add_coverage(const model::Scenario& scenario, const history::History& histo
     const auto& fault = scenario.faults[static_cast<std::size_t>(event.fault_number() - 1)];
     ++result.faults[std::string(kind_of(fault).name())];
   }
-}
-
-// Removes the violations that may be symptoms of the run's first bug: its weaknesses, and its other
-// bugs except crashes. Another mistake is found in a run without that bug.
-void remove_symptoms(std::vector<analysis::Violation>& violations) {
-  if (violations.empty() || !violations.front().is_bug()) return;
-  std::erase_if(violations, [first = violations.front().cause](const analysis::Violation& one) {
-    return !one.is_limit() && one.cause != first && one.cause != analysis::Cause::library_crash;
-  });
-}
-
-// Returns the trial without its steps of clients' wall clocks if a violation that is blamed on them
-// occurs at the same instant without them.
-std::optional<Trial> without_innocent_steps(const Subject& subject, Trial trial,
-                                            const model::Scenario& scenario,
-                                            const check::CheckResult& checked,
-                                            const std::vector<analysis::Violation>& violations) {
-  const auto blamed =
-      std::ranges::find(violations, analysis::Cause::wall_clock, &analysis::Violation::cause);
-  if (blamed == violations.end()) return std::nullopt;
-
-  const auto removed = std::erase_if(trial.faults, [&](const model::FaultSpec& fault) {
-    const auto* const clock = fault.as<model::ClockChange>();
-    return clock != nullptr && clock->mode == model::ClockChange::Mode::step &&
-           is_client(scenario, fault.target);
-  });
-  const auto rest = subject.scenario_of(trial);
-  if (removed == 0 || !rest) return std::nullopt;
-
-  simulated::SimRun run(*rest);
-  const history::Nanos at = checked[blamed->invariant].witnesses[blamed->witness].overlap.begin;
-  const auto is_same = [at](const check::Witness& witness) { return witness.overlap.begin == at; };
-  if (std::ranges::none_of(run.run(kTrialSeed)[blamed->invariant].witnesses, is_same)) {
-    return std::nullopt;
-  }
-  return trial;
 }
 
 // Simulates the trial with the number `index`, and adds its coverage and violations to `result`.
@@ -87,26 +55,24 @@ void run_trial(const Subject& subject, const SearchOptions& options, const Trial
   simulated::SimRun run(*scenario);
   const check::CheckResult& checked = run.run(kTrialSeed);
   auto violations = analysis::classify(*scenario, run.history(), checked, options.invariant);
-  if (const auto simpler = without_innocent_steps(subject, trial, *scenario, checked, violations)) {
-    return run_trial(subject, options, *simpler, index, is_fixed, result);
-  }
 
   ++result.runs;
   if (checked.verdict == check::RunVerdict::out_of_budget) ++result.unfinished;
   add_coverage(*scenario, run.history(), checked, options, result);
 
-  remove_symptoms(violations);
   for (const analysis::Violation& violation : violations) {
     // With drivers, shrinking is too slow to spend on anything but bugs.
     const bool is_costly = !is_fixed && !violation.is_bug() && uses_drivers(*scenario);
     keep_best(result, violation.group(),
               {.trial = trial_text(*scenario),
                .invariant = violation.invariant,
-               .rank = {is_costly, violation.is_overdetermined, violation.severity_rank(),
+               .rank = {violation.symptom_of.has_value(), is_costly,
+                        violation.diagnosis.is_overdetermined, violation.severity_rank(),
                         scenario->faults.size(), run.history().events.size(), index},
                .first_run = index + 1,
                .is_fixed = is_fixed});
   }
+  std::erase_if(violations, [](const analysis::Violation& one) { return one.symptom_of; });
   options.on_run(violations);
 }
 
@@ -168,6 +134,8 @@ void SearchResult::add(const SearchResult& other) {
   unfinished += other.unfinished;
   grants += other.grants;
   contended_grants += other.contended_grants;
+  ttl_margin = std::max(ttl_margin, other.ttl_margin);
+  key_gap = std::max(key_gap, other.key_gap);
   for (const auto& [kind, count] : other.faults) faults[kind] += count;
   for (const auto& [invariant, count] : other.checked) checked[invariant] += count;
   for (const auto& [group, example] : other.examples) keep_best(*this, group, example);

@@ -41,9 +41,9 @@ struct SearchOptions {
 struct Example {
   std::string trial;  // See trial_text(). It may come from a shard.
   check::Invariant invariant = check::Invariant::mutual_exclusion;
-  // Lower is better: the need for shrinking, a second cause, severity, faults, events, and the
-  // trial's number.
-  std::array<std::uint64_t, 6> rank = {};
+  // Lower is better: another bug that may have caused it, the need for shrinking, a second cause,
+  // severity, faults, events, and the trial's number.
+  std::array<std::uint64_t, 7> rank = {};
   std::uint64_t first_run = 0;  // The first trial of the whole group, counted from 1.
   bool is_fixed = false;        // It is one of fixed_trials().
 };
@@ -57,6 +57,8 @@ struct SearchResult {
   std::map<std::string, Example> examples = {};       // By Violation::group().
   // If an exhaustive search ended early, the number of faults that it was placing.
   std::size_t incomplete_depth = std::numeric_limits<std::size_t>::max();
+  history::Nanos ttl_margin = 0;  // The largest CheckResult::ttl_margin.
+  std::string key_gap = {};       // Why some run had no evidence about the keys, if one had none.
 
   void add(const SearchResult& other);
 };

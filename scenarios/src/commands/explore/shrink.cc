@@ -51,6 +51,17 @@ void use_single_keys(Json& value) {
   for (Json& child : value) use_single_keys(child);
 }
 
+// Returns the bug, in any invariant, of which `violation` may be a symptom.
+std::optional<report::Cause> first_bug_before(const analysis::Violation& violation,
+                                              const model::Scenario& scenario,
+                                              const history::History& history,
+                                              const check::CheckResult& result) {
+  if (!can_be_symptom(violation.cause())) return std::nullopt;
+  const std::vector<analysis::Violation> all = analysis::classify(scenario, history, result);
+  const bool precedes = all.front().is_bug() && all.front().cause() < violation.cause();
+  return precedes ? std::optional(all.front().cause()) : std::nullopt;
+}
+
 // Edits the JSON form of a trial, so that the parser rejects each edit that makes it invalid.
 class Shrinker {
  public:
@@ -58,7 +69,7 @@ class Shrinker {
            const ShouldStop& should_stop)
       : subject_(subject), should_stop_(should_stop), group_(group) {
     // Any violation of the group is acceptable at first.
-    violation_ = {.invariant = example.invariant, .is_overdetermined = true};
+    violation_ = {.invariant = example.invariant, .diagnosis = {.is_overdetermined = true}};
 
     // A forged trial may nest deeply enough to overflow the stack. Only our parser limits the
     // depth.
@@ -66,7 +77,10 @@ class Shrinker {
       throw NotReproducible();
     }
 
-    if (uses_drivers(subject.scenario) && !violation_.is_bug()) {
+    // A symptom is only listed under the bug that it came with.
+    if (violation_.symptom_of) {
+      attempts_left_ = 0;
+    } else if (uses_drivers(subject.scenario) && !violation_.is_bug()) {
       attempts_left_ = example.is_fixed ? 0 : kFewAttempts;
       // Try to do without each fault, so that no weakness is blamed on one that it does not need.
       if (!violation_.is_limit()) attempts_left_ = 2 * kFewAttempts + static_cast<int>(size_.first);
@@ -95,22 +109,23 @@ class Shrinker {
   std::optional<analysis::Violation> reproduce(const model::Scenario& scenario,
                                                simulated::SimRun& run, std::uint64_t seed) const {
     const check::CheckResult& result = run.run(seed);
-    const auto all = analysis::classify(scenario, run.history(), result, violation_.invariant);
+    auto all = analysis::classify(scenario, run.history(), result, violation_.invariant);
     const auto same = std::ranges::find(all, group_, &analysis::Violation::group);
     if (same != all.end()) {
-      const bool gained_cause = same->is_overdetermined && !violation_.is_overdetermined;
+      same->symptom_of = first_bug_before(*same, scenario, run.history(), result);
+      const bool gained_cause =
+          (same->diagnosis.is_overdetermined && !violation_.diagnosis.is_overdetermined) ||
+          (same->symptom_of && !best_.is_null() && !violation_.symptom_of);
       return gained_cause ? std::nullopt : std::optional(*same);
     }
     if (all.empty() || best_.is_null()) return std::nullopt;
 
-    // A step of the wall clock may have been a coincidence. Otherwise the lock may have a bug
-    // elsewhere, too, so only one that replaces the violation counts.
+    // The lock may have a bug elsewhere, too, so only one that replaces the violation counts.
     const analysis::Violation& other = all.front();
-    const bool was_coincidence =
-        violation_.cause == analysis::Cause::wall_clock && !other.is_limit();
-    const bool is_worse =
-        other.label() < violation_.label() && result[other.invariant].witnesses.size() == 1;
-    return was_coincidence || is_worse ? std::optional(other) : std::nullopt;
+    const bool is_worse = other.label() < violation_.label() &&
+                          result[other.invariant].witnesses.size() == 1 &&
+                          !first_bug_before(other, scenario, run.history(), result);
+    return is_worse ? std::optional(other) : std::nullopt;
   }
 
   // Makes `candidate` the best trial if it is valid and still has the violation.
@@ -151,7 +166,8 @@ class Shrinker {
   // Applies `edit` to the value at `path`, and keeps the change if the violation remains.
   bool attempt(const Path& path, const std::function<void(Json&)>& edit) {
     stopped_ = stopped_ || should_stop_();
-    if (stopped_ || (!violation_.is_bug() && attempts_left_ && --*attempts_left_ < 0)) return false;
+    const bool is_limited = !violation_.is_bug() || violation_.symptom_of;
+    if (stopped_ || (is_limited && attempts_left_ && --*attempts_left_ < 0)) return false;
     Json candidate = best_;
     edit(candidate[path]);
     return candidate != best_ && accept(std::move(candidate));
@@ -272,7 +288,7 @@ class Shrinker {
   const ShouldStop& should_stop_;
   std::string group_;
   analysis::Violation violation_;
-  std::optional<int> attempts_left_;  // Applies unless the violation is a bug.
+  std::optional<int> attempts_left_;  // Applies unless the violation is a bug of its own.
   Json best_;
   std::pair<std::size_t, std::size_t> size_;  // The numbers of faults and clients in `best_`.
   std::uint64_t seed_ = kTrialSeed;

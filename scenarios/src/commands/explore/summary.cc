@@ -16,6 +16,7 @@
 #include "reports/render/outcome.h"
 #include "reports/render/wrap.h"
 #include "reports/text/plain_text.h"
+#include "scenarios/src/analysis/verdict_text.h"
 
 namespace holdfast::explore {
 namespace {
@@ -62,7 +63,7 @@ report::ScenarioResult finding_result(const Finding& finding) {
   result.name = finding.name;
   result.world = history::World::sim;
   result.met = true;
-  result.description = info(finding.violation.cause).reason;
+  result.description = info(finding.violation.cause()).reason;
   result.violations.emplace_back(finding.run).fixes = finding.fixes;
   return result;
 }
@@ -121,7 +122,7 @@ report::Html finding_row(const Finding& finding, const std::string& page, const 
                                 {"title", finding.violation.title()},
                                 {"harm", report::capitalized(finding.harm)},
                                 {"file", file},
-                                {"remedy", info(finding.violation.cause).remedy},
+                                {"remedy", finding.violation.labelled().remedy},
                                 {"sentence", finding.explanation.sentence},
                                 {"live", finding.live},
                                 {"clients", counted(finding.clients, "client")},
@@ -132,19 +133,19 @@ report::Html finding_row(const Finding& finding, const std::string& page, const 
 // Describes a bug or weakness for a terminal: what it is, what it needs, and how it unfolds.
 std::string render_bug(const Finding& bug) {
   const check::Invariant invariant = bug.violation.invariant;
-  const analysis::CauseInfo& mistake = info(bug.violation.cause);
+  const report::LabelledCause mistake = bug.violation.labelled();
   std::string text = fmt::format("\n{}: {} causes {} (first in run {})\n",
                                  bug.violation.is_bug() ? "BUG" : "WEAKNESS", bug.violation.title(),
                                  bug.harm, report::grouped(bug.first_run));
   text += row("result", bug.explanation.sentence);
-  text += row("mistake", std::string(mistake.reason));
+  text += row("mistake", mistake.reason);
 
   text += row("needs", fmt::format("{} and {}", counted(bug.clients, "client"),
                                    bug.faults.empty() ? "no fault"
                                                       : counted(bug.faults.size(), "fault") + ":"));
   for (const std::string& fault : bug.run.history.fault_text) text += row("", fault);
 
-  for (const report::Cause& cause : bug.explanation.causes) {
+  for (const report::CausalStep& cause : bug.explanation.causes) {
     text += row(fmt::format("{:>12}", report::seconds(cause.at)), cause.text);
   }
   for (const auto& [part, line] : bug.explanation.command.rows()) text += row(part, line);
@@ -153,9 +154,9 @@ std::string render_bug(const Finding& bug) {
   for (const auto& also : bug.explanation.also) violated.emplace_back(name(also.invariant));
   text += row("violates", report::listed(violated));
   for (const analysis::Violation& symptom : bug.symptoms) {
-    text += row("also", fmt::format("{}: {}", symptom.title(), info(symptom.cause).reason));
+    text += row("also", fmt::format("{}: {}", symptom.title(), info(symptom.cause()).reason));
   }
-  return text + row("remedy", std::string(mistake.remedy)) + row("settings", fixes_text(bug)) +
+  return text + row("remedy", mistake.remedy) + row("settings", fixes_text(bug)) +
          row("real Redis", bug.live);
 }
 
@@ -165,14 +166,14 @@ std::string render_findings_json(const std::vector<Exploration>& explorations) {
   for (const Exploration& one : explorations) {
     Json findings = Json::array();
     for (const Finding& finding : one.findings) {
-      Json causes = Json::array({info(finding.violation.cause).name});
-      for (const auto& symptom : finding.symptoms) causes.push_back(info(symptom.cause).name);
-      const std::string& command = finding.explanation.command.id;
-      findings.push_back({{"name", report::valid_utf8(finding.name)},
-                          {"label", name(finding.violation.label())},
-                          {"causes", causes},
-                          {"call", command.substr(0, command.find(' '))},
-                          {"first_run", finding.first_run}});
+      Json causes = Json::array({info(finding.violation.cause()).name});
+      for (const auto& symptom : finding.symptoms) causes.push_back(info(symptom.cause()).name);
+      findings.push_back(
+          {{"name", report::valid_utf8(finding.name)},
+           {"label", name(finding.violation.label())},
+           {"causes", causes},
+           {"call", finding.violation.is_limit() ? "" : name(finding.violation.diagnosis.call)},
+           {"first_run", finding.first_run}});
     }
     searches.push_back({{"name", report::valid_utf8(one.name)},
                         {"runs", one.result.runs},
@@ -195,8 +196,8 @@ std::string render_findings(const std::vector<Finding>& findings) {
       continue;
     }
     limits += row(violation.title(), fmt::format("{}. {}", report::capitalized(finding.harm),
-                                                 info(violation.cause).reason));
-    limits += row("", std::string(info(violation.cause).remedy));
+                                                 info(violation.cause()).reason));
+    limits += row("", std::string(info(violation.cause()).remedy));
     limits += row("", fixes_text(finding));
     if (!finding.live.empty()) limits += row("", "Real Redis: " + finding.live + ".");
   }
@@ -255,7 +256,7 @@ std::string render_coverage(const SearchResult& result, const SearchOptions& opt
   std::vector<std::string> missed;
   for (const check::InvariantInfo& invariant : check::kRegistry) {
     const bool applies_to_all =
-        !invariant.needs(check::kDeclaration) && invariant.id != check::Invariant::library_crash;
+        !invariant.needs(check::kDeclaration) && !invariant.needs(check::kDriver);
     const bool wanted = options.invariant ? options.invariant == invariant.id : applies_to_all;
     if (wanted && !result.checked.contains(std::string(invariant.name))) {
       missed.emplace_back(invariant.name);
@@ -264,6 +265,11 @@ std::string render_coverage(const SearchResult& result, const SearchOptions& opt
   text += row("invariants",
               fmt::format("{} checked{}{}", result.checked.size(),
                           missed.empty() ? "" : "; not checked: ", fmt::join(missed, ", ")));
+
+  if (!result.checked.contains("leak") && !result.key_gap.empty()) {
+    text += row("keys", "not checked: " + result.key_gap);
+  }
+  if (result.ttl_margin > 0) text += row("TTL", analysis::ttl_margin_text(result.ttl_margin));
 
   if (result.unfinished == 0) return text;
   return text + row("unfinished", counted(result.unfinished, "run") + " (invalid or too long)");

@@ -5,6 +5,7 @@
 #include <charconv>
 #include <utility>
 
+#include "reports/check/thresholds.h"
 #include "scenarios/src/clients/external/description.h"
 #include "scenarios/src/clients/guarded_resource.h"
 #include "scenarios/src/clients/observer_bridge.h"
@@ -93,13 +94,11 @@ history::LockSetup lock_setup(const Scenario& scenario, const std::string& key,
   return lock;
 }
 
-// Returns true if latency alone cannot cause a timeout. Connecting and running an uncached script
-// takes at most eight one-way delays, and only the simulator has a known maximum delay.
-bool has_low_latency(const Scenario& scenario, history::World world) {
-  const Duration longest =
-      scenario.latency.median + 2 * (scenario.latency.p99 - scenario.latency.median);
-  return world == history::World::sim && !scenario.replication_lag && scenario.sentinels.empty() &&
-         !scenario.cluster && 8 * longest < clients::request_timeout(scenario.lock.options);
+// Returns true if latency alone cannot cause a timeout.
+bool has_low_latency(const Scenario& scenario, const history::Setup& setup) {
+  return setup.world == history::World::sim && !scenario.replication_lag &&
+         scenario.sentinels.empty() && !scenario.cluster &&
+         check::slowest_request(setup) < clients::request_timeout(scenario.lock.options).count();
 }
 
 // Assigns the node ids, and lists the nodes that store data.
@@ -206,7 +205,10 @@ void init_history(const Scenario& scenario, history::World world, History& histo
 
   setup.replicas_lag = scenario.replication_lag != nullptr;
   setup.checks_handover = checks_handover(scenario);
-  setup.low_latency = has_low_latency(scenario, world);
+  // The simulator's longest delay is as far above p99 as that is above the median.
+  const Duration longest_delay = 2 * scenario.latency.p99 - scenario.latency.median;
+  if (world == history::World::sim) setup.slowest_round_trip = 2 * longest_delay.count();
+  setup.low_latency = has_low_latency(scenario, setup);
   setup.fault_count = static_cast<std::uint32_t>(scenario.faults.size());
   for (const auto& fault : scenario.faults) {
     setup.fault_unconditional.push_back(!fault.is_optional());

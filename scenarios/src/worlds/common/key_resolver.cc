@@ -1,6 +1,8 @@
 // The resolver makes two passes. The first follows every key that clients write, and creates an
 // Entry for each string, field or member that has an owner. The second keeps the events of the keys
 // that turned out to store a lock.
+//
+// Add no further rules for guessing. A layout that key_probe.h finds unclear must declare its key.
 #include "scenarios/src/worlds/common/key_resolver.h"
 
 #include <fmt/format.h>
@@ -13,6 +15,7 @@
 #include <tuple>
 #include <utility>
 
+#include "reports/check/thresholds.h"
 #include "scenarios/src/worlds/common/call_index.h"
 #include "scenarios/src/worlds/common/key_roles.h"
 
@@ -50,6 +53,7 @@ class KeyResolver {
   }
 
   void run() {
+    HOLDFAST_CHECK(std::ranges::is_sorted(history_.events, {}, &Event::at));
     const std::span<const Event> events = history_.events;
     for (std::size_t next = 0; next < events.size();) next += follow(events.subspan(next));
 
@@ -377,12 +381,12 @@ class KeyResolver {
   // remove those. Records such a removal as an expiry, and returns true, if the owner's lease may
   // have been over, in true time or by a server's wrong clock.
   bool expire_by_lease(EntryId id, const Member& member, const Event& write) {
-    constexpr Nanos kRounding = 1'000'000;  // Timestamps are whole milliseconds.
     const Entry& entry = entries_[id];
+    HOLDFAST_CHECK(id != 0 && write.actor != 0);
     const history::LockSetup& lock = *locks_.at(entry.lock);
     if (!entry.timed && (is_string(member) || !lock.is_shared())) return false;
 
-    const bool is_over = write.at + kRounding >= entry.lease_from + lock.ttl;
+    const bool is_over = write.at + check::kExpiryResolution >= entry.lease_from + lock.ttl;
     const bool looks_over = server_clocks_differ_ && (!is_string(member) || entry.deadline < 0);
     if (!is_over && !looks_over) return false;
     end(id, {.at = write.at, .kind = Kind::key_expired, .node = write.node});
@@ -464,8 +468,8 @@ class KeyResolver {
   }
 
   bool outlasts_lease(const Entry& entry, const Event& write) const {
-    constexpr Nanos kRounding = 1'000'000'000;  // Some libraries count whole seconds.
-    return write.deadline() - write.at > locks_.at(entry.lock)->ttl + kRounding;
+    const Nanos ttl = locks_.at(entry.lock)->ttl;
+    return write.deadline() - write.at > ttl + check::largest_ttl_margin(ttl);
   }
 
   // A timestamp in a command may be older than the command, if the library repeats or queues it.
@@ -583,7 +587,11 @@ class KeyResolver {
              (is_anothers || (is_doubtful && !proven.contains(entry.written_at)));
     });
 
-    for (const ResourceId key : lock_keys_among(keys_of(entries), uses_)) choose(key, lock);
+    const bool are_declared = locks_.at(lock)->keys_needed > 1;
+    const std::vector<ResourceId> written = keys_of(entries);
+    for (const ResourceId key : are_declared ? written : lock_keys_among(written, uses_)) {
+      choose(key, lock);
+    }
   }
 
   // If no acquire of the lock succeeded with a key, its key is the one that stands out, if any.

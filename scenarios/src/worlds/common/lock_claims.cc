@@ -25,7 +25,9 @@ LockClaims driver_claims(const external::Description& declared) {
 
 LockClaims claims_of(const model::Scenario& scenario, const model::ClientSpec& client) {
   if (const model::DriverSpec* const driver = driver_of(scenario, client)) {
-    return driver_claims(external::describe(scenario, *driver));
+    LockClaims claims = driver_claims(external::describe(scenario, *driver));
+    claims.inverts_watchdog = driver->watchdog == !scenario.lock.options.watchdog;
+    return claims;
   }
 
   // Holdfast itself makes the calls of both a protocol and the built-in lock.
@@ -72,6 +74,14 @@ bool can_cancel(const model::Scenario& scenario) {
 bool can_share_process(const model::Scenario& scenario) {
   const model::DriverSpec* const driver = scenario.lock.driver();
   return driver == nullptr || external::describe(scenario, *driver).callers;
+}
+
+std::int64_t tolerated_drift_ppm(const model::Scenario& scenario) {
+  std::int64_t ppm = claims_of(scenario).tolerated_drift_ppm;
+  for (const model::ClientSpec& client : scenario.clients) {
+    ppm = std::min(ppm, claims_of(scenario, client).tolerated_drift_ppm);
+  }
+  return ppm;
 }
 
 bool all_claim(const model::Scenario& scenario, bool LockClaims::* claim) {

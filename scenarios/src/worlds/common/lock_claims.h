@@ -21,4 +21,7 @@ bool can_cancel(const model::Scenario& scenario);
 // Returns true if it supports several callers in one process.
 bool can_share_process(const model::Scenario& scenario);
 
+// Returns the relative clock drift that all locks claim to tolerate, in parts per million.
+std::int64_t tolerated_drift_ppm(const model::Scenario& scenario);
+
 }  // namespace holdfast::worlds

@@ -19,20 +19,22 @@ using history::TokenId;
 LockKeys::LockKeys(history::History& history)
     : history_(history), plain_(history.setup.all_claim(&LockClaims::plain_keys)) {
   const history::Setup& setup = history.setup;
-  std::string pattern = "$key";
+  std::vector<std::string> patterns{"$key"};
   if (!plain_) {
     HOLDFAST_CHECK(!setup.clients.empty());
     const std::string& first = setup.claims_of(setup.clients.front()).stored_at;
     const auto agrees = [&](auto client) { return setup.claims_of(client).stored_at == first; };
     declared_ = !first.empty() && std::ranges::all_of(setup.clients, agrees);
-    if (declared_) pattern = first;
+    if (declared_) patterns = history::key_patterns(first);
   }
 
-  const std::size_t place = pattern.find("$key");
-  HOLDFAST_CHECK(place != std::string::npos);  // The parser and the handshake check this.
-  for (const auto& lock : setup.locks) {
-    raw_.locks[std::string(pattern).replace(place, 4, history.resources[lock.resource])] =
-        lock.resource;
+  HOLDFAST_CHECK(!patterns.empty());  // The parser and the handshake check this.
+  for (history::LockSetup& lock : history.setup.locks) {
+    lock.keys_needed = static_cast<std::uint32_t>(patterns.size() / 2 + 1);
+    for (std::string key : patterns) {
+      key.replace(key.find("$key"), 4, history.resources[lock.resource]);
+      raw_.locks[key] = lock.resource;
+    }
   }
   reset();
 }

@@ -147,7 +147,7 @@ std::string PossibleOverlap::evidence_text() const {
 
 std::string PossibleOverlap::causes() const {
   std::vector<std::string> texts;
-  for (const report::Cause& cause : run.explanation.causes) {
+  for (const report::CausalStep& cause : run.explanation.causes) {
     if (run.history.events[cause.event].grant != 0) continue;
     texts.push_back(fmt::format("at {} {}", seconds(cause.at), cause.text));
   }

@@ -37,6 +37,9 @@ void HistoryWriter::begin(sim::Kernel& kernel) {
   }
   history_.tokens.truncate(1);  // Token ids must not depend on earlier runs.
   announced_master_.assign(history_.nodes.size(), 0);
+  if (!history_.setup.drivers.empty()) streaks_.emplace(history_.setup);
+  is_busy_ = false;
+  missing_feature_.clear();
 }
 
 void HistoryWriter::write(Event event) {
@@ -44,6 +47,17 @@ void HistoryWriter::write(Event event) {
   event.seq = static_cast<std::uint32_t>(history_.events.size());
   kernel_->mix(event.hash());
   history_.events.push_back(event);
+
+  // A busy loop makes a driver's run very slow, and it has shown itself long before this.
+  if (streaks_ && streaks_->add(event).commands == check::kBusyCommandsToEndRun) {
+    is_busy_ = true;
+    kernel_->stop();
+  }
+}
+
+void HistoryWriter::not_simulated(std::string_view feature) {
+  if (missing_feature_.empty()) missing_feature_ = history::token_text(feature);
+  kernel_->stop();
 }
 
 // Returns the watch id of a key whose changes belong in the history, or 0. The last node holds the

@@ -6,6 +6,7 @@
 #include <string>
 #include <vector>
 
+#include "reports/check/busy_loop.h"
 #include "reports/history/history.h"
 #include "scenarios/src/clients/recorder.h"
 #include "scenarios/src/worlds/common/lock_keys.h"
@@ -28,7 +29,13 @@ class HistoryWriter final : public sim::ServerObserver {
     return static_cast<history::ResourceId>(history_.resources.find(name));
   }
 
+  // These say why the writer has stopped the kernel: a client is in a busy loop, or has used
+  // something that is not simulated.
+  bool is_busy() const { return is_busy_; }
+  const std::string& missing_feature() const { return missing_feature_; }
+
   // sim::ServerObserver
+  void not_simulated(std::string_view feature) override;
   std::uint16_t watch_in_database(history::NodeId node, int database,
                                   std::string_view key) override;
   void key_set(const Key& key, std::string_view previous) override;
@@ -56,6 +63,9 @@ class HistoryWriter final : public sim::ServerObserver {
   sim::Kernel* kernel_ = nullptr;
   worlds::LockKeys keys_;
   std::vector<Watched> logs_;
+  std::optional<check::CommandStreaks> streaks_;  // Set in a run with drivers.
+  bool is_busy_ = false;
+  std::string missing_feature_;
   std::vector<history::NodeId>
       announced_master_;  // The announced master of each address, or 0 if unchanged.
 };

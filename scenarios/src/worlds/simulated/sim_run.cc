@@ -1,5 +1,6 @@
 #include "scenarios/src/worlds/simulated/sim_run.h"
 
+#include <map>
 #include <optional>
 #include <string>
 #include <utility>
@@ -14,10 +15,12 @@
 #include "scenarios/src/faults/fault_scheduler.h"
 #include "scenarios/src/model/distribution.h"
 #include "scenarios/src/model/requires.h"
+#include "scenarios/src/util/memo.h"
 #include "scenarios/src/worlds/common/callers.h"
 #include "scenarios/src/worlds/common/cluster_routing.h"
 #include "scenarios/src/worlds/common/dropped_replies.h"
 #include "scenarios/src/worlds/common/history_setup.h"
+#include "scenarios/src/worlds/common/key_probe.h"
 #include "scenarios/src/worlds/common/topology.h"
 #include "scenarios/src/worlds/simulated/history_writer.h"
 #include "scenarios/src/worlds/simulated/sim_injector.h"
@@ -77,8 +80,9 @@ sim::WorldPlan world_plan(const Scenario& scenario, const history::History& name
 }  // namespace
 
 struct SimRun::Impl final : sim::ProcessHooks, faults::FaultHost {
-  explicit Impl(const Scenario& one)
+  Impl(const Scenario& one, std::string misfit)
       : scenario(one),
+        key_misfit(std::move(misfit)),
         writer((worlds::init_history(one, history::World::sim, history), history)),
         plan(world_plan(one, history)),
         world(writer, *this),
@@ -303,8 +307,33 @@ struct SimRun::Impl final : sim::ProcessHooks, faults::FaultHost {
   }
 
   // Simulates `seed` without the faults at the indices `without`, and checks the resulting history.
-  // Rethrows a driver's failure.
-  const check::CheckResult& run(std::uint64_t seed, const std::vector<std::size_t>& without) {
+  // Records the messages around `focus`, if it is set. Rethrows a driver's failure.
+  const check::CheckResult& run(std::uint64_t seed, const std::vector<std::size_t>& without,
+                                std::optional<history::Nanos> focus = std::nullopt) {
+    // The checker needs all of a driver's requests, to tell a cleanup that failed from none at all.
+    const bool logs = focus || !history.setup.drivers.empty();
+    world.kernel().set_message_log(logs ? &message_log.emplace(world.kernel(), focus) : nullptr);
+    simulate(seed, without);
+
+    // Free the drivers for other runs. Closing their connections can end a drop_reply fault, but
+    // run_ended must stay the last event.
+    world.kernel().set_message_log(nullptr);
+    if (logs) message_log->finish(sim::LatencyTable(plan.latency).max(), history);
+    const std::size_t recorded = history.events.size();
+    if (!history.setup.drivers.empty()) world.end_processes();
+    history.events.resize(recorded);
+
+    if (!writer.missing_feature().empty()) {
+      drivers.failure = nullptr;
+      throw NotSimulated("the lock uses " + writer.missing_feature() +
+                         ", which is not simulated; correct it, or use --world live");
+    }
+    if (drivers.failure) std::rethrow_exception(std::exchange(drivers.failure, nullptr));
+    if (!key_misfit.empty()) history.setup.evidence.add_key_gap(key_misfit);
+    return checker.check(history, unmet_requires());
+  }
+
+  void simulate(std::uint64_t seed, const std::vector<std::size_t>& without) {
     const holdfast::detail::SeedScope seed_scope(seed);
     world.reset(plan, seed);
     history.setup.seed = seed;
@@ -328,7 +357,7 @@ struct SimRun::Impl final : sim::ProcessHooks, faults::FaultHost {
     const auto end = world.kernel().run(until, scenario.max_events);
     auto reason = history::RunEnd::clients_done;
     if (end == sim::Kernel::End::until) reason = history::RunEnd::time_limit;
-    if (end == sim::Kernel::End::out_of_budget || is_out_of_budget()) {
+    if (end == sim::Kernel::End::out_of_budget || is_out_of_budget() || writer.is_busy()) {
       reason = history::RunEnd::out_of_budget;
     }
 
@@ -340,14 +369,6 @@ struct SimRun::Impl final : sim::ProcessHooks, faults::FaultHost {
     worlds::follow_cluster_routing(scenario, history);
     history.fingerprint = world.kernel().fingerprint();
     history.kernel_events = world.kernel().events();
-
-    // Free the drivers for other runs. Closing their connections can end a drop_reply fault, but
-    // run_ended must stay the last event.
-    const std::size_t recorded = history.events.size();
-    if (!history.setup.drivers.empty()) world.end_processes();
-    history.events.resize(recorded);
-    if (drivers.failure) std::rethrow_exception(std::exchange(drivers.failure, nullptr));
-    return checker.check(history, unmet_requires());
   }
 
   // Returns true if no earlier run of a scenario with this name violated one of these invariants.
@@ -369,6 +390,7 @@ struct SimRun::Impl final : sim::ProcessHooks, faults::FaultHost {
   }
 
   const Scenario& scenario;
+  const std::string key_misfit;  // See probe_keys().
   history::History history;
   HistoryWriter writer;
   sim::WorldPlan plan;
@@ -386,7 +408,24 @@ struct SimRun::Impl final : sim::ProcessHooks, faults::FaultHost {
   std::uint64_t instant_iterations = 0;
 };
 
-SimRun::SimRun(const Scenario& scenario) : impl_(std::make_unique<Impl>(scenario)) {}
+std::string probe_keys(const Scenario& scenario) {
+  const std::string id = worlds::key_probe_id(scenario);
+  if (id.empty()) return "";
+
+  static util::Memo<std::string, std::string> misfits;
+  return misfits.get(id, [&]() -> std::string {
+    const std::optional<Scenario> probe = worlds::key_probe(scenario);
+    try {
+      const auto run = probe ? std::make_unique<SimRun::Impl>(*probe, "") : nullptr;
+      return run ? worlds::key_misfit(run->history, run->run(1, {})) : "";
+    } catch (const NotSimulated&) {
+      return "";  // The scenario's own runs will report it, unless they are live.
+    }
+  });
+}
+
+SimRun::SimRun(const Scenario& scenario)
+    : impl_(std::make_unique<Impl>(scenario, probe_keys(scenario))) {}
 SimRun::~SimRun() = default;
 const check::CheckResult& SimRun::run(std::uint64_t seed, const std::vector<std::size_t>& without) {
   const check::CheckResult& result = impl_->run(seed, without);
@@ -396,12 +435,8 @@ const check::CheckResult& SimRun::run(std::uint64_t seed, const std::vector<std:
   return result;
 }
 
-std::vector<history::Message> SimRun::record_messages(std::uint64_t seed, history::Nanos focus) {
-  sim::Kernel& kernel = impl_->world.kernel();
-  kernel.set_message_log(&impl_->message_log.emplace(kernel, focus));
-  run(seed);
-  kernel.set_message_log(nullptr);
-  return impl_->message_log->finish(sim::LatencyTable(impl_->plan.latency).max());
+void SimRun::record_messages(std::uint64_t seed, history::Nanos focus) {
+  impl_->run(seed, {}, focus);
 }
 
 void SimRun::replay_in_new_processes(const std::vector<std::size_t>& without) {
@@ -409,7 +444,7 @@ void SimRun::replay_in_new_processes(const std::vector<std::size_t>& without) {
   if (setup.drivers.empty()) return;
   external::end_idle_processes();
   const Scenario& scenario = impl_->scenario;
-  const auto again = std::make_unique<Impl>(scenario);
+  const auto again = std::make_unique<Impl>(scenario, impl_->key_misfit);
   again->run(setup.seed, without);
   if (again->history.fingerprint == history().fingerprint) return;
 

@@ -5,6 +5,8 @@
 #include <cstdint>
 #include <functional>
 #include <memory>
+#include <stdexcept>
+#include <string>
 #include <vector>
 
 #include "reports/check/checker.h"
@@ -12,6 +14,16 @@
 #include "scenarios/src/model/model.h"
 
 namespace holdfast::simulated {
+
+// A client sent a command or an option that a real server may have, but the simulator does not. The
+// run then says nothing about the lock.
+struct NotSimulated : std::runtime_error {
+  using std::runtime_error::runtime_error;
+};
+
+// Returns why the keys that would be inferred for the scenario's lock are not to be trusted, or "".
+// Simulates each lock only once; see common/key_probe.h. Thread-safe.
+std::string probe_keys(const model::Scenario& scenario);
 
 class SimRun {
  public:
@@ -22,11 +34,11 @@ class SimRun {
   SimRun& operator=(const SimRun&) = delete;
 
   // Simulates one seed and checks the history. The result and history() are valid until the next
-  // call. `without` lists the indices (from 0) of faults to omit.
+  // call. `without` lists the indices (from 0) of faults to omit. Throws NotSimulated.
   const check::CheckResult& run(std::uint64_t seed, const std::vector<std::size_t>& without = {});
   const history::History& history() const;
-  // Like run(), but returns the run's messages: in a long run, those around the time `focus`.
-  std::vector<history::Message> record_messages(std::uint64_t seed, history::Nanos focus);
+  // Like run(), but history() gets the run's messages: in a long run, those around `focus`.
+  void record_messages(std::uint64_t seed, history::Nanos focus);
   // Throws external::Failure unless new driver processes repeat the last run exactly. run() does
   // this for the first violation of each invariant, and also throws if a driver fails.
   void replay_in_new_processes(const std::vector<std::size_t>& without = {});
@@ -39,6 +51,7 @@ class SimRun {
   std::uint64_t client_commands() const;
 
  private:
+  friend std::string probe_keys(const model::Scenario& scenario);
   struct Impl;
   std::unique_ptr<Impl> impl_;
 };

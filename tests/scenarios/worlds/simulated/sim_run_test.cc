@@ -262,15 +262,13 @@ TEST(SimRun, FlushOfEmptyServerIsVacuous) {
 }
 
 // The server's clock jumps back an hour, which extends the crashed holder's key by an hour.
-TEST(SimRun, WaitShorterThanBoundIsNotChecked) {
+TEST(SimRun, KeyThatOutlastsAClockStepBackIsNotChecked) {
   const OneRun run(R"("clients": { "A": [ { "acquire": "k" }, { "work": "5s" } ],
       "B": [ { "sleep": "500ms" }, { "acquire": "k", "wait": "40s" } ] },
       "faults": [ { "crash": "A", "at": "1100ms" },
                   { "clock": "n1", "step": "-60m", "at": "1s" } ])");
   for (const Invariant invariant : {Invariant::progress, Invariant::leak}) {
     EXPECT_EQ(run.check_result[invariant].state, State::not_checked) << name(invariant);
-    EXPECT_EQ(run.check_result[invariant].why.find("the time bound of 3,60"), 0U)
-        << run.check_result[invariant].why;
   }
 }
 

@@ -12,7 +12,7 @@
 #include "reports/history/history.h"
 #include "scenarios/src/model/fault_kinds.h"
 
-namespace holdfast::analysis {
+namespace holdfast::random {
 
 enum class Deployment : std::uint8_t {
   one,
@@ -83,7 +83,4 @@ using FaultClasses = std::bitset<kGuaranteeTable.size()>;  // Indexed by FaultCl
 // Classifies the scenario's faults and initial clock errors, and the failovers in `history`.
 FaultClasses fault_classes(const model::Scenario& scenario, const history::History& history);
 
-// Returns the relative clock drift that the lock claims to tolerate, in parts per million.
-std::int64_t tolerated_drift_ppm(const model::Scenario& scenario);
-
-}  // namespace holdfast::analysis
+}  // namespace holdfast::random

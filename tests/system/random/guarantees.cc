@@ -1,4 +1,4 @@
-#include "scenarios/src/analysis/guarantees.h"
+#include "tests/system/random/guarantees.h"
 
 #include <algorithm>
 #include <cstdlib>
@@ -6,7 +6,7 @@
 
 #include "scenarios/src/worlds/common/lock_claims.h"
 
-namespace holdfast::analysis {
+namespace holdfast::random {
 namespace {
 
 using model::ClockChange;
@@ -78,14 +78,6 @@ bool add_clock_classes(const Scenario& scenario, const history::History& history
 
 }  // namespace
 
-std::int64_t tolerated_drift_ppm(const Scenario& scenario) {
-  std::int64_t ppm = worlds::claims_of(scenario).tolerated_drift_ppm;
-  for (const model::ClientSpec& client : scenario.clients) {
-    ppm = std::min(ppm, worlds::claims_of(scenario, client).tolerated_drift_ppm);
-  }
-  return ppm;
-}
-
 Deployment deployment_of(const Scenario& scenario) {
   // Find the most replicas that any one master has.
   std::ptrdiff_t replicas = 0;
@@ -133,4 +125,4 @@ FaultClasses fault_classes(const Scenario& scenario, const history::History& his
   return classes;
 }
 
-}  // namespace holdfast::analysis
+}  // namespace holdfast::random

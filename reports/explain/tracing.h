@@ -7,8 +7,6 @@
 
 namespace holdfast::report {
 
-// Returns the index of the first event later than `at`.
-EventIndex index_after(const Record& record, history::Nanos at);
 // Returns the first index after both the start of the violation and all of the witness's events.
 EventIndex violation_index(const Record& record, const check::Witness& witness);
 
@@ -16,10 +14,6 @@ EventIndex violation_index(const Record& record, const check::Witness& witness);
 // kNoEvent.
 EventIndex recent_restart(const Record& record, const history::LockSetup& lock,
                           history::NodeId node, history::Nanos now);
-
-// Returns the grants whose successful acquires are in the witness, earliest first. For an overlap,
-// those are the holders: two, or one more than a semaphore's permits.
-std::vector<const Grant*> holders_of(const Record& record, const check::Witness& witness);
 
 // Says what had ended the grant by the time `at`: "its acquire had failed at 2.000 s". Returns ""
 // if nothing had.

@@ -1,4 +1,4 @@
-#include "reports/check/retry_progress.h"
+#include "tests/system/random/retry_progress.h"
 
 #include <algorithm>
 #include <bit>
@@ -6,6 +6,9 @@
 #include <limits>
 #include <map>
 #include <ranges>
+
+#include "reports/check/context.h"
+#include "reports/check/timeline_builder.h"
 
 namespace holdfast::check {
 namespace {
@@ -508,8 +511,6 @@ void Progress::witness(const Waiter& waiter, Nanos due) {
   }
 }
 
-}  // namespace
-
 // Checks each lock separately. The first inconclusive lock gives the reason for the whole check.
 std::string check_retry_progress(CheckContext& context) {
   bool asked = false;
@@ -526,6 +527,26 @@ std::string check_retry_progress(CheckContext& context) {
   }
 
   return asked ? reason : "no client requested a lock with a known validity window";
+}
+
+}  // namespace
+
+CheckResult with_retry_progress(const history::History& history, CheckResult result) {
+  const history::Setup& setup = history.setup;
+  if (!setup.all_claim(&history::LockClaims::tracks_leases) || !setup.evidence.server_keys) {
+    return result;
+  }
+
+  TimelineBuilder builder;
+  Workspace workspace;
+  std::vector<Witness> spare;
+  CheckContext context(history, builder.build(history), result, workspace, spare);
+  InvariantInfo progress = info(Invariant::progress);
+  progress.check = [](CheckContext& one) { one.finish(check_retry_progress(one)); };
+  if (result[progress.id].state != State::violated) context.run(progress);
+
+  if (result[progress.id].state == State::violated) result.verdict = RunVerdict::violated;
+  return result;
 }
 
 }  // namespace holdfast::check

@@ -1,4 +1,4 @@
-#include "scenarios/src/analysis/redundant_faults.h"
+#include "scenarios/src/analysis/replays.h"
 
 #include <algorithm>
 #include <cstdlib>
@@ -8,6 +8,7 @@
 #include <string>
 #include <utility>
 
+#include "reports/explain/diagnosis/diagnose.h"
 #include "reports/explain/effects.h"
 #include "reports/explain/explain.h"
 #include "scenarios/src/model/trigger.h"
@@ -18,6 +19,7 @@ namespace holdfast::analysis {
 using check::Witness;
 using model::FaultSpec;
 using model::Scenario;
+using report::Diagnosis;
 using report::Redundancy;
 
 namespace {
@@ -41,9 +43,9 @@ bool are_interchangeable(const Scenario& scenario, history::ActorId one, history
 }
 
 // Returns true if two witnesses describe the same violation. They must involve the same acquire
-// calls, or interchangeable clients within one retry interval.
-bool is_same_violation(const Scenario& scenario, const Witness& one, const Witness& other,
-                       history::Nanos poll) {
+// calls, or interchangeable clients within the longest retry delay, up to a second.
+bool is_same_violation(const Scenario& scenario, const Witness& one, const Witness& other) {
+  const history::Nanos poll = std::min(check::kSecond, scenario.lock.options.retry.count() * 3 / 2);
   const bool same_actors =
       one.first_actor == other.first_actor && one.second_actor == other.second_actor;
   const bool same_acquires =
@@ -71,6 +73,41 @@ void correct_clock(Scenario& scenario, const history::Event& clock) {
   correct(server.clock_offset, server.clock_ppm);
 }
 
+// Simulates `variant` with the observed seed, without the faults at the indices `omitted`. Returns
+// the diagnoses of the witnesses that are the observed violation.
+std::vector<Diagnosis> replay(const Observed& observed, const Scenario& variant,
+                              const std::vector<std::size_t>& omitted = {}) {
+  simulated::SimRun run(variant);
+  const check::CheckResult& result = run.run(observed.record.history.setup.seed, omitted);
+
+  std::vector<Diagnosis> found;
+  for (const Witness& one : result[observed.invariant].witnesses) {
+    if (!is_same_violation(observed.scenario, one, observed.witness)) continue;
+    found.push_back(diagnose(report::Record(run.history()), result, observed.invariant, one));
+  }
+  return found;
+}
+
+// Does the same without these faults and clock errors, and without the faults `later`.
+std::vector<Diagnosis> replay_without(const Observed& observed, const Redundancy& removed,
+                                      std::vector<std::size_t> later = {}) {
+  Scenario variant = observed.scenario;
+  for (const std::uint32_t clock : removed.clocks)
+    correct_clock(variant, observed.record.event(clock));
+  for (const std::uint32_t number : removed.faults) later.push_back(number - 1);
+  return replay(observed, variant, later);
+}
+
+// Adds `more` to each acquire step that waits for as long as `wait`.
+void lengthen_waits(std::vector<model::Step>& steps, Duration usual, Duration wait, Duration more) {
+  for (model::Step& step : steps) {
+    const bool acquires =
+        step.kind == model::Step::Kind::acquire || step.kind == model::Step::Kind::acquire_all;
+    if (acquires && step.wait.value_or(usual) == wait) step.wait = wait + more;
+    lengthen_waits(step.steps, usual, wait, more);
+  }
+}
+
 // Removes ranges of suspects, latest first, and bisects a range if the violation depends on it.
 // Finding k causes among n suspects takes O(k log n) replays.
 class CauseSearch {
@@ -78,13 +115,12 @@ class CauseSearch {
   CauseSearch(const Scenario& scenario, const report::ViolationRun& run, check::Invariant invariant)
       : scenario_(scenario),
         run_(run),
-        invariant_(invariant),
         violation_(report::primary_witness(run.check_result, invariant)),
-        mechanism_(report::mechanism(run.history, invariant, violation_)),
+        observed_{scenario, record_, invariant, violation_},
+        diagnosis_(diagnose(record_, run.check_result, invariant, violation_)),
         replays_left_(
             std::clamp<std::uint64_t>(kReplayEvents / (run.history.kernel_events + 1), 4, 200)) {
-    for (const auto& lock : run.history.setup.locks) poll_ = std::min(poll_, lock.poll);
-    for (const auto clock : report::initial_clocks(report::Record(run.history))) {
+    for (const auto clock : report::initial_clocks(record_)) {
       suspects_.push_back({.clocks = {clock}});
     }
     group_faults();
@@ -142,9 +178,13 @@ class CauseSearch {
     }
     std::ranges::sort(without.faults);
     std::ranges::sort(without.clocks);
-    if (!removes_reason_for_promotion(without.faults) && reproduces(without)) {
-      redundant_ = std::move(without);
-      return true;
+    if (!removes_reason_for_promotion(without.faults)) {
+      for (const Diagnosis& replayed : replay_without(observed_, without, later_)) {
+        if (!redundant_.diagnosis.value_or(diagnosis_).persists_as(replayed)) continue;
+        without.diagnosis = replayed;
+        redundant_ = std::move(without);
+        return true;
+      }
     }
 
     // The violation needs something in the range. A single suspect is then a cause.
@@ -167,31 +207,14 @@ class CauseSearch {
     });
   }
 
-  // Returns true if the same violation occurs without these faults and clock errors.
-  bool reproduces(const Redundancy& without) const {
-    Scenario variant = scenario_;
-    for (const std::uint32_t clock : without.clocks) {
-      correct_clock(variant, run_.history.events[clock]);
-    }
-    std::vector<std::size_t> omitted = later_;
-    for (const std::uint32_t number : without.faults) omitted.push_back(number - 1);
-
-    simulated::SimRun replay(variant);
-    const auto& witnesses = replay.run(run_.seed, omitted)[invariant_].witnesses;
-    return std::ranges::any_of(witnesses, [&](const Witness& one) {
-      return is_same_violation(scenario_, one, violation_, poll_) &&
-             is_similar(report::mechanism(replay.history(), invariant_, one), mechanism_);
-    });
-  }
-
   const Scenario& scenario_;
   const report::ViolationRun& run_;
-  check::Invariant invariant_;
+  const report::Record record_{run_.history};
   const Witness& violation_;
-  report::Mechanism mechanism_;
+  const Observed observed_;
+  const Diagnosis diagnosis_;
   std::uint64_t replays_left_;
-  history::Nanos poll_ = 1'000'000'000;  // The retry interval, but at most 1 s.
-  std::vector<Redundancy> suspects_;     // In chronological order. Each is removed as a whole.
+  std::vector<Redundancy> suspects_;  // In chronological order. Each is removed as a whole.
   // The indices of the faults that first fired after the violation.
   std::vector<std::size_t> later_;
   Redundancy redundant_;
@@ -203,6 +226,40 @@ report::RedundantFaults redundant_faults(const Scenario& scenario, const report:
                                          check::Invariant invariant) {
   if (run.check_result[invariant].witnesses.empty()) return std::nullopt;
   return CauseSearch(scenario, run, invariant).result();
+}
+
+void test_guess(const Observed& observed, Diagnosis& diagnosis) {
+  if (!diagnosis.is_guess || observed.record.history.setup.world != history::World::sim) return;
+
+  Redundancy blamed;
+  for (const check::EventIndex effect : diagnosis.faults) {
+    const std::uint32_t fault = report::fault_behind(observed.record, effect);
+    if (fault != 0) blamed.faults.push_back(fault);
+    if (fault == 0 && observed.record.event(effect).changes_clock())
+      blamed.clocks.push_back(effect);
+  }
+  const std::vector<Diagnosis> replayed = replay_without(observed, blamed);
+  if (!replayed.empty()) diagnosis.adopt(replayed.front());
+}
+
+void await_recovery(const Observed& observed, Diagnosis& diagnosis) {
+  const report::Record& record = observed.record;
+  const report::Grant* const waiter = record.grant(observed.witness.first_grant);
+  if (diagnosis.cause != report::Cause::stalled_waiter || waiter == nullptr || waiter->acquired)
+    return;
+
+  // Only the aftermath of a fault can wear off.
+  const bool follows_fault = record.calm.recovered_at(observed.witness.overlap.begin) != INT64_MIN;
+  if (!follows_fault || record.history.setup.world != history::World::sim) return;
+
+  Scenario patient = observed.scenario;
+  const Duration more(check::kLongestRecovery);
+  patient.until += more;
+  lengthen_waits(patient.clients[waiter->actor - 1U].steps, patient.lock.options.wait,
+                 Duration(waiter->wait), more);
+  for (const Diagnosis& replayed : replay(observed, patient)) {
+    if (replayed.cause == report::Cause::slow_recovery) diagnosis.adopt(replayed);
+  }
 }
 
 }  // namespace holdfast::analysis

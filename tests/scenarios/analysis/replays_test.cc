@@ -1,5 +1,5 @@
 // Tests the search for faults that a violation does not depend on.
-#include "scenarios/src/analysis/redundant_faults.h"
+#include "scenarios/src/analysis/replays.h"
 
 #include <gtest/gtest.h>
 

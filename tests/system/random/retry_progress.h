@@ -28,14 +28,12 @@
 // than a lease duration plus the bound, but before its timer expired.
 #pragma once
 
-#include <string>
-
-#include "reports/check/context.h"
+#include "reports/check/checker.h"
 
 namespace holdfast::check {
 
-// Adds the violations to `context`. Returns why the rule was not checked, or "". The history must
-// have every client's attempts, and the servers' keys.
-std::string check_retry_progress(CheckContext& context);
+// Returns `result` with this rule applied to `progress`, in addition to the checker's own rules.
+// Changes nothing unless all clients use the lock core, and the history has the servers' keys.
+CheckResult with_retry_progress(const history::History& history, CheckResult result);
 
 }  // namespace holdfast::check

@@ -1,4 +1,4 @@
-#include "reports/explain/causes.h"
+#include "reports/explain/tracing.h"
 
 #include <fmt/format.h>
 
@@ -69,7 +69,7 @@ void add_aftermath(Chain& chain, const Record& record, const Grant& first, const
 
     // If the critical sections did not overlap, the access must have been delayed on its way.
     const bool had_left = first.section_end < second.returned.event;
-    if (had_left) chain.mark_decisive(Mechanism::delayed_write, write.late);
+    if (had_left && chain.blames(Cause::late_access)) chain.mark_decisive(write.late);
   }
 
   // Add the first holder's resumption, if it came before that access or else within its section.
@@ -126,8 +126,9 @@ void add_stale_master_keys(Chain& chain, const Record& record, const Grant& gran
                            const std::vector<NodeId>& masters) {
   for (const StoredKey& key : record.keys) {
     if (key.grant != grant.index || !key.set.before(grant.returned)) continue;
-    chain.add_decisive(
-        Mechanism::lost_in_failover, key.set.event,
+    chain.mark_failover(key.set.event);
+    chain.add(
+        key.set.event, weight::kKeyLoss,
         fmt::format("{} stored {}'s key, though {} was the master by then", record.node(key.node),
                     record.actor(grant.actor), listed_nodes(record.history, masters)));
   }
@@ -182,18 +183,12 @@ void add_early_vote(Chain& chain, const Record& record, const Grant& grant, cons
                   span(grant.setup->restart_delay), why));
 }
 
-// Explains an acquire that should have failed: it had too few votes, or it needed the votes of
-// servers within their restart delay. Adds nothing if its quorum was valid.
-void add_invalid_quorum(Chain& chain, const Record& record, const Grant& grant) {
+// Explains an acquire that needed the votes of servers within their restart delay.
+void add_early_votes(Chain& chain, const Record& record, const Grant& grant) {
   if (!grant.acquired || !record.history.setup.evidence.server_keys) return;
 
-  // Too few votes count as the mechanism only if nothing else has explained the violation.
-  const std::vector<NodeId> nodes = voters(record, grant);
-  if (nodes.size() < grant.setup->quorum && chain.mechanism() == Mechanism::other) {
-    chain.mark_decisive(Mechanism::granted_without_quorum, grant.returned.event);
-  }
-
   // Votes of recently restarted servers matter only if the others do not form a quorum.
+  const std::vector<NodeId> nodes = voters(record, grant);
   const auto restart_of = [&](NodeId node) {
     return recent_restart(record, *grant.setup, node, grant.returned.at);
   };
@@ -206,59 +201,23 @@ void add_invalid_quorum(Chain& chain, const Record& record, const Grant& grant) 
   }
 }
 
-// Returns true if a quorum of masters had the holder's key at `entered`, and its first lease cannot
-// have ended. A member that is past its timestamp may remain in a key, so its presence is not
-// enough.
-bool has_fresh_keys(const Record& record, const Grant& holder, check::Moment entered) {
-  const auto is_fresh = [&](NodeId node) {
-    const StoredKey* key = record.own_key_at(node, holder, entered.event);
-    if (key == nullptr) return false;
-    const Event& set = record.event(key->set.event);
-    return set.is_command() && set.actor != 0 && set.sent_at() + holder.lease > entered.at;
-  };
-  const auto nodes = record.masters(*holder.setup, entered.event);
-  return std::ranges::count_if(nodes, is_fresh) >= std::ptrdiff_t{holder.setup->quorum};
-}
-
-// Adds the acquires of a shared lock's other holders. Blames the lock if no holder had lost its
-// key.
+// Adds the acquires of a shared lock's other holders, and the write that admitted one too many.
 void add_shared_holders(Chain& chain, const Record& record, const Witness& witness,
                         const Grant& second) {
-  const auto changes_clock = [&](EventIndex i) { return record.event(i).changes_clock(); };
-  bool all_stored = std::ranges::none_of(record.disruptions, changes_clock);
   for (const Grant* holder : holders_of(record, witness)) {
     if (holder != &second) add_acquired(chain, record, *holder, weight::kAccess);
-    all_stored = all_stored && holder->lock == second.lock &&
-                 has_fresh_keys(record, *holder, second.returned);
   }
-  if (!all_stored || voters(record, second).empty()) return;
+  if (!chain.blames(Cause::admitted_too_many) || voters(record, second).empty()) return;
 
   const NodeId node = voters(record, second).front();
-  chain.add_decisive(Mechanism::admitted_too_many,
-                     record.last_own_key(node, second, second.returned.event)->set.event,
-                     fmt::format("{} stored {}, though no other holder lost its own",
-                                 record.node(node), record.key_of(second)));
+  const EventIndex stored = record.last_own_key(node, second, second.returned.event)->set.event;
+  chain.mark_decisive(stored);
+  chain.add(stored, weight::kKeyLoss,
+            fmt::format("{} stored {}, though no other holder lost its own", record.node(node),
+                        record.key_of(second)));
 }
 
 }  // namespace
-
-std::vector<const Grant*> holders_of(const Record& record, const Witness& witness) {
-  std::vector<const Grant*> holders;
-  for (const EventIndex index : witness.events) {
-    if (index >= record.history.events.size()) continue;
-    const Grant* grant = record.grant(record.event(index).grant);
-    if (grant != nullptr && grant->acquired && grant->returned.event == index) {
-      holders.push_back(grant);
-    }
-  }
-  return holders;
-}
-
-EventIndex index_after(const Record& record, history::Nanos at) {
-  const auto& events = record.history.events;
-  return static_cast<EventIndex>(std::ranges::upper_bound(events, at, {}, &Event::at) -
-                                 events.begin());
-}
 
 EventIndex recent_restart(const Record& record, const history::LockSetup& lock, NodeId node,
                           history::Nanos now) {
@@ -330,15 +289,12 @@ void trace_two_holders(Chain& chain, const Record& record, const Witness& witnes
   }
   add_key_loss(chain, record, *first, nodes, entered);
 
-  // 3. Whether an acquire was itself flawed: too slow, without a quorum, or of another lock.
+  // 3. Whether an acquire was itself flawed: too slow, with early votes, or of another lock.
   add_delayed_acquire(chain, record, *second);
-  add_invalid_quorum(chain, record, *first);
-  add_invalid_quorum(chain, record, *second);
+  add_early_votes(chain, record, *first);
+  add_early_votes(chain, record, *second);
   if (second->setup->is_shared()) add_shared_holders(chain, record, witness, *second);
-  if (first->resource != second->resource) chain.mark_decisive(Mechanism::different_locks, entered);
-  if (overlaps && chain.decisive() == kNoEvent && record.history.setup.evidence.server_keys) {
-    chain.culprit = suspect_acquire(*second);
-  }
+  if (first->resource != second->resource) chain.mark_decisive(entered);
 
   // 4. What happened to the first client in the meantime: faults, the end of its lease, and an
   // access that it was stuck in.

@@ -1,0 +1,54 @@
+// Counts the commands that a client sends for its locks without a pause. The checker reports a busy
+// loop, and the simulator ends the run of one. thresholds.h has the numbers.
+#pragma once
+
+#include <algorithm>
+#include <cstddef>
+#include <map>
+#include <utility>
+
+#include "reports/check/thresholds.h"
+
+namespace holdfast::check {
+
+// The commands of one process on one node since its last pause, or the last call of its clients.
+struct CommandStreak {
+  Nanos first = 0, last = -1;  // When they ran.
+  std::size_t commands = 0;
+};
+
+class CommandStreaks {
+ public:
+  explicit CommandStreaks(const history::Setup& setup) : setup_(setup) {
+    // The callers of one process may all poll at the retry interval that the scenario asks for.
+    const auto callers = static_cast<Nanos>(setup.callers.size() + 1);
+    for (const history::LockSetup& lock : setup.locks) {
+      longest_gap_ = std::min(longest_gap_, lock.poll / (kPolls * callers));
+    }
+  }
+
+  // Takes each event in order. Returns the streak that it continues, or else an empty one.
+  CommandStreak add(const history::Event& event) {
+    using enum history::Kind;
+    const history::ActorId process = setup_.process_of(event.actor);
+    if (event.is(acquire_called, renewal_sent, held_called, release_called)) {
+      std::erase_if(streaks_, [process](const auto& one) { return one.first.first == process; });
+    }
+    if (!event.is(command_executed) || setup_.driver_of(event.actor) == nullptr) return {};
+
+    // A command has one event for each of its keys.
+    CommandStreak& streak = streaks_[{process, event.node}];
+    if (event.at == streak.last) return {};
+    if (streak.last < 0 || event.at - streak.last > longest_gap_) streak = {.first = event.at};
+    streak.last = event.at;
+    ++streak.commands;
+    return streak;
+  }
+
+ private:
+  const history::Setup& setup_;
+  Nanos longest_gap_ = kBusyGap;
+  std::map<std::pair<history::ActorId, history::NodeId>, CommandStreak> streaks_;
+};
+
+}  // namespace holdfast::check

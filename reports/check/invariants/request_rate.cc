@@ -1,0 +1,29 @@
+// request-rate: a driver's library does not send kBusyCommands commands for its locks to one server
+// without a pause, and without a new call from the application. See busy_loop.h.
+//
+// The witness covers exactly that many commands. Applies only to scenarios with drivers.
+#include "reports/check/busy_loop.h"
+#include "reports/check/context.h"
+
+namespace holdfast::check {
+
+void check_request_rate(CheckContext& context) {
+  CommandStreaks streaks(context.history.setup);
+  for (EventIndex i = 0; i < context.history.events.size(); ++i) {
+    const Event& command = context.event(i);
+    const CommandStreak streak = streaks.add(command);
+    if (streak.commands != kBusyCommands) continue;
+
+    Witness& witness =
+        context.add_violation(context.timeline.find(command.actor, command.grant), 0);
+    witness.first_actor = command.actor;
+    witness.resource = command.resource;
+    witness.node = command.node;
+    witness.first = {streak.first, streak.last};
+    witness.overlap = {streak.last, streak.last};
+    add_event(witness, i);
+  }
+  context.finish(context.timeline.keys.empty() ? "no lock key" : "");
+}
+
+}  // namespace holdfast::check

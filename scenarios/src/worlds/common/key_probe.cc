@@ -1,0 +1,67 @@
+#include "scenarios/src/worlds/common/key_probe.h"
+
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+
+#include <algorithm>
+
+#include "reports/check/timeline_builder.h"
+#include "scenarios/src/clients/external/description.h"
+#include "scenarios/src/model/parse.h"
+#include "scenarios/src/worlds/common/key_resolver.h"
+
+namespace holdfast::worlds {
+
+std::string key_probe_id(const model::Scenario& scenario) {
+  const model::LockSpec& lock = scenario.lock;
+  const auto has_own_lock = [&](const model::ClientSpec& client) {
+    return driver_of(scenario, client) != lock.driver();
+  };
+  if (lock.is_built_in() || std::ranges::any_of(scenario.clients, has_own_lock)) return "";
+
+  std::string id = fmt::format("{} {} {} {}", scenario.servers.size(), lock.nodes.size(),
+                               lock.permits, lock.options.ttl.count());
+  if (const model::Protocol* const protocol = lock.protocol()) {
+    if (!protocol->stored_at.empty()) return "";
+    for (const auto* const steps : {&protocol->acquire, &protocol->release}) {
+      for (const model::ProtocolStep& step : *steps)
+        id += fmt::to_string(fmt::join(step.send, " "));
+    }
+    return id;
+  }
+
+  // There is one description for each configuration of a driver.
+  const external::Description& driver = external::describe(scenario, *lock.driver());
+  const bool is_inferred = driver.key.empty() && !driver.keyless && !driver.store;
+  return is_inferred && scenario.sim ? fmt::format("{} {}", id, fmt::ptr(&driver)) : "";
+}
+
+std::optional<model::Scenario> key_probe(const model::Scenario& scenario) {
+  using enum model::Step::Kind;
+  const Duration ttl = scenario.lock.options.ttl;
+  std::vector<model::ClientSpec> clients;
+  for (const Duration start : {Duration(), ttl / 8, 3 * ttl}) {
+    clients.push_back({.name = fmt::format("probe-{}", clients.size() + 1),
+                       .steps = {{.kind = sleep, .duration = start},
+                                 {.kind = acquire, .target = "probe", .wait = 2 * ttl},
+                                 {.kind = work, .duration = ttl / 4},
+                                 {.kind = release, .target = "probe"}}});
+  }
+  return model::with_workload(scenario, std::move(clients), {}, 6 * ttl);
+}
+
+std::string key_misfit(const history::History& history, const check::CheckResult& result) {
+  const bool took_turns =
+      result[check::Invariant::mutual_exclusion].state != check::State::violated;
+  if (!took_turns || !history.setup.evidence.server_keys) return "";
+
+  check::TimelineBuilder builder;
+  const check::Timeline& timeline = builder.build(history);
+  const auto has_own_key = [&](check::GrantIndex index) {
+    return timeline.grants[index].last_key != 0;
+  };
+  if (std::ranges::all_of(timeline.acquired, has_own_key)) return "";
+  return fmt::format("the inferred key does not change hands with the lock; {}", kDeclareKey);
+}
+
+}  // namespace holdfast::worlds

@@ -1,0 +1,24 @@
+// Tests the keys that key_resolver.h infers for a lock, on handovers without any fault. A wrong
+// guess would turn ordinary bookkeeping into leaks and writes to another holder's key.
+#pragma once
+
+#include <optional>
+#include <string>
+
+#include "reports/check/checker.h"
+#include "scenarios/src/model/model.h"
+
+namespace holdfast::worlds {
+
+// Returns a text that is equal for scenarios whose probes are, or "" if the scenario needs none:
+// its lock has known or declared keys, has none, differs between clients, or cannot be simulated.
+std::string key_probe_id(const model::Scenario& scenario);
+
+// Returns a scenario in which the lock goes to a client that waits for it, and then to a newcomer.
+std::optional<model::Scenario> key_probe(const model::Scenario& scenario);
+
+// Returns why the inferred keys do not fit a run of key_probe(), or "" if they do. They do not if
+// the clients took turns, but one of them held the lock without a key of its own.
+std::string key_misfit(const history::History& history, const check::CheckResult& result);
+
+}  // namespace holdfast::worlds

@@ -1,0 +1,197 @@
+"""Usage: verdicts_test.py HOLDFAST [TEST...]
+
+Checks verdicts and explanations that were once wrong. Each test has a lock that must be caught, and
+its correct twin, which must pass the same scenario. tests/bug_benchmark has the real libraries.
+"""
+
+import json
+import pathlib
+import re
+import subprocess
+import sys
+import tempfile
+import unittest
+
+HERE = pathlib.Path(__file__).resolve().parent
+HOLDFAST = str(pathlib.Path(sys.argv.pop(1)).resolve())
+THREE_MASTERS = {"n1": {}, "n2": {}, "n3": {}}
+SET = {"send": ["SET", "$key", "$token", "NX", "PX", "$lease_ms"], "expect": "OK"}
+DELETE = {"script": "if redis.call('GET', KEYS[1]) == ARGV[1] then return redis.call('DEL', KEYS[1]) end return 0"}
+
+
+def turn(start="0s", wait="8s", *steps):
+    return [{"sleep": start}, {"acquire": "job", "wait": wait}, *(steps or [{"work": "500ms"}]), {"release": "job"}]
+
+
+def protocol(**keys):
+    return {"protocol": {"holdfast-protocol": 1, "name": "p", "claim": "until_lost", "acquire": [SET],
+                         "release": [DELETE], **keys}, "request_timeout": "10s"}
+
+
+class Result:
+    """Runs `holdfast COMMAND` on a scenario with a TTL of 2 s."""
+
+    def __init__(self, command, lock, **keys):
+        with tempfile.TemporaryDirectory() as folder:
+            file = pathlib.Path(folder, "case.json")
+            file.write_text(json.dumps({"servers": {"n1": {}}, "lock": {"ttl": "2s", **lock}, **keys}))
+            done = subprocess.run([HOLDFAST, *command.split(), file, "--allow-exec", "--out", folder],
+                                  stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)
+        self.status = done.returncode
+        self.text = " ".join(done.stdout.split())
+        self.labels = set(re.findall(r"(?:bug|weakness|design limit) \(([\w-]+)\):", self.text))
+        self.bugs = set(re.findall(r"BUG: ([\w-]+)", self.text))
+
+
+def run(lock, **keys):
+    return Result("run --seeds 1 --explain", lock, **keys)
+
+
+def flawed(watchdog=False, **options):
+    return {"driver": str(HERE / "flawed_lock.py"), "watchdog": watchdog, "options": options}
+
+
+class Case(unittest.TestCase):
+    def assert_passes(self, result):
+        self.assertEqual((result.status, result.labels), (0, set()), result.text)
+
+    def assert_label(self, result, label, *phrases):
+        self.assertIn(label, result.labels, result.text)
+        for phrase in phrases:
+            self.assertRegex(result.text, phrase)
+
+    def assert_separates(self, mistake, label, *phrases, options=None, **scenario):
+        """Expects the label for the lock with the mistake, and a pass without it."""
+        self.assert_label(run(flawed(mistake=mistake, **options or {}), **scenario), label, *phrases)
+        self.assert_passes(run(flawed(**options or {}), **scenario))
+
+
+class Excuses(Case):
+    def test_lock_must_work_without_a_minority(self):  # redlock-rb 2.0.1
+        self.assert_separates("error-fails-attempt", "stalled-waiter", "decide by the majority",
+                              servers=THREE_MASTERS, clients={"A": turn() + turn("15s", "10s")},
+                              faults=[{"crash": "n3", "at": "2s"}])
+
+    def test_dead_majority_excuses_a_waiter(self):
+        result = run(flawed(), servers=THREE_MASTERS, clients={"A": turn() + turn("15s", "10s")},
+                     faults=[{"crash": name, "at": "2s"} for name in ("n2", "n3")])
+        self.assertEqual(result.labels, set(), result.text)
+
+    def test_fault_elsewhere_does_not_excuse_a_leftover_key(self):  # Redisson 3.19.3
+        self.assert_separates("no-cleanup", "key-left-behind-in-acquire", options={"replicas": 1},
+                              servers={"n1": {}, "r": {"replica_of": "n1"}},
+                              clients={"A": turn() + turn("2s", "0s"), "B": turn("3.5s")},
+                              faults=[{"partition": ["n1", "r"], "at": "1.5s", "for": "1.5s"}])
+
+    def test_queue_entry_of_a_lost_waiter_is_no_bug(self):
+        for heartbeat_ms in (5_000, 10_000):
+            lock = {"driver": str(HERE / "queue_lock.py"), "ttl": "3s", "retry": "200ms",
+                    "options": {"heartbeat_ms": heartbeat_ms}}
+            result = run(lock, clients={"A": turn("0s", "0s", {"work": "2s"}), "B": turn("500ms", "1500ms"),
+                                        "C": turn("2100ms", "20s")},
+                         faults=[{"partition": ["B", "n1"], "mode": "refuse", "at": "1900ms", "for": "2s"}])
+            self.assertNotIn("bug (", result.text)
+
+    def test_ordinary_drift_hides_no_bug(self):
+        result = Result("explore --budget 300runs", protocol(claim="deadline_from_reply"),
+                        servers={"n1": {"clock": {"rate_ppm": 20}}})
+        self.assertEqual(result.bugs, {"granted-after-expiry", "wrong-deadline"}, result.text)
+
+    def test_short_ttl_is_not_long_work(self):
+        lock = protocol(acquire=[{**SET, "send": SET["send"][:-1] + ["1600"]}])
+        self.assert_label(run(lock, clients={"A": turn("0s", "0s", {"work": "1.9s"}), "B": turn("1s")}), "short-ttl")
+        self.assertEqual(Result("explore --budget 300runs", lock).bugs, {"short-ttl"})
+
+
+class Renewals(Case):
+    EXTENDS = {"repeat": 4, "steps": [{"work": "1s"}, {"extend": "job"}]}
+
+    def test_successful_extend_must_move_the_expiry(self):  # go-zero 1.3.1
+        self.assert_separates("extend-does-nothing", "false-renewal",
+                              clients={"A": turn("0s", "0s", self.EXTENDS), "B": turn("500ms")})
+
+    def test_extend_must_not_create_a_lost_key(self):  # RedBeat 0.13
+        clients = {"A": turn("0s", "0s", {"work": "3s"}, {"extend": "job"}), "B": turn("2300ms", "0s", {"work": "1ms"})}
+        self.assert_label(run(flawed(mistake="extend-recreates-key"), clients=clients), "renewal-recreates-key")
+        self.assertEqual(run(flawed(), clients=clients).labels, {"long-work"})
+
+    def test_delete_is_put_down_to_the_extend(self):  # redsync 4.12.0
+        self.assert_separates("extend-deletes-after-error", "deleted-by-owner-in-renewal", "A's extend sent",
+                              "Never delete the key in a renewal", servers=THREE_MASTERS,
+                              clients={"A": turn("0s", "0s", self.EXTENDS), "B": turn("500ms")},
+                              faults=[{"crash": "n3", "at": "700ms"}])
+
+    def test_ttl_must_not_shrink(self):  # rueidis 1.0.69
+        self.assert_separates("delays-add-up", "short-ttl-in-renewal", "shrinks with each renewal",
+                              options={"watchdog": True},
+                              clients={"A": turn("0s", "0s", {"work": "5s"}), "B": turn("1s")},
+                              faults=[{"delay": ["A", "n1"], "by": "100ms", "direction": "to_client", "at": "200ms"}])
+
+    def test_stopped_renewal_is_no_short_ttl(self):  # rueidis 1.0.49
+        self.assert_separates("renewal-stops", "watchdog-gives-up", options={"watchdog": True, "keys": 3},
+                              clients={"A": turn("0s", "0s", {"work": "4s"}), "B": turn("1s")},
+                              faults=[{"drop_reply": ["A", "n1"], "reset": True, "at": "600ms"}])
+
+    def test_busy_loop_has_a_rate(self):  # rueidis 1.0.80
+        self.assert_separates("renewal-spins", "busy-loop", r"[\d,]+ commands per second", options={"watchdog": True},
+                              clients={"A": turn("0s", "0s", {"work": "20s"}),
+                                       "B": turn("19s")})
+
+
+class Findings(Case):
+    def test_ttl_margin_is_a_note_that_hides_nothing(self):  # go-zero 1.3.1
+        clients = {"A": turn(), "B": turn("200ms")}
+        self.assert_separates("release-does-nothing", "key-left-behind", options={"margin": 1.0}, clients=clients)
+        self.assertIn("keys get up to 1 s more than the lease", run(flawed(margin=1.0), clients=clients).text)
+        self.assert_label(run(flawed(margin=60.0), clients=clients), "long-ttl")
+
+    def test_stall_that_ends_is_told_from_one_that_does_not(self):  # redlock-universal 0.8.2 and 0.8.5
+        scenario = {"clients": {"A": turn() + turn("1s", "90s")},
+                    "faults": [{"error": "n1", "text": "OOM command not allowed", "at": "1s", "for": "2s"}]}
+        self.assert_label(run(flawed(cool_down=1e6), **scenario), "stalled-waiter")
+        self.assert_label(run(flawed(cool_down=60.0), **scenario), "slow-recovery", r"recovers after 5\d")
+
+    def test_stall_quotes_the_error(self):  # aioredlock 0.7.0
+        self.assert_separates("loads-script-once", "stalled-waiter", "sent EVALSHA.*replied NOSCRIPT",
+                              "missing script", clients={"A": turn() + turn("15s")},
+                              faults=[{"restart": "n1", "at": "1s"}])
+
+    def test_error_taken_for_success_is_no_shared_token(self):
+        result = run(flawed(mistake="error-is-success", constant_token=True),
+                     clients={"A": turn("0s", "0s", {"work": "1s"}), "B": turn("500ms")},
+                     faults=[{"error": "n1", "text": "OOM", "client": "B", "at": "400ms", "for": "200ms"}])
+        self.assert_label(result, "granted-without-quorum")
+
+
+class Guesses(Case):
+    CLIENTS = {"A": turn(), "B": turn("200ms") + [{"sleep": "1s"}]}
+
+    def test_keys_that_do_not_fit_are_not_checked(self):  # redis-rate-limiters
+        result = run({"driver": str(HERE / "list_semaphore.py")}, clients=self.CLIENTS)
+        self.assert_passes(result)
+        self.assertIn('"key"', result.text)
+
+    def test_majority_of_declared_keys_backs_a_holder(self):
+        clients = {"A": turn("0s", "0s", {"work": "1s"}), "B": turn("200ms")}
+        evict = [{"evict": "n1", "key": f"job:{i}", "at": "100ms"} for i in range(2)]
+        self.assert_passes(run(flawed(keys=3), clients=clients, faults=evict[:1]))
+        self.assert_label(run(flawed(keys=3), clients=clients, faults=evict), "eviction")
+
+    def test_what_is_not_simulated_gives_no_verdict(self):
+        for name, step in {"XADD": {"script": "redis.call('XADD', 'audit', '*', 'a', 'b')"},
+                           "HSETEX": {"send": ["HSETEX", "$key", "PX", "1", "FIELDS", "1", "a", "b"]},
+                           "IFDEQ": {"send": ["DELEX", "$key", "IFDEQ", "72e2030f8c76163f"]}}.items():
+            for command in ("run --seeds 1", "explore --budget 30runs"):
+                result = Result(command, protocol(release=[step, DELETE]), clients=self.CLIENTS,
+                                servers={"n1": {"version": "8.4"}})
+                self.assertEqual(result.status, 3, result.text)
+                self.assertIn(name, result.text)
+
+    def test_what_is_not_simulated_runs_live(self):
+        audit = {"script": "redis.call('XADD', 'audit', '*', 'a', 'b')"}
+        self.assert_passes(Result("run --world live", protocol(release=[audit, DELETE]), clients=self.CLIENTS,
+                                  worlds=["sim", "live"]))
+
+
+if __name__ == "__main__":
+    unittest.main()

@@ -1,0 +1,99 @@
+// Tests when a fault explains a violation, and that the text and the label agree. causes_test.py
+// has an example of every cause.
+#include <fmt/format.h>
+#include <gtest/gtest.h>
+
+#include <set>
+
+#include "reports/explain/explain.h"
+#include "scenarios/src/analysis/batch.h"
+#include "scenarios/src/analysis/classify.h"
+#include "scenarios/src/model/parse.h"
+
+namespace holdfast::analysis {
+namespace {
+
+using report::Cause;
+
+// A lock with a lease of 2 s. A holds it for `work`, and B waits from 1 s on.
+struct Overlap {
+  std::string claim = "until_lost", ttl = "$lease_ms", work = "1500ms", faults = {};
+
+  model::Scenario scenario() const {
+    const std::string text = fmt::format(
+        R"({{ "servers": {{ "n1": {{}} }}, "faults": [{}],
+          "lock": {{ "ttl": "2s", "request_timeout": "10s", "retry": "10ms", "protocol": {{
+            "holdfast-protocol": 1, "name": "p", "claim": "{}",
+            "acquire": [ {{ "send": ["SET", "$key", "$token", "NX", "PX", "{}"],
+                            "expect": "OK" }} ],
+            "release": [ {{ "script": "if redis.call('GET', KEYS[1]) == ARGV[1] then )"
+        R"(return redis.call('DEL', KEYS[1]) end return 0" }} ] }} }},
+          "clients": {{
+            "A": [ {{ "acquire": "job" }}, {{ "work": "{}" }}, {{ "release": "job" }} ],
+            "B": [ {{ "sleep": "1s" }}, {{ "acquire": "job", "wait": "8s" }}, {{ "work": "100ms" }},
+                   {{ "release": "job" }} ] }} }})",
+        faults, claim, ttl, work);
+    return std::get<model::Scenario>(model::parse_text(text, "overlap.json"));
+  }
+
+  // Returns the cause of the two holders. Expects the explanation to have the same one.
+  Cause cause() const {
+    constexpr auto kOverlap = check::Invariant::mutual_exclusion;
+    const model::Scenario parsed = scenario();
+    const report::ViolationRun run = record_violation(parsed, 1, "");
+    const Cause labelled = classify(parsed, run.history, run.check_result, kOverlap).at(0).cause();
+    EXPECT_EQ(report::explain(run.history, run.check_result, kOverlap).diagnosis.cause, labelled);
+    return labelled;
+  }
+};
+
+const std::string kLateReply =
+    R"({ "partition": ["A", "n1"], "direction": "to_client", "at": "0s", "for": "800ms" })";
+
+std::string server_drift(int ppm) {
+  return fmt::format(R"({{ "clock": "n1", "rate_ppm": {}, "at": "0s" }})", ppm);
+}
+
+TEST(Diagnosis, DriftExcusesOnlyWhatItsErrorCovers) {
+  const auto with = [](int ppm) {
+    return Overlap{.claim = "deadline_from_reply", .faults = kLateReply + "," + server_drift(ppm)};
+  };
+  EXPECT_EQ(with(1).cause(), Cause::wrong_deadline);
+  EXPECT_EQ(with(15'000).cause(), Cause::wrong_deadline);
+  EXPECT_EQ(Overlap({.claim = "deadline", .faults = server_drift(900'000)}).cause(),
+            Cause::server_clock);
+}
+
+TEST(Diagnosis, ClockThatErrsInTheSafeDirectionExcusesNothing) {
+  EXPECT_EQ(Overlap({.ttl = "1000", .faults = server_drift(-100'000)}).cause(), Cause::short_ttl);
+}
+
+TEST(Diagnosis, ShortTtlIsTheCauseOnlyIfTheWholeLeaseWouldHaveSufficed) {
+  EXPECT_EQ(Overlap({.ttl = "1800", .work = "1900ms"}).cause(), Cause::short_ttl);
+  EXPECT_EQ(Overlap({.ttl = "1983", .work = "3s"}).cause(), Cause::long_work);
+}
+
+TEST(Diagnosis, PauseIsTheCauseOnlyIfTheWorkWouldHaveFitted) {
+  const std::string pause = R"({ "pause": "A", "at": "500ms", "for": "2s" })";
+  EXPECT_EQ(Overlap({.faults = pause}).cause(), Cause::pause);
+  EXPECT_EQ(Overlap({.work = "9s", .faults = pause}).cause(), Cause::long_work);
+}
+
+TEST(Diagnosis, EvictionIsTheCauseOnlyIfItRemovedTheKey) {
+  const auto evict = [](const char* key) {
+    return fmt::format(R"({{ "evict": "n1", "key": "{}", "at": "100ms" }})", key);
+  };
+  EXPECT_EQ(Overlap({.faults = evict("job")}).cause(), Cause::eviction);
+  EXPECT_EQ(Overlap({.ttl = "1000", .faults = evict("other")}).cause(), Cause::short_ttl);
+}
+
+TEST(Diagnosis, MistakeInAnUnusualCallIsAnotherFinding) {
+  Violation deleted{.diagnosis = {Cause::deleted_by_owner}};
+  EXPECT_EQ(deleted.group(), "bug-deleted-by-owner");
+  deleted.diagnosis.call = report::LockCall::renewal;
+  EXPECT_EQ(deleted.group(), "bug-deleted-by-owner-in-renewal");
+  EXPECT_EQ(cause_of_title(deleted.title()), Cause::deleted_by_owner);
+}
+
+}  // namespace
+}  // namespace holdfast::analysis

@@ -1,0 +1,138 @@
+#include "tests/system/random/lock_core_rules.h"
+
+#include <algorithm>
+
+#include "reports/explain/diagnosis/diagnose.h"
+#include "scenarios/src/analysis/classify.h"
+#include "tests/system/random/guarantees.h"
+#include "tests/system/random/retry_progress.h"
+
+namespace holdfast::random {
+namespace {
+
+using check::Invariant;
+using check::Witness;
+using history::Event;
+using history::Kind;
+using history::Nanos;
+using report::Cause;
+
+// Covers two rounds of Sentinel's hello messages and one address lookup by the client.
+constexpr Nanos kSentinelsAgreeAfter = 5'000'000'000;
+
+class LockCoreRules {
+ public:
+  LockCoreRules(const model::Scenario& scenario, const history::History& history)
+      : scenario_(scenario), history_(history), record_(history) {}
+
+  // Returns true if the witness breaks a guarantee that no fault of the run voids.
+  bool is_broken(const check::CheckResult& result, Invariant invariant,
+                 const Witness& witness) const {
+    if (invariant == Invariant::mutual_exclusion && granted_lost_lease(witness)) return true;
+
+    const Cause cause = diagnose(record_, result, invariant, witness).cause;
+    const auto guarantee = guarantee_of(invariant, witness);
+    if (guarantee == nullptr || cause == Cause::split_vote || cause == Cause::slow_network) {
+      return false;
+    }
+
+    const bool had_time_to_notice =
+        (cause == Cause::eviction && invariant == Invariant::lease_exclusion &&
+         ignored_key_loss(witness)) ||
+        (cause == Cause::failover && invariant == Invariant::quorum_backed &&
+         ignored_failover(witness));
+    return had_time_to_notice || !is_voided(guarantee);
+  }
+
+ private:
+  // Returns the guarantee that the witness violates, or null if the invariant is none of them.
+  static bool Guarantees::* guarantee_of(Invariant invariant, const Witness& witness) {
+    using enum Invariant;
+    if (invariant == token_order) return &Guarantees::order;
+    if (invariant == lease_exclusion || witness.blame == check::Blame::lock_unsafe) {
+      return &Guarantees::lease_exclusion;
+    }
+    const bool needs_backing = invariant == quorum_backed || invariant == validity ||
+                               invariant == truthful_outcome || invariant == progress;
+    return needs_backing ? &Guarantees::quorum_backed : nullptr;
+  }
+
+  bool is_voided(bool Guarantees::* guarantee) const {
+    const FaultClasses classes = fault_classes(scenario_, history_);
+    return std::ranges::any_of(kGuaranteeTable, [&](const Row& row) {
+      return classes[static_cast<std::size_t>(row.fault_class)] &&
+             !(row.guarantees(deployment_of(scenario_)).*guarantee);
+    });
+  }
+
+  // Returns true if a holder kept its lease after an undisturbed renewal must have shown the loss:
+  // it was sent after the second grant, and had time to return before the first one ended.
+  bool ignored_key_loss(const Witness& overlap) const {
+    const bool only_key_loss =
+        std::ranges::all_of(scenario_.faults, &model::FaultSpec::is<model::Evict, model::Flush>);
+    if (!only_key_loss || !history_.setup.low_latency) return false;
+
+    const Nanos timeout = record_.grant(overlap.first_grant)->setup->request_timeout;
+    return std::ranges::any_of(history_.events, [&](const Event& event) {
+      return event.is(Kind::renewal_sent) && event.grant == overlap.first_grant &&
+             event.at > overlap.second.begin && event.at + timeout < overlap.first.end;
+    });
+  }
+
+  // Returns true if all faults and failovers had long ended when the lease was granted, and no new
+  // one began before the violation.
+  bool ignored_failover(const Witness& unbacked) const {
+    if (scenario_.sentinels.empty()) return false;
+    return std::ranges::none_of(history_.events, [&](const Event& event) {
+      // Find when the disturbance ended. A fault without a length lasts until the end of the run.
+      Nanos end = event.at;
+      if (event.is(Kind::fault_fired)) {
+        const auto& fault = scenario_.faults[static_cast<std::size_t>(event.fault_number() - 1)];
+        const auto length = fault.duration ? fault.duration : fault.restart_after();
+        end += length.value_or(scenario_.until).count();
+      } else if (!event.is(Kind::node_promoted, Kind::node_demoted, Kind::master_changed)) {
+        return false;
+      }
+
+      return event.at <= unbacked.overlap.begin &&
+             end + kSentinelsAgreeAfter > unbacked.first.begin;
+    });
+  }
+
+  // Returns true if a multi-key acquire succeeded although one of its leases had been reported as
+  // lost before its last request.
+  bool granted_lost_lease(const Witness& overlap) const {
+    bool lost = false;
+    for (const Event& event : history_.events) {
+      if (event.at >= overlap.second.begin) break;
+      if (event.is(Kind::loss_notified) && event.grant == overlap.second_grant) lost = true;
+      if (lost && event.is(Kind::attempt_sent) && event.actor == overlap.second_actor) return true;
+    }
+    return false;
+  }
+
+  const model::Scenario& scenario_;
+  const history::History& history_;
+  const report::Record record_;
+};
+
+}  // namespace
+
+std::optional<Invariant> find_bug(const model::Scenario& scenario, const history::History& history,
+                                  const check::CheckResult& result) {
+  const auto found = analysis::classify(scenario, history, result);
+  if (!found.empty() && found.front().is_bug()) return found.front().invariant;
+  if (!history.setup.all_claim(&history::LockClaims::tracks_leases)) return std::nullopt;
+
+  const check::CheckResult strict = check::with_retry_progress(history, result);
+  if (strict.verdict != check::RunVerdict::violated) return std::nullopt;
+  const LockCoreRules rules(scenario, history);
+  for (const Invariant invariant : check::kBySeverity) {
+    for (const Witness& witness : strict[invariant].witnesses) {
+      if (rules.is_broken(strict, invariant, witness)) return invariant;
+    }
+  }
+  return std::nullopt;
+}
+
+}  // namespace holdfast::random

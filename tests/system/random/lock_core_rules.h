@@ -1,0 +1,18 @@
+// The stricter rules for Holdfast's own lock. Under the faults that guarantees.h says it survives,
+// a violation is a bug even if the diagnosis has an excuse that another lock would get.
+#pragma once
+
+#include <optional>
+
+#include "reports/check/checker.h"
+#include "scenarios/src/model/model.h"
+
+namespace holdfast::random {
+
+// Returns the most severe invariant that shows a bug in a simulated run, or nullopt. A lock other
+// than the lock core has a bug only if its diagnosis says so. `result` is the checker's.
+std::optional<check::Invariant> find_bug(const model::Scenario& scenario,
+                                         const history::History& history,
+                                         const check::CheckResult& result);
+
+}  // namespace holdfast::random
