@@ -1,17 +1,18 @@
-// Counts the commands that a client sends for its locks without a pause. The checker reports a busy
+// Counts the commands that a client sends for a lock without a pause. The checker reports a busy
 // loop, and the simulator ends the run of one. thresholds.h has the numbers.
 #pragma once
 
 #include <algorithm>
 #include <cstddef>
 #include <map>
-#include <utility>
+#include <tuple>
 
 #include "reports/check/thresholds.h"
 
 namespace holdfast::check {
 
-// The commands of one process on one node since its last pause, or the last call of its clients.
+// The commands of one process for one lock and node since its last pause, or the last call of its
+// clients.
 struct CommandStreak {
   Nanos first = 0, last = -1;  // When they ran.
   std::size_t commands = 0;
@@ -32,12 +33,13 @@ class CommandStreaks {
     using enum history::Kind;
     const history::ActorId process = setup_.process_of(event.actor);
     if (event.is(acquire_called, renewal_sent, held_called, release_called)) {
-      std::erase_if(streaks_, [process](const auto& one) { return one.first.first == process; });
+      std::erase_if(streaks_,
+                    [process](const auto& one) { return std::get<0>(one.first) == process; });
     }
     if (!event.is(command_executed) || setup_.driver_of(event.actor) == nullptr) return {};
 
     // A command has one event for each of its keys.
-    CommandStreak& streak = streaks_[{process, event.node}];
+    CommandStreak& streak = streaks_[{process, event.node, event.resource}];
     if (event.at == streak.last) return {};
     if (streak.last < 0 || event.at - streak.last > longest_gap_) streak = {.first = event.at};
     streak.last = event.at;
@@ -48,7 +50,8 @@ class CommandStreaks {
  private:
   const history::Setup& setup_;
   Nanos longest_gap_ = kBusyGap;
-  std::map<std::pair<history::ActorId, history::NodeId>, CommandStreak> streaks_;
+  std::map<std::tuple<history::ActorId, history::NodeId, history::ResourceId>, CommandStreak>
+      streaks_;
 };
 
 }  // namespace holdfast::check

@@ -72,58 +72,12 @@ Call call_at(const Record& record, const Grant& grant, history::Nanos at) {
   return is_nested ? call_at(record, record.grants[grant.outer], at) : Call::background;
 }
 
-// A command with its sender and its events.
-struct SentCommand {
-  // Without events, assumes that the command is from `client` and concerns `lock`.
-  SentCommand(const Record& record, const Message& command, history::ActorId client,
-              check::LockIndex lock)
-      : message(&command), actor(client) {
-    const auto& all = record.history.events;
-    auto i = static_cast<EventIndex>(std::ranges::lower_bound(all, command.ran, {}, &Event::at) -
-                                     all.begin());
-    for (; i < all.size() && all[i].at == command.ran; ++i) {
-      if (!can_cause(record, command, all[i])) continue;
-      events.push_back(i);
-      changed_key |= command.writes && (all[i].changes_key() || all[i].changed_key());
-    }
-
-    if (!events.empty()) {
-      actor = all[events.front()].actor;
-      lock = record.lock_of(all[events.front()].resource);
-    }
-    grant = record.grant_at(record.latest_before(actor, lock, index_after(record, command.sent)));
-    if (grant != nullptr) call = call_at(record, *grant, command.sent);
-
-    // A holder may also clean up after an earlier attempt, or look at its key.
-    const auto is_no_renewal = [&](EventIndex one) {
-      return all[one].is(Kind::key_deleted) || all[one].call() == Call::nested;
-    };
-    if (call != Call::lease) return;
-    const auto renewal = record.renewal_at(*grant, command.sent);
-    in_extend = renewal && renewal->returned.at > command.sent;
-    const bool looks_like_renewal =
-        std::ranges::none_of(events, is_no_renewal) && (changed_key || grant->watchdog);
-    if (!in_extend && !looks_like_renewal) call = Call::nested;
-  }
-
-  std::string_view call_name() const {
-    constexpr std::array kNames{"background", "acquire", "renewal", "background", "release"};
-    return kNames[static_cast<std::size_t>(call)];
-  }
-  // Is equal for the repetitions of a command that have the same outcome.
-  auto kind() const {
-    return std::tuple(message->node, call, name_of(*message), message->script, changed_key,
-                      message->ran < 0, message->answered < 0);
-  }
-
-  const Message* message;
-  history::ActorId actor;
-  const Grant* grant = nullptr;  // The sender's latest acquire call.
-  Call call = Call::background;
-  std::vector<EventIndex> events;
-  bool changed_key = false;
-  bool in_extend = false;  // A renewal was in progress whose call the history shows.
-};
+// Is equal for the repetitions of a command that have the same outcome.
+auto kind_of(const SentCommand& sent) {
+  const Message& message = *sent.message;
+  return std::tuple(message.node, sent.call, sent.name(), message.script, sent.changed_key,
+                    message.ran < 0, message.answered < 0);
+}
 
 std::string sender_text(const Record& record, const SentCommand& sent) {
   const std::string client = record.actor(sent.actor);
@@ -275,11 +229,11 @@ FaultyCommand describe_suspect(const Record& record, const Suspect& suspect) {
   if (const Message* related = command_behind(record, suspect.related)) {
     show({record, *related, related->client, suspect.grant->lock});
   }
-  std::set<decltype(faulty.kind())> kinds;
-  if (!faulty.changed_key || faulty.call == Call::background) kinds.insert(faulty.kind());
+  std::set<decltype(kind_of(faulty))> kinds;
+  if (!faulty.changed_key || faulty.call == Call::background) kinds.insert(kind_of(faulty));
   for (const SentCommand& one : all | std::views::reverse) {
     const bool matters = one.call == faulty.call || one.changed_key || one.call == Call::release;
-    if (matters && one.message != command && kinds.insert(one.kind()).second) show(one);
+    if (matters && one.message != command && kinds.insert(kind_of(one)).second) show(one);
   }
 
   for (const auto& [when, text] : before) result.before.push_back(text);
@@ -323,6 +277,52 @@ std::optional<Suspect> suspect_of_diagnosis(const Record& record, const check::W
 }
 
 }  // namespace
+
+SentCommand::SentCommand(const Record& record, const Message& command, history::ActorId client,
+                         check::LockIndex lock)
+    : message(&command), actor(client) {
+  const auto& all = record.history.events;
+  auto i = static_cast<EventIndex>(std::ranges::lower_bound(all, command.ran, {}, &Event::at) -
+                                   all.begin());
+  for (; i < all.size() && all[i].at == command.ran; ++i) {
+    if (!can_cause(record, command, all[i])) continue;
+    events.push_back(i);
+    changed_key |= command.writes && (all[i].changes_key() || all[i].changed_key());
+  }
+
+  if (!events.empty()) {
+    actor = all[events.front()].actor;
+    lock = record.lock_of(all[events.front()].resource);
+  }
+  grant = record.grant_at(record.latest_before(actor, lock, index_after(record, command.sent)));
+  if (grant != nullptr) call = call_at(record, *grant, command.sent);
+
+  // A holder may also clean up after an earlier attempt, or look at its key.
+  const auto is_no_renewal = [&](EventIndex one) {
+    return all[one].is(Kind::key_deleted) || all[one].call() == Call::nested;
+  };
+  if (call != Call::lease) return;
+  const auto renewal = record.renewal_at(*grant, command.sent);
+  in_extend = renewal && renewal->returned.at > command.sent;
+  const bool looks_like_renewal =
+      std::ranges::none_of(events, is_no_renewal) && (changed_key || grant->watchdog);
+  if (!in_extend && !looks_like_renewal) call = Call::nested;
+}
+
+std::string SentCommand::name() const { return name_of(*message); }
+
+std::string_view SentCommand::call_name() const {
+  constexpr std::array kNames{"background", "acquire", "renewal", "background", "release"};
+  return kNames[static_cast<std::size_t>(call)];
+}
+
+std::vector<SentCommand> lock_commands(const Record& record) {
+  std::vector<SentCommand> all;
+  for (const Message& command : record.history.messages) {
+    if (is_lock_command(record, command)) all.emplace_back(record, command, command.client, 0);
+  }
+  return all;
+}
 
 Suspect suspect_write(const Record& record, EventIndex write, history::Nanos until) {
   const Event& e = record.event(write);

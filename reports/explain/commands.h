@@ -2,10 +2,33 @@
 #pragma once
 
 #include <string>
+#include <vector>
 
 #include "reports/explain/chain.h"
 
 namespace holdfast::report {
+
+// A command with its sender and its events.
+struct SentCommand {
+  // Without events, assumes that the command is from `client` and concerns `lock`.
+  SentCommand(const Record& record, const history::Message& command, history::ActorId client,
+              check::LockIndex lock);
+
+  std::string name() const;            // Such as "GET", or "script".
+  std::string_view call_name() const;  // "acquire", "renewal", "release" or "background".
+
+  const history::Message* message;
+  history::ActorId actor;
+  const Grant* grant = nullptr;  // The sender's latest acquire call.
+  history::Call call = history::Call::background;
+  std::vector<EventIndex> events;
+  bool changed_key = false;
+  bool in_extend = false;  // A renewal was in progress whose call the history shows.
+};
+
+// Returns what the clients sent to the lock's servers, in that order, without the commands that
+// only set up a connection or a transaction.
+std::vector<SentCommand> lock_commands(const Record& record);
 
 // Points to the command behind `write`, which must be a command event. Later commands of the same
 // grant are shown up to the time `until`.

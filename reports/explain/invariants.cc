@@ -616,7 +616,10 @@ Summary summarize_effective_renewal(const Record& record, const Witness& witness
 void trace_ineffective_renewal(Chain& chain, const Record& record, const Witness& witness) {
   const bool is_shrinking = witness.rule == check::Rule::shrinking_ttl;
   (is_shrinking ? trace_key_deadlines : trace_lost_quorum)(chain, record, witness);
-  if (chain.blames(Cause::false_renewal)) trace_last_command(chain, record, witness);
+  // The next call may send its first command in the instant in which the renewal returns.
+  if (chain.blames(Cause::false_renewal)) {
+    chain.culprit = {record.grant(witness.first_grant), witness.overlap.begin - 1};
+  }
 }
 
 Summary summarize_request_rate(const Record& record, const Witness& witness) {

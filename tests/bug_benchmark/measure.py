@@ -7,9 +7,8 @@ from install import install, install_host
 from program import Result
 from score import Outcome, Score, score_scenario, score_search
 
-# A search with a driver gets about what its default budget of a minute allows on two cores. A run
-# with a JVM costs five times as much, and one without a driver a hundredth.
-DRIVER_RUNS, JAVA_RUNS, OTHER_RUNS = 150, 75, 1000
+# The planted locks also get random runs, about 50 with a driver. The real libraries get none.
+DRIVER_RUNS, OTHER_RUNS = 300, 1000
 
 
 @dataclasses.dataclass
@@ -51,11 +50,10 @@ def run_scenario(program, entry, world, row):
 
 
 def run_searches(program, entry, row):
-    runs = JAVA_RUNS if entry.library.registry == "maven" else DRIVER_RUNS
     results = []
     for version in entry.versions:
         installed = install(entry, version)
-        result = program.search(installed.folder / entry.folder.name / "lock.json", runs,
+        result = program.search(installed.folder / entry.folder.name / "lock.json", None,
                                 installed.identity, installed.environment)
         results.append(result)
         row.cpu_seconds.append(result.cpu_seconds)

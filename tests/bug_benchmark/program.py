@@ -21,18 +21,17 @@ DATA_FILES = ("scenarios/protocols/*.json", "scenarios/drivers/*/launch.sh", "sc
               "scenarios/drivers/python/run_driver.py", "scenarios/drivers/python/requirements.txt",
               "scenarios/drivers/node/package-lock.json", "scenarios/drivers/java/pom.xml")
 
-# A search is interrupted after this many CPU seconds. That is six times the default budget of a driver,
-# and keeps a library that sends commands in a busy loop from taking hours.
-CPU_LIMIT = 360
+# The planned trials end by themselves. This many CPU seconds only bound a search that goes wrong.
+CPU_LIMIT = 1200
 
 
 @dataclasses.dataclass(frozen=True)
 class Finding:
     label: str  # "bug" or "weakness".
     cause: str
-    call: str = ""  # The call that sent the faulty command, if Holdfast shows one.
+    call: str = ""  # The call that Holdfast blames.
     first_run: int = 0
-    is_symptom: bool = False  # The report lists it under another bug with the same faulty command.
+    is_symptom: bool = False  # The report lists it under another bug, as further harm.
 
     def __str__(self):
         return f"{self.label} {self.cause}" + (f" in {self.call}" if self.call else "")
@@ -62,17 +61,17 @@ class Program:
         self.change_times = {file: file.stat().st_mtime_ns for file in files}
 
     def search(self, file, runs, identity="", environment=None, arguments=()):
-        """Returns the result of `holdfast explore`. `identity` stands for the file's driver."""
-        options = [*arguments, f"--budget={runs}runs", f"--seed={self.seed}"]
+        """Returns the result of `holdfast explore`. If `runs` is None, it has no random phase.
+        `identity` stands for the file's driver."""
+        options = [*arguments, *([f"--budget={runs}runs", f"--seed={self.seed}"] if runs else ["--budget=sites"])]
         folder, seconds = self.execute("explore", file, options, identity, environment)
 
         (search,) = json.loads((folder / "explore/findings.json").read_text())["searches"]
         if not search["tested"]:
             raise Error(f"the search tested nothing; see {folder}/output.txt")
-        findings = [Finding(one["label"], cause, one["call"], one["first_run"], is_symptom=index > 0)
-                    for one in search["findings"] if one["label"] != "design limit"
-                    for index, cause in enumerate(one["causes"])]
-        return Result(findings, seconds, folder, is_complete=search["runs"] == runs)
+        findings = [Finding(part["label"], part["cause"], part["call"], one["first_run"], is_symptom=part is not one)
+                    for one in search["findings"] for part in [one, *one["also"]] if part["label"] != "design limit"]
+        return Result(findings, seconds, folder, is_complete=search["complete"] and search["runs"] >= (runs or 0))
 
     def run(self, file, facts, world, identity, environment):
         """Returns the result of `holdfast run` with `facts` as the required facts."""

@@ -58,9 +58,9 @@ TEST(OwnLock, ReconnectBackoffAfterAResetIsNotABug) {
         "lock": { "driver": "reused_token.py", "ttl": "200ms", "retry": "100ms",
                   "options": { "value": "{}" } } })",
       HOLDFAST_SOURCE_DIR "/tests/drivers/explore/own.json"));
-  const SearchResult result = search(
-      subject,
-      {.exhaustive = true, .filter = {{"reset"}, 1}, .invariant = check::Invariant::bounded_calls});
+  const SearchResult result = search(subject, {.filter = {{"drop_reply"}, 1},
+                                               .invariant = check::Invariant::bounded_calls,
+                                               .should_stop_random = [] { return true; }});
   EXPECT_TRUE(result.examples.contains("weakness-no-timeout"));
   EXPECT_FALSE(result.examples.contains("bug-unbounded-call"));
 }

@@ -26,7 +26,8 @@ std::uint32_t long_enough(const CheckContext& context, GrantIndex index, Nanos u
 // Returns true if the acquire succeeded although this validity check found no time left.
 bool won_too_late(const CheckContext& context, const Grant& grant, EventIndex check) {
   const Event& event = context.event(check);
-  const bool over = event.validity_end() + context.history.setup.slack <= event.at;
+  const bool is_known = event.validity_end() >= 0;  // A frozen clock never reaches a deadline.
+  const bool over = is_known && event.validity_end() + context.history.setup.slack <= event.at;
   return over && !event.renewal() && grant.acquired && event.token == grant.token &&
          check < grant.returned.event;
 }

@@ -163,7 +163,8 @@ inline constexpr auto kCauses = std::to_array<CauseInfo>({
     {Cause::unbounded_call, "unbounded-call", "A call took longer than its bound.",
      "Check a monotonic deadline before each attempt, and never block beyond it."},
     {Cause::library_crash, "library-crash", "An uncaught error in the library ended the process.",
-     "Catch the errors of background work, and report them as a loss of the lock."},
+     "Catch the errors of background work. Report them as a failed call, or as a loss of the "
+     "lock."},
 
     {Cause::wait_ignored, "wait-ignored",
      "An acquire succeeded although its WAIT timed out, and a failover then lost the key.",

@@ -182,7 +182,8 @@ Diagnosis diagnose_crash(const Record& record, const Witness& witness) {
 }
 
 Diagnosis diagnose_busy_loop(const Record& record, const Witness& witness) {
-  const EventIndex last = witness.events.back();
+  const EventIndex last = witness_event(record, witness, Kind::command_executed);
+  if (last == kNoEvent) return {Cause::busy_loop};
   const Nanos took = std::max<Nanos>(1, witness.first.end - witness.first.begin);
   const auto rate = (check::kBusyCommands - 1) * check::kSecond / static_cast<std::size_t>(took);
   return {.cause = Cause::busy_loop,

@@ -32,6 +32,7 @@ struct Diagnosis {
   std::string detail = {};   // A sentence with a measurement, such as a rate. May be empty.
   std::string_view remedy = {};  // If set, the evidence calls for this instead of the usual one.
 
+  // A lower label is worse: a bug, then a weakness, then a design limit.
   Label label() const { return label_of(cause); }
 
   // Takes over the conclusions from a replay of the same violation, whose events are other ones.

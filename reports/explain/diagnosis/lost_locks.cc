@@ -53,7 +53,8 @@ class LostLock {
   std::vector<Loss> losses(EventIndex end) const;
   const Event& last_write(const KeySpan& lost, Nanos at) const;
   bool wrote_to_replaced_master(Nanos at) const;
-  bool sent_while_holding(Interval time, bool changed_key) const;
+  const StoredKey* unclaimed_expired_key() const;
+  bool ran_for_lease(Interval time, bool changed_key) const;
 
   Diagnosis cause_of(const Loss& loss) const;
   Diagnosis failover() const;
@@ -146,9 +147,23 @@ bool LostLock::wrote_to_replaced_master(Nanos at) const {
          std::ranges::any_of(record_.key_spans, is_hidden);
 }
 
+// Returns a key that may have been the holder's although the history gives it to another caller, or
+// null. A server cannot tell the callers of a process apart, and the key expired before any
+// returned.
+const StoredKey* LostLock::unclaimed_expired_key() const {
+  const auto key = std::ranges::find_if(record_.keys, [this](const StoredKey& one) {
+    return one.lock == holder_.lock && one.setter != 0 && one.setter != holder_.actor &&
+           record_.same_process(one.setter, holder_.actor) &&
+           one.token != record_.grants[one.grant].token && holder_.called.before(one.set) &&
+           one.removed.before(holder_.returned) &&
+           record_.event(one.removed.event).is(Kind::key_expired);
+  });
+  return key == record_.keys.end() ? nullptr : &*key;
+}
+
 // Returns true if a server ran a command of the holder's lease within `time`, without its ends, and
 // the command changed a key or did not, as `changed_key` says.
-bool LostLock::sent_while_holding(Interval time, bool changed_key) const {
+bool LostLock::ran_for_lease(Interval time, bool changed_key) const {
   return std::ranges::any_of(record_.history.events, [&](const Event& event) {
     return event.is(Kind::command_executed) && event.grant == holder_.id &&
            event.call() == Call::lease && event.changed_key() == changed_key &&
@@ -191,6 +206,11 @@ Diagnosis LostLock::cause_of(const Loss& loss) const {
   const Event& event = record_.event(loss.event);
   const bool was_released = event.is_command() && loss.event < holder_.called.event;
   if (loss.event == 0 || was_released) {
+    if (const StoredKey* const key = unclaimed_expired_key()) {
+      return diagnose_late_grant(record_, holder_, {holder_.called.at, holder_.returned.at},
+                                 key->removed.at);
+    }
+
     // A key whose absolute expiry time has passed is never stored.
     return blame_timestamps(record_, Clocks::of_clients_and_servers, holder_.returned.at,
                             check::certain_lease(holder_.lease))
@@ -396,8 +416,8 @@ Diagnosis LostLock::missing_renewal(Interval unrenewed) const {
     // A library that reports the loss may still have been reconnecting, unless it wrote again.
     const Nanos healed = record_.calm.disturbed_until(holder_.actor, unrenewed.end);
     const bool held_on = holder_.time_of(holder_.lost, INT64_MAX) >= unrenewed.end;
-    const bool was_back = held_on && sent_while_holding({healed, last_chance.begin}, true);
-    if (was_back || (!told && !sent_while_holding(unrenewed, false))) {
+    const bool was_back = held_on && ran_for_lease({healed, last_chance.begin}, true);
+    if (was_back || (!told && !ran_for_lease(unrenewed, false))) {
       return {Cause::watchdog_gives_up};
     }
   }
@@ -571,6 +591,7 @@ std::optional<Diagnosis> blame_data_loss(const Record& record, Interval time) {
     if (!record.stores_locks(event.node)) continue;
     if (event.is(Kind::node_started) && event.incarnation() > 1) return Diagnosis{Cause::restart};
 
+    // Only a flush, an eviction or a cancellation has no symptom, and only the first two a node.
     // The history has no events for other keys than the lock's, such as a fencing counter.
     const bool removed_keys = event.is(Kind::fault_fired) &&
                               event.symptom() == history::Symptom::none &&

@@ -17,18 +17,16 @@
 #include "scenarios/src/cli/run_scenario.h"
 #include "scenarios/src/cli/sharding.h"
 #include "scenarios/src/clients/observer_bridge.h"
-#include "scenarios/src/commands/explore/fixed_trials.h"
-#include "scenarios/src/commands/explore/placements.h"
 #include "scenarios/src/commands/explore/summary.h"
 #include "scenarios/src/model/overrides.h"
 #include "scenarios/src/model/parse.h"
 #include "scenarios/src/model/trust.h"
-#include "scenarios/src/model/write.h"
 
 namespace holdfast::explore {
-HOLDFAST_SHARD_MEMBERS(Example, trial, invariant, rank, first_run, is_fixed)
+HOLDFAST_SHARD_MEMBERS(Example, trial, invariant, rank, first_run)
+HOLDFAST_SHARD_MEMBERS(PlannedRun, site, command, fault, state, worst)
 HOLDFAST_SHARD_MEMBERS(SearchResult, runs, unfinished, grants, contended_grants, faults, checked,
-                       examples, incomplete_depth, ttl_margin, key_gap)
+                       examples, planned, ttl_margin, key_gap)
 }  // namespace holdfast::explore
 
 namespace holdfast::cli {
@@ -36,22 +34,23 @@ namespace {
 
 using std::chrono::steady_clock;
 
-// Shows progress on stderr: in place on a terminal, and otherwise as a line for each new bug and
-// every ten seconds. Any thread may call its functions.
+// Shows progress on stderr: in place on a terminal, and otherwise every ten seconds. Each new bug
+// gets a line at once. Any thread may call its functions.
 class SearchProgress {
  public:
   // Counts a finished run.
   void add(const std::vector<analysis::Violation>& violations) {
     const std::lock_guard lock(mutex_);
     ++runs_;
-    bool has_new_bug = false;
     for (const analysis::Violation& violation : violations) {
       const bool is_new = groups_[violation.label()].insert(violation.group()).second;
-      has_new_bug = has_new_bug || (is_new && violation.is_bug());
+      if (!is_new || !violation.is_bug()) continue;
+      show_status("");
+      print_note(fmt::format("Found {}: {}", violation.title(), info(violation.cause()).reason));
     }
 
     using enum report::Label;
-    if (!is_due() && !has_new_bug) return;
+    if (!is_due()) return;
     show(fmt::format("runs: {}  bugs: {}  weaknesses: {}  design limits: {}",
                      report::grouped(runs_), groups_[bug].size(), groups_[weakness].size(),
                      groups_[design_limit].size()));
@@ -127,16 +126,9 @@ bool confirm_live(const explore::Subject& subject, explore::Finding& finding) {
 }
 
 // Prints the result of one search.
-void print_exploration(const ExploreOptions& options, const explore::Subject& subject,
-                       const explore::Exploration& done, const std::string& folder) {
+void print_exploration(const ExploreOptions& options, const explore::Exploration& done,
+                       const std::string& folder) {
   std::string text = render_findings(done.findings) + done.coverage;
-  if (!options.search.exhaustive) {
-    const std::size_t fixed = fixed_trials(subject, options.search.filter).size();
-    if (done.result.runs < fixed) {
-      text += fmt::format(
-          "\nThe search ended before its {} fixed trials had run. Raise --budget.\n", fixed);
-    }
-  }
   text += "\n" + done.headline() + ".\n";
 
   if (!done.findings.empty()) {
@@ -182,8 +174,8 @@ struct Explorer {
 
   explore::SearchResult search(const explore::Subject& subject, steady_clock::time_point deadline,
                                analysis::Share share = {}) const {
-    // The last quarter of a time budget is for shrinking and for testing fixes. With drivers, only
-    // bugs get those, and their fixes need another quarter. The other findings need a tenth.
+    // The last quarter of a time budget is for shrinking and for testing fixes. With drivers,
+    // the fixes for a bug need another quarter, and a search without bugs needs only a tenth.
     SearchProgress progress;
     const auto search_end = [&] {
       const int bug_parts = options.explain ? 2 : 4;
@@ -194,7 +186,9 @@ struct Explorer {
 
     explore::SearchOptions search = options.search;
     search.share = share;
-    search.should_stop = [&] { return interrupted || steady_clock::now() >= search_end(); };
+    const auto is_late = [&] { return steady_clock::now() >= search_end(); };
+    search.should_stop = [&] { return interrupted || (!options.finishes_plan && is_late()); };
+    if (options.finishes_plan) search.should_stop_random = is_late;
     search.on_run = [&](const auto& violations) { progress.add(violations); };
     explore::SearchResult result = explore::search(subject, search);
     show_status("");
@@ -241,7 +235,7 @@ struct Explorer {
     was_interrupted = was_interrupted || interrupted;
     done.push_back({subject.scenario.name, result, std::move(findings),
                     render_coverage(result, options.search), was_interrupted});
-    print_exploration(options, subject, done.back(), folder);
+    print_exploration(options, done.back(), folder);
   }
 };
 
@@ -260,13 +254,6 @@ void print_search_plan(const ExploreOptions& options, const explore::Subject& su
         "Runs are slow, because a waiter retries {} times per TTL. Lower lock.ttl or raise "
         "lock.retry with --set.\n",
         retries));
-  }
-
-  if (options.search.exhaustive) {
-    print("At every command and failpoint of a CLIENT, it tries these faults:\n");
-    for (const model::FaultSpec& fault : fault_menu(subject, options.search.filter)) {
-      print("  " + model::format_json(write_fault(fault), "  ") + "\n");
-    }
   }
 }
 
@@ -292,9 +279,13 @@ int explore_command(const Arguments& arguments, Sharding& sharding) {
   for (std::size_t i = 0; i < options.subjects.size() && !explorer.was_interrupted; ++i) {
     const explore::Subject& subject = options.subjects[i];
     print_search_plan(options, subject);
-    const auto deadline = explorer.deadline_of(subject);
-    explorer.conclude(subject, merged.empty() ? explorer.search(subject, deadline) : merged[i],
-                      deadline);
+    const auto start = steady_clock::now();
+    auto deadline = explorer.deadline_of(subject);
+    const auto result = merged.empty() ? explorer.search(subject, deadline) : merged[i];
+    // If the planned runs took longer than the default budget, the rest gets as long again.
+    const auto end = steady_clock::now();
+    if (options.finishes_plan && end + (end - start) / 4 > deadline) deadline = end + (end - start);
+    explorer.conclude(subject, result, deadline);
   }
 
   const auto failing = std::ranges::count_if(explorer.done, &explore::Exploration::fails);

@@ -8,7 +8,6 @@
 #include "scenarios/src/cli/parse_arguments.h"
 #include "scenarios/src/cli/sharding.h"
 #include "scenarios/src/clients/external/description.h"
-#include "scenarios/src/commands/explore/placements.h"
 #include "scenarios/src/model/document.h"
 #include "scenarios/src/model/duration.h"
 #include "scenarios/src/model/fault_kinds.h"
@@ -25,22 +24,22 @@ po::options_description explore_options_description() {
       "Searches for faults and client timing that break the lock, and saves each finding as a\n"
       "small scenario. SCENARIO is a file or a folder. A file needs only \"servers\" and "
       "\"lock\".\n"
-      "Exits with 1 if it finds a bug.\n\nexample: holdfast explore my-lock.json --budget "
+      "Exits with 1 for a bug or an incomplete search.\n\nexample: holdfast explore my-lock.json "
+      "--budget "
       "30s\n\noptions");
   auto add = options.add_options();
-  add("budget", po::value<std::string>()->default_value("10s"),
-      "per file: a time (1m with drivers), or a count: 10000runs");
-  add("strategy", po::value<std::string>()->default_value("swarm"),
-      "swarm (random) or exhaustive (every command and failpoint)");
+  add("budget", po::value<std::string>(),
+      "per file: a time (30s), a count (10000runs), or \"sites\" for no random runs "
+      "(default: all sites, then random runs up to 10s, or 1m with drivers)");
   add("faults", po::value<std::string>(), "use only these kinds, as in pause,partition");
-  add("max-faults", po::value<Count>(), "per run (default: 50 swarm, 2 exhaustive)");
+  add("max-faults", po::value<Count>(), "per run (default: 50)");
   add("invariant", po::value<std::string>(), "check only this invariant; implies --strict");
   add("strict", po::bool_switch(), "also exit with 1 for weaknesses and design limits");
   add("baseline", po::value<std::string>(),
       "fail only on findings that are not in this folder, or have become worse");
-  add("explain", po::bool_switch(), "test settings as fixes for a driver's bugs, too (slow)");
+  add("explain", po::bool_switch(), "test settings as fixes for bugs, too (slow)");
   add("confirm-live", po::bool_switch(), "replay the findings on real Redis");
-  add("seed", po::value<Count>(), "swarm: the random seed (default: 1)");
+  add("seed", po::value<Count>(), "selects the random runs (default: 1)");
   add("set", po::value<Arguments>(), kSetHelp);
   add("allow-exec", kAllowExecHelp);
   add("jobs", po::value<Count>(), "parallel jobs (default: one per core)");
@@ -53,22 +52,24 @@ po::options_description explore_options_description() {
 void read_search_options(const po::variables_map& values, bool sharded, ExploreOptions& options) {
   explore::SearchOptions& search = options.search;
 
-  const BudgetOption budget = read_budget(values, sharded);
-  options.time = budget.time;
-  options.time_with_drivers = values["budget"].defaulted() ? std::chrono::minutes(1) : budget.time;
-  if (!budget.time) search.runs = budget.runs;
-
-  const auto strategy = values["strategy"].as<std::string>();
-  search.exhaustive = strategy == "exhaustive";
-  if (!search.exhaustive && strategy != "swarm") {
-    bad_input("--strategy " + strategy + ": expected swarm or exhaustive");
+  options.finishes_plan = values.count("budget") == 0;
+  if (options.finishes_plan) {
+    if (sharded) bad_input("--shard needs --budget with a count, such as 10000runs");
+    options.time = std::chrono::seconds(10);
+    options.time_with_drivers = std::chrono::minutes(1);
+  } else if (values["budget"].as<std::string>() == "sites") {
+    if (values.count("seed")) bad_input("--seed has no effect with --budget sites; remove one");
+    search.should_stop_random = [] { return true; };
+  } else {
+    const BudgetOption budget = read_budget(values, sharded);
+    options.time = options.time_with_drivers = budget.time;
+    if (!budget.time) search.runs = budget.runs;
   }
-  if (search.exhaustive && values.count("seed")) bad_input("--seed needs --strategy swarm");
   search.seed = read_count(values, "seed").value_or(search.seed);
 
-  // The default for a swarm is also the upper limit.
+  // The default is also the upper limit.
   std::size_t& most = search.filter.max_faults;
-  most = read_count(values, "max-faults", 0, most).value_or(search.exhaustive ? 2 : most);
+  most = read_count(values, "max-faults", 0, most).value_or(most);
   search.jobs = read_jobs(values);
   search.invariant = read_invariant(values);
 }
@@ -115,15 +116,14 @@ void read_subjects(const ParsedArguments& parsed, ExploreOptions& options) {
   }
 }
 
-// Reads --faults, a comma-separated list. Accepts only the kinds that the strategy can inject into
+// Reads --faults, a comma-separated list. Accepts only the kinds that the search can inject into
 // some subject.
 void read_fault_filter(const std::string& list, ExploreOptions& options) {
   std::vector<std::string> usable;
   for (const model::FaultKind& kind : model::fault_kinds()) {
     const explore::FaultFilter filter{.kinds = {std::string(kind.name())}};
     const auto applies = [&](const explore::Subject& subject) {
-      return options.search.exhaustive ? !fault_menu(subject, filter).empty()
-                                       : has_random_faults(subject, filter);
+      return has_random_faults(subject, filter);
     };
     if (std::ranges::any_of(options.subjects, applies)) usable.emplace_back(kind.name());
   }

@@ -15,11 +15,12 @@ struct ExploreOptions {
   explore::SearchOptions search;
   // The budget of each subject, unless it is a number of runs.
   std::optional<Duration> time, time_with_drivers;
+  bool finishes_plan = false;  // That time limits only the random runs.
   std::string out;
   std::optional<explore::Baseline> baseline;
   bool strict = false;  // Design limits also set exit code 1.
   bool confirm_live = false;
-  bool explain = false;  // Test fixes with drivers, too.
+  bool explain = false;  // Test fixes for bugs, too.
 };
 
 // Returns the options and the parsed files. Throws Exit after printing the help or an error.

@@ -149,6 +149,7 @@ class ClientProgram::Interpreter {
   }
 
   Task<Flow> run_step(const Step& step) {
+    if (acquiring_ && step.on_failure == Step::OnFailure::retry) return acquire_repeatedly(step);
     switch (step.kind) {
       case Step::Kind::acquire:
         return acquire(step);
@@ -246,10 +247,29 @@ class ClientProgram::Interpreter {
     co_return must_abort ? on_lost(held_.back()) : Flow::next;
   }
 
+  // Runs an acquire step with the rest of its wait, until it succeeds, is cancelled or has no time.
+  Task<Flow> acquire_repeatedly(const Step& step) {
+    const LockOptions& options = setup_.scenario.lock.options;
+    const Step pause{.kind = Step::Kind::sleep, .duration = options.retry};
+    const auto end = env_.now() + step.wait.value_or(options.wait);
+    Step attempt = step;
+    attempt.on_failure = Step::OnFailure::skip;
+    for (;;) {
+      attempt.wait = std::max(Duration::zero(), end - env_.now());
+      const Flow flow = co_await run_step(attempt);
+      if (flow != Flow::skip_release || cancelled_ || env_.now() + options.retry > end)
+        co_return flow;
+
+      acquiring_ = false;
+      co_await run_step(pause);
+      acquiring_ = true;
+    }
+  }
+
   Flow on_failed(const Step& step) {
     skip_key_ = step.target;
     releases_to_skip_ = 1;
-    return step.on_failure == Step::OnFailure::skip ? Flow::skip_release : Flow::stop;
+    return step.on_failure == Step::OnFailure::stop ? Flow::stop : Flow::skip_release;
   }
 
   // Reenters a held lock. This creates no grant, so the history records it as a held() call.

@@ -15,6 +15,7 @@ using model::Symptom;
 namespace {
 
 history::Nanos round_trip_delay(const ResolvedFault& fault) {
+  if (const auto* const fsync = fault.as<model::SlowFsync>()) return fsync->by.count();
   const auto* const delay = fault.as<model::Delay>();
   if (delay == nullptr || fault.link != LinkType::client) return history::kUnknownDelay;
   return delay->by.count() * (delay->direction == model::Direction::both ? 2 : 1);

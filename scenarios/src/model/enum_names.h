@@ -53,7 +53,7 @@ inline constexpr EnumNames<history::Claim> kClaimNames{"none", "deadline", "unti
                                                        "deadline_from_reply"};
 inline constexpr EnumNames<TokenKind> kTokenKindNames{"random", "per_call", "constant", "process"};
 inline constexpr EnumNames<ProtocolClock> kProtocolClockNames{"monotonic", "wall"};
-inline constexpr EnumNames<Step::OnFailure> kOnFailureNames{"stop", "skip"};
+inline constexpr EnumNames<Step::OnFailure> kOnFailureNames{"stop", "skip", "retry"};
 inline constexpr EnumNames<PartitionMode> kPartitionModeNames{"hold", "refuse", "stall"};
 inline constexpr EnumNames<Direction> kDirectionNames{"both", "to_server", "to_client"};
 inline constexpr EnumNames<Expectation> kExpectationNames{"holds", "violated", "can-be-violated"};

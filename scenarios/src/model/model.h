@@ -202,8 +202,9 @@ struct Step {
     repeat
   };
   enum class OnFailure : std::uint8_t {
-    stop,  // Skips all remaining steps.
-    skip,  // Continues after the matching release.
+    stop,   // Skips all remaining steps.
+    skip,   // Continues after the matching release.
+    retry,  // Calls again after each LockOptions::retry until the wait has passed, and then skips.
   };
   Kind kind = Kind::work;
   // The lock key or resource name. For several keys, their sorted list, one per line.

@@ -12,6 +12,12 @@
 namespace holdfast::model {
 namespace {
 
+bool has_extend(const std::vector<Step>& steps) {
+  return std::ranges::any_of(steps, [](const Step& step) {
+    return step.kind == Step::Kind::extend || has_extend(step.steps);
+  });
+}
+
 constexpr std::int64_t kMaxFailpointHits = 1'000'000;
 
 // Reads "on", and rejects a failpoint that the scenario's lock never hits.
@@ -48,7 +54,12 @@ Trigger::OnFailpoint read_failpoint_trigger(const Value& value, const Scenario& 
   }
 
   const bool renews = on.point == Failpoint::before_renew || on.point == Failpoint::renewed;
-  if (renews && !scenario.lock.options.watchdog) {
+  const auto extends = [&](const ClientSpec& client) {
+    return client.name == on.client && has_extend(client.steps);
+  };
+  const bool hits_in_extend =
+      scenario.lock.is_built_in() && std::ranges::any_of(scenario.clients, extends);
+  if (renews && !scenario.lock.options.watchdog && !hits_in_extend) {
     fields.error("point", "failpoint \"{}\" requires a lock with a watchdog", name);
   }
   return on;

@@ -1,5 +1,5 @@
 """A correct lock on one or more masters. The option "mistake" adds one mistake, each of which a
-published library has made. verdicts_test.py names the libraries."""
+published library has made. verdicts_test.py and fixes_test.py use it."""
 
 import threading
 import time
@@ -53,7 +53,17 @@ class Lock:
             self.delete()
         return False
 
+    def is_owner(self, server, key):
+        return server.get(key) == self.token.encode()
+
+    def renew(self, server, key):
+        if self.makes("pexpire") or self.makes("get-then-pexpire"):
+            return (self.makes("pexpire") or self.is_owner(server, key)) and server.pexpire(key, round(self.ttl * 1000))
+        return server.eval(RENEW, 1, key, self.token, round(self.expires_at * 1000))
+
     def delete(self):
+        if self.makes("get-then-del"):
+            return is_majority(self.ask_all(lambda server, key: self.is_owner(server, key) and server.delete(key)))
         return is_majority(self.ask_all(lambda server, key: server.eval(DELETE, 1, key, self.token)))
 
     def extend(self, ttl):
@@ -63,8 +73,7 @@ class Lock:
             return True
 
         self.expires_at = self.expires_at + ttl / 3 if self.makes("delays-add-up") else time.time() + ttl
-        at = round(self.expires_at * 1000)
-        votes = self.ask_all(lambda server, key: server.eval(RENEW, 1, key, self.token, at))
+        votes = self.ask_all(self.renew)
         if self.makes("extend-deletes-after-error") and None in votes:
             self.delete()
         if self.makes("renewal-stops") and None in votes:
@@ -88,9 +97,10 @@ def is_majority(votes):
 
 def describe(config):
     options = {"mistake": str, "margin": float, "keys": int, "replicas": int, "cool_down": float,
-               "constant_token": bool}
+               "constant_token": bool, "once": bool, "hide_token": bool}
     keys = [f"$key:{i}" for i in range(config.options.get("keys", 0))]
-    return Description(claim="none", wait="limited", key=",".join(keys) or "$key", options=options,
+    wait = "once" if config.options.get("once") else "limited"
+    return Description(claim="none", wait=wait, key=",".join(keys) or "$key", options=options,
                        extend=True, watchdog=True, multiple_nodes=True)
 
 
@@ -122,9 +132,10 @@ def connect(config):
             if is_ready() and lock.attempt():
                 if config.watchdog:
                     threading.Thread(target=lock.watch, daemon=True).start()
-                return Lease(token=lock.token, release=lock.release, extend=lock.extend)
-            if time.monotonic() + config.retry > give_up_at:
+                token = None if config.options.get("hide_token") else lock.token
+                return Lease(token=token, release=lock.release, extend=lock.extend)
+            if config.options.get("once") or time.monotonic() + config.retry > give_up_at:
                 return None
-            time.sleep(config.retry)
+            time.sleep(0 if lock.makes("waiter-spins") else config.retry)
 
     return acquire

@@ -28,6 +28,11 @@ def protocol(**keys):
                          "release": [DELETE], **keys}, "request_timeout": "10s"}
 
 
+def holdfast(*arguments, cwd=None):
+    return subprocess.run([HOLDFAST, *arguments, "--allow-exec"], cwd=cwd, stdout=subprocess.PIPE,
+                          stderr=subprocess.STDOUT, text=True)
+
+
 class Result:
     """Runs `holdfast COMMAND` on a scenario with a TTL of 2 s."""
 
@@ -35,8 +40,7 @@ class Result:
         with tempfile.TemporaryDirectory() as folder:
             file = pathlib.Path(folder, "case.json")
             file.write_text(json.dumps({"servers": {"n1": {}}, "lock": {"ttl": "2s", **lock}, **keys}))
-            done = subprocess.run([HOLDFAST, *command.split(), file, "--allow-exec", "--out", folder],
-                                  stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)
+            done = holdfast(*command.split(), file, "--out", folder)
         self.status = done.returncode
         self.text = " ".join(done.stdout.split())
         self.labels = set(re.findall(r"(?:bug|weakness|design limit) \(([\w-]+)\):", self.text))
@@ -97,6 +101,16 @@ class Excuses(Case):
                         servers={"n1": {"clock": {"rate_ppm": 20}}})
         self.assertEqual(result.bugs, {"granted-after-expiry", "wrong-deadline"}, result.text)
 
+    def test_tiny_fsync_hides_no_bug(self):
+        result = run(protocol(release=[{"send": ["GET", "$key"]}]), servers={"n1": {"persistence": "aof_always"}},
+                     clients={"A": turn(), "B": turn("1s")},
+                     faults=[{"slow_fsync": "n1", "by": "1us", "at": "0s"}])
+        self.assert_label(result, "key-left-behind")
+
+    def test_frozen_clock_is_no_late_grant(self):
+        freeze = {"clock": "A", "freeze": True, "on": {"client": "A", "point": "acquire_sent"}, "for": "10ms"}
+        self.assertEqual(run({}, clients={"A": turn("1s")}, faults=[freeze]).labels, set())
+
     def test_short_ttl_is_not_long_work(self):
         lock = protocol(acquire=[{**SET, "send": SET["send"][:-1] + ["1600"]}])
         self.assert_label(run(lock, clients={"A": turn("0s", "0s", {"work": "1.9s"}), "B": turn("1s")}), "short-ttl")
@@ -137,6 +151,9 @@ class Renewals(Case):
                               clients={"A": turn("0s", "0s", {"work": "20s"}),
                                        "B": turn("19s")})
 
+    def test_busy_waiter_that_gets_the_lock(self):
+        self.assert_separates("waiter-spins", "busy-loop", clients={"A": turn(), "B": turn("200ms")})
+
 
 class Findings(Case):
     def test_ttl_margin_is_a_note_that_hides_nothing(self):  # go-zero 1.3.1
@@ -170,6 +187,12 @@ class Guesses(Case):
         result = run({"driver": str(HERE / "list_semaphore.py")}, clients=self.CLIENTS)
         self.assert_passes(result)
         self.assertIn('"key"', result.text)
+
+    def test_key_that_either_caller_may_have_set_excuses_both(self):  # Redisson 3.16.0
+        pause = {"pause": "A", "on": {"client": "A", "point": "command_sent"}, "for": "2.6s"}
+        clients = {"A": turn(), "B": {"process": "A", "steps": turn()}}
+        result = run(flawed(hide_token=True), clients=clients, faults=[pause])
+        self.assertNotIn("bug (", result.text)
 
     def test_majority_of_declared_keys_backs_a_holder(self):
         clients = {"A": turn("0s", "0s", {"work": "1s"}), "B": turn("200ms")}

@@ -62,9 +62,22 @@ TEST_F(ExploreCommand, DesignLimitsFailOnlyOnRequest) {
   EXPECT_TRUE(has_text(untested.out, "Nothing was tested")) << untested.out;
 }
 
+TEST_F(ExploreCommand, IncompleteSearchIsNotGreen) {
+  const Outcome cut = explore("--set lock.protocol=set-nx-px --budget 20runs");
+  EXPECT_EQ(cut.code, 1);
+  EXPECT_TRUE(has_text(cut.out, "Incomplete: the search ended after 20 of its")) << cut.out;
+  EXPECT_TRUE(has_text(contents(sandbox.work() / "reports-out/explore/index.html"), "not run"));
+
+  const Outcome whole = explore("--set lock.protocol=set-nx-px --budget sites");
+  EXPECT_EQ(whole.code, 0) << whole.out;
+  const std::string page = contents(sandbox.work() / "reports-out/explore/index.html");
+  EXPECT_TRUE(has_text(page, "<th>late reply</th>"));
+  EXPECT_FALSE(has_text(page, "not run"));
+}
+
 TEST_F(ExploreCommand, WeaknessesFailOnlyOnRequest) {
   const std::string search =
-      "--set lock.protocol=set-nx-px --set lock.ttl=3s --budget 20runs --faults drop_reply ";
+      "--set lock.protocol=set-nx-px --set lock.ttl=3s --budget sites --faults drop_reply ";
   const Outcome found = explore(search);
   EXPECT_EQ(found.code, 0);
   EXPECT_TRUE(has_text(found.out, "WEAKNESS: blocked-by-own-key")) << found.out;
@@ -75,7 +88,7 @@ TEST_F(ExploreCommand, WeaknessesFailOnlyOnRequest) {
 }
 
 TEST_F(ExploreCommand, BaselineAcceptsOnlyItsOwnFindings) {
-  const std::string search = "--budget 30runs --faults pause ";
+  const std::string search = "--budget sites --faults pause ";
   const std::string bug = "lock-bug-deleted-by-non-owner";
   ASSERT_EQ(explore(search + "--out known").code, 1);
   const Outcome same = explore(search + "--baseline known --strict");
@@ -101,7 +114,7 @@ TEST_F(ExploreCommand, BaselineMustBeAnotherFolderOfFindings) {
 }
 
 TEST_F(ExploreCommand, FixedBugLeavesTheOutputFolder) {
-  const std::string search = "--budget 30runs --faults pause --invariant non-owner-write ";
+  const std::string search = "--budget sites --faults pause --invariant non-owner-write ";
   const fs::path folder = sandbox.work() / "known/findings";
   ASSERT_EQ(explore(search + "--out known").code, 1);
   fs::copy_file(catalogue("bare-del"), folder / "other-bug-leak.json");
@@ -127,8 +140,8 @@ TEST_F(ExploreCommand, VariesTheTimingOfTheFilesOwnClients) {
 }
 
 TEST_F(ExploreCommand, ResultsDoNotDependOnJobsOrShards) {
-  for (const std::string strategy : {"swarm", "exhaustive"}) {
-    const std::string options = "--budget 50runs --faults pause --strategy " + strategy;
+  for (const std::string budget : {"100runs", "sites"}) {
+    const std::string options = "--faults pause --budget " + budget;
     const Outcome one = explore(options + " --jobs 1");
     const auto findings = take_findings();
     ASSERT_FALSE(findings.empty());
@@ -146,7 +159,8 @@ TEST_F(ExploreCommand, ResultsDoNotDependOnJobsOrShards) {
 
 TEST_F(ExploreCommand, CtrlCKeepsTheFindings) {
   StartedProgram program(sandbox, {"explore", "lock.json", "--budget", "1h", "--jobs", "1"});
-  ASSERT_TRUE(program.reaches([&] { return has_text(contents(sandbox.path("err")), "bugs: 1"); }));
+  ASSERT_TRUE(program.reaches(
+      [&] { return has_text(contents(sandbox.path("err")), "Found deleted-by-non-owner"); }));
   program.interrupt();
   EXPECT_EQ(program.wait().code, 130);
   EXPECT_EQ(run_program(sandbox, {"run", "reports-out/findings"}).code, 0);
@@ -155,7 +169,7 @@ TEST_F(ExploreCommand, CtrlCKeepsTheFindings) {
 
 TEST_F(ExploreCommand, ConfirmsAFindingOnRealRedis) {
   const Outcome found = explore(
-      "--strategy exhaustive --faults pause --max-faults 1 --budget 100runs --invariant "
+      "--faults pause --budget sites --invariant "
       "non-owner-write --set lock.request_timeout=250ms --confirm-live");
   EXPECT_TRUE(has_text(found.out, "real Redis     confirmed")) << found.out << found.err;
   EXPECT_TRUE(sandbox.tmp_is_empty());
@@ -166,12 +180,12 @@ TEST_F(ExploreCommand, BadInputGetsOneErrorBeforeAnythingRuns) {
       {"--budget 30", "--budget 30: expected"},
       {"--budget 0runs", "--budget 0runs: expected"},
       {"--budget 0s", "--budget 0s: expected"},
-      {"--shard 1/2", "--shard needs a count"},
+      {"--shard 1/2", "--shard needs --budget"},
       {"--faults pause,crsh", "did you mean \"crash\""},
       {"--faults promote", "\"promote\" is not a fault that this search can inject"},
       {"--invariant laek", "did you mean \"leak\""},
       {"--max-faults 51", "expected 0 to 50"},
-      {"--strategy all", "expected swarm or exhaustive"},
+      {"--budget sites --seed 2", "--seed has no effect"},
       {"--out lock.json", "--out: cannot create"},
       {"--set servers=null", "lock.json:1:1: "},
       {"lock.json", "would have the same names"}};

@@ -107,7 +107,7 @@ TEST_F(HostileFile, FolderSearchFollowsNoLinkOutOfTheFolder) {
 }
 
 TEST_F(HostileFile, BaselineIsOnlyData) {
-  const Words explore{"explore", "s.json", "--budget=1runs", "--baseline=known"};
+  const Words explore{"explore", "s.json", "--budget=sites", "--max-faults=0", "--baseline=known"};
   std::ofstream(victim_) << '"' << kSecret;
   link("known/a.json", victim_);
   expect_refused(explore, "--allow-exec");
@@ -149,7 +149,7 @@ TEST_F(HostileFile, LinksInTheOutputFolderAreReplaced) {
   for (const Words& command :
        {Words{"run", "s.json"}, Words{"run", "s.json", "--shard=1/1"},
         Words{"sweep", "s.json", "--vary=lock.ttl=5s", "--seeds=2"},
-        Words{"explore", "s.json", "--budget=1runs", "--max-faults=0"},
+        Words{"explore", "s.json", "--budget=sites", "--max-faults=0"},
         Words{"compare", "set-nx-px", "--fault=holder-pause", "--seeds=1"}}) {
     const Outcome outcome = run(command);
     EXPECT_EQ(outcome.code, 0) << outcome.err;
@@ -218,7 +218,7 @@ TEST_F(HostileFile, EveryCommandEscapesNamesAndKeys) {
   for (const Words& command : {Words{"list", "s.json"}, Words{"run", "s.json", "--explain"},
                                Words{"report", "reports-out", "--explain"},
                                Words{"sweep", "s.json", "--vary=lock.ttl=2s", "--seeds=2"},
-                               Words{"explore", "s.json", "--budget=2runs"}}) {
+                               Words{"explore", "s.json", "--budget=sites", "--max-faults=0"}}) {
     const Outcome outcome = run(command);
     EXPECT_LE(outcome.code, 1) << outcome.err;
     expect_inert(outcome.out + outcome.err);

@@ -85,8 +85,7 @@ TEST_F(Workflow, OnlyServeNeedsNoLock) {
 
 TEST_F(Workflow, FixedOptionFailsUntilTheBugIsGone) {
   write_lock("get-then-del");
-  expect("explore my-lock.json --strategy exhaustive --faults pause --max-faults 1 --budget 50runs",
-         1);
+  expect("explore my-lock.json --faults pause --budget sites", 1);
   keep(kBug);
   expect("run known", 0, "as expected");
   expect("run known --fixed", 1, "not fixed; bug (deleted-by-non-owner)");
@@ -97,7 +96,7 @@ TEST_F(Workflow, FixedOptionFailsUntilTheBugIsGone) {
   expect("run known --fixed", 1, "--set lock.ttl=2s");
   for (const char* protocol : {"bare-del", "setnx-only"}) {
     write_lock(protocol);
-    expect("run known --fixed", 1, "not fixed; bug");
+    expect("run known --fixed", 1, "not fixed");
   }
 
   // This lock has no failpoint between two commands, and still has the design limit `pause`.
@@ -111,10 +110,10 @@ TEST_F(Workflow, FixedOptionFailsUntilTheBugIsGone) {
 
 TEST_F(Workflow, FixedOptionRejectsAPartialFixThatNeedsOtherFaults) {
   write_lock("bare-del");
-  expect("explore my-lock.json --budget 5runs", 1, "and no fault");
+  expect("explore my-lock.json --budget sites --max-faults 0", 1, "and no fault");
   keep(kBug);
   write_lock("get-then-del");
-  expect("run known --fixed", 1, "only partly fixed");
+  expect("run known --fixed", 1, "not fixed: a new search");
 }
 
 TEST_F(Workflow, ClusterNeedsNoSeedNode) {
@@ -126,13 +125,13 @@ TEST_F(Workflow, ClusterNeedsNoSeedNode) {
 TEST_F(Workflow, SearchKeepsTheFindingsOfAFileWithALongerName) {
   write_lock("bare-del", "rate.json");
   write_lock("bare-del", "rate-limit.json");
-  expect("explore . --budget 5runs", 1);
+  expect("explore . --budget sites --max-faults 0", 1);
   EXPECT_FALSE(fs::exists(sandbox.work() / "reports-out/findings/.previous"));
 }
 
 TEST_F(Workflow, DesignLimitIsFixedByTheSettingThatPreventsIt) {
   sandbox.write("own.json", R"({ "servers": { "n1": {} }, "lock": { "ttl": "2s" } })");
-  expect("explore own.json --budget 40runs --faults pause,restart", 0);
+  expect("explore own.json --budget sites --faults pause,restart", 0);
   for (const auto& [limit, setting] : {std::pair("pause", "lock.fencing=true"),
                                        std::pair("restart", "servers.n1.persistence=aof_always")}) {
     const auto test = "run --fixed reports-out/findings/own-limit-" + std::string(limit) + ".json";
@@ -144,7 +143,7 @@ TEST_F(Workflow, DesignLimitIsFixedByTheSettingThatPreventsIt) {
 TEST_F(Workflow, FixedOptionRejectsWhatItCannotTest) {
   write_lock("bare-del");
   expect("run my-lock.json --fixed", 2, "none of the scenarios is a finding");
-  expect("explore my-lock.json --budget 5runs", 1);
+  expect("explore my-lock.json --budget sites --max-faults 0", 1);
   keep(kBug);
   expect("run known --fixed --shard 1/2", 2, "remove --shard");
   expect("run known --fixed --set until=1s", 2, "--set /until has no effect");
@@ -178,9 +177,9 @@ TEST_F(Workflow, BaselineRejectsABugThatLostItsGuard) {
 
 TEST_F(Workflow, BaselineRejectsFewerFaultsAndAnotherCommand) {
   write_lock("bare-del");
-  expect("explore my-lock.json --budget 5runs", 1, "and no fault");
+  expect("explore my-lock.json --budget sites --max-faults 0", 1, "and no fault");
   keep(kBug);
-  const std::string search = "explore my-lock.json --budget 5runs --baseline known";
+  const std::string search = "explore my-lock.json --budget sites --max-faults 0 --baseline known";
   expect(search, 0);
   edit_known(kBug, R"({ "finding": { "command": "release DEL after GET" } })");
   expect(search, 1, R"(now comes from "release DEL" instead of "release DEL after GET")");
@@ -192,8 +191,9 @@ TEST_F(Workflow, BaselineRejectsFewerFaultsAndAnotherCommand) {
 TEST_F(Workflow, ExploreSearchesEachLockOfAFolderButNoFinding) {
   write_lock("bare-del", "broken.json");
   write_lock("set-nx-px", "correct.json");
-  const Outcome first = expect("explore . --budget 5runs", 1, "Explored 2 files: 1 failed.");
-  EXPECT_EQ(expect("explore . --budget 5runs", 1).out, first.out);
+  const Outcome first =
+      expect("explore . --budget sites --max-faults 0", 1, "Explored 2 files: 1 failed.");
+  EXPECT_EQ(expect("explore . --budget sites --max-faults 0", 1).out, first.out);
 
   const std::string markdown = contents(sandbox.work() / "reports-out/explore/report.md");
   EXPECT_TRUE(has_text(markdown, "**NOT MET** | broken-bug-deleted-by-non-owner")) << markdown;
@@ -201,7 +201,7 @@ TEST_F(Workflow, ExploreSearchesEachLockOfAFolderButNoFinding) {
 
   fs::remove_all(sandbox.work() / "reports-out");
   for (const char* shard : {"1/2", "2/2"}) {
-    expect(std::string("explore . --budget 5runs --shard ") + shard, 0);
+    expect(std::string("explore . --budget sites --max-faults 0 --shard ") + shard, 0);
   }
   EXPECT_EQ(expect("merge reports-out", 1).out, first.out);
 

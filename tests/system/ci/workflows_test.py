@@ -193,7 +193,7 @@ class Workflows(unittest.TestCase):
         for name in ("bare-del", "set-nx-px"):
             lock = f'{{"servers": {{"n1": {{}}}}, "lock": {{"protocol": "{name}", "ttl": "1s"}}}}'
             (job.work / "locks" / f"{name}.json").write_text(lock)
-        job.composite({"command": "explore", "scenarios": "locks", "arguments": "--budget 10runs"})
+        job.composite({"command": "explore", "scenarios": "locks", "arguments": "--budget sites"})
         self.assertEqual(job.status, 1, job.log)
         self.assertEqual(len(ElementTree.parse(job.outputs["junit"]).findall(".//failure")), 1)
         self.assertIn("deleted-by-non-owner", (job.home / "summary").read_text())

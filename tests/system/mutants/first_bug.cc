@@ -44,12 +44,14 @@ bool print_first_bug(double cpu_seconds, const std::string& protocol) {
   while (cpu_time() < cpu_seconds) {
     Search& next = *std::ranges::min_element(searches, {}, &Search::seconds);
     const double start = cpu_time();
+    // Each search plans its trials anew, which takes a few runs.
+    constexpr std::uint64_t kBatch = 25;
     const auto result =
-        explore::search(next.subject, {.runs = next.runs + 1, .share = {next.runs}});
+        explore::search(next.subject, {.runs = next.runs + kBatch, .share = {next.runs}});
     const double end = cpu_time();
     next.seconds += end - start;
-    ++next.runs;
-    ++runs;
+    next.runs += kBatch;
+    runs += kBatch;
     for (const auto& [group, example] : result.examples) {
       // A step of the wall clock is a bug only for the lock library, which claims to survive it.
       if (!group.starts_with("bug-") && group != "weakness-wall-clock") continue;

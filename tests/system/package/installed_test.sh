@@ -26,9 +26,9 @@ ls "$prefix"/lib/holdfast/holdfast-{host-shim.so,runtime} "$data"/{scenario,prot
 
 echo "== explore and compare"
 echo '{ "servers": { "n1": {} }, "lock": { "protocol": "bare-del", "ttl": "1s" } }' >lock.json
-exits_with 1 holdfast explore lock.json --budget 30runs --faults pause --out known
+exits_with 1 holdfast explore lock.json --budget sites --faults pause --out known
 grep '^BUG: ' log
-exits_with 0 holdfast explore lock.json --budget 30runs --faults pause --baseline known
+exits_with 0 holdfast explore lock.json --budget sites --faults pause --baseline known
 exits_with 0 holdfast compare set-nx-px --fault holder-pause --seeds 2
 
 echo "== a driver without its packages names the installed script"

@@ -26,7 +26,7 @@ mkdir -p "$work/laptop"/{src,tests/locks}
 cd "$work/laptop/src"
 holdfast new mylock --driver python >/dev/null
 echo '{ "servers": { "n1": {} }, "lock": { "driver": "mylock.py", "ttl": "2s" } }' >mylock.json
-exits_with 1 holdfast explore mylock.json --allow-exec --budget 20runs --faults pause,delay
+exits_with 1 holdfast explore mylock.json --allow-exec --budget sites --faults pause
 grep '^BUG: deleted-by-non-owner' "$log"
 
 echo "== commit the finding"

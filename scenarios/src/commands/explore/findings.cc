@@ -174,6 +174,25 @@ bool deserves_replays(const Subject& subject, const Finding& finding) {
          !uses_drivers(subject.scenario);
 }
 
+// Returns how many runs may go into shrinking the example of `group`. With drivers, all findings
+// share half as many as the search had, and a bug gets twice the share of a weakness.
+std::uint64_t shrinking_runs(const Subject& subject, const SearchResult& result,
+                             const std::string& group) {
+  if (!uses_drivers(subject.scenario)) return UINT64_MAX;
+  const auto shares_of = [&](const std::string& name) -> std::uint64_t {
+    if (result.examples.at(name).is_symptom() || name.starts_with("limit-")) return 0;
+    return name.starts_with("bug-") ? 2 : 1;
+  };
+  std::uint64_t shares = 0;
+  for (const auto& [name, example] : result.examples) shares += shares_of(name);
+
+  // These suffice to try without the faults, the epilogue and each client.
+  constexpr std::uint64_t kFewRuns = 8;
+  if (shares_of(group) == 0)
+    return result.examples.at(group).first_run > result.planned.size() ? kFewRuns : 0;
+  return shares_of(group) * std::max(kFewRuns, result.runs / 2 / shares);
+}
+
 // Returns `options` with a should_stop() that also reports what is being done.
 SearchOptions reporting(SearchOptions options, const std::string& activity) {
   options.should_stop = [activity, report = options.on_progress, stop = options.should_stop] {
@@ -301,7 +320,9 @@ void complete_finding(const Subject& subject, const SearchOptions& options, bool
 
   // Without time, run only the seeds up to the one that has the violation, and test no fixes.
   const bool has_time = !options.should_stop() && deserves_replays(subject, finding);
-  Json keys = observed_expectations(*found, has_time ? kSeedsPerFinding : finding.seed);
+  constexpr std::uint64_t kSeedsWithDrivers = 3;
+  const std::uint64_t seeds = uses_drivers(*found) ? kSeedsWithDrivers : kSeedsPerFinding;
+  Json keys = observed_expectations(*found, has_time ? seeds : finding.seed);
   keys["name"] = finding.name;
   std::string_view reason = info(finding.violation.cause()).reason;
   reason.remove_suffix(1);  // A description has no full stop.
@@ -336,7 +357,8 @@ std::vector<Finding> make_findings(const Subject& subject, const SearchResult& r
   analysis::for_each_index(examples.size(), options.jobs, [&](std::size_t i) {
     const auto& [group, example] = examples[i];  // The groups of bugs sort first.
     const SearchOptions shrinking = reporting(options, "shrinking " + group);
-    findings[i] = {shrink(subject, group, example, shrinking.should_stop)};
+    findings[i] = {shrink(subject, group, example, shrinking.should_stop,
+                          shrinking_runs(subject, result, group))};
     findings[i].first_run = example.first_run;
     await_recovery(subject, findings[i]);
   });
@@ -360,9 +382,10 @@ std::vector<Finding> make_findings(const Subject& subject, const SearchResult& r
   SearchOptions per_fix = options;
   const std::uint64_t least = uses_drivers(subject.scenario) ? 50 : 200;
   per_fix.runs = std::min(result.runs, std::clamp<std::uint64_t>(result.runs / 40, least, 5'000));
-  const bool tests_fixes = always_test_fixes || !uses_drivers(subject.scenario);
-  const std::string activity = tests_fixes ? "testing fixes for " : "replaying ";
   analysis::for_each_index(findings.size(), options.jobs, [&](std::size_t i) {
+    // A mistake has its remedy, but only a setting can help with a design limit.
+    const bool tests_fixes = always_test_fixes || findings[i].violation.is_limit();
+    const std::string activity = tests_fixes ? "testing fixes for " : "replaying ";
     complete_finding(subject, reporting(per_fix, activity + group_of(findings[i])), tests_fixes,
                      findings[i]);
   });

@@ -30,7 +30,8 @@ struct Finding : Shrunk {
 };
 
 // Returns one finding per mistake or design limit, bugs first. Searches again under each fix that
-// prevents a finding. With drivers, tests fixes only for bugs, and only if `always_test_fixes`.
+// prevents a finding. Tests fixes for design limits, but not with drivers, and for bugs if
+// `always_test_fixes`.
 // Once options.should_stop() is true, the remaining findings are kept without shrinking or fixes.
 std::vector<Finding> make_findings(const Subject& subject, const SearchResult& result,
                                    const SearchOptions& options, bool always_test_fixes = false);

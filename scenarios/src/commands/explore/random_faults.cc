@@ -437,7 +437,7 @@ Trial random_trial(const Subject& subject, const FaultFilter& filter, std::uint6
 
 bool has_random_faults(const Subject& subject, const FaultFilter& filter) {
   Draw draw(1, 0);
-  const Workload workload = minimal_workload(subject.scenario);
+  const Workload workload = random_workload(subject.scenario, draw);
   FaultList faults{draw, subject.scenario, workload, filter};
   for (int attempt = 0; attempt < 100 && faults.added.empty(); ++attempt) {
     for (const Generator& generator : kGenerators) generator.add(faults);

@@ -24,12 +24,8 @@ namespace {
 
 using ParseErrors = std::vector<model::ParseError>;
 
-// A waiter sends hundreds of commands. A fix moves a command by a few places per call.
-constexpr std::size_t kNearbyCommands = 20;
-constexpr std::uint64_t kSeedsPerNearbyCommand = 2;
-
-// The search that follows the replays. These budgets find most mistakes of the test corpus.
-constexpr std::uint64_t kSearchRuns = 500, kSearchRunsWithDrivers = 60;
+// Without drivers, this many seeds and trials cost almost nothing.
+constexpr std::uint64_t kSearchRuns = 500;
 
 // Returns an error unless the test can use the finding's cause and the overrides.
 std::optional<model::ParseError> check_request(const model::FindingSource& source,
@@ -82,45 +78,13 @@ std::variant<Subject, ParseErrors> read_explored_file(const model::Scenario& fin
   return error("no longer works with the finding's TTL of " + ttl, "explore it again");
 }
 
-bool is_command(Failpoint point) {
-  return point == Failpoint::command_sent || point == Failpoint::protocol_step ||
-         point == Failpoint::acquire_sent;
-}
-
-// Returns a copy of `scenario` for each nearby command to which one of its faults can move.
-std::vector<model::Scenario> with_moved_faults(const model::Scenario& scenario,
-                                               std::uint64_t seed) {
-  using Hit = model::Trigger::OnFailpoint;
-  std::vector<model::Scenario> variants;
-  for (std::size_t i = 0; i < scenario.faults.size(); ++i) {
-    const std::optional<Hit>& own = scenario.faults[i].when.on;
-    if (!own || !is_command(own->point)) continue;
-
-    // A protocol's release that has become one script has no failpoint but before_release.
-    std::vector<Hit> hits;
-    simulated::SimRun run(scenario);
-    run.observe_failpoints([&](const Hit& hit, history::Nanos) {
-      const bool fits = is_command(hit.point) || hit.point == Failpoint::before_release;
-      if (fits && hit.client == own->client && hit != *own) hits.push_back(hit);
-    });
-    run.run(seed, {i});
-
-    std::ranges::sort(hits, {}, [&](const Hit& hit) {
-      return std::tuple(std::max(hit.nth, own->nth) - std::min(hit.nth, own->nth), hit.nth,
-                        hit.point);
-    });
-    hits.resize(std::min(hits.size(), kNearbyCommands));
-    for (const Hit& hit : hits) variants.emplace_back(scenario).faults[i].when.on = hit;
-  }
-  return variants;
-}
-
 // Accumulates the runs of one test in its result, up to the first run that fails.
 struct CorrectedLockTest {
   const analysis::RunPlan& plan;
   const std::atomic<bool>& stop;
   std::string cause;
   report::ScenarioResult result = {};
+  std::string why_incomplete = {};  // Of the search.
 
   void run(const model::Scenario& scenario, std::uint64_t first_seed, std::uint64_t seeds) {
     simulated::SimRun simulation(scenario);
@@ -153,37 +117,39 @@ struct CorrectedLockTest {
     }
   }
 
-  // Searches briefly for violations that `counts`, and fails with the first.
-  void search_for(const Subject& subject, SearchOptions options,
-                  const std::function<bool(const analysis::Violation&)>& counts) {
-    std::string group;
-    options.seed = plan.first_seed;
-    options.should_stop = [&] { return !group.empty() || !result.violations.empty() || stop; };
-    options.on_run = [&](const std::vector<analysis::Violation>& found) {
-      const auto first = std::ranges::find_if(found, counts);
-      if (first != found.end()) group = first->group();
-    };
-    const SearchResult searched = search(subject, options);
-    result.runs += searched.runs;
-    if (group.empty()) return;
-
-    const Shrunk shrunk =
-        shrink(subject, group, searched.examples.at(group), [&] { return stop.load(); });
-    const auto found = subject.parse(shrunk.trial);
-    HOLDFAST_CHECK(found.has_value());
-    fail(*found, shrunk.seed, shrunk.violation);
-    result.verdict_text = "only partly fixed: a new search failed with other clients or faults";
-  }
-
   // A partial fix, such as GET and DEL in place of a bare DEL, needs other faults than the finding
   // has. Other bugs may be known and accepted, so they count only if they need no fault at all.
   void search_again(model::Scenario scenario) {
     scenario.expect.clear();
-    const std::uint64_t runs = uses_drivers(scenario) ? kSearchRunsWithDrivers : kSearchRuns;
     const Subject subject{.scenario = std::move(scenario)};
-    search_for(subject, {.runs = runs}, [&](const auto& one) { return one.title() == cause; });
-    search_for(subject, {.filter = {.max_faults = 0}, .runs = runs / 5},
-               &analysis::Violation::is_bug);
+    bool is_back = false;
+    std::uint64_t runs = 0;
+    SearchOptions options{.seed = plan.first_seed};
+    options.should_stop = [&] { return is_back || stop; };
+    options.should_stop_random = [&] {
+      return uses_drivers(subject.scenario) || runs >= kSearchRuns;
+    };
+    options.on_run = [&](const std::vector<analysis::Violation>& found) {
+      ++runs;
+      if (std::ranges::count(found, cause, &analysis::Violation::title) > 0) is_back = true;
+    };
+    const SearchResult searched = search(subject, options);
+    result.runs += searched.runs;
+    why_incomplete = searched.why_incomplete();
+
+    for (const auto& [group, example] : searched.examples) {
+      const bool is_same = group.substr(group.find('-') + 1) == cause;
+      const bool needs_no_fault = group.starts_with("bug-") && !example.has_faults();
+      if (example.is_symptom() || !(is_back ? is_same : needs_no_fault)) continue;
+
+      const std::uint64_t most = uses_drivers(subject.scenario) ? searched.runs : UINT64_MAX;
+      const Shrunk shrunk = shrink(subject, group, example, [&] { return stop.load(); }, most);
+      const auto found = subject.parse(shrunk.trial);
+      HOLDFAST_CHECK(found.has_value());
+      fail(*found, shrunk.seed, shrunk.violation);
+      result.verdict_text = "not fixed: a new search failed with other clients or faults";
+      return;
+    }
   }
 
   void fail(const model::Scenario& scenario, std::uint64_t seed, const analysis::Violation& found) {
@@ -237,7 +203,7 @@ model::ParseResult with_current_lock(const model::Scenario& finding,
   scenario.text = finding.text;
   scenario.finding = finding.finding;
   scenario.expect = finding.expect;
-  // A fix may only narrow a race. Without drivers, more seeds cost almost nothing.
+  // A fix may only narrow a race.
   scenario.seeds = uses_drivers(scenario) ? finding.seeds : std::max(finding.seeds, kSearchRuns);
   return parsed;
 }
@@ -250,11 +216,6 @@ report::ScenarioResult test_corrected_lock(const model::Scenario& scenario,
   CorrectedLockTest test{plan, stop, scenario.finding->cause};
   report::ScenarioResult& result = test.result;
   test.run(scenario, plan.first_seed, plan.seeds);
-  if (result.violations.empty() && !stop) {
-    for (const model::Scenario& variant : with_moved_faults(scenario, plan.first_seed)) {
-      test.run(variant, plan.first_seed, std::min(plan.seeds, kSeedsPerNearbyCommand));
-    }
-  }
 
   // Some schedule reaches a design limit with any lock.
   const bool is_limit =
@@ -278,6 +239,9 @@ report::ScenarioResult test_corrected_lock(const model::Scenario& scenario,
   } else if (result.checked == 0) {
     result.verdict_text = "not checked";
     result.not_met_reason = "no client acquired the lock, or its keys could not be followed";
+  } else if (!test.why_incomplete.empty()) {
+    result.verdict_text = "incomplete";
+    result.not_met_reason = test.why_incomplete;
   } else {
     result.met = result.is_fixed_finding = true;
     result.verdict_text =

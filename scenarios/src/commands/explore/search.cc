@@ -1,10 +1,11 @@
 #include "scenarios/src/commands/explore/search.h"
 
+#include <fmt/format.h>
+
 #include <algorithm>
 #include <vector>
 
-#include "scenarios/src/commands/explore/fixed_trials.h"
-#include "scenarios/src/commands/explore/placements.h"
+#include "scenarios/src/commands/explore/plan.h"
 #include "scenarios/src/model/fault_kinds.h"
 #include "scenarios/src/worlds/simulated/sim_run.h"
 
@@ -44,7 +45,10 @@ void add_coverage(const model::Scenario& scenario, const history::History& histo
 
 // Simulates the trial with the number `index`, and adds its coverage and violations to `result`.
 void run_trial(const Subject& subject, const SearchOptions& options, const Trial& trial,
-               std::uint64_t index, bool is_fixed, SearchResult& result) {
+               std::uint64_t index, SearchResult& result) {
+  PlannedRun random;
+  PlannedRun& planned = index < result.planned.size() ? result.planned[index] : random;
+  planned.state = PlannedRun::State::unfinished;
   const auto scenario = subject.scenario_of(trial);
   if (!scenario) {
     ++result.runs;
@@ -57,72 +61,44 @@ void run_trial(const Subject& subject, const SearchOptions& options, const Trial
   auto violations = analysis::classify(*scenario, run.history(), checked, options.invariant);
 
   ++result.runs;
-  if (checked.verdict == check::RunVerdict::out_of_budget) ++result.unfinished;
   add_coverage(*scenario, run.history(), checked, options, result);
+  if (checked.verdict == check::RunVerdict::out_of_budget) {
+    ++result.unfinished;
+  } else {
+    const bool had_effect = trial.faults.empty() ||
+                            std::ranges::count(run.history().events, history::Kind::fault_verified,
+                                               &history::Event::kind) > 0;
+    planned.state = had_effect ? PlannedRun::State::tested : PlannedRun::State::no_effect;
+  }
+  if (!violations.empty()) planned.worst = violations.front().group();
 
   for (const analysis::Violation& violation : violations) {
-    // With drivers, shrinking is too slow to spend on anything but bugs.
-    const bool is_costly = !is_fixed && !violation.is_bug() && uses_drivers(*scenario);
     keep_best(result, violation.group(),
               {.trial = trial_text(*scenario),
                .invariant = violation.invariant,
-               .rank = {violation.symptom_of.has_value(), is_costly,
-                        violation.diagnosis.is_overdetermined, violation.severity_rank(),
-                        scenario->faults.size(), run.history().events.size(), index},
-               .first_run = index + 1,
-               .is_fixed = is_fixed});
+               .rank = {violation.symptom_of.has_value(), violation.diagnosis.is_overdetermined,
+                        violation.is_limit() ? 0 : unusualness(scenario->faults),
+                        violation.severity_rank(), scenario->faults.size(),
+                        run.history().events.size(), index},
+               .first_run = index + 1});
   }
   std::erase_if(violations, [](const analysis::Violation& one) { return one.symptom_of; });
   options.on_run(violations);
 }
 
-// Runs the fixed and then the random trials whose numbers belong to `share`.
-SearchResult run_swarm(const Subject& subject, const SearchOptions& options,
-                       analysis::Share share) {
-  // Drivers are too slow to hit a narrow race by chance, so they also get placed faults.
-  std::vector<Trial> placed;
-  if (uses_drivers(subject.scenario) && options.filter.max_faults > 0) {
-    placed = client_interruptions(subject, options.filter);
-  }
-  const std::vector<Trial> fixed = fixed_trials(subject, options.filter);
-
-  // Of the later numbers, the odd ones go to the placed trials while those last.
-  const auto later_trial = [&](std::uint64_t number) {
-    const std::uint64_t placed_before = std::min<std::uint64_t>(number / 2, placed.size());
-    if (number % 2 == 1 && placed_before < placed.size()) return placed[placed_before];
-    return random_trial(subject, options.filter, options.seed, number - placed_before);
-  };
-
+// Runs the planned and then the random trials whose numbers belong to `share`.
+SearchResult run_share(const Subject& subject, const SearchOptions& options,
+                       const std::vector<PlannedTrial>& plan, analysis::Share share) {
   SearchResult result;
+  for (const PlannedTrial& one : plan) result.planned.push_back({one.site, one.command, one.fault});
+
   for (std::uint64_t next = share.first; next < options.runs && !options.should_stop();
        next += share.stride) {
-    const bool is_fixed = next < fixed.size();
-    const Trial trial =
-        is_fixed ? with_final_durations(subject, fixed[next]) : later_trial(next - fixed.size());
-    run_trial(subject, options, trial, next, is_fixed, result);
-  }
-  return result;
-}
-
-// Runs the placements whose numbers belong to `share`. Fewer faults come first.
-SearchResult run_exhaustive(const Subject& subject, const SearchOptions& options,
-                            analysis::Share share) {
-  // Every job enumerates all placements, which is cheap, and runs only its own.
-  SearchResult result;
-  std::uint64_t index = 0, next = share.first;
-  const auto visit = [&](const Trial& trial) {
-    if (index == options.runs || options.should_stop()) return false;
-    if (index++ != next) return true;
-    run_trial(subject, options, trial, next, /*is_fixed=*/false, result);
-    next += share.stride;
-    return true;
-  };
-
-  for (std::size_t depth = 0; depth <= options.filter.max_faults; ++depth) {
-    if (!for_each_placement(subject, options.filter, depth, visit)) {
-      result.incomplete_depth = depth;
-      break;
-    }
+    if (next >= plan.size() && options.should_stop_random()) break;
+    const Trial trial = next < plan.size() ? with_final_durations(subject, plan[next].trial)
+                                           : random_trial(subject, options.filter, options.seed,
+                                                          next - plan.size());
+    run_trial(subject, options, trial, next, result);
   }
   return result;
 }
@@ -139,13 +115,45 @@ void SearchResult::add(const SearchResult& other) {
   for (const auto& [kind, count] : other.faults) faults[kind] += count;
   for (const auto& [invariant, count] : other.checked) checked[invariant] += count;
   for (const auto& [group, example] : other.examples) keep_best(*this, group, example);
-  incomplete_depth = std::min(incomplete_depth, other.incomplete_depth);
+
+  planned.resize(std::max(planned.size(), other.planned.size()));
+  for (std::size_t i = 0; i < other.planned.size(); ++i) {
+    if (planned[i].state == PlannedRun::State::not_run) planned[i] = other.planned[i];
+  }
+}
+
+std::size_t SearchResult::count(PlannedRun::State state) const {
+  return static_cast<std::size_t>(std::ranges::count(planned, state, &PlannedRun::state));
+}
+
+std::string SearchResult::why_incomplete() const {
+  const std::size_t all = planned.size();
+  if (const std::size_t left = count(PlannedRun::State::not_run); left > 0) {
+    return fmt::format("the search ended after {} of its {} planned runs; it needs --budget {}runs",
+                       all - left, all, all);
+  }
+  if (const std::size_t failed = count(PlannedRun::State::unfinished); failed > 0) {
+    return fmt::format(
+        "{} of its {} planned runs were too long; lower lock.ttl or raise lock.retry", failed, all);
+  }
+  return all == 0 ? "no runs can be planned for this lock; give the file \"clients\"" : "";
+}
+
+std::uint64_t unusualness(const std::vector<model::FaultSpec>& faults) {
+  const auto rank = [](const model::FaultSpec& fault) -> std::uint64_t {
+    using namespace model;
+    if (fault.is<Pause>()) return 1;
+    if (fault.is<Delay, Partition, DropReply, Reset>()) return 2;
+    if (fault.is<Crash>()) return 3;
+    return fault.is<Flush, Evict, ErrorReply, ClockChange, SlowFsync>() ? kMostUnusual : 4;
+  };
+  return faults.empty() ? 0 : rank(*std::ranges::max_element(faults, {}, rank));
 }
 
 SearchResult search(const Subject& subject, const SearchOptions& options) {
-  const auto strategy = options.exhaustive ? run_exhaustive : run_swarm;
+  const std::vector<PlannedTrial> plan = plan_trials(subject, options.filter);
   return analysis::run_batch(options.runs, options.share, options.jobs, [&](analysis::Share share) {
-    return strategy(subject, options, share);
+    return run_share(subject, options, plan, share);
   });
 }
 

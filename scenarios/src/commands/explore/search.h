@@ -1,5 +1,6 @@
-// Simulates many trials and keeps the best example of each group of violations. Trials are numbered
-// and independent, so the result does not depend on how they are divided among threads or shards.
+// Simulates the planned trials (see plan.h) and then random ones, and keeps the best example of
+// each group of violations. Trials are numbered and independent, so the result does not depend on
+// how they are divided among threads or shards.
 #pragma once
 
 #include <array>
@@ -22,7 +23,6 @@ namespace holdfast::explore {
 using ShouldStop = std::function<bool()>;
 
 struct SearchOptions {
-  bool exhaustive = false;
   FaultFilter filter = {};
   std::optional<check::Invariant> invariant = {};  // If set, other violations are ignored.
   std::uint64_t seed = 1;                          // Selects the random trials.
@@ -31,6 +31,7 @@ struct SearchOptions {
   analysis::Share share = {};
   unsigned jobs = 1;
   ShouldStop should_stop = [] { return false; };
+  ShouldStop should_stop_random = [] { return false; };  // Applies only to the random trials.
   // Called after each run, on the thread that ran it, with the violations that count as findings.
   std::function<void(const std::vector<analysis::Violation>&)> on_run = [](const auto&) {};
   // Called often after the search, by several threads, with a text such as "shrinking
@@ -41,11 +42,21 @@ struct SearchOptions {
 struct Example {
   std::string trial;  // See trial_text(). It may come from a shard.
   check::Invariant invariant = check::Invariant::mutual_exclusion;
-  // Lower is better: another bug that may have caused it, the need for shrinking, a second cause,
-  // severity, faults, events, and the trial's number.
+  // Lower is better: another bug that may have caused it, a second cause, unusual faults (except
+  // for a design limit), severity, faults, events, and the trial's number.
   std::array<std::uint64_t, 7> rank = {};
   std::uint64_t first_run = 0;  // The first trial of the whole group, counted from 1.
-  bool is_fixed = false;        // It is one of fixed_trials().
+
+  bool is_symptom() const { return rank[0] != 0; }
+  bool has_faults() const { return rank[4] != 0; }
+};
+
+// What became of a planned trial.
+struct PlannedRun {
+  enum class State : std::uint8_t { not_run, unfinished, no_effect, tested };
+  std::string site, command, fault;  // As in PlannedTrial.
+  State state = State::not_run;
+  std::string worst = {};  // The Violation::group() of its first violation, if it had one.
 };
 
 struct SearchResult {
@@ -55,13 +66,20 @@ struct SearchResult {
   std::map<std::string, std::uint64_t> faults = {};   // How often each kind of fault fired.
   std::map<std::string, std::uint64_t> checked = {};  // How many runs checked each invariant.
   std::map<std::string, Example> examples = {};       // By Violation::group().
-  // If an exhaustive search ended early, the number of faults that it was placing.
-  std::size_t incomplete_depth = std::numeric_limits<std::size_t>::max();
+  std::vector<PlannedRun> planned = {};
   history::Nanos ttl_margin = 0;  // The largest CheckResult::ttl_margin.
   std::string key_gap = {};       // Why some run had no evidence about the keys, if one had none.
 
   void add(const SearchResult& other);
+  std::size_t count(PlannedRun::State state) const;
+  // Returns why not all planned trials were tested, and what that needs, or "".
+  std::string why_incomplete() const;
 };
+
+// Ranks the most unusual of the faults: 0 for none, then a pause, a slow or lost message, a crash,
+// other failures and, last, those that real Redis seldom has or a live run cannot inject.
+std::uint64_t unusualness(const std::vector<model::FaultSpec>& faults);
+inline constexpr std::uint64_t kMostUnusual = 5;
 
 SearchResult search(const Subject& subject, const SearchOptions& options);
 

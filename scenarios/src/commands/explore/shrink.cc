@@ -51,6 +51,18 @@ void use_single_keys(Json& value) {
   for (Json& child : value) use_single_keys(child);
 }
 
+// Removes each client's last sleep and what follows it, which is the epilogue of a generated one.
+void remove_last_turns(Json& clients) {
+  for (Json& client : clients) {
+    Json& steps = client.is_object() ? client["steps"] : client;
+    for (std::size_t i = steps.size(); i-- > 1;) {
+      if (!steps[i].contains("sleep")) continue;
+      steps.erase(steps.begin() + static_cast<std::ptrdiff_t>(i), steps.end());
+      break;
+    }
+  }
+}
+
 // Returns the bug, in any invariant, of which `violation` may be a symptom.
 std::optional<report::Cause> first_bug_before(const analysis::Violation& violation,
                                               const model::Scenario& scenario,
@@ -66,8 +78,8 @@ std::optional<report::Cause> first_bug_before(const analysis::Violation& violati
 class Shrinker {
  public:
   Shrinker(const Subject& subject, const std::string& group, const Example& example,
-           const ShouldStop& should_stop)
-      : subject_(subject), should_stop_(should_stop), group_(group) {
+           const ShouldStop& should_stop, std::uint64_t max_runs)
+      : subject_(subject), should_stop_(should_stop), group_(group), max_runs_(max_runs) {
     // Any violation of the group is acceptable at first.
     violation_ = {.invariant = example.invariant, .diagnosis = {.is_overdetermined = true}};
 
@@ -78,13 +90,7 @@ class Shrinker {
     }
 
     // A symptom is only listed under the bug that it came with.
-    if (violation_.symptom_of) {
-      attempts_left_ = 0;
-    } else if (uses_drivers(subject.scenario) && !violation_.is_bug()) {
-      attempts_left_ = example.is_fixed ? 0 : kFewAttempts;
-      // Try to do without each fault, so that no weakness is blamed on one that it does not need.
-      if (!violation_.is_limit()) attempts_left_ = 2 * kFewAttempts + static_cast<int>(size_.first);
-    }
+    if (violation_.symptom_of) max_runs_ = 0;
   }
 
   // Repeats all simplifications until none succeeds.
@@ -92,6 +98,8 @@ class Shrinker {
     for (Json before; before != best_;) {
       before = best_;
       remove_faults();
+      replace_unusual_faults();
+      attempt(Path("/clients"), remove_last_turns);
       for (const auto& client : before["clients"].items()) remove_client(client.key());
       attempt(Path("/clients"), use_single_keys);
       simplify(Path("/clients"));
@@ -101,17 +109,16 @@ class Shrinker {
   }
 
  private:
-  // Enough to remove most faults of a typical trial. Twice as many also reach its clients.
-  static constexpr int kFewAttempts = 6;
-
   // Simulates one seed. Returns its violation of the group or, better, one with a worse label. The
   // violation must not gain a second cause, which would defeat the fixes for the first.
   std::optional<analysis::Violation> reproduce(const model::Scenario& scenario,
-                                               simulated::SimRun& run, std::uint64_t seed) const {
+                                               simulated::SimRun& run, std::uint64_t seed) {
+    ++runs_;
     const check::CheckResult& result = run.run(seed);
     auto all = analysis::classify(scenario, run.history(), result, violation_.invariant);
     const auto same = std::ranges::find(all, group_, &analysis::Violation::group);
     if (same != all.end()) {
+      last_was_instant_ = result[same->invariant].witnesses[same->witness].overlap.empty();
       same->symptom_of = first_bug_before(*same, scenario, run.history(), result);
       const bool gained_cause =
           (same->diagnosis.is_overdetermined && !violation_.diagnosis.is_overdetermined) ||
@@ -137,14 +144,19 @@ class Shrinker {
     std::uint64_t seed = seed_;
     auto found = reproduce(*scenario, run, seed);
     // Removing a client changes the random latencies of the others, so a race may need a new seed.
-    const bool is_thorough =
-        !uses_drivers(*scenario) || violation_.is_bug() || (found && found->is_bug());
+    // With drivers, the runs are better spent on other attempts.
+    const bool is_thorough = !uses_drivers(*scenario);
     if (!found && is_thorough && scenario->clients.size() < size_.second) {
       for (seed = 0; !found && seed < kSeedsPerFinding && !should_stop_();) {
         found = reproduce(*scenario, run, ++seed);
       }
     }
     if (!found) return false;
+
+    // Two holders for no time at all would not convince a reader.
+    const bool is_instant =
+        found->invariant == check::Invariant::mutual_exclusion && last_was_instant_;
+    if (is_instant && !best_is_instant_) return false;
 
     // A violation that also occurs with other seeds is worth more than a rounder number, but less
     // than the removal of a fault or a client.
@@ -155,6 +167,7 @@ class Shrinker {
     if (robust_ && !robust && size == size_) return false;
 
     robust_ = robust;
+    best_is_instant_ = is_instant;
     size_ = size;
     seed_ = seed;
     violation_ = *found;
@@ -166,8 +179,7 @@ class Shrinker {
   // Applies `edit` to the value at `path`, and keeps the change if the violation remains.
   bool attempt(const Path& path, const std::function<void(Json&)>& edit) {
     stopped_ = stopped_ || should_stop_();
-    const bool is_limited = !violation_.is_bug() || violation_.symptom_of;
-    if (stopped_ || (is_limited && attempts_left_ && --*attempts_left_ < 0)) return false;
+    if (stopped_ || runs_ >= max_runs_) return false;
     Json candidate = best_;
     edit(candidate[path]);
     return candidate != best_ && accept(std::move(candidate));
@@ -186,6 +198,27 @@ class Shrinker {
       for (std::size_t i = 0; i < best_["faults"].size();) {
         if (!remove_range(Path("/faults"), i, i + chunk)) i += chunk;
       }
+    }
+  }
+
+  // Tries a pause and a lost reply in place of the faults that real Redis seldom has.
+  void replace_unusual_faults() {
+    const auto scenario = subject_.parse(best_.dump());
+    if (violation_.is_limit() || unusualness(scenario->faults) < kMostUnusual) return;
+
+    const auto is_unusual = [](const auto& fault) { return unusualness({fault}) == kMostUnusual; };
+    const model::FaultSpec unusual = *std::ranges::find_if(scenario->faults, is_unusual);
+    const std::string client =
+        unusual.when.on ? unusual.when.on->client : scenario->clients[0].name;
+    const model::FaultSpec pause{model::Pause{}, client, "", unusual.when,
+                                 scenario->lock.options.ttl * 3 / 2};
+    const model::FaultSpec lost_reply{model::DropReply{.then_reset = true}, client,
+                                      scenario->lock.nodes.front(), unusual.when};
+    for (const model::FaultSpec& ordinary : {pause, lost_reply}) {
+      model::Scenario changed = *scenario;
+      std::erase_if(changed.faults, is_unusual);
+      changed.faults.push_back(ordinary);
+      if (attempt(Path(), [&](Json& trial) { trial = Json::parse(trial_text(changed)); })) return;
     }
   }
 
@@ -287,20 +320,22 @@ class Shrinker {
   const Subject& subject_;
   const ShouldStop& should_stop_;
   std::string group_;
+  std::uint64_t max_runs_, runs_ = 0;
   analysis::Violation violation_;
-  std::optional<int> attempts_left_;  // Applies unless the violation is a bug of its own.
   Json best_;
   std::pair<std::size_t, std::size_t> size_;  // The numbers of faults and clients in `best_`.
   std::uint64_t seed_ = kTrialSeed;
   bool robust_ = false;  // `best_` also has the violation with the two seeds after `seed_`.
+  // Whether the violation lasted for no time, in `best_` and in the last run that had it.
+  bool best_is_instant_ = true, last_was_instant_ = false;
   bool stopped_ = false;
 };
 
 }  // namespace
 
 Shrunk shrink(const Subject& subject, const std::string& group, const Example& example,
-              const ShouldStop& should_stop) {
-  return Shrinker(subject, group, example, should_stop).run();
+              const ShouldStop& should_stop, std::uint64_t max_runs) {
+  return Shrinker(subject, group, example, should_stop, max_runs).run();
 }
 
 }  // namespace holdfast::explore

@@ -14,7 +14,7 @@ inline constexpr std::uint64_t kSeedsPerFinding = 10;
 struct Shrunk {
   std::string trial;
   analysis::Violation violation;
-  bool complete = false;  // No single further simplification keeps the violation.
+  bool complete = false;  // Shrinking was not stopped.
   std::uint64_t seed = kTrialSeed;
 };
 
@@ -24,10 +24,11 @@ struct NotReproducible : std::runtime_error {
       : std::runtime_error("a violation did not occur again when its run was repeated") {}
 };
 
-// Removes faults, clients, steps and options, and rounds numbers, while the example keeps the
-// violation of its `group`, or proves to have one with a worse label. With drivers, only a bug is
-// shrunk completely. Throws NotReproducible if the example does not have its violation.
+// Removes faults, clients, steps and options, makes faults more ordinary and rounds numbers, while
+// the example keeps the violation of its `group`, or proves to have one with a worse label. Makes
+// no further attempt after `max_runs` simulations. Throws NotReproducible if the example does not
+// have its violation.
 Shrunk shrink(const Subject& subject, const std::string& group, const Example& example,
-              const ShouldStop& should_stop);
+              const ShouldStop& should_stop, std::uint64_t max_runs = UINT64_MAX);
 
 }  // namespace holdfast::explore

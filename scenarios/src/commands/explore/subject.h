@@ -19,8 +19,16 @@ inline constexpr std::uint64_t kTrialSeed = 1;
 struct Trial {
   Workload workload;
   std::vector<model::FaultSpec> faults = {};
-  // If set, the faults are to end shortly after this client has acquired. See fixed_trials.h.
+  // If set, the faults are to end shortly after this client has acquired. See plan.h.
   std::string heals_during_hold = {};
+};
+
+// A trial with its place in the report of what was covered.
+struct PlannedTrial {
+  std::string site;     // Unique for each site. Empty if the trial belongs to none.
+  std::string command;  // As in Site.
+  std::string fault;    // The entry of the menu, or else a name for the whole trial.
+  Trial trial;
 };
 
 // Returns the clients, faults and time limit as a JSON object. Shards store a trial in this form,

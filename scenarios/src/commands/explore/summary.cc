@@ -88,8 +88,9 @@ report::Report as_report(const std::vector<Exploration>& explorations) {
     search.description = "A search of " + counted(one.result.runs, "run");
     search.world = history::World::sim;
     search.interrupted = one.was_interrupted;
-    search.met = one.why_untested().empty() && !one.was_interrupted;
-    search.expectation_text = "the lock is tested";
+    search.met =
+        one.why_untested().empty() && one.result.why_incomplete().empty() && !one.was_interrupted;
+    search.expectation_text = "all planned runs test the lock";
     search.verdict_text = one.headline();
 
     for (const Finding& finding : one.findings) {
@@ -130,6 +131,62 @@ report::Html finding_row(const Finding& finding, const std::string& page, const 
                                 {"fixes", fixes_text(finding)}});
 }
 
+// The names in the planned trials, each once and in order.
+struct Tried {
+  Tried(const SearchResult& result, bool only_run) {
+    const auto add = [](std::vector<std::string>& names, const std::string& name) {
+      if (std::ranges::count(names, name) == 0) names.push_back(name);
+    };
+    for (const PlannedRun& one : result.planned) {
+      if (only_run && one.state == PlannedRun::State::not_run) continue;
+      add(one.site.empty() ? others : faults, one.fault);
+      if (one.site.empty()) continue;
+      add(sites, one.site);
+      add(commands, one.command);
+    }
+  }
+
+  std::string commands_text() const {
+    return commands.empty() ? "" : fmt::format(" of {}", fmt::join(commands, ", "));
+  }
+
+  std::vector<std::string> sites, commands, faults, others;
+};
+
+// Returns a cell of the table of sites. `run` is null if the fault does not apply to the site.
+report::Html site_cell(const PlannedRun* run) {
+  if (run == nullptr) return report::html("<td></td>");
+  constexpr std::array kStates = {"not run", "too long", "no effect", "ok"};
+  if (run->worst.empty()) {
+    const auto state = std::min(static_cast<std::size_t>(run->state), kStates.size() - 1);
+    return report::html(R"(<td class="{}">{}</td>)", state < 2 ? "warn" : "quiet", kStates[state]);
+  }
+  const std::size_t end_of_label = run->worst.find('-');
+  const std::string label = run->worst.substr(0, end_of_label);
+  const char* const mild_tone = label == "weakness" ? "warn" : "info";
+  return report::html("<td>{}</td>", report::html_badge(label == "bug" ? "bad" : mild_tone,
+                                                        run->worst.substr(end_of_label + 1)));
+}
+
+// Returns a table with a row for each site, and a column for each fault.
+report::Html site_table(const Exploration& search) {
+  const Tried all(search.result, /*only_run=*/false);
+  report::Html head, body;
+  for (const std::string& fault : all.faults) head += report::html("<th>{}</th>", fault);
+  for (const std::string& site : all.sites) {
+    report::Html cells;
+    for (const std::string& fault : all.faults) {
+      const auto run = std::ranges::find_if(search.result.planned, [&](const PlannedRun& one) {
+        return one.site == site && one.fault == fault;
+      });
+      cells += site_cell(run == search.result.planned.end() ? nullptr : &*run);
+    }
+    body += report::html("<tr><th>{}</th>{}</tr>\n", site, cells);
+  }
+  return report::html(R"(<table class="sites"><thead><tr><th>{}</th>{}</tr></thead>{}</table>)",
+                      search.name, head, body);
+}
+
 // Describes a bug or weakness for a terminal: what it is, what it needs, and how it unfolds.
 std::string render_bug(const Finding& bug) {
   const check::Invariant invariant = bug.violation.invariant;
@@ -162,22 +219,26 @@ std::string render_bug(const Finding& bug) {
 
 // Returns the searches and their findings for other programs. explore.md lists the keys.
 std::string render_findings_json(const std::vector<Exploration>& explorations) {
+  const auto describe = [](const analysis::Violation& one) {
+    return Json{{"label", name(one.label())},
+                {"cause", info(one.cause()).name},
+                {"call", one.is_limit() ? "" : name(one.diagnosis.call)}};
+  };
+
   Json searches = Json::array();
   for (const Exploration& one : explorations) {
     Json findings = Json::array();
     for (const Finding& finding : one.findings) {
-      Json causes = Json::array({info(finding.violation.cause()).name});
-      for (const auto& symptom : finding.symptoms) causes.push_back(info(symptom.cause()).name);
-      findings.push_back(
-          {{"name", report::valid_utf8(finding.name)},
-           {"label", name(finding.violation.label())},
-           {"causes", causes},
-           {"call", finding.violation.is_limit() ? "" : name(finding.violation.diagnosis.call)},
-           {"first_run", finding.first_run}});
+      Json entry = {{"name", report::valid_utf8(finding.name)}, {"first_run", finding.first_run}};
+      entry.update(describe(finding.violation));
+      entry["also"] = Json::array();
+      for (const auto& symptom : finding.symptoms) entry["also"].push_back(describe(symptom));
+      findings.push_back(std::move(entry));
     }
     searches.push_back({{"name", report::valid_utf8(one.name)},
                         {"runs", one.result.runs},
                         {"tested", one.why_untested().empty()},
+                        {"complete", one.result.why_incomplete().empty()},
                         {"interrupted", one.was_interrupted},
                         {"findings", findings}});
   }
@@ -221,36 +282,36 @@ std::string Exploration::why_untested() const {
 std::string Exploration::headline() const {
   using enum report::Label;
   if (!why_untested().empty()) return "Nothing was tested: " + why_untested();
-  return count_findings(count_labelled(findings, bug), count_labelled(findings, weakness),
-                        count_labelled(findings, design_limit));
+  const std::string found =
+      count_findings(count_labelled(findings, bug), count_labelled(findings, weakness),
+                     count_labelled(findings, design_limit));
+  const std::string gap = result.why_incomplete();
+  return gap.empty() ? found : fmt::format("Incomplete: {}. {} so far", gap, found);
 }
 
 bool Exploration::fails() const {
-  return !why_untested().empty() || std::ranges::any_of(findings, &Finding::fails);
+  return !why_untested().empty() || !result.why_incomplete().empty() ||
+         std::ranges::any_of(findings, &Finding::fails);
 }
 
 std::string render_coverage(const SearchResult& result, const SearchOptions& options) {
-  std::string text =
-      fmt::format("\nCovered {} with {}, {} of them contended:\n", counted(result.runs, "run"),
-                  counted(result.grants, "acquisition"), report::grouped(result.contended_grants));
+  std::string text = fmt::format(
+      "\nCovered {} with {}, {} of them contended. This is coverage, not a proof of safety:\n",
+      counted(result.runs, "run"), counted(result.grants, "acquisition"),
+      report::grouped(result.contended_grants));
+
+  const Tried tried(result, /*only_run=*/true);
+  text += row("sites", fmt::format("{}{}", counted(tried.sites.size(), "command site"),
+                                   tried.commands_text()));
+  text += row("faults there", fmt::format("{}", fmt::join(tried.faults, ", ")));
+  text += row("other trials", fmt::format("{}", fmt::join(tried.others, ", ")));
 
   std::vector<std::string> kinds;
-  std::uint64_t fired = 0;
-  for (const auto& [kind, count] : result.faults) {
-    kinds.push_back(kind);
-    fired += count;
-  }
-  text += row(
-      "faults",
-      fired == 0 ? "none" : fmt::format("{} ({})", report::grouped(fired), fmt::join(kinds, ", ")));
-
-  if (options.exhaustive) {
-    const std::size_t depth = result.incomplete_depth;
-    text += row("placements",
-                depth > options.filter.max_faults
-                    ? "all with up to " + counted(options.filter.max_faults, "fault")
-                    : "incomplete: only some with " + counted(depth, "fault") + ", all with fewer");
-  }
+  for (const auto& [kind, count] : result.faults) kinds.push_back(kind);
+  const std::uint64_t planned = result.planned.size() - result.count(PlannedRun::State::not_run);
+  text +=
+      row("random runs", result.runs > planned ? report::grouped(result.runs - planned) : "none");
+  text += row("all faults", kinds.empty() ? "none" : fmt::format("{}", fmt::join(kinds, ", ")));
 
   // Name the invariants that the user could expect, but that no run checked.
   std::vector<std::string> missed;
@@ -286,10 +347,13 @@ std::map<std::string, std::string> render_pages(const std::vector<Exploration>& 
   std::array<std::size_t, 3> counts{};
   std::uint64_t runs = 0, grants = 0;
   std::string coverage, untested;
+  report::Html sites;
   for (const Exploration& one : explorations) {
     runs += one.result.runs;
     grants += one.result.grants;
     coverage += (is_single ? "" : "\n" + one.name + ": " + one.headline()) + one.coverage;
+    sites += site_table(one);
+    if (!one.result.why_incomplete().empty()) untested = "; incomplete for " + one.name;
     if (!one.why_untested().empty()) untested = "; nothing was tested in " + one.name;
 
     for (const Finding& finding : one.findings) {
@@ -316,7 +380,8 @@ std::map<std::string, std::string> render_pages(const std::vector<Exploration>& 
                          {"runs", report::grouped(runs)},
                          {"grants", report::grouped(grants)},
                          {"findings", report::html("{}{}{}", rows[0], rows[1], rows[2])},
-                         {"coverage", coverage}});
+                         {"coverage", coverage},
+                         {"sites", sites}});
   return pages;
 }
 

@@ -20,7 +20,7 @@ struct Exploration {
   std::string why_untested() const;  // Returns "" if the search tested something.
   // Returns a sentence without a full stop: "Found 1 bug, 0 weaknesses and 7 design limits".
   std::string headline() const;
-  bool fails() const;  // Returns true if nothing was tested, or if some finding fails.
+  bool fails() const;  // Returns true if not everything was tested, or if some finding fails.
 };
 
 // Describes each bug in a paragraph, and each design limit in about two lines.

@@ -21,16 +21,6 @@ void add_access(Steps& steps, StepKind kind, const Scenario& scenario) {
   if (!scenario.guarded.empty()) steps.push_back({kind, scenario.guarded.front().name});
 }
 
-// Returns true if the workload may contain readers. They cannot use permits or fencing tokens.
-bool has_read_mode(const Scenario& scenario) {
-  const model::LockSpec& lock = scenario.lock;
-  if (lock.permits > 1 || std::ranges::any_of(scenario.guarded, &model::GuardedSpec::fencing)) {
-    return false;
-  }
-  if (lock.driver()) return external::describe(scenario, *lock.driver()).read_mode;
-  return lock.protocol() && !lock.protocol()->read_acquire.empty();
-}
-
 // Returns A to Z, then A1 to Z1, and so on.
 std::string client_name(std::int64_t index) {
   return static_cast<char>('A' + index % 26) + (index < 26 ? "" : std::to_string(index / 26));
@@ -111,8 +101,9 @@ Steps random_steps(const Scenario& scenario, const Workload& workload, bool star
   // Work lasts about one TTL and waiters wait longer, so that clients contend when a lease expires.
   std::int64_t work_ms = draw.coin() ? draw.span(ttl) : draw.between(ttl / 2, 2 * ttl);
   if (holds_long) work_ms = draw.between(ttl * 5 / 2, 4 * ttl);
-  section.enter.wait = Ms(draw.coin() ? draw.span(ttl) : draw.between(ttl, 4 * ttl));
-  section.enter.on_failure = Step::OnFailure::skip;
+  const Ms wait(draw.coin() ? draw.span(ttl) : draw.between(ttl, 4 * ttl));
+  section.enter.wait = wait;
+  section.enter.on_failure = on_failure_of(scenario, wait);
   const std::int64_t rest_ms = draw.length(draw.one_in(4) ? workload.active_ms : ttl);
   const std::int64_t start_ms = start_at_once ? 0 : draw.length(2 * ttl);
 
@@ -155,29 +146,21 @@ std::int64_t failover_ms(const Scenario& scenario) {
   return detection == Duration() ? 0 : to_ms(detection) + kElectionMs;
 }
 
-Workload minimal_workload(const Scenario& scenario) {
-  const std::int64_t ttl = to_ms(scenario.lock.options.ttl);
-  const std::int64_t wait = 3 * ttl + failover_ms(scenario);
-  std::vector<model::ClientSpec> clients;
-  const auto add_client = [&](std::int64_t start_ms, std::int64_t work_ms, bool reads) {
-    Steps steps{timed_step(StepKind::sleep, start_ms),
-                {.kind = StepKind::acquire, .target = "job", .wait = Ms(wait), .reads = reads},
-                timed_step(StepKind::work, work_ms)};
-    add_access(steps, reads ? StepKind::read : StepKind::write, scenario);
-    steps.push_back({StepKind::release, "job"});
-    clients.push_back({.name = client_name(std::ssize(clients)), .steps = steps});
-  };
-
-  // The first clients take all permits, or read together. The next one has to wait for them, and
-  // a last reader has to wait for that writer.
-  const bool reads = has_read_mode(scenario);
-  for (int i = 0; i < (reads ? 2 : scenario.lock.permits); ++i) {
-    add_client(0, ttl / 2 + (i == 0 ? 0 : ttl / 4), reads);
+bool has_read_mode(const Scenario& scenario) {
+  const model::LockSpec& lock = scenario.lock;
+  if (lock.permits > 1 || std::ranges::any_of(scenario.guarded, &model::GuardedSpec::fencing)) {
+    return false;
   }
-  add_client(ttl / 4, ttl * 9 / 10, false);
-  if (reads) add_client(ttl, ttl / 2, true);
+  if (lock.driver()) return external::describe(scenario, *lock.driver()).read_mode;
+  return lock.protocol() && !lock.protocol()->read_acquire.empty();
+}
 
-  return {.clients = clients, .keys = {"job"}, .active_ms = 2 * ttl, .until_ms = 10 * wait};
+Step::OnFailure on_failure_of(const Scenario& scenario, Ms wait) {
+  const history::Waiting waiting = worlds::claims_of(scenario).waiting;
+  const bool may_try_once = scenario.lock.driver() && (waiting == history::Waiting::once ||
+                                                       waiting == history::Waiting::undeclared);
+  const bool retries = may_try_once && wait > scenario.lock.options.retry;
+  return retries ? Step::OnFailure::retry : Step::OnFailure::skip;
 }
 
 Workload random_workload(const Scenario& scenario, Draw& draw) {
@@ -229,11 +212,13 @@ void add_epilogue(Workload& workload, const Scenario& scenario) {
 
   const std::string& key = workload.keys.front();
   for (model::ClientSpec& client : workload.clients) {
-    client.steps.insert(client.steps.end(),
-                        {timed_step(StepKind::sleep, settle_ms),
-                         {.kind = StepKind::acquire, .target = key, .wait = Ms(wait_ms)},
-                         timed_step(StepKind::work, work_ms),
-                         {StepKind::release, key}});
+    client.steps.insert(client.steps.end(), {timed_step(StepKind::sleep, settle_ms),
+                                             {.kind = StepKind::acquire,
+                                              .target = key,
+                                              .wait = Ms(wait_ms),
+                                              .on_failure = on_failure_of(scenario, Ms(wait_ms))},
+                                             timed_step(StepKind::work, work_ms),
+                                             {StepKind::release, key}});
   }
   workload.until_ms += settle_ms + wait_ms + work_ms;
 }

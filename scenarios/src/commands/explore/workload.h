@@ -25,8 +25,12 @@ inline std::int64_t to_ms(Duration duration) { return duration / Ms(1); }
 // Returns about how long an automatic failover takes in ms, or 0 if there can be none.
 std::int64_t failover_ms(const model::Scenario& scenario);
 
-// Returns two clients that each take the lock once. The second waits for the first.
-Workload minimal_workload(const model::Scenario& scenario);
+// Returns true if a workload may contain readers. They cannot use permits or fencing tokens.
+bool has_read_mode(const model::Scenario& scenario);
+// Returns what a generated client does if an acquire with this wait fails. It asks a lock again
+// that may make only one attempt.
+model::Step::OnFailure on_failure_of(const model::Scenario& scenario, Ms wait);
+
 // Returns two to four contending clients that use the operations which the lock supports.
 Workload random_workload(const model::Scenario& scenario, Draw& draw);
 // Appends a last round in which every client takes the lock after the faults have long ended. A

@@ -1,4 +1,6 @@
-// Tests the classification of violations, both search strategies, shrinking and tested fixes.
+// Tests the classification of violations, the planned and the random trials, shrinking and tested
+// fixes.
+#include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
 #include <algorithm>
@@ -8,7 +10,8 @@
 
 #include "scenarios/src/analysis/expectations.h"
 #include "scenarios/src/commands/explore/findings.h"
-#include "scenarios/src/commands/explore/fixed_trials.h"
+#include "scenarios/src/commands/explore/plan.h"
+#include "scenarios/src/commands/explore/sites.h"
 #include "scenarios/src/model/catalogue_files.h"
 #include "scenarios/src/model/duration.h"
 #include "scenarios/src/model/file_text.h"
@@ -152,13 +155,13 @@ TEST(Swarm, GeneratesOnlyTrialsThatTheParserAccepts) {
   }
 }
 
-TEST(FixedTrials, AreValidFilesInWhichAClientGetsTheLock) {
+TEST(PlannedTrials, AreValidFilesInWhichAClientGetsTheLock) {
   for (const std::string& file : model::json_files(kScenarios + "examples/explore")) {
     const Subject subject = example(model::stem(file));
-    const std::vector<Trial> trials = fixed_trials(subject, {});
+    const std::vector<PlannedTrial> trials = plan_trials(subject, {});
     EXPECT_GT(trials.size(), 25U);
-    for (const Trial& trial : trials) {
-      const auto scenario = subject.scenario_of(with_final_durations(subject, trial));
+    for (const PlannedTrial& one : trials) {
+      const auto scenario = subject.scenario_of(with_final_durations(subject, one.trial));
       if (!scenario) FAIL() << file;
       expect_round_trip(*scenario, /*simulate=*/false);
 
@@ -180,7 +183,7 @@ TEST(Swarm, GivesAllMembersOfAGroupTheSameTiming) {
 
 TEST(Swarm, RejectsTrialsThatNoFileCanHold) {
   const Subject subject = example("single");
-  const Workload workload = minimal_workload(subject.scenario);
+  const Workload workload = plan_trials(subject, {}).front().trial.workload;
   const model::FaultSpec crash{
       .effect = model::Crash{.restart_after = Ms(1)}, .target = "A", .when = {.at = Ms(1)}};
   Trial trial{workload, std::vector(model::kMaxClientRestarts, crash)};
@@ -189,7 +192,7 @@ TEST(Swarm, RejectsTrialsThatNoFileCanHold) {
   EXPECT_FALSE(subject.scenario_of(trial));
 
   Trial too_long{workload};
-  too_long.workload.clients[0].steps[0].duration = model::kMaxDuration + Ms(1);
+  too_long.workload.clients[1].steps[0].duration = model::kMaxDuration + Ms(1);
   EXPECT_FALSE(subject.scenario_of(too_long));
 
   EXPECT_FALSE(
@@ -298,25 +301,49 @@ TEST(Swarm, ObeysTheFaultFilter) {
   EXPECT_EQ(counts, (std::set<std::size_t>{0, 1, 2}));
 }
 
-TEST(Exhaustive, FindsTheGapBetweenTwoCommands) {
-  const SearchOptions options{.exhaustive = true, .filter = {{"pause"}, 1}};
-  const SearchResult broken = search(with_protocol("get-then-del"), options);
-  EXPECT_TRUE(broken.examples.contains("bug-deleted-by-non-owner"));
-  EXPECT_GT(broken.incomplete_depth, 1U);
-  for (const auto& [group, one] : search(with_protocol("set-nx-px"), options).examples) {
-    EXPECT_TRUE(group.starts_with("limit-")) << one.trial;
-  }
+// Returns the sites of A, which takes the lock twice, and of B, which waits for half a second.
+std::vector<std::string> site_names(const std::string& protocol, SiteDetail detail) {
+  const auto scenario =
+      with_protocol(protocol).parse(R"({ "until": "60s", "faults": [], "clients": {
+      "A": [ { "repeat": 2, "steps": [ { "acquire": "job" }, { "work": "250ms" },
+                                       { "release": "job" } ] } ],
+      "B": [ { "sleep": "1ms" }, { "acquire": "job", "wait": "450ms" } ] } })");
+  std::vector<std::string> names;
+  for (const Site& site : find_sites(scenario.value(), detail)) names.push_back(site.name);
+  return names;
 }
 
-TEST(Exhaustive, FindsAViolationThatNeedsTwoFaults) {
-  SearchOptions options{.exhaustive = true, .filter = {{"flush"}, 1}, .runs = 2'000};
-  const Subject subject = example("redlock", {{"/lock/retry", "\"1s\""}});
-  options.invariant = check::Invariant::lease_exclusion;
-  EXPECT_TRUE(search(subject, options).examples.empty());
-  options.filter.max_faults = 2;
-  const SearchResult result = search(subject, options);
-  EXPECT_TRUE(result.examples.contains("limit-eviction"));
-  EXPECT_EQ(result.incomplete_depth, 2U);
+TEST(Sites, DifferByOutcomeAndPreviousCommandAndIncludeTheLastRepetition) {
+  EXPECT_THAT(site_names("get-then-del", SiteDetail::full),
+              testing::UnorderedElementsAre(
+                  "A's acquire: SET (changes the lock)", "B's failing acquire: SET",
+                  "B's failing acquire: SET after SET", "B's failing acquire: last SET after SET",
+                  "A's release: GET", "A's release: DEL (changes the lock) after GET"));
+  EXPECT_EQ(site_names("get-then-del", SiteDetail::command).size(), 4U);
+}
+
+const SearchOptions kPlannedOnly{.should_stop_random = [] { return true; }};
+
+TEST(PlannedTrials, FindTheGapBetweenTwoCommandsAndNameItsSite) {
+  const SearchResult broken = search(with_protocol("get-then-del"), kPlannedOnly);
+  EXPECT_EQ(broken.why_incomplete(), "");
+  EXPECT_EQ(broken.runs, broken.planned.size());
+  const auto first =
+      std::ranges::find(broken.planned, "bug-deleted-by-non-owner", &PlannedRun::worst);
+  ASSERT_NE(first, broken.planned.end());
+  EXPECT_EQ(first->command, "release GET");
+  EXPECT_EQ(first->fault, "long pause");
+}
+
+TEST(PlannedTrials, TakeEffect) {
+  const SearchResult result = search(with_protocol("set-nx-px"), kPlannedOnly);
+  EXPECT_GT(result.count(PlannedRun::State::tested), result.planned.size() * 4 / 5);
+}
+
+TEST(PlannedTrials, AreIncompleteIfTheBudgetEndsFirst) {
+  const SearchResult result = search(with_protocol("set-nx-px"), {.runs = 5});
+  EXPECT_THAT(result.why_incomplete(),
+              testing::EndsWith("--budget " + std::to_string(result.planned.size()) + "runs"));
 }
 
 std::vector<Finding> findings_of(const Subject& subject, const SearchOptions& options) {

@@ -42,6 +42,17 @@ TEST(Shrinker, RemovesWhatTheViolationDoesNotNeed) {
   EXPECT_TRUE(trial["faults"][0].contains("pause"));
 }
 
+TEST(Shrinker, ReplacesAFlushByAPause) {
+  auto trial = nlohmann::ordered_json::parse(kNoisyTrial);
+  trial["clients"]["B"][0]["sleep"] = "300ms";
+  trial["faults"] = nlohmann::ordered_json::parse(R"([ { "flush": "n1", "at": "200ms" } ])");
+  const Shrunk shrunk =
+      shrink(subject_with("bare-del"), "bug-deleted-by-non-owner",
+             {.trial = trial.dump(), .invariant = check::Invariant::non_owner_write},
+             [] { return false; });
+  EXPECT_EQ(shrunk.trial.find("flush"), std::string::npos) << shrunk.trial;
+}
+
 TEST(Shrinker, RoundsDurations) {
   const std::string trial = shrink_noisy_trial("bare-del").trial;
   for (const char* odd : {"517", "037", "123", "777", "211", "543"}) {

@@ -1,0 +1,203 @@
+#include "scenarios/src/commands/explore/site_trials.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <array>
+
+#include "scenarios/src/commands/explore/sites.h"
+#include "scenarios/src/worlds/common/lock_claims.h"
+
+namespace holdfast::explore {
+namespace {
+
+using model::ClientSpec;
+using model::Step;
+
+// The menu. The first five faults expose most mistakes.
+enum class Entry : std::uint8_t {
+  long_pause,
+  late_reply,
+  short_pause,
+  late_request,
+  restart,
+  release_now,
+  crash,
+  error,
+  lost_reply,
+  lost_key,
+  cancel,
+};
+constexpr std::array kEntryNames{"long pause", "late reply",  "short pause", "late request",
+                                 "restart",    "release now", "crash",       "error",
+                                 "lost reply", "lost key",    "cancel"};
+
+// A long fault outlasts the key by 30 % of the TTL, in which a waiter takes the lock. That waiter
+// works for at least 90 %, so it still holds the lock when the fault ends. A short fault leaves the
+// key alive.
+constexpr int kLongFault = 130, kShortFault = 50, kContendersWork = 90;
+
+// A workload, and what to try at its sites.
+struct Base {
+  std::string name;
+  Workload workload;
+  SiteDetail detail = SiteDetail::full;
+  std::vector<Entry> menu = {};  // Empty means all of it.
+  std::vector<Site> sites = {};
+};
+
+// With a watchdog, a hold must outlast the TTL to show whether that renews.
+int long_hold(const TrialParts& parts) { return parts.has_watchdog ? 150 : kContendersWork; }
+
+// Returns A's long turn, in which it uses every operation that the lock has.
+ClientSpec long_turn(const TrialParts& parts) {
+  ClientSpec turn = parts.extending(parts.holder(parts.has_watchdog ? 120 : 50), 1);
+  if (parts.scenario.lock.reentrant) {
+    turn.steps.insert(
+        turn.steps.begin() + 1,
+        {{.kind = Step::Kind::acquire, .target = parts.key, .on_failure = Step::OnFailure::skip},
+         {Step::Kind::release, parts.key}});
+  }
+  return turn;
+}
+
+// Returns a client that gives up while A holds the lock, and then waits for it.
+ClientSpec quitter(const TrialParts& parts, const char* name, Ms start, int work) {
+  return followed_by(
+      parts.client(name, start + parts.percent(10), parts.percent(20), parts.percent(10)),
+      parts.client(name, {}, parts.long_wait, parts.percent(work)));
+}
+
+// A takes the lock briefly, then for `turn`, and then again at once. B waits, and C gives up first.
+Clients crowd(const TrialParts& parts, const ClientSpec& turn) {
+  return {parts.warmed_up(followed_by(turn, parts.holder(25))),
+          parts.waiter(long_hold(parts), kAfterWarmUp),
+          quitter(parts, "C", kAfterWarmUp, kContendersWork)};
+}
+
+// A and C read, and B writes.
+Clients readers(const TrialParts& parts) {
+  Clients clients = crowd(parts, long_turn(parts));
+  for (ClientSpec* const reader : {&clients.front(), &clients.back()}) {
+    for (Step& step : reader->steps) {
+      step.reads = step.kind == Step::Kind::acquire;
+      if (step.kind == Step::Kind::write) step.kind = Step::Kind::read;
+    }
+  }
+  return clients;
+}
+
+// B and C share A's process. B asks in the same instant as A, and C tries once.
+Clients callers(const TrialParts& parts) {
+  const Ms work = parts.percent(long_hold(parts));
+  return {long_turn(parts), in_process_of_a(parts.client("B", {}, parts.long_wait, work)),
+          in_process_of_a(parts.client("C", parts.percent(10), {}, parts.percent(10))),
+          parts.client("D", parts.percent(140), parts.long_wait, parts.percent(25))};
+}
+
+std::vector<Base> generated_bases(const TrialParts& parts) {
+  using enum Entry;
+  std::vector<Base> bases{{"three clients", parts.with_epilogue(crowd(parts, long_turn(parts)))}};
+  if (has_read_mode(parts.scenario))
+    bases.push_back({"readers", parts.with_epilogue(readers(parts)), SiteDetail::command});
+
+  // A third client can hide a stall, and it keeps the lock from being free when A comes back.
+  bases.push_back({"two clients",
+                   parts.with_epilogue({long_turn(parts), quitter(parts, "B", {}, 10)}),
+                   SiteDetail::command,
+                   {long_pause, crash, lost_key}});
+  if (worlds::can_share_process(parts.scenario)) {
+    bases.push_back({"one process",
+                     parts.with_epilogue(callers(parts)),
+                     SiteDetail::command,
+                     {long_pause, late_reply, error, lost_reply, lost_key, cancel}});
+  }
+  return bases;
+}
+
+// Returns the faults of a menu entry at a site, or none if the entry does not apply there.
+Faults faults_at(const TrialParts& parts, const Site& site, Entry entry) {
+  using model::Direction;
+  using model::Partition;
+  const Ms long_fault = parts.percent(kLongFault), short_fault = parts.percent(kShortFault);
+  const std::string& process = site.process;
+
+  switch (entry) {
+    case Entry::long_pause:
+    case Entry::short_pause:
+      return {on_process(model::Pause{}, process, site.between,
+                         entry == Entry::long_pause ? long_fault : short_fault)};
+    case Entry::late_reply:
+      return parts.on_masters(Partition{.direction = Direction::to_client}, process, site.sent,
+                              long_fault);
+    case Entry::late_request:  // A retry on a new connection overtakes it.
+      return parts.on_masters(Partition{model::PartitionMode::stall}, process, site.sent,
+                              long_fault);
+    case Entry::restart:
+      return parts.on_masters(model::Restart{}, "", site.sent);
+    case Entry::crash:
+      return {on_process(model::Crash{}, process, site.between)};
+    case Entry::error:
+      // A waiter gets many errors in a row. A watchdog that renews every third of the TTL gets one,
+      // and then has time to try again.
+      return parts.on_masters(
+          model::ErrorReply{"OOM command not allowed when used memory > 'maxmemory'.", true},
+          process, site.sent, site.call == history::Call::acquire ? long_fault : parts.percent(20));
+    case Entry::lost_reply:
+      return parts.on_masters(model::DropReply{.then_reset = true}, process, site.sent);
+    case Entry::lost_key:
+      return parts.on_masters(model::Flush{}, "", site.answered);
+    case Entry::cancel:
+      if (site.call != history::Call::acquire || !worlds::can_cancel(parts.scenario)) return {};
+      return {on_process(model::Cancel{}, site.client, site.sent)};
+    case Entry::release_now:
+      return {};
+  }
+  HOLDFAST_UNREACHABLE();
+}
+
+// Returns the crowd with a turn that ends while A's renewal at `site` is under way.
+Workload releasing_at(const TrialParts& parts, const Site& site) {
+  ClientSpec turn = parts.client("A", {}, parts.long_wait, *site.renews_after + Duration(1));
+  std::erase_if(turn.steps, [](const Step& step) {
+    return step.kind == Step::Kind::check_held || step.kind == Step::Kind::write;
+  });
+  return parts.with_epilogue(crowd(parts, turn));
+}
+
+}  // namespace
+
+std::vector<PlannedTrial> site_trials(const Subject& subject, const TrialParts& parts,
+                                      bool generates) {
+  std::vector<Base> bases = generates ? generated_bases(parts) : std::vector<Base>();
+  if (subject.workload) bases.push_back({"the file's clients", *subject.workload});
+
+  std::vector<PlannedTrial> trials;
+  for (Base& base : bases) {
+    trials.push_back({"", "", base.name, {base.workload}});
+    const auto scenario = subject.scenario_of({base.workload});
+    const bool has_warm_up = generates && base.menu.empty();
+    if (scenario)
+      base.sites = find_sites(*scenario, base.detail, has_warm_up ? kAfterWarmUp : Ms());
+  }
+
+  for (std::size_t index = 0; index < kEntryNames.size(); ++index) {
+    const auto entry = static_cast<Entry>(index);
+    for (const Base& base : bases) {
+      if (!base.menu.empty() && std::ranges::count(base.menu, entry) == 0) continue;
+      for (std::size_t i = 0; i < base.sites.size(); ++i) {
+        const Site& site = base.sites[i];
+        Trial trial{base.workload, faults_at(parts, site, entry)};
+        const bool releases = entry == Entry::release_now && generates && &base == &bases.front() &&
+                              site.client == "A" && site.renews_after;
+        if (releases) trial.workload = releasing_at(parts, site);
+        if (!releases && trial.faults.empty()) continue;
+        trials.push_back({fmt::format("{} {}. {}", base.name, i + 1, site.name), site.command,
+                          kEntryNames[index], std::move(trial)});
+      }
+    }
+  }
+  return trials;
+}
+
+}  // namespace holdfast::explore

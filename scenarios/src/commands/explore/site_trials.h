@@ -1,0 +1,15 @@
+// Tries each fault of a menu at each site of a few workloads.
+#pragma once
+
+#include <vector>
+
+#include "scenarios/src/commands/explore/trial_parts.h"
+
+namespace holdfast::explore {
+
+// Returns the workloads as they are, and then the trials of their sites, one fault after the other.
+// Uses the file's own clients, if it has any, and generated ones if `generates`.
+std::vector<PlannedTrial> site_trials(const Subject& subject, const TrialParts& parts,
+                                      bool generates);
+
+}  // namespace holdfast::explore

@@ -1,0 +1,43 @@
+// Finds the places at which a lock's commands can be disturbed.
+//
+// A *site* is a command of one kind of call, told apart by what the call sent before it and by
+// whether each of the two changed the lock. An acquire that fails has sites of its own. Commands
+// that a process sends in the same instant are one site. The last command with which a call repeats
+// a site is another one, because it is the closest to whatever ends the repetition.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "scenarios/src/model/model.h"
+
+namespace holdfast::explore {
+
+struct Site {
+  std::string name;             // Such as "A's release: DEL after GET". It need not be unique.
+  std::string command;          // Such as "release DEL".
+  std::string client, process;  // The caller, and the first client of its process.
+  history::Call call = history::Call::acquire;
+
+  model::Trigger sent;      // Fires just after the command has left.
+  model::Trigger answered;  // Fires within a millisecond after its reply.
+  // Stops the client before its next command. It is `sent`, unless a failpoint says so more
+  // clearly.
+  model::Trigger between;
+  // For a command of a watchdog, how long the client has held the lock.
+  std::optional<Duration> renews_after = {};
+};
+
+enum class SiteDetail : std::uint8_t {
+  full,
+  command,  // Only the call and the command count.
+};
+
+// Simulates `scenario`, and returns one occurrence of each site, in the order of sending. It is the
+// first one from the time `preferred_from` on, if there is one. Throws like SimRun::run().
+std::vector<Site> find_sites(const model::Scenario& scenario, SiteDetail detail,
+                             Duration preferred_from = {});
+
+}  // namespace holdfast::explore

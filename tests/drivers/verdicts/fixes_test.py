@@ -1,0 +1,92 @@
+"""Usage: fixes_test.py HOLDFAST [TEST...]
+
+Checks that a green result means something. For each broken lock, the search by command site finds
+the bug, `run --fixed` rejects a plausible wrong fix, and it accepts the right one.
+"""
+
+import json
+import pathlib
+import tempfile
+import unittest
+
+from verdicts_test import DELETE, SET, Result, flawed, holdfast, protocol
+
+IF_OWNER = {"send": ["GET", "$key"], "expect": "$token"}
+PEXPIRE = {"send": ["PEXPIRE", "$key", "$lease_ms"], "expect": 1}
+OVERWRITE = {"send": ["SET", "$key", "$token", "PX", "$lease_ms"], "expect": "OK"}
+RENEW = {"script": "if redis.call('GET', KEYS[1]) == ARGV[1] then return redis.call('PEXPIRE', KEYS[1], ARGV[2]) end "
+                   "return 0", "args": ["$token", "$lease_ms"], "expect": 1}
+
+
+def set_with(*ttl):
+    return {**SET, "send": ["SET", "$key", "$token", "NX", *ttl]}
+
+
+def renewing(*steps):
+    return protocol(renew=steps, every="600ms")
+
+
+class Fixes(unittest.TestCase):
+    def check(self, cause, broken, wrong_fix, right_fix):
+        folder = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
+
+        def run(lock, *arguments):
+            (folder / "lock.json").write_text(json.dumps({"servers": {"n1": {}}, "lock": {"ttl": "2s", **lock}}))
+            return holdfast(*arguments, cwd=folder)
+
+        found = run(broken, "explore", "lock.json", "--budget", "sites", "--out", "found")
+        self.assertIn(f"BUG: {cause} ", found.stdout)
+        for lock, status in ((broken, 1), (wrong_fix, 1), (right_fix, 0)):
+            result = run(lock, "run", f"found/findings/lock-bug-{cause}.json", "--fixed")
+            self.assertEqual(result.returncode, status, result.stdout)
+
+
+class Protocols(Fixes):
+    def test_release_that_compares_in_a_second_command(self):
+        delete = {"send": ["DEL", "$key"]}
+        self.check("deleted-by-non-owner", protocol(release=[delete]), protocol(release=[IF_OWNER, delete]),
+                   protocol(release=[DELETE]))
+
+    def test_ttl_that_is_set_in_a_second_command(self):
+        self.check("key-without-ttl", protocol(acquire=[set_with()]), protocol(acquire=[set_with(), PEXPIRE]),
+                   protocol())
+
+    def test_acquire_that_looks_before_it_overwrites(self):
+        is_free = {"send": ["EXISTS", "$key"], "expect": 0}
+        self.check("overwritten-by-non-owner-in-acquire", protocol(acquire=[OVERWRITE]),
+                   protocol(acquire=[is_free, OVERWRITE]), protocol())
+
+    def test_renewal_that_overwrites_only_an_existing_key(self):
+        if_exists = {**OVERWRITE, "send": OVERWRITE["send"] + ["XX"]}
+        self.check("overwritten-by-non-owner", renewing(OVERWRITE), renewing(if_exists), renewing(RENEW))
+
+    def test_ttl_that_is_still_too_short(self):
+        self.check("short-ttl", protocol(acquire=[set_with("PX", "200")]), protocol(acquire=[set_with("PX", "1700")]),
+                   protocol())
+
+    def test_ttl_that_is_corrected_in_a_second_command(self):
+        seconds = set_with("EX", "$lease_ms")
+        self.check("long-ttl", protocol(acquire=[seconds]), protocol(acquire=[seconds, PEXPIRE]), protocol())
+
+    def test_deadline_that_only_rejects_a_very_late_reply(self):
+        self.check("wrong-deadline", protocol(claim="deadline_from_reply"),
+                   protocol(claim="deadline_from_reply", check_elapsed=True),
+                   protocol(claim="deadline", check_elapsed=True))
+
+
+class Drivers(Fixes):
+    def test_renewal_that_compares_in_a_second_command(self):
+        self.check("extended-by-non-owner", flawed(True, mistake="pexpire"), flawed(True, mistake="get-then-pexpire"),
+                   flawed(True))
+
+
+class Workloads(unittest.TestCase):
+    def test_callers_of_a_lock_that_tries_once_ask_again(self):
+        for tries_once in (False, True):
+            result = Result("explore --budget sites --faults pause", flawed(mistake="get-then-del", once=tries_once))
+            self.assertEqual(result.bugs, {"deleted-by-non-owner"}, result.text)
+            self.assertIn("A paused client resumes", result.text)
+
+
+if __name__ == "__main__":
+    unittest.main()
