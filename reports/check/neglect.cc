@@ -95,7 +95,11 @@ class OwnerRequests {
     }
 
     const bool was_awaited = !moved_on && write->answered == grant_.returned.at;
-    const bool was_seen = !write->failed && (is_prompt(*write) || was_awaited);
+    // A Redis client may send a command from its queue when the caller has long given up on it.
+    const bool was_queued = write->sent > grant_.finished().at ||
+                            context_.calm().path_disturbed_until(
+                                grant_.actor, key_.node, write->sent - 1) > grant_.called.at;
+    const bool was_seen = !write->failed && !was_queued && (is_prompt(*write) || was_awaited);
     return was_seen ? Neglect::known_key : Neglect::possible_key;
   }
 

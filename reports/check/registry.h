@@ -141,7 +141,7 @@ inline constexpr auto kRegistry = std::to_array<InvariantInfo>({
     {Invariant::handover, "handover", check_handover, kServerKeys,
      "a waiter takes a released lock promptly, and its own key does not keep it out",
      "a slow handover"},
-    {Invariant::request_rate, "request-rate", check_request_rate, kServerKeys | kDriver,
+    {Invariant::request_rate, "request-rate", check_request_rate, kDriver,
      "a client does not send hundreds of commands for a lock without a pause", "a busy loop"},
 });
 inline constexpr std::size_t kInvariants = kRegistry.size();

@@ -40,7 +40,9 @@ BROKEN_PROTOCOLS = {
 # The attempts of these locks share a token. A late cleanup then deletes the key that won, and if
 # another caller in the process is releasing at that time, the server cannot tell who sent it.
 LATE_CLEANUP = ["bug deleted-by-owner", "bug deleted-by-non-owner"]
-FURTHER_BUGS = {"redlock-wall-clock": LATE_CLEANUP, "one-token-for-retries": LATE_CLEANUP}
+# An acquire that counts twice also leaves its key if it fails in the end.
+FURTHER_BUGS = {"bug-js-double-count": ["bug key-left-behind"],
+                "redlock-wall-clock": LATE_CLEANUP, "one-token-for-retries": LATE_CLEANUP}
 
 
 @dataclasses.dataclass

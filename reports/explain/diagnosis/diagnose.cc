@@ -20,6 +20,23 @@ using history::Event;
 using history::Kind;
 using history::Nanos;
 
+// Returns true if an acquire that stored no key of its own relied on another holder's with the same
+// token. One that was disturbed and changed nothing may instead have taken an error for success.
+bool took_key_for_own(const Record& record, const Grant& holder) {
+  const Interval call{holder.called.at, holder.returned.at};
+  const auto is_twin = [&](const Grant& other) {
+    return other.acquired && other.outer != holder.outer && other.token == holder.token &&
+           other.called.at <= call.end && other.section.end >= call.begin;
+  };
+  const auto is_its_write = [&](const Event& event) {
+    return event.is(Kind::command_executed) && event.changed_key() && event.at >= call.begin &&
+           event.at <= call.end && record.same_process(event.actor, holder.actor);
+  };
+  return holder.token != 0 && std::ranges::any_of(record.all_grants(), is_twin) &&
+         (record.calm.is_calm(holder.actor, call) ||
+          std::ranges::any_of(record.history.events, is_its_write));
+}
+
 // Returns the worst of the reasons why the holders, earliest first, were not backed at `at`, when
 // the last of them entered.
 Diagnosis diagnose_overlap(const Record& record, const std::vector<const Grant*>& holders,
@@ -48,12 +65,10 @@ Diagnosis diagnose_overlap(const Record& record, const std::vector<const Grant*>
         .value_or(Diagnosis{Cause::admitted_too_many, last.returned.event, last.index});
   }
 
-  // An undisturbed acquire that stored nothing and has the holder's token took that key for its
-  // own. A disturbed one may just as well have taken an error for success.
-  const bool took_it_for_own = chosen->cause == Cause::granted_without_quorum && first.token != 0 &&
-                               first.token == last.token &&
-                               record.calm.is_calm(last.actor, {last.called.at, at});
-  if (took_it_for_own) chosen->cause = Cause::shared_token;
+  if (chosen->cause == Cause::granted_without_quorum &&
+      took_key_for_own(record, record.grants[chosen->grant])) {
+    chosen->cause = Cause::shared_token;
+  }
   return *chosen;
 }
 

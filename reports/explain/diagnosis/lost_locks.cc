@@ -53,7 +53,6 @@ class LostLock {
   std::vector<Loss> losses(EventIndex end) const;
   const Event& last_write(const KeySpan& lost, Nanos at) const;
   bool wrote_to_replaced_master(Nanos at) const;
-  const StoredKey* unclaimed_expired_key() const;
   bool ran_for_lease(Interval time, bool changed_key) const;
 
   Diagnosis cause_of(const Loss& loss) const;
@@ -147,20 +146,6 @@ bool LostLock::wrote_to_replaced_master(Nanos at) const {
          std::ranges::any_of(record_.key_spans, is_hidden);
 }
 
-// Returns a key that may have been the holder's although the history gives it to another caller, or
-// null. A server cannot tell the callers of a process apart, and the key expired before any
-// returned.
-const StoredKey* LostLock::unclaimed_expired_key() const {
-  const auto key = std::ranges::find_if(record_.keys, [this](const StoredKey& one) {
-    return one.lock == holder_.lock && one.setter != 0 && one.setter != holder_.actor &&
-           record_.same_process(one.setter, holder_.actor) &&
-           one.token != record_.grants[one.grant].token && holder_.called.before(one.set) &&
-           one.removed.before(holder_.returned) &&
-           record_.event(one.removed.event).is(Kind::key_expired);
-  });
-  return key == record_.keys.end() ? nullptr : &*key;
-}
-
 // Returns true if a server ran a command of the holder's lease within `time`, without its ends, and
 // the command changed a key or did not, as `changed_key` says.
 bool LostLock::ran_for_lease(Interval time, bool changed_key) const {
@@ -206,11 +191,6 @@ Diagnosis LostLock::cause_of(const Loss& loss) const {
   const Event& event = record_.event(loss.event);
   const bool was_released = event.is_command() && loss.event < holder_.called.event;
   if (loss.event == 0 || was_released) {
-    if (const StoredKey* const key = unclaimed_expired_key()) {
-      return diagnose_late_grant(record_, holder_, {holder_.called.at, holder_.returned.at},
-                                 key->removed.at);
-    }
-
     // A key whose absolute expiry time has passed is never stored.
     return blame_timestamps(record_, Clocks::of_clients_and_servers, holder_.returned.at,
                             check::certain_lease(holder_.lease))
@@ -490,21 +470,33 @@ Diagnosis LostLock::late_deadline(EventIndex computed) const {
   const Loss& decisive = cells[holder_.setup->quorum - 1];
   if (decisive.span == 0) return cause_of(decisive);
 
-  const KeySpan& key = record_.key_spans[decisive.span];
-  const Event& write = last_write(key, claim.begin);
-  const Nanos ends = decisive.event == kNoEvent ? key.deadline : std::min(key.deadline, key.to);
-  const Nanos gap = claim.end - ends;
-  const Nanos begin = std::max(holder_.called.at, sent_at(write) - holder_.lease);
-  const MeasuredTime lease{{begin, claim.end}, holder_.actor, key.node, computed};
-  if (const auto clock = blame_elapsed_time(record_, lease, gap)) return *clock;
+  // The quorum that the client counted may include any key that ends too early, and not the
+  // decisive one, whose renewal may still be under way.
+  const auto gap_of = [&](const Loss& loss) {
+    const KeySpan& one = record_.key_spans[loss.span];
+    return claim.end - (loss.event == kNoEvent ? one.deadline : std::min(one.deadline, one.to));
+  };
+  const auto lease_of = [&](const KeySpan& one) {
+    const Nanos begin =
+        std::max(holder_.called.at, sent_at(last_write(one, claim.begin)) - holder_.lease);
+    return MeasuredTime{{begin, claim.end}, holder_.actor, one.node, computed};
+  };
+  for (const Loss& early : cells | std::views::drop(holder_.setup->quorum - 1)) {
+    if (early.span == 0) continue;
+    const auto clock =
+        blame_elapsed_time(record_, lease_of(record_.key_spans[early.span]), gap_of(early));
+    if (clock) return *clock;
+  }
 
   // The rest of the gap is the client's arithmetic, unless the key got less than the lease.
-  const Nanos shortfall = sent_at(write) + holder_.lease - key.deadline;
+  const KeySpan& key = record_.key_spans[decisive.span];
+  const Nanos gap = gap_of(decisive);
+  const Nanos shortfall = sent_at(last_write(key, claim.begin)) + holder_.lease - key.deadline;
   if (shortfall + check::kRounding < gap) return {Cause::wrong_deadline};
   const auto skew = blame_timestamps(record_, Clocks::of_clients_and_servers, claim.end, gap);
   if (skew) return *skew;
   const Nanos gross = shortfall - check::gross_shortfall(holder_.lease);
-  const bool is_short = gross > 0 && !blame_elapsed_time(record_, lease, gross);
+  const bool is_short = gross > 0 && !blame_elapsed_time(record_, lease_of(key), gross);
   return {is_short ? Cause::short_ttl : Cause::wrong_deadline};
 }
 

@@ -3,11 +3,13 @@
 #include <algorithm>
 #include <filesystem>
 #include <map>
+#include <set>
 #include <sstream>
 
 #include "scenarios/src/cli/parse_arguments.h"
 #include "scenarios/src/cli/sharding.h"
 #include "scenarios/src/clients/external/description.h"
+#include "scenarios/src/commands/explore/plan.h"
 #include "scenarios/src/model/document.h"
 #include "scenarios/src/model/duration.h"
 #include "scenarios/src/model/fault_kinds.h"
@@ -118,12 +120,19 @@ void read_subjects(const ParsedArguments& parsed, ExploreOptions& options) {
 
 // Reads --faults, a comma-separated list. Accepts only the kinds that the search can inject into
 // some subject.
-void read_fault_filter(const std::string& list, ExploreOptions& options) {
+void read_fault_filter(const std::string& list, bool has_random_runs, ExploreOptions& options) {
+  std::set<std::string_view> planned;
+  for (std::size_t i = 0; !has_random_runs && i < options.subjects.size(); ++i) {
+    for (const explore::PlannedTrial& one : plan_trials(options.subjects[i], {})) {
+      for (const model::FaultSpec& fault : one.trial.faults) planned.insert(kind_of(fault).name());
+    }
+  }
+
   std::vector<std::string> usable;
   for (const model::FaultKind& kind : model::fault_kinds()) {
     const explore::FaultFilter filter{.kinds = {std::string(kind.name())}};
     const auto applies = [&](const explore::Subject& subject) {
-      return has_random_faults(subject, filter);
+      return has_random_runs ? has_random_faults(subject, filter) : planned.contains(kind.name());
     };
     if (std::ranges::any_of(options.subjects, applies)) usable.emplace_back(kind.name());
   }
@@ -164,7 +173,10 @@ ExploreOptions parse_explore_options(const Arguments& arguments, Sharding& shard
 
   read_search_options(values, sharding.is_sharded(), options);
   read_subjects(parsed, options);
-  if (values.count("faults")) read_fault_filter(values["faults"].as<std::string>(), options);
+  if (values.count("faults")) {
+    read_fault_filter(values["faults"].as<std::string>(), !options.search.should_stop_random(),
+                      options);
+  }
   return options;
 }
 

@@ -73,6 +73,11 @@ class Protocols(Fixes):
                    protocol(claim="deadline_from_reply", check_elapsed=True),
                    protocol(claim="deadline", check_elapsed=True))
 
+    def test_fix_does_not_count_if_the_key_cannot_be_followed(self):
+        delete = {"send": ["DEL", "$key"]}
+        self.check("deleted-by-non-owner", protocol(release=[delete]),
+                   protocol(release=[IF_OWNER, delete], stored_at="other:$key"), protocol())
+
 
 class Drivers(Fixes):
     def test_renewal_that_compares_in_a_second_command(self):

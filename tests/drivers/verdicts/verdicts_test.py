@@ -190,8 +190,13 @@ class Guesses(Case):
 
     def test_key_that_either_caller_may_have_set_excuses_both(self):  # Redisson 3.16.0
         pause = {"pause": "A", "on": {"client": "A", "point": "command_sent"}, "for": "2.6s"}
-        clients = {"A": turn(), "B": {"process": "A", "steps": turn()}}
+        clients = {"A": turn(), "B": {"process": "A", "steps": turn()}, "C": {"process": "A", "steps": turn("200ms")}}
         result = run(flawed(hide_token=True), clients=clients, faults=[pause])
+        self.assertNotIn("bug (", result.text)
+
+    def test_key_of_a_cancelled_caller_is_not_held_against_another(self):
+        result = run(flawed(), servers=THREE_MASTERS, clients={"A": turn(), "B": {"process": "A", "steps": turn()}},
+                     faults=[{"cancel": "A", "on": {"client": "A", "point": "command_sent"}}])
         self.assertNotIn("bug (", result.text)
 
     def test_majority_of_declared_keys_backs_a_holder(self):

@@ -183,6 +183,7 @@ TEST_F(ExploreCommand, BadInputGetsOneErrorBeforeAnythingRuns) {
       {"--shard 1/2", "--shard needs --budget"},
       {"--faults pause,crsh", "did you mean \"crash\""},
       {"--faults promote", "\"promote\" is not a fault that this search can inject"},
+      {"--budget sites --faults evict", "\"evict\" is not a fault that this search can inject"},
       {"--invariant laek", "did you mean \"leak\""},
       {"--max-faults 51", "expected 0 to 50"},
       {"--budget sites --seed 2", "--seed has no effect"},

@@ -118,7 +118,7 @@ TEST(RetryProgress, BoundIncludesRestartDelay) {
     h.lock().restart_delay = 10'000 * kMs;
     h.at(0).at_node(Kind::node_crashed, "n1").at(500).at_node(Kind::node_started, "n1", 0, 2);
     waits(h, until);
-    EXPECT_EQ(state(h.ends(until).check(), kProgress), until == 15'000 ? kNoGrant : "violated");
+    EXPECT_EQ(state(strict(h.ends(until)), kProgress), until == 15'000 ? kNoGrant : "violated");
   }
 }
 
@@ -153,7 +153,7 @@ TEST(RetryProgress, AttemptKeyBecomesLeftoverAfterOneRound) {
       h.at(next).sends("B", "c" + std::to_string(next)).key(Kind::command_executed, "n1", "B", "");
       if (next == 11'000) h.key(Kind::key_expired, "n1", "", "b1000");
     }
-    EXPECT_EQ(state(h.ends(ms).check(), kProgress), ms == 12'000 ? kNoGrant : "violated");
+    EXPECT_EQ(state(strict(h.ends(ms)), kProgress), ms == 12'000 ? kNoGrant : "violated");
   }
 }
 
@@ -193,7 +193,7 @@ TEST(RetryProgress, NotCheckedIfQuorumIsUnreachable) {
     HistoryBuilder h;
     h.at(0);
     fault(h);
-    h.at(1'000).calls("B").at(2'000).sends("B", "b1").ends(30'000);
+    h.at(1'000).calls("B").at(2'000).sends("B", "b1").ends(20'000);
     return state(strict(h), kProgress);
   };
   using H = HistoryBuilder;

@@ -1,6 +1,7 @@
 #include "scenarios/src/commands/explore/plan.h"
 
 #include <algorithm>
+#include <array>
 
 #include "scenarios/src/commands/explore/site_trials.h"
 #include "scenarios/src/worlds/common/lock_claims.h"
@@ -193,14 +194,20 @@ class OtherTrials : TrialParts {
 
 }  // namespace
 
-std::vector<PlannedTrial> plan_trials(const Subject& subject, const FaultFilter& filter) {
-  const model::Scenario& scenario = subject.scenario;
+bool can_generate_clients(const model::Scenario& scenario) {
   // Below this TTL, a tenth of it is no longer a whole number of milliseconds.
   const bool is_too_short = scenario.lock.options.ttl < Ms(10);
   const bool mixes_locks = std::ranges::any_of(
       scenario.clients, [](const ClientSpec& client) { return client.driver.has_value(); });
-  const bool generates = !mixes_locks && !is_too_short && scenario.lock.permits <= kMostPermits;
+  const auto is_taken = [&](const char* name) {
+    return find_server(scenario, name) != nullptr || is_sentinel(scenario, name);
+  };
+  return !mixes_locks && !is_too_short && scenario.lock.permits <= kMostPermits &&
+         std::ranges::none_of(std::array{"A", "B", "C", "D", "N"}, is_taken);
+}
 
+std::vector<PlannedTrial> plan_trials(const Subject& subject, const FaultFilter& filter) {
+  const bool generates = can_generate_clients(subject.scenario);
   const TrialParts parts(subject);
   std::vector<PlannedTrial> plan = site_trials(subject, parts, generates);
   if (generates) {
@@ -215,7 +222,7 @@ std::vector<PlannedTrial> plan_trials(const Subject& subject, const FaultFilter&
   std::erase_if(plan, [&](const PlannedTrial& one) {
     const auto is_allowed = [&](const FaultSpec& fault) { return filter.allows(fault); };
     const Faults& faults = one.trial.faults;
-    return faults.size() > filter.max_faults || !std::ranges::all_of(faults, is_allowed);
+    return (filter.max_faults == 0 && !faults.empty()) || !std::ranges::all_of(faults, is_allowed);
   });
   return plan;
 }

@@ -12,7 +12,12 @@
 
 namespace holdfast::explore {
 
-// Returns the trials that the lock supports and the filter allows, the most useful first. Simulates
+// Returns false if only the file's own clients can be used: the TTL is below 10 ms, there are more
+// than 8 permits, a client has its own lock, or a server has the name of a generated client.
+bool can_generate_clients(const model::Scenario& scenario);
+
+// Returns the trials that the lock supports and the filter allows, the most useful first. Each
+// counts as one fault, even if that hits several servers. Simulates
 // up to five runs to find the sites, and throws like SimRun::run().
 std::vector<PlannedTrial> plan_trials(const Subject& subject, const FaultFilter& filter);
 

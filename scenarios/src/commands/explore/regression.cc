@@ -11,6 +11,7 @@
 
 #include "reports/text/plain_text.h"
 #include "scenarios/src/analysis/classify.h"
+#include "scenarios/src/commands/explore/plan.h"
 #include "scenarios/src/commands/explore/shrink.h"
 #include "scenarios/src/model/checkout.h"
 #include "scenarios/src/model/duration.h"
@@ -119,9 +120,12 @@ struct CorrectedLockTest {
 
   // A partial fix, such as GET and DEL in place of a bare DEL, needs other faults than the finding
   // has. Other bugs may be known and accepted, so they count only if they need no fault at all.
-  void search_again(model::Scenario scenario) {
+  void search_again(model::Scenario scenario, bool needs_keys) {
     scenario.expect.clear();
-    const Subject subject{.scenario = std::move(scenario)};
+    scenario.faults.clear();
+    Subject subject{.scenario = std::move(scenario)};
+    if (!can_generate_clients(subject.scenario))
+      subject.workload = measure_workload(subject.scenario);
     bool is_back = false;
     std::uint64_t runs = 0;
     SearchOptions options{.seed = plan.first_seed};
@@ -135,7 +139,11 @@ struct CorrectedLockTest {
     };
     const SearchResult searched = search(subject, options);
     result.runs += searched.runs;
+    if (searched.grants > 0) result.checked += searched.count(PlannedRun::State::tested);
     why_incomplete = searched.why_incomplete();
+    if (needs_keys && !searched.checked.contains("leak") && !searched.key_gap.empty()) {
+      why_incomplete = "the lock's keys could not be followed: " + searched.key_gap;
+    }
 
     for (const auto& [group, example] : searched.examples) {
       const bool is_same = group.substr(group.find('-') + 1) == cause;
@@ -218,10 +226,10 @@ report::ScenarioResult test_corrected_lock(const model::Scenario& scenario,
   test.run(scenario, plan.first_seed, plan.seeds);
 
   // Some schedule reaches a design limit with any lock.
-  const bool is_limit =
-      label_of(analysis::cause_of_title(test.cause).value_or(report::Cause::pause)) ==
-      report::Label::design_limit;
-  if (result.violations.empty() && result.checked > 0 && !is_limit) test.search_again(scenario);
+  const report::Cause cause = analysis::cause_of_title(test.cause).value_or(report::Cause::pause);
+  if (result.violations.empty() && label_of(cause) != report::Label::design_limit) {
+    test.search_again(scenario, is_shown_by_command(cause));
+  }
 
   result.name = scenario.name;
   result.description = scenario.description;

@@ -62,7 +62,10 @@ void run_trial(const Subject& subject, const SearchOptions& options, const Trial
 
   ++result.runs;
   add_coverage(*scenario, run.history(), checked, options, result);
-  if (checked.verdict == check::RunVerdict::out_of_budget) {
+
+  // A run that a busy loop ends has shown what its fault does. Without a fault, it hides the rest.
+  const bool was_cut = run.history().events.back().run_end() == history::RunEnd::out_of_budget;
+  if (was_cut && (violations.empty() || trial.faults.empty())) {
     ++result.unfinished;
   } else {
     const bool had_effect = trial.faults.empty() ||
@@ -134,7 +137,9 @@ std::string SearchResult::why_incomplete() const {
   }
   if (const std::size_t failed = count(PlannedRun::State::unfinished); failed > 0) {
     return fmt::format(
-        "{} of its {} planned runs were too long; lower lock.ttl or raise lock.retry", failed, all);
+        "{} of its {} planned runs were too long; end any busy loop, lower lock.ttl or raise "
+        "lock.retry",
+        failed, all);
   }
   return all == 0 ? "no runs can be planned for this lock; give the file \"clients\"" : "";
 }

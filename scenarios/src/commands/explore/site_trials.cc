@@ -43,7 +43,7 @@ struct Base {
   Workload workload;
   SiteDetail detail = SiteDetail::full;
   std::vector<Entry> menu = {};  // Empty means all of it.
-  std::vector<Site> sites = {};
+  Sites sites = {};
 };
 
 // With a watchdog, a hold must outlast the TTL to show whether that renews.
@@ -165,6 +165,16 @@ Workload releasing_at(const TrialParts& parts, const Site& site) {
   return parts.with_epilogue(crowd(parts, turn));
 }
 
+// Adds a client that asks for the lock just after a long fault has let it expire. The waiters of a
+// lock that polls seldom would come too late.
+void add_punctual_contender(const TrialParts& parts, const Site& site, Entry entry,
+                            Workload& workload) {
+  if (entry != Entry::long_pause && entry != Entry::late_reply && entry != Entry::late_request)
+    return;
+  const Ms start = std::chrono::ceil<Ms>(site.at) + parts.percent(110);
+  workload.clients.push_back(parts.client("N", start, {}, parts.percent(kContendersWork)));
+}
+
 }  // namespace
 
 std::vector<PlannedTrial> site_trials(const Subject& subject, const TrialParts& parts,
@@ -185,13 +195,16 @@ std::vector<PlannedTrial> site_trials(const Subject& subject, const TrialParts& 
     const auto entry = static_cast<Entry>(index);
     for (const Base& base : bases) {
       if (!base.menu.empty() && std::ranges::count(base.menu, entry) == 0) continue;
-      for (std::size_t i = 0; i < base.sites.size(); ++i) {
-        const Site& site = base.sites[i];
+      for (std::size_t i = 0; i < base.sites.all.size(); ++i) {
+        const Site& site = base.sites.all[i];
         Trial trial{base.workload, faults_at(parts, site, entry)};
         const bool releases = entry == Entry::release_now && generates && &base == &bases.front() &&
                               site.client == "A" && site.renews_after;
         if (releases) trial.workload = releasing_at(parts, site);
         if (!releases && trial.faults.empty()) continue;
+        if (generates && base.sites.slowest_handover > parts.percent(kLongFault - 110)) {
+          add_punctual_contender(parts, site, entry, trial.workload);
+        }
         trials.push_back({fmt::format("{} {}. {}", base.name, i + 1, site.name), site.command,
                           kEntryNames[index], std::move(trial)});
       }

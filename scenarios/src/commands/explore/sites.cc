@@ -86,6 +86,18 @@ std::string name_of(const report::Record& record, const Occurrence& site) {
                      previous.empty() ? "" : " after " + previous);
 }
 
+Duration slowest_handover(const report::Record& record) {
+  Nanos slowest = 0, released = 0;
+  for (const history::Event& event : record.history.events) {
+    if (event.is(history::Kind::release_called)) released = event.at;
+    if (!event.is(history::Kind::acquire_returned)) continue;
+    const report::Grant* const grant = record.grant(event.grant);
+    const bool has_waited = grant != nullptr && grant->called.at < released;
+    if (has_waited) slowest = std::max(slowest, event.at - released);
+  }
+  return Duration(slowest);
+}
+
 // Sets the site's triggers. A failpoint survives more edits of the trial than a time does, and also
 // works on real Redis.
 void set_triggers(Site& site, const history::Message& command, const std::vector<Hit>& hits) {
@@ -109,12 +121,12 @@ void set_triggers(Site& site, const history::Message& command, const std::vector
 
 }  // namespace
 
-std::vector<Site> find_sites(const model::Scenario& scenario, SiteDetail detail,
-                             Duration preferred_from) {
+Sites find_sites(const model::Scenario& scenario, SiteDetail detail, Duration preferred_from) {
   std::vector<Hit> hits;
   simulated::SimRun run(scenario);
   run.observe_failpoints([&](const auto& point, Nanos at) { hits.push_back({point, at}); });
   run.record_messages(kTrialSeed, 0);
+  if (run.history().events.back().run_end() == history::RunEnd::out_of_budget) return {};
   const report::Record record(run.history());
 
   std::vector<Occurrence> all = occurrences_in(record, detail);
@@ -125,15 +137,16 @@ std::vector<Site> find_sites(const model::Scenario& scenario, SiteDetail detail,
   all.erase(std::ranges::unique(all, {}, &Occurrence::identity).begin(), all.end());
   std::ranges::stable_sort(all, {}, sent_at);
 
-  std::vector<Site> sites;
+  Sites sites{.slowest_handover = slowest_handover(record)};
   for (const Occurrence& one : all) {
     const SentCommand& command = one.command;
-    Site& site = sites.emplace_back(
+    Site& site = sites.all.emplace_back(
         Site{.name = name_of(record, one),
              .command = fmt::format("{} {}", command.call_name(), command.name()),
              .client = record.actor(command.actor),
              .process = record.actor(command.message->client),
              .call = command.call,
+             .at = Duration(sent_at(one)),
              .sent = {},
              .answered = {},
              .between = {}});

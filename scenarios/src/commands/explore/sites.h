@@ -21,6 +21,7 @@ struct Site {
   std::string client, process;  // The caller, and the first client of its process.
   history::Call call = history::Call::acquire;
 
+  Duration at{};            // When the command is sent in the run without faults.
   model::Trigger sent;      // Fires just after the command has left.
   model::Trigger answered;  // Fires within a millisecond after its reply.
   // Stops the client before its next command. It is `sent`, unless a failpoint says so more
@@ -30,14 +31,19 @@ struct Site {
   std::optional<Duration> renews_after = {};
 };
 
+struct Sites {
+  std::vector<Site> all = {};   // In the order of sending.
+  Duration slowest_handover{};  // The longest time for which a waiter left the lock unused.
+};
+
 enum class SiteDetail : std::uint8_t {
   full,
   command,  // Only the call and the command count.
 };
 
-// Simulates `scenario`, and returns one occurrence of each site, in the order of sending. It is the
-// first one from the time `preferred_from` on, if there is one. Throws like SimRun::run().
-std::vector<Site> find_sites(const model::Scenario& scenario, SiteDetail detail,
-                             Duration preferred_from = {});
+// Simulates `scenario`, and returns one occurrence of each site. It is the
+// first one from the time `preferred_from` on, if there is one. Returns none if the run is too
+// long to finish, as with a busy loop. Throws like SimRun::run().
+Sites find_sites(const model::Scenario& scenario, SiteDetail detail, Duration preferred_from = {});
 
 }  // namespace holdfast::explore

@@ -16,27 +16,6 @@ namespace {
 
 using Json = nlohmann::ordered_json;
 
-// Runs the file's clients without faults, to learn their keys and how long they are active.
-Workload measure_workload(const model::Scenario& scenario) {
-  simulated::SimRun run(scenario);
-  run.run(kTrialSeed);
-  const history::History& history = run.history();
-  const history::Event& end = history.events.back();
-
-  Workload workload{.clients = scenario.clients,
-                    .active_ms = 1 + to_ms(Duration(end.at)),
-                    .until_ms = to_ms(scenario.until)};
-  for (const auto& lock : history.setup.locks) {
-    workload.keys.push_back(history.resources[lock.resource]);
-  }
-
-  // Faults delay the clients. Those that can finish get more time to do so.
-  if (end.run_end() == history::RunEnd::clients_done) {
-    workload.until_ms += 20 * to_ms(scenario.lock.options.ttl);
-  }
-  return workload;
-}
-
 // Removes the file's faults, and everything that assumes them.
 void remove_faults_and_expectations(model::Scenario& scenario) {
   scenario.faults.clear();
@@ -80,6 +59,26 @@ void keep_shared_keys(Subject& subject, Json document) {
 }
 
 }  // namespace
+
+Workload measure_workload(const model::Scenario& scenario) {
+  simulated::SimRun run(scenario);
+  run.run(kTrialSeed);
+  const history::History& history = run.history();
+  const history::Event& end = history.events.back();
+
+  Workload workload{.clients = scenario.clients,
+                    .active_ms = 1 + to_ms(Duration(end.at)),
+                    .until_ms = to_ms(scenario.until)};
+  for (const auto& lock : history.setup.locks) {
+    workload.keys.push_back(history.resources[lock.resource]);
+  }
+
+  // Faults delay the clients. Those that can finish get more time to do so.
+  if (end.run_end() == history::RunEnd::clients_done) {
+    workload.until_ms += 20 * to_ms(scenario.lock.options.ttl);
+  }
+  return workload;
+}
 
 std::string trial_text(const model::Scenario& scenario) { return write_workload(scenario).dump(); }
 

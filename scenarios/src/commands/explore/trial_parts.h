@@ -48,8 +48,9 @@ struct TrialParts {
   const bool writes;  // Only the file's own clients know how to use its resources.
   const Duration ttl = scenario.lock.options.ttl;
   const bool has_watchdog = scenario.lock.options.watchdog;
-  // The timeouts of a library take seconds, whatever the TTL.
-  const Ms long_wait = percent(400) + Ms(10'000 + failover_ms(scenario));
+  // The timeouts of a library take seconds, whatever the TTL. A waiter must get to retry.
+  const Ms long_wait =
+      percent(400) + Ms(10'000 + failover_ms(scenario) + 2 * to_ms(scenario.lock.options.retry));
   std::vector<std::string> masters = scenario.lock.nodes;
 };
 

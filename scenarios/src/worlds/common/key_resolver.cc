@@ -60,6 +60,10 @@ class KeyResolver {
     for (const Win& win : wins_) choose_keys(win);
     for (const auto& [resource, lock] : locks_) choose_unacquired_key(resource);
     for (const Win& win : wins_) settle_token(win);
+    for (const auto& [event, id] : translated_) {
+      if (id != 0 && (event.is(Kind::key_expired) || existing_.contains(id)))
+        check_owner(entries_[id]);
+    }
     write_events();
   }
 
@@ -635,8 +639,16 @@ class KeyResolver {
 
     const auto has_token = [&](EntryId id) { return entries_[id].token == acquired.token; };
     if (entries.empty() || std::ranges::any_of(entries, has_token)) return;
-    if (!history_.setup.claims_of(acquired.actor).records_requests) {
-      acquired.token = entries_[entries.back()].token;
+    if (history_.setup.claims_of(acquired.actor).records_requests) return;
+    acquired.token = entries_[entries.back()].token;
+  }
+
+  // Records a gap for a key that nobody removed, if it is a guess which caller wrote it.
+  // Whatever became of the key would be held against that caller.
+  void check_owner(const Entry& entry) {
+    const bool is_reported = calls_.use_of(entry.token).reported;
+    if (entry.is_guess && !entry.is_note && !is_reported && keys_[entry.key].chosen) {
+      add_gap(entry.lock, "has a key that any of several callers in one process may have set");
     }
   }
 

@@ -309,7 +309,7 @@ std::vector<std::string> site_names(const std::string& protocol, SiteDetail deta
                                        { "release": "job" } ] } ],
       "B": [ { "sleep": "1ms" }, { "acquire": "job", "wait": "450ms" } ] } })");
   std::vector<std::string> names;
-  for (const Site& site : find_sites(scenario.value(), detail)) names.push_back(site.name);
+  for (const Site& site : find_sites(scenario.value(), detail).all) names.push_back(site.name);
   return names;
 }
 
@@ -333,6 +333,12 @@ TEST(PlannedTrials, FindTheGapBetweenTwoCommandsAndNameItsSite) {
   ASSERT_NE(first, broken.planned.end());
   EXPECT_EQ(first->command, "release GET");
   EXPECT_EQ(first->fault, "long pause");
+}
+
+TEST(PlannedTrials, FindTheGapAlsoIfWaitersPollSeldom) {
+  const Subject subject = example(
+      "single", {{"/lock", R"({ "protocol": "get-then-del", "ttl": "1s", "retry": "3s" })"}});
+  EXPECT_TRUE(search(subject, kPlannedOnly).examples.contains("bug-deleted-by-non-owner"));
 }
 
 TEST(PlannedTrials, TakeEffect) {
