@@ -40,9 +40,16 @@ BROKEN_PROTOCOLS = {
 # The attempts of these locks share a token. A late cleanup then deletes the key that won, and if
 # another caller in the process is releasing at that time, the server cannot tell who sent it.
 LATE_CLEANUP = ["bug deleted-by-owner", "bug deleted-by-non-owner"]
-# An acquire that counts twice also leaves its key if it fails in the end.
-FURTHER_BUGS = {"bug-js-double-count": ["bug key-left-behind"],
-                "redlock-wall-clock": LATE_CLEANUP, "one-token-for-retries": LATE_CLEANUP}
+FURTHER_BUGS = {
+    "redlock-wall-clock": LATE_CLEANUP,
+    "one-token-for-retries": LATE_CLEANUP,
+    # A late release deletes the client's own next key.
+    "bare-del": ["bug deleted-by-owner"],
+    "constant-value": ["bug deleted-by-owner"],
+    "setnx-expire": ["bug extended-by-non-owner"],  # A late EXPIRE finds the next holder's key.
+    "get-then-expire": ["bug false-renewal"],  # It extends the key of another caller in its process.
+    "bug-js-double-count": ["bug key-left-behind"],  # An acquire that counted twice fails in the end.
+}
 
 
 @dataclasses.dataclass

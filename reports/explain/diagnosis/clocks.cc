@@ -45,7 +45,9 @@ class ClockErrors {
 
   // Returns the mildest cause that covers `gap`, or nullopt.
   std::optional<Diagnosis> blame(double gap) const {
-    const double needed = std::max(gap - check::kRounding, double{check::kExpiryResolution});
+    constexpr double kLeast = check::kExpiryResolution;
+    const double needed =
+        std::max(gap - check::kRounding, gap > 0 ? std::min(gap, kLeast) : kLeast);
     const double without_steps = servers_.error + client_drift_.error;
     if (without_steps >= needed) {
       if (servers_.error >= client_drift_.error) return diagnosis(Cause::server_clock, servers_);

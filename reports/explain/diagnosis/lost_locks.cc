@@ -291,8 +291,13 @@ Diagnosis LostLock::expiry(const KeySpan& key, Nanos at) const {
         {std::max(holder_.called.at, sent_at(write) - holder_.lease), holder_.window.end},
         holder_.actor,
         key.node};
-    if (const auto clock = blame_elapsed_time(record_, lease, holder_.window.end - at))
-      return *clock;
+    // An absolute expiry time also has the error that the client's clock had before the call.
+    const Nanos gap = holder_.window.end - at;
+    auto clock = blame_elapsed_time(record_, lease, gap);
+    if (!clock && at < sent_at(write) + holder_.lease) {
+      clock = blame_timestamps(record_, Clocks::of_clients, holder_.window.end, gap);
+    }
+    if (clock) return *clock;
     if (const auto lost = blame_data_loss(record_, {holder_.called.at, at});
         lost && lost->cause == Cause::failover) {
       return failover();
@@ -316,7 +321,8 @@ std::optional<Diagnosis> LostLock::early_expiry(const KeySpan& key, const Event&
   const bool broke_deadline = has_deadline && at >= holder_.returned.at &&
                               at < holder_.window.end &&
                               holder_.window.end <= full_term + check::kRounding;
-  const Nanos gap = early - (broke_deadline ? 0 : check::harmless_drift(holder_.lease));
+  const Nanos gap = broke_deadline ? std::min(early, holder_.window.end - at + check::kRounding)
+                                   : early - check::harmless_drift(holder_.lease);
   if (gap <= check::kRounding) return std::nullopt;
 
   std::optional<Diagnosis> found = blame_elapsed_time(record_, {{write.at, at}, 0, key.node}, gap);
@@ -339,8 +345,9 @@ std::optional<Diagnosis> LostLock::early_expiry(const KeySpan& key, const Event&
       record_.calm.disturbed_until(holder_.actor, sent_at(write)) > sent_at(write) - early &&
       holder_.called.at < sent_at(write) - gap;
   const Nanos needed_until = has_deadline ? holder_.window.end : holder_.section.end;
-  const bool did_the_harm = early > check::gross_shortfall(holder_.lease) ||
-                            (needed_until <= full_term + check::kRounding && !holder_.watchdog);
+  const bool did_the_harm =
+      early > check::gross_shortfall(holder_.lease) ||
+      (needed_until > at && needed_until <= full_term + check::kRounding && !holder_.watchdog);
   if (!found && did_the_harm && !was_held_up) {
     found = {.cause = Cause::short_ttl};
     if (write.is_command()) found->call = call_behind(record_, write);
@@ -492,9 +499,9 @@ Diagnosis LostLock::late_deadline(EventIndex computed) const {
   const KeySpan& key = record_.key_spans[decisive.span];
   const Nanos gap = gap_of(decisive);
   const Nanos shortfall = sent_at(last_write(key, claim.begin)) + holder_.lease - key.deadline;
-  if (shortfall + check::kRounding < gap) return {Cause::wrong_deadline};
   const auto skew = blame_timestamps(record_, Clocks::of_clients_and_servers, claim.end, gap);
-  if (skew) return *skew;
+  if (skew && (shortfall > 0 || gap <= check::kRounding)) return *skew;
+  if (shortfall + check::kRounding < gap) return {Cause::wrong_deadline};
   const Nanos gross = shortfall - check::gross_shortfall(holder_.lease);
   const bool is_short = gross > 0 && !blame_elapsed_time(record_, lease_of(key), gross);
   return {is_short ? Cause::short_ttl : Cause::wrong_deadline};

@@ -73,6 +73,20 @@ TEST(Diagnosis, ShortTtlIsTheCauseOnlyIfTheWholeLeaseWouldHaveSufficed) {
   EXPECT_EQ(Overlap({.ttl = "1983", .work = "3s"}).cause(), Cause::long_work);
 }
 
+TEST(Diagnosis, ShortTtlIsHarmlessIfTheKeyOutlastsTheDeadline) {
+  const auto scenario = std::get<model::Scenario>(model::parse_text(R"({
+    "servers": { "n1": {} }, "lock": { "protocol": "pxat-client-clock", "ttl": "2s" },
+    "clients": {
+      "A": [ { "acquire": "job", "wait": "5s" }, { "work": "3s" }, { "release": "job" } ],
+      "B": [ { "sleep": "1s" }, { "acquire": "job", "wait": "9s" }, { "release": "job" } ] },
+    "faults": [ { "crash": "n1", "at": "0s", "restart_after": "200ms" } ] })",
+                                                                    "reconnect.json"));
+  for (std::uint64_t seed = 1; seed <= 20; ++seed) {
+    const report::ViolationRun run = record_violation(scenario, seed, "");
+    EXPECT_EQ(classify(scenario, run.history, run.check_result).at(0).cause(), Cause::long_work);
+  }
+}
+
 TEST(Diagnosis, PauseIsTheCauseOnlyIfTheWorkWouldHaveFitted) {
   const std::string pause = R"({ "pause": "A", "at": "500ms", "for": "2s" })";
   EXPECT_EQ(Overlap({.faults = pause}).cause(), Cause::pause);
