@@ -136,7 +136,8 @@ class Calm::Builder {
       return update(state, change > kHarmlessDriftPpm, event.at);
     }
     // A clock that is wrong from the start has not stepped.
-    if (event.at > 0) add_on_path(event.actor, event.node, {event.at, event.at + change});
+    if (!calm_.is_initial(event))
+      add_on_path(event.actor, event.node, {event.at, event.at + change});
   }
 
   void apply_roles(const Event& event) {
@@ -182,6 +183,7 @@ void Calm::measure_faults(const history::History& history) {
   const auto add_to = [](Nanos& total, Nanos more) { total = std::min(total + more, kForGood); };
 
   for (const Event& event : history.events) {
+    if (event.is(Kind::acquire_called)) first_call_ = std::min(first_call_, event.seq);
     const Target target{event.actor, event.node};
     const bool has_scope = event.is(Kind::process_paused, Kind::process_resumed);
     const std::pair pause(target, has_scope ? scope_index(event) : 0);
@@ -191,7 +193,7 @@ void Calm::measure_faults(const history::History& history) {
     } else if (event.is(Kind::process_resumed, Kind::node_resumed)) {
       const auto since = paused_since.extract(pause);
       if (since) add_to(paused_[target], event.at - since.mapped());
-    } else if (event.is(Kind::clock_stepped) && event.at > 0) {
+    } else if (event.is(Kind::clock_stepped) && !is_initial(event)) {
       add_to(stepped_[target], size_of_change(event));
     } else if (event.is(Kind::clock_rate) && size_of_change(event) > kHarmlessDriftPpm) {
       drifting_.insert(target);

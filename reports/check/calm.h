@@ -39,6 +39,9 @@ class Calm {
   // harmless drift, or an eviction that removed nothing.
   bool is_negligible(const Event& event) const;
 
+  // Returns true if the event came before any call, as the offset of a clock that was always wrong.
+  bool is_initial(const Event& event) const { return event.at == 0 && event.seq < first_call_; }
+
   // These include both ends of `time`. A disturbance that ends at its beginning does not count.
   bool is_calm(ActorId client, Interval time) const {
     return disturbed_until(client, time.end) <= time.begin;
@@ -80,6 +83,7 @@ class Calm {
   const history::Setup& setup_;
   const Nanos negligible_;
   bool has_replicas_ = false;
+  std::uint32_t first_call_ = UINT32_MAX;     // Its Event::seq.
   std::map<Target, Nanos> paused_, stepped_;  // The total for each client and node.
   std::set<Target> drifting_;                 // The clocks whose drift is not harmless.
   std::set<std::int64_t> verified_;           // The faults that took effect.

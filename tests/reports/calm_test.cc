@@ -85,6 +85,14 @@ TEST_F(CalmTest, ClockStepDisturbsForItsLength) {
   EXPECT_EQ(calm().disturbed_until(a, 50'000 * kMs), 4'000 * kMs);
 }
 
+TEST_F(CalmTest, ClockStepInTheFirstInstantDisturbsOnlyAfterACall) {
+  h.at(0).does(Kind::clock_stepped, "B", 3'000 * kMs);
+  h.calls("A").does(Kind::clock_stepped, "A", 3'000 * kMs);
+  const Calm result = calm();
+  EXPECT_TRUE(result.is_calm(b, ms(0, 1)));
+  EXPECT_FALSE(result.is_calm(a, ms(0, 1)));
+}
+
 TEST_F(CalmTest, ProductionLogIsNeverCalm) {
   h.setup().world = history::World::log;
   EXPECT_FALSE(calm().is_calm(a, ms(0, 1)));

@@ -89,7 +89,7 @@ std::optional<Diagnosis> blame_elapsed_time(const Record& record, const Measured
   ClockErrors errors(record, measured.time, measured.known_before);
   for (const EventIndex index : record.disruptions) {
     const Event& change = record.event(index);
-    const bool is_initial_offset = change.is(Kind::clock_stepped) && change.at == 0;
+    const bool is_initial_offset = change.is(Kind::clock_stepped) && record.calm.is_initial(change);
     if (!change.changes_clock() || is_initial_offset) continue;
 
     const bool client_notices = change.is(Kind::clock_rate) || !claims.survives_clock_steps;
@@ -104,14 +104,14 @@ std::optional<Diagnosis> blame_elapsed_time(const Record& record, const Measured
   return errors.blame(static_cast<double>(gap));
 }
 
-std::optional<Diagnosis> blame_timestamps(const Record& record, Clocks clocks, Nanos at,
-                                          Nanos gap) {
+std::optional<Diagnosis> blame_timestamps(const Record& record, Clocks clocks, Nanos at, Nanos gap,
+                                          EventIndex known_before) {
   const auto may_store_timestamps = [&](history::ActorId client) {
     return !record.history.setup.claims_of(client).survives_clock_steps &&
            std::ranges::count(record.all_grants(), client, &Grant::actor) > 0;
   };
 
-  ClockErrors errors(record, {0, at}, kNoEvent);
+  ClockErrors errors(record, {0, at}, known_before);
   for (const EventIndex index : record.disruptions) {
     const Event& change = record.event(index);
     if (!change.changes_clock()) continue;

@@ -33,6 +33,6 @@ enum class Clocks : std::uint8_t { of_clients, of_clients_and_servers };
 // Returns a diagnosis if the clocks that a lock may compare had moved apart by `gap` at the time
 // `at`. That misleads only a lock with timestamps or absolute expiry times, so it is a guess.
 std::optional<Diagnosis> blame_timestamps(const Record& record, Clocks clocks, history::Nanos at,
-                                          history::Nanos gap);
+                                          history::Nanos gap, EventIndex known_before = kNoEvent);
 
 }  // namespace holdfast::report

@@ -499,7 +499,8 @@ Diagnosis LostLock::late_deadline(EventIndex computed) const {
   const KeySpan& key = record_.key_spans[decisive.span];
   const Nanos gap = gap_of(decisive);
   const Nanos shortfall = sent_at(last_write(key, claim.begin)) + holder_.lease - key.deadline;
-  const auto skew = blame_timestamps(record_, Clocks::of_clients_and_servers, claim.end, gap);
+  const auto skew =
+      blame_timestamps(record_, Clocks::of_clients_and_servers, claim.end, gap, computed);
   if (skew && (shortfall > 0 || gap <= check::kRounding)) return *skew;
   if (shortfall + check::kRounding < gap) return {Cause::wrong_deadline};
   const Nanos gross = shortfall - check::gross_shortfall(holder_.lease);

@@ -101,6 +101,10 @@ class Excuses(Case):
                         servers={"n1": {"clock": {"rate_ppm": 20}}})
         self.assertEqual(result.bugs, {"granted-after-expiry", "wrong-deadline"}, result.text)
 
+    def test_wrong_clocks_are_no_bug_of_an_absolute_expiry_time(self):
+        result = Result("explore --budget 1000runs --faults clock", {"protocol": "pxat-client-clock"})
+        self.assertEqual((result.status, result.bugs), (0, set()), result.text)
+
     def test_tiny_fsync_hides_no_bug(self):
         result = run(protocol(release=[{"send": ["GET", "$key"]}]), servers={"n1": {"persistence": "aof_always"}},
                      clients={"A": turn(), "B": turn("1s")},
