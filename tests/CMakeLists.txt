@@ -171,12 +171,6 @@ foreach(world sim live)
 endforeach()
 holdfast_command_test("bug benchmark: the score is strict, and every entry is well-formed" unit
   ${python} tests/bug_benchmark/benchmark_test.py $<TARGET_FILE:holdfast>)
-if(TARGET holdfast_deny_call)
-  add_dependencies(holdfast_drivers_test holdfast_deny_call)
-  holdfast_command_test("libraries: the Node.js and Python runtimes need no ptrace" drivers
-    holdfast_deny_call ptrace 1 $<TARGET_FILE:holdfast> compare redlock5 redis-py tooz portalocker
-      --fault no-fault --out ${CMAKE_CURRENT_BINARY_DIR}/without-ptrace)
-endif()
 holdfast_command_test("libraries: the documented matrix is current" drivers
   bash scenarios/comparisons/update_docs.sh $<TARGET_FILE:holdfast> --check)
 set_tests_properties("libraries: the documented matrix is current"

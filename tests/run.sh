@@ -14,7 +14,7 @@ usage: tests/run.sh [STAGE...] [--filter REGEX]
   --determinism compare simulation fingerprints across compilers, optimization levels and threads
   --tidy        clang-format and clang-tidy
   --servers     the live catalogue on Redis 8 and Valkey 9 (needs micromamba)
-  --drivers     the Node.js and Python runtimes, and real lock libraries (needs Go)
+  --drivers     the hosts of all languages, and real lock libraries (needs Go)
   --benchmark   real bugs in published libraries, and planted ones (needs Go and Rust)
   --alternatives
                 etcd, ZooKeeper and PostgreSQL locks; HOLDFAST_REPEAT=5 requires five equal tables
@@ -92,8 +92,7 @@ stage_servers() {
 stage_drivers() {
   bash scenarios/drivers/install.sh
   (cd tests/drivers && quietly npm ci --ignore-scripts)
-  bash tests/drivers/node/run.sh
-  bash tests/drivers/python/run.sh
+  bash tests/drivers/hosts/run.sh
   build release holdfast holdfast_drivers_test
   run_tests release drivers
 }
@@ -170,7 +169,7 @@ done
 
 # shellcheck disable=SC2086
 install_missing $program_packages git iproute2 libgtest-dev libgmock-dev prometheus-cpp-dev \
-  python3-jsonschema python3-redis python3-greenlet procps
+  python3-jsonschema python3-redis procps
 install_without_service nutcracker nutcracker
 failed=()
 set +e  # A failure ends only its own stage. Bash would ignore `set -e` on the left side of `||`.

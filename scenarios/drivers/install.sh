@@ -21,7 +21,7 @@ install_node() {
 
 # Debian 12 fixes the version of tooz. The packages of requirements.txt come from pip.
 install_python() {
-  install_missing python3 python3-greenlet python3-tooz python3-distutils python3-psycopg2
+  install_missing python3 python3-tooz python3-distutils python3-psycopg2
   local target=$state/python/packages
   cmp -s python/requirements.txt "$target/requirements.txt" && return
   echo "installing Python packages in $target"

@@ -1,8 +1,9 @@
-"""Usage: driver_runs.py HOLDFAST [SEEDS]
+"""Usage: driver_runs.py HOLDFAST [SEEDS [OLD_HOLDFAST]]
 
 Measures simulated GC-pause runs per CPU second for each driver, over SEEDS runs (default: 200), and
 the CPU time of one explained run with Redisson. The time includes all processes, their start-up,
-and the replays for the report. Exits with 1 if a driver misses its goal.
+and the replays for the report. Exits with 1 if a driver misses its goal. With OLD_HOLDFAST, only
+compares the two programs on redis-py and redlock5.
 """
 import ctypes
 import json
@@ -53,11 +54,11 @@ def wait_for_descendants():
         seconds += usage.ru_utime + usage.ru_stime
 
 
-def cpu_seconds(driver, seeds, *options):
+def cpu_seconds(driver, seeds, *options, program=sys.argv[1]):
     with tempfile.TemporaryDirectory() as folder:
         file, report = pathlib.Path(folder, "pause.json"), pathlib.Path(folder, "report.json")
         file.write_text(json.dumps(gc_pause(driver)))
-        command = [sys.argv[1], "run", file, f"--seeds={seeds}", "--jobs=1", "--out", folder]
+        command = [program, "run", file, f"--seeds={seeds}", "--jobs=1", "--out", folder]
         with subprocess.Popen([*command, *options], stdout=subprocess.DEVNULL):
             seconds = wait_for_descendants()
         if not report.exists() or json.loads(report.read_text())["scenarios"][0]["checked"] < seeds:
@@ -69,6 +70,12 @@ def cpu_seconds(driver, seeds, *options):
 ctypes.CDLL(None).prctl(PR_SET_CHILD_SUBREAPER, 1, 0, 0, 0)
 missed = False
 seeds = int(sys.argv[2]) if len(sys.argv) > 2 else 200
+if len(sys.argv) > 3:
+    for name in ("redis-py", "redlock5"):
+        new, old = (1000 * cpu_seconds(name, seeds, program=one) / seeds for one in sys.argv[1::2])
+        print(f"{name:<10} {new:5.0f} ms per run, {new / old:.2f} times the old {old:.0f} ms")
+    sys.exit(0)
+
 for path in sorted(DRIVERS.glob("*/drivers/*.*")):
     if goal := next((goal for pattern, goal in GOALS.items() if path.match(pattern)), None):
         rate = seeds / cpu_seconds(path.stem, seeds)

@@ -17,7 +17,7 @@ from install import CACHE, exclusive
 OVERRIDES = ("PYTHONPATH", "CLASSPATH", "NODE_PATH", "HOLDFAST_PYTHON", "HOLDFAST_DRIVERS")
 # The files that the program reads or runs.
 DATA_FILES = ("scenarios/protocols/*.json", "scenarios/drivers/*/launch.sh", "scenarios/drivers/*/host/*.*",
-              "scenarios/drivers/node/runtime/*.js", "scenarios/drivers/python/holdfast_driver/**/*.py",
+              "scenarios/drivers/python/holdfast_driver/**/*.py",
               "scenarios/drivers/python/run_driver.py", "scenarios/drivers/python/requirements.txt",
               "scenarios/drivers/node/package-lock.json", "scenarios/drivers/java/pom.xml")
 
@@ -66,7 +66,10 @@ class Program:
         options = [*arguments, *([f"--budget={runs}runs", f"--seed={self.seed}"] if runs else ["--budget=sites"])]
         folder, seconds = self.execute("explore", file, options, identity, environment)
 
-        (search,) = json.loads((folder / "explore/findings.json").read_text())["searches"]
+        searches = json.loads((folder / "explore/findings.json").read_text())["searches"]
+        if not searches:  # CPU_LIMIT left no time to explain the findings.
+            return Result([], seconds, folder, is_complete=False)
+        (search,) = searches
         if not search["tested"]:
             raise Error(f"the search tested nothing; see {folder}/output.txt")
         findings = [Finding(part["label"], part["cause"], part["call"], one["first_run"], is_symptom=part is not one)

@@ -20,7 +20,7 @@ namespace {
 namespace fs = std::filesystem;
 
 std::vector<std::string> simulated_drivers() {
-  std::vector<std::string> names = {HOLDFAST_SOURCE_DIR "/tests/drivers/node/node_redis_driver.js"};
+  std::vector<std::string> names = {HOLDFAST_SOURCE_DIR "/tests/drivers/locks/node-redis.cjs"};
   for (const char* folder : {"node", "python", "php", "go", "java"}) {
     for (const auto& entry : fs::directory_iterator(drivers_folder() / folder / "drivers")) {
       const std::string stem = entry.path().stem();

@@ -1,5 +1,5 @@
 // A live driver without a lock, for the tests of the system-call runtime. The key of an acquire
-// names an experiment, and the token is its result. With the argument "snapshot", it allows one.
+// names an experiment, and the token is its result. Without an argument, it refuses snapshots.
 #include <arpa/inet.h>
 #include <fcntl.h>
 #include <netdb.h>
@@ -67,6 +67,14 @@ string use_old_thread() {
   epoll_ctl(events, EPOLL_CTL_DEL, event, nullptr);
   eventfd_write(event, 100);
   return to_string(total);
+}
+
+int old_pipe[2];  // It has one byte before a snapshot.
+
+string take_byte() {
+  char bytes[8] = {};
+  return read(old_pipe[0], bytes, 7) > 0 && write(old_pipe[1], "left", 4) > 0 ? bytes
+                                                                              : error_name();
 }
 
 string race() {
@@ -178,10 +186,12 @@ string ping(const string& host) {
   const timeval limit{2, 0};
   setsockopt(server, SOL_SOCKET, SO_RCVTIMEO, &limit, sizeof limit);
   string reply(16, '\0');
-  if (write(server, "PING", 4) < 0 || read(server, reply.data(), 15) < 0) reply = error_name();
+  if (write(server, "PING\n", 5) < 0 || read(server, reply.data(), 15) < 0) reply = error_name();
   close(server);
   return reply.c_str();
 }
+
+string boot_reply;  // In the mode "localhost", from a ping before the handshake.
 
 string use_network(const string& how, const string& target) {
   const sockaddr_in address = ipv4("127.0.0.1", static_cast<std::uint16_t>(atoi(target.c_str())));
@@ -194,6 +204,17 @@ string use_network(const string& how, const string& target) {
   }
   if (const int tcp = socket(AF_INET, SOCK_STREAM, 0); how == "listen") {
     if (bind(tcp, generic, sizeof address) == 0) listen(tcp, 1);
+  }
+  if (int pair[2]; how == "sendmmsg" && socketpair(AF_UNIX, SOCK_DGRAM, 0, pair) == 0) {
+    sockaddr_un second{AF_UNIX, "/run/x"};
+    mmsghdr messages[2] = {};
+    messages[1].msg_hdr.msg_name = &second;
+    messages[1].msg_hdr.msg_namelen = sizeof second;
+    sendmmsg(pair[0], messages, 2, 0);
+  }
+  if (const int udp = socket(AF_INET, SOCK_DGRAM, 0); how == "dns") {
+    connect_to(udp, ipv4("198.18.0.1", 53));
+    send(udp, target.data(), target.size(), 0);
   }
   if (how == "unix") connect_to(socket(AF_UNIX, SOCK_STREAM, 0), sockaddr_un{AF_UNIX, "/run/x"});
   return socket(AF_INET6, SOCK_STREAM, 0) < 0 ? error_name() : "opened";
@@ -219,6 +240,8 @@ string experiment(const string& name, const string& argument) {
   if (name == "ping") return ping(argument);
   if (name == "shell") return run_shell();
   if (name == "old-thread") return use_old_thread();
+  if (name == "old-pipe") return take_byte();
+  if (name == "boot-reply") return boot_reply;
   if (name == "wall") return to_string(time(nullptr));
   if (name == "alarm") return to_string(alarm(1));
   if (name == "exit") _exit(4);
@@ -254,13 +277,15 @@ int main(int argc, char** argv) {
       mmap(nullptr, sizeof(int), PROT_READ | PROT_WRITE,
            MAP_ANONYMOUS | (mode == "shared-memory" ? MAP_SHARED : MAP_PRIVATE), -1, 0));
   std::thread(add_up_events).detach();
+  if (pipe(old_pipe) != 0 || write(old_pipe[1], "*", 1) != 1) return 1;
 
   FILE* const input = fdopen(3, "r");
   for (char line[4096]; fgets(line, sizeof line, input) != nullptr;) {
     const string type = field(line, "type");
     if (type == "hello") {
-      dprintf(3, R"({"type":"hello","protocol":1,"claim":"none","key":false,"snapshot":%s}%c)",
-              mode.empty() ? "false" : "true", '\n');
+      if (mode == "localhost") boot_reply = ping("localhost");
+      dprintf(3, R"({"type":"hello","protocol":1,"claim":"none","key":false%s}%c)",
+              mode.empty() ? R"(,"snapshot":false)" : "", '\n');
     } else if (type == "start") {
       dprintf(3, "{\"type\":\"started\"}\n");
     } else {

@@ -11,6 +11,7 @@ import os
 import re
 import select
 import shutil
+import signal
 import socket
 import subprocess
 import sys
@@ -22,6 +23,13 @@ from pathlib import Path
 HOLDFAST, RUNTIME, PROBE, DENY_CALL = (os.path.abspath(path) for path in sys.argv[1:5])
 WALL_US = 1_700_000_000_000_000
 NOBODY = 65534
+PYTHON_DRIVER = """
+import os, random, socket, uuid
+from holdfast_driver import Description, Lease
+TOKEN = f"drawn {uuid.uuid4().hex[:8]} {random.getrandbits(32)} {socket.gethostname()} {os.getpid()}"
+def describe(config): return Description(claim="none", key=False)
+def connect(config): return lambda request: Lease(lambda: None, TOKEN)
+"""
 
 
 class Supervisor:
@@ -37,7 +45,7 @@ class Supervisor:
         for cleanup in (process.wait, process.kill, self._socket.close, self._lines.close):
             test.addCleanup(cleanup)
         self.now, self.next, self.wall_offset = 0, None, 0
-        self.hello = self._exchange({"type": "hello", "world": "sim", "boot": boot}, "hello")[-1]
+        self.hello = self._exchange({"type": "hello", "boot": boot}, "hello")[-1]
 
     def _exchange(self, message, last):
         self._socket.sendall(json.dumps(message).encode() + b"\n")
@@ -56,7 +64,8 @@ class Supervisor:
         """Starts a new run, and returns the messages of its first acquire."""
         self.step("stop")
         self.now = 0
-        self.step("start", seed=seed, nodes=[{"host": "n1", "port": 6379}], hosts=["n1", "Far_2"])
+        nodes = [{"host": "n1", "port": 6379}]
+        self.at_start = self.step("start", seed=seed, nodes=nodes, hosts=["n1", "Far_2"])
         return self.step("acquire", id=1, key=key)
 
     def wait(self, messages=()):
@@ -153,6 +162,7 @@ class Snapshots(unittest.TestCase):
     def test_run_does_not_change_the_threads_and_descriptors_of_the_next(self):
         supervisor = Supervisor(self, "snapshot")
         self.assertEqual([supervisor.token("old-thread") for _ in range(3)], ["5"] * 3)
+        self.assertEqual([supervisor.token("old-pipe") for _ in range(3)], ["*"] * 3)
 
     def test_run_does_not_change_the_memory_of_the_next(self):
         for mode in ("snapshot", "shared-memory"):
@@ -162,16 +172,29 @@ class Snapshots(unittest.TestCase):
 
 class Network(unittest.TestCase):
     def connect(self, supervisor):
-        connect = {"type": "connect", "socket": 1, "host": "Far_2", "port": 6379}
+        connect = {"type": "connect", "socket": 1, "host": "Far_2"}
         self.assertEqual(supervisor.begin("ping:far_2"), [connect])
 
     def test_simulated_host_resolves_and_answers(self):
         supervisor = Supervisor(self, "snapshot")
         self.connect(supervisor)
         (write,) = supervisor.step("connected", socket=1)
-        self.assertEqual(base64.b64decode(write["bytes"]), b"PING")
+        self.assertEqual(base64.b64decode(write["bytes"]), b"PING\n")
         close, reply = supervisor.step("data", socket=1, bytes=base64.b64encode(b"PONG").decode())
         self.assertEqual((close["type"], reply["token"]), ("close", "PONG"))
+
+    def test_redis_port_of_localhost_leads_to_the_first_server(self):
+        for host in ("localhost", "127.0.0.1"):
+            self.assertEqual(Supervisor(self).begin(f"ping:{host}")[0]["host"], "n1")
+
+    def test_connection_before_the_handshake_is_made_in_each_run(self):
+        supervisor = Supervisor(self, "localhost")
+        for text in ("first", "second"):
+            supervisor.begin("boot-reply")
+            self.assertIn({"type": "connect", "socket": 1, "host": "n1"}, supervisor.at_start)
+            supervisor.step("connected", socket=1)
+            data = base64.b64encode(text.encode()).decode()
+            self.assertEqual(supervisor.step("data", socket=1, bytes=data)[-1]["token"], text)
 
     def test_failures_have_their_usual_errors(self):
         supervisor = Supervisor(self)
@@ -200,6 +223,9 @@ class Network(unittest.TestCase):
             (f"udp:{udp_port}", f"datagram to 127.0.0.1:{udp_port}"),
             ("listen:8080", "listens on 127.0.0.1:8080"),
             ("unix", "connects to /run/x"),
+            ("sendmmsg", "datagram to /run/x"),
+            ("dns:short", "malformed DNS query of 5 bytes"),
+            ("dns:label-is-too-long", "malformed DNS query of 17 bytes"),
             ("ping:redis.example.com", "looks up redis.example.com"),
             ("ping:redis", "connects to redis"),
         ]:
@@ -284,6 +310,57 @@ class Program(unittest.TestCase):
             self.assertEqual(result.returncode, 3, result.stderr)
             for text in (f"cannot use {call}", fix, "--world live"):
                 self.assertIn(text, " ".join(result.stderr.split()))
+
+    def test_driver_never_runs_outside_the_runtime(self):
+        udp = self.enterContext(socket.socket(type=socket.SOCK_DGRAM))
+        udp.bind(("127.0.0.1", 0))
+        port = udp.getsockname()[1]
+        send = ["bash", "-c", f"echo x >/dev/udp/127.0.0.1/{port}"]
+        (self.folder / "sends.py").write_text(f"import subprocess; subprocess.run({send})")
+        for driver in ("sends.py", send):
+            result = self.run_program(self.command("race", lock={"driver": driver}))
+            self.assertEqual(result.returncode, 3, result.stderr)
+            self.assertIn(f"127.0.0.1:{port}", result.stderr)
+        self.assertEqual(select.select([udp], [], [], 0)[0], [])
+
+    def test_python_values_that_are_drawn_on_import_differ_between_clients(self):
+        (self.folder / "draws.py").write_text(PYTHON_DRIVER)
+        result = self.run_program(self.command("job", lock={"driver": "draws.py"}))
+        self.assertEqual(result.returncode, 0, result.stdout + result.stderr)
+        reports = "".join(path.read_text() for path in self.folder.rglob("*.json"))
+        tokens = set(re.findall(r"drawn (\S+) (\S+) (\S+) (\d+)", reports))
+        self.assertEqual([len(set(column)) for column in zip(*tokens)], [2] * 4, tokens)
+
+    def test_interrupt_ends_a_handshake_and_a_run_that_hang(self):
+        # Without the interrupt, the driver's time limit would give the exit code 3.
+        never_replies = ["sh", "-c", ">hanging; while :; do :; done"]
+        for driver, key, more in [
+            (never_replies, "race", {}),
+            (never_replies, "race", {"worlds": ["live"]}),
+            ([PROBE, "snapshot"], "hang", {}),
+        ]:
+            run = self.command(key, lock={"driver": driver}, **more)
+            commands = [run + ["--world=live"]] if more else [run, [HOLDFAST, "explore", *run[2:4]]]
+            for command in commands:
+                (self.folder / "hanging").unlink(missing_ok=True)
+                with subprocess.Popen(command, cwd=self.folder, stdout=subprocess.DEVNULL) as child:
+                    self.wait_until((self.folder / "hanging").exists)
+                    child.send_signal(signal.SIGINT)
+                self.assertEqual(child.returncode, 130, command)
+                self.wait_until(lambda: not self.processes())
+
+    def test_time_budget_ends_the_run_in_progress(self):
+        self.command("hang")
+        result = self.run_program([HOLDFAST, "explore", "probe.json", "--allow-exec", "--budget=1s"])
+        self.assertEqual(result.returncode, 1, result.stderr)
+        self.assertIn("one run takes longer than --budget 1s", result.stderr)
+
+        (self.folder / "spins.py").write_text(PYTHON_DRIVER + "def Lease(*_):\n  while True: pass")
+        lock = {"servers": {"n1": {}}, "lock": {"driver": "spins.py"}}
+        (self.folder / "spins.json").write_text(json.dumps(lock))
+        result = self.run_program([HOLDFAST, "explore", "spins.json", "--allow-exec", "--budget=1s"])
+        self.assertEqual(result.returncode, 1, result.stderr)
+        self.assertIn("the search ended before its first run", result.stdout)
 
     def test_killed_holdfast_leaves_no_process(self):
         with subprocess.Popen(self.command("hang"), cwd=self.folder) as holdfast:

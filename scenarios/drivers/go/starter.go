@@ -29,7 +29,7 @@ func unlock(ctx context.Context, client *redis.Client, key, token string) (bool,
 func describe(config *Config) Description { return Description{Claim: "none", Wait: "limited"} }
 
 // Called once for each client. Returns its acquire function.
-func connect(config *Config, nodes []Node) Acquire {
+func connect(config *Config, nodes []Node) (Acquire, error) {
 	client := redis.NewClient(&redis.Options{Addr: nodes[0].Address()})
 
 	return func(ctx context.Context, request Request) (*Lease, error) {
@@ -41,5 +41,5 @@ func connect(config *Config, nodes []Node) Acquire {
 				return nil, err
 			}
 		}
-	}
+	}, nil
 }

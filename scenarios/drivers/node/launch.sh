@@ -8,4 +8,7 @@ fi
 drivers=${here%/*}
 . "$drivers/state.sh"
 export NODE_PATH="${NODE_PATH:+$NODE_PATH:}$state/node/node_modules"
-exec node "$here/host/main.js" "$1"
+# A simulated run is too short to gain from compiling or from freeing memory, so each of its copies
+# of the snapshot would do that in vain.
+options="--no-memory-reducer --min-semi-space-size=16 --no-lazy --no-sparkplug --no-opt"
+exec ${HOLDFAST_RUNTIME:+"$HOLDFAST_RUNTIME"} node ${HOLDFAST_RUNTIME:+$options} "$here/host/main.js" "$1"

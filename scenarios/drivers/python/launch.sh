@@ -8,13 +8,7 @@ if ! command -v "$python" >/dev/null; then
   echo "$python was not found; run ${here%/*}/install.sh python, or set HOLDFAST_PYTHON" >&2
   exit 127
 fi
-if [ -z "$HOLDFAST_PYTHON" ]; then
-  if [ ! -d "$state/python/packages" ]; then
-    echo "the Python packages are not installed; run ${here%/*}/install.sh python, or set HOLDFAST_PYTHON" >&2
-    exit 127
-  fi
-  export PYTHONPATH="${PYTHONPATH:+$PYTHONPATH:}$state/python/packages"
-fi
+[ -n "$HOLDFAST_PYTHON" ] || export PYTHONPATH="${PYTHONPATH:+$PYTHONPATH:}$state/python/packages"
 # The order of a set of strings must be the same in every process.
 export PYTHONHASHSEED=0
 # Simulated processes must find the same files, so none may add to the cache of compiled modules.

@@ -4,6 +4,7 @@
 #include "reports/explain/explain.h"
 #include "scenarios/src/analysis/verdict_text.h"
 #include "scenarios/src/model/trigger.h"
+#include "scenarios/src/util/stop.h"
 #include "scenarios/src/worlds/simulated/sim_run.h"
 
 namespace holdfast::analysis {
@@ -74,11 +75,14 @@ BatchResult run_seeds(const model::Scenario& scenario, std::uint64_t first, std:
   const auto start = std::chrono::steady_clock::now();
   BatchResult all = run_batch(count, share, jobs, [&](Share mine) {
     BatchResult batch;
-    simulated::SimRun run(scenario);
-    for (std::uint64_t i = 0, size = mine.size(count); i < size && !stop; ++i) {
-      const check::CheckResult& check_result = run.run(first + mine[i]);
-      batch.add(run.history(), check_result);
-    }
+    const auto run_share = [&] {
+      simulated::SimRun run(scenario);
+      for (std::uint64_t i = 0, size = mine.size(count); i < size; ++i) {
+        const check::CheckResult& check_result = run.run(first + mine[i]);
+        batch.add(run.history(), check_result);
+      }
+    };
+    util::run_unless([&] { return stop.load(); }, run_share);
     return batch;
   });
 

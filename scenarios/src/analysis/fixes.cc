@@ -19,6 +19,7 @@
 #include "scenarios/src/clients/observer_bridge.h"
 #include "scenarios/src/model/duration.h"
 #include "scenarios/src/model/scale.h"
+#include "scenarios/src/util/stop.h"
 #include "scenarios/src/worlds/common/lock_claims.h"
 #include "scenarios/src/worlds/simulated/sim_run.h"
 
@@ -493,8 +494,8 @@ std::vector<report::TestedFix> test_fixes(const Scenario& scenario, std::uint64_
   FixTrial trial(scenario, seed, invariant);
   std::vector<report::TestedFix> results;
   for (Fix& fix : applicable_fixes(scenario)) {
-    if (should_stop && should_stop()) break;
-    results.push_back(trial.test(std::move(fix)));
+    const auto test = [&] { results.push_back(trial.test(std::move(fix))); };
+    if (!util::run_unless(should_stop, test)) break;
   }
   return results;
 }

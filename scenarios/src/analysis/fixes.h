@@ -31,10 +31,10 @@ std::vector<Fix> applicable_fixes(const model::Scenario& scenario);
 // that `seed` must produce. A fix prevents the violation only if the invariant is checked and
 // holds, the same faults take effect, and the clients still get the lock and finish. It moves the
 // window only if it makes the violation significantly rarer.
-// Skips the remaining fixes once `should_stop`, if set, returns true.
-std::vector<report::TestedFix> test_fixes(const model::Scenario& scenario, std::uint64_t seed,
-                                          check::Invariant invariant,
-                                          const std::function<bool()>& should_stop = {});
+// Skips the remaining fixes once `should_stop` returns true.
+std::vector<report::TestedFix> test_fixes(
+    const model::Scenario& scenario, std::uint64_t seed, check::Invariant invariant,
+    const std::function<bool()>& should_stop = [] { return false; });
 
 // Returns the names of the invariants that `changed` violates with a seed from 1 to `seeds`, and
 // `original` with none of them.

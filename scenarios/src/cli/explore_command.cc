@@ -21,12 +21,13 @@
 #include "scenarios/src/model/overrides.h"
 #include "scenarios/src/model/parse.h"
 #include "scenarios/src/model/trust.h"
+#include "scenarios/src/util/stop.h"
 
 namespace holdfast::explore {
 HOLDFAST_SHARD_MEMBERS(Example, trial, invariant, rank, first_run)
 HOLDFAST_SHARD_MEMBERS(PlannedRun, site, command, fault, state, worst)
 HOLDFAST_SHARD_MEMBERS(SearchResult, runs, unfinished, grants, contended_grants, faults, checked,
-                       examples, planned, ttl_margin, key_gap)
+                       examples, planned, ttl_margin, key_gap, was_planned)
 }  // namespace holdfast::explore
 
 namespace holdfast::cli {
@@ -195,6 +196,15 @@ struct Explorer {
     return result;
   }
 
+  // Saves the runs that had violations as they are, because there is no time to replay them.
+  void save_examples(const explore::Subject& subject, const explore::SearchResult& result) const {
+    for (const auto& [group, example] : result.examples) {
+      const std::string file = fmt::format("{}/{}{}.json", folder, finding_prefix(subject), group);
+      const std::string text = subject.file_text(example.trial, R"({"seeds": 1})");
+      if (!print_error(report::write_file(file, text))) print("Saved unexplained: " + file + "\n");
+    }
+  }
+
   // Shrinks, saves and prints the findings.
   void conclude(const explore::Subject& subject, const explore::SearchResult& result,
                 steady_clock::time_point deadline) {
@@ -203,15 +213,19 @@ struct Explorer {
       if (!is_known) throw explore::NotReproducible();  // A shard is forged.
     }
 
-    // After Ctrl-C, spend a moment on shrinking. Another Ctrl-C ends that, too.
-    was_interrupted = interrupted.exchange(false);
-    if (was_interrupted) deadline = steady_clock::now() + std::chrono::seconds(2);
     explore::SearchOptions search = options.search;
     search.should_stop = [&] { return interrupted || steady_clock::now() >= deadline; };
 
     SearchProgress progress;
     search.on_progress = [&](const std::string& activity) { progress.note(activity); };
-    auto findings = make_findings(subject, result, search, options.explain);
+    std::vector<explore::Finding> findings;
+    try {
+      findings = make_findings(subject, result, search, options.explain);
+    } catch (const util::Stopped&) {
+      was_interrupted = true;
+      archive_findings(subject, folder);
+      return save_examples(subject, result);
+    }
 
     archive_findings(subject, folder);
     for (explore::Finding& finding : findings) {
@@ -226,13 +240,13 @@ struct Explorer {
     }
 
     for (explore::Finding& finding : findings) {
-      if (!options.confirm_live || was_interrupted || interrupted) break;
+      if (!options.confirm_live || interrupted) break;
       progress.note("replaying " + finding.name + " on real Redis");
       has_environment_failure |= !confirm_live(subject, finding);
     }
     show_status("");
 
-    was_interrupted = was_interrupted || interrupted;
+    was_interrupted = interrupted;
     done.push_back({subject.scenario.name, result, std::move(findings),
                     render_coverage(result, options.search), was_interrupted});
     print_exploration(options, done.back(), folder);

@@ -15,6 +15,7 @@
 #include "scenarios/src/model/fault_kinds.h"
 #include "scenarios/src/model/file_text.h"
 #include "scenarios/src/model/nearest_name.h"
+#include "scenarios/src/util/stop.h"
 
 namespace holdfast::cli {
 
@@ -83,6 +84,22 @@ bool is_finding(const std::string& text, const std::string& file) {
   return document && document->find("finding") != nullptr;
 }
 
+// Parses a file, which simulates its own clients once. Throws Exit if that outlasts a time budget.
+auto parse_within_budget(const std::string& text, const std::string& file,
+                         const po::variables_map& values, const ExploreOptions& options) {
+  const auto is_late = [&, start = std::chrono::steady_clock::now()] {
+    const bool is_timed = options.time && !options.finishes_plan;
+    return is_timed && std::chrono::steady_clock::now() - start >= *options.time;
+  };
+  std::variant<explore::Subject, std::vector<model::ParseError>> result;
+  const auto parse = [&] { result = explore::parse_subject(text, file, read_overrides(values)); };
+  if (util::run_unless(is_late, parse)) return result;
+
+  print_error(file + ": nothing was tested, because one run takes longer than --budget " +
+              values["budget"].as<std::string>() + "; raise it");
+  throw Exit{kNotMet};
+}
+
 // Parses the scenario files, or prints their errors and throws Exit. A folder may also hold the
 // findings of earlier searches, so a finding is explored only if it is the only file.
 void read_subjects(const ParsedArguments& parsed, ExploreOptions& options) {
@@ -93,7 +110,7 @@ void read_subjects(const ParsedArguments& parsed, ExploreOptions& options) {
     if (!text) bad_input(file + ": the file cannot be read");
     if (parsed.positional.size() > 1 && is_finding(*text, file)) continue;
 
-    auto result = explore::parse_subject(*text, file, read_overrides(parsed.values));
+    auto result = parse_within_budget(*text, file, parsed.values, options);
     if (const auto* errors = std::get_if<std::vector<model::ParseError>>(&result)) {
       failed = print_all(*errors);
       continue;

@@ -16,6 +16,7 @@
 #include "scenarios/src/clients/external/description.h"
 #include "scenarios/src/commands/explore/shrink.h"
 #include "scenarios/src/model/trust.h"
+#include "scenarios/src/util/stop.h"
 #include "scenarios/src/worlds/live/client/live_client.h"
 
 namespace holdfast::cli {
@@ -107,7 +108,11 @@ void print_help() {
       "            3 environment failure (Redis, a port or the disk), 130 interrupted\n");
 }
 
-extern "C" void on_signal(int) { interrupted.store(true); }
+// A command gets a second to report what it has found, which leaves another for its clean-up.
+extern "C" void on_signal(int) {
+  interrupted.store(true);
+  util::stop_all_after(std::chrono::seconds(1));
+}
 
 // Runs the named subcommand and returns its exit code.
 int dispatch(const std::string& command, const Arguments& rest) {
@@ -140,6 +145,8 @@ int run(const Arguments& all) {
     return dispatch(all[0], Arguments(all.begin() + 1, all.end()));
   } catch (const Exit& exit) {
     return exit.code;
+  } catch (const util::Stopped&) {
+    return kInterrupted;
   } catch (const model::NotPermitted& error) {
     print_error(error.what());
     return kBadInput;

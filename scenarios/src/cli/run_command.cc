@@ -27,6 +27,7 @@
 #include "scenarios/src/model/parse.h"
 #include "scenarios/src/model/scale.h"
 #include "scenarios/src/model/trust.h"
+#include "scenarios/src/util/stop.h"
 #include "scenarios/src/worlds/live/backends/redis/existing_servers.h"
 #include "scenarios/src/worlds/simulated/sim_run.h"
 
@@ -205,11 +206,13 @@ report::Report run_all(const std::vector<Scenario>& scenarios, const RunOptions&
 
   for (std::size_t i = 0; i < scenarios.size() && !interrupted; ++i) {
     if (!options.sim || !scenarios[i].sim) continue;
-    if (options.fixed && scenarios[i].finding) {
-      report.scenarios.push_back(run_as_fixed(scenarios[i], options));
-    } else {
+    try {
       report.scenarios.push_back(
-          run_simulated(scenarios[i], options, merged.empty() ? nullptr : &merged[i]));
+          options.fixed && scenarios[i].finding
+              ? run_as_fixed(scenarios[i], options)
+              : run_simulated(scenarios[i], options, merged.empty() ? nullptr : &merged[i]));
+    } catch (const util::Stopped&) {
+      break;  // The earlier scenarios still get their reports.
     }
     print_line(report.scenarios.back(), name_width);
   }

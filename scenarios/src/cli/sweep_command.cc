@@ -8,11 +8,13 @@
 
 #include "reports/render/output_files.h"
 #include "reports/text/plain_text.h"
+#include "scenarios/src/analysis/batch.h"
 #include "scenarios/src/cli/parse_arguments.h"
 #include "scenarios/src/cli/sharding.h"
 #include "scenarios/src/commands/sweep/table.h"
 #include "scenarios/src/model/overrides.h"
 #include "scenarios/src/model/parse.h"
+#include "scenarios/src/util/stop.h"
 
 namespace holdfast::sweep {
 
@@ -160,14 +162,16 @@ std::vector<sweep::Evidence> collect_evidence(const sweep::Sweep& sweep, const S
                                               unsigned jobs, const std::string& out) {
   const auto start = std::chrono::steady_clock::now();
   std::atomic<std::uint64_t> started{0};
-  const sweep::Proceed proceed = [&] {
+  const auto should_stop = [&] {
+    const bool is_timed = sweep.budget.unit == sweep::Budget::Unit::seconds;
+    return interrupted || (is_timed && analysis::seconds_since(start) >= sweep.budget.amount);
+  };
+  const sweep::Proceed proceed = [&](const std::function<void()>& run) {
     const std::uint64_t count = ++started;
     if (count % (std::bit_floor(count) / 64 + 1) == 0) {  // About 64 updates for each doubling.
       show_status("run " + report::grouped(count));
     }
-    const std::chrono::duration<double> elapsed = std::chrono::steady_clock::now() - start;
-    const bool is_timed = sweep.budget.unit == sweep::Budget::Unit::seconds;
-    return !interrupted && !(is_timed && elapsed.count() >= sweep.budget.amount);
+    return util::run_unless(should_stop, run);
   };
 
   // The values share one budget, so the first call simulates them all.

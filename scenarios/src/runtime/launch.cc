@@ -25,7 +25,7 @@ namespace {
                               ? "use Linux 5.6 or later"
                               : "start a container with --cap-add SYS_PTRACE, set "
                                 "kernel.yama.ptrace_scope to 0 or 1, and detach any debugger";
-  throw std::runtime_error("the system-call runtime cannot use " + facility + " (" +
+  throw std::runtime_error("the simulation runtime cannot use " + facility + " (" +
                            std::generic_category().message(error) + "); " + fix +
                            R"(, or set "worlds" to ["live"] and use run --world live)");
 }

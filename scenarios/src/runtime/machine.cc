@@ -34,7 +34,10 @@ constexpr pid_t kFirstId = 5'000'000;  // Above all real ids, which end at 2^22.
 
 }  // namespace
 
-Machine::Machine(char* const* command, std::uint64_t seed) : schedule_(~seed) {
+Machine::Machine(char* const* command, std::string host_name, std::uint64_t seed)
+    : schedule_(~seed) {
+  system_.host_name = std::move(host_name);
+
   // Programs seed generators from their id and from both clocks.
   constexpr Nanos kYear = kSecond * 3600 * 24 * 365;
   system_.entropy.seed(seed);
@@ -61,6 +64,19 @@ Machine::~Machine() {
     collect_threads(process.id);
   }
   Tracee::forget_dead();
+}
+
+void Machine::open_network() {
+  system_.has_network = true;
+  for (Thread& thread : system_.threads) {
+    if (thread.wait_for && thread.wait_for->for_network) thread.wait_for->woken = true;
+  }
+}
+
+bool Machine::waits_for_network() const {
+  return std::ranges::any_of(system_.threads, [](const Thread& thread) {
+    return thread.wait_for && thread.wait_for->for_network;
+  });
 }
 
 std::optional<Snapshot> Machine::freeze() {

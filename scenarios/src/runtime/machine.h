@@ -17,7 +17,7 @@ namespace holdfast::runtime {
 class Machine {
  public:
   // `seed` determines the ids, the first values of the clocks, the entropy and the schedule.
-  Machine(char* const* command, std::uint64_t seed);
+  Machine(char* const* command, std::string host_name, std::uint64_t seed);
   // `seed` determines the entropy and the schedule from here on.
   Machine(const Snapshot& snapshot, std::uint64_t seed);
   Machine(const Machine&) = delete;
@@ -28,6 +28,9 @@ class Machine {
   void run(ClockPage clocks);
   // Returns the monotonic time of the earliest timeout, or kNever.
   Nanos next_timer() const;
+  // Lets the program create Internet sockets. Until then, a thread that tries has to wait.
+  void open_network();
+  bool waits_for_network() const;
   // Moves the idle program into a snapshot, or returns nothing if that is not possible.
   std::optional<Snapshot> freeze();
 

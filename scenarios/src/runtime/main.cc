@@ -1,7 +1,17 @@
 // usage: holdfast-runtime COMMAND...
 //
-// The system-call runtime. It speaks the simulation protocol with Holdfast, and the live protocol
-// with the driver COMMAND. Both are described in scenarios/drivers/README.md.
+// The simulation runtime. It speaks the protocol of scenarios/drivers/README.md with the driver
+// COMMAND, and passes that on to Holdfast, with these additions.
+//
+// `hello` has `boot`, which differs between all processes of a run. Any number of runs follow, each
+// from `start` to `stop`. Each line from Holdfast is then one step, and has the client's clocks in
+// microseconds, as `now` and `wall`. A step takes no simulated time, and ends with `idle`, whose
+// `next` is the time of the earliest timer. A paused client gets no steps.
+//
+//   From Holdfast: timer, connected {socket}, data {socket, bytes}, closed {socket, reason}, stop
+//   To Holdfast:   connect {socket, host}, write {socket, bytes}, close {socket}, idle {next}
+//
+// Sockets are numbered from 1 in each run, and bytes are in base64.
 #include <sched.h>
 #include <sys/prctl.h>
 #include <sys/wait.h>
@@ -86,35 +96,48 @@ class Supervisor {
   }
 
  private:
-  // Boots the driver for its description, and keeps it as a snapshot if it allows that.
+  // Boots the driver for its description, and keeps it as a snapshot unless it objects.
   std::string handshake(Json hello) {
     const Pinned pinned;
     boot_ = hello.value("boot", std::uint32_t{0});
     hello.erase("boot");
-    hello["world"] = "live";
     hello_ = hello;
 
-    machine_.emplace(command_, boot_);
+    machine_.emplace(command_, host_name(), boot_);
+    machine_->open_network();
     for (int node = 0; node < hello.value("node_count", 1); ++node) {
       const std::string address = machine_->network().add_host("warm-up-" + std::to_string(node));
-      hello["warm_up"].push_back({{"host", address}, {"port", 6379}});
+      hello["warm_up"].push_back({{"host", address}, {"port", kRedisPort}});
     }
     std::string line = greet(hello);
     Json reply = Json::parse(line, nullptr, /*allow_exceptions=*/false);
     if (!has_type(reply, "hello")) return line;
 
-    if (reply["snapshot"] == true) {
-      machine_->network().sever_all();
-      run(machine_->clocks());
-      snapshot_ = machine_->freeze();
-    }
+    if (reply["snapshot"] != false) take_snapshot();
     machine_.reset();
-    reply["worlds"] = {"sim", "live"};
-    reply["timers_first"] = false;
+    reply["simulated"] = true;
     return line_of(reply);
   }
 
-  // Sends `hello` to a new process, lets time pass until it replies, and returns the reply.
+  // A driver that has connected on import needs that connection, and what it has sent on it, in
+  // each run. Its snapshot is therefore taken from a second boot, before the first socket.
+  void take_snapshot() {
+    if (machine_->network().has_used_localhost()) boot_without_network(boot_);
+    machine_->network().sever_all();
+    run(machine_->clocks());
+    snapshot_ = machine_->freeze();
+  }
+
+  // Boots the driver until it has replied to `hello`, or needs the network for that.
+  void boot_without_network(std::uint64_t seed) {
+    machine_.emplace(command_, host_name(), seed);
+    greet(hello_);
+  }
+
+  std::string host_name() const { return "client-" + std::to_string(boot_); }
+
+  // Sends `hello` to a new process, and lets time pass until it replies. Returns the reply, or ""
+  // if the process waits for the network instead.
   std::string greet(const Json& hello) {
     WarmUpServers servers;
     from_driver_.clear();
@@ -123,6 +146,7 @@ class Supervisor {
     for (const Nanos limit = clocks.monotonic + kHandshakeLimit;;) {
       const std::vector<Traffic> traffic = run(clocks);
       if (auto reply = take_line(from_driver_)) return *reply;
+      if (machine_->waits_for_network()) return "";
       if (const auto status = machine_->exit_status()) {
         throw std::runtime_error("the process ended with " + exit_text(*status) +
                                  " before it sent \"hello\"");
@@ -143,16 +167,15 @@ class Supervisor {
     if (snapshot_) {
       machine_.emplace(*snapshot_, seed);
     } else {
-      machine_.emplace(command_, seed);
-      output_ = greet(hello_);
-      if (!has_type(Json::parse(output_), "hello")) return;
+      boot_without_network(seed);
     }
 
     from_driver_.clear();
     has_started_ = false;
     origin_ = machine_->clocks().monotonic - message.at("now").get<Nanos>() * kMicrosecond;
-    give_addresses(message["nodes"]);
+    machine_->open_network();
     for (const Json& host : message["hosts"]) machine_->network().add_host(host);
+    give_addresses(message["nodes"]);
     message.erase("hosts");
 
     // A live driver may need time, or a server, before it sends this itself.
@@ -214,7 +237,7 @@ class Supervisor {
     for (const auto& [kind, socket, text] : traffic) {
       Json message = {{"type", "close"}, {"socket", socket}};
       if (kind == Traffic::Kind::connect) {
-        message.update({{"type", "connect"}, {"host", text}, {"port", 6379}});
+        message.update({{"type", "connect"}, {"host", text}});
       } else if (kind == Traffic::Kind::write) {
         message.update({{"type", "write"}, {"bytes", util::to_base64(text)}});
       }
@@ -222,11 +245,10 @@ class Supervisor {
     }
 
     while (const auto line = take_line(from_driver_)) {
-      if (!has_started_ && has_type(Json::parse(*line, nullptr, false), "started")) {
-        has_started_ = true;
-      } else {
-        output_ += *line;
-      }
+      // Holdfast already has these two replies.
+      const Json message = has_started_ ? Json() : Json::parse(*line, nullptr, false);
+      has_started_ |= has_type(message, "started");
+      if (!has_type(message, "started") && !has_type(message, "hello")) output_ += *line;
     }
 
     if (const auto status = machine_->exit_status()) {

@@ -6,6 +6,7 @@
 #include <strings.h>
 #include <sys/socket.h>
 #include <sys/stat.h>
+#include <sys/uio.h>
 #include <sys/un.h>
 
 #include <algorithm>
@@ -42,6 +43,25 @@ std::string unix_path(const Thread& thread, Word address) {
   auto name = thread.get<sockaddr_un>(address);
   if (name.sun_path[0] == 0) name.sun_path[0] = '@';  // The usual way to show an abstract name.
   return {name.sun_path, strnlen(name.sun_path, sizeof name.sun_path)};
+}
+
+bool is_name_server(const sockaddr_in& address) {
+  return address.sin_addr.s_addr == inet_addr(kNameServer) && ntohs(address.sin_port) == kDnsPort;
+}
+
+// Returns where the address of each message of the thread's call is, or 0 for one that has none.
+std::vector<Word> recipients_of(const Thread& thread) {
+  if (thread.call() == SCMP_SYS(sendto)) return {thread.argument(4)};
+
+  // An mmsghdr starts with a msghdr. The kernel ignores the messages after UIO_MAXIOV.
+  const auto requested = static_cast<unsigned>(thread.argument(2));
+  const bool is_batch = thread.call() == SCMP_SYS(sendmmsg);
+  std::vector<Word> addresses(is_batch ? std::min<unsigned>(requested, UIO_MAXIOV) : 1);
+  for (std::size_t i = 0; i < addresses.size(); ++i) {
+    const Word message = thread.argument(1) + i * sizeof(mmsghdr);
+    addresses[i] = thread.get<Word>(message + offsetof(msghdr, msg_name));
+  }
+  return addresses;
 }
 
 ino_t inode_of(const Descriptor& file) {
@@ -143,7 +163,10 @@ Outcome Network::connect(Thread& thread) {
     socket->address = thread.get<sockaddr_in>(thread.argument(1));
     if (socket->is_datagram) return 0;  // This sends nothing. collect() checks the address.
 
-    const std::size_t host = ntohl(socket->address.sin_addr.s_addr) - ntohl(address_of_host(0));
+    const std::uint32_t ip = ntohl(socket->address.sin_addr.s_addr);
+    const bool is_local = ip == INADDR_LOOPBACK && ntohs(socket->address.sin_port) == kRedisPort;
+    has_used_localhost_ |= is_local;
+    const std::size_t host = is_local ? 0 : ip - ntohl(address_of_host(0));
     if (host >= hosts_.size()) forbid("connects to " + address_text(socket->address));
     if (!reachable_.contains(hosts_[host])) forbid("connects to " + hosts_[host]);
     socket->phase = Phase::connecting;
@@ -161,20 +184,17 @@ Outcome Network::connect(Thread& thread) {
 }
 
 Outcome Network::send_to(Thread& thread) {
-  // An mmsghdr starts with a msghdr.
-  const Word address = thread.call() == SCMP_SYS(sendto)
-                           ? thread.argument(4)
-                           : thread.get<Word>(thread.argument(1) + offsetof(msghdr, msg_name));
-  if (address == 0) return Proceed{};
   Socket* const socket = socket_of(thread);
-  if (socket == nullptr) forbid("sends a datagram to " + unix_path(thread, address));
+  for (const Word address : recipients_of(thread)) {
+    if (address == 0) continue;
+    if (socket == nullptr) forbid("sends a datagram to " + unix_path(thread, address));
 
-  // collect() could miss an address that the next call replaces.
-  const auto target = thread.get<sockaddr_in>(address);
-  if (!socket->is_datagram || target.sin_addr.s_addr != inet_addr(kNameServer)) {
-    forbid("sends a datagram to " + address_text(target));
+    // collect() could miss an address that the next message replaces.
+    socket->address = thread.get<sockaddr_in>(address);
+    if (!socket->is_datagram || !is_name_server(socket->address)) {
+      forbid("sends a datagram to " + address_text(socket->address));
+    }
   }
-  socket->address = target;
   return Proceed{};
 }
 
@@ -294,7 +314,7 @@ bool Network::collect(Socket& socket, short events) {
   for (std::string bytes; has_data && !(bytes = socket.peer.receive()).empty();) {
     if (!socket.is_datagram) {
       traffic_.push_back({Traffic::Kind::write, socket.connection, bytes});
-    } else if (address_text(socket.address) == kNameServer + (":" + std::to_string(kDnsPort))) {
+    } else if (is_name_server(socket.address)) {
       socket.peer.unsent = answer_query(bytes);
       socket.peer.flush();
     } else {
@@ -313,13 +333,17 @@ bool Network::collect(Socket& socket, short events) {
 // Returns the response to a DNS query (RFC 1035, section 4.1). Only hosts have a record, of type A.
 std::string Network::answer_query(const std::string& query) {
   using namespace std::string_literals;
-  constexpr std::size_t kHeaderSize = 12;
+  constexpr std::size_t kHeaderSize = 12, kTypeAndClassSize = 4;
 
   std::string name;
   std::size_t at = kHeaderSize;
-  while (const auto size = static_cast<unsigned char>(query.at(at++))) {
+  while (at < query.size() && query[at] != 0) {
+    const auto size = static_cast<unsigned char>(query[at++]);
     name += (name.empty() ? "" : ".") + query.substr(at, size);
     at += size;
+  }
+  if (++at + kTypeAndClassSize > query.size()) {
+    forbid("sends a malformed DNS query of " + std::to_string(query.size()) + " bytes");
   }
 
   auto host = std::ranges::find_if(
@@ -333,7 +357,8 @@ std::string Network::answer_query(const std::string& query) {
 
   // The id, the flags of an authoritative answer, the counts of the four sections, the question.
   std::string response = query.substr(0, 2) + "\x85\x80\0\1\0"s + (has_record ? '\1' : '\0') +
-                         "\0\0\0\0"s + query.substr(kHeaderSize, at + 4 - kHeaderSize);
+                         "\0\0\0\0"s +
+                         query.substr(kHeaderSize, at + kTypeAndClassSize - kHeaderSize);
   if (!has_record) return response;
 
   // A pointer to the question's name, the type A, the class IN, a TTL of one hour, and 4 bytes.

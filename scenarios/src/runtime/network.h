@@ -19,6 +19,7 @@ namespace holdfast::runtime {
 // The DNS server inside the runtime. Simulated hosts have the addresses after it. RFC 2544 reserves
 // this range for tests.
 inline constexpr const char* kNameServer = "198.18.0.1";
+inline constexpr std::uint16_t kRedisPort = 6379;
 
 // What the program has done with a TCP connection.
 struct Traffic {
@@ -32,8 +33,11 @@ struct Traffic {
 // a connection to a simulated host, or a lookup of one, throws an error that has the address.
 class Network {
  public:
-  // Makes `host` reachable, and returns its IPv4 address.
+  // Makes `host` reachable, and returns its IPv4 address. Port 6379 of 127.0.0.1 also leads to the
+  // first host.
   std::string add_host(const std::string& host);
+  // Returns true if the program has connected to that port.
+  bool has_used_localhost() const { return has_used_localhost_; }
 
   Outcome open(Thread& thread);
   Outcome connect(Thread& thread);
@@ -76,6 +80,7 @@ class Network {
   std::deque<Socket> sockets_;
   std::vector<Traffic> traffic_;
   int connections_ = 0;
+  bool has_used_localhost_ = false;
 };
 
 }  // namespace holdfast::runtime

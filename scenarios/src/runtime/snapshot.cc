@@ -25,10 +25,15 @@ Word hex_field(const std::string& line, const std::string& label) {
   return std::stoull(line.substr(line.find(label) + label.size()), nullptr, 16);
 }
 
-void discard_input(const Descriptor& file) {
+// Reads and returns what can be read without waiting.
+std::string drain(const Descriptor& file) {
+  std::string all;
   std::array<char, 4096> bytes{};
-  while (file.is_ready(POLLIN) && read(file.number(), bytes.data(), bytes.size()) > 0) {
+  for (ssize_t count = 0;
+       file.is_ready(POLLIN) && (count = read(file.number(), bytes.data(), bytes.size())) > 0;) {
+    all.append(bytes.data(), static_cast<std::size_t>(count));
   }
+  return all;
 }
 
 }  // namespace
@@ -43,8 +48,9 @@ std::map<int, Snapshot::File> Snapshot::files_of(const Thread& thread) {
     file.offset = lseek(file.shared.number(), 0, SEEK_CUR);
 
     const std::string target = std::filesystem::read_symlink(entry);
-    const bool is_stream = target.starts_with("socket:") || target.starts_with("pipe:");
-    if (is_stream && (file.flags & O_ACCMODE) != O_WRONLY) file.kind = File::Kind::stream;
+    const bool is_readable = (file.flags & O_ACCMODE) != O_WRONLY;
+    if (target.starts_with("socket:")) file.kind = File::Kind::socket;
+    if (target.starts_with("pipe:") && is_readable) file.kind = File::Kind::pipe;
     if (target == "anon_inode:[eventfd]") file.kind = File::Kind::eventfd;
     if (target == "anon_inode:[eventpoll]") file.kind = File::Kind::epoll;
 
@@ -67,7 +73,7 @@ bool Snapshot::is_possible(const System& system) {
   const auto has_input = [](const auto& entry) {
     int unread = 0;
     ioctl(entry.second.shared.number(), FIONREAD, &unread);
-    return entry.second.kind == File::Kind::stream && unread > 0;
+    return entry.second.kind == File::Kind::socket && unread > 0;
   };
 
   std::ostringstream mappings;
@@ -79,6 +85,12 @@ bool Snapshot::is_possible(const System& system) {
 
 Snapshot::Snapshot(System system)
     : system_(std::move(system)), files_(files_of(system_.threads.front())) {
+  for (auto& [number, file] : files_) {
+    if (file.kind != File::Kind::pipe) continue;
+    file.unread = drain(file.shared);
+    reset(system_.threads.front(), number, file);  // Another descriptor may have the same pipe.
+  }
+
   for (const Thread& thread : system_.threads) {
     ThreadState& state = threads_.emplace_back();
     state.vector_registers = thread.vector_registers();
@@ -98,8 +110,9 @@ Snapshot::Snapshot(System system)
 void Snapshot::reset(const Thread& main, int number, const File& file) {
   fcntl(file.shared.number(), F_SETFL, file.flags);
   lseek(file.shared.number(), file.offset, SEEK_SET);
-  if (file.kind == File::Kind::stream || file.kind == File::Kind::eventfd) {
-    discard_input(file.shared);
+  if (file.kind != File::Kind::other && file.kind != File::Kind::epoll) drain(file.shared);
+  if (!file.unread.empty()) {
+    std::ofstream(proc_folder(main) / "fd" / std::to_string(number)) << file.unread;
   }
   if (file.count > 0) checked(write(file.shared.number(), &file.count, sizeof file.count), "write");
   if (file.kind != File::Kind::epoll) return;
@@ -133,7 +146,7 @@ System Snapshot::copy() const {
   clone(CLONE_PARENT | SIGCHLD, main);
   main.process = open_process(main.tid, main.id, main.process.parent_id, main.process.vdso);
 
-  discard_input(system.channel.end);
+  drain(system.channel.end);
   for (const auto& [number, file] : files_) reset(main, number, file);
   for (Thread& thread : system.threads) {
     if (&thread == &main) continue;

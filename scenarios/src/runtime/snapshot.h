@@ -18,7 +18,7 @@ namespace holdfast::runtime {
 class Snapshot {
  public:
   // Returns false if the idle system has state that copies would share: several processes, shared
-  // memory, or unread data in a pipe or socket.
+  // memory, or unread data in a socket.
   static bool is_possible(const System& system);
   // Takes over the process of an idle system. The process never runs again.
   explicit Snapshot(System system);
@@ -33,11 +33,12 @@ class Snapshot {
     std::string vector_registers;
   };
   struct File {
-    enum class Kind : std::uint8_t { other, stream, eventfd, epoll };
+    enum class Kind : std::uint8_t { other, socket, pipe, eventfd, epoll };
     Descriptor shared;
     Kind kind = Kind::other;
     int flags = 0;
     off_t offset = 0;
+    std::string unread;                   // Of a pipe. libuv keeps a byte in one, as a lock.
     Word count = 0;                       // Of an eventfd.
     std::map<int, epoll_event> interest;  // Of an epoll descriptor.
   };

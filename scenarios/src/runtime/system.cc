@@ -238,7 +238,7 @@ Outcome describe_machine(System& system, Thread& thread) {
     default: {
       utsname names{};
       uname(&names);
-      std::strncpy(names.nodename, "localhost", sizeof names.nodename);
+      std::strncpy(names.nodename, system.host_name.c_str(), sizeof names.nodename - 1);
       thread.put(thread.argument(0), names);
       return 0;
     }
@@ -251,9 +251,10 @@ Outcome get_random(System& system, Thread& thread) {
 }
 
 // Replaces the files that configure name lookups, and those that tell about the machine's state.
-Outcome open_file(System& /*system*/, Thread& thread) {
+Outcome open_file(System& system, Thread& thread) {
+  // A supervisor has only one host name.
   static const std::map<std::string, std::string> replaced{
-      {"/etc/hosts", "127.0.0.1 localhost\n"},
+      {"/etc/hosts", "127.0.0.1 localhost " + system.host_name + "\n"},
       {"/etc/nsswitch.conf", "passwd: files\ngroup: files\nhosts: files dns\n"},
       {"/etc/resolv.conf", std::string("nameserver ") + kNameServer + "\n"},
       {"/proc/cgroups", ""},
@@ -350,6 +351,11 @@ Outcome wait_for_epoll(System& system, Thread& thread) {
                          thread.int_argument(3) * kMillisecond);
 }
 
+Outcome open_socket(System& system, Thread& thread) {
+  if (system.has_network || thread.argument(0) != AF_INET) return system.network.open(thread);
+  return Wait{.interruptible = false, .for_network = true};
+}
+
 template <Outcome (Network::*method)(Thread&)>
 Outcome on_network(System& system, Thread& thread) {
   return (system.network.*method)(thread);
@@ -386,7 +392,7 @@ const std::vector<CallGroup> kCalls{
     {poll_list, {SCMP_SYS(poll), SCMP_SYS(ppoll)}},
     {select_sets, {SCMP_SYS(select), SCMP_SYS(pselect6)}},
     {wait_for_epoll, {SCMP_SYS(epoll_wait), SCMP_SYS(epoll_pwait)}},
-    {on_network<&Network::open>, {SCMP_SYS(socket)}},
+    {open_socket, {SCMP_SYS(socket)}},
     {on_network<&Network::connect>, {SCMP_SYS(connect)}},
     {on_network<&Network::send_to>, {SCMP_SYS(sendto), SCMP_SYS(sendmsg), SCMP_SYS(sendmmsg)}},
     {on_network<&Network::control>,

@@ -50,6 +50,8 @@ struct System {
   std::vector<Zombie> zombies;
   Network network;
   Stream channel;  // Connected to the program's descriptor 3.
+  std::string host_name;
+  bool has_network = false;  // Without it, a thread waits when it creates an Internet socket.
   pid_t last_id = 0;
   std::uint64_t last_ticket = 0;
 };

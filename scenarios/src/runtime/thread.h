@@ -45,6 +45,7 @@ struct Wait {
 
   bool at_call = true;  // Only a thread that spins waits elsewhere. It has just a deadline.
   bool interruptible = true;
+  bool for_network = false;  // It lasts until Machine::open_network().
   bool woken = false;
 };
 

@@ -21,7 +21,7 @@ func describe(config *Config) Description {
 	return Description{Claim: "deadline", Wait: "once", Watchdog: true}
 }
 
-func connect(config *Config, nodes []Node) Acquire {
+func connect(config *Config, nodes []Node) (Acquire, error) {
 	client := redis.NewClient(&redis.Options{Addr: nodes[0].Address()})
 
 	return func(ctx context.Context, request Request) (*Lease, error) {
@@ -56,5 +56,5 @@ func connect(config *Config, nodes []Node) Acquire {
 				return expire(0)
 			},
 		}, nil
-	}
+	}, nil
 }

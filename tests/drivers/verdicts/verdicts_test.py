@@ -5,6 +5,7 @@ its correct twin, which must pass the same scenario. tests/bug_benchmark has the
 """
 
 import json
+import os
 import pathlib
 import re
 import subprocess
@@ -14,6 +15,7 @@ import unittest
 
 HERE = pathlib.Path(__file__).resolve().parent
 HOLDFAST = str(pathlib.Path(sys.argv.pop(1)).resolve())
+os.environ["HOLDFAST_PYTHON"] = "/usr/bin/python3"  # Debian's redis module, whatever else is installed.
 THREE_MASTERS = {"n1": {}, "n2": {}, "n3": {}}
 SET = {"send": ["SET", "$key", "$token", "NX", "PX", "$lease_ms"], "expect": "OK"}
 DELETE = {"script": "if redis.call('GET', KEYS[1]) == ARGV[1] then return redis.call('DEL', KEYS[1]) end return 0"}

@@ -40,7 +40,8 @@ for line in channel.makefile():
     reply = {"type": "return", "id": call.get("id"), "ok": True}
     if call["type"] == "hello":
         backend = call["backend"]
-        reply = {"type": "hello", "protocol": 1, "backend": backend, "claim": "until_lost"}
+        reply = {"type": "hello", "protocol": 1, "backend": backend, "claim": "until_lost",
+                 "multiple_nodes": True}
     elif call["type"] == "start":
         ports = [node["port"] for node in call["nodes"]]
         reply = {"type": "started"}

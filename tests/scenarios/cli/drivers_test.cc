@@ -26,8 +26,8 @@ class FakeDriver : public testing::Test {
   }
 
   void set_behaviour(const std::string& shell) {
-    scenario_["lock"]["driver"] = {"sh", HOLDFAST_SOURCE_DIR "/tests/scenarios/cli/fake_driver.sh",
-                                   shell + " "};
+    scenario_["lock"]["driver"] = {
+        "bash", HOLDFAST_SOURCE_DIR "/tests/scenarios/cli/fake_driver.sh", shell + " "};
   }
   void on(const std::string& type, const std::string& shell) {
     set_behaviour("if [ $type = " + type + " ]; then " + shell + "; fi");
@@ -86,6 +86,7 @@ TEST_F(FakeDriver, OnlyItsClaimIsChecked) {
 }
 
 TEST_F(FakeDriver, CompetesWithTheBuiltInLockAndReceivesItsSettings) {
+  set_behaviour("watchdog=true");
   scenario_["clients"]["B"]["lock"] = {
       {"driver", scenario_["lock"]["driver"]}, {"options", {{"size", 7}}}, {"watchdog", true}};
   scenario_["lock"].erase("driver");
@@ -101,6 +102,10 @@ TEST_F(FakeDriver, UnsupportedSettingsAreRejected) {
     expect({"run", "s.json", "--allow-exec", "--set", setting}, 2, words);
   };
   rejected(R"(lock.options={"sise":1})", "has no option \"sise\"");
+  rejected("lock.watchdog=true", "does not implement \"watchdog\"");
+  rejected(R"(servers={"n1":{},"n2":{},"n3":{}})", "does not implement \"multiple_nodes\"");
+  rejected(R"(servers={"n1":{"sentinels":3},"r":{"replica_of":"n1"}})",
+           "does not implement \"sentinel\"");
   rejected("lock.drift_ppm=5", "\"drift_ppm\" is up to the driver");
   rejected("lock.driver=missing.py", "does not exist");
   rejected(R"(clients.A.steps.1={"extend":"k"})", "does not implement \"extend\"");
@@ -127,20 +132,18 @@ TEST_F(FakeDriver, FailureGivesItsStderrAndNoVerdict) {
   }
   on("release", "id=99");
   expect_run("sim", 3, "no such call");
-  on("release", R"(say '{"type":"connect","socket":1,"host":"example.com"}')");
-  expect_run("sim", 3, "can reach only the nodes");
+  on("release", "exec 4<>/dev/tcp/example.com/6379");
+  expect_run("sim", 3, "looks up example.com");
 }
 
 TEST_F(FakeDriver, ExceptionInEveryAcquireIsShown) {
-  on("acquire", R"(say '{"type":"return","id":1,"ok":false,"error":"typo"}'; idle; continue)");
+  on("acquire", R"(say '{"type":"return","id":1,"ok":false,"error":"typo"}'; continue)");
   expect_run("sim", 1, "refused [typo]");
 }
 
 TEST_F(FakeDriver, CommandThatIsNotSimulatedGivesNoVerdict) {
   const auto send = [this](const std::string& command) {
-    set_behaviour(R"(case $type in start) say '{"type":"connect","socket":1,"host":"n1"}' ;;
-      connected) say '{"type":"write","socket":1,"bytes":"'$(echo ")" +
-                  command + R"(" | base64)'"}' ;; esac)");
+    on("start", "exec 4<>/dev/tcp/n1/6379; echo '" + command + "' >&4");
   };
   for (const char* command :
        {"XLEN log", "EVAL redis.call(ARGV[1]) 0 XLEN", "INFO errorstats", "MEMORY STATS"}) {
@@ -155,12 +158,12 @@ TEST_F(FakeDriver, CommandThatIsNotSimulatedGivesNoVerdict) {
 
 TEST_F(FakeDriver, HangingProcessIsKilled) {
   setenv("HOLDFAST_DRIVER_TIMEOUT", "300ms", 1);
-  on("acquire", "sleep 60 & echo $! >>pids; wait");
+  on("acquire", "for ((i = 0; ; ++i)); do :; done");
   expect_run("sim", 3, "did not reply within 300ms");
 }
 
 TEST_F(FakeDriver, UnrepeatableViolationIsNotReported) {
-  set_behaviour("token=$$");
+  set_behaviour("token=$(wc -l <messages)");
   expect_run("sim", 3, "is not deterministic");
 }
 
@@ -175,14 +178,14 @@ TEST_F(FakeDriver, LibraryCrashIsAFinding) {
 TEST_F(FakeDriver, CallThatNeverReturnsIsAFinding) {
   scenario_["expect"]["bounded-calls"] = "violated";
   for (const char* call : {"held", "release"}) {
-    on(call, "idle; continue");
+    on(call, "continue");
     expect_run("sim", 0, "bounded-calls");
   }
 }
 
 TEST_F(FakeDriver, ExploreSavesAFindingThatRunsFromItsOwnFolder) {
   fs::copy_file(scenario_["lock"]["driver"][1].get<std::string>(), sandbox_.work() / "local.sh");
-  scenario_["lock"]["driver"] = {"sh", "local.sh"};
+  scenario_["lock"]["driver"] = {"bash", "local.sh"};
   expect({"explore", "s.json", "--allow-exec", "--budget=4runs", "--max-faults=0", "--jobs=1"}, 1,
          "Found 1 bug");
   expect({"run", "reports-out/findings", "--allow-exec"}, 0, ", as expected");

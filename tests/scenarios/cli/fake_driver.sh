@@ -1,7 +1,6 @@
 # A driver without a library, for drivers_test.cc. It grants every acquire and never uses Redis.
 # $1 is a shell command that runs before each message is handled, and can make the driver misbehave.
 say() { echo "$1" >&3; }
-idle() { case $line in *'"now"'*) say "{\"type\":\"idle\",\"next\":${next:-null}}" ;; esac; }
 echo $$ >>pids
 while read -r line <&3; do
   echo "$line" >>messages
@@ -12,9 +11,8 @@ while read -r line <&3; do
   id=${id%%,*}
   eval "$1"
   case $type in
-    hello) say '{"type":"hello","protocol":'"${version:-1}"',"worlds":["sim","live"],"claim":"'"${claim:-none}"'","options":["size"]}' ;;
+    hello) say '{"type":"hello","protocol":'"${version:-1}"',"snapshot":false,"watchdog":'"${watchdog:-false}"',"claim":"'"${claim:-none}"'","options":["size"]}' ;;
     start) say '{"type":"started"}' ;;
     acquire | held | release) say '{"type":"return","id":'"$id"',"ok":true,"token":"'"$token"'"}' ;;
   esac
-  idle
 done

@@ -9,7 +9,7 @@ trap 'echo "failed in line $LINENO: $BASH_COMMAND" >&2' ERR
 cmake --install "$1" --prefix "$work/prefix" >/dev/null
 PATH=$work/prefix/bin:$PATH
 unset HOLDFAST_DATA HOLDFAST_DRIVERS
-export HOLDFAST_PYTHON=/usr/bin/python3  # With Debian's redis and greenlet modules.
+export HOLDFAST_PYTHON=/usr/bin/python3  # With Debian's redis module.
 log=$work/log
 
 exits_with() {  # code, command... The output goes to $log.

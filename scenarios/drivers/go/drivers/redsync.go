@@ -56,7 +56,7 @@ func newPool(node Node) pools.Pool {
 	return goredis.NewPool(redis.NewUniversalClient(&options))
 }
 
-func connect(config *Config, nodes []Node) Acquire {
+func connect(config *Config, nodes []Node) (Acquire, error) {
 	var all []pools.Pool
 	for _, node := range nodes {
 		all = append(all, newPool(node))
@@ -81,5 +81,5 @@ func connect(config *Config, nodes []Node) Acquire {
 			return nil, err
 		}
 		return &Lease{Release: mutex.Unlock, Extend: mutex.Extend, ExpiresAt: mutex.Until, Token: mutex.Value()}, nil
-	}
+	}, nil
 }

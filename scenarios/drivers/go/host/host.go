@@ -4,10 +4,13 @@
 // package, which defines:
 //
 //	func describe(config *Config) Description
-//	func connect(config *Config, nodes []Node) Acquire
+//	func connect(config *Config, nodes []Node) (Acquire, error)
+//
+// The first acquire calls connect. If that fails, so does the acquire, and the next calls it again.
 package main
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -43,22 +46,24 @@ func Option[T any](config *Config, name string, fallback T) T {
 // Description is the reply to the handshake. scenarios/drivers/README.md defines the fields. A
 // scenario that needs a feature is rejected unless the driver declares it.
 type Description struct {
-	Claim      string           `json:"claim"`
-	Wait       string           `json:"wait,omitempty"`
-	Backend    string           `json:"backend,omitempty"`
-	Key        string           `json:"key,omitempty"`
-	Permits    int              `json:"permits,omitempty"`
-	Fixes      []map[string]any `json:"fixes"`
-	Cluster    bool             `json:"cluster"`
-	Extend     bool             `json:"extend"`
-	Cancel     bool             `json:"cancel"`
-	Reentrant  bool             `json:"reentrant"`
-	AcquireAll bool             `json:"acquire_all"`
-	ReadMode   bool             `json:"read_mode"`
+	Claim         string           `json:"claim"`
+	Wait          string           `json:"wait,omitempty"`
+	Backend       string           `json:"backend,omitempty"`
+	Key           string           `json:"key,omitempty"`
+	Permits       int              `json:"permits,omitempty"`
+	Fixes         []map[string]any `json:"fixes"`
+	Cluster       bool             `json:"cluster"`
+	Extend        bool             `json:"extend"`
+	Cancel        bool             `json:"cancel"`
+	Reentrant     bool             `json:"reentrant"`
+	AcquireAll    bool             `json:"acquire_all"`
+	ReadMode      bool             `json:"read_mode"`
+	MultipleNodes bool             `json:"multiple_nodes"`
+	Sentinel      bool             `json:"sentinel"`
+	Watchdog      bool             `json:"watchdog"`
 
-	MultipleNodes, Sentinel, Watchdog bool
-	Modules                           []string // The paths of the modules whose versions the reports show.
-	Unsupported                       string   // If set, rejects the scenario with this message.
+	Modules     []string // The paths of the modules whose versions the reports show.
+	Unsupported string   // If set, rejects the scenario with this message.
 }
 
 // Node is a server. Behind Sentinel, only Master and Sentinels are set. In a Redis Cluster, Cluster
@@ -93,7 +98,8 @@ type Lease struct {
 	FencingToken int64
 }
 
-// Acquire returns a nil Lease if it did not get the lock. The callers of a process call it
+// Acquire returns a nil Lease if it did not get the lock, and only then may return an error.
+// The callers of a process call it
 // concurrently. A "cancel" fault cancels the context, which otherwise never ends.
 type Acquire func(context.Context, Request) (*Lease, error)
 
@@ -112,10 +118,12 @@ type hostMessage struct {
 }
 
 type hostSession struct {
-	channel *os.File // It serializes concurrent writes.
-	acquire Acquire
-	leases  sync.Map // By the id of the acquire.
-	cancels sync.Map // The context.CancelFunc of each call in progress, by id.
+	channel    *os.File // It serializes concurrent writes.
+	connect    func() (Acquire, error)
+	connecting sync.Mutex // Guards acquire.
+	acquire    Acquire
+	leases     sync.Map // By the id of the acquire.
+	cancels    sync.Map // The context.CancelFunc of each call in progress, by id.
 }
 
 func main() {
@@ -134,7 +142,7 @@ func main() {
 			config.TTL, config.Retry = hostDuration(message.TTLMs), hostDuration(message.RetryMs)
 			session.hello(&config)
 		case "start":
-			session.acquire = connect(&config, message.Nodes)
+			session.connect = func() (Acquire, error) { return connect(&config, message.Nodes) }
 			session.send("started", hostFields{})
 		case "cancel":
 			if cancel, ok := session.cancels.Load(message.ID); ok {
@@ -159,19 +167,7 @@ func (session *hostSession) send(kind string, fields hostFields) {
 
 func (session *hostSession) hello(config *Config) {
 	description := describe(config)
-	problem := description.Unsupported
-	switch {
-	case config.invalid != "":
-		problem = config.invalid
-	case config.NodeCount > 1 && !description.MultipleNodes:
-		problem = fmt.Sprintf(
-			`this driver uses one node, but the lock has %d; set "nodes" to one server`, config.NodeCount)
-	case config.Watchdog && !description.Watchdog:
-		problem = `this driver declares no automatic renewal; remove "watchdog"`
-	case config.Sentinel && !description.Sentinel:
-		problem = `this driver does not support Sentinel; remove "sentinels"`
-	}
-	if problem != "" {
+	if problem := cmp.Or(config.invalid, description.Unsupported); problem != "" {
 		session.send("unsupported", hostFields{"message": problem})
 		return
 	}
@@ -186,7 +182,8 @@ func (session *hostSession) hello(config *Config) {
 		}
 	}
 
-	reply := hostFields{"protocol": 1, "callers": true, "options": config.accepted, "versions": versions}
+	// Go cannot seed its generators again, so copies of a snapshot would all wait alike.
+	reply := hostFields{"protocol": 1, "snapshot": false, "callers": true, "options": config.accepted, "versions": versions}
 	declared, err := json.Marshal(description)
 	if err != nil || json.Unmarshal(declared, &reply) != nil {
 		panic(err)
@@ -224,7 +221,26 @@ func (session *hostSession) call(ctx context.Context, call hostMessage) {
 	}
 }
 
+func (session *hostSession) connected() (Acquire, error) {
+	session.connecting.Lock()
+	defer session.connecting.Unlock()
+	if session.acquire != nil {
+		return session.acquire, nil
+	}
+	acquire, err := session.connect()
+	if err == nil {
+		session.acquire = acquire
+	}
+	return acquire, err
+}
+
 func (session *hostSession) acquireLock(ctx context.Context, call hostMessage) {
+	acquire, err := session.connected()
+	if err != nil {
+		session.reply(call.ID, nil, false, err)
+		return
+	}
+
 	// Holdfast learns of the lock from the reply, so an earlier notification is sent after that.
 	var lease *Lease
 	returned := make(chan struct{})
@@ -238,11 +254,14 @@ func (session *hostSession) acquireLock(ctx context.Context, call hostMessage) {
 	if call.Keys == nil {
 		call.Keys = []string{call.Key}
 	}
-	lease, err := session.acquire(ctx, Request{
+	lease, err = acquire(ctx, Request{
 		Key: call.Key, Keys: call.Keys, Read: call.Mode == "read", Caller: call.Caller,
 		TTL: hostDuration(call.TTLMs), Wait: hostDuration(call.WaitMs),
 		OnLost: func() { go notify("lost") }, OnRenewed: func() { go notify("renewed") },
 	})
+	if lease != nil && err != nil {
+		session.send("error", hostFields{"message": "acquire returned both a Lease and an error: " + err.Error()})
+	}
 	session.leases.Store(call.ID, lease)
 	session.reply(call.ID, lease, lease != nil, err)
 }

@@ -109,23 +109,16 @@ public final class Host {
     config = parseConfig(line);
     try {
       var description = driver.describe(config);
-      var features = description.features;
-      require(config.nodeCount == 1 || features.contains(Feature.MULTIPLE_NODES),
-          "uses one node, but the lock has " + config.nodeCount + "; set \"nodes\" to one server");
-      require(!config.watchdog || features.contains(Feature.WATCHDOG),
-          "declares no automatic renewal; remove \"watchdog\"");
-      require(!config.sentinel || features.contains(Feature.SENTINEL),
-          "does not support Sentinel; remove \"sentinels\"");
-
       var spare = gson.fromJson(line, Message.class).warmUp;
       if (spare != null) warmUp((Driver) type.newInstance(), line, spare);
 
       var reply = gson.toJsonTree(description).getAsJsonObject();
       reply.addProperty("protocol", 1);
       reply.addProperty("callers", true);
-      reply.addProperty("snapshot", true);
       reply.add("options", gson.toJsonTree(config.accepted));
-      features.forEach(one -> reply.addProperty(one.name().toLowerCase(Locale.ROOT), true));
+      for (Feature one : description.features) {
+        reply.addProperty(one.name().toLowerCase(Locale.ROOT), true);
+      }
       send("hello", reply);
     } catch (IllegalArgumentException reason) {
       send("unsupported", Map.of("message", String.valueOf(reason.getMessage())));
@@ -168,10 +161,6 @@ public final class Host {
     math.setAccessible(true);
     ((AtomicLong) seeder.get(null)).set(random.nextLong());
     ((Random) math.get(null)).setSeed(random.nextLong());
-  }
-
-  private static void require(boolean condition, String problem) {
-    if (!condition) throw new IllegalArgumentException("this driver " + problem);
   }
 
   /** Passes a message to its caller's thread, so that a blocked call delays no other. */
@@ -265,7 +254,13 @@ public final class Host {
         onRenewed));
   }
 
-  private static long validMs(Lease lease) {
-    return lease.expiresAt == null ? 0 : lease.expiresAt.getAsLong() - System.currentTimeMillis();
+  /** Exits on a failure, because failing the call would drop a lease that was granted. */
+  private long validMs(Lease lease) {
+    try {
+      return lease.expiresAt == null ? 0 : lease.expiresAt.getAsLong() - System.currentTimeMillis();
+    } catch (RuntimeException error) {
+      exit("error", error);
+      throw error;
+    }
   }
 }

@@ -1,5 +1,5 @@
 // Prints a driver and the ES and TypeScript modules that it imports as one CommonJS module.
-// Node.js cannot evaluate an ES module twice, but every simulated run needs new module state.
+// Node.js itself does not run TypeScript, and ignores NODE_PATH in an ES module.
 "use strict";
 
 const fs = require("node:fs");

@@ -32,15 +32,6 @@ function nameAndVersion(file, dependency) {
 }
 
 function findUnsupported(description, config) {
-  if (config.nodeCount > 1 && !description.multipleNodes) {
-    return `this driver uses one node, but the lock has ${config.nodeCount}; set "nodes" to one server`;
-  }
-  if (config.watchdog && !description.watchdog) {
-    return 'this driver declares no automatic renewal; remove "watchdog"';
-  }
-  if (config.sentinel && !description.sentinel) {
-    return 'this driver does not support Sentinel; remove "sentinels"';
-  }
   for (const [name, type] of Object.entries(description.options ?? {})) {
     const value = config.options[name];
     if (value !== undefined && typeof value !== type) {
@@ -64,9 +55,10 @@ function replyToHello(driver, file, hello) {
   return {
     type: "hello",
     protocol: hello.protocol,
-    worlds: ["sim", "live"],
     backend,
-    timers_first: true,
+    multiple_nodes: description.multipleNodes,
+    watchdog: description.watchdog,
+    sentinel: description.sentinel,
     claim,
     key,
     wait,

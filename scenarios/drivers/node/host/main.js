@@ -1,19 +1,42 @@
 // Runs a driver file under the wire protocol of scenarios/drivers/README.md.
 "use strict";
 
+const { createHash } = require("node:crypto");
 const { realpathSync } = require("node:fs");
+const { createRequire } = require("node:module");
 const { Channel } = require("./channel");
+const { configOf, replyToHello } = require("./handshake");
+const { Session, reportUncaughtErrors } = require("./session");
+const { compileDriver } = require("./source");
 
 const PROTOCOL = 1;
-const channel = new Channel(3);
+const file = realpathSync(process.argv[2]);
+const channel = new Channel(3, handle);
+const loaded = { exports: {}, require: createRequire(file) };
+let hello;
+let session;
 
-async function main(file) {
-  const hello = channel.receive();
+async function handle(message) {
+  if (message.type === "hello") return greet(message);
+  if (message.type !== "start") return session.call(message);
+
+  // All copies of a snapshot would draw the same numbers, and V8's generator cannot be seeded.
+  if (process.env.HOLDFAST_RUNTIME) Math.random = seededRandom(message.seed);
+  session = new Session(loaded.exports, configOf(hello), message, (reply) => channel.send(reply));
+}
+
+function greet(message) {
+  hello = message;
   if (hello.protocol !== PROTOCOL) {
     throw new Error(`protocol ${hello.protocol} is not supported; this host speaks ${PROTOCOL}`);
   }
-  const { serve } = require(hello.world === "sim" ? "../runtime/simulation" : "./live");
-  await serve(channel, realpathSync(file), hello);
+  compileDriver(file)(loaded);
+  channel.send(replyToHello(loaded.exports, file, hello));
+  reportUncaughtErrors(channel);
 }
 
-main(process.argv[2]).catch((error) => channel.fail(error));
+function seededRandom(seed) {
+  let count = 0;
+  return () =>
+    createHash("sha256").update(`${seed} ${count++}`).digest().readUIntBE(0, 6) / 2 ** 48;
+}

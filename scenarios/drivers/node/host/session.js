@@ -1,4 +1,4 @@
-// Maps the calls of one process to a driver, in both worlds.
+// Maps the calls of one process to a driver.
 "use strict";
 
 /** A mistake in the driver, as opposed to an error that its library reports. */
@@ -12,13 +12,23 @@ function isDriverFailure(error) {
   );
 }
 
-/** Routes uncaught errors to `crash(text)`, or to `fail(error)` if the driver is at fault. */
-function reportUncaughtErrors(crash, fail) {
+/** Reports an uncaught error as a crash, unless the driver is at fault. */
+function reportUncaughtErrors(channel) {
   process.on("uncaughtException", (error) => {
-    const handledByApplication = process.listenerCount("uncaughtException") > 1;
-    if (isDriverFailure(error)) fail(error);
-    else if (!handledByApplication) crash(String(error));
+    if (isDriverFailure(error)) channel.fail(error);
+    if (process.listenerCount("uncaughtException") > 1) return; // The application handles it.
+    channel.send({ type: "crash", message: String(error) });
+    process.exit(1);
   });
+}
+
+/** Throws a DriverError, because failing the call would drop a lock that was granted. */
+function validMs(lock) {
+  try {
+    return lock.expiresAt ? lock.expiresAt() - Date.now() : undefined;
+  } catch (error) {
+    throw new DriverError(`expiresAt() failed: ${error}`);
+  }
 }
 
 /** JSON cannot carry bytes, so a binary token is sent in hexadecimal. */
@@ -29,19 +39,17 @@ function tokenText(token) {
 }
 
 class Session {
-  #wallMs;
   #send;
   #connect;
   #acquire;
   #locks = new Map();
   #acquiring = new Map(); // The AbortController of each acquire in progress.
 
-  /** Connects the driver and sends `started`. `wallMs()` reads the client's wall clock. */
-  constructor(driver, config, { client, nodes }, { send, wallMs }) {
-    this.#wallMs = wallMs;
+  /** Connects the driver and sends `started`. */
+  constructor(driver, config, { client, nodes }, send) {
     this.#send = send;
     this.#connect = () => {
-      this.#acquire = Promise.resolve(driver.connect({ ...config, client, nodes }));
+      this.#acquire = (async () => driver.connect({ ...config, client, nodes }))();
       this.#acquire.catch((error) => {
         if (isDriverFailure(error)) throw error;
         if (error instanceof TypeError) throw new DriverError(`connect() failed: ${error.stack}`);
@@ -69,10 +77,6 @@ class Session {
     afterReturn?.();
   }
 
-  #validMs(lock) {
-    return lock.expiresAt ? lock.expiresAt() - this.#wallMs() : undefined;
-  }
-
   async #dispatch(message) {
     const lock = this.#locks.get(message.lock);
     switch (message.type) {
@@ -84,7 +88,7 @@ class Session {
         if (!lock.extend)
           throw new DriverError("describe() sets extend, but the lock has no extend()");
         const ok = Boolean((await lock.extend(message.ttl_ms)) ?? true);
-        return { ok, valid_ms: ok ? this.#validMs(lock) : undefined };
+        return { ok, valid_ms: ok ? validMs(lock) : undefined };
       }
       case "release":
         this.#locks.delete(message.lock);
@@ -111,8 +115,7 @@ class Session {
       if (this.#locks.has(id)) this.#send({ type: "lost", lock: id });
     };
     const onRenewed = () => {
-      if (this.#locks.has(id))
-        this.#send({ type: "renewed", lock: id, valid_ms: this.#validMs(lock) });
+      if (this.#locks.has(id)) this.#send({ type: "renewed", lock: id, valid_ms: validMs(lock) });
     };
     const request = { key, keys, mode, caller, signal, ttlMs, waitMs, onLost, onRenewed };
     const lock = await acquire(request);
@@ -129,10 +132,10 @@ class Session {
       ok: true,
       token: tokenText(lock.token),
       fencing_token: lock.fencingToken,
-      valid_ms: this.#validMs(lock),
+      valid_ms: validMs(lock),
       afterReturn,
     };
   }
 }
 
-module.exports = { DriverError, Session, reportUncaughtErrors };
+module.exports = { Session, reportUncaughtErrors };

@@ -1,4 +1,4 @@
-// Reads a driver as CommonJS, in the same way for both worlds.
+// Reads a driver as CommonJS.
 "use strict";
 
 const { execFileSync } = require("node:child_process");
@@ -43,4 +43,4 @@ function compileDriver(filename) {
   return compileCommonJs(filename, source);
 }
 
-module.exports = { compileCommonJs, compileDriver, needsConversion, readSource };
+module.exports = { compileDriver, needsConversion };

@@ -35,13 +35,12 @@ final class Session
     {
         $this->options = $hello['options'] ?? [];
         $this->retryMs = $hello['retry_ms'];
-        if ($reason = $this->findUnsupported($hello)) {
+        if ($reason = $this->findUnsupported()) {
             return ['type' => 'unsupported', 'message' => $reason];
         }
         return [
             'type' => 'hello',
             'protocol' => self::PROTOCOL,
-            'snapshot' => true,
             'claim' => $this->driver->claim,
             'wait' => 'limited', // The host itself retries until the wait has passed.
             'key' => $this->driver->key,
@@ -51,20 +50,14 @@ final class Session
         ];
     }
 
-    private function findUnsupported(array $hello): ?string
+    private function findUnsupported(): ?string
     {
         foreach (array_intersect_key($this->options, array_flip($this->driver->options)) as $name => $value) {
             if (!(is_int($value) || is_float($value)) || $value <= 0) {
                 return "the option $name must be a positive number, not " . json_encode($value);
             }
         }
-        return match (true) {
-            $hello['node_count'] > 1 =>
-                "this driver uses one node, but the lock has {$hello['node_count']}; set \"nodes\" to one server",
-            $hello['watchdog'] => 'this driver declares no automatic renewal; remove "watchdog"',
-            $hello['sentinel'] => 'this driver does not support Sentinel; remove "sentinels"',
-            default => null,
-        };
+        return null;
     }
 
     private function start(array $start): array
@@ -127,6 +120,11 @@ final class Session
 
     private static function validMs(Lease $lease): ?float
     {
-        return $lease->remaining ? ($lease->remaining)() * 1000 : null;
+        try {
+            return $lease->remaining ? ($lease->remaining)() * 1000 : null;
+        } catch (\Exception $error) {
+            // Failing the call would drop a lease that was granted.
+            throw new \Error('remaining() failed: ' . $error->getMessage(), previous: $error);
+        }
     }
 }

@@ -18,7 +18,6 @@ def describe(config):
         fixes=[{"socket_timeout": 0.25, "retries": 0}],
         extend=True,
         multiple_nodes=True,
-        system_runtime=True,  # Redlock keeps its clients and futures in sets.
     )
 
 

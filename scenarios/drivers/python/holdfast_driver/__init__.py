@@ -63,8 +63,6 @@ class Description:
     # What acquire does with Request.wait: "limited" honours it, "once" makes a single attempt, and
     # "unlimited" blocks until it has the lock.
     wait: Optional[str] = None
-    # Whether to simulate the driver with the system-call runtime instead of the Python runtime.
-    system_runtime: bool = False
 
 
 @dataclass

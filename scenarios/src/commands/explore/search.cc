@@ -7,6 +7,7 @@
 
 #include "scenarios/src/commands/explore/plan.h"
 #include "scenarios/src/model/fault_kinds.h"
+#include "scenarios/src/util/stop.h"
 #include "scenarios/src/worlds/simulated/sim_run.h"
 
 namespace holdfast::explore {
@@ -48,9 +49,9 @@ void run_trial(const Subject& subject, const SearchOptions& options, const Trial
                std::uint64_t index, SearchResult& result) {
   PlannedRun random;
   PlannedRun& planned = index < result.planned.size() ? result.planned[index] : random;
-  planned.state = PlannedRun::State::unfinished;
   const auto scenario = subject.scenario_of(trial);
   if (!scenario) {
+    planned.state = PlannedRun::State::unfinished;
     ++result.runs;
     ++result.unfinished;
     return;
@@ -66,6 +67,7 @@ void run_trial(const Subject& subject, const SearchOptions& options, const Trial
   // A run that a busy loop ends has shown what its fault does. Without a fault, it hides the rest.
   const bool was_cut = run.history().events.back().run_end() == history::RunEnd::out_of_budget;
   if (was_cut && (violations.empty() || trial.faults.empty())) {
+    planned.state = PlannedRun::State::unfinished;
     ++result.unfinished;
   } else {
     const bool had_effect = trial.faults.empty() ||
@@ -95,13 +97,15 @@ SearchResult run_share(const Subject& subject, const SearchOptions& options,
   SearchResult result;
   for (const PlannedTrial& one : plan) result.planned.push_back({one.site, one.command, one.fault});
 
-  for (std::uint64_t next = share.first; next < options.runs && !options.should_stop();
-       next += share.stride) {
+  for (std::uint64_t next = share.first; next < options.runs; next += share.stride) {
     if (next >= plan.size() && options.should_stop_random()) break;
-    const Trial trial = next < plan.size() ? with_final_durations(subject, plan[next].trial)
-                                           : random_trial(subject, options.filter, options.seed,
-                                                          next - plan.size());
-    run_trial(subject, options, trial, next, result);
+    const auto run_next = [&] {
+      const Trial trial = next < plan.size() ? with_final_durations(subject, plan[next].trial)
+                                             : random_trial(subject, options.filter, options.seed,
+                                                            next - plan.size());
+      run_trial(subject, options, trial, next, result);
+    };
+    if (!util::run_unless(options.should_stop, run_next)) break;
   }
   return result;
 }
@@ -130,6 +134,8 @@ std::size_t SearchResult::count(PlannedRun::State state) const {
 }
 
 std::string SearchResult::why_incomplete() const {
+  if (!was_planned) return "the search ended before its first run; it needs --budget sites";
+
   const std::size_t all = planned.size();
   if (const std::size_t left = count(PlannedRun::State::not_run); left > 0) {
     return fmt::format("the search ended after {} of its {} planned runs; it needs --budget {}runs",
@@ -156,7 +162,10 @@ std::uint64_t unusualness(const std::vector<model::FaultSpec>& faults) {
 }
 
 SearchResult search(const Subject& subject, const SearchOptions& options) {
-  const std::vector<PlannedTrial> plan = plan_trials(subject, options.filter);
+  std::vector<PlannedTrial> plan;
+  const auto make_plan = [&] { plan = plan_trials(subject, options.filter); };
+  if (!util::run_unless(options.should_stop, make_plan)) return {.was_planned = false};
+
   return analysis::run_batch(options.runs, options.share, options.jobs, [&](analysis::Share share) {
     return run_share(subject, options, plan, share);
   });

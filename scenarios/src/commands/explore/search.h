@@ -19,7 +19,7 @@
 
 namespace holdfast::explore {
 
-// Polled between runs, by several threads. Returns true if the work must end.
+// Polled between and during runs, by several threads. Returns true if the work must end.
 using ShouldStop = std::function<bool()>;
 
 struct SearchOptions {
@@ -69,6 +69,7 @@ struct SearchResult {
   std::vector<PlannedRun> planned = {};
   history::Nanos ttl_margin = 0;  // The largest CheckResult::ttl_margin.
   std::string key_gap = {};       // Why some run had no evidence about the keys, if one had none.
+  bool was_planned = true;        // False if the search was stopped before that.
 
   void add(const SearchResult& other);
   std::size_t count(PlannedRun::State state) const;

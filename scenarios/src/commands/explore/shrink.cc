@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "scenarios/src/model/duration.h"
+#include "scenarios/src/util/stop.h"
 #include "scenarios/src/worlds/simulated/sim_run.h"
 
 namespace holdfast::explore {
@@ -182,7 +183,11 @@ class Shrinker {
     if (stopped_ || runs_ >= max_runs_) return false;
     Json candidate = best_;
     edit(candidate[path]);
-    return candidate != best_ && accept(std::move(candidate));
+    if (candidate == best_) return false;
+
+    bool is_accepted = false;
+    stopped_ = !util::run_unless(should_stop_, [&] { is_accepted = accept(std::move(candidate)); });
+    return is_accepted;
   }
 
   // Tries to remove the elements [begin, end) of the array at `path`.

@@ -274,6 +274,7 @@ std::string render_findings(const std::vector<Finding>& findings) {
 
 std::string Exploration::why_untested() const {
   if (!result.examples.empty()) return "";
+  if (!result.was_planned) return result.why_incomplete();
   if (result.unfinished == result.runs) return "no run finished";
   if (result.grants == 0) return "no client acquired the lock. `run` shows why";
   return result.checked.empty() ? "no run could check the invariant" : "";

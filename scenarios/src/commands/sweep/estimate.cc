@@ -94,8 +94,9 @@ Tally tally_seeds(const Variant& variant, const Seeds& seeds, unsigned jobs,
                   const Proceed& proceed) {
   return analysis::run_batch(seeds.count, seeds.share, jobs, [&](analysis::Share mine) {
     Tally tally;
-    for (std::uint64_t i = 0; i < mine.size(seeds.count) && proceed(); ++i) {
-      const RunResult run = run_variant(variant, seeds.first + mine[i]);
+    for (std::uint64_t i = 0; i < mine.size(seeds.count); ++i) {
+      RunResult run;
+      if (!proceed([&] { run = run_variant(variant, seeds.first + mine[i]); })) break;
       tally.violations.push_back(run.violations);
       tally.cut_short |= run.cut_short;
     }

@@ -224,8 +224,8 @@ Measurement measure_seeds(const model::Scenario& scenario, const Seeds& seeds,
   Measurement all = analysis::run_batch(seeds.count, seeds.share, jobs, [&](analysis::Share mine) {
     Measurement part;
     simulated::SimRun simulator(scenario);
-    for (std::uint64_t i = 0; i < mine.size(seeds.count) && proceed(); ++i) {
-      part.measure(simulator, seeds.first + mine[i], invariant);
+    for (std::uint64_t i = 0; i < mine.size(seeds.count); ++i) {
+      if (!proceed([&] { part.measure(simulator, seeds.first + mine[i], invariant); })) break;
     }
     return part;
   });

@@ -52,8 +52,9 @@ struct Seeds {
   analysis::Share share = {};
 };
 
-// Is called before each run, on any thread. Returns false to skip the remaining runs.
-using Proceed = std::function<bool()>;
+// Calls its argument, which makes one run, on any thread. Returns false if it skipped or abandoned
+// that run, and then the remaining runs are skipped, too.
+using Proceed = std::function<bool(const std::function<void()>&)>;
 
 // Measures the seeds on `jobs` threads. The runs of the result are sorted by seed.
 Measurement measure_seeds(const model::Scenario& scenario, const Seeds& seeds,

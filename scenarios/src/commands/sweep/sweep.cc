@@ -167,7 +167,7 @@ std::vector<Evidence> gather_evidence(const Sweep& sweep, analysis::Share share,
 
   rounds.run_seeds(kFewestRuns, {});
   if (budget.unit == Budget::Unit::seconds) {
-    while (proceed()) {
+    while (proceed([] {})) {
       if (!rounds.run_round(rounds.next_round())) break;
     }
     return rounds.take(true);

@@ -16,6 +16,7 @@
 #include "scenarios/src/model/distribution.h"
 #include "scenarios/src/model/requires.h"
 #include "scenarios/src/util/memo.h"
+#include "scenarios/src/util/stop.h"
 #include "scenarios/src/worlds/common/callers.h"
 #include "scenarios/src/worlds/common/cluster_routing.h"
 #include "scenarios/src/worlds/common/dropped_replies.h"
@@ -333,6 +334,17 @@ struct SimRun::Impl final : sim::ProcessHooks, faults::FaultHost {
     return checker.check(history, unmet_requires());
   }
 
+  // Runs the scenario's events in slices of a few milliseconds. Throws Stopped between two.
+  sim::Kernel::End run_kernel() {
+    constexpr std::uint64_t kEventsPerSlice = 10'000;
+    for (std::uint64_t left = scenario.max_events;; left -= kEventsPerSlice) {
+      util::check_for_stop();
+      const sim::SimTime until(scenario.until);
+      const auto end = world.kernel().run(until, std::min(left, kEventsPerSlice));
+      if (end != sim::Kernel::End::out_of_budget || left <= kEventsPerSlice) return end;
+    }
+  }
+
   void simulate(std::uint64_t seed, const std::vector<std::size_t>& without) {
     const holdfast::detail::SeedScope seed_scope(seed);
     world.reset(plan, seed);
@@ -353,8 +365,7 @@ struct SimRun::Impl final : sim::ProcessHooks, faults::FaultHost {
       if (scenario.clients[client->index].process.empty()) client->begin();
     }
 
-    const sim::SimTime until(scenario.until);
-    const auto end = world.kernel().run(until, scenario.max_events);
+    const sim::Kernel::End end = run_kernel();
     auto reason = history::RunEnd::clients_done;
     if (end == sim::Kernel::End::until) reason = history::RunEnd::time_limit;
     if (end == sim::Kernel::End::out_of_budget || is_out_of_budget() || writer.is_busy()) {
@@ -442,7 +453,6 @@ void SimRun::record_messages(std::uint64_t seed, history::Nanos focus) {
 void SimRun::replay_in_new_processes(const std::vector<std::size_t>& without) {
   const history::Setup& setup = history().setup;
   if (setup.drivers.empty()) return;
-  external::end_idle_processes();
   const Scenario& scenario = impl_->scenario;
   const auto again = std::make_unique<Impl>(scenario, impl_->key_misfit);
   again->run(setup.seed, without);
@@ -452,8 +462,8 @@ void SimRun::replay_in_new_processes(const std::vector<std::size_t>& without) {
       *driver_of(scenario, scenario.clients[setup.drivers[0].client - 1U]),
       external::Failure::kBroken,
       "is not deterministic: seed " + std::to_string(setup.seed) +
-          " ran differently in new processes; avoid files, sets of objects and "
-          "native code in the scenario's drivers (see \"Limits\" in drivers.md), or set "
+          " ran differently in new processes; avoid files and random numbers from the "
+          "processor in the scenario's drivers (see \"Limits\" in drivers.md), or set "
           "\"worlds\" to [\"live\"]");
 }
 void SimRun::observe_failpoints(FailpointObserver observer) {

@@ -34,7 +34,8 @@ class SimRun {
   SimRun& operator=(const SimRun&) = delete;
 
   // Simulates one seed and checks the history. The result and history() are valid until the next
-  // call. `without` lists the indices (from 0) of faults to omit. Throws NotSimulated.
+  // call. `without` lists the indices (from 0) of faults to omit. Throws NotSimulated and
+  // util::Stopped.
   const check::CheckResult& run(std::uint64_t seed, const std::vector<std::size_t>& without = {});
   const history::History& history() const;
   // Like run(), but history() gets the run's messages: in a long run, those around `focus`.

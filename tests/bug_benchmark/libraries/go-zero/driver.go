@@ -23,7 +23,7 @@ func describe(config *Config) Description {
 	return description
 }
 
-func connect(config *Config, nodes []Node) Acquire {
+func connect(config *Config, nodes []Node) (Acquire, error) {
 	logx.Disable()
 	var options []redis.Option
 	if config.Cluster {
@@ -44,5 +44,5 @@ func connect(config *Config, nodes []Node) Acquire {
 				return nil, err
 			}
 		}
-	}
+	}, nil
 }

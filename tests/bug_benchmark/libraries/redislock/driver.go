@@ -39,7 +39,7 @@ func outcome(err error) (bool, error) {
 	return err == nil, err
 }
 
-func connect(config *Config, nodes []Node) Acquire {
+func connect(config *Config, nodes []Node) (Acquire, error) {
 	locks := redislock.New(newClient(nodes[0]))
 
 	return func(ctx context.Context, request Request) (*Lease, error) {
@@ -67,5 +67,5 @@ func connect(config *Config, nodes []Node) Acquire {
 			},
 			Token: lock.Token(),
 		}, nil
-	}
+	}, nil
 }

@@ -50,7 +50,7 @@ func isRefusal(err error) bool {
 		err != nil && strings.HasPrefix(err.Error(), "lock already taken")
 }
 
-func connect(config *Config, nodes []Node) Acquire {
+func connect(config *Config, nodes []Node) (Acquire, error) {
 	var all []pools.Pool
 	for _, node := range nodes {
 		all = append(all, newPool(node))
@@ -87,5 +87,5 @@ func connect(config *Config, nodes []Node) Acquire {
 			lease.Held = mutex.Valid
 		}
 		return lease, nil
-	}
+	}, nil
 }

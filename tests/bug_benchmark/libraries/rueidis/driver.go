@@ -7,7 +7,6 @@ package main
 import (
 	"context"
 	"errors"
-	"sync"
 	"time"
 
 	"github.com/redis/rueidis"
@@ -38,29 +37,14 @@ func clientOption(node Node) rueidis.ClientOption {
 	return client
 }
 
-var (
-	lockerMutex sync.Mutex
-	locker      rueidislock.Locker
-)
-
-// openLocker creates the process's Locker on first use, because NewLocker waits for the server.
-func openLocker() (err error) {
-	lockerMutex.Lock()
-	defer lockerMutex.Unlock()
-	if locker == nil {
-		locker, err = rueidislock.NewLocker(option)
-	}
-	return err
-}
-
-func connect(config *Config, nodes []Node) Acquire {
+func connect(config *Config, nodes []Node) (Acquire, error) {
 	option.ClientOption = clientOption(nodes[0])
+	locker, err := rueidislock.NewLocker(option)
+	if err != nil {
+		return nil, err
+	}
 
 	return func(ctx context.Context, request Request) (*Lease, error) {
-		if err := openLocker(); err != nil {
-			return nil, err
-		}
-
 		// The context also covers the hold, so the wait ends by a timer and not by a deadline.
 		ctx, giveUp := context.WithCancel(ctx)
 		acquire := locker.TryWithContext
@@ -84,5 +68,5 @@ func connect(config *Config, nodes []Node) Acquire {
 			},
 			Held: func() (bool, error) { return held.Err() == nil, nil },
 		}, nil
-	}
+	}, nil
 }

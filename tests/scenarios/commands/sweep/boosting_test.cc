@@ -10,6 +10,11 @@
 namespace holdfast::sweep {
 namespace {
 
+bool always(const std::function<void()>& run) {
+  run();
+  return true;
+}
+
 using model::Texts;
 using testing::HasSubstr;
 using Role = Variant::Role;
@@ -63,9 +68,7 @@ Sweep sweep_of(const char* text, const std::vector<Texts>& values, Budget budget
   return sweep;
 }
 
-std::vector<Evidence> gather(const Sweep& sweep) {
-  return gather_evidence(sweep, {}, 1, [] { return true; });
-}
+std::vector<Evidence> gather(const Sweep& sweep) { return gather_evidence(sweep, {}, 1, always); }
 
 Estimate estimate_first(const Sweep& sweep) {
   return estimate(sweep.boostings[0], gather(sweep)[0]);
@@ -148,7 +151,7 @@ TEST(Boosting, OnlyRunsWithoutAServerFaultSkipTheSentinels) {
   int with_crash = 0;
   for (std::uint64_t seed = 1; seed <= 20; ++seed) {
     const bool crashes = measure(*variant.without_sentinels, 1, seed).server_recovery.count() > 0;
-    EXPECT_EQ(tally_seeds(variant, {seed, 1}, 1, [] { return true; }).cut_short, crashes) << seed;
+    EXPECT_EQ(tally_seeds(variant, {seed, 1}, 1, always).cut_short, crashes) << seed;
     with_crash += crashes ? 1 : 0;
   }
   EXPECT_GT(with_crash, 0);
@@ -260,7 +263,7 @@ TEST(BoostingRefusal, ShortPausesThatAddUpAreNotLeftOut) {
 
 TEST(BoostingRefusal, InterruptedSweepSaysThatItStopped) {
   const Sweep sweep = sweep_of(kWorkers, {{}});
-  const Evidence none = gather_evidence(sweep, {}, 1, [] { return false; })[0];
+  const Evidence none = gather_evidence(sweep, {}, 1, [](const auto&) { return false; })[0];
   EXPECT_THAT(estimate(sweep.boostings[0], none).refusal, HasSubstr("the sweep stopped"));
 }
 

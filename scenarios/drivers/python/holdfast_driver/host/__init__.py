@@ -1,1 +1,1 @@
-"""The driver protocol, as far as it is common to both worlds, and the live host."""
+"""Speaks the wire protocol of scenarios/drivers/README.md for a driver file."""

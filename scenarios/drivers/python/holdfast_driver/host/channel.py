@@ -1,16 +1,12 @@
 """JSON lines to and from Holdfast."""
 
 import json
+import os
+import threading
 import traceback
 
-# These names keep the real functions after the runtime has replaced them.
-from _thread import RLock
-from os import _exit, path, write
-
-INSTALL_SCRIPT = path.abspath(f"{__file__}/../../../../install.sh")
+INSTALL_SCRIPT = os.path.abspath(f"{__file__}/../../../../install.sh")
 DESCRIPTOR = 3
-# Tells the parent of a forked run that the conversation with Holdfast is over.
-EXIT_DISCONNECTED = 70
 
 
 def error_text(error):
@@ -22,8 +18,7 @@ class Channel:
 
     def __init__(self):
         self._input = open(DESCRIPTOR, "rb", closefd=False)
-        self._output = []
-        self._sending = RLock()
+        self._sending = threading.RLock()
 
     def receive(self):
         """Blocks until the next message arrives."""
@@ -32,25 +27,19 @@ class Channel:
         except ConnectionError:
             line = None
         if not line:
-            _exit(EXIT_DISCONNECTED)
+            os._exit(0)
         return json.loads(line.decode())
 
-    def queue(self, kind, **fields):
-        """Buffers a message until the next send(). Not thread-safe."""
-        self._output.append(json.dumps({"type": kind, **fields}) + "\n")
-
     def send(self, kind, **fields):
-        """Sends the buffered messages and this one. Thread-safe."""
+        """Sends a message. Thread-safe."""
+        data = (json.dumps({"type": kind, **fields}) + "\n").encode()
         with self._sending:
-            self.queue(kind, **fields)
-            lines, self._output = self._output, []
-            data = "".join(lines).encode()
             try:
                 while data:
-                    written = write(DESCRIPTOR, data)
+                    written = os.write(DESCRIPTOR, data)
                     data = data[written:]
             except ConnectionError:
-                _exit(EXIT_DISCONNECTED)
+                os._exit(0)
 
     def fail(self, error):
         """Reports a failure of the driver and exits, so that no library can catch it."""
@@ -60,9 +49,6 @@ class Channel:
                 f"; run {INSTALL_SCRIPT} python,"
                 " or set HOLDFAST_PYTHON to an interpreter that has this package"
             )
-        if error.__traceback__:
-            traceback.print_exception(type(error), error, error.__traceback__)
-        else:
-            traceback.print_stack()
+        traceback.print_exception(type(error), error, error.__traceback__)
         self.send("error", message=message)
-        _exit(EXIT_DISCONNECTED)
+        os._exit(1)

@@ -3,6 +3,7 @@
 import json
 import sys
 import types
+from importlib.metadata import version
 from pathlib import Path
 
 from .. import Config, Description, DriverError
@@ -12,28 +13,24 @@ _SHIPPED = Path(__file__).resolve().parents[2] / "drivers"
 
 
 class DriverFile:
-    """A compiled driver file and the configuration from `hello`."""
+    """A loaded driver file and the configuration from `hello`."""
 
     def __init__(self, path, hello):
         if hello["protocol"] != PROTOCOL:
             raise DriverError(f"this host speaks protocol {PROTOCOL}, not {hello['protocol']}")
-        self._path = path
         self._hello = hello
-        self._code = compile(Path(path).read_bytes(), path, "exec")
         self.description = None
+
         # Shipped drivers are named after their libraries and would shadow them.
         folder = Path(path).resolve().parent
         if folder != _SHIPPED:
             sys.path.insert(0, str(folder))
 
-    def load(self):
-        """Executes the file and returns it as a new module."""
-        module = sys.modules["__driver__"] = types.ModuleType("__driver__")
-        module.__file__ = self._path
-        exec(self._code, vars(module))
+        module = self.module = sys.modules["__driver__"] = types.ModuleType("__driver__")
+        module.__file__ = path
+        exec(compile(Path(path).read_bytes(), path, "exec"), vars(module))
         if not (hasattr(module, "describe") and hasattr(module, "connect")):
-            raise DriverError(f"{self._path} must define describe(config) and connect(config)")
-        return module
+            raise DriverError(f"{path} must define describe(config) and connect(config)")
 
     def config(self, client=None, nodes=()):
         hello = self._hello
@@ -50,15 +47,9 @@ class DriverFile:
             cluster=hello.get("cluster", False),
         )
 
-    def handshake(self, module, send, suits_runtime=lambda: True):
-        """Sets `description` and sends `hello` or `unsupported`.
-
-        `suits_runtime()` returns whether the Python runtime can simulate the driver.
-        """
-        # This imports much of the standard library, which the runtime must patch first.
-        from importlib.metadata import version
-
-        description = self.description = module.describe(self.config())
+    def handshake(self, send):
+        """Sets `description` and sends `hello` or `unsupported`."""
+        description = self.description = self.module.describe(self.config())
         if not isinstance(description, Description):
             raise DriverError(f"describe() must return a Description, not {description!r}")
         reason = _find_unsupported(description, self.config())
@@ -68,8 +59,9 @@ class DriverFile:
         send(
             "hello",
             protocol=PROTOCOL,
-            worlds=["sim", "live"] if suits_runtime() else ["live"],
-            snapshot=True,
+            multiple_nodes=description.multiple_nodes,
+            watchdog=description.watchdog,
+            sentinel=description.sentinel,
             backend=description.backend,
             store=description.store,
             permits=description.permits,
@@ -90,15 +82,6 @@ class DriverFile:
 
 
 def _find_unsupported(description, config):
-    if config.node_count > 1 and not description.multiple_nodes:
-        return (
-            f"this driver uses one node, but the lock has {config.node_count};"
-            ' set "nodes" to one server'
-        )
-    if config.watchdog and not description.watchdog:
-        return 'this driver declares no automatic renewal; remove "watchdog"'
-    if config.sentinel and not description.sentinel:
-        return 'this driver does not support Sentinel; remove "sentinels"'
     for name, kind in description.options.items():
         value = config.options.get(name)
         accepted = (int, float) if kind is float else (kind,)

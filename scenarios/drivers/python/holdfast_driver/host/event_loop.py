@@ -17,25 +17,31 @@ def _run(loop):
 
 @functools.cache
 def _loop():
-    import asyncio
+    import asyncio  # Most drivers do not need it, and it is slow to load.
 
     loop = asyncio.new_event_loop()
     threading.Thread(target=_run, args=(loop,), daemon=True).start()
     return loop
 
 
-def wait_for(awaitable):
-    """Returns the result of `awaitable`. An interrupt of the calling thread cancels it."""
-    # The Python runtime must patch the standard library before this import.
+def wait_for(awaitable, on_start=None):
+    """Runs `awaitable` in a task until that ends, and returns its result.
+
+    Calls `on_start(cancel)` first. Any thread may call `cancel()` to cancel the task. The result
+    is then None, unless the task has finished or goes on.
+    """
     import asyncio
 
-    async def task():
-        return await awaitable
+    async def run():
+        if not on_start:
+            return await awaitable
+        task = asyncio.current_task()
+        on_start(lambda: loop.call_soon_threadsafe(task.cancel))
+        try:
+            return await awaitable
+        except asyncio.CancelledError:
+            return None
 
     with _starting:
         loop = _loop()
-    future = asyncio.run_coroutine_threadsafe(task(), loop)
-    try:
-        return future.result()
-    finally:
-        future.cancel()
+    return asyncio.run_coroutine_threadsafe(run(), loop).result()

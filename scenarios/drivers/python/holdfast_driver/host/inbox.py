@@ -1,47 +1,76 @@
-"""Passes the messages of Holdfast to the threads of the callers, in both worlds."""
+"""Passes the calls of Holdfast to the threads of the callers, and cancels them."""
 
 import collections
+import ctypes
+import queue
+import signal
 import threading
 import time
 
 from .. import Cancelled
 
 
-class Inbox:
-    """`interrupt(ident)` must raise Cancelled in the thread with that identifier."""
+def _raise_cancelled(number, frame):
+    raise Cancelled
 
-    def __init__(self, new_queue, interrupt):
-        # A queue for each caller's number.
-        self.calls = collections.defaultdict(new_queue, {0: new_queue()})
-        self._interrupt = interrupt
+
+def _interrupt(thread):
+    """Only a signal ends a blocking call, and Python handles signals only in the main thread."""
+    if thread is threading.main_thread():
+        signal.pthread_kill(thread.ident, signal.SIGUSR1)
+    else:
+        exception = ctypes.py_object(Cancelled)
+        ctypes.pythonapi.PyThreadState_SetAsyncExc(ctypes.c_ulong(thread.ident), exception)
+
+
+class Inbox:
+    def __init__(self):
+        signal.signal(signal.SIGUSR1, _raise_cancelled)
+        self._calls = collections.defaultdict(queue.SimpleQueue)  # By the caller's number.
         self._lock = threading.Lock()
-        self._threads = {}  # The thread of each cancellable call in progress.
+        self._cancellers = {}  # By the id of a call in progress.
         self._cancelled = set()
 
     def deliver(self, message):
         """Queues a call, or carries out a `cancel`. Does not block."""
         if message["type"] != "cancel":
-            self.calls[message.get("caller", 0)].put(message)
+            self._calls[message.get("caller", 0)].put(message)
             return
         with self._lock:
             self._cancelled.add(message["id"])
-            if message["id"] in self._threads:
-                self._interrupt(self._threads[message["id"]])
+            self._cancellers.pop(message["id"], lambda: None)()
 
-    def run_cancellable(self, call_id, function):
-        """Returns `function()`, or None if the call is cancelled before that has returned."""
-        result = None
+    def wake(self, caller):
+        """Lets a caller that waits in next_call() handle its signals."""
+        self._calls[caller].put(None)
+
+    def next_call(self, caller):
+        while not (call := self._calls[caller].get()):
+            pass
+        return call
+
+    def on_cancel(self, call_id, cancel):
+        """Calls `cancel()` when the call is cancelled, which may be now."""
+        with self._lock:
+            if call_id in self._cancelled:
+                cancel()
+            else:
+                self._cancellers[call_id] = cancel
+
+    def run_interruptible(self, call_id, function, argument):
+        """Returns `function(argument)`, or None if a `cancel` has made that raise Cancelled."""
+        results = []
+        thread = threading.current_thread()
         try:
             try:
-                with self._lock:
-                    self._threads[call_id] = threading.get_ident()
-                    too_late = call_id in self._cancelled
-                result = None if too_late else function()
+                self.on_cancel(call_id, lambda: _interrupt(thread))
+                # C code stores the result, so that no interrupt can come between and drop a lease.
+                results.extend(map(function, [argument]))
             finally:
                 with self._lock:
-                    del self._threads[call_id]
+                    self._cancellers.pop(call_id, None)
                 if call_id in self._cancelled:
                     time.sleep(0.001)  # Takes an interrupt that is still on its way.
         except Cancelled:
             pass
-        return result
+        return results[0] if results else None

@@ -1,5 +1,6 @@
-"""Maps the calls of one process to a driver, in both worlds."""
+"""Maps the calls of one process to a driver."""
 
+import inspect
 import threading
 from collections.abc import Awaitable
 
@@ -24,12 +25,23 @@ def _invoke(name, function, *arguments):
     return wait_for(result) if isinstance(result, Awaitable) else result
 
 
+def _takes_one_argument(function):
+    try:
+        return bool(inspect.signature(function).bind(None))
+    except TypeError:
+        return False
+
+
 def _succeeded(result):
     return result is None or bool(result)
 
 
 def _valid_ms(lease):
-    return _invoke("remaining", lease.remaining) * 1000 if lease.remaining else None
+    """Raises DriverError, because failing the call would drop a lease that was granted."""
+    try:
+        return _invoke("remaining", lease.remaining) * 1000 if lease.remaining else None
+    except Exception as error:
+        raise DriverError(f"remaining() raised {error_text(error)}") from error
 
 
 def _token_text(token):
@@ -47,13 +59,13 @@ class Session:
     `crash(error)` ends the process after an exit or an unhandled interrupt.
     """
 
-    def __init__(self, driver, module, start, inbox, send, crash):
+    def __init__(self, driver, start, inbox, send, crash):
         self._callers = start.get("callers", 1)
         self._inbox = inbox
         self._crash = crash
         self._description = driver.description
         self._config = driver.config(start["client"], start["nodes"])
-        self._module = module
+        self._module = driver.module
         self._send = send
         self._client = None  # The result of connect().
         self._connecting = threading.RLock()
@@ -62,8 +74,8 @@ class Session:
         # Orders the notifications of other threads after the `return` of their acquire.
         self._notifying = threading.RLock()
 
-    def serve(self, next_call):
-        """Connects, and answers the calls from `next_call(queue)`. Raises on a driver failure."""
+    def serve(self):
+        """Connects, and answers the calls. Raises on a driver failure."""
         # A Redis server may be down at first. Other backends are ready, and slow to set up.
         is_redis = self._description.backend == "redis"
         if is_redis:
@@ -73,13 +85,13 @@ class Session:
             self._send("started")
 
         for caller in range(1, self._callers):
-            threading.Thread(target=self._serve, args=(caller, next_call), daemon=True).start()
-        self._serve(0, next_call)
+            threading.Thread(target=self._serve, args=(caller,), daemon=True).start()
+        self._serve(0)
 
-    def _serve(self, caller, next_call):
+    def _serve(self, caller):
         try:
             while True:
-                self._answer(next_call(self._inbox.calls[caller]))
+                self._answer(self._inbox.next_call(caller))
         except (SystemExit, KeyboardInterrupt) as error:
             self._crash(error)
 
@@ -122,8 +134,8 @@ class Session:
         if self._description.store:
             if not isinstance(self._client, Store):
                 raise DriverError("connect() must return a Store")
-        elif not callable(self._client):
-            raise DriverError("connect() must return the acquire function")
+        elif not _takes_one_argument(self._client):
+            raise DriverError("connect() must return the acquire function, which takes a Request")
         return self._client
 
     def _read(self, call):
@@ -143,10 +155,9 @@ class Session:
             on_renewed=lambda: self._on_renewed(call["id"]),
             keys=call.get("keys") or [call["key"]],
         )
-        acquire = self._connect()
-        lease = self._inbox.run_cancellable(
-            call["id"], lambda: _invoke("acquire", acquire, request)
-        )
+        lease = self._inbox.run_interruptible(call["id"], self._connect(), request)
+        if isinstance(lease, Awaitable):
+            lease = wait_for(lease, lambda cancel: self._inbox.on_cancel(call["id"], cancel))
         if not lease:
             return {"ok": False}
         if not isinstance(lease, Lease):

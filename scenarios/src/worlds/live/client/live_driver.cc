@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "scenarios/src/clients/external/external_lock.h"
+#include "scenarios/src/util/stop.h"
 
 namespace holdfast::live {
 namespace {
@@ -19,6 +20,8 @@ constexpr Duration kDriverPollInterval = std::chrono::milliseconds(1);
 void exit_on_failure(const auto& action) {
   try {
     action();
+  } catch (const util::Stopped&) {
+    _exit(external::Failure::kBroken);
   } catch (const std::exception& error) {
     std::fprintf(stderr, "holdfast: %s\n", error.what());
     _exit(external::Failure::kBroken);

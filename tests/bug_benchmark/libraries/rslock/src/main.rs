@@ -96,6 +96,7 @@ async fn serve(mut messages: UnboundedReceiver<Value>) -> Option<()> {
     let hello = messages.recv().await?;
     send(json!({"type": "hello", "protocol": 1, "claim": "deadline", "wait": "limited",
                 "key": "$key", "extend": true, "cancel": true, "callers": true,
+                "multiple_nodes": true,
                 "versions": {"rslock": api::VERSION}}));
 
     let start = messages.recv().await?;

@@ -12,15 +12,17 @@ import unittest
 from pathlib import Path
 
 DRIVERS = Path(__file__).resolve().parents[3] / "scenarios/drivers"
-EPOCH_US = 1_700_000_000_000_000
-HELLO = dict(protocol=1, ttl_ms=1000, retry_ms=10, watchdog=False, node_count=1, sentinel=False)
+LANGUAGES = {".py": "python", ".php": "php", ".js": "node", ".go": "go", ".java": "java"}
+HELLO = dict(
+    options={}, protocol=1, ttl_ms=1000, retry_ms=10, watchdog=False, node_count=1, sentinel=False
+)
 
 
 class DriverProcess:
     def __init__(self, path, environment):
         self._socket, theirs = socket.socketpair()
         self._socket.settimeout(120)
-        launcher = DRIVERS / {".py": "python", ".php": "php"}[path.suffix] / "launch.sh"
+        launcher = DRIVERS / LANGUAGES[path.suffix] / "launch.sh"
         with theirs:
             self.process = subprocess.Popen(
                 ["sh", "-c", 'exec sh "$0" "$1" 3<&0 </dev/null >/dev/null 2>&1', launcher, path],
@@ -29,8 +31,6 @@ class DriverProcess:
                 start_new_session=True,
             )
         self._lines = self._socket.makefile()
-        self.now = 0
-        self.next = None
 
     def send(self, kind, **fields):
         self._socket.sendall(json.dumps({"type": kind, **fields}).encode() + b"\n")
@@ -43,19 +43,8 @@ class DriverProcess:
         self.send(kind, **fields)
         return self.receive()
 
-    def hello(self, world, **fields):
-        return self.request("hello", **{**HELLO, "world": world, **fields})
-
-    def step(self, kind, **fields):
-        """Runs one simulation step and returns its messages."""
-        self.send(kind, now=self.now, wall=EPOCH_US + self.now, **fields)
-        messages = []
-        while (message := self.receive())["type"] != "idle":
-            messages.append(message)
-            if message["type"] == "error":
-                break
-        self.next = message.get("next")
-        return messages
+    def hello(self, **fields):
+        return self.request("hello", **{**HELLO, **fields})
 
     def disconnect(self):
         self._lines.close()

@@ -1,0 +1,58 @@
+"""Sets up the process, performs the handshake and starts the session."""
+
+import encodings.idna  # noqa: F401  Each run would otherwise import it for its first connection.
+import gc
+import os
+import random
+import signal
+import threading
+
+from .channel import Channel, error_text
+from .driver_file import DriverFile
+from .inbox import Inbox
+from .session import Session, report_thread_failures
+
+
+def main(path):
+    """Serves one process, whose first caller is the main thread. Does not return."""
+    channel = Channel()
+    try:
+        _serve(channel, path, channel.receive())
+    except Exception as error:
+        channel.fail(error)
+
+
+def _serve(channel, path, hello):
+    inbox = Inbox()
+
+    # A separate reader ends the process when Holdfast exits, even if a call hangs.
+    def read_messages():
+        while True:
+            inbox.deliver(channel.receive())
+
+    # _thread.interrupt_main() does not wake a blocked main thread, but it writes to this pipe.
+    def wake_main_thread():
+        while os.read(signals, 1):
+            inbox.wake(0)
+
+    def crash(error):
+        channel.send("crash", message=error_text(error))
+        os._exit(1)
+
+    signals, wakeup = os.pipe()
+    os.set_blocking(wakeup, False)
+    signal.set_wakeup_fd(wakeup)
+    for task in (read_messages, wake_main_thread):
+        threading.Thread(target=task, daemon=True).start()
+    signal.signal(signal.SIGINT, signal.default_int_handler)
+    report_thread_failures(channel.fail)
+
+    driver = DriverFile(path, hello)
+    driver.handshake(channel.send)
+    gc.freeze()  # A collection would write to every page that a run shares with its snapshot.
+    try:
+        start = inbox.next_call(0)
+        random.seed()  # This process may be a copy of a snapshot.
+        Session(driver, start, inbox, channel.send, crash).serve()
+    except (SystemExit, KeyboardInterrupt) as error:
+        crash(error)

@@ -1,1 +1,0 @@
-"""The deterministic runtime. simulation.py assembles the other modules."""

@@ -1,0 +1,42 @@
+#include "scenarios/src/util/stop.h"
+
+#include <algorithm>
+#include <atomic>
+#include <memory>
+#include <utility>
+
+namespace holdfast::util {
+namespace {
+
+using std::chrono::steady_clock;
+
+std::atomic<steady_clock::time_point> end_of_all_work = steady_clock::time_point::max();
+thread_local const std::function<bool()>* stop_condition = nullptr;
+
+}  // namespace
+
+bool run_unless(const std::function<bool()>& should_stop, const std::function<void()>& work) {
+  if (should_stop()) return false;
+  const auto restore = [outer = std::exchange(stop_condition, &should_stop)](const void*) {
+    stop_condition = outer;
+  };
+  const std::unique_ptr<const void, decltype(restore)> scope(&work, restore);
+
+  try {
+    work();
+    return true;
+  } catch (const Stopped&) {
+    return false;
+  }
+}
+
+void check_for_stop() {
+  const bool is_wanted = stop_condition != nullptr && (*stop_condition)();
+  if (is_wanted || steady_clock::now() >= end_of_all_work.load()) throw Stopped();
+}
+
+void stop_all_after(std::chrono::milliseconds delay) {
+  end_of_all_work = std::min(end_of_all_work.load(), steady_clock::now() + delay);
+}
+
+}  // namespace holdfast::util

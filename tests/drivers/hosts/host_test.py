@@ -1,0 +1,362 @@
+"""Tests the handshake and the calls of each language's host."""
+
+import contextlib
+
+from driver_process import DriverTest
+
+
+class HostContract:
+    """The behaviour of every host. The key of an acquire selects what the test driver does.
+
+    The driver's connect fails as often as its option "failures" says.
+    """
+
+    def start(self, source=None, **hello):
+        self.driver = self.launch(source or self.SOURCE, self.NAME)
+        self.assertEqual(self.driver.hello(**hello)["type"], "hello")
+        nodes = [dict(host="h", port=1)]
+        reply = self.driver.request("start", client="A", callers=2, seed=1, nodes=nodes)
+        self.assertEqual(reply, {"type": "started"})
+
+    def send_acquire(self, key, **fields):
+        call = dict(id=1, key=key, mode="write", ttl_ms=2000, wait_ms=0)
+        self.driver.send("acquire", **{**call, **fields})
+
+    def acquire(self, key, **fields):
+        self.send_acquire(key, **fields)
+        return self.driver.receive()
+
+    def test_calls_reach_the_lease(self):
+        self.start()
+        reply = self.acquire("free")
+        self.assertEqual((reply["id"], reply["ok"], reply["token"]), (1, True, "free"))
+        self.assertAlmostEqual(reply["valid_ms"], 2000, delta=1000)
+        self.assertFalse(self.driver.request("extend", id=2, lock=1, ttl_ms=3000)["ok"])
+        self.assertNotIn("ok", self.driver.request("held", id=4, lock=1))
+        self.assertTrue(self.driver.request("release", id=5, lock=1)["ok"])
+        self.driver.disconnect()
+        self.driver.process.wait(120)
+
+    def test_library_error_fails_the_call(self):
+        self.start()
+        self.assertFalse(self.acquire("taken")["ok"])
+        self.assertIn("server is down", self.acquire("throws")["error"])
+
+    def test_granted_lease_is_not_turned_into_a_failed_call(self):
+        self.start()
+        self.assert_message(self.acquire("fails-after-grant"), "error", "too late")
+
+    def test_connect_is_called_again_after_it_failed(self):
+        self.start(options={"failures": 2})
+        replies = [self.acquire("free", id=number) for number in (1, 2, 3)]
+        self.assertIn("refused", replies[0]["error"])
+        self.assertTrue(replies[2]["ok"])
+
+    def test_undeclared_features_are_not_declared_for_the_driver(self):
+        reply = self.launch(self.SOURCE, self.NAME).hello(watchdog=True, node_count=3)
+        for feature in ("watchdog", "multiple_nodes", "sentinel"):
+            self.assertFalse(reply.get(feature), feature)
+
+    def test_option_of_the_wrong_type_is_rejected(self):
+        reply = self.launch(self.SOURCE, self.NAME).hello(options={"failures": "1s"})
+        self.assert_message(reply, "unsupported", "1s")
+
+
+class Callbacks:
+    """The behaviour of the hosts that have `cancel` and `lost`."""
+
+    def cancel(self, key, **fields):
+        """Cancels an acquire that waits. The driver shows that by losing an earlier lease."""
+        self.start()
+        self.acquire("free", id=7)
+        self.send_acquire(key, **fields)
+        self.assertEqual(self.driver.receive()["type"], "lost")
+        return self.driver.request("cancel", id=1)
+
+    def test_cancel_ends_a_wait(self):
+        self.assertFalse(self.cancel("waits")["ok"])
+
+    def test_lease_that_is_granted_despite_a_cancel_is_reported(self):
+        self.assertEqual(self.cancel("outlasts-cancel")["token"], "outlasts-cancel")
+        self.assertTrue(self.driver.request("release", id=2, lock=1)["ok"])
+
+    def test_early_loss_follows_the_return(self):
+        self.start()
+        self.assertTrue(self.acquire("lost")["ok"])
+        self.assertEqual(self.driver.receive()["type"], "lost")
+
+
+class Interpreted:
+    """The behaviour of the hosts without a compiler."""
+
+    def test_typo_fails_the_driver(self):
+        self.start()
+        self.assert_message(self.acquire("typo"), "error", "misspelled")
+
+    def test_binary_token_is_hexadecimal(self):
+        self.start()
+        self.assertEqual(self.acquire("binary")["token"], "ff")
+
+    def test_empty_file_is_not_a_driver(self):
+        self.assert_message(self.launch("", self.NAME).hello(), "error", "must")
+
+
+class PythonHost(HostContract, Callbacks, Interpreted, DriverTest):
+    NAME = "driver.py"
+    SOURCE = """
+        import _thread, asyncio, contextlib, threading, time
+        from holdfast_driver import Cancelled, Description, Lease
+
+        requests, connects = [], []
+
+        def describe(config):
+            return Description(claim="deadline", extend=True, options={"failures": int})
+
+        def fail(text):
+            raise OSError(text)
+
+        def lease(key, remaining=lambda: 2):
+            token = b"\\xff" if key == "binary" else key.encode()
+            return Lease(lambda: None, token, extend=lambda ttl: False, remaining=remaining)
+
+        def wait():
+            requests[0].on_lost()
+            while True: time.sleep(0.01)
+
+        async def wait_in_task(key):
+            try:
+                requests[0].on_lost()
+                await asyncio.sleep(1000)
+            except asyncio.CancelledError:
+                await asyncio.sleep(0.01)
+                if key == "task-waits": raise
+            return lease(key)
+
+        def acquire(request):
+            requests.append(request)
+            match request.key:
+                case "taken": return None
+                case "throws": fail("server is down")
+                case "typo": misspelled()
+                case "fails-after-grant": return lease("", lambda: fail("too late"))
+                case "waits": wait()
+                case "outlasts-cancel":
+                    with contextlib.suppress(Cancelled): wait()
+                case "task-waits" | "task-outlasts-cancel": return wait_in_task(request.key)
+                case "lost": request.on_lost()
+                case "interrupt": threading.Timer(0.05, _thread.interrupt_main).start()
+            return lease(request.key)
+
+        def connect(config):
+            connects.append(config)
+            if len(connects) <= config.options.get("failures", 0): fail("refused")
+            return acquire
+        """
+
+    def test_cancel_reaches_each_caller_and_its_task(self):
+        for caller in (0, 1):
+            for key in ("waits", "task-waits"):
+                self.assertEqual(
+                    self.cancel(key, caller=caller), dict(type="return", id=1, ok=False)
+                )
+            for key in ("outlasts-cancel", "task-outlasts-cancel"):
+                self.assertEqual(self.cancel(key, caller=caller)["token"], key)
+
+    def test_interrupt_is_a_crash(self):
+        self.start()
+        reply = self.acquire("interrupt")
+        if reply["type"] == "return":
+            reply = self.driver.receive()
+        self.assert_message(reply, "crash", "KeyboardInterrupt")
+
+    def test_missing_package_names_the_fix(self):
+        self.assert_message(self.launch("import absent").hello(), "error", "HOLDFAST_PYTHON")
+
+
+class NodeHost(HostContract, Callbacks, Interpreted, DriverTest):
+    NAME = "driver.js"
+    SOURCE = """
+        const { once } = require("node:events");
+        const requests = [];
+        let connects = 0;
+        const fail = (text) => { throw new Error(text); };
+
+        async function acquire(request) {
+          const { key, signal } = request;
+          requests.push(request);
+          if (key === "taken") return null;
+          if (key === "throws") fail("server is down");
+          if (key === "typo") misspelled();
+          if (key === "rejects-elsewhere") await new Promise(() => Promise.reject(new Error("x")));
+          if (key === "lost") request.onLost();
+          if (key === "waits" || key === "outlasts-cancel") {
+            requests[0].onLost();
+            await once(signal, "abort");
+            if (key === "waits") return null;
+          }
+          return {
+            token: key === "binary" ? Buffer.of(255) : key, release() {}, extend: () => false,
+            expiresAt: () => (key === "fails-after-grant" ? fail("too late") : Date.now() + 2000),
+          };
+        }
+
+        exports.describe = () => ({ claim: "deadline", extend: true, packages: ["redlock-5"],
+                                    options: { failures: "number" } });
+        exports.connect = ({ options }) =>
+          (connects++ < options.failures ? fail("refused") : acquire);
+        """
+
+    def test_aliased_package_has_its_real_name_and_version(self):
+        reply = self.launch(self.SOURCE, self.NAME).hello()
+        self.assertEqual(reply["versions"], {"redlock": "5.0.0-beta.2"})
+
+    def test_file_that_cannot_be_loaded_names_the_fix(self):
+        for source, text in [
+            ("require('./missing')", "install it next to the driver"),
+            ("export const x = await 1", "move it into connect"),
+            ("import './missing'", "Could not resolve"),
+        ]:
+            self.assert_message(self.launch(source, self.NAME).hello(), "error", text)
+
+    def test_unhandled_rejection_is_a_crash(self):
+        self.start()
+        self.assert_message(self.acquire("rejects-elsewhere"), "crash", "x")
+
+    def test_type_error_in_connect_fails_the_driver(self):
+        self.start(self.SOURCE + "exports.connect = async () => null.x;")
+        self.assert_message(self.driver.receive(), "error", "connect() failed")
+
+    def test_es_modules_and_typescript_can_be_imported(self):
+        self.write("package.json", '{ "type": "module" }')
+        self.write(
+            "src/typed.ts", "export default 1 as number; export const { url } = import.meta;"
+        )
+        self.write("src/common.cjs", "module.exports = 2;")
+        self.write("node_modules/esm/package.json", '{ "exports": { "import": "./main.mjs" } }')
+        self.write("node_modules/esm/main.mjs", "export default 3;")
+        self.start(self.SOURCE)  # CommonJS still works in such a project.
+        self.start(
+            """import one, { url } from "./src/typed.js";
+            import two from "./src/common.cjs";
+            export const describe = () => ({ claim: "none" });
+            export const connect = () => async () =>
+              ({ token: [one, two, (await import("esm")).default, url].join(), release() {} });"""
+        )
+        self.assertRegex(self.acquire("")["token"], r"^1,2,3,file:.*src/typed\.ts$")
+
+
+class PhpHost(HostContract, Interpreted, DriverTest):
+    NAME = "driver.php"
+    SOURCE = r"""<?php
+        $acquire = fn ($key, $ttl) => match ($key) {
+            'taken' => null,
+            'throws' => throw new Exception('server is down'),
+            'typo' => misspelled(),
+            default => new Holdfast\Lease(
+                token: $key === 'binary' ? "\xff" : $key,
+                release: fn () => null, extend: fn () => false,
+                remaining: fn () => $key === 'fails-after-grant'
+                    ? throw new Exception('too late') : $ttl
+            ),
+        };
+        return new Holdfast\Driver(claim: 'deadline', extend: true, options: ['failures'],
+            connect: function ($host, $port, $options) use ($acquire) {
+                static $connects = 0;
+                return $connects++ < ($options['failures'] ?? 0)
+                    ? throw new Exception('refused') : $acquire;
+            });
+        """
+
+    def test_working_directory_cannot_replace_a_library(self):
+        library = "Symfony/Component/Lock/autoload.php"
+        self.write(f"untrusted/{library}", "<?php throw new Error('executed');")
+        with contextlib.chdir(self.folder / "untrusted"):
+            driver = self.launch(f"<?php require '{library}'; ?>{self.SOURCE}", self.NAME)
+        self.assertEqual(driver.hello()["type"], "hello")
+
+
+class GoHost(HostContract, Callbacks, DriverTest):
+    NAME = "driver.go"
+    SOURCE = """
+        package main
+
+        import ("context"; "errors"; "time")
+
+        var failures int
+        var requests []Request
+
+        func describe(config *Config) Description {
+            failures = Option(config, "failures", 0)
+            return Description{Claim: "deadline", Extend: true, Cancel: true}
+        }
+
+        func acquire(ctx context.Context, request Request) (*Lease, error) {
+            requests = append(requests, request)
+            lease := &Lease{Token: request.Key,
+                Release: func() (bool, error) { return true, nil },
+                Extend: func() (bool, error) { return false, nil },
+                ExpiresAt: func() time.Time { return time.Now().Add(request.TTL) }}
+            switch request.Key {
+            case "taken": return nil, nil
+            case "throws": return nil, errors.New("server is down")
+            case "fails-after-grant": return lease, errors.New("too late")
+            case "lost": request.OnLost()
+            case "waits", "outlasts-cancel":
+                requests[0].OnLost()
+                if <-ctx.Done(); request.Key == "waits" { return nil, ctx.Err() }
+            }
+            return lease, nil
+        }
+
+        func connect(*Config, []Node) (Acquire, error) {
+            if failures--; failures >= 0 { return nil, errors.New("refused") }
+            return acquire, nil
+        }
+        """
+
+
+class JavaHost(HostContract, Callbacks, DriverTest):
+    NAME = "driver.java"
+    SOURCE = """
+        import holdfast.*;
+        import java.util.*;
+
+        class Probe implements Driver {
+          long failures;
+          List<Request> requests = new ArrayList<>();
+
+          public Description describe(Config config) {
+            failures = config.number("failures", 0);
+            return new Description("deadline", "limited", Feature.EXTEND, Feature.CANCEL);
+          }
+
+          public void connect(Config config, List<Node> nodes) {
+            if (failures-- > 0) fail("refused");
+          }
+
+          static long fail(String text) { throw new IllegalStateException(text); }
+
+          public Lease acquire(Request request) throws Exception {
+            requests.add(request);
+            var lease = new Lease(() -> {});
+            lease.token = request.key();
+            lease.extend = () -> fail("expired");
+            lease.expiresAt = () -> System.currentTimeMillis() + 2000;
+            switch (request.key()) {
+              case "taken" -> lease = null;
+              case "throws" -> fail("server is down");
+              case "fails-after-grant" -> lease.expiresAt = () -> fail("too late");
+              case "lost" -> request.onLost().run();
+              case "waits", "outlasts-cancel" -> {
+                requests.get(0).onLost().run();
+                try {
+                  Thread.sleep(1_000_000);
+                } catch (InterruptedException cancelled) {
+                  if (request.key().equals("waits")) throw cancelled;
+                }
+              }
+            }
+            return lease;
+          }
+        }
+        """
