@@ -10,13 +10,9 @@ source scenarios/package/packages.sh
 
 # shellcheck disable=SC2086
 install_missing $program_packages
-if [ -x build/release/holdfast ]; then
-  echo "Updating the build..."
-else
-  echo "Building Holdfast (about 4 minutes on 2 cores)..."
-fi
+echo "Building Holdfast..."
 quietly cmake --preset release
-quietly cmake --build --preset release --target holdfast holdfast_{clock,host}_shim
+cmake --build --preset release --target holdfast holdfast_{clock,host}_shim
 
 holdfast=build/release/holdfast
 status=0

@@ -38,6 +38,7 @@ else()
   set(runtime_sources runtime/other_processor.cc)
 endif()
 add_executable(holdfast_runtime ${runtime_sources})
+holdfast_group_sources(holdfast_runtime)
 target_link_libraries(holdfast_runtime PRIVATE holdfast_warnings ${runtime_libraries})
 set_target_properties(holdfast_runtime PROPERTIES
   OUTPUT_NAME holdfast-runtime RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR})
@@ -87,8 +88,22 @@ target_link_libraries(holdfast PRIVATE holdfast_warnings holdfast_live_analysis 
   holdfast_compare holdfast_explore holdfast_sweep Boost::program_options nlohmann_json::nlohmann_json fmt::fmt)
 target_compile_definitions(holdfast PRIVATE HOLDFAST_VERSION="${PROJECT_VERSION}")
 
-# No simulated run spends its time in these. Optimizing them fully would only slow the build.
-foreach(target holdfast holdfast_live holdfast_live_analysis holdfast_serve holdfast_compare)
+# A simulated run spends its time in these libraries. Only the first three are position-independent,
+# so they need their own precompiled headers.
+holdfast_reuse_headers(holdfast_lockcore holdfast_history holdfast_sim)
+holdfast_precompile(holdfast_check)
+holdfast_reuse_headers(holdfast_check holdfast_util holdfast_faults holdfast_clients holdfast_simulated)
+
+# Optimizing the others fully would double their build time, for no gain.
+set(others holdfast_model holdfast_reports holdfast_external holdfast_live holdfast_serve holdfast_analysis
+  holdfast_live_analysis holdfast_explore holdfast_sweep holdfast_compare holdfast_runtime holdfast)
+file(CONFIGURE OUTPUT precompiled.cc CONTENT "")
+add_library(holdfast_headers OBJECT ${CMAKE_CURRENT_BINARY_DIR}/precompiled.cc)
+target_link_libraries(holdfast_headers PRIVATE holdfast_warnings)
+holdfast_precompile(holdfast_headers <filesystem> <mutex> <fmt/format.h> <nlohmann/json.hpp>)
+holdfast_reuse_headers(holdfast_headers ${others})
+foreach(target holdfast_headers ${others})
+  target_link_libraries(${target} PRIVATE fmt::fmt nlohmann_json::nlohmann_json)
   target_compile_options(${target} PRIVATE $<$<CONFIG:Release>:-O1>)
 endforeach()
 
