@@ -34,6 +34,10 @@ if(CMAKE_UNITY_BUILD AND CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
   # GCC collects its garbage from 128 MB on, which takes a tenth of the time of a large unit.
   add_compile_options(--param=ggc-min-heapsize=524288)
 endif()
+# A simulated run must be the same as on x86-64, where char is signed and a * b + c rounds twice.
+if(CMAKE_SYSTEM_PROCESSOR STREQUAL aarch64)
+  add_compile_options(-fsigned-char -ffp-contract=off)
+endif()
 if(HOLDFAST_SANITIZE)
   add_compile_options(-fsanitize=${HOLDFAST_SANITIZE} -fno-omit-frame-pointer -fno-sanitize-recover=all)
   add_link_options(-fsanitize=${HOLDFAST_SANITIZE})

@@ -144,7 +144,7 @@ add_executable(holdfast_fingerprints scenarios/analysis/fingerprints.cc)
 target_link_libraries(holdfast_fingerprints PRIVATE holdfast_warnings holdfast_analysis)
 target_compile_definitions(holdfast_fingerprints PRIVATE HOLDFAST_SOURCE_DIR="${PROJECT_SOURCE_DIR}")
 
-if(CMAKE_SYSTEM_PROCESSOR STREQUAL x86_64)
+if(CMAKE_SYSTEM_PROCESSOR MATCHES "^(x86_64|aarch64)$")
   add_subdirectory(runtime)
 endif()
 

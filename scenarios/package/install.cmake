@@ -25,7 +25,7 @@ foreach(folder . tests tests/system)
   file(CREATE_LINK ${CMAKE_CURRENT_SOURCE_DIR} ${CMAKE_BINARY_DIR}/${folder}/${data} SYMBOLIC)
 endforeach()
 
-install(FILES ${CMAKE_BINARY_DIR}/holdfast.1 DESTINATION ${CMAKE_INSTALL_MANDIR}/man1)
+install(FILES ${CMAKE_BINARY_DIR}/holdfast.1 DESTINATION ${CMAKE_INSTALL_MANDIR}/man1 OPTIONAL)
 install(FILES package/completion.bash DESTINATION share/bash-completion/completions RENAME holdfast)
 install(FILES docs/changelog.md DESTINATION share/doc/holdfast)
 install(FILES ${PROJECT_SOURCE_DIR}/LICENSE DESTINATION share/doc/holdfast RENAME copyright)

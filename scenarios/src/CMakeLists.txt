@@ -27,11 +27,12 @@ holdfast_layer(clients clients/*.cc)
 target_link_libraries(holdfast_clients PUBLIC holdfast_model holdfast_lockcore holdfast_history)
 
 # The system-call runtime is a program of its own, which traces drivers.
-if(CMAKE_SYSTEM_PROCESSOR STREQUAL x86_64)
+if(CMAKE_SYSTEM_PROCESSOR MATCHES "^(x86_64|aarch64)$")
   pkg_check_modules(SECCOMP REQUIRED IMPORTED_TARGET libseccomp>=2.5)
   find_package(Threads REQUIRED)
   file(GLOB runtime_sources CONFIGURE_DEPENDS runtime/*.cc)
-  list(FILTER runtime_sources EXCLUDE REGEX "other_processor")
+  list(FILTER runtime_sources EXCLUDE REGEX "/(x86_64|aarch64|other_processor)\\.cc$")
+  list(APPEND runtime_sources runtime/${CMAKE_SYSTEM_PROCESSOR}.cc)
   set(runtime_libraries holdfast_util PkgConfig::SECCOMP Threads::Threads Boost::headers
     nlohmann_json::nlohmann_json)
 else()
@@ -108,5 +109,7 @@ foreach(target holdfast_headers ${others})
 endforeach()
 
 set(man_page ${CMAKE_BINARY_DIR}/holdfast.1)
-add_custom_command(TARGET holdfast POST_BUILD BYPRODUCTS ${man_page} VERBATIM
-  COMMAND bash ${PROJECT_SOURCE_DIR}/scenarios/package/man_page.sh $<TARGET_FILE:holdfast> > ${man_page})
+if(NOT CMAKE_CROSSCOMPILING)  # The page is made by running the program.
+  add_custom_command(TARGET holdfast POST_BUILD BYPRODUCTS ${man_page} VERBATIM
+    COMMAND bash ${PROJECT_SOURCE_DIR}/scenarios/package/man_page.sh $<TARGET_FILE:holdfast> > ${man_page})
+endif()

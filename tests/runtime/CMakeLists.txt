@@ -10,6 +10,9 @@ foreach(name probe_driver deny_call)
   target_link_options(holdfast_${name} PRIVATE -fno-sanitize=all)
   add_dependencies(holdfast_fast_tests holdfast_${name})
 endforeach()
+if(CMAKE_SYSTEM_PROCESSOR STREQUAL aarch64)  # Signed return addresses must survive a snapshot.
+  target_compile_options(holdfast_probe_driver PRIVATE -mbranch-protection=pac-ret)
+endif()
 holdfast_command_test("runtime: an unmodified program runs deterministically and in isolation" live
   ${python} tests/runtime/runtime_test.py $<TARGET_FILE:holdfast> $<TARGET_FILE:holdfast_runtime>
     $<TARGET_FILE:holdfast_probe_driver> $<TARGET_FILE:holdfast_deny_call>)

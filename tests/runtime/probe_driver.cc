@@ -8,6 +8,7 @@
 #include <sys/epoll.h>
 #include <sys/eventfd.h>
 #include <sys/mman.h>
+#include <sys/prctl.h>
 #include <sys/select.h>
 #include <sys/socket.h>
 #include <sys/timerfd.h>
@@ -115,7 +116,22 @@ string compute() {
 // Counts down in memory for as long, with the same registers in each round.
 string count_in_memory() {
   int left = 1'000'000'000;
+#ifdef __aarch64__
+  asm volatile("1: ldr w9, %0; subs w9, w9, 1; str w9, %0; mov w9, 0; b.gt 1b"
+               : "+m"(left)
+               :
+               : "x9", "cc");
+#else
   asm volatile("1: decl %0; cmpl $0, %0; jg 1b" : "+m"(left));
+#endif
+  return to_string(left);
+}
+
+// Before ARMv8.1, each round is a loop that retries until a store-exclusive succeeds.
+string count_atomically() {
+  std::atomic<int> left = 50'000'000;
+  while (--left > 0) {
+  }
   return to_string(left);
 }
 
@@ -151,10 +167,13 @@ string wait_on_descriptors() {
 }
 
 // A signal arrives after 1 s, and the data after 2 s.
-string interrupt_read(int flags) {
+string interrupt_read(const string& how) {
+  sigset_t blocked{};
+  if (how == "blocked") sigaddset(&blocked, SIGUSR1);
+  pthread_sigmask(SIG_SETMASK, &blocked, nullptr);
   struct sigaction action{};
   action.sa_handler = [](int) {};
-  action.sa_flags = flags;
+  action.sa_flags = how == "restart" ? SA_RESTART : 0;
   sigaction(SIGUSR1, &action, nullptr);
   const int input = eventfd(0, 0);
   const std::jthread other([input, reader = pthread_self()] {
@@ -167,14 +186,26 @@ string interrupt_read(int flags) {
   return eventfd_read(input, &count) == 0 ? "read" : error_name();
 }
 
+// Returns a word with the processor's cycle counter, or nothing if the kernel cannot trap it.
+string cycles() {
+  if (int mode = 0; prctl(PR_GET_TSC, &mode) != 0) return "";
+#ifdef __aarch64__
+  std::uint64_t count = 0, frequency = 0;
+  asm volatile("mrs %0, cntvct_el0; mrs %1, cntfrq_el0" : "=r"(count), "=r"(frequency));
+  return "tsc" + to_string(count) + "@" + to_string(frequency);
+#else
+  return "tsc" + to_string(__builtin_ia32_rdtsc());
+#endif
+}
+
 string entropy() {
   std::uint64_t device = 0, from_kernel = 0;
   if (read(open("/dev/urandom", O_RDONLY), &device, sizeof device) < 0) return error_name();
   std::memcpy(&from_kernel, reinterpret_cast<void*>(getauxval(AT_RANDOM)), sizeof from_kernel);
   const auto now = std::chrono::steady_clock::now().time_since_epoch().count();
-  return random_word() + " " + to_string(device) + " " + to_string(now) + " " + "tsc" +
-         to_string(__builtin_ia32_rdtsc()) + " / " + drawn_at_boot + " " + to_string(from_kernel) +
-         " " + to_string(getpid()) + " " + to_string(gettid() + 1);
+  return random_word() + " " + to_string(device) + " " + to_string(now) + " " + cycles() + " / " +
+         drawn_at_boot + " " + to_string(from_kernel) + " " + to_string(getpid()) + " " +
+         to_string(gettid() + 1);
 }
 
 // Sends a command to the host, and returns the reply.
@@ -231,10 +262,11 @@ string experiment(const string& name, const string& argument) {
   if (name == "race") return race();
   if (name == "spin") return spin();
   if (name == "count-in-memory") return count_in_memory();
+  if (name == "count-atomically") return count_atomically();
   if (name == "compute") return compute();
   if (name == "condition") return wait_on_condition();
   if (name == "descriptors") return wait_on_descriptors();
-  if (name == "interrupt") return interrupt_read(argument == "restart" ? SA_RESTART : 0);
+  if (name == "interrupt") return interrupt_read(argument);
   if (name == "entropy") return entropy();
   if (name == "boot-token") return "boot-" + drawn_at_boot;
   if (name == "ping") return ping(argument);
@@ -243,6 +275,7 @@ string experiment(const string& name, const string& argument) {
   if (name == "old-pipe") return take_byte();
   if (name == "boot-reply") return boot_reply;
   if (name == "wall") return to_string(time(nullptr));
+  if (name == "features") return to_string(getauxval(AT_HWCAP2));
   if (name == "alarm") return to_string(alarm(1));
   if (name == "exit") _exit(4);
   if (name == "abort") abort();

@@ -8,6 +8,7 @@ import base64
 import errno
 import json
 import os
+import platform
 import re
 import select
 import shutil
@@ -94,6 +95,7 @@ class Threads(unittest.TestCase):
             ("condition", "notified", 3000),
             ("descriptors", "1,2", 3500),
             ("interrupt:restart", "read", 2000),
+            ("interrupt:blocked", "read", 2000),
             ("interrupt:fail", "EINTR", 2000),
         ]:
             self.assertEqual((supervisor.token(key), supervisor.now // 1000), (token, ms), key)
@@ -110,7 +112,7 @@ class Threads(unittest.TestCase):
 
     def test_long_computation_is_not_taken_for_a_spin(self):
         supervisor = Supervisor(self)
-        for key in ("compute", "count-in-memory"):
+        for key in ("compute", "count-in-memory", "count-atomically"):
             supervisor.token(key)
             self.assertEqual(supervisor.now, 0, key)
 
@@ -156,6 +158,11 @@ class Entropy(unittest.TestCase):
         parts = [supervisors[0].token("entropy", seed).split("/") for seed in range(3)]
         self.assert_distinct([after for after, before in parts])
         self.assertEqual(len({before for after, before in parts}), 1)
+
+    @unittest.skipUnless(platform.machine() == "aarch64", "x86-64 cannot hide rdrand")
+    def test_random_instruction_is_not_announced(self):
+        hwcap2_rng = 1 << 16
+        self.assertEqual(int(Supervisor(self).token("features")) & hwcap2_rng, 0)
 
 
 class Snapshots(unittest.TestCase):

@@ -53,7 +53,6 @@ bool is_channel(int number) {
   raise(SIGSTOP);
 
   if (const int error = System::install_filter()) _exit(error);
-  Tracee::trap_cycle_counter();
   sched_yield();  // The filter stops this call.
   execvp(command[0], command);
   std::perror(command[0]);
@@ -83,12 +82,13 @@ struct Vdso {
       {{}, {1, ELF64_ST_INFO(STB_GLOBAL, STT_FUNC), STV_DEFAULT, 1, sizeof(Vdso), 0}}};
   std::array<Elf64_Word, 5> hash{1, 2, 1, 0, 0};  // One bucket, which has the second symbol.
   Elf64_Verdef version{VER_DEF_CURRENT, VER_FLG_BASE, 0, 0, 0, 0, 0};  // Go needs an entry.
-  std::array<char, 22> names{"\0__vdso_clock_gettime"};
+  std::array<char, 24> names{};
 
   Vdso() {
+    Tracee::kProcessor.clock_name.copy(&names[1], names.size() - 2);
     header = {.e_ident = {ELFMAG0, 'E', 'L', 'F', ELFCLASS64, ELFDATA2LSB, EV_CURRENT},
               .e_type = ET_DYN,
-              .e_machine = Tracee::kElfMachine,
+              .e_machine = Tracee::kProcessor.elf_machine,
               .e_version = EV_CURRENT,
               .e_entry = 0,
               .e_phoff = offsetof(Vdso, segments),
@@ -139,12 +139,18 @@ void launch(System& system, char* const* command) {
 }
 
 void prepare_program(System& system, Thread& thread) {
+  thread.finish();
+  // Makes the cycle counter fault. On arm64, that needs Linux 6.12, and each execve() undoes it.
+  if (int mode = 0; prctl(PR_GET_TSC, &mode) == 0) {
+    thread.inject_before_first_instruction(SYS_prctl, {PR_SET_TSC, PR_TSC_SIGSEGV});
+  }
+
   const Word vdso = thread.inject_before_first_instruction(
       SYS_mmap, {0, 2 * kPageSize, PROT_READ | PROT_WRITE | PROT_EXEC, MAP_PRIVATE | MAP_ANONYMOUS,
                  ~Word{0}, 0});
   thread.process.vdso = vdso;
   thread.put(vdso, Vdso());
-  thread.write(vdso + sizeof(Vdso), Tracee::clock_code().data(), Tracee::clock_code().size());
+  thread.write_code(vdso + sizeof(Vdso), Tracee::kProcessor.clock_code);
   thread.put(vdso + kPageSize, system.clocks);
 
   // The stack has argc, the arguments, a null, the environment, a null and the auxiliary vector.
@@ -155,6 +161,8 @@ void prepare_program(System& system, Thread& thread) {
     const Word type = thread.get<Word>(at);
     const Word value = at + sizeof(Word);
     if (type == AT_SYSINFO_EHDR) thread.put(value, vdso);
+    if (type == AT_HWCAP2)
+      thread.put(value, thread.get<Word>(value) & ~Tracee::kProcessor.hidden_features);
     if (type == AT_RANDOM) system.fill_random(thread, thread.get<Word>(value), 16);
   }
 }

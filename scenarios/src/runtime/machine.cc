@@ -32,6 +32,20 @@ constexpr int kRestartSys = 512, kRestartNoHand = 514;
 
 constexpr pid_t kFirstId = 5'000'000;  // Above all real ids, which end at 2^22.
 
+// Ends the call of a thread that was sent a signal. With one of the codes above, the kernel chooses
+// between a restart and EINTR. It does so only if it has a signal to deliver, which an empty
+// ppoll() reveals. Otherwise the thread repeats its call.
+void interrupt(Thread& thread, int code) {
+  const Word no_time = thread.process.vdso + kScratchOffset;
+  thread.put(no_time, timespec{});
+  // The first argument is unused. It stays, because arm64 keeps a copy of it for the restart.
+  if (thread.substitute(SCMP_SYS(ppoll), {thread.argument(0), 0, no_time, 0}) == 0) {
+    return thread.rewind();
+  }
+  thread.set_result(-code);
+  thread.store();
+}
+
 }  // namespace
 
 Machine::Machine(char* const* command, std::string host_name, std::uint64_t seed)
@@ -146,15 +160,14 @@ Thread* Machine::pick() {
 
 // Runs a thread until it waits, ends, or gives way to another.
 void Machine::resume(Thread& thread) {
-  std::optional<Tracee> interrupted;
-  if (thread.wait_for && !end_wait(thread, interrupted)) return;
+  if (thread.wait_for && !end_wait(thread)) return;
   thread.signalled = false;
   if (thread.created != 0) {
     thread.finish();
     thread.answer(std::exchange(thread.created, 0));
   }
 
-  for (int signal = 0;; interrupted.reset()) {
+  for (int signal = 0;;) {
     const std::optional<int> stop = run_until_stop_or_spin(thread, std::exchange(signal, 0));
     if (!stop) {
       if (thread.spins == kMaxSpinSleeps) continue;
@@ -180,16 +193,12 @@ void Machine::resume(Thread& thread) {
       ++cycles_;
     } else {
       signal = WSTOPSIG(status);
-      if (interrupted) interrupted->store();
     }
   }
 }
 
 // Completes the call of a thread that pick() has chosen. Returns true if the thread should run.
-//
-// After a signal, the thread repeats its call. If the kernel delivers the signal first, the
-// registers in `interrupted` apply instead, and the kernel chooses between a restart and EINTR.
-bool Machine::end_wait(Thread& thread, std::optional<Tracee>& interrupted) {
+bool Machine::end_wait(Thread& thread) {
   const Wait wait = std::move(*std::exchange(thread.wait_for, std::nullopt));
   const Nanos left = system_.due(wait.deadline) - system_.clocks.monotonic;
   if (thread.created != 0 || !wait.at_call) return true;
@@ -207,8 +216,7 @@ bool Machine::end_wait(Thread& thread, std::optional<Tracee>& interrupted) {
   }
   thread.put(wait.time_left, timespec{left / kSecond, left % kSecond});
   const bool restarts = !wait.timeout_result && thread.call() != SCMP_SYS(pause);
-  interrupted.emplace(thread).set_result(restarts ? -kRestartSys : -kRestartNoHand);
-  thread.rewind();
+  interrupt(thread, restarts ? kRestartSys : kRestartNoHand);
   return true;
 }
 

@@ -43,7 +43,7 @@ class Machine {
  private:
   Thread* pick();
   void resume(Thread& thread);
-  bool end_wait(Thread& thread, std::optional<Tracee>& interrupted);
+  bool end_wait(Thread& thread);
   bool enter_call(Thread& thread);
   bool apply(Thread& thread, Outcome outcome);
   void adopt_child(Thread& parent, bool is_vfork);

@@ -3,8 +3,9 @@
 #include <cstdio>
 
 int main() {
-  dprintf(3, "%s\n",
-          R"({"type":"error","message":"the system-call runtime needs an x86-64 processor; )"
-          R"(use such a machine, or set \"worlds\" to [\"live\"] and use run --world live"})");
+  dprintf(
+      3, "%s\n",
+      R"({"type":"error","message":"the system-call runtime needs an x86-64 or arm64 processor; )"
+      R"(use such a machine, or set \"worlds\" to [\"live\"] and use run --world live"})");
   return 1;
 }

@@ -93,7 +93,7 @@ Snapshot::Snapshot(System system)
 
   for (const Thread& thread : system_.threads) {
     ThreadState& state = threads_.emplace_back();
-    state.vector_registers = thread.vector_registers();
+    state.other_registers = thread.other_registers();
     ptrace(PTRACE_GETSIGMASK, thread.tid, sizeof state.signal_mask, &state.signal_mask);
 
     // Leave the call, so that others can be injected. `thread` keeps the registers of its entry.
@@ -161,7 +161,7 @@ System Snapshot::copy() const {
       thread.put(thread.process.vdso + kScratchOffset, state->signal_stack);
       thread.inject(SYS_sigaltstack, {thread.process.vdso + kScratchOffset, 0});
     }
-    thread.set_vector_registers(state->vector_registers);
+    thread.set_other_registers(state->other_registers);
     ptrace(PTRACE_SETSIGMASK, thread.tid, sizeof state->signal_mask, &state->signal_mask);
     thread.rewind();
     thread.advance(PTRACE_CONT, SIGTRAP | PTRACE_EVENT_SECCOMP << 8);

@@ -30,7 +30,7 @@ class Snapshot {
   struct ThreadState {
     Word signal_mask = 0;
     stack_t signal_stack{};
-    std::string vector_registers;
+    std::vector<std::string> other_registers;
   };
   struct File {
     enum class Kind : std::uint8_t { other, socket, pipe, eventfd, epoll };

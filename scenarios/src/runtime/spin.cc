@@ -67,7 +67,7 @@ bool is_interruption(const Thread& thread, int status) {
 
 // Returns a hash of everything that the thread can change, apart from its general registers.
 std::size_t hash_of_state(const Thread& thread) {
-  std::size_t hash = boost::hash_value(thread.vector_registers());
+  std::size_t hash = boost::hash_value(thread.other_registers());
   std::ifstream mappings("/proc/" + std::to_string(thread.tid) + "/maps");
   std::string bytes;
   for (std::string range, access, rest; mappings >> range >> access && getline(mappings, rest);) {
@@ -90,9 +90,11 @@ class Examination {
   // Returns true if a round of the thread's loop changes nothing. The thread is then left in the
   // least state of that loop, because the interruption may have come in any of them.
   bool spins() {
-    if (!step() || !step_to(thread_.general_registers()) || !step_to(least_)) return false;
+    if (!step() || !step_to(thread_.general_registers())) return false;
+    const std::string least = least_;  // Further steps change least_ if the loop makes progress.
+    if (!step_to(least)) return false;
     const std::size_t before = hash_of_state(thread_);  // A loop may count in memory.
-    return step_to(least_) && hash_of_state(thread_) == before;
+    return step_to(least) && hash_of_state(thread_) == before;
   }
 
   // Returns the wait status if the thread has stopped for another reason than a step.
@@ -109,7 +111,7 @@ class Examination {
     thread_.load();
     const std::string state = thread_.general_registers();
     if (least_.empty() || state < least_) least_ = state;
-    return true;
+    return thread_.can_step();
   }
 
   // Steps at least once, until the thread has these registers. Returns false if it does not soon.

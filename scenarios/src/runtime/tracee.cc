@@ -1,9 +1,9 @@
 #include "scenarios/src/runtime/tracee.h"
 
-#include <elf.h>
 #include <sys/uio.h>
 #include <sys/wait.h>
 
+#include <array>
 #include <map>
 #include <stdexcept>
 
@@ -23,19 +23,31 @@ iovec remote(Word address, std::size_t size) {
 
 }  // namespace
 
-// Both fail only if the thread was killed, which the next wait() reports.
-void Tracee::load() {
-  iovec area{&registers_, sizeof registers_};
-  ptrace(PTRACE_GETREGSET, tid, NT_PRSTATUS, &area);
-}
-
-void Tracee::store() const {
-  iovec area{const_cast<user_regs_struct*>(&registers_), sizeof registers_};
-  ptrace(PTRACE_SETREGSET, tid, NT_PRSTATUS, &area);
+// Ignores that the thread was killed, which the next wait() reports.
+std::size_t Tracee::transfer(__ptrace_request request, int set, const void* bytes,
+                             std::size_t size) const {
+  iovec area{const_cast<void*>(bytes), size};
+  if (ptrace(request, tid, set, &area) != 0 && errno != ESRCH) util::fail_with_errno("ptrace");
+  return area.iov_len;
 }
 
 std::string Tracee::general_registers() const {
   return {reinterpret_cast<const char*>(&registers_), sizeof registers_};
+}
+
+std::vector<std::string> Tracee::other_registers() const {
+  std::vector<std::string> sets;
+  for (const int set : kProcessor.other_registers) {
+    std::string& bytes = sets.emplace_back(16384, '\0');  // The largest set, with AMX, has 11 KB.
+    bytes.resize(transfer(PTRACE_GETREGSET, set, bytes.data(), bytes.size()));
+  }
+  return sets;
+}
+
+void Tracee::set_other_registers(const std::vector<std::string>& sets) const {
+  for (std::size_t i = 0; i < sets.size(); ++i) {
+    transfer(PTRACE_SETREGSET, kProcessor.other_registers[i], sets[i].data(), sets[i].size());
+  }
 }
 
 void Tracee::answer(std::int64_t value) {
@@ -45,7 +57,9 @@ void Tracee::answer(std::int64_t value) {
 }
 
 void Tracee::rewind() {
-  step_back();
+  program_counter() -= kProcessor.call_code.size();
+  request_call_again();
+  set_call(-1);
   store();
 }
 
@@ -71,6 +85,19 @@ Word Tracee::inject(long number, Arguments arguments) const {
   if (value >= 0) return static_cast<Word>(value);
   errno = static_cast<int>(-value);
   util::fail_with_errno("system call " + std::to_string(number) + " in the driver");
+}
+
+// Replaces the first instruction of the program with a system call for a moment.
+Word Tracee::inject_before_first_instruction(long number, Arguments arguments) {
+  const auto first = get<std::array<char, sizeof(Word)>>(program_counter());
+  write_code(program_counter(), kProcessor.call_code);
+  Tracee behind = *this;
+  behind.program_counter() += kProcessor.call_code.size();
+  const Word value = behind.inject(number, arguments);
+
+  write_code(program_counter(), {first.data(), first.size()});
+  store();
+  return value;
 }
 
 void Tracee::advance(__ptrace_request request, int wanted) const {
@@ -108,6 +135,14 @@ void Tracee::write(Word address, const void* from, std::size_t size) const {
   const iovec here{const_cast<void*>(from), size};
   const iovec there = remote(address, size);
   if (address != 0) process_vm_writev(tid, &here, 1, &there, 1, 0);
+}
+
+void Tracee::write_code(Word address, std::string_view code) const {
+  for (std::size_t at = 0; at < code.size(); at += sizeof(Word)) {
+    Word word = 0;
+    code.copy(reinterpret_cast<char*>(&word), sizeof word, at);
+    checked(ptrace(PTRACE_POKETEXT, tid, address + at, word), "PTRACE_POKETEXT");
+  }
 }
 
 }  // namespace holdfast::runtime

@@ -1,4 +1,5 @@
-// The registers and memory of one stopped thread. x86_64.cc has the processor-specific methods.
+// The registers and memory of one stopped thread. x86_64.cc and aarch64.cc have the
+// processor-specific parts.
 #pragma once
 
 #include <sys/ptrace.h>
@@ -10,15 +11,27 @@
 #include <initializer_list>
 #include <string>
 #include <string_view>
+#include <vector>
 
 namespace holdfast::runtime {
 
 using Word = std::uint64_t;  // A register, or an address in the program.
 
+struct Processor {
+  std::uint16_t elf_machine;
+  std::string_view call_code;  // The system call instruction.
+  // The vDSO's clock_gettime(). It must lie within 4 KB, and reads a ClockPage at the start of the
+  // next 4 KB.
+  std::string_view clock_code, clock_name;
+  std::vector<int> other_registers;  // The ptrace sets that a system call preserves.
+  Word hidden_features = 0;          // The bits of AT_HWCAP2 that announce a source of randomness.
+};
+
 class Tracee {
  public:
   using Arguments = std::initializer_list<Word>;
 
+  static const Processor kProcessor;
   pid_t tid = 0;  // The kernel's id.
 
   // These use the copy of the registers that load() has made.
@@ -44,7 +57,7 @@ class Tracee {
   // Executes a call in a thread that is stopped between two calls, right behind a system call
   // instruction. Changes the thread's registers, but not their copy. Throws if the call fails.
   Word inject(long number, Arguments arguments) const;
-  // Like inject(), for a thread that is stopped at the end of execve(). Keeps the registers.
+  // Like inject(), for a thread that has just finished execve(). Keeps the registers.
   Word inject_before_first_instruction(long number, Arguments arguments);
 
   // Continues the thread until it stops with `wanted`, which is its wait status shifted right by 8.
@@ -57,6 +70,8 @@ class Tracee {
   // Memory that is not mapped, such as a null pointer, is neither read nor written.
   void read(Word address, void* to, std::size_t size) const;
   void write(Word address, const void* from, std::size_t size) const;
+  // Writes even to read-only memory, and updates the instruction cache. Pads to a word with zeros.
+  void write_code(Word address, std::string_view code) const;
   template <class T>
   T get(Word address) const {
     T value{};
@@ -70,26 +85,26 @@ class Tracee {
 
   // Returns the bytes of the copy that load() has made.
   std::string general_registers() const;
-  // Return and set the floating-point and vector registers.
-  std::string vector_registers() const;
-  void set_vector_registers(std::string bytes) const;
+  // Return and set the floating-point, vector and thread registers.
+  std::vector<std::string> other_registers() const;
+  void set_other_registers(const std::vector<std::string>& sets) const;
 
-  // Makes the processor's cycle counter fault in this process and the programs that it executes.
-  static void trap_cycle_counter();
-  // If the thread has faulted on a read of that counter, completes the read and returns true.
+  // Returns false if a single step would change the effect of the next instruction.
+  bool can_step() const;
+  // If the thread has faulted on a read of the cycle counter, completes the read and returns true.
   bool emulate_cycle_counter(Word cycles);
-
-  // Returns the machine code of the vDSO's clock_gettime(). It must lie within one page, and reads
-  // a ClockPage at the start of the next.
-  static std::string_view clock_code();
-  static const std::uint16_t kElfMachine;
 
  private:
   void set_call(long number, Arguments arguments = {});
-  void step_back();
+  void request_call_again();  // Puts the call's number where the instruction expects it.
+  unsigned long long& program_counter();
   std::int64_t result() const;
+  // Reads or writes a set of registers, and returns its size in bytes.
+  std::size_t transfer(__ptrace_request request, int set, const void* bytes,
+                       std::size_t size) const;
 
   user_regs_struct registers_{};
+  [[maybe_unused]] int call_ = -1;  // Only for arm64.
 };
 
 // The clocks that a process reads without a system call, in nanoseconds. A counter follows them.

@@ -1,11 +1,8 @@
-// Everything in the runtime that depends on the processor.
+// The parts of the runtime that depend on the processor, for x86-64.
 #include <elf.h>
-#include <sys/prctl.h>
-#include <sys/uio.h>
 
 #include <array>
 
-#include "scenarios/src/runtime/descriptor.h"
 #include "scenarios/src/runtime/tracee.h"
 
 // int clock_gettime(clockid_t clock, timespec* out). Every 32nd call is a real system call, so that
@@ -48,14 +45,20 @@ constexpr std::array kArgumentRegisters{&Registers::rdi, &Registers::rsi, &Regis
                                         &Registers::r10, &Registers::r8,  &Registers::r9};
 
 // Instructions, as little-endian numbers.
-constexpr Word kSyscall = 0x050f, kRdtsc = 0x310f, kRdtscp = 0xf9010f;
-constexpr Word kSyscallSize = 2;
+constexpr Word kRdtsc = 0x310f, kRdtscp = 0xf9010f;
 
 }  // namespace
 
-const std::uint16_t Tracee::kElfMachine = EM_X86_64;
+const Processor Tracee::kProcessor{.elf_machine = EM_X86_64,
+                                   .call_code = "\x0f\x05",  // syscall
+                                   .clock_code = {holdfast_clock_begin, holdfast_clock_end},
+                                   .clock_name = "__vdso_clock_gettime",
+                                   .other_registers = {NT_X86_XSTATE}};
 
-std::string_view Tracee::clock_code() { return {holdfast_clock_begin, holdfast_clock_end}; }
+void Tracee::load() { transfer(PTRACE_GETREGSET, NT_PRSTATUS, &registers_, sizeof registers_); }
+void Tracee::store() const {
+  transfer(PTRACE_SETREGSET, NT_PRSTATUS, &registers_, sizeof registers_);
+}
 
 long Tracee::call() const { return static_cast<long>(registers_.orig_rax); }
 Word Tracee::argument(int index) const {
@@ -63,6 +66,7 @@ Word Tracee::argument(int index) const {
 }
 Word Tracee::child_tid_argument() const { return argument(3); }
 Word Tracee::stack_pointer() const { return registers_.rsp; }
+unsigned long long& Tracee::program_counter() { return registers_.rip; }
 std::int64_t Tracee::result() const { return static_cast<std::int64_t>(registers_.rax); }
 void Tracee::set_result(std::int64_t value) { registers_.rax = static_cast<Word>(value); }
 
@@ -72,40 +76,9 @@ void Tracee::set_call(long number, Arguments arguments) {
   for (const Word value : arguments) registers_.*kArgumentRegisters[index++] = value;
 }
 
-void Tracee::step_back() {
-  registers_.rip -= kSyscallSize;
-  set_result(call());
-  set_call(-1);
-}
+void Tracee::request_call_again() { set_result(call()); }
 
-// Replaces the first instruction of the program with a system call for a moment.
-Word Tracee::inject_before_first_instruction(long number, Arguments arguments) {
-  finish();
-  const long first = ptrace(PTRACE_PEEKTEXT, tid, registers_.rip, 0);
-  checked(ptrace(PTRACE_POKETEXT, tid, registers_.rip, kSyscall), "PTRACE_POKETEXT");
-  Tracee behind = *this;
-  behind.registers_.rip += kSyscallSize;
-  const Word value = behind.inject(number, arguments);
-
-  ptrace(PTRACE_POKETEXT, tid, registers_.rip, first);
-  store();
-  return value;
-}
-
-std::string Tracee::vector_registers() const {
-  std::string bytes(16384, '\0');  // The largest state today, with AMX, has 11 KB.
-  iovec area{bytes.data(), bytes.size()};
-  checked(ptrace(PTRACE_GETREGSET, tid, NT_X86_XSTATE, &area), "PTRACE_GETREGSET");
-  bytes.resize(area.iov_len);
-  return bytes;
-}
-
-void Tracee::set_vector_registers(std::string bytes) const {
-  iovec area{bytes.data(), bytes.size()};
-  checked(ptrace(PTRACE_SETREGSET, tid, NT_X86_XSTATE, &area), "PTRACE_SETREGSET");
-}
-
-void Tracee::trap_cycle_counter() { prctl(PR_SET_TSC, PR_TSC_SIGSEGV); }
+bool Tracee::can_step() const { return true; }
 
 bool Tracee::emulate_cycle_counter(Word cycles) {
   const auto code = get<std::uint32_t>(registers_.rip);
