@@ -18,6 +18,7 @@ usage: tests/run.sh [STAGE...] [--filter REGEX]
   --benchmark   real bugs in published libraries, and planted ones (needs Go and Rust)
   --alternatives
                 etcd, ZooKeeper and PostgreSQL locks; HOLDFAST_REPEAT=5 requires five equal tables
+  --arm64       the system-call runtime and one library per language on emulated arm64 (needs Go)
   --tls         the lock library with hiredis 1.x and TLS
   --slurm       sharded commands on a private Slurm cluster (needs root or sudo)
   --fuzz        each libFuzzer target for ten seconds
@@ -115,6 +116,11 @@ stage_tidy() { bash tests/lint/clang_tidy.sh; }
 stage_tls() { bash tests/lockcore/io/tls/run.sh; }
 stage_fuzz() { bash tests/system/fuzz/run.sh 10; }
 
+stage_arm64() {
+  build release holdfast
+  bash tests/runtime/arm64/run.sh build/release/holdfast
+}
+
 stage_slurm() {
   build release holdfast
   bash tests/system/slurm/run.sh build/release/holdfast
@@ -154,7 +160,7 @@ while [ $# -gt 0 ]; do
     filter=(-R "${1:?--filter needs a regular expression}")
     shift
   elif [ "$option" = --all ]; then
-    stages+=(fast long sanitizers determinism servers drivers benchmark alternatives tls slurm fuzz builds tidy ci package readme)
+    stages+=(fast long sanitizers determinism servers drivers benchmark alternatives arm64 tls slurm fuzz builds tidy ci package readme)
   elif [[ $option == --* ]] && declare -F "stage_${option#--}" >/dev/null; then
     stages+=("${option#--}")
   elif [ "$option" = --help ]; then
