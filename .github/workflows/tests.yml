@@ -11,11 +11,15 @@ concurrency:
 
 jobs:
   test:
-    runs-on: ubuntu-latest
+    strategy:
+      fail-fast: false
+      matrix:
+        runner: [ubuntu-latest, ubuntu-24.04-arm]
+    runs-on: ${{ matrix.runner }}
     timeout-minutes: 60
     container:
       image: buildpack-deps:bookworm-scm # Debian 12 with git.
-      options: --init
+      options: --init --cap-add SYS_PTRACE # The system-call runtime traces drivers.
     steps:
       - uses: actions/checkout@v4
       - run: bash tests/run.sh
@@ -23,8 +27,9 @@ jobs:
         with:
           scenarios: scenarios/catalogue/basics
           arguments: --seeds 100
+          artifact: reports-${{ matrix.runner }}
       - if: failure()
         uses: actions/upload-artifact@v4
         with:
-          name: test-logs
+          name: test-logs-${{ matrix.runner }}
           path: build/*/ctest-*.log

@@ -165,9 +165,10 @@ class Workflows(unittest.TestCase):
         workflows = [*ROOT.glob(".github/workflows/*"), self.store / "action.yml"]
         subprocess.run([ACTIONLINT, *workflows], cwd=ROOT, check=True)
 
-    def test_push_publishes_reports(self):
+    def test_push_publishes_reports_for_both_processors(self):
         self.run_workflow("tests.yml")
-        self.assertTrue((self.store / "holdfast-reports/index.html").exists())
+        for runner in ("ubuntu-latest", "ubuntu-24.04-arm"):
+            self.assertTrue((self.store / f"reports-{runner}/index.html").exists())
 
     def test_nightly_merges_the_shards_into_findings(self):
         self.run_workflow("nightly.yml")
