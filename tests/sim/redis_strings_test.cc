@@ -1,4 +1,6 @@
 // Tests string commands. The expected replies come from Redis 7.0.15.
+#include <limits>
+
 #include "tests/sim/redis_fixture.h"
 
 namespace holdfast::sim {
@@ -54,11 +56,13 @@ TEST_F(RedisStrings, MsetAndMsetnxSetAllKeysOrNone) {
 TEST_F(RedisStrings, IncrbyfloatRepliesWithoutAnExponent) {
   EXPECT_EQ(run("incrbyfloat", "f", "10.5"), "10.5");
   EXPECT_EQ(run("incrbyfloat", "f", "0.1"), "10.6");
-  EXPECT_EQ(run("incrbyfloat", "f", "-5.0e3"), "-4989.39999999999999991");
+  // As in Redis, the last digits depend on the processor's long double.
+  constexpr bool kIsX86 = std::numeric_limits<long double>::digits == 64;
+  EXPECT_EQ(run("incrbyfloat", "f", "-5.0e3"), kIsX86 ? "-4989.39999999999999991" : "-4989.4");
   EXPECT_EQ(run("set", "f", "3.0e3"), "+OK");
   EXPECT_EQ(run("incrbyfloat", "f", "1"), "3001");
-  EXPECT_EQ(run("incrbyfloat", "f", "1e-17"), "3001");
-  EXPECT_EQ(run("incrbyfloat", "f", "200"), "3201");
+  EXPECT_EQ(run("incrbyfloat", "f", "1e-17"), kIsX86 ? "3001" : "3001.00000000000000001");
+  EXPECT_EQ(run("incrbyfloat", "f", "200"), kIsX86 ? "3201" : "3201.00000000000000001");
   EXPECT_EQ(run("set", "f", "abc"), "+OK");
   EXPECT_EQ(run("incrbyfloat", "f", "1"), "-ERR value is not a valid float");
   EXPECT_EQ(run("set", "f", "1"), "+OK");
