@@ -1,4 +1,7 @@
 # Stops with instructions unless a Lua error runs the destructors of the C++ frames that it leaves.
+if(CMAKE_CROSSCOMPILING)  # The check runs a program.
+  return()
+endif()
 include(CheckCXXSourceRuns)
 block()
   set(CMAKE_REQUIRED_LIBRARIES holdfast::lua)
