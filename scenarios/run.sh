@@ -10,7 +10,7 @@ source scenarios/package/packages.sh
 
 # shellcheck disable=SC2086
 install_missing $program_packages
-echo "Building Holdfast..."
+if [ -x build/release/holdfast ]; then echo "Updating the build..."; else echo "Building Holdfast..."; fi
 quietly cmake --preset release
 cmake --build --preset release --target holdfast holdfast_{clock,host}_shim
 

@@ -18,7 +18,7 @@ usage: tests/run.sh [STAGE...] [--filter REGEX]
   --benchmark   real bugs in published libraries, and planted ones (needs Go and Rust)
   --alternatives
                 etcd, ZooKeeper and PostgreSQL locks; HOLDFAST_REPEAT=5 requires five equal tables
-  --arm64       the system-call runtime and one library per language on emulated arm64 (needs Go)
+  --arm64       the simulation runtime and one library per language on emulated arm64 (needs Go)
   --tls         the lock library with hiredis 1.x and TLS
   --slurm       sharded commands on a private Slurm cluster (needs root or sudo)
   --fuzz        each libFuzzer target for ten seconds

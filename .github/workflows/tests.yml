@@ -19,7 +19,7 @@ jobs:
     timeout-minutes: 60
     container:
       image: buildpack-deps:bookworm-scm # Debian 12 with git.
-      options: --init --cap-add SYS_PTRACE # The system-call runtime traces drivers.
+      options: --init --cap-add SYS_PTRACE # The simulation runtime traces drivers.
     steps:
       - uses: actions/checkout@v4
       - run: bash tests/run.sh

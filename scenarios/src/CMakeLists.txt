@@ -26,7 +26,7 @@ target_link_libraries(holdfast_faults PUBLIC holdfast_model holdfast_history hol
 holdfast_layer(clients clients/*.cc)
 target_link_libraries(holdfast_clients PUBLIC holdfast_model holdfast_lockcore holdfast_history)
 
-# The system-call runtime is a program of its own, which traces drivers.
+# The simulation runtime is a program of its own, which traces drivers.
 if(CMAKE_SYSTEM_PROCESSOR MATCHES "^(x86_64|aarch64)$")
   pkg_check_modules(SECCOMP REQUIRED IMPORTED_TARGET libseccomp>=2.5)
   find_package(Threads REQUIRED)

@@ -1,4 +1,4 @@
-# The tests of the system-call runtime. A sanitizer's own use of ptrace and memory would disturb the
+# The tests of the simulation runtime. A sanitizer's own use of ptrace and memory would disturb the
 # two helper programs.
 find_package(PkgConfig REQUIRED)
 pkg_check_modules(SECCOMP REQUIRED IMPORTED_TARGET libseccomp)

@@ -1,4 +1,4 @@
-// A live driver without a lock, for the tests of the system-call runtime. The key of an acquire
+// A live driver without a lock, for the tests of the simulation runtime. The key of an acquire
 // names an experiment, and the token is its result. Without an argument, it refuses snapshots.
 #include <arpa/inet.h>
 #include <fcntl.h>

@@ -1,6 +1,6 @@
 """Usage: runtime_test.py HOLDFAST RUNTIME PROBE_DRIVER DENY_CALL [unittest options]
 
-Tests the system-call runtime with the experiments of probe_driver.cc. Most tests play Holdfast's
+Tests the simulation runtime with the experiments of probe_driver.cc. Most tests play Holdfast's
 side of the simulation protocol. The last class runs the whole program.
 """
 

@@ -5,7 +5,7 @@
 int main() {
   dprintf(
       3, "%s\n",
-      R"({"type":"error","message":"the system-call runtime needs an x86-64 or arm64 processor; )"
+      R"({"type":"error","message":"the simulation runtime needs an x86-64 or arm64 processor; )"
       R"(use such a machine, or set \"worlds\" to [\"live\"] and use run --world live"})");
   return 1;
 }
