@@ -338,6 +338,21 @@ class Program(unittest.TestCase):
         tokens = set(re.findall(r"drawn (\S+) (\S+) (\S+) (\d+)", reports))
         self.assertEqual([len(set(column)) for column in zip(*tokens)], [2] * 4, tokens)
 
+    def test_python_generator_keeps_a_fixed_seed(self):
+        token = "def connect(config): return lambda _: Lease(int, f'seeded {random.random()}')"
+        (self.folder / "seeds.py").write_text(f"{PYTHON_DRIVER}random.seed(42)\n{token}")
+        self.run_program(self.command("job", lock={"driver": "seeds.py"}))
+        reports = "".join(path.read_text() for path in self.folder.rglob("*.json"))
+        self.assertEqual(len(set(re.findall(r"seeded 0\.\d+", reports))), 1)
+
+    def test_driver_that_uses_localhost_does_not_run_live(self):
+        (self.folder / "local.py").write_text(
+            PYTHON_DRIVER + "def Lease(*_): socket.create_connection(('localhost', 6379))")
+        command = self.command("job", lock={"driver": "local.py"}, worlds=["sim", "live"])
+        result = self.run_program([*command[:4], "--world=live"])
+        self.assertEqual(result.returncode, 2, result.stderr)
+        self.assertIn("only a simulation redirects", result.stderr)
+
     def test_interrupt_ends_a_handshake_and_a_run_that_hang(self):
         # Without the interrupt, the driver's time limit would give the exit code 3.
         never_replies = ["sh", "-c", ">hanging; while :; do :; done"]
@@ -360,7 +375,7 @@ class Program(unittest.TestCase):
         self.command("hang")
         result = self.run_program([HOLDFAST, "explore", "probe.json", "--allow-exec", "--budget=1s"])
         self.assertEqual(result.returncode, 1, result.stderr)
-        self.assertIn("one run takes longer than --budget 1s", result.stderr)
+        self.assertIn("one run take longer than --budget 1s", result.stderr)
 
         (self.folder / "spins.py").write_text(PYTHON_DRIVER + "def Lease(*_):\n  while True: pass")
         lock = {"servers": {"n1": {}}, "lock": {"driver": "spins.py"}}

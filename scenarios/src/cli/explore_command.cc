@@ -112,6 +112,10 @@ bool confirm_live(const explore::Subject& subject, explore::Finding& finding) {
   report::ScenarioResult result;
   try {
     result = run_live(std::get<model::Scenario>(parsed), RunOptions());
+  } catch (const external::Failure& failure) {
+    if (failure.exit_code != external::Failure::kRejected) throw;
+    finding.live = std::string("not run: ") + failure.what();
+    return true;
   } catch (const model::NotPermitted& error) {
     finding.live = std::string("not run: ") + error.what();
     return true;
@@ -200,8 +204,9 @@ struct Explorer {
   void save_examples(const explore::Subject& subject, const explore::SearchResult& result) const {
     for (const auto& [group, example] : result.examples) {
       const std::string file = fmt::format("{}/{}{}.json", folder, finding_prefix(subject), group);
-      const std::string text = subject.file_text(example.trial, R"({"seeds": 1})");
-      if (!print_error(report::write_file(file, text))) print("Saved unexplained: " + file + "\n");
+      if (print_error(report::write_file(file, unexplained_file(subject, group, example)))) return;
+      print(fmt::format("To see a finding: {} run {} --explain{}\n", program_name,
+                        model::shell_word(file), allow_exec_option()));
     }
   }
 
@@ -222,12 +227,11 @@ struct Explorer {
     try {
       findings = make_findings(subject, result, search, options.explain);
     } catch (const util::Stopped&) {
-      was_interrupted = true;
-      archive_findings(subject, folder);
-      return save_examples(subject, result);
+      interrupted = true;  // Nothing else stops the replays.
     }
 
     archive_findings(subject, folder);
+    if (findings.empty()) save_examples(subject, result);
     for (explore::Finding& finding : findings) {
       const std::string file = folder + "/" + finding.name + ".json";
       finding.run.reproduce = fmt::format("{} run {} --explain{}", program_name,

@@ -95,7 +95,8 @@ auto parse_within_budget(const std::string& text, const std::string& file,
   const auto parse = [&] { result = explore::parse_subject(text, file, read_overrides(values)); };
   if (util::run_unless(is_late, parse)) return result;
 
-  print_error(file + ": nothing was tested, because one run takes longer than --budget " +
+  print_error(file +
+              ": nothing was tested, because the start and one run take longer than --budget " +
               values["budget"].as<std::string>() + "; raise it");
   throw Exit{kNotMet};
 }

@@ -108,10 +108,10 @@ void print_help() {
       "            3 environment failure (Redis, a port or the disk), 130 interrupted\n");
 }
 
-// A command gets a second to report what it has found, which leaves another for its clean-up.
+// A command must end within two seconds. It may spend most of them on reporting what it has found.
 extern "C" void on_signal(int) {
   interrupted.store(true);
-  util::stop_all_after(std::chrono::seconds(1));
+  util::stop_all_after(std::chrono::milliseconds(1400));
 }
 
 // Runs the named subcommand and returns its exit code.

@@ -6,7 +6,8 @@
 // `hello` has `boot`, which differs between all processes of a run. Any number of runs follow, each
 // from `start` to `stop`. Each line from Holdfast is then one step, and has the client's clocks in
 // microseconds, as `now` and `wall`. A step takes no simulated time, and ends with `idle`, whose
-// `next` is the time of the earliest timer. A paused client gets no steps.
+// `next` is the time of the earliest timer. It has `localhost` once the program has connected to
+// that. A paused client gets no steps.
 //
 //   From Holdfast: timer, connected {socket}, data {socket, bytes}, closed {socket, reason}, stop
 //   To Holdfast:   connect {socket, host}, write {socket, bytes}, close {socket}, idle {next}
@@ -215,6 +216,7 @@ class Supervisor {
     if (const Nanos next = machine_->next_timer(); next != kNever) {
       idle["next"] = (next - origin_ + kMicrosecond - 1) / kMicrosecond;
     }
+    if (network.has_used_localhost()) idle["localhost"] = true;
     output_ += line_of(idle);
   }
 
@@ -247,6 +249,11 @@ class Supervisor {
     while (const auto line = take_line(from_driver_)) {
       // Holdfast already has these two replies.
       const Json message = has_started_ ? Json() : Json::parse(*line, nullptr, false);
+      if (has_type(message, "error") && machine_->network().has_used_localhost()) {
+        throw std::runtime_error(message.value("message", "") +
+                                 "; if it needs a server on import, move that into connect(), "
+                                 "which is called again after a fault");
+      }
       has_started_ |= has_type(message, "started");
       if (!has_type(message, "started") && !has_type(message, "hello")) output_ += *line;
     }

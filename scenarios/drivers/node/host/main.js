@@ -16,12 +16,19 @@ const loaded = { exports: {}, require: createRequire(file) };
 let hello;
 let session;
 
+// All copies of a snapshot would draw the same numbers, and V8's generator cannot be seeded.
+let randomSeed = Math.random();
+let draws = 0;
+if (process.env.HOLDFAST_RUNTIME) {
+  Math.random = () =>
+    createHash("sha256").update(`${randomSeed} ${draws++}`).digest().readUIntBE(0, 6) / 2 ** 48;
+}
+
 async function handle(message) {
   if (message.type === "hello") return greet(message);
   if (message.type !== "start") return session.call(message);
 
-  // All copies of a snapshot would draw the same numbers, and V8's generator cannot be seeded.
-  if (process.env.HOLDFAST_RUNTIME) Math.random = seededRandom(message.seed);
+  randomSeed = message.seed;
   session = new Session(loaded.exports, configOf(hello), message, (reply) => channel.send(reply));
 }
 
@@ -33,10 +40,4 @@ function greet(message) {
   compileDriver(file)(loaded);
   channel.send(replyToHello(loaded.exports, file, hello));
   reportUncaughtErrors(channel);
-}
-
-function seededRandom(seed) {
-  let count = 0;
-  return () =>
-    createHash("sha256").update(`${seed} ${count++}`).digest().readUIntBE(0, 6) / 2 ** 48;
 }

@@ -283,7 +283,7 @@ void await_recovery(const Subject& subject, Finding& finding) {
 }
 
 // Returns the value of the key "finding". If the subject is itself a finding, names its source.
-Json source_of(const Subject& subject, const Finding& finding) {
+Json source_of(const Subject& subject, const std::string& cause, const std::string& command) {
   const Scenario& explored = subject.scenario;
   const auto source =
       explored.finding.value_or(model::FindingSource{explored.file, explored.overrides});
@@ -292,10 +292,8 @@ Json source_of(const Subject& subject, const Finding& finding) {
     keys["set"][pointer] =
         Json::parse(json, nullptr, /*allow_exceptions=*/true, /*ignore_comments=*/true);
   }
-  keys["cause"] = finding.violation.title();
-  if (const std::string id = finding.explanation.command.guarded_id(); !id.empty()) {
-    keys["command"] = report::valid_utf8(id);
-  }
+  keys["cause"] = cause;
+  if (!command.empty()) keys["command"] = report::valid_utf8(command);
   return keys;
 }
 
@@ -327,7 +325,8 @@ void complete_finding(const Subject& subject, const SearchOptions& options, bool
   std::string_view reason = info(finding.violation.cause()).reason;
   reason.remove_suffix(1);  // A description has no full stop.
   keys["description"] = reason;
-  keys["finding"] = source_of(subject, finding);
+  keys["finding"] =
+      source_of(subject, finding.violation.title(), finding.explanation.command.guarded_id());
   if (has_time && tests_fixes) add_tested_fixes(subject, *found, options, finding);
   if (options.should_stop()) finding.complete = false;
 
@@ -390,6 +389,15 @@ std::vector<Finding> make_findings(const Subject& subject, const SearchResult& r
                      findings[i]);
   });
   return findings;
+}
+
+std::string unexplained_file(const Subject& subject, const std::string& group,
+                             const Example& example) {
+  const Json keys = {{"name", finding_prefix(subject) + group},
+                     {"seeds", 1},
+                     {"finding", source_of(subject, group.substr(group.find('-') + 1), "")}};
+  return "// Found by `holdfast explore`, which was interrupted. `run --explain` explains it.\n" +
+         subject.file_text(example.trial, keys.dump());
 }
 
 std::string finding_prefix(const Subject& subject) {

@@ -36,6 +36,10 @@ struct Finding : Shrunk {
 std::vector<Finding> make_findings(const Subject& subject, const SearchResult& result,
                                    const SearchOptions& options, bool always_test_fixes = false);
 
+// Returns a scenario file for an example as it is, without simulating it.
+std::string unexplained_file(const Subject& subject, const std::string& group,
+                             const Example& example);
+
 // Returns the start of the names of the subject's findings.
 std::string finding_prefix(const Subject& subject);
 

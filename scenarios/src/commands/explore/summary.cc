@@ -283,6 +283,10 @@ std::string Exploration::why_untested() const {
 std::string Exploration::headline() const {
   using enum report::Label;
   if (!why_untested().empty()) return "Nothing was tested: " + why_untested();
+  if (findings.empty() && !result.examples.empty()) {
+    return "Interrupted before " + counted(result.examples.size(), "finding") +
+           " could be explained";
+  }
   const std::string found =
       count_findings(count_labelled(findings, bug), count_labelled(findings, weakness),
                      count_labelled(findings, design_limit));

@@ -11,6 +11,7 @@
 #include <thread>
 #include <vector>
 
+#include "scenarios/src/clients/external/description.h"
 #include "scenarios/src/clients/external/simulated_driver.h"
 #include "scenarios/src/clients/observer_bridge.h"
 #include "scenarios/src/faults/fault_scheduler.h"
@@ -386,6 +387,7 @@ void LiveRecording::fail(const std::string& why) {
 
 LiveRecording run_live(const Scenario& scenario, const LiveOptions& options,
                        const std::atomic<bool>& interrupted) {
+  external::refuse_users_of_localhost(scenario);
   LiveRecording recording;
   history::History& history = recording.history;
   const Scenario scaled = model::scaled(scenario, options.scale);

@@ -47,12 +47,16 @@ def _serve(channel, path, hello):
     signal.signal(signal.SIGINT, signal.default_int_handler)
     report_thread_failures(channel.fail)
 
+    seed, own_seeds = random.seed, []
+    random.seed = lambda a=None, version=2: own_seeds.append(a) or seed(a, version)
     driver = DriverFile(path, hello)
     driver.handshake(channel.send)
     gc.freeze()  # A collection would write to every page that a run shares with its snapshot.
     try:
         start = inbox.next_call(0)
-        random.seed()  # This process may be a copy of a snapshot.
+        # This process may be a copy of a snapshot. A driver's fixed seed may be its bug, and stays.
+        if not own_seeds or own_seeds[-1] is None:
+            seed()
         Session(driver, start, inbox, channel.send, crash).serve()
     except (SystemExit, KeyboardInterrupt) as error:
         crash(error)
