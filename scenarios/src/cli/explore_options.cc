@@ -94,6 +94,7 @@ auto parse_within_budget(const std::string& text, const std::string& file,
   std::variant<explore::Subject, std::vector<model::ParseError>> result;
   const auto parse = [&] { result = explore::parse_subject(text, file, read_overrides(values)); };
   if (util::run_unless(is_late, parse)) return result;
+  if (!is_late()) throw Exit{kInterrupted};
 
   print_error(file +
               ": nothing was tested, because the start and one run take longer than --budget " +
