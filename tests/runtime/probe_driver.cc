@@ -51,6 +51,7 @@ const string drawn_at_boot = random_word();
 
 // These exist before a snapshot. The thread adds what it reads to `total`.
 const int event = eventfd(0, 0), events = epoll_create1(0);
+const int same_events = dup(events);
 std::atomic<std::uint64_t> total;
 
 void add_up_events() {
@@ -272,6 +273,10 @@ string experiment(const string& name, const string& argument) {
   if (name == "ping") return ping(argument);
   if (name == "shell") return run_shell();
   if (name == "old-thread") return use_old_thread();
+  if (name == "old-duplicate") {
+    epoll_ctl(same_events, EPOLL_CTL_DEL, event, nullptr);
+    return epoll_ctl(events, EPOLL_CTL_DEL, event, nullptr) == 0 ? "separate" : "same";
+  }
   if (name == "old-pipe") return take_byte();
   if (name == "boot-reply") return boot_reply;
   if (name == "wall") return to_string(time(nullptr));

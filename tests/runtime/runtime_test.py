@@ -170,6 +170,7 @@ class Snapshots(unittest.TestCase):
         supervisor = Supervisor(self, "snapshot")
         self.assertEqual([supervisor.token("old-thread") for _ in range(3)], ["5"] * 3)
         self.assertEqual([supervisor.token("old-pipe") for _ in range(3)], ["*"] * 3)
+        self.assertEqual(supervisor.token("old-duplicate"), "same")
 
     def test_run_does_not_change_the_memory_of_the_next(self):
         for mode in ("snapshot", "shared-memory"):

@@ -36,6 +36,16 @@ std::string drain(const Descriptor& file) {
   return all;
 }
 
+// Returns true if one descriptor is a duplicate of the other. Containers often forbid kcmp().
+bool share_flags(const Descriptor& first, const Descriptor& second) {
+  const int flags = fcntl(first.number(), F_GETFL);
+  const int others = fcntl(second.number(), F_GETFL);
+  fcntl(first.number(), F_SETFL, flags ^ O_NONBLOCK);
+  const bool has_changed = fcntl(second.number(), F_GETFL) != others;
+  fcntl(first.number(), F_SETFL, flags);
+  return has_changed;
+}
+
 }  // namespace
 
 std::map<int, Snapshot::File> Snapshot::files_of(const Thread& thread) {
@@ -86,6 +96,14 @@ bool Snapshot::is_possible(const System& system) {
 Snapshot::Snapshot(System system)
     : system_(std::move(system)), files_(files_of(system_.threads.front())) {
   for (auto& [number, file] : files_) {
+    if (file.kind == File::Kind::epoll) {  // Tokio waits on one duplicate and adds to another.
+      const auto is_same = [&](const auto& one) {
+        return share_flags(file.shared, one.second.shared);
+      };
+      const int lowest = std::ranges::find_if(files_, is_same)->first;
+      if (lowest != number) file.original = lowest;
+    }
+
     if (file.kind != File::Kind::pipe) continue;
     file.unread = drain(file.shared);
     reset(system_.threads.front(), number, file);  // Another descriptor may have the same pipe.
@@ -118,6 +136,11 @@ void Snapshot::reset(const Thread& main, int number, const File& file) {
   if (file.kind != File::Kind::epoll) return;
 
   const auto epoll = static_cast<Word>(number);
+  if (file.original >= 0) {
+    main.inject(SYS_dup3, {static_cast<Word>(file.original), epoll, O_CLOEXEC});
+    return;
+  }
+
   const Word fresh = main.inject(SYS_epoll_create1, {0});
   main.inject(SYS_dup3, {fresh, epoll, O_CLOEXEC});
   main.inject(SYS_close, {fresh});

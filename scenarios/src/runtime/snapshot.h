@@ -41,6 +41,7 @@ class Snapshot {
     std::string unread;                   // Of a pipe. libuv keeps a byte in one, as a lock.
     Word count = 0;                       // Of an eventfd.
     std::map<int, epoll_event> interest;  // Of an epoll descriptor.
+    int original = -1;  // The lowest number of the same epoll set, if there is a lower one.
   };
 
   static std::map<int, File> files_of(const Thread& thread);

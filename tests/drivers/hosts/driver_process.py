@@ -33,7 +33,8 @@ class DriverProcess:
         self._lines = self._socket.makefile()
 
     def send(self, kind, **fields):
-        self._socket.sendall(json.dumps({"type": kind, **fields}).encode() + b"\n")
+        with contextlib.suppress(BrokenPipeError):  # The host may have sent an error and exited.
+            self._socket.sendall(json.dumps({"type": kind, **fields}).encode() + b"\n")
 
     def receive(self):
         message = json.loads(self._lines.readline())
