@@ -73,7 +73,9 @@ TEST(Evidence, ProtocolAndDriverGetTheSameVerdictsWithAnyToken) {
         variant["lock"]["options"]["token"] = token;
         const check::CheckResult driver = run_once(variant);
         for (const auto& invariant : check::kRegistry) {
-          if (invariant.id == Invariant::library_crash) continue;  // A protocol cannot crash.
+          // A protocol cannot crash, and Holdfast itself paces its requests.
+          if (invariant.id == Invariant::library_crash) continue;
+          if (invariant.id == Invariant::request_rate) continue;
           EXPECT_EQ(driver[invariant.id].state, protocol[invariant.id].state)
               << invariant.name << " " << driver[invariant.id].why << " in " << variant;
         }

@@ -11,7 +11,8 @@
 namespace holdfast::explore {
 namespace {
 
-void expect_rediscovery(const std::string& name, const std::string& group) {
+void expect_rediscovery(const std::string& name, const std::string& group,
+                        bool needs_fault = true) {
   const std::string file = HOLDFAST_SOURCE_DIR "/tests/drivers/explore/" + name + ".json";
   const auto subject = std::get<Subject>(parse_subject(model::read_text_file(file).value(), file));
 
@@ -27,7 +28,7 @@ void expect_rediscovery(const std::string& name, const std::string& group) {
   const Shrunk shrunk = shrink(subject, group, result.examples.at(group), [] { return false; });
   std::cout << "found in run " << result.runs << ": " << subject.file_text(shrunk.trial);
   EXPECT_EQ(shrunk.violation.group(), group);
-  EXPECT_FALSE(subject.parse(shrunk.trial).value().faults.empty());
+  EXPECT_EQ(subject.parse(shrunk.trial).value().faults.empty(), !needs_fault);
 }
 
 TEST(Rediscovery, RedlockMutexWaitsForOneNodeUntilItsKeysExpire) {
@@ -35,7 +36,8 @@ TEST(Rediscovery, RedlockMutexWaitsForOneNodeUntilItsKeysExpire) {
 }
 
 TEST(Rediscovery, Redlock5ReturnsAnExpiredLock) {
-  expect_rediscovery("redlock5", "bug-granted-after-expiry");
+  // It counts the validity from its first attempt, so a long wait is enough.
+  expect_rediscovery("redlock5", "bug-granted-after-expiry", /*needs_fault=*/false);
 }
 
 TEST(Rediscovery, Redlock5DoesNotNotifyAPartitionedHolder) {
