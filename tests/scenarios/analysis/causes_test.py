@@ -135,7 +135,7 @@ MUTANT_CAUSES = {"false-result"}
 def negligible_faults(document):
     """Returns lists of faults, none of which can explain anything."""
     servers = list(document.get("servers", {"n1": {}}))
-    clients = [f"each {name}" if "count" in steps else name for name, steps in document["clients"].items()]
+    clients = [f"{name}1" if "count" in steps else name for name, steps in document["clients"].items()]
     drifts = [[{"clock": name, "rate_ppm": 1, "at": "0s"} for name in servers],
               [{"clock": name, "rate_ppm": -1, "at": "0s"} for name in clients]]
     # A drift would replace the example's own.
