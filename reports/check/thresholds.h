@@ -149,5 +149,7 @@ inline constexpr Nanos kBusyGap = 5 * kMillisecond;
 inline constexpr std::size_t kBusyCommands = 200;
 // A simulation ends after this many, which take a driver about a second of CPU time.
 inline constexpr std::size_t kBusyCommandsToEndRun = 1'000;
+// The same if the scenario `requires` later events. It lets a loop last for several seconds.
+inline constexpr std::size_t kBusyCommandsToEndScenario = 10'000;
 
 }  // namespace holdfast::check

@@ -27,7 +27,8 @@ HistoryWriter::HistoryWriter(history::History& history) : history_(history), key
   }
 }
 
-void HistoryWriter::begin(sim::Kernel& kernel) {
+void HistoryWriter::begin(sim::Kernel& kernel, std::size_t busy_limit) {
+  busy_limit_ = busy_limit;
   kernel_ = &kernel;
   history_.clear_run();
   keys_.reset();
@@ -49,7 +50,7 @@ void HistoryWriter::write(Event event) {
   history_.events.push_back(event);
 
   // A busy loop makes a driver's run very slow, and it has shown itself long before this.
-  if (streaks_ && streaks_->add(event).commands == check::kBusyCommandsToEndRun) {
+  if (streaks_ && streaks_->add(event).commands == busy_limit_) {
     is_busy_ = true;
     kernel_->stop();
   }

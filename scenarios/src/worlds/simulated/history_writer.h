@@ -21,7 +21,7 @@ class HistoryWriter final : public sim::ServerObserver {
   explicit HistoryWriter(history::History& history);
 
   // Starts a new run. Each event that follows is also mixed into the kernel's fingerprint.
-  void begin(sim::Kernel& kernel);
+  void begin(sim::Kernel& kernel, std::size_t busy_limit = check::kBusyCommandsToEndRun);
   void finish() { keys_.resolve(); }  // Call it after the last event.
   void write(history::Event event);
   history::TokenId token(std::string_view value) { return history_.tokens.intern(value); }
@@ -64,6 +64,7 @@ class HistoryWriter final : public sim::ServerObserver {
   worlds::LockKeys keys_;
   std::vector<Watched> logs_;
   std::optional<check::CommandStreaks> streaks_;  // Set in a run with drivers.
+  std::size_t busy_limit_ = 0;                    // A streak of this many commands ends the run.
   bool is_busy_ = false;
   std::string missing_feature_;
   std::vector<history::NodeId>

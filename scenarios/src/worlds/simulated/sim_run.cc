@@ -349,7 +349,8 @@ struct SimRun::Impl final : sim::ProcessHooks, faults::FaultHost {
     const holdfast::detail::SeedScope seed_scope(seed);
     world.reset(plan, seed);
     history.setup.seed = seed;
-    writer.begin(world.kernel());
+    writer.begin(world.kernel(),
+                 facts.empty() ? check::kBusyCommandsToEndRun : check::kBusyCommandsToEndScenario);
     open = static_cast<std::int64_t>(clients.size() - history.setup.callers.size());
 
     for (const auto& node : history.setup.nodes) {
