@@ -472,7 +472,7 @@ const DriverSpec* driver_of(const Scenario& scenario, const ClientSpec& client);
 bool has_driver(const Scenario& scenario, std::string_view client);
 bool uses_drivers(const Scenario& scenario);
 bool is_driver_failpoint(Failpoint point);
-// Returns "node", "python" or "php" according to the file's extension, or "".
+// Returns "node", "python", "java", "go" or "php" according to the file's extension, or "".
 std::string_view driver_language(std::string_view file);
 
 std::vector<std::string> server_names(const Scenario& scenario);
