@@ -99,15 +99,27 @@ void TimelineBuilder::prepare_locks() {
   HOLDFAST_CHECK(std::ranges::all_of(cell_addresses_, [this](NodeId at) { return at < nodes_; }));
 }
 
-// Marks a token as ambiguous if two clients stored it or two acquires returned it. This has to
-// happen in advance, because a driver reports its token only after it has stored it.
+// Marks a token as ambiguous if two clients stored it or two acquires used it. This has to happen
+// in advance, because a driver reports its token only after it has stored it.
 void TimelineBuilder::find_reused_tokens() {
+  // With a watchdog, a write during the next acquire may be a renewal that outlived its lease.
+  const bool may_renew = std::ranges::any_of(history_->setup.locks, &history::LockSetup::watchdog);
   std::map<std::pair<Kind, TokenId>, ActorId> users;
+  std::map<history::GrantId, TokenId> stored_again;  // What a later acquire seems to have stored.
+
   for (const Event& event : history_->events) {
     if (!event.is(Kind::key_set, Kind::acquire_returned) || event.actor == 0) continue;
     const auto [user, is_first] = users.try_emplace({event.kind, event.token}, event.actor);
     const bool reused = event.is(Kind::key_set) ? user->second != event.actor : !is_first;
     if (reused) register_token(event.token, kAmbiguous);
+
+    // An acquire that fails reports no token.
+    if (event.is(Kind::acquire_returned)) {
+      const auto stored = stored_again.extract(event.grant);
+      if (stored && !event.acquired()) register_token(stored.mapped(), kAmbiguous);
+    } else if (!may_renew && users.contains({Kind::acquire_returned, event.token})) {
+      stored_again[event.grant] = event.token;
+    }
   }
 }
 

@@ -41,6 +41,26 @@ TEST(Timeline, RenewalsContinueAStoredKeyAndANewOwnerEndsIt) {
   EXPECT_EQ(timeline.keys[1].removed.at, 4'000 * kMs);
 }
 
+// Redisson's token names the thread, and a failed acquire does not report it.
+TEST(Timeline, KeyOfAFailedAcquireIsNotThatOfAnEarlierLeaseWithItsToken) {
+  for (const bool watchdog : {false, true}) {
+    HistoryBuilder h;
+    h.setup().claims.records_requests = false;
+    h.lock().watchdog = watchdog;
+    h.at(0).acquires("A", "thread-1", 10'000).releases("A");
+    h.key(Kind::key_deleted, "n1", "A", "thread-1").released("A");
+    h.at(1'000).calls("A").sets("A", "thread-1", 10'000);
+    h.history.events.back().grant = h.grant("A");
+    h.at(2'000).returns("A", 1).ends(3'000);
+
+    // A watchdog that survived the release could have written the second key.
+    TimelineBuilder builder;
+    const Timeline& timeline = builder.build(h.history);
+    ASSERT_EQ(timeline.keys.size(), 2U);
+    EXPECT_EQ(timeline.keys[1].grant == timeline.keys[0].grant, watchdog);
+  }
+}
+
 // A history file can declare such locks.
 TEST(Timeline, LongWaitForLockWithoutNodesIsInconclusive) {
   HistoryBuilder h;
