@@ -1,8 +1,10 @@
 """Follows the README and the tutorial as a reader would, and compares the output that they show.
 
-usage: commands_test.py HOLDFAST [--drivers]
+usage: commands_test.py HOLDFAST [--drivers | TEST...]
 
-The README's finding in a real library needs Go, so only --drivers checks it.
+Without options, this follows the README, which needs only Debian's redis module. It shortens the red
+search. --drivers follows the whole README and the tutorial, and needs Go, Java, Node.js and the
+test runners.
 The `bash` commands build the project, so clean_root.sh and the workflow test run those.
 """
 
@@ -16,103 +18,136 @@ from pathlib import Path
 
 ROOT = Path(__file__).resolve().parents[3]
 PROGRAM = Path(sys.argv[1]).resolve()
-LIBRARY_SECTION = re.compile(r"^## A real finding\n.*?(?=^## )", re.M | re.S)
-# Matches a fenced block or inline code.
-PARTS = re.compile(r"^```(\w*)\n(.*?)^```|`([^`]+)`", re.M | re.S)
-# The edits that the tutorial describes in prose: its inline code, the old text and the new text.
-EDITS = {
-    '"watchdog": true': ('"watchdog": false', '"watchdog": true'),
-    '"fencing": true': ('"lock": {', '"lock": { "fencing": true,'),
-    '"for": "1s"': ('"for": "15s"', '"for": "1s"'),
-    '"15s"': ('"for": "1s"', '"for": "15s"'),
+README = (ROOT / "README.md").read_text()
+TUTORIAL, RUNNERS = (ROOT / "scenarios/docs/tutorial.md").read_text().split("\n## 6. ")
+LIBRARY_SECTION = re.search(r"^## What it finds\n.*?(?=^## )", README, re.M | re.S)[0]
+# Matches a fenced block, or inline code with the words that make it a new file.
+PARTS = re.compile(r"^```(\w*)\n(.*?)^```|([Ss]ave\s+this\s+as\s+)?`([^`]+)`", re.M | re.S)
+ENVIRONMENT = os.environ | {
+    "PATH": f"{PROGRAM.parent}:{os.environ['PATH']}",
+    "HOLDFAST_PYTHON": "/usr/bin/python3",
 }
+
+# The libraries of Debian's junit5 package that its console needs.
+JUNIT = ":".join(
+    str(jar)
+    for pattern in ("junit-jupiter-*", "junit-platform-*", "opentest4j*", "picocli", "apiguardian-api")
+    for jar in sorted(Path("/usr/share/java").glob(pattern + ".jar"))
+    if not re.search(r"-\d|standalone|suite|runner|migration", jar.name)
+)
+RUNNER_COMMANDS = (
+    "/usr/bin/python3 -m pytest test_locks.py",
+    "node_modules/.bin/vitest run",
+    "go test -count=1 locks_test.go",
+    f"javac -cp {JUNIT} LocksTest.java\n"
+    f"java -cp {JUNIT}:. org.junit.platform.console.ConsoleLauncher -c LocksTest --fail-if-no-tests",
+)
 
 
 def normalized(text):
-    """Removes wall-clock times and line wrapping."""
-    return " ".join(re.sub(r"( runs?) +[\d.]+ s ", r"\1 ", text).split())
+    """Removes line wrapping."""
+    return " ".join(text.split())
 
 
-class Pages(unittest.TestCase):
+class Reader(unittest.TestCase):
+    is_short = False  # Whether a red search ends soon after its bug.
+
     def setUp(self):
         self.work = Path(self.enterContext(tempfile.TemporaryDirectory()))
-        (self.work / "build").mkdir()
-        (self.work / "build/release").symlink_to(PROGRAM.parent)
-        (self.work / "scenarios").symlink_to(ROOT / "scenarios")
-        self.commands, self.result, self.expected_status = [], None, 0
+        self.commands = 0
+        self.file, self.is_new = None, False  # The file that the text has named last.
 
-    def check_status(self):
-        if self.result:
-            self.assertEqual(self.result.returncode, self.expected_status, self.result)
-
-    def execute(self, command):
-        self.check_status()
+    def execute(self, command, status=0):
+        """Returns the command's output."""
         print("$", command, flush=True)
-        self.commands.append(command)
-        self.expected_status = 0
-        self.result = subprocess.run(
+        self.commands += 1
+        result = subprocess.run(
             ["bash", "-ec", command],
             cwd=self.work,
-            env=os.environ | {"PATH": f"{PROGRAM.parent}:{os.environ['PATH']}"},
+            env=ENVIRONMENT,
             capture_output=True,
             text=True,
-            timeout=300,
+            timeout=600,
         )
+        self.assertEqual(result.returncode, status, result.stdout + result.stderr)
+        return result.stdout
 
-    def expect_output(self, shown):
-        for paragraph in shown.split("\n\n"):
-            self.assertIn(normalized(paragraph), normalized(self.result.stdout), self.result.stderr)
-        if re.search(r"^(NOT MET|BUG:)", shown, re.M):
-            self.expected_status = 1
+    def follow_console(self, text):
+        command, _, shown = text.removeprefix("$ ").partition("\n")
+        is_red = "BUG:" in shown
+        if is_red and self.is_short:
+            # The starter's bug is among the first 25 runs, but a later example has other times.
+            output = self.execute(command + " --budget 25runs", status=1)
+            shown, output = (re.sub(r"[\d.]+ s\b", "TIME", text) for text in (shown, output))
+        else:
+            output = self.execute(command, status=int(is_red))
+        for part in re.split(r"^\.\.\.\n", shown, flags=re.M):
+            self.assertTrue(normalized(part) in normalized(output), f"{part}is not in:\n{output}")
 
-    def edit(self, pattern, replacement):
-        file = self.work / "my-lock.json"
-        text, count = re.subn(pattern, replacement, file.read_text())
-        self.assertEqual(count, 1, pattern)
-        file.write_text(text)
+    def apply_diff(self, text):
+        lines = text.splitlines()
+        old, new = ("\n".join(line[1:] for line in lines if line[0] != other) for other in "+-")
+        self.assertEqual(self.file.read_text().count(old), 1, old)
+        self.file.write_text(self.file.read_text().replace(old, new))
 
-    def follow_block(self, language, text, names):
-        if language in ("json", "jsonc") and text.startswith("{"):
-            (self.work / next(names)).write_text(text)
-        elif language == "jsonc":
-            for line in text.splitlines():
-                self.edit(line.split(":")[0] + ":.*", line)
-        elif language == "text":
-            self.expect_output(text)
+    def follow_block(self, language, text):
+        if self.is_new:
+            self.file.write_text(text)
+        elif language == "python":  # An excerpt.
+            for paragraph in text.split("\n\n"):
+                self.assertIn(paragraph, self.file.read_text())
+        elif language == "diff":
+            self.apply_diff(text)
         elif language == "console":
-            for example in re.split(r"^\$ ", text, flags=re.M)[1:]:
-                command, _, shown = example.partition("\n")
-                self.execute(command)
-                self.expect_output(shown)
+            self.follow_console(text)
         elif language == "sh" and not text.startswith("bash "):
             self.execute(text)
+        self.is_new = False
 
-    def follow(self, text, least_commands):
+    def follow(self, text, commands):
         for script in re.findall(r"bash (\S+\.sh)", text):
             self.assertTrue((ROOT / script).exists(), script)
-        names = iter(re.findall(r"Save\s+it\s+as\s+`(.*?)`", text))
-        for language, block, inline in PARTS.findall(text):
+        for language, block, save, inline in PARTS.findall(text):
             if block:
-                self.follow_block(language, block, names)
-            elif inline in EDITS:
-                self.edit(*EDITS[inline])
+                self.follow_block(language, block)
+            elif re.fullmatch(r"[\w.-]+\.(py|json|ts|go|java)", inline):
+                self.file, self.is_new = self.work / inline, bool(save)
             elif re.fullmatch(r"holdfast (?!list)\w+", inline):  # The text only names the command.
                 self.execute(inline + " --help")
-            elif re.match(r"(build/release/)?holdfast\s", inline):
-                self.execute(" ".join(inline.split()))
-            elif inline == "--world live":
-                self.execute(f"{self.commands[-1]} {inline}")
-        self.check_status()
-        self.assertGreaterEqual(len(self.commands), least_commands)
-
-    def test_readme(self):
-        self.follow(LIBRARY_SECTION.sub("", (ROOT / "README.md").read_text()), 7)
-
-    def test_tutorial(self):
-        self.follow((ROOT / "scenarios/docs/tutorial.md").read_text(), 7)
-
-    def library_finding(self):
-        self.follow(LIBRARY_SECTION.search((ROOT / "README.md").read_text())[0], 1)
+            elif re.match(r"holdfast\s", inline):
+                self.execute(normalized(inline))
+        self.assertGreaterEqual(self.commands, commands)
 
 
-unittest.main(argv=sys.argv[:1] + ["Pages.library_finding"] * ("--drivers" in sys.argv))
+class Default(Reader):
+    is_short = True
+
+    def test_readme_goes_from_red_to_green(self):
+        self.follow(README.replace(LIBRARY_SECTION, ""), commands=5)
+
+
+class Drivers(Reader):
+    def test_readme_shows_the_times_of_the_whole_search(self):
+        self.follow(README.replace(LIBRARY_SECTION, ""), commands=5)
+
+    def test_readme_finds_the_bug_in_redsync(self):
+        self.follow(LIBRARY_SECTION, commands=1)
+
+    def test_tutorial_goes_from_red_to_green(self):
+        self.follow(TUTORIAL, commands=6)
+
+    def test_runners_fail_with_the_finding_and_pass_without_one(self):
+        self.follow(RUNNERS, commands=0)
+        # Newer versions do not run on Debian 12's Node.js.
+        self.execute("npm install --prefix . --ignore-scripts vitest@3.2.4 vite@6.4.1")
+
+        for protocol, status in (("get-then-del", 1), ("set-nx-px", 0)):
+            lock = f'{{"servers": {{"n1": {{}}}}, "lock": {{"protocol": "{protocol}", "ttl": "1s"}}}}'
+            (self.work / "mylock.json").write_text(lock)
+            for command in RUNNER_COMMANDS:
+                output = self.execute(command, status)
+                self.assertEqual("BUG: deleted-by-non-owner" in output, status == 1, output)
+
+
+tests = ["Drivers" if name == "--drivers" else name for name in sys.argv[2:]]
+unittest.main(argv=sys.argv[:1] + (tests or ["Default"]))
