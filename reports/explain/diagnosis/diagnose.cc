@@ -126,7 +126,12 @@ Diagnosis diagnose_access(const Record& record, const check::CheckResult& result
 Diagnosis diagnose_unreported_loss(const Record& record, const Grant& holder,
                                    const Witness& witness) {
   if (witness.rule == Rule::recreated_key) {
-    return {Cause::renewal_recreates_key, witness.events.back(), holder.index};
+    const EventIndex write = witness.events.back();
+    const auto is_replaced = [&](const StoredKey& key) {
+      return key.removed.event == write && key.grant != 0 && key.grant != holder.index;
+    };
+    if (std::ranges::any_of(record.keys, is_replaced)) return diagnose_foreign_write(record, write);
+    return {Cause::renewal_recreates_key, write, holder.index};
   }
 
   // A lock without a deadline learns of a loss from its next renewal, so it has one TTL.

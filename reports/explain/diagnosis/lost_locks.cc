@@ -249,6 +249,12 @@ Diagnosis LostLock::own_removal(EventIndex index) const {
     if (const auto earlier = at(key->set.at - 1)) return *earlier;
   }
 
+  // An acquire that sets the TTL to what is left of the lease removes the key if nothing is left.
+  const Interval call{holder_.called.at, holder_.returned.at};
+  if (key != nullptr && removal.at <= call.end && key->set.at + holder_.lease <= removal.at) {
+    return diagnose_late_grant(record_, holder_, call, key->set.at + holder_.lease);
+  }
+
   // A library with several keys on one node gives up the rest when it has lost too many.
   for (const StoredKey& other : record_.keys | std::views::reverse) {
     const bool is_sibling = key != nullptr && other.grant == key->grant &&
@@ -391,7 +397,7 @@ Diagnosis LostLock::missing_renewal(Interval unrenewed) const {
   const bool is_fast = has_fast_network(record_, holder_);
   const bool told =
       holder_.time_of(holder_.lost, INT64_MAX) <= unrenewed.end + check::kBackgroundGrace;
-  const Interval hold{holder_.called.at, unrenewed.end};
+  const Interval hold{std::min(holder_.returned.at, unrenewed.begin), unrenewed.end};
   if (is_fast && record_.calm.has_settled_connections(holder_.actor, *holder_.setup, hold)) {
     return {told && !holder_.tracks_lease() ? Cause::watchdog_gives_up : Cause::watchdog_stopped};
   }

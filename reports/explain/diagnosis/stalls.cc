@@ -32,20 +32,34 @@ const Grant& first_grant(const Record& record, const Witness& witness) {
 
 // -- Leftover keys
 
-// Returns the second command of the owner's acquire that changed its key on the node, if the
-// release then changed the key without removing it. Otherwise returns kNoEvent.
-EventIndex second_count(const Record& record, const Grant& owner, history::NodeId node) {
+// Diagnoses a key on `node` that its owner's release changed without removing it, because it had
+// been counted twice: by a failed acquire of the same client, or by a repeated command.
+std::optional<Diagnosis> extra_count(const Record& record, const Grant& owner,
+                                     history::NodeId node) {
   std::vector<EventIndex> attempts;
   bool counted_down = false;
   for (EventIndex i = owner.called.event; i < record.history.events.size(); ++i) {
     const Event& event = record.event(i);
     if (event.node != node || event.grant != owner.id) continue;
-    if (event.is(Kind::key_deleted) && event.call() == Call::release) return kNoEvent;
+    if (event.is(Kind::key_deleted) && event.call() == Call::release) return std::nullopt;
     if (!event.is(Kind::command_executed) || !event.changed_key()) continue;
     if (event.call() == Call::acquire) attempts.push_back(i);
     counted_down = counted_down || event.call() == Call::release;
   }
-  return attempts.size() > 1 && counted_down ? attempts[1] : kNoEvent;
+  if (!counted_down) return std::nullopt;
+
+  const auto may_have_counted = [&](const Grant& other) {
+    const bool was_cut_short = other.returned.happened() && !other.acquired &&
+                               other.acquire_outcome != history::AcquireOutcome::taken;
+    return was_cut_short && other.actor == owner.actor && other.lock == owner.lock &&
+           other.returned.at + other.lease > owner.called.at &&
+           other.called.before(owner.release_called);
+  };
+  if (std::ranges::any_of(record.all_grants(), may_have_counted)) {
+    return Diagnosis{Cause::key_left_behind, kNoEvent, owner.index, LockCall::acquire};
+  }
+  if (attempts.size() < 2) return std::nullopt;
+  return Diagnosis{Cause::acquire_ran_twice, attempts[1], owner.index};
 }
 
 // Diagnoses a key that its owner gave too long a TTL, perhaps by a wrong clock.
@@ -73,9 +87,7 @@ Diagnosis leftover_key(const Record& record, const check::CheckResult& result, c
   const bool is_foreign = write.is(Kind::key_ttl_changed) && write.actor != 0 &&
                           !record.same_process(write.actor, key.setter);
   if (is_foreign) return diagnose_foreign_write(record, key.opened);
-  if (const EventIndex second = second_count(record, owner, key.node); second != kNoEvent) {
-    return {Cause::acquire_ran_twice, second, key.grant};
-  }
+  if (const auto counted = extra_count(record, owner, key.node)) return *counted;
   const auto& zombies = result[check::Invariant::zombie_renewal].witnesses;
   if (std::ranges::count(zombies, owner.id, &Witness::first_grant) > 0) {
     return {Cause::zombie_renewal, key.opened, key.grant};
@@ -188,6 +200,11 @@ std::optional<Diagnosis> blocking_keys(const Record& record, const check::CheckR
     if (outlasts_stall && !is_in_use && (!record.has_ttl(key) || blocked > waiter.lease)) {
       Diagnosis leftover = leftover_key(record, result, last);
       if (leftover.cause != Cause::key_left_behind) return leftover;
+
+      const Event& write = record.event(last.opened);
+      if (write.is(Kind::key_ttl_changed) && write.actor != 0 && write.call() == Call::background) {
+        return Diagnosis{Cause::zombie_renewal, last.opened, last.grant};
+      }
     }
 
     if (key.set.at < stall.begin) continue;

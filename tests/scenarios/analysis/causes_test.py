@@ -109,6 +109,18 @@ REGRESSIONS = [
         {"acquire": [{"send": ["SET", "$key", "$token", "PX", "$lease_ms"]}]}, "1s",
         [{"clock": "B", "rate_ppm": 500000, "at": "100ms"}])),
 ]
+# These examples once got a further cause, or a worse one.
+ONLY_CAUSE = [
+    # SET XX cannot create a key, so the holder gets its token back only by overwriting another's.
+    (["eviction", "overwritten-by-non-owner"], scenario(
+        {"renew": [{"send": ["SET", "$key", "$token", "XX", "PX", "$lease_ms"]}], "every": "600ms"},
+        faults=[{"flush": "n1", "at": "100ms"}])),
+    # After the pause, the expiry time has passed, and setting it removes the key.
+    (["pause"], scenario(
+        {"acquire": [{"send": ["SETNX", "$key", "$token"], "expect": 1}, {"send": ["PEXPIREAT", "$key", "1700000002000"]}]},
+        "1s", [{"pause": "A", "on": {"client": "A", "point": "protocol_step"}, "for": "3s"}],
+        clients={"A": section("1s")})),
+]
 DRIVER_EXAMPLES = {
     "zombie-renewal": "cancelled-watchdog",
     "loss-not-reported": "redlock5-partitioned-holder",
@@ -190,6 +202,11 @@ def main():
     for name, example in DRIVER_EXAMPLES.items() if "--drivers" in sys.argv else [*EXAMPLES.items(), *REGRESSIONS]:
         with tempfile.TemporaryDirectory() as folder:
             problems += check(name, example, pathlib.Path(folder))
+    for names, example in [] if "--drivers" in sys.argv else ONLY_CAUSE:
+        with tempfile.TemporaryDirectory() as folder:
+            file, _, options = locate(example, pathlib.Path(folder))
+            if (found := causes_of(file, options, pathlib.Path(folder))) != names:
+                problems.append(f"an example of {names} has {found}")
     sys.exit("\n".join(problems) or 0)
 
 

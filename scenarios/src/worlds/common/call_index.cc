@@ -47,7 +47,9 @@ void CallIndex::add(const Event& event) {
   } else if (event.is(Kind::release_called)) {
     next = Call::release;
   }
-  phases.push_back({event.at, event.grant, next});
+  const bool was_cancelled = event.is(Kind::acquire_returned) &&
+                             event.acquire_outcome() == history::AcquireOutcome::cancelled;
+  phases.push_back({event.at, event.grant, next, was_cancelled});
 }
 
 CallIndex::Phase CallIndex::phase(ActorId client, ResourceId lock, Nanos at) const {
@@ -82,6 +84,18 @@ CallIndex::Guess CallIndex::sender(const Event& command, Call likely) const {
     const auto best = rank(guess.client), other = rank(caller.client);
     guess.is_ambiguous = guess.is_ambiguous || (std::get<0>(best) && std::get<0>(other));
     if (other > best) guess.client = caller.client;
+  }
+
+  // A cancelled acquire may go on sending commands, which look like those of the other waiters.
+  const Phase chosen = phase(guess.client, command.resource, command.sent_at());
+  const auto was_cancelled_meanwhile = [&](ActorId client) {
+    const Phase now = phase(client, command.resource, command.sent_at());
+    return setup_.process_of(client) == process && now.follows_cancel && now.from >= chosen.from;
+  };
+  if (likely == Call::acquire && chosen.call == likely) {
+    guess.is_ambiguous |=
+        was_cancelled_meanwhile(process) ||
+        std::ranges::any_of(setup_.callers, was_cancelled_meanwhile, &history::Caller::client);
   }
   return guess;
 }

@@ -16,6 +16,7 @@ class CallIndex {
     history::Nanos from = -1;
     history::GrantId grant = 0;  // The client's latest acquire call.
     history::Call call = history::Call::background;
+    bool follows_cancel = false;
     history::Nanos succeeded = INT64_MAX;  // When this phase ended with the lock, if an acquire.
   };
   // Who reported a token. A field is 0 if nobody did, or if the reports differ in it.
@@ -37,7 +38,7 @@ class CallIndex {
 
   struct Guess {
     history::ActorId client = 0;
-    bool is_ambiguous = false;  // Several clients of the process were in the `likely` call.
+    bool is_ambiguous = false;  // Several clients of the process may be behind the command.
   };
   // Returns the client of `command.actor`'s process that sent the command. That is the one with the
   // command's token, or else one in the `likely` call. Of several waiters, it is the first to
