@@ -24,6 +24,7 @@ from pathlib import Path
 HOLDFAST, RUNTIME, PROBE, DENY_CALL = (os.path.abspath(path) for path in sys.argv[1:5])
 WALL_US = 1_700_000_000_000_000
 NOBODY = 65534
+TIMEOUT = int(os.environ.get("TEST_TIMEOUT", 60))  # In seconds. An emulator needs more.
 PYTHON_DRIVER = """
 import os, random, socket, uuid
 from holdfast_driver import Description, Lease
@@ -38,7 +39,7 @@ class Supervisor:
 
     def __init__(self, test, mode="", boot=0, command=(RUNTIME, PROBE), **options):
         self._socket, theirs = socket.socketpair()
-        self._socket.settimeout(60)
+        self._socket.settimeout(TIMEOUT)
         with theirs:
             shell = ["sh", "-c", 'exec "$@" 3<&0 </dev/null', "sh"]
             process = subprocess.Popen([*shell, *command, mode], stdin=theirs, **options)
@@ -281,7 +282,7 @@ class Program(unittest.TestCase):
         return [HOLDFAST, "run", "probe.json", "--allow-exec", "--seeds=2", "--jobs=2"]
 
     def run_program(self, command):
-        return subprocess.run(command, cwd=self.folder, capture_output=True, text=True, timeout=60)
+        return subprocess.run(command, cwd=self.folder, capture_output=True, text=True, timeout=TIMEOUT)
 
     def processes(self):
         """Returns the names of the live processes that work in the test's folder."""
@@ -323,7 +324,8 @@ class Program(unittest.TestCase):
         udp = self.enterContext(socket.socket(type=socket.SOCK_DGRAM))
         udp.bind(("127.0.0.1", 0))
         port = udp.getsockname()[1]
-        send = ["bash", "-c", f"echo x >/dev/udp/127.0.0.1/{port}"]
+        code = f"import socket as s; s.socket(type=s.SOCK_DGRAM).sendto(b'x', ('127.0.0.1', {port}))"
+        send = [sys.executable, "-c", code]
         (self.folder / "sends.py").write_text(f"import subprocess; subprocess.run({send})")
         for driver in ("sends.py", send):
             result = self.run_program(self.command("race", lock={"driver": driver}))

@@ -40,8 +40,11 @@ bool is_channel(int number) {
 // Runs in the new process, which stops before and after it installs the filter. If it cannot get
 // that far, its exit code is the errno. It may allocate, because the supervisor's other thread
 // never does.
-[[noreturn]] void become_program(const Descriptor& channel, char* const* command) {
+[[noreturn]] void become_program(const Descriptor& channel, char* const* command,
+                                 pid_t supervisor) {
   prctl(PR_SET_PDEATHSIG, SIGKILL);
+  if (getppid() != supervisor)
+    _exit(ESRCH);  // It died first, so nobody would continue this process.
   // A launch script may have redirected the standard streams to the channel.
   for (int number = 0; number <= kChannel; ++number) {
     if (is_channel(number)) dup2(channel.number(), number);
@@ -117,9 +120,10 @@ void launch(System& system, char* const* command) {
   system.channel = {Descriptor(ends[0])};
   const Descriptor programs_end(ends[1]);
 
+  const pid_t supervisor = getpid();
   Thread thread;
   thread.tid = checked(fork(), "fork");
-  if (thread.tid == 0) become_program(programs_end, command);
+  if (thread.tid == 0) become_program(programs_end, command, supervisor);
   expect_stop(thread, "ptrace");
   constexpr long kOptions = PTRACE_O_EXITKILL | PTRACE_O_TRACESECCOMP | PTRACE_O_TRACESYSGOOD |
                             PTRACE_O_TRACEEXEC | PTRACE_O_TRACECLONE | PTRACE_O_TRACEFORK |
