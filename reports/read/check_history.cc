@@ -120,7 +120,7 @@ void add_verdict(ScenarioResult& result, Invariant invariant, bool violated,
 }
 
 std::variant<ScenarioResult, HistoryError> check_history(std::istream& in,
-                                                         std::optional<history::Nanos> clock_skew) {
+                                                         const LogOptions& options) {
   ScenarioResult result;
   result.met = true;
   LineReader lines{in};
@@ -130,9 +130,12 @@ std::variant<ScenarioResult, HistoryError> check_history(std::istream& in,
 
     const bool is_own = lines.text.find("\"holdfast-history\"") != std::string::npos;
     if (!is_own && !is_jepsen_history(lines)) {
-      check_lock_log(lines, clock_skew.value_or(0), result);
-    } else if (clock_skew) {
-      throw FormatError("--clock-skew applies only to a lock log in JSON lines; remove it");
+      check_lock_log(lines, options, result);
+    } else if (options.clock_skew || !options.fields.empty()) {
+      throw FormatError("--{} applies only to a lock log in JSON lines; remove it",
+                        options.clock_skew ? "clock-skew" : options.fields.begin()->first);
+    } else if (!options.more.empty()) {
+      throw FormatError("only a lock log can have several files; check this one alone");
     } else {
       is_own ? check_own_history(lines, result) : check_jepsen_history(lines, result);
     }

@@ -1,6 +1,7 @@
 // Checks a recorded history in any of the forms of scenarios/docs/check.md.
 #pragma once
 
+#include <map>
 #include <variant>
 
 #include "reports/read/history_json.h"
@@ -13,10 +14,20 @@ struct HistoryError {
   std::string message;
 };
 
-// Returns the result without `name` and `file`, or the first error. `clock_skew` is the largest
-// difference between two clients' clocks, from 0 to a year. Only a lock log accepts it.
-std::variant<ScenarioResult, HistoryError> check_history(
-    std::istream& in, std::optional<history::Nanos> clock_skew = {});
+// What applies only to a lock log.
+struct LogOptions {
+  // The largest difference between two clients' clocks, from 0 to a year.
+  std::optional<history::Nanos> clock_skew = {};
+  // The name that the log has for "client", "lock", "event" or "time", if it has another.
+  std::map<std::string, std::string> fields = {};
+  // If the log has several files: the name of the first, and the others.
+  std::string first_name = {};
+  std::vector<std::pair<std::string, std::istream*>> more = {};
+};
+
+// Returns the result without `name` and `file`, or the first error.
+std::variant<ScenarioResult, HistoryError> check_history(std::istream& in,
+                                                         const LogOptions& options = {});
 
 // Computes the run's check result and explanation from its history. See explain() for `focus`.
 // If `cause` is set, it overrides the diagnosis.
@@ -26,7 +37,7 @@ void check_and_explain(ViolationRun& run, std::optional<check::Invariant> focus 
 // Lock logs and Jepsen histories have uncertain times and any number of locks and clients, so they
 // do not fit into a History. Their checkers produce a History only for the excerpt that proves a
 // violation. Both start at the current line and throw FormatError.
-void check_lock_log(LineReader& lines, history::Nanos clock_skew, ScenarioResult& result);
+void check_lock_log(LineReader& lines, const LogOptions& options, ScenarioResult& result);
 void check_jepsen_history(LineReader& lines, ScenarioResult& result);
 
 // A semaphore's other holders have higher ids.

@@ -12,6 +12,7 @@
 
 #include "reports/read/check_history.h"
 #include "reports/read/json_fields.h"
+#include "reports/render/outcome.h"
 #include "reports/text/plain_text.h"
 
 namespace holdfast::report {
@@ -22,7 +23,7 @@ using history::Kind;
 using history::Nanos;
 
 constexpr std::int64_t kNoFencingToken = -1;
-constexpr Nanos kLogSecond = 1'000'000'000, kYear2100 = 4'102'444'800;
+constexpr Nanos kLogSecond = 1'000'000'000, kYear2001 = 978'307'200, kYear2100 = 4'102'444'800;
 
 // Converts an RFC 3339 time to nanoseconds since 1970. The result is negative for invalid input.
 Nanos parse_timestamp(const std::string& text) {
@@ -44,31 +45,34 @@ Nanos parse_timestamp(const std::string& text) {
 
 // Formats a time of the log. One before 2001 cannot be a date, and counts from some other start.
 std::string time_of_day(Nanos at) {
-  constexpr Nanos kYear2001 = 978'307'200;
   if (at / kLogSecond < kYear2001) return seconds(at);
   return fmt::format("{:%F %T}.{:03} UTC", fmt::gmtime(at / kLogSecond),
                      at % kLogSecond / 1'000'000);
 }
 
-Nanos read_log_time(const Json& line) {
+// `own_key` is the log's name for "time".
+Nanos read_log_time(const Json& line, const char* own_key) {
   using Unit = std::pair<const char*, Nanos>;
-  for (const auto& [key, unit] :
-       {Unit{"time_ns", 1}, {"time_ms", 1'000'000}, {"time", kLogSecond}}) {
+  for (auto [key, unit] : {Unit{"time_ns", 1}, {"time_ms", 1'000'000}, {own_key, kLogSecond}}) {
     const auto time = line.find(key);
     if (time == line.end()) continue;
     if (time->is_string()) {
       if (const Nanos at = parse_timestamp(time->get<std::string>()); at >= 0) return at;
-    } else if (const double at = value_of<double>(*time, key) * static_cast<double>(unit);
-               at >= 0 && at <= kYear2100 * 1e9) {
+    } else {
+      // As a number of seconds, a date in milliseconds would be thousands of years away.
+      const auto number = value_of<double>(*time, key);
+      if (unit == kLogSecond && number >= kYear2001 * 1e3) unit = 1'000'000;
       // A double cannot hold the nanoseconds of a current date, so round to microseconds.
-      return time->is_number_float() ? std::llround(at / 1000) * 1000 : time->get<Nanos>() * unit;
+      if (const double at = number * static_cast<double>(unit); at >= 0 && at <= kYear2100 * 1e9) {
+        return time->is_number_float() ? std::llround(at / 1000) * 1000 : time->get<Nanos>() * unit;
+      }
     }
     throw FormatError(
         "\"{}\" is {:.60}; expected a time from 1970 to 2099, as in \"2025-03-01T12:00:00.250Z\" "
         "or in seconds. Use \"time_ms\" or \"time_ns\" for those units",
         key, time->dump());
   }
-  throw FormatError("expected the field \"time\"");
+  throw FormatError("expected the field \"{}\"", own_key);
 }
 
 std::uint32_t read_log_name(const Json& line, const char* key, history::Names& names) {
@@ -103,7 +107,10 @@ struct LockLog {
   using Overlap = std::vector<Section>;
 
   ScenarioResult& result;
-  Nanos skew = 0;
+  const LogOptions& options;
+  Nanos skew = options.clock_skew.value_or(0);
+  // Lines are numbered across all files. This has the number before each file's first line.
+  std::map<std::uint32_t, std::string> files = {};
   history::Names clients = {}, locks = {};
   std::deque<Entry> entries = {};
   std::vector<Section> sections = {};
@@ -115,6 +122,32 @@ struct LockLog {
   std::string first_problem = {};
   // The numbers of the unusable lines, by the client that they name. 0 stands for an unknown one.
   std::map<std::uint32_t, std::vector<std::uint32_t>> lost_events = {};
+
+  const char* field(const char* usual_name) const {
+    const auto own = options.fields.find(usual_name);
+    return own == options.fields.end() ? usual_name : own->second.c_str();
+  }
+
+  // Returns "line 3", or "line 3 of b.log" if there are several files.
+  std::string where(std::uint32_t line) const {
+    if (options.more.empty()) return fmt::format("line {}", line);
+    const auto& [start, name] = *std::prev(files.lower_bound(line));
+    return fmt::format("line {} of {}", line - start, name);
+  }
+
+  // Reads all files. `lines` is at the first line of the first.
+  void read_files(LineReader& lines) {
+    files[0] = options.first_name;
+    for (bool more = true; more; more = lines.next()) read_line(lines.text, lines.number);
+
+    std::uint32_t start = lines.number;
+    for (const auto& [name, file] : options.more) {
+      files[start] = name;
+      LineReader own{*file};
+      while (own.next()) read_line(own.text, start + own.number);
+      start += own.number;
+    }
+  }
 
   // Validates the line's "permits" and "mode". Returns true for a reader.
   bool read_sharing(const Json& json, std::uint32_t lock) {
@@ -159,7 +192,7 @@ struct LockLog {
     const bool is_damaged = has("{\"") || has("\"acquired\"") || has("\"released\"");
     if (is_damaged) skip_unusable(rest, line, "the JSON object is incomplete");
 
-    const auto event = json.find("event");
+    const auto event = json.find(field("event"));
     if (event == json.end() || (*event != "acquired" && *event != "released")) {
       unrelated_lines += is_damaged ? 0 : 1;
       return;
@@ -177,10 +210,10 @@ struct LockLog {
     if (unusable_lines++ == 0) std::tie(first_unusable, first_problem) = std::pair(line, problem);
 
     constexpr std::size_t kLongestName = 1'000;
-    constexpr std::string_view kKey = "\"client\"";
-    if (text.find(kKey) == text.npos) lost_events[0].push_back(line);
-    for (std::size_t at = 0; (at = text.find(kKey, at)) != text.npos;) {
-      at = std::min(text.find_first_not_of(": ", at + kKey.size()), text.size());
+    const std::string key = fmt::format(R"("{}")", field("client"));
+    if (text.find(key) == text.npos) lost_events[0].push_back(line);
+    for (std::size_t at = 0; (at = text.find(key, at)) != text.npos;) {
+      at = std::min(text.find_first_not_of(": ", at + key.size()), text.size());
       std::string_view value = text.substr(at, kLongestName);
       value = value.substr(0, value.find_first_of(",}{"));
       const Json name = Json::parse(value, nullptr, /*allow_exceptions=*/false);
@@ -190,8 +223,9 @@ struct LockLog {
   }
 
   void read_event(const Json& json, bool released, std::uint32_t line) {
-    Entry entry{read_log_name(json, "lock", locks), read_log_name(json, "client", clients)};
-    entry.at = read_log_time(json);
+    Entry entry{read_log_name(json, field("lock"), locks),
+                read_log_name(json, field("client"), clients)};
+    entry.at = read_log_time(json, field("time"));
     entry.reads = read_sharing(json, entry.lock);
     entry.line = line;
     entry.released = released;
@@ -258,8 +292,8 @@ struct LockLog {
     std::ranges::sort(holders, {}, [](Section s) { return std::pair(s.begin->at, s.begin->line); });
     const auto text = [&](const Entry& e) {
       return fmt::format(
-          "{} {} {}{} at {} (line {}{})", clients[e.client], e.released ? "released" : "acquired",
-          locks[e.lock], e.reads ? " for reading" : "", time_of_day(e.at), e.line,
+          "{} {} {}{} at {} ({}{})", clients[e.client], e.released ? "released" : "acquired",
+          locks[e.lock], e.reads ? " for reading" : "", time_of_day(e.at), where(e.line),
           e.token == kNoFencingToken ? "" : fmt::format(", fencing token {}", e.token));
     };
     std::vector<ExcerptStep> steps;
@@ -358,13 +392,13 @@ struct LockLog {
     Nanos first_release = INT64_MAX;
     for (const auto& [begin, end] : holders) {
       if (begin != &entry) {
-        others.push_back(fmt::format("{} (line {})", clients[begin->client], begin->line));
+        others.push_back(fmt::format("{} ({})", clients[begin->client], where(begin->line)));
       }
       first_release = std::min(first_release, end->at);
     }
     return fmt::format(
-        "  {}  {} (line {}) acquired it{} while {} held it{}", time_of_day(entry.at),
-        clients[entry.client], entry.line, entry.reads ? " for reading" : "", listed(others),
+        "  {}  {} ({}) acquired it{} while {} held it{}", time_of_day(entry.at),
+        clients[entry.client], where(entry.line), entry.reads ? " for reading" : "", listed(others),
         first_release > entry.at ? "; overlap " + span(first_release - entry.at) : "");
   }
 
@@ -401,11 +435,11 @@ struct LockLog {
     if (first == apparent.end()) return proven;
 
     doubt = fmt::format(
-        R"(lost or repeated lines may explain {}, the first at line {}; )"
+        R"(lost or repeated lines may explain {}, the first at {}; )"
         R"(log "fencing_token" on releases, too)",
         counted(static_cast<std::uint64_t>(std::ranges::count_if(apparent, is_unproven)),
                 "apparent overlap"),
-        first->front().begin->line);
+        where(first->front().begin->line));
     result.met = false;  // Even an unproven overlap needs attention.
     return proven;
   }
@@ -462,16 +496,16 @@ struct LockLog {
 
 }  // namespace
 
-void check_lock_log(LineReader& lines, Nanos clock_skew, ScenarioResult& result) {
-  LockLog log{result, clock_skew};
-  for (bool more = true; more; more = lines.next()) log.read_line(lines.text, lines.number);
+void check_lock_log(LineReader& lines, const LogOptions& options, ScenarioResult& result) {
+  LockLog log{result, options};
+  log.read_files(lines);
   log.unusable_lines += std::erase_if(log.entries, [&](const LockLog::Entry& entry) {
     return log.inconsistent_locks.contains(entry.lock);
   });
   if (log.entries.empty()) {
-    lines.number = log.first_unusable;
+    lines.number = log.first_unusable <= lines.number ? log.first_unusable : 0;
     throw FormatError(
-        "no line is usable: {}",
+        "no line is usable: {}; if your fields have other names, see holdfast check --help",
         log.first_problem.empty()
             ? R"(expected JSON lines with "event": "acquired" or "released", or a Jepsen history)"
             : log.first_problem);
@@ -484,14 +518,15 @@ void check_lock_log(LineReader& lines, Nanos clock_skew, ScenarioResult& result)
   result.description = fmt::format(
       "lock log; acquisitions: {}, never released: {}, unpaired releases: {}, clock skew: {}",
       grouped(result.grants), grouped(result.grants - pairs),
-      grouped(log.entries.size() - result.grants - pairs), span(clock_skew));
+      grouped(log.entries.size() - result.grants - pairs), span(log.skew));
   if (log.unrelated_lines + log.unusable_lines > 0) {
     result.description += fmt::format(", skipped lines: {} unrelated and {} unusable",
                                       grouped(log.unrelated_lines), grouped(log.unusable_lines));
   }
   if (log.unusable_lines > 0) {
-    result.listing.push_back(fmt::format("Line {} is the first unusable one: {}.",
-                                         log.first_unusable, log.first_problem));
+    result.listing.push_back(fmt::format("{} is the first unusable one: {}.",
+                                         capitalized(log.where(log.first_unusable)),
+                                         log.first_problem));
   }
 
   log.check_exclusion(pairs);

@@ -90,6 +90,32 @@ LabelledCause read_label(const Json& json) {
   return cause;
 }
 
+SourceLocation read_location(const Json& json) {
+  SourceLocation location;
+  read_required(json, "chosen", location.chosen);
+  read_required(json, "is_users", location.is_users);
+  read_required(json, "is_wait", location.is_wait);
+  read_required(json, "first_line", location.first_line);
+  read_field(json, "excerpt", location.excerpt);
+  for_each_object(json, "stack", [&](const Json& one) {
+    Frame& frame = location.stack.emplace_back();
+    read_required(one, "file", frame.file);
+    read_required(one, "line", frame.line);
+    read_required(one, "function", frame.function);
+  });
+  if (location.chosen >= location.stack.size()) throw FormatError("\"chosen\" is not in \"stack\"");
+  return location;
+}
+
+OutputLine read_output_line(const Json& json) {
+  OutputLine line;
+  read_required(json, "at_ns", line.at);
+  read_required(json, "client", line.client);
+  read_required(json, "text", line.text);
+  if (line.at < 0 || line.at > kLatestTime) throw FormatError("\"at_ns\" is out of range");
+  return line;
+}
+
 ViolationRun read_violation(const Json& json, const fs::path& dir) {
   ViolationRun run;
   read_required(json, "seed", run.seed);
@@ -121,6 +147,11 @@ ViolationRun read_violation(const Json& json, const fs::path& dir) {
     for_each_object(json, "labels",
                     [&](const Json& one) { run.labels.push_back(read_label(one)); });
   }
+  if (json.contains("location")) run.location = read_location(json["location"]);
+  if (json.contains("output")) {
+    for_each_object(json, "output",
+                    [&](const Json& one) { run.output.push_back(read_output_line(one)); });
+  }
 
   const std::size_t invariant = check::find_invariant(focus);
   std::optional<check::Invariant> about;
@@ -141,7 +172,6 @@ ScenarioResult read_scenario(const Json& json, const fs::path& dir) {
   read_field(json, "source", result.source);
   read_required(json, "met", result.met);
   if (json.contains("starved")) read_required(json, "starved", result.starved);
-  read_field(json, "fixed", result.is_fixed_finding);
   read_field(json, "interrupted", result.interrupted);
   read_required(json, "expectation", result.expectation_text);
   read_required(json, "verdict", result.verdict_text);

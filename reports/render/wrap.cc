@@ -39,7 +39,7 @@ std::vector<std::string> wrap(std::string_view untrusted, std::size_t columns) {
     }
 
     // Split a word that is longer than a line, after a hyphen or slash if possible.
-    while (width(word) > columns) {
+    while (head(word, columns).size() < word.size()) {
       std::string_view part = head(word, columns);
       const std::size_t seam = part.find_last_of("-/");
       if (seam != std::string_view::npos) part = part.substr(0, seam + 1);

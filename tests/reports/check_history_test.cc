@@ -13,7 +13,7 @@ namespace {
 // Returns "no violation", "not checked", the violated invariants, or "LINE: error".
 std::string history_verdict(const std::string& text, std::optional<history::Nanos> skew = {}) {
   std::istringstream in(text);
-  const auto checked = check_history(in, skew);
+  const auto checked = check_history(in, {.clock_skew = skew});
   if (const auto* error = std::get_if<HistoryError>(&checked))
     return std::to_string(error->line) + ": " + error->message;
   const auto& result = std::get<ScenarioResult>(checked);
@@ -341,7 +341,7 @@ TEST(CheckHistory, MalformedInputNamesItsLine) {
       {"\n{\"client\":", "2: no line is usable: the JSON object is incomplete"},
       {lock_log("A+1", "L", "ts"), "1: no line is usable: expected the field \"time\""},
       {lock_log("A+1", ""), "1: no line is usable: \"lock\" is empty"},
-      {lock_log("A-1740830400123"), "1: no line is usable: \"time\" is 1740830400123"},
+      {lock_log("A-1740830400123456"), "1: no line is usable: \"time\" is 1740830400123456"},
       {lock_log(R"(A+"2025-03-01T12:00:00")"), "1: no line is usable: \"time\" is"},
       {lock_log(R"(A+"2025-02-30T12:00:00Z")"), "1: no line is usable: \"time\" is"},
       {lock_log("A+1#1.5"), "1: no line is usable: \"fencing_token\" is not an integer"},

@@ -1,7 +1,10 @@
 // `holdfast check` checks a history that was recorded elsewhere.
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
+#include <array>
 #include <csignal>
+#include <deque>
 #include <filesystem>
 #include <fstream>
 
@@ -16,19 +19,26 @@ namespace holdfast::cli {
 
 namespace {
 
+constexpr std::array kLogFields{"client", "lock", "event", "time"};
+
 po::options_description check_options_description() {
   po::options_description options(
-      "usage: holdfast check HISTORY [options]\n"
+      "usage: holdfast check FILE... [options]\n"
       "Checks a Holdfast history, a Jepsen mutex history in EDN or JSON, or a log of lines such "
       "as\n"
       R"(  {"client":"A","lock":"jobs","event":"acquired","time":12.5,"fencing_token":7})"
-      "\nExit codes: 0 no violation, 1 violated, 2 nothing usable, 3 unproven overlap.\n\n"
+      "\nA log may have several files, and - is standard input.\nExit codes: 0 no violation, 1 "
+      "violated, 2 nothing usable, 3 unproven overlap.\n\n"
       "example: holdfast check locks.jsonl --clock-skew 50ms\n\noptions");
   auto add = options.add_options();
   add("out", po::value<std::string>()->default_value("reports-out/check"),
       "folder for the reports");
   add("clock-skew", po::value<std::string>(),
       "largest difference between a log's clocks (default: 0s)");
+  for (const char* field : kLogFields) {
+    add(field, po::value<std::string>(),
+        fmt::format(R"(the log's name for the field "{}")", field).c_str());
+  }
   return options;
 }
 
@@ -47,39 +57,52 @@ const char* state_text(const report::InvariantCount& count) {
   return count.held > 0 ? "held" : "not checked: ";
 }
 
+// Opens a file, or standard input for "-". Throws Exit if the report would replace it.
+std::ifstream open_history(const std::string& name, const std::string& out) {
+  const std::filesystem::path path = name == "-" ? "/dev/stdin" : name;
+  std::ifstream file(path, std::ios::binary);
+  if (!file) bad_input("check: cannot open " + name);
+  std::error_code missing;
+  if (name.ends_with(".history.jsonl") && equivalent(absolute(path).parent_path(), out, missing)) {
+    bad_input("check: the new report would delete " + name + "; choose another --out");
+  }
+  return file;
+}
+
 }  // namespace
 
 int check_command(const Arguments& arguments) {
   const auto parsed = parse_arguments("check", arguments, check_options_description());
   const auto& files = parsed.positional;
   const std::string out = read_out(parsed.values);
-  if (files.size() != 1) bad_input("check: expected one file; concatenate several logs");
-  const auto skew = read_clock_skew(parsed.values);
+  if (files.empty()) bad_input("check: expected a file, or - for standard input");
+  report::LogOptions options{.clock_skew = read_clock_skew(parsed.values), .first_name = files[0]};
+  for (const char* field : kLogFields) {
+    if (parsed.values.contains(field))
+      options.fields[field] = parsed.values[field].as<std::string>();
+  }
 
-  const std::filesystem::path path = files[0];
-  std::ifstream file(path, std::ios::binary);
-  if (!file) bad_input("check: cannot open " + files[0]);
-  std::error_code missing;
-  if (files[0].ends_with(".history.jsonl") &&
-      equivalent(absolute(path).parent_path(), out, missing)) {
-    bad_input("check: the new report would delete " + files[0] + "; choose another --out");
+  std::deque<std::ifstream> inputs;
+  for (const std::string& name : files) {
+    inputs.push_back(open_history(name, out));
+    if (inputs.size() > 1) options.more.emplace_back(name, &inputs.back());
   }
 
   for (const int stop : {SIGINT, SIGTERM}) {
     std::signal(stop, SIG_DFL);  // There are no partial results.
   }
-  auto checked = report::check_history(file, skew);
+  auto checked = report::check_history(inputs.front(), options);
   if (const auto* error = std::get_if<report::HistoryError>(&checked)) {
     bad_input(fmt::format("{}:{}: {}", files[0], error->line, error->message));
   }
 
   report::Report report{HOLDFAST_VERSION, {}};
   auto& result = report.scenarios.emplace_back(std::get<0>(std::move(checked)));
-  result.name = path.stem();
+  result.name = files[0] == "-" ? "stdin" : std::filesystem::path(files[0]).stem();
   const auto problem = report::write_reports(report, out);
 
-  print(report::escape_terminal(
-            fmt::format("{}: {} ({})", files[0], result.verdict_text, result.description)) +
+  print(report::escape_terminal(fmt::format("{}: {} ({})", fmt::join(files, ", "),
+                                            result.verdict_text, result.description)) +
         "\n");
   for (const report::InvariantCount& count : result.invariants) {
     print(fmt::format("  {:<18} {}{}\n", check::name(count.invariant), state_text(count),

@@ -2,10 +2,10 @@
 #include <fmt/format.h>
 
 #include <atomic>
-#include <bit>
 #include <chrono>
 #include <filesystem>
 
+#include "reports/render/escape.h"
 #include "reports/render/output_files.h"
 #include "reports/text/plain_text.h"
 #include "scenarios/src/analysis/batch.h"
@@ -157,6 +157,45 @@ sweep::Sweep plan_sweep(const ParsedArguments& parsed, bool sharded) {
   return sweep;
 }
 
+// Says what the budget can show, given that one run has taken `seconds` in one of `jobs` threads.
+void print_resolution(const sweep::Sweep& sweep, double seconds, unsigned jobs) {
+  using Unit = sweep::Budget::Unit;
+  constexpr double kUnseenIncidents = 3.7;  // The upper 95 % limit of a Poisson count of zero.
+  double runs = sweep.budget.amount;
+  if (sweep.budget.unit == Unit::seconds) runs *= jobs / seconds;
+  if (sweep.budget.unit != Unit::seeds) runs /= static_cast<double>(sweep.scenarios.size());
+  const double days =
+      runs * std::chrono::duration<double>(sweep.scenarios.front().until) / std::chrono::days(1);
+  show_status("");
+  print_note(fmt::format(
+      "A run takes {:.2g} s. This budget cannot show a rate below about {:.2g} per day.", seconds,
+      kUnseenIncidents / days));
+}
+
+// Prints the same command for the built-in lock, for which far lower rates can be measured.
+void print_built_in_command(const sweep::Sweep& sweep, const ParsedArguments& parsed) {
+  const model::Scenario& scenario = sweep.scenarios.front();
+  if (scenario.lock.driver() == nullptr || sweep.parameter.path.starts_with("lock.driver") ||
+      sweep.parameter.path.starts_with("lock.options"))
+    return;
+
+  std::string command = fmt::format("{} sweep {}", program_name, model::shell_word(scenario.file));
+  for (const std::string& option : parsed.options) {
+    const bool is_for_driver =
+        option.starts_with("--set=lock.driver") || option.starts_with("--set=lock.options");
+    if (!is_for_driver) command += " " + model::shell_word(option);
+  }
+  model::Errors ignored;
+  const model::Value document = model::read_document(scenario.text, scenario.file, ignored).value();
+  for (const char* key : {"driver", "options"}) {
+    const model::Value* const lock = document.find("lock");
+    if (lock != nullptr && lock->find(key) != nullptr)
+      command += fmt::format(" --set lock.{}=null", key);
+  }
+  print_note("The built-in lock with the same settings is far faster to simulate:\n  " +
+             report::escape_terminal(command));
+}
+
 // Returns the evidence for each value, from runs or from the shards of a merge.
 std::vector<sweep::Evidence> collect_evidence(const sweep::Sweep& sweep, const Sharding& sharding,
                                               unsigned jobs, const std::string& out) {
@@ -166,12 +205,18 @@ std::vector<sweep::Evidence> collect_evidence(const sweep::Sweep& sweep, const S
     const bool is_timed = sweep.budget.unit == sweep::Budget::Unit::seconds;
     return interrupted || (is_timed && analysis::seconds_since(start) >= sweep.budget.amount);
   };
+  Progress progress;
   const sweep::Proceed proceed = [&](const std::function<void()>& run) {
     const std::uint64_t count = ++started;
-    if (count % (std::bit_floor(count) / 64 + 1) == 0) {  // About 64 updates for each doubling.
-      show_status("run " + report::grouped(count));
+    progress.show([&] { return "run " + report::grouped(count); });
+    const auto begun = std::chrono::steady_clock::now();
+    if (!util::run_unless(should_stop, run)) return false;
+
+    // The first run of each thread also starts its drivers.
+    if (count == jobs + 1 && uses_drivers(sweep.scenarios.front())) {
+      print_resolution(sweep, analysis::seconds_since(begun), jobs);
     }
-    return util::run_unless(should_stop, run);
+    return true;
   };
 
   // The values share one budget, so the first call simulates them all.
@@ -200,6 +245,7 @@ int sweep_command(const Arguments& arguments, Sharding& sharding) {
   const unsigned jobs = read_jobs(values);
   sweep::Sweep sweep = plan_sweep(parsed, sharding.is_sharded());
   if (const auto problem = report::create_folder(out)) bad_input("--out: " + *problem);
+  print_built_in_command(sweep, parsed);
   sweep.evidence = collect_evidence(sweep, sharding, jobs, out);
 
   sweep::Table table = tabulate(sweep, program_name);

@@ -25,6 +25,26 @@ TEST(CheckCommand, PrintsTheDocumentedOutputForALog) {
   EXPECT_EQ(run_program(sandbox, {"check", log, "--clock-skew", "6"}).code, 2);
 }
 
+TEST(CheckCommand, ReadsSeveralLogsWithOtherFieldNamesAndMilliseconds) {
+  const Sandbox sandbox;
+  sandbox.write("a.log", R"({"ts":1766750000000,"hostname":"web-1","key":"a","msg":"acquired"}
+                            {"ts":1766750015200,"hostname":"web-1","key":"a","msg":"released"})");
+  sandbox.write("b.log", R"({"msg":"listening"}
+                            {"ts":1766750010050,"hostname":"web-2","key":"a","msg":"acquired"}
+                            {"ts":1766750011000,"hostname":"web-2","key":"a","msg":"released"})");
+  EXPECT_TRUE(has_text(run_program(sandbox, {"check", "a.log", "b.log"}).err, "other names"));
+
+  const Outcome outcome = run_program(sandbox, {"check", "a.log", "b.log", "--client=hostname",
+                                                "--lock=key", "--event=msg", "--time=ts"});
+  EXPECT_EQ(outcome.code, 1) << outcome.err;
+  EXPECT_TRUE(has_text(outcome.out,
+                       "2025-12-26 11:53:30.050 UTC  web-2 (line 2 of b.log) acquired it while "
+                       "web-1 (line 1 of a.log) held it; overlap 950 ms"))
+      << outcome.out;
+  const Outcome mixed = run_program(sandbox, {"check", kSampleHistories + "mutex.edn", "a.log"});
+  EXPECT_TRUE(has_text(mixed.err, "only a lock log can have several files")) << mixed.err;
+}
+
 TEST(CheckCommand, UnprovenOverlapInADamagedLogFails) {
   const Sandbox sandbox;
   const auto log = sandbox.write("locks.jsonl", R"(

@@ -92,7 +92,8 @@ std::string describe(const Estimate& estimate) {
     text = rate->estimate > 0 ? "about " + frequency_in_words(rate->estimate)
                               : "none seen, at most " + frequency_in_words(rate->high, true);
   }
-  if (!estimate.is_boosted()) return text + ". Brute force, because " + estimate.refusal + ".";
+  if (!estimate.is_boosted())
+    return text + ". Counted in plain runs only, because " + estimate.refusal + ".";
 
   std::vector<std::string> causes;
   for (const auto& [name, rate, boost] : estimate.causes) {
@@ -100,8 +101,7 @@ std::string describe(const Estimate& estimate) {
     causes.push_back(
         fmt::format("{}{:.3g} from {}", seen ? "" : "< ", seen ? rate.estimate : rate.high, name));
   }
-  return fmt::format("{}. Boosted*. Per day, {}. Background: < {:.3g}.", text,
-                     report::listed(causes), estimate.background_limit);
+  return fmt::format("{}*. Per day, {}.", text, report::listed(causes));
 }
 
 // Names the inputs behind the last value with violations, or returns "". A brute-force rate is not
@@ -145,9 +145,10 @@ Findings state_findings(const Sweep& sweep, const std::vector<Estimate>& estimat
   }
 
   if (std::ranges::any_of(estimates, &Estimate::is_boosted)) {
-    findings.details.emplace_back(
-        "* A boosted rate is conditional: it assumes that the background, which has none of the "
-        "listed causes, never fails. The interval omits its limit.");
+    findings.details.push_back(fmt::format(
+        "* Computed from extra runs in which the listed causes were more frequent. It assumes that "
+        "nothing else fails, for which the runs alone give a limit of {:.3g} per day.",
+        std::ranges::max(estimates, {}, &Estimate::background_limit).background_limit));
   }
   if (std::string inputs = dominant_inputs(sweep, estimates); !inputs.empty()) {
     findings.details.push_back(std::move(inputs));

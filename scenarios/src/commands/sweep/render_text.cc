@@ -10,6 +10,19 @@
 #include "scenarios/src/commands/sweep/table.h"
 
 namespace holdfast::sweep {
+namespace {
+
+// Quotes a field. A spreadsheet would evaluate one that starts like a formula.
+std::string csv_text(const std::string& text) {
+  const bool is_negative_number =
+      text.starts_with('-') && text.find_first_not_of("0123456789.dhmnsu", 1) == text.npos;
+  const bool is_formula = text.find_first_of("=+-@\t\r") == 0 && !is_negative_number;
+  std::ostringstream quoted;
+  quoted << std::quoted((is_formula ? "'" : "") + text, '"', '"');
+  return quoted.str();
+}
+
+}  // namespace
 
 std::string render_text(const Table& table) {
   // Build the lines of the table column by column, aligned to the right.
@@ -44,7 +57,7 @@ std::string render_text(const Table& table) {
 std::string render_csv(const Table& table) {
   // A rate takes three fields: the estimate and the ends of its confidence interval.
   std::ostringstream csv;
-  csv << std::quoted(table.parameter.path, '"', '"');
+  csv << csv_text(table.parameter.path);
   for (const Column& column : table.columns) {
     csv << ',' << column.key;
     if (column.unit == Unit::rate) csv << fmt::format(",{0}_low,{0}_high", column.key);
@@ -52,7 +65,7 @@ std::string render_csv(const Table& table) {
   csv << ",verdict";
 
   for (std::size_t i = 0; i < table.parameter.values.size(); ++i) {
-    csv << '\n' << std::quoted(table.parameter.values[i], '"', '"');
+    csv << '\n' << csv_text(table.parameter.values[i]);
     for (const Column& column : table.columns) {
       const std::optional<Cell>& cell = column.cells[i];
       csv << ',' << std::setprecision(column.unit == Unit::count ? 15 : 6);

@@ -59,7 +59,7 @@ void add_row(const Measurement& measured, const Estimate& estimate, std::vector<
   add_csv_count("simulated_s", seconds);
   add_csv_count("acquisitions", acquisitions);
   add({"violations", "violations", "", Unit::count}, violations);
-  add({"boosted_violations", "boosted", "", Unit::count}, boosted);
+  add({"boosted_violations", "", "", Unit::count}, boosted);
   add({"per_million", "per million", "Violations per million acquisitions", Unit::rate},
       per_million);
   add({"per_day", "per day", "Violations per day", Unit::rate, /*has_target=*/true},
@@ -141,7 +141,7 @@ Table tabulate(const Sweep& sweep, std::string_view program) {
       fmt::format("{}{}: {} in {}, {:.1f} simulated hours", first.name, model::as_options(fixed),
                   name(sweep.invariant), report::counted(all.runs.size(), "run"),
                   all.total(&Run::nanoseconds) / 3600e9);
-  if (variant_runs > 0) table.subtitle += ", and " + report::counted(variant_runs, "boosted run");
+  if (variant_runs > 0) table.subtitle += ", and " + report::counted(variant_runs, "extra run");
   table.parameter = sweep.parameter;
   table.findings = state_findings(sweep, estimates);
 

@@ -71,6 +71,12 @@ Sweep three_values() {
   return sweep;
 }
 
+TEST(SweepTable, CsvFieldIsNeverAFormula) {
+  Sweep sweep = three_values();
+  sweep.parameter.values[0] = "=1+1";
+  EXPECT_THAT(render_csv(tabulate(sweep, "holdfast")), testing::HasSubstr("\n\"'=1+1\","));
+}
+
 TEST(SweepTable, TargetIsDecidedByTheWholeInterval) {
   const Table table = tabulate(three_values(), "holdfast");
   EXPECT_TRUE(table.findings.is_met);
@@ -79,7 +85,8 @@ TEST(SweepTable, TargetIsDecidedByTheWholeInterval) {
                                   "2s (needs about --seeds "));
   EXPECT_THAT(render_text(table), testing::HasSubstr("20 (12.2-30.9)"));
   EXPECT_THAT(render_text(table),
-              testing::HasSubstr("2s: about once in 2 days. Brute force, because of a test."));
+              testing::HasSubstr(
+                  "2s: about once in 2 days. Counted in plain runs only, because of a test."));
   EXPECT_THAT(render_csv(table), testing::HasSubstr("\"5s\",2,345600,1000000,0,,0,0,3.68888,"));
   EXPECT_THAT(render_csv(table), testing::EndsWith(",met\n"));
   EXPECT_THAT(render_html(table, "<b>"), testing::HasSubstr("<pre>&lt;b&gt;</pre>"));
