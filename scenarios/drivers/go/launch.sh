@@ -26,4 +26,4 @@ if [ "$folder" != "$here" ] || [ ! -x "$program" ]; then
     exit 127
   fi
 fi
-[ "$2" = --compile ] || exec ${HOLDFAST_RUNTIME:+"$HOLDFAST_RUNTIME"} "$program"
+[ "$2" = --compile ] || exec ${HOLDFAST_RUNTIME:+"$HOLDFAST_RUNTIME"} "$program" "$1"

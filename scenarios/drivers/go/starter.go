@@ -16,7 +16,7 @@ func tryLock(ctx context.Context, client *redis.Client, key, token string, ttl t
 	return client.SetNX(ctx, key, token, ttl).Result()
 }
 
-// This has a bug for `holdfast explore` to find: the key can change owners between GET and DEL.
+// This has a bug for `holdfast test` to find: the key can change owners between GET and DEL.
 func unlock(ctx context.Context, client *redis.Client, key, token string) (bool, error) {
 	if owner, err := client.Get(ctx, key).Result(); owner != token {
 		return false, err

@@ -15,7 +15,7 @@ class MyLock implements Driver {
     return redis.set(key, token, new SetParams().nx().px(ttlMs)) != null;
   }
 
-  // This has a bug for `holdfast explore` to find: the key can change owners between GET and DEL.
+  // This has a bug for `holdfast test` to find: the key can change owners between GET and DEL.
   private void unlock(String key, String token) {
     if (!token.equals(redis.get(key))) throw new IllegalStateException("the lock has expired");
     redis.del(key);

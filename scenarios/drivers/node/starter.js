@@ -11,7 +11,7 @@ async function tryLock(redis, key, ttlMs) {
   return (await redis.set(key, token, "PX", ttlMs, "NX")) ? token : null;
 }
 
-// This has a bug for `holdfast explore` to find: the key can change owners between GET and DEL.
+// This has a bug for `holdfast test` to find: the key can change owners between GET and DEL.
 async function unlock(redis, key, token) {
   if ((await redis.get(key)) !== token) return false;
   return (await redis.del(key)) === 1;
@@ -19,12 +19,16 @@ async function unlock(redis, key, token) {
 
 // "none" means that the lock does not report how long it is valid.
 // "limited" means that it retries until waitMs has passed.
-exports.describe = () => ({ claim: "none", wait: "limited", packages: ["ioredis"] });
+/** @type {import("./holdfast").Describe} */
+exports.describe = () => ({ claim: "none", wait: "limited" });
 
 // Called once for each client. Returns its acquire function.
+/** @type {import("./holdfast").Connect} */
 exports.connect = ({ nodes: [{ host, port }], retryMs }) => {
   const redis = new Redis({ host, port }).on("error", () => {});
 
+  // For a lock that is used as `withLock(key, async () => { ... })`, the whole function is:
+  //   return ({ key, ttlMs, hold }) => hold((body) => withLock(redis, key, ttlMs, body));
   return async ({ key, ttlMs, waitMs }) => {
     const deadline = performance.now() + waitMs;
     for (;;) {

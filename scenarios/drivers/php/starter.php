@@ -16,7 +16,7 @@ function tryLock(Redis $redis, string $key, float $ttl): ?string
     return $redis->set($key, $token, ['NX', 'PX' => (int) round($ttl * 1000)]) ? $token : null;
 }
 
-// This has a bug for `holdfast explore` to find: the key can change owners between GET and DEL.
+// This has a bug for `holdfast test` to find: the key can change owners between GET and DEL.
 function unlock(Redis $redis, string $key, string $token): bool
 {
     return $redis->get($key) === $token && $redis->del($key) === 1;

@@ -16,7 +16,13 @@ import (
 	"fmt"
 	"net"
 	"os"
+	"path"
+	"reflect"
+	"regexp"
+	"runtime"
 	"runtime/debug"
+	"slices"
+	"strings"
 	"sync"
 	"syscall"
 	"time"
@@ -62,7 +68,7 @@ type Description struct {
 	Sentinel      bool             `json:"sentinel"`
 	Watchdog      bool             `json:"watchdog"`
 
-	Modules     []string // The paths of the modules whose versions the reports show.
+	Modules     []string // The paths of the modules whose versions the reports show. By default, they are guessed.
 	Unsupported string   // If set, rejects the scenario with this message.
 }
 
@@ -144,6 +150,8 @@ func main() {
 		case "start":
 			session.connect = func() (Acquire, error) { return connect(&config, message.Nodes) }
 			session.send("started", hostFields{})
+		case "stacks":
+			session.send("stacks", hostFields{"stacks": hostStacks()})
 		case "cancel":
 			if cancel, ok := session.cancels.Load(message.ID); ok {
 				cancel.(context.CancelFunc)()
@@ -157,6 +165,33 @@ func main() {
 }
 
 func hostDuration(ms float64) time.Duration { return time.Duration(ms * float64(time.Millisecond)) }
+
+// hostStacks returns the stack of each goroutine. The program's argument is the driver file, which
+// launch.sh has compiled under another name.
+func hostStacks() (stacks []hostFields) {
+	known, _ := runtime.FuncForPC(reflect.ValueOf(runtime.GC).Pointer()).FileLine(0)
+	standardLibrary := path.Dir(path.Dir(known)) + "/"
+	records := make([]runtime.StackRecord, 2*runtime.NumGoroutine())
+	count, _ := runtime.GoroutineProfile(records)
+
+	for _, record := range records[:min(count, len(records))] {
+		inCall, frames := false, []hostFields{}
+		for all, more := runtime.CallersFrames(record.Stack()), true; more; {
+			var frame runtime.Frame
+			frame, more = all.Next()
+			if path.Base(frame.File) == "holdfast_driver.go" {
+				frame.File = os.Args[1]
+			}
+			if path.Base(frame.File) == "holdfast_host.go" {
+				inCall = true
+			} else if !strings.HasPrefix(frame.File, standardLibrary) {
+				frames = append(frames, hostFields{"file": frame.File, "line": frame.Line, "function": path.Base(frame.Function)})
+			}
+		}
+		stacks = append(stacks, hostFields{"in_call": inCall, "frames": frames})
+	}
+	return stacks
+}
 
 func (session *hostSession) send(kind string, fields hostFields) {
 	fields["type"] = kind
@@ -174,16 +209,16 @@ func (session *hostSession) hello(config *Config) {
 
 	versions := map[string]string{}
 	build, _ := debug.ReadBuildInfo()
+	likely := regexp.MustCompile("redis|valkey|rueidis|redsync|lock")
 	for _, module := range build.Deps {
-		for _, path := range description.Modules {
-			if module.Path == path {
-				versions[path] = module.Version
-			}
+		if slices.Contains(description.Modules, module.Path) || (description.Modules == nil && likely.MatchString(module.Path)) {
+			versions[module.Path] = module.Version
 		}
 	}
 
 	// Go cannot seed its generators again, so copies of a snapshot would all wait alike.
-	reply := hostFields{"protocol": 1, "snapshot": false, "callers": true, "options": config.accepted, "versions": versions}
+	reply := hostFields{"protocol": 1, "snapshot": false, "callers": true, "options": config.accepted, "versions": versions,
+		"stacks": true, "interpreter": strings.Replace(runtime.Version(), "go", "Go ", 1)}
 	declared, err := json.Marshal(description)
 	if err != nil || json.Unmarshal(declared, &reply) != nil {
 		panic(err)

@@ -14,6 +14,7 @@ import java.io.PrintStream;
 import java.lang.reflect.Constructor;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Locale;
@@ -115,6 +116,8 @@ public final class Host {
       var reply = gson.toJsonTree(description).getAsJsonObject();
       reply.addProperty("protocol", 1);
       reply.addProperty("callers", true);
+      reply.addProperty("stacks", true);
+      reply.addProperty("interpreter", "Java " + System.getProperty("java.version"));
       reply.add("options", gson.toJsonTree(config.accepted));
       for (Feature one : description.features) {
         reply.addProperty(one.name().toLowerCase(Locale.ROOT), true);
@@ -163,8 +166,30 @@ public final class Host {
     ((Random) math.get(null)).setSeed(random.nextLong());
   }
 
+  /** Describes a thread for "stacks". A frame's file is relative to the root of its sources. */
+  private static Map<String, Object> describe(StackTraceElement[] stack) {
+    var frames = new ArrayList<Object>();
+    boolean inCall = false;
+    for (StackTraceElement frame : stack) {
+      String type = frame.getClassName();
+      int nameStart = type.lastIndexOf('.') + 1;
+      inCall |= type.startsWith("holdfast.");
+      boolean isJdk = frame.getModuleName() != null;
+      if (isJdk || type.startsWith("holdfast.") || frame.getLineNumber() <= 0) continue;
+      frames.add(Map.of("file", type.substring(0, nameStart).replace('.', '/') + frame.getFileName(),
+          "line", frame.getLineNumber(),
+          "function", type.substring(nameStart) + "." + frame.getMethodName()));
+    }
+    return Map.of("in_call", inCall, "frames", frames);
+  }
+
   /** Passes a message to its caller's thread, so that a blocked call delays no other. */
   private void dispatch(Message message) throws Exception {
+    if (message.type.equals("stacks")) {
+      var threads = Thread.getAllStackTraces().values();
+      send("stacks", Map.of("stacks", threads.stream().map(Host::describe).toList()));
+      return;
+    }
     if (message.type.equals("start")) {
       reseed(message.seed);
       nodes = message.nodes;
@@ -220,6 +245,7 @@ public final class Host {
         default -> leases.remove(call.lock).release.close();
       }
     } catch (Exception error) {
+      error.printStackTrace();
       reply.put("ok", false);
       reply.put("error", error.toString());
     } catch (Error fatal) {

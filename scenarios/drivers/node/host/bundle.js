@@ -27,8 +27,13 @@ function setup(build) {
 }
 
 async function bundle(file) {
-  const { outputFiles } = await require("esbuild").build({
+  // The project may have its own esbuild, as those that use vitest or tsx do.
+  const esbuild = require.resolve("esbuild", { paths: [path.dirname(file), __dirname] });
+  const { outputFiles } = await require(esbuild).build({
     entryPoints: [file],
+    outfile: `${file}.js`,
+    sourcemap: "external",
+    sourcesContent: false,
     bundle: true,
     write: false,
     format: "cjs",
@@ -42,11 +47,12 @@ async function bundle(file) {
     logLevel: "silent",
     plugins: [{ name: "holdfast", setup }],
   });
-  return outputFiles[0].text;
+  const textOf = (suffix) => outputFiles.find((output) => output.path.endsWith(suffix)).text;
+  return { source: textOf(".js"), map: textOf(".map") };
 }
 
 bundle(process.argv[2]).then(
-  (source) => process.stdout.write(JSON.stringify({ source })),
+  (result) => process.stdout.write(JSON.stringify(result)),
   ({ message, code }) => {
     const text = message
       .replace(/^Build failed.*\n/, "")

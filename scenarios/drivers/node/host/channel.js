@@ -4,6 +4,7 @@
 const { writeSync } = require("node:fs");
 const { Socket } = require("node:net");
 
+const { dependencies: shipped } = require("../package.json");
 const installScript = require("node:path").resolve(__dirname, "../../install.sh");
 
 class Channel {
@@ -29,7 +30,9 @@ class Channel {
   fail(error) {
     let message = String(error?.message ?? error).split("\n")[0];
     if (error?.code === "MODULE_NOT_FOUND") {
-      message += `; install it next to the driver, or run ${installScript} node`;
+      const name = /'([^./][^']*)'/.exec(message)?.[1];
+      if (name) message += `; run npm install ${name} in your project`;
+      if (name in shipped) message += `, or ${installScript} node`;
     }
     try {
       writeSync(2, `${error?.stack ?? error}\n`);

@@ -31,6 +31,16 @@ function nameAndVersion(file, dependency) {
   return [name, version?.replace(/^v/, "")];
 }
 
+/** Returns the versions of the loaded packages that are named like a Redis client or a lock. */
+function likelyVersions() {
+  const likely = /^.*\/node_modules\/((io)?(redis|valkey)|[^/]*(lock|mutex|semaphore)[^/]*)\//;
+  const folders = new Set(Object.keys(require.cache).map((name) => likely.exec(name)?.[0]));
+  return [...folders]
+    .filter((folder) => folder && fs.existsSync(`${folder}package.json`))
+    .map((folder) => require(`${folder}package.json`))
+    .map(({ name, version }) => [name, version]);
+}
+
 function findUnsupported(description, config) {
   for (const [name, type] of Object.entries(description.options ?? {})) {
     const value = config.options[name];
@@ -51,7 +61,7 @@ function replyToHello(driver, file, hello) {
   const message = findUnsupported(description, config);
   if (message) return { type: "unsupported", message };
 
-  const { backend, claim, key, wait, extend, fixes, options = {}, packages = [] } = description;
+  const { backend, claim, key, wait, extend, fixes, options = {}, packages } = description;
   return {
     type: "hello",
     protocol: hello.protocol,
@@ -72,7 +82,11 @@ function replyToHello(driver, file, hello) {
     read_mode: description.readMode,
     fixes,
     options: Object.keys(options),
-    versions: Object.fromEntries(packages.map((name) => nameAndVersion(file, name))),
+    stacks: true,
+    interpreter: `Node.js ${process.versions.node} (${process.execPath})`,
+    versions: Object.fromEntries(
+      packages?.map((name) => nameAndVersion(file, name)) ?? likelyVersions(),
+    ),
   };
 }
 

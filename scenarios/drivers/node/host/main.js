@@ -2,15 +2,14 @@
 "use strict";
 
 const { createHash } = require("node:crypto");
-const { realpathSync } = require("node:fs");
 const { createRequire } = require("node:module");
 const { Channel } = require("./channel");
 const { configOf, replyToHello } = require("./handshake");
-const { Session, reportUncaughtErrors } = require("./session");
+const { Session, driverFile: file, reportUncaughtErrors } = require("./session");
 const { compileDriver } = require("./source");
+const { allStacks, recordWaits } = require("./stacks");
 
 const PROTOCOL = 1;
-const file = realpathSync(process.argv[2]);
 const channel = new Channel(3, handle);
 const loaded = { exports: {}, require: createRequire(file) };
 let hello;
@@ -26,9 +25,11 @@ if (process.env.HOLDFAST_RUNTIME) {
 
 async function handle(message) {
   if (message.type === "hello") return greet(message);
+  if (message.type === "stacks") return channel.send({ type: "stacks", stacks: allStacks() });
   if (message.type !== "start") return session.call(message);
 
   randomSeed = message.seed;
+  if (message.stacks) recordWaits();
   session = new Session(loaded.exports, configOf(hello), message, (reply) => channel.send(reply));
 }
 

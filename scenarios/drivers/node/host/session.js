@@ -1,6 +1,11 @@
 // Maps the calls of one process to a driver.
 "use strict";
 
+const { realpathSync, writeSync } = require("node:fs");
+const { framesOf } = require("./stacks");
+
+const driverFile = realpathSync(process.argv[2]);
+
 /** A mistake in the driver, as opposed to an error that its library reports. */
 class DriverError extends Error {}
 
@@ -8,8 +13,30 @@ function isDriverFailure(error) {
   return (
     error instanceof DriverError ||
     error instanceof ReferenceError ||
+    (error instanceof TypeError && framesOf(error.stack)[0]?.file === driverFile) ||
     /MODULE_NOT_FOUND|DYNAMIC_IMPORT/.test(error?.code)
   );
+}
+
+function printError(error) {
+  const lines = String(error?.stack ?? error).split("\n");
+  writeSync(2, `${lines.filter((line) => !line.includes(__dirname)).join("\n")}\n`);
+}
+
+/** Turns a function like withLock(body) into a lock: its body lasts until the release. */
+function hold(withLock) {
+  return new Promise((entered, failed) => {
+    const body = () =>
+      new Promise((leave) => {
+        const release = async () => {
+          leave();
+          await finished;
+        };
+        entered({ release });
+      });
+    const finished = (async () => withLock(body))();
+    finished.then(() => entered(null), failed);
+  });
 }
 
 /** Reports an uncaught error as a crash, unless the driver is at fault. */
@@ -17,6 +44,7 @@ function reportUncaughtErrors(channel) {
   process.on("uncaughtException", (error) => {
     if (isDriverFailure(error)) channel.fail(error);
     if (process.listenerCount("uncaughtException") > 1) return; // The application handles it.
+    printError(error);
     channel.send({ type: "crash", message: String(error) });
     process.exit(1);
   });
@@ -69,6 +97,7 @@ class Session {
       result = await this.#dispatch(message);
     } catch (error) {
       if (isDriverFailure(error)) throw error;
+      printError(error);
       result = { ok: false, error: String(error) };
     }
     this.#acquiring.delete(message.id);
@@ -117,7 +146,7 @@ class Session {
     const onRenewed = () => {
       if (this.#locks.has(id)) this.#send({ type: "renewed", lock: id, valid_ms: validMs(lock) });
     };
-    const request = { key, keys, mode, caller, signal, ttlMs, waitMs, onLost, onRenewed };
+    const request = { key, keys, mode, caller, signal, ttlMs, waitMs, onLost, onRenewed, hold };
     const lock = await acquire(request);
     if (!lock) return { ok: false };
     if (typeof lock.release !== "function") {
@@ -138,4 +167,4 @@ class Session {
   }
 }
 
-module.exports = { Session, reportUncaughtErrors };
+module.exports = { Session, driverFile, reportUncaughtErrors };

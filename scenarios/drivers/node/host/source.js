@@ -3,6 +3,7 @@
 
 const { execFileSync } = require("node:child_process");
 const fs = require("node:fs");
+const { SourceMap } = require("node:module");
 const path = require("node:path");
 const vm = require("node:vm");
 
@@ -31,15 +32,32 @@ function needsConversion(filename) {
   }
 }
 
+/** Makes stack traces name the original files and lines of the bundle `filename`. */
+function mapStackTraces(filename, payload) {
+  const map = new SourceMap(payload);
+  const original = (site) => {
+    if (site.getFileName() !== filename) return site;
+    const [line, column] = [site.getLineNumber(), site.getColumnNumber()];
+    const entry = map.findEntry(line - 1, column - 1);
+    if (!entry.originalSource) return site.getFunctionName() ?? "<anonymous>"; // esbuild's own code.
+    const file = path.resolve(path.dirname(filename), entry.originalSource);
+    const place = `${file}:${entry.originalLine + 1}:${entry.originalColumn + 1}`;
+    return String(site).replace(`${filename}:${line}:${column}`, () => place);
+  };
+  Error.prepareStackTrace = (error, sites) =>
+    [Error.prototype.toString.call(error), ...sites.map(original)].join("\n    at ");
+}
+
 /** Like compileCommonJs(), but converts the file if necessary. That starts a subprocess. */
 function compileDriver(filename) {
   if (!needsConversion(filename)) return compileCommonJs(filename);
-  const { source, error } = JSON.parse(
+  const { source, map, error } = JSON.parse(
     execFileSync(process.execPath, [require.resolve("./bundle"), filename], {
       maxBuffer: Infinity,
     }),
   );
   if (error) throw Object.assign(new Error(error.message), error);
+  mapStackTraces(filename, JSON.parse(map));
   return compileCommonJs(filename, source);
 }
 

@@ -45,6 +45,8 @@ final class Session
             'wait' => 'limited', // The host itself retries until the wait has passed.
             'key' => $this->driver->key,
             'extend' => $this->driver->extend,
+            'stacks' => true,
+            'interpreter' => 'PHP ' . PHP_VERSION . ' (' . PHP_BINARY . ')',
             'versions' => (object) $this->driver->versions,
             'options' => $this->driver->options,
         ];
@@ -69,6 +71,7 @@ final class Session
 
     private function call(array $call): array
     {
+        StackReporter::watchSockets();
         try {
             return match ($call['type']) {
                 'acquire' => $this->acquire($call),
@@ -77,6 +80,7 @@ final class Session
                 'release' => $this->release($call['lock']),
             };
         } catch (\Exception $error) {
+            fwrite(STDERR, "$error\n");
             // The next acquire connects again, as the next request of a PHP application would.
             $this->tryAcquire = null;
             return ['ok' => false, 'error' => $error::class . ': ' . $error->getMessage()];
@@ -87,6 +91,7 @@ final class Session
     {
         $deadline = hrtime(true) + $call['wait_ms'] * 1e6;
         $this->tryAcquire ??= ($this->driver->connect)($this->node['host'], $this->node['port'], $this->options);
+        StackReporter::watchSockets();
         while (!($lease = ($this->tryAcquire)($call['key'], $call['ttl_ms'] / 1000))) {
             $leftUs = ($deadline - hrtime(true)) / 1000;
             if ($leftUs <= 0) {

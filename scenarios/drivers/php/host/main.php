@@ -9,6 +9,7 @@ namespace Holdfast;
 require __DIR__ . '/Driver.php';
 require __DIR__ . '/Lease.php';
 require __DIR__ . '/Session.php';
+require __DIR__ . '/StackReporter.php';
 
 $channel = fopen('php://fd/3', 'r+');
 // PHP would otherwise stop reading after default_socket_timeout.
@@ -19,7 +20,13 @@ try {
     // The function keeps the driver's variables out of this scope.
     $session = new Session((fn () => require $argv[1])());
     while (($line = fgets($channel)) !== false) {
-        $send($session->reply(json_decode($line, true, flags: JSON_THROW_ON_ERROR)));
+        $message = json_decode($line, true, flags: JSON_THROW_ON_ERROR);
+        if ($message['stacks'] ?? false) {
+            StackReporter::$send = $send;
+        }
+        if ($message['type'] !== 'stacks') {
+            $send($session->reply($message));
+        }
     }
 } catch (\Throwable $error) {
     fwrite(STDERR, "$error\n");

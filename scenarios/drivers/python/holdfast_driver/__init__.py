@@ -35,7 +35,7 @@ class Description:
     claim: str
     # The server key, such as "lock:$key". None infers it. False means that there is none.
     key: Union[str, bool, None] = None
-    # The distributions whose versions appear in reports.
+    # The distributions whose versions appear in reports. By default, they are guessed.
     packages: Sequence[str] = ()
     # Maps the name of each accepted option to bool, int, float or str.
     options: dict = field(default_factory=dict)

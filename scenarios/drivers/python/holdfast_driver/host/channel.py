@@ -2,8 +2,10 @@
 
 import json
 import os
+import sys
 import threading
-import traceback
+
+from .stacks import print_traceback
 
 INSTALL_SCRIPT = os.path.abspath(f"{__file__}/../../../../install.sh")
 DESCRIPTOR = 3
@@ -11,6 +13,15 @@ DESCRIPTOR = 3
 
 def error_text(error):
     return f"{type(error).__name__}: {error}"
+
+
+def _how_to_install(module):
+    if sys.prefix != sys.base_prefix or "CONDA_PREFIX" in os.environ:
+        return f"install it for {sys.executable}, or add its folder to PYTHONPATH"
+    with open(f"{os.path.dirname(INSTALL_SCRIPT)}/python/requirements.txt") as file:
+        is_shipped = module == "tooz" or any(line.startswith(f"{module}==") for line in file)
+    other_way = f"run {INSTALL_SCRIPT} python" if is_shipped else "add its folder to PYTHONPATH"
+    return f"activate your project's virtual environment, or {other_way}"
 
 
 class Channel:
@@ -45,10 +56,7 @@ class Channel:
         """Reports a failure of the driver and exits, so that no library can catch it."""
         message = error_text(error)
         if isinstance(error, ModuleNotFoundError):
-            message += (
-                f"; run {INSTALL_SCRIPT} python,"
-                " or set HOLDFAST_PYTHON to an interpreter that has this package"
-            )
-        traceback.print_exception(type(error), error, error.__traceback__)
+            message += "; " + _how_to_install(error.name)
+        print_traceback(error)
         self.send("error", message=message)
         os._exit(1)

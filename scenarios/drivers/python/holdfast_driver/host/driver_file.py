@@ -1,9 +1,10 @@
 """Loads a driver file and answers `hello` from its describe()."""
 
 import json
+import re
 import sys
 import types
-from importlib.metadata import version
+from importlib.metadata import PackageNotFoundError, version
 from pathlib import Path
 
 from .. import Config, Description, DriverError
@@ -75,10 +76,23 @@ class DriverFile:
             reentrant=description.reentrant,
             acquire_all=description.acquire_all,
             cluster=description.cluster,
-            versions={name: version(name) for name in description.packages},
+            stacks=True,
+            interpreter=f"Python {sys.version.split()[0]} ({sys.executable})",
+            versions={name: version(name) for name in description.packages} or _likely_versions(),
             options=list(description.options),
             fixes=description.fixes,
         )
+
+
+def _likely_versions():
+    """Returns the versions of the imported packages that are named like a client or a lock."""
+    versions = {}
+    for name in filter(re.compile(r"(?!_)\w*(redis|valkey|lock)\w*").fullmatch, list(sys.modules)):
+        try:
+            versions[name] = version(name)
+        except PackageNotFoundError:
+            pass
+    return versions
 
 
 def _find_unsupported(description, config):

@@ -24,6 +24,15 @@ def _loop():
     return loop
 
 
+def tasks():
+    """Returns the unfinished tasks. Does not start the loop."""
+    if _loop.cache_info().currsize == 0:
+        return set()
+    import asyncio
+
+    return asyncio.all_tasks(_loop())
+
+
 def wait_for(awaitable, on_start=None):
     """Runs `awaitable` in a task until that ends, and returns its result.
 

@@ -5,12 +5,14 @@ import gc
 import os
 import random
 import signal
+import sys
 import threading
 
 from .channel import Channel, error_text
 from .driver_file import DriverFile
 from .inbox import Inbox
 from .session import Session, report_thread_failures
+from .stacks import all_stacks, print_locals, print_traceback
 
 
 def main(path):
@@ -28,7 +30,11 @@ def _serve(channel, path, hello):
     # A separate reader ends the process when Holdfast exits, even if a call hangs.
     def read_messages():
         while True:
-            inbox.deliver(channel.receive())
+            message = channel.receive()
+            if message["type"] == "stacks":
+                channel.send("stacks", stacks=all_stacks())
+            else:
+                inbox.deliver(message)
 
     # _thread.interrupt_main() does not wake a blocked main thread, but it writes to this pipe.
     def wake_main_thread():
@@ -36,6 +42,7 @@ def _serve(channel, path, hello):
             inbox.wake(0)
 
     def crash(error):
+        print_traceback(error)
         channel.send("crash", message=error_text(error))
         os._exit(1)
 
@@ -46,6 +53,7 @@ def _serve(channel, path, hello):
         threading.Thread(target=task, daemon=True).start()
     signal.signal(signal.SIGINT, signal.default_int_handler)
     report_thread_failures(channel.fail)
+    sys.breakpointhook = print_locals
 
     seed, own_seeds = random.seed, []
     random.seed = lambda a=None, version=2: own_seeds.append(a) or seed(a, version)

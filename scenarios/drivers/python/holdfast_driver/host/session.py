@@ -2,17 +2,27 @@
 
 import inspect
 import threading
+import traceback
 from collections.abc import Awaitable
 
 from .. import DriverError, Lease, Request, Store
 from .channel import error_text
 from .event_loop import wait_for
+from .stacks import print_traceback
 
 
 def is_driver_failure(error):
     """Returns whether `error` is a mistake in the code that no fault can explain."""
     mistakes = (DriverError, ImportError, NameError, SyntaxError)
-    return isinstance(error, mistakes) and not isinstance(error, UnboundLocalError)
+    if isinstance(error, mistakes):
+        return not isinstance(error, UnboundLocalError)
+
+    # A typo in the driver file itself. None is rather the reply for a key that has vanished.
+    is_on_none = isinstance(error, AttributeError) and getattr(error, "obj", True) is None
+    if is_on_none or not isinstance(error, (AttributeError, TypeError)):
+        return False
+    *_, (innermost, _) = traceback.walk_tb(error.__traceback__)
+    return innermost.f_globals.get("__name__") == "__driver__"
 
 
 def _invoke(name, function, *arguments):
@@ -41,7 +51,8 @@ def _valid_ms(lease):
     try:
         return _invoke("remaining", lease.remaining) * 1000 if lease.remaining else None
     except Exception as error:
-        raise DriverError(f"remaining() raised {error_text(error)}") from error
+        failure = DriverError(f"remaining() raised {error_text(error)}")
+        raise failure.with_traceback(error.__traceback__) from None
 
 
 def _token_text(token):
@@ -120,6 +131,7 @@ class Session:
         except Exception as error:
             if is_driver_failure(error):
                 raise
+            print_traceback(error)
             return {"ok": False, "error": error_text(error)}
 
     def _connect(self):
@@ -130,7 +142,8 @@ class Session:
         try:
             self._client = _invoke("connect", self._module.connect, self._config)
         except (AttributeError, LookupError, TypeError, ValueError) as error:
-            raise DriverError(f"connect() raised {error_text(error)}") from error
+            failure = DriverError(f"connect() raised {error_text(error)}")
+            raise failure.with_traceback(error.__traceback__) from None
         if self._description.store:
             if not isinstance(self._client, Store):
                 raise DriverError("connect() must return a Store")

@@ -1,0 +1,68 @@
+// The types of a Holdfast driver, for editors. scenarios/drivers/node/README.md has the details.
+
+export interface Config {
+  ttlMs: number;
+  retryMs: number;
+  watchdog: boolean;
+  permits: number;
+  nodeCount: number;
+  sentinel: boolean;
+  cluster: boolean;
+  options: Record<string, unknown>;
+}
+
+/** Behind Sentinel, only `master` and `sentinels` are set. */
+export interface Node {
+  host: string;
+  port: number;
+  master?: string;
+  sentinels?: Node[];
+  /** The other nodes of a Redis Cluster. */
+  cluster?: Node[];
+}
+
+type Feature = "multipleNodes" | "sentinel" | "cluster" | "watchdog" | "extend" | "cancel";
+
+export interface Description
+  extends Partial<Record<Feature | "reentrant" | "acquireAll" | "readMode", boolean>> {
+  claim: "none" | "deadline" | "until_lost";
+  wait?: "limited" | "once" | "unlimited";
+  /** The key on the server, such as "mutex:$key". By default, it is inferred. */
+  key?: string | false;
+  permits?: number;
+  options?: Record<string, "number" | "string" | "boolean">;
+  fixes?: Record<string, unknown>[];
+  packages?: string[];
+  unsupported?: string;
+}
+
+/** `release` and `extend` fail by throwing, or by returning false or 0. */
+export interface Lock {
+  release(): unknown;
+  extend?(ttlMs: number): unknown;
+  held?(): boolean | Promise<boolean>;
+  /** Required for the claim "deadline". It is on the scale of Date.now(). */
+  expiresAt?(): number;
+  token?: string | Uint8Array;
+  fencingToken?: number;
+}
+
+export interface Request {
+  key: string;
+  keys: string[];
+  mode: "read" | "write";
+  caller: number;
+  signal: AbortSignal;
+  ttlMs: number;
+  waitMs: number;
+  onLost(): void;
+  onRenewed(): void;
+  /** Runs `withLock`, and keeps it inside `body` until the release. */
+  hold(withLock: (body: () => Promise<void>) => unknown): Promise<Lock | null>;
+}
+
+export type Acquire = (request: Request) => Promise<Lock | null>;
+export type Describe = (config: Config) => Description;
+export type Connect = (
+  config: Config & { client: string; nodes: [Node, ...Node[]] },
+) => Acquire | Promise<Acquire>;

@@ -1,0 +1,63 @@
+"""Answers `stacks`, and prints the tracebacks and breakpoints of a driver."""
+
+import os
+import sys
+import traceback
+
+from .event_loop import tasks
+
+_HOST = os.path.abspath(f"{__file__}/../../..")
+_HOST_FILES = (f"{_HOST}/holdfast_driver/", f"{_HOST}/run_driver.py")
+_STANDARD_LIBRARY = os.path.dirname(os.__file__)
+
+
+def _is_host(frame):
+    return os.path.abspath(frame.f_code.co_filename).startswith(_HOST_FILES)
+
+
+def _is_pythons(frame):
+    file = frame.f_code.co_filename
+    return file.startswith(("<", _STANDARD_LIBRARY)) and "-packages/" not in file
+
+
+def _frames_of_task(task):
+    """Follows the awaits, innermost first. Task.get_stack() has only the outermost coroutine."""
+    frames, awaited = [], task.get_coro()
+    while frame := getattr(awaited, "cr_frame", None) or getattr(awaited, "gi_frame", None):
+        frames.insert(0, frame)
+        awaited = getattr(awaited, "cr_await", None) or getattr(awaited, "gi_yieldfrom", None)
+    return frames
+
+
+def _describe(frames):
+    return {
+        "in_call": any(map(_is_host, frames)),
+        "frames": [
+            {"file": one.f_code.co_filename, "line": one.f_lineno, "function": one.f_code.co_name}
+            for one in frames
+            if not _is_host(one) and not _is_pythons(one)
+        ],
+    }
+
+
+def all_stacks():
+    """Returns the stack of each thread, and of each task on the host's event loop."""
+    tops = sys._current_frames().values()
+    threads = [[frame for frame, _ in traceback.walk_stack(top)] for top in tops]
+    return [_describe(frames) for frames in threads + list(map(_frames_of_task, tasks()))]
+
+
+def print_traceback(error):
+    """Prints the traceback from the driver's first frame on."""
+    start = error.__traceback__
+    while start and (_is_host(start.tb_frame) or _is_pythons(start.tb_frame)):
+        start = start.tb_next
+    traceback.print_exception(type(error), error, start or error.__traceback__, chain=False)
+
+
+def print_locals(*arguments, **options):
+    """Replaces breakpoint(), because a driver has no terminal."""
+    frame = sys._getframe(1)
+    print(f"breakpoint at {os.path.basename(frame.f_code.co_filename)}:{frame.f_lineno}")
+    for name, value in frame.f_locals.items():
+        print(f"  {name} = {value!r}")
