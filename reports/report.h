@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "reports/check/checker.h"
+#include "reports/driver_evidence.h"
 #include "reports/explain/diagnosis/diagnosis.h"
 #include "reports/history/history.h"
 #include "reports/label.h"
@@ -46,6 +47,11 @@ struct FaultyCommand {
   std::vector<std::string> before, after;  // Related commands, in the same form as `text`.
   // The read that a release or renewal sent just before it, such as "GET". May be empty.
   std::string guard;
+  // An index into History::messages, if there is a command.
+  std::optional<std::size_t> message = {};
+  bool is_in_call = false;  // An acquire, extend or release sent it, and no watchdog.
+  // If the mistake is that its caller stayed blocked, the last time at which it was.
+  std::optional<history::Nanos> blocked_at = {};
 
   // Returns `id` with its guard, as in "release DEL after GET".
   std::string guarded_id() const { return guard.empty() ? id : id + " after " + guard; }
@@ -109,6 +115,9 @@ struct ViolationRun {
   // The cause of the explained violation, and then the run's other bugs and weaknesses. Empty if
   // the history does not come from a scenario.
   std::vector<LabelledCause> labels = {};
+  // Only simulated drivers have these.
+  SourceLocation location = {};
+  std::vector<OutputLine> output = {};
 };
 
 struct InvariantCount {
@@ -146,8 +155,8 @@ struct ScenarioResult {
   std::string verdict_text;           // For example, "violated in 1,000 of 1,000".
   bool met = false;
   bool starved = false;  // No run had a violation, but a client starved in one.
-  // The scenario is a finding whose cause is gone. Its runs may still have reached design limits.
-  bool is_fixed_finding = false;
+  // The scenario is a saved finding, and `violations` has only that. Saved reports omit this.
+  bool is_finding = false;
   // True if a signal ended the scenario early. It then counts as neither passed nor failed.
   bool interrupted = false;
   std::string not_met_reason = {};

@@ -16,8 +16,7 @@ enum class FixOutcome : std::uint8_t {
   still_violated,
 };
 inline constexpr std::array<std::string_view, 5> kFixOutcomeNames = {
-    "prevents it", "only moves the window", "only blocks the lock", "inconclusive",
-    "does not prevent it"};
+    "prevents it", "delays it", "only blocks the lock", "inconclusive", "does not prevent it"};
 inline std::string_view name(FixOutcome outcome) {
   return kFixOutcomeNames[static_cast<std::size_t>(outcome)];
 }

@@ -157,6 +157,11 @@ foreach(suite Protocols Drivers Workloads)
     ${python} tests/drivers/verdicts/fixes_test.py $<TARGET_FILE:holdfast> ${suite})
 endforeach()
 
+holdfast_command_test("own code: Python" live
+  ${python} tests/drivers/verdicts/own_code_test.py $<TARGET_FILE:holdfast> Python)
+holdfast_command_test("own code: other languages" drivers
+  ${python} tests/drivers/verdicts/own_code_test.py $<TARGET_FILE:holdfast> OtherLanguages)
+
 # Real lock libraries.
 holdfast_tests(drivers drivers holdfast_random_runs)
 holdfast_command_test("libraries: the matrix warns of an option that makes a library crash" drivers bash -c
@@ -199,15 +204,15 @@ if(NOT HOLDFAST_SANITIZE)  # An unsanitized project cannot link sanitized librar
   holdfast_command_test("package: another project can install, find and link the library" long
     bash tests/system/package/package_test.sh ${PROJECT_BINARY_DIR} ${PROJECT_SOURCE_DIR}
       ${CMAKE_CURRENT_BINARY_DIR}/package ${CMAKE_CXX_COMPILER})
-  holdfast_command_test("workflow: a finding fails CI in another checkout until its lock is fixed" live
+  holdfast_command_test("workflow: a finding fails CI in another checkout" live
     bash tests/system/package/workflow_test.sh ${PROJECT_BINARY_DIR})
 endif()
 
 holdfast_command_test("package: without apt, the set-up script lists what it needs" unit
   bash tests/system/package/without_apt_test.sh)
-holdfast_command_test("docs: the commands of the README and tutorial print what is shown" live
+holdfast_command_test("docs: the commands of the README print what is shown" live
   ${python} tests/system/docs/commands_test.py $<TARGET_FILE:holdfast>)
-holdfast_command_test("docs: the README's finding in redsync is printed as shown" drivers
+holdfast_command_test("docs: the tutorial, its test runners and the README's finding in redsync work as shown" drivers
   ${python} tests/system/docs/commands_test.py $<TARGET_FILE:holdfast> --drivers)
 
 # The source rules and the test script.

@@ -19,7 +19,7 @@ Checker::Checker() : scratch_(std::make_unique<Scratch>()) {}
 Checker::~Checker() = default;
 
 std::string_view name(RunVerdict verdict) {
-  constexpr std::array kNames = {"violated", "environment failure", "out of budget", "vacuous",
+  constexpr std::array kNames = {"violated", "environment failure", "out of budget", "not tested",
                                  "no violation"};
   return kNames[static_cast<std::size_t>(verdict)];
 }

@@ -207,12 +207,15 @@ FaultyCommand describe_suspect(const Record& record, const Suspect& suspect) {
   if (command == nullptr) return {};
 
   const SentCommand faulty(record, *command, suspect.grant->actor, suspect.grant->lock);
-  FaultyCommand result{fmt::format("{} {}", faulty.call_name(), name_of(*command)),
-                       command_text(record, faulty),
-                       command->script,
-                       {},
-                       {},
-                       guard_of(all, faulty)};
+  FaultyCommand result{
+      fmt::format("{} {}", faulty.call_name(), name_of(*command)),
+      command_text(record, faulty),
+      command->script,
+      {},
+      {},
+      guard_of(all, faulty),
+      static_cast<std::size_t>(command - record.history.messages.data()),
+      faulty.call == Call::acquire || faulty.call == Call::release || faulty.in_extend};
   if (suspect.write == kNoEvent) result.text += silence_text(record, faulty, suspect.until);
 
   // Order the commands by when they ran. Their addresses are in the order of sending.
@@ -336,6 +339,7 @@ FaultyCommand faulty_command(const Record& record, const check::Witness& witness
   const auto culprit = chain.culprit ? chain.culprit : suspect_of_diagnosis(record, witness, chain);
   FaultyCommand harmful = describe_suspect(record, culprit.value_or(Suspect()));
   FaultyCommand stuck = describe_suspect(record, chain.waiter.value_or(Suspect()));
+  if (stuck.message) stuck.blocked_at = chain.waiter->until;
   if (harmful.text.empty()) return stuck;
 
   const bool is_other_client = !stuck.text.empty() && chain.waiter->grant != culprit->grant;

@@ -48,6 +48,39 @@ Html fix_items(const std::vector<TestedFix>& fixes) {
   return out;
 }
 
+// Returns the chosen frame with its source, and the stack.
+Html location_items(const SourceLocation& location) {
+  Html out;
+  for (const auto& [part, text] : location_rows(location)) {
+    if (!part.empty()) {
+      out += html("<dt>{}</dt><dd><code>{}</code></dd>\n", capitalized(part), text);
+      continue;
+    }
+    Html lines;
+    std::uint32_t number = location.first_line;
+    for (const std::string& line : location.excerpt) {
+      const char* const tag = number == location.stack[location.chosen].line ? "mark" : "span";
+      lines += html("<{0}>{1:>4}  {2}</{0}>", tag, number++, line);
+    }
+    out += html("<dt></dt><dd><pre class=\"excerpt\">{}</pre></dd>\n", lines);
+  }
+  return out;
+}
+
+// Returns what the reader needs to correct a bug or weakness. A design limit has nothing.
+Html mistake_items(const ViolationRun& run) {
+  if (run.labels.empty() || run.labels.front().label == Label::design_limit) return {};
+  const LabelledCause& cause = run.labels.front();
+  Html out = html("<dt>{}</dt><dd><b>{}</b>: {}</dd>\n", capitalized(name(cause.label)), cause.name,
+                  cause.reason);
+  out += location_items(run.location);
+  if (const std::string& command = run.explanation.command.text; !command.empty()) {
+    out += html("<dt>Command</dt><dd>{}</dd>\n", prose(command));
+  }
+  out += html("<dt>Remedy</dt><dd>{}</dd>\n", cause.remedy);
+  return out;
+}
+
 Html verdict_badge(const ScenarioResult& scenario, const ViolationRun& run) {
   const check::RunVerdict verdict = run.check_result.verdict;
   if (scenario.world == history::World::serve) return html_badge("warn", "POSSIBLE OVERLAP");
@@ -69,8 +102,11 @@ std::string render_html(const ScenarioResult& scenario, const ViolationRun& run,
   for (const Explanation::Also& other : why.also) {
     also += html("<p><b>{}</b>: {}</p>\n", check::name(other.invariant), also_text(why, other));
   }
-  Html labels;
+  const Html mistake = mistake_items(run);
+  Html labels, output;
+  for (const OutputLine& line : run.output) output += html("{}\n", output_text(line));
   for (const LabelledCause& cause : run.labels) {
+    if (&cause == run.labels.data() && !mistake.markup.empty()) continue;
     labels += html("      <p>{}</p>\n", capitalized(cause.text()));
   }
   Html commands;
@@ -89,6 +125,8 @@ std::string render_html(const ScenarioResult& scenario, const ViolationRun& run,
        {"consequences", prose(why.summary.details_text())},
        {"diagnosis",
         capitalized(why.causes.empty() ? run.check_result.vacuous_reason : why.blame_text)},
+       {"mistake", mistake},
+       {"output", output},
        {"timeline", html_timeline(make_picture(record, run), rows)},
        {"causes", cause_items(why)},
        {"other_faults", prose(why.other_faults)},

@@ -51,7 +51,6 @@ bool has_violation(const ScenarioResult* result) {
 Html result_cell(const ScenarioResult& result) {
   Html badge = html_badge(result.interrupted ? "plain" : "bad", mark(result));
   if (result.met) badge = html_badge("good", "no violation");
-  if (result.is_fixed_finding) badge = html_badge("good", "fixed");
   if (result.met && result.starved) badge = html_badge("warn", "starved");
   if (result.met && result.checked == 0) badge = html_badge("plain", "not checked");
   if (result.met && has_violation(&result)) badge = html_badge("warn", "violated as expected");

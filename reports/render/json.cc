@@ -143,6 +143,19 @@ OrderedJson metrics_json(const MetricsBucket& bucket) {
   return json;
 }
 
+OrderedJson location_json(const SourceLocation& location) {
+  OrderedJson json = {{"chosen", location.chosen},
+                      {"is_users", location.is_users},
+                      {"is_wait", location.is_wait},
+                      {"first_line", location.first_line}};
+  for (const std::string& line : location.excerpt) json["excerpt"].push_back(valid_utf8(line));
+  for (const auto& [file, line, function] : location.stack) {
+    json["stack"].push_back(
+        {{"file", valid_utf8(file)}, {"line", line}, {"function", valid_utf8(function)}});
+  }
+  return json;
+}
+
 OrderedJson violation_json(const ViolationRun& run) {
   OrderedJson json;
   json["seed"] = run.seed;
@@ -169,6 +182,12 @@ OrderedJson violation_json(const ViolationRun& run) {
                               {"name", valid_utf8(cause.name)},
                               {"reason", valid_utf8(cause.reason)},
                               {"remedy", valid_utf8(cause.remedy)}});
+  }
+
+  if (!run.location.stack.empty()) json["location"] = location_json(run.location);
+  for (const auto& [at, client, text] : run.output) {
+    json["output"].push_back(
+        {{"at_ns", at}, {"client", valid_utf8(client)}, {"text", valid_utf8(text)}});
   }
 
   json["explanation"] = explanation_json(run.explanation);
@@ -203,7 +222,6 @@ OrderedJson scenario_json(const ScenarioResult& s) {
 
   json["met"] = s.met;
   if (s.starved) json["starved"] = true;
-  if (s.is_fixed_finding) json["fixed"] = true;
   json["interrupted"] = s.interrupted;
   json["expectation"] = valid_utf8(s.expectation_text);
   json["verdict"] = valid_utf8(s.verdict_text);

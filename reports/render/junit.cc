@@ -68,6 +68,9 @@ std::string details(const ScenarioResult& scenario) {
     if (!run.explanation.other_faults.empty()) {
       text += "     " + run.explanation.other_faults + "\n";
     }
+    for (const auto& [part, line] : location_rows(run.location)) {
+      text += fmt::format("{}{}{}\n", part, part.empty() ? "" : ": ", line);
+    }
     for (const auto& [part, line] : run.explanation.command.rows()) {
       text += fmt::format("{}: {}\n", part, line);
     }

@@ -45,6 +45,9 @@ std::string violation(const ScenarioResult& scenario, const ViolationRun& run) {
   out += fmt::format("- Invariant: {}: {}\n", code(check::name(why.invariant)),
                      md(check::definition(why.invariant)));
   if (!why.blame_text.empty()) out += fmt::format("- Diagnosis: {}\n", md(why.blame_text));
+  for (const auto& [part, text] : location_rows(run.location)) {
+    out += fmt::format("- {}: {}\n", part.empty() ? "Source" : capitalized(part), code(text));
+  }
   for (const auto& [part, text] : why.command.rows()) {
     out += fmt::format("- {}: {}\n", capitalized(part), md(text));
   }

@@ -1,6 +1,7 @@
 #include "reports/render/outcome.h"
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include <algorithm>
 #include <filesystem>
@@ -120,6 +121,28 @@ std::vector<TestedFix> by_usefulness(const std::vector<TestedFix>& fixes) {
     all.push_back({listed(names), "", group.front().outcome, group.front().detail});
   }
   return all;
+}
+
+std::vector<std::pair<std::string_view, std::string>> location_rows(
+    const SourceLocation& location) {
+  if (location.stack.empty()) return {};
+  const Frame& chosen = location.stack[location.chosen];
+  std::vector<std::pair<std::string_view, std::string>> rows{
+      {location.is_wait ? "blocked at" : "line", chosen.text()}};
+  if (const std::size_t i = chosen.line - location.first_line; i < location.excerpt.size()) {
+    const std::string& source = location.excerpt[i];
+    rows.emplace_back("",
+                      "| " + source.substr(std::min(source.find_first_not_of(' '), source.size())));
+  }
+
+  std::vector<std::string> frames(location.stack.size());
+  std::ranges::transform(location.stack, frames.begin(), &Frame::text);
+  if (frames.size() > 1) rows.emplace_back("stack", fmt::to_string(fmt::join(frames, ", from ")));
+  return rows;
+}
+
+std::string output_text(const OutputLine& line) {
+  return fmt::format("{} {}: {}", seconds(line.at), line.client, line.text);
 }
 
 std::string capitalized(std::string_view words) {

@@ -3,6 +3,7 @@
 
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "reports/report.h"
@@ -52,5 +53,11 @@ std::string capitalized(std::string_view words);
 std::string history_file(const ViolationRun& run);
 // Returns "x.json" for a trace whose page is "x.html", and "" for other runs.
 std::string trace_file(const ViolationRun& run);
+
+// Returns the chosen frame, its source line and the stack, each after a label that may be empty.
+std::vector<std::pair<std::string_view, std::string>> location_rows(const SourceLocation& location);
+
+// Returns, for example, "2.004 s A: renewing".
+std::string output_text(const OutputLine& line);
 
 }  // namespace holdfast::report

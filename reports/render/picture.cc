@@ -13,6 +13,7 @@
 #include "reports/explain/failover.h"
 #include "reports/explain/invariants.h"
 #include "reports/explain/tracing.h"
+#include "reports/render/wrap.h"
 #include "reports/text/plain_text.h"
 
 namespace holdfast::report {
@@ -125,6 +126,27 @@ void mark_stale_writes(Picture& picture, const ViolationRun& run) {
   }
 }
 
+// Adds a mark for each instant at which a client printed something.
+void mark_output(Picture& picture, const Record& record, const ViolationRun& run) {
+  constexpr std::size_t kLabelWidth = 24;
+  for (Lane& lane : picture.lanes) {
+    for (const OutputLine& line : run.output) {
+      if (lane.client == 0 || record.history.actors[lane.client] != line.client) continue;
+      Shape* const last = lane.shapes.empty() ? nullptr : &lane.shapes.back();
+      if (last != nullptr && last->variant == "printed" && last->time.begin == line.at) {
+        last->tooltip += "\n" + line.text;
+        continue;
+      }
+      lane.shapes.push_back({.kind = "mark",
+                             .time = {line.at, line.at},
+                             .label = shortened(line.text, kLabelWidth),
+                             .tooltip = line.text,
+                             .floats = true,
+                             .variant = "printed"});
+    }
+  }
+}
+
 // Builds all lanes, without the shapes outside `shown`.
 Picture picture_of_lanes(const Record& record, const ViolationRun& run, check::Interval shown) {
   Picture picture{.shown = shown, .lanes = {cause_lane(run.explanation), fault_lane(record)}};
@@ -136,6 +158,7 @@ Picture picture_of_lanes(const Record& record, const ViolationRun& run, check::I
   }
 
   mark_stale_writes(picture, run);
+  mark_output(picture, record, run);
   if (const check::Witness* witness = explained_witness(run)) {
     Lane lane = mark_violation(picture, record, *witness, run.explanation.invariant);
     picture.lanes.insert(picture.lanes.begin() + 2, std::move(lane));
@@ -228,7 +251,7 @@ Picture make_picture(const Record& record, const ViolationRun& run) {
   }
   if (!record.history.setup.excerpt_of.empty()) picture.caption = "An excerpt of the history.";
   limit_lanes(picture, run);
-  picture.arrows = message_arrows(record, picture);
+  picture.arrows = message_arrows(record, picture, run);
   limit_arrows(picture);
   assign_colours(picture);
   return picture;
@@ -236,7 +259,7 @@ Picture make_picture(const Record& record, const ViolationRun& run) {
 
 Picture make_full_picture(const Record& record, const ViolationRun& run) {
   Picture picture = picture_of_lanes(record, run, {0, record.end});
-  picture.arrows = message_arrows(record, picture);
+  picture.arrows = message_arrows(record, picture, run);
   return picture;
 }
 

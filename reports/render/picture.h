@@ -68,7 +68,8 @@ std::vector<Lane> resource_lanes(const Record& record, check::Interval shown);
 std::vector<Lane> server_lanes(const Record& record, check::Interval shown);
 std::vector<Lane> sentinel_lanes(const Record& record, check::Interval shown);
 Lane fault_lane(const Record& record);
-std::vector<Arrow> message_arrows(const Record& record, const Picture& picture);
+std::vector<Arrow> message_arrows(const Record& record, const Picture& picture,
+                                  const ViolationRun& run);
 
 // Returns the witness of the explained violation, or null if the run has none.
 const check::Witness* explained_witness(const ViolationRun& run);

@@ -50,7 +50,8 @@ history::Message ending_at_execution(history::Message command) {
 
 }  // namespace
 
-std::vector<Arrow> message_arrows(const Record& record, const Picture& picture) {
+std::vector<Arrow> message_arrows(const Record& record, const Picture& picture,
+                                  const ViolationRun& run) {
   std::vector<Arrow> arrows;
   const auto add = [&](Arrow arrow, history::ActorId client) {
     const auto [sent, end] = arrow.shape.time;
@@ -65,13 +66,19 @@ std::vector<Arrow> message_arrows(const Record& record, const Picture& picture) 
     arrows.push_back(std::move(arrow));
   };
 
-  for (const history::Message& message : record.history.messages) {
+  const bool has_mistake = !run.labels.empty() && run.labels.front().label != Label::design_limit;
+  for (std::size_t i = 0; i < record.history.messages.size(); ++i) {
     // A message that was sent just before the end of the run is neither delivered nor lost.
-    if (message.arrived >= 0 || message.overdue) {
-      add(message_arrow(picture, message), message.client);
-    } else if (message.ran >= 0) {
-      add(message_arrow(picture, ending_at_execution(message)), message.client);
+    const history::Message& message = record.history.messages[i];
+    const bool has_outcome = message.arrived >= 0 || message.overdue;
+    if (!has_outcome && message.ran < 0) continue;
+
+    Arrow arrow = message_arrow(picture, has_outcome ? message : ending_at_execution(message));
+    if (has_mistake && i == run.explanation.command.message && arrow.shape.kind == "routine") {
+      arrow.shape.kind = "faulty";
+      arrow.shape.floats = true;
     }
+    add(std::move(arrow), message.client);
   }
 
   // Both worlds record the writes to guarded resources. Equal pending writes cannot be matched.

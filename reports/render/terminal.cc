@@ -19,7 +19,6 @@ std::string run_count(std::uint64_t runs) { return grouped(runs) + (runs == 1 ? 
 std::string short_verdict(const ScenarioResult& scenario) {
   if (scenario.interrupted) return "interrupted";
   if (!scenario.environment_failure.empty()) return "environment failure";
-  if (scenario.is_fixed_finding) return "fixed";
 
   std::vector<check::Invariant> violated, unexpected;
   for (const InvariantCount& count : scenario.invariants) {

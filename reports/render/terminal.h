@@ -21,10 +21,13 @@ std::string render_details(const Report& report, bool colour);
 // Renders the number of expectations met and the path of the index page.
 std::string render_summary(const Report& report);
 
-// Explains a violation in at most kViolationLines lines, plus its commands, the run's other
-// violations and the tested fixes. Wraps at `columns` characters (at least 60), except for commands
-// and paths.
+// Explains a violation in at most kViolationLines lines, plus its commands and source line, the
+// violated invariants, the drivers' output and the remedies. Wraps at `columns` characters (at
+// least 60), except for commands, paths and output.
 std::string render_violation(const ScenarioResult& scenario, const ViolationRun& run, bool colour,
                              std::size_t columns = kTerminalColumns);
+
+// Renders what the drivers of a run printed, or "".
+std::string render_output(const ViolationRun& run);
 
 }  // namespace holdfast::report

@@ -56,6 +56,22 @@ Lines cause_lines(const std::vector<CausalStep>& causes, std::size_t columns,
   return lines;
 }
 
+void append_output(Lines& lines, const ViolationRun& run) {
+  std::string_view heading = "output";
+  for (const OutputLine& line : run.output) {
+    append_unwrapped(lines, std::exchange(heading, ""), output_text(line));
+  }
+}
+
+std::string joined(Lines lines) {
+  std::string out;
+  for (std::string& line : lines) {
+    line.erase(line.find_last_not_of(' ') + 1);
+    out += line + "\n";
+  }
+  return out;
+}
+
 }  // namespace
 
 std::string render_violation(const ScenarioResult& scenario, const ViolationRun& run, bool colour,
@@ -74,10 +90,15 @@ std::string render_violation(const ScenarioResult& scenario, const ViolationRun&
   for (const std::string& line : wrap(why.sentence, columns)) {
     head.push_back(painted(line, "1", colour));
   }
-  append_labelled(
-      head, "invariant",
-      fmt::format("{}: {}", check::name(why.invariant), check::definition(why.invariant)), columns);
-  if (!why.blame_text.empty()) append_labelled(head, "diagnosis", why.blame_text, columns);
+  std::string_view heading = "reason";
+  for (const LabelledCause& cause : run.labels) {
+    const std::string text =
+        fmt::format("{} ({}): {}", name(cause.label), cause.name, cause.reason);
+    append_labelled(head, std::exchange(heading, ""), text, columns);
+  }
+  if (run.labels.empty() && !why.blame_text.empty()) {
+    append_labelled(head, heading, why.blame_text, columns);
+  }
 
   Lines tail;
   const auto [label, note] = rerun_hint(scenario, run);
@@ -85,13 +106,21 @@ std::string render_violation(const ScenarioResult& scenario, const ViolationRun&
   if (!note.empty()) append_unwrapped(tail, "", fmt::format("({})", note));
   append_unwrapped(tail, "page", run.html_path);
 
+  Lines violates;
+  append_labelled(
+      violates, "violates",
+      fmt::format("{}: {}", check::name(why.invariant), check::definition(why.invariant)), columns);
+
   // Very long names can exceed the line limit. Truncate the heading first and then the causes.
-  // `fixed` counts the "causes" line and the list of other faults.
-  const std::size_t fixed = why.other_faults.empty() ? 1 : 2;
-  const std::size_t max_head_lines = kViolationLines - tail.size() - 9;
+  // `fixed` also counts the "causes" line and the list of other faults.
+  const std::size_t fixed = violates.size() + (why.other_faults.empty() ? 1 : 2);
+  const std::size_t max_head_lines = kViolationLines - tail.size() - violates.size() - 9;
   if (head.size() > max_head_lines) head.resize(max_head_lines);
 
   Lines lines = head;
+  for (const auto& [part, text] : location_rows(run.location)) {
+    append_labelled(lines, part, text, columns);
+  }
   if (!why.causes.empty()) {
     lines.emplace_back("causes");
     const std::size_t max_lines = kViolationLines - head.size() - tail.size() - fixed;
@@ -102,26 +131,29 @@ std::string render_violation(const ScenarioResult& scenario, const ViolationRun&
   }
 
   for (const auto& [part, text] : why.command.rows()) append_labelled(lines, part, text, columns);
-  for (const LabelledCause& cause : run.labels) {
-    append_labelled(lines, "label", cause.text(), columns);
-  }
+  lines.insert(lines.end(), violates.begin(), violates.end());
   for (const Explanation::Also& also : why.also) {
-    append_labelled(lines, "also",
+    append_labelled(lines, "",
                     fmt::format("{}: {}", check::name(also.invariant), also_text(why, also)),
                     columns);
   }
-  std::string_view heading = "fixes";
+  append_output(lines, run);
+
+  heading = "remedy";
+  for (const LabelledCause& cause : run.labels) {
+    append_labelled(lines, std::exchange(heading, ""), cause.remedy, columns);
+  }
   for (const TestedFix& fix : by_usefulness(run.fixes)) {
     append_labelled(lines, std::exchange(heading, ""), fix.text(), columns);
   }
   lines.insert(lines.end(), tail.begin(), tail.end());
+  return joined(std::move(lines));
+}
 
-  std::string out;
-  for (std::string& line : lines) {
-    line.erase(line.find_last_not_of(' ') + 1);
-    out += line + "\n";
-  }
-  return out;
+std::string render_output(const ViolationRun& run) {
+  Lines lines;
+  append_output(lines, run);
+  return joined(std::move(lines));
 }
 
 }  // namespace holdfast::report

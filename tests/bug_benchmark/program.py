@@ -14,7 +14,8 @@ from entries import ROOT, Error
 from install import CACHE, exclusive
 
 # The variables that would replace a pinned library, its interpreter or the hosts.
-OVERRIDES = ("PYTHONPATH", "CLASSPATH", "NODE_PATH", "HOLDFAST_PYTHON", "HOLDFAST_DRIVERS")
+OVERRIDES = ("PYTHONPATH", "CLASSPATH", "NODE_PATH", "HOLDFAST_PYTHON", "HOLDFAST_DRIVERS", "VIRTUAL_ENV",
+             "CONDA_PREFIX")
 # The files that the program reads or runs.
 DATA_FILES = ("scenarios/protocols/*.json", "scenarios/drivers/*/launch.sh", "scenarios/drivers/*/host/*.*",
               "scenarios/drivers/python/holdfast_driver/**/*.py",

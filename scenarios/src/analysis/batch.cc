@@ -1,5 +1,9 @@
 #include "scenarios/src/analysis/batch.h"
 
+#include <fmt/format.h>
+
+#include <algorithm>
+
 #include "reports/explain/commands.h"
 #include "reports/explain/explain.h"
 #include "scenarios/src/analysis/verdict_text.h"
@@ -29,6 +33,19 @@ void name_triggering_commands(const model::Scenario& scenario, history::History&
       history.fault_text[i + 1] = text + describe_trigger(fault.when, fault.target, action);
     }
   }
+}
+
+// Keeps as many lines as a reader can go through: the last ones before `focus`, and some after it.
+std::vector<report::OutputLine> output_around(history::Nanos focus,
+                                              std::vector<report::OutputLine> all) {
+  constexpr std::ptrdiff_t kMostLines = 300, kLinesAfter = 100;
+  if (std::ssize(all) <= kMostLines) return all;
+  const auto before =
+      std::ranges::upper_bound(all, focus, {}, &report::OutputLine::at) - all.begin();
+  const auto end = all.begin() + std::clamp(before + kLinesAfter, kMostLines, std::ssize(all));
+  std::vector<report::OutputLine> kept(end - kMostLines, end);
+  kept.back().text += fmt::format(" (only {} of {} lines are shown)", kMostLines, all.size());
+  return kept;
 }
 
 }  // namespace
@@ -116,7 +133,7 @@ report::ViolationRun record_violation(const model::Scenario& scenario, std::uint
 
   // Repeat the run in a new world. Equal fingerprints confirm that it is deterministic.
   simulated::SimRun again(scenario);
-  again.record_messages(seed, focus);
+  violation.output = output_around(focus, again.record_messages(seed, focus));
   violation.rerun_identical = again.history().fingerprint == violation.history.fingerprint;
   if (violation.rerun_identical) {
     violation.history.messages = again.history().messages;

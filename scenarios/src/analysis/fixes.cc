@@ -208,6 +208,7 @@ void add_driver_fixes(const Scenario& scenario, std::vector<Fix>& fixes) {
 bool drivers_reject(const Fix& fix) {
   try {
     external::check_drivers(fix.scenario);
+    simulated::check_watchdog(fix.scenario);
     return false;
   } catch (const external::Failure& failure) {
     if (failure.exit_code != external::Failure::kRejected) throw;

@@ -114,7 +114,7 @@ std::string verdict_text(const Scenario& scenario, const ScenarioResult& result,
   }
 
   if (statistics.checked == 0 && statistics.vacuous > 0) {
-    return fmt::format("vacuous in {} of {}", grouped(statistics.vacuous),
+    return fmt::format("not tested in {} of {}", grouped(statistics.vacuous),
                        grouped(statistics.runs));
   }
 

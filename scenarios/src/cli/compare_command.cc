@@ -35,6 +35,7 @@ po::options_description compare_options_description() {
   add("fault", po::value<Arguments>()->default_value({}, "all"),
       "run only this fault; may be repeated");
   add("seeds", po::value<Count>()->default_value({5}, "5"), "simulated runs per cell");
+  add("jobs", po::value<Count>()->default_value({1}, "1"), "parallel runs in each cell");
   add("out", po::value<std::string>()->default_value("reports-out"), "folder for compare/");
   add("allow-exec", kAllowExecHelp);
   return options;
@@ -144,12 +145,11 @@ compare::Matrix plan_matrix(const Arguments& locks, const Arguments& faults, boo
 
 // Runs a cell as `holdfast run` would, and writes its reports to a subfolder of `out`.
 void run_cell(const compare::Matrix& matrix, compare::LockRow& row, std::size_t column,
-              const std::string& out) {
+              const std::string& out, unsigned jobs) {
   compare::Cell& cell = row.cells[column];
   if (!cell.scenario) return;
   const model::Scenario& scenario = *cell.scenario;
-  // One job, because starting more driver processes would cost more than the few seeds do.
-  const RunOptions options{.files = {}, .seeds = matrix.seeds, .jobs = 1};
+  const RunOptions options{.files = {}, .seeds = matrix.seeds, .jobs = jobs};
   history::History run;
   report::Report report{HOLDFAST_VERSION, {}};
   report::ScenarioResult& result = report.scenarios.emplace_back(
@@ -179,10 +179,13 @@ int compare_command(const Arguments& arguments) {
   const po::variables_map& values = parsed.values;
   auto matrix = plan_matrix(parsed.positional, values["fault"].as<Arguments>(),
                             values.contains("alternatives"));
-  if (matrix.alternatives && !values["seeds"].defaulted()) {
-    bad_input("compare: --alternatives runs each cell once, live; remove --seeds");
+  for (const std::string option : {"seeds", "jobs"}) {
+    if (!matrix.alternatives || values[option].defaulted()) continue;
+    bad_input("compare: --alternatives runs each cell once, live; remove --" + option);
   }
   matrix.seeds = *read_count(values, "seeds", 1);
+  // The default is 1, because starting more driver processes costs more than a few seeds do.
+  const unsigned jobs = read_jobs(values);
 
   const std::filesystem::path root = read_out(values);
   const std::string out = root / "compare/";
@@ -191,7 +194,7 @@ int compare_command(const Arguments& arguments) {
   for (compare::LockRow& row : matrix.locks) {
     print_note("running " + row.name);
     for (std::size_t column = 0; column < row.cells.size(); ++column) {
-      run_cell(matrix, row, column, out);
+      run_cell(matrix, row, column, out, jobs);
       if (interrupted) return kInterrupted;
     }
     if (!matrix.alternatives) compare::warn_of_side_effects(matrix, row);

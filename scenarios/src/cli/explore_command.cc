@@ -1,6 +1,6 @@
-// `holdfast explore` searches for the faults and timing that break a lock.
+// `holdfast explore` searches for the faults and timing that break a lock. `holdfast test` is the
+// same search, with the findings that are saved beside the lock file before it.
 #include <fmt/format.h>
-#include <unistd.h>
 
 #include <algorithm>
 #include <chrono>
@@ -13,10 +13,13 @@
 #include "reports/render/output_files.h"
 #include "reports/text/plain_text.h"
 #include "scenarios/src/cli/explore_options.h"
+#include "scenarios/src/cli/output_copy.h"
 #include "scenarios/src/cli/parse_arguments.h"
 #include "scenarios/src/cli/run_scenario.h"
 #include "scenarios/src/cli/sharding.h"
+#include "scenarios/src/clients/external/description.h"
 #include "scenarios/src/clients/observer_bridge.h"
+#include "scenarios/src/commands/explore/saved_findings.h"
 #include "scenarios/src/commands/explore/summary.h"
 #include "scenarios/src/model/overrides.h"
 #include "scenarios/src/model/parse.h"
@@ -24,10 +27,10 @@
 #include "scenarios/src/util/stop.h"
 
 namespace holdfast::explore {
-HOLDFAST_SHARD_MEMBERS(Example, trial, invariant, rank, first_run)
+HOLDFAST_SHARD_MEMBERS(Example, trial, invariant, rank, first_run, seed)
 HOLDFAST_SHARD_MEMBERS(PlannedRun, site, command, fault, state, worst)
 HOLDFAST_SHARD_MEMBERS(SearchResult, runs, unfinished, grants, contended_grants, faults, checked,
-                       examples, planned, ttl_margin, key_gap, was_planned)
+                       examples, planned, ttl_margin, key_gap, was_planned, needs_keys)
 }  // namespace holdfast::explore
 
 namespace holdfast::cli {
@@ -35,53 +38,41 @@ namespace {
 
 using std::chrono::steady_clock;
 
-// Shows progress on stderr: in place on a terminal, and otherwise every ten seconds. Each new bug
-// gets a line at once. Any thread may call its functions.
+// Counts the runs of a search, and gives each new bug a line at once. Thread-safe.
 class SearchProgress {
  public:
-  // Counts a finished run.
+  SearchProgress(const explore::Subject& subject, Progress& progress)
+      : subject_(subject), progress_(progress) {}
+
   void add(const std::vector<analysis::Violation>& violations) {
     const std::lock_guard lock(mutex_);
     ++runs_;
     for (const analysis::Violation& violation : violations) {
-      const bool is_new = groups_[violation.label()].insert(violation.group()).second;
-      if (!is_new || !violation.is_bug()) continue;
+      if (!violation.is_bug() || subject_.accepted.contains(violation.title())) continue;
+      if (!bugs_.insert(violation.title()).second) continue;
       show_status("");
       print_note(fmt::format("Found {}: {}", violation.title(), info(violation.cause()).reason));
     }
-
-    using enum report::Label;
-    if (!is_due()) return;
-    show(fmt::format("runs: {}  bugs: {}  weaknesses: {}  design limits: {}",
-                     report::grouped(runs_), groups_[bug].size(), groups_[weakness].size(),
-                     groups_[design_limit].size()));
-  }
-
-  // Says what the command is doing after the search.
-  void note(const std::string& activity) {
-    const std::lock_guard lock(mutex_);
-    if (is_due()) show(activity);
+    progress_.show([&] {
+      const std::string rest = runs_ <= planned ? " of " + report::grouped(planned) : ", at random";
+      return fmt::format("run {}{}: {}", report::grouped(runs_), rest,
+                         report::counted(bugs_.size(), "bug"));
+    });
   }
 
   bool has_bug() {
     const std::lock_guard lock(mutex_);
-    return !groups_[report::Label::bug].empty();
+    return !bugs_.empty();
   }
+
+  std::size_t planned = 0;  // Set before the first run.
 
  private:
-  bool is_due() const {
-    return steady_clock::now() - shown_ >= std::chrono::milliseconds(terminal_ ? 100 : 10'000);
-  }
-  void show(const std::string& line) {
-    shown_ = steady_clock::now();
-    terminal_ ? show_status(line) : print_note(line);
-  }
-
-  bool terminal_ = isatty(STDERR_FILENO) != 0;
+  const explore::Subject& subject_;
+  Progress& progress_;
   std::mutex mutex_;
-  steady_clock::time_point shown_ = steady_clock::now();
   std::uint64_t runs_ = 0;
-  std::map<report::Label, std::set<std::string>> groups_;
+  std::set<std::string> bugs_;
 };
 
 // Replays a finding on real Redis and records the result. Returns false if the environment failed.
@@ -130,35 +121,36 @@ bool confirm_live(const explore::Subject& subject, explore::Finding& finding) {
   return result.environment_failures == 0;
 }
 
-// Prints the result of one search.
-void print_exploration(const ExploreOptions& options, const explore::Exploration& done,
-                       const std::string& folder) {
-  std::string text = render_findings(done.findings) + done.coverage;
-  text += "\n" + done.headline() + ".\n";
-
-  if (!done.findings.empty()) {
-    text += fmt::format("Each is a scenario in {}. To see the first step by step:\n  {}\n", folder,
-                        done.findings.front().run.reproduce);
-  }
+// Prints the result of one search, and ends with its worst finding.
+void print_exploration(const ExploreOptions& options, const explore::Subject& subject,
+                       const explore::Exploration& done, bool is_replay) {
+  std::string text = is_replay ? "" : render_overview(done, options.is_verbose);
   for (const explore::Finding& finding : done.findings) {
     if (!options.baseline) break;
     text += finding.objection ? fmt::format("NEW    {} {}\n", finding.name, *finding.objection)
                               : fmt::format("known  {}\n", finding.name);
   }
-  print(text);
+  for (const auto& [title, reason] : subject.accepted) {
+    const auto title_of = [](const explore::Finding& one) { return one.violation.title(); };
+    if (done.fails() || std::ranges::count(done.findings, title, title_of) > 0) continue;
+    text += fmt::format("{} was not found; you can remove it from \"accept\".\n", title);
+  }
+
+  const auto index = std::filesystem::path(options.out) / "explore/index.html";
+  if (&subject == &options.subjects.back()) text += "report: " + index.string() + "\n";
+  print(text + render_findings(done.findings, options.is_verbose));
 }
 
-// Writes the pages, junit.xml and report.md, and prints the path of the index. Returns the first
-// error.
-std::optional<std::string> write_pages(const std::string& out,
+// Writes the pages, junit.xml and report.md. Returns the first error.
+std::optional<std::string> write_pages(const ExploreOptions& options,
                                        const std::vector<explore::Exploration>& explorations) {
-  const std::filesystem::path folder = std::filesystem::path(out) / "explore";
-  if (auto problem = report::create_folder(out, "explore")) return problem;
-  for (const auto& [file, page] : render_pages(explorations)) {
+  const std::filesystem::path folder = std::filesystem::path(options.out) / "explore";
+  if (auto problem = report::create_folder(options.out, "explore")) return problem;
+  const std::map<std::string, std::string> pages = render_pages(explorations);
+  for (const auto& [file, page] : pages) {
     if (auto problem = report::write_file(folder / file, page)) return problem;
   }
-  print("report: " + folder.string() + "/index.html\n");
-  return std::nullopt;
+  return options.junit.empty() ? std::nullopt : write_copy(options.junit, pages.at("junit.xml"));
 }
 
 // The searches of one command.
@@ -167,6 +159,10 @@ struct Explorer {
   std::string folder;  // For the findings.
   std::vector<explore::Exploration> done = {};
   bool has_environment_failure = false, was_interrupted = false;
+  Progress status = {};
+  // For a test: the saved findings of the current file, and whether a replay has failed.
+  const explore::SavedFindings* saved = nullptr;
+  bool is_replay = false;
 
   // Returns the end of the subject's time budget, counted from now.
   steady_clock::time_point deadline_of(const explore::Subject& subject) const {
@@ -178,12 +174,12 @@ struct Explorer {
   }
 
   explore::SearchResult search(const explore::Subject& subject, steady_clock::time_point deadline,
-                               analysis::Share share = {}) const {
+                               analysis::Share share = {}) {
     // The last quarter of a time budget is for shrinking and for testing fixes. With drivers,
     // the fixes for a bug need another quarter, and a search without bugs needs only a tenth.
-    SearchProgress progress;
+    SearchProgress progress(subject, status);
     const auto search_end = [&] {
-      const int bug_parts = options.explain ? 2 : 4;
+      const int bug_parts = options.fixes == explore::FixesFor::all ? 2 : 4;
       const int driver_parts = progress.has_bug() ? bug_parts : 10;
       const int parts = uses_drivers(subject.scenario) ? driver_parts : 4;
       return deadline - time_for(subject).value_or(Duration()) / parts;
@@ -194,6 +190,7 @@ struct Explorer {
     const auto is_late = [&] { return steady_clock::now() >= search_end(); };
     search.should_stop = [&] { return interrupted || (!options.finishes_plan && is_late()); };
     if (options.finishes_plan) search.should_stop_random = is_late;
+    search.on_plan = [&](std::size_t runs) { progress.planned = runs; };
     search.on_run = [&](const auto& violations) { progress.add(violations); };
     explore::SearchResult result = explore::search(subject, search);
     show_status("");
@@ -210,58 +207,107 @@ struct Explorer {
     }
   }
 
-  // Shrinks, saves and prints the findings.
+  // Returns the replays of the saved findings if one fails, and otherwise the result of a search.
+  explore::SearchResult test(const explore::Subject& subject, steady_clock::time_point deadline) {
+    for (const std::string& file : saved->outdated) {
+      print(file + " no longer applies to this lock; you can delete it.\n");
+    }
+    explore::SearchResult replays =
+        saved->failing_replays({.should_stop = [] { return interrupted.load(); }});
+    is_replay = !replays.examples.empty();
+    if (!saved->scenarios.empty() && !interrupted) {
+      print(fmt::format(
+          "Replayed {}{}.\n", report::counted(saved->scenarios.size(), "saved finding"),
+          is_replay ? ". The search will follow once no replay fails" : " without a failure"));
+    }
+    if (is_replay) return replays;
+
+    explore::SearchResult result = search(subject, deadline);
+    result.needs_keys = saved->needs_keys;
+    return result;
+  }
+
+  // Decides whether the finding fails the command, and saves it.
+  void judge_and_save(const explore::Subject& subject, explore::Finding& finding) {
+    const auto accepted = subject.accepted.find(finding.violation.title());
+    if (accepted != subject.accepted.end()) finding.accepted = accepted->second;
+    if (options.baseline) finding.objection = options.baseline->objection(finding);
+    const bool is_known = !finding.accepted.empty() || (options.baseline && !finding.objection);
+    finding.fails = !is_known && (finding.violation.is_bug() || options.strict);
+
+    std::string file = folder + "/" + finding.name + ".json";
+    has_environment_failure |= print_error(report::write_file(file, finding.text));
+    if (saved != nullptr && finding.fails) {
+      file = is_replay ? saved->file_of(finding) : "";
+      if (file.empty()) {
+        file = saved->new_file(finding);
+        has_environment_failure |= print_error(report::create_folder(saved->folder)) ||
+                                   print_error(report::write_file(file, finding.text));
+      }
+    }
+    finding.run.reproduce = fmt::format("{} run {} --explain{}", program_name,
+                                        model::shell_word(file), allow_exec_option());
+  }
+
+  // Shrinks and saves the findings, and adds the search to `done`.
   void conclude(const explore::Subject& subject, const explore::SearchResult& result,
                 steady_clock::time_point deadline) {
     for (const auto& [group, example] : result.examples) {
       const bool is_known = static_cast<std::size_t>(example.invariant) < check::kInvariants;
-      if (!is_known) throw explore::NotReproducible();  // A shard is forged.
+      if (!is_known || example.seed - 1 >= explore::kSeedsPerFinding)
+        throw explore::NotReproducible();  // A shard is forged.
     }
 
     explore::SearchOptions search = options.search;
     search.should_stop = [&] { return interrupted || steady_clock::now() >= deadline; };
 
-    SearchProgress progress;
-    search.on_progress = [&](const std::string& activity) { progress.note(activity); };
+    search.on_progress = [&](const std::string& activity) {
+      status.show([&] { return activity; });
+    };
     std::vector<explore::Finding> findings;
     try {
-      findings = make_findings(subject, result, search, options.explain);
+      findings = make_findings(subject, result, search, options.fixes);
     } catch (const util::Stopped&) {
       interrupted = true;  // Nothing else stops the replays.
     }
 
     archive_findings(subject, folder);
     if (findings.empty()) save_examples(subject, result);
-    for (explore::Finding& finding : findings) {
-      const std::string file = folder + "/" + finding.name + ".json";
-      finding.run.reproduce = fmt::format("{} run {} --explain{}", program_name,
-                                          model::shell_word(file), allow_exec_option());
-      has_environment_failure |= print_error(report::write_file(file, finding.text));
-
-      if (options.baseline) finding.objection = options.baseline->objection(finding);
-      const bool is_accepted = options.baseline && !finding.objection;
-      finding.fails = !is_accepted && (finding.violation.is_bug() || options.strict);
-    }
+    for (explore::Finding& finding : findings) judge_and_save(subject, finding);
 
     for (explore::Finding& finding : findings) {
       if (!options.confirm_live || interrupted) break;
-      progress.note("replaying " + finding.name + " on real Redis");
+      status.show([&] { return "replaying " + finding.name + " on real Redis"; });
       has_environment_failure |= !confirm_live(subject, finding);
     }
     show_status("");
 
     was_interrupted = interrupted;
     done.push_back({subject.scenario.name, result, std::move(findings),
-                    render_coverage(result, options.search), was_interrupted});
-    print_exploration(options, done.back(), folder);
+                    render_coverage(result, options.search), was_interrupted,
+                    subject.scenario.file});
   }
 };
+
+// Returns the driver's interpreter and the versions of its packages, each after a comma.
+std::string environment_text(const model::Scenario& scenario) {
+  if (scenario.lock.driver() == nullptr) return "";
+  const external::Description& driver = external::describe(scenario, *scenario.lock.driver());
+  std::string text = driver.interpreter.empty() ? "" : ", " + driver.interpreter;
+  for (const auto& [package, version] : driver.versions)
+    text += fmt::format(", {} {}", package, version);
+  return text;
+}
 
 // Says what the search will do, and warns about settings that make it slow.
 void print_search_plan(const ExploreOptions& options, const explore::Subject& subject) {
   if (&subject != &options.subjects.front()) print("\n");
-  print(fmt::format("Exploring {} with {}.\n", report::escape_terminal(subject.scenario.name),
-                    subject.workload ? "the file's clients" : "generated clients"));
+  print(report::escape_terminal(fmt::format(
+            "{} {}{}{}", options.is_test ? "Testing" : "Exploring", subject.scenario.file,
+            subject.workload ? " with its own clients" : "", environment_text(subject.scenario))) +
+        "\n");
+  for (const std::string& sentence : subject.corrections)
+    print(report::escape_terminal(sentence) + "\n");
   if (!subject.ignored.empty()) {
     print("The search replaces the file's " + report::listed(subject.ignored) + ".\n");
   }
@@ -275,13 +321,22 @@ void print_search_plan(const ExploreOptions& options, const explore::Subject& su
   }
 }
 
-}  // namespace
-
-int explore_command(const Arguments& arguments, Sharding& sharding) {
-  const auto options = parse_explore_options(arguments, sharding);
+// Finds unwritable outputs before the search.
+void prepare_output(const ExploreOptions& options) {
   if (const auto problem = report::create_folder(options.out, "findings")) {
     bad_input("--out: " + *problem);
   }
+  if (!options.junit.empty()) exit_on_error(check_copy_path(options.junit, options.out));
+  if (options.out == "reports-out")
+    exit_on_error(report::write_file("reports-out/.gitignore", "*\n"));
+}
+
+int search_all(const ExploreOptions& options, Sharding& sharding) {
+  std::vector<explore::SavedFindings> saved;
+  for (std::size_t i = 0; options.is_test && i < options.subjects.size(); ++i) {
+    if (print_all(saved.emplace_back(options.subjects[i]).errors)) return kBadInput;
+  }
+  prepare_output(options);
   Explorer explorer{options, std::filesystem::path(options.out) / "findings"};
 
   // A sharded search has no time budget. Without shards, each file is concluded within its own.
@@ -299,22 +354,42 @@ int explore_command(const Arguments& arguments, Sharding& sharding) {
     print_search_plan(options, subject);
     const auto start = steady_clock::now();
     auto deadline = explorer.deadline_of(subject);
-    const auto result = merged.empty() ? explorer.search(subject, deadline) : merged[i];
+    explore::SearchResult result;
+    if (options.is_test) {
+      explorer.saved = &saved[i];
+      result = explorer.test(subject, deadline);
+    } else {
+      result = merged.empty() ? explorer.search(subject, deadline) : merged[i];
+    }
+
     // If the planned runs took longer than the default budget, the rest gets as long again.
     const auto end = steady_clock::now();
     if (options.finishes_plan && end + (end - start) / 4 > deadline) deadline = end + (end - start);
     explorer.conclude(subject, result, deadline);
+    explorer.done.back().seconds = analysis::seconds_since(start);
+    print_exploration(options, subject, explorer.done.back(), explorer.is_replay);
   }
 
   const auto failing = std::ranges::count_if(explorer.done, &explore::Exploration::fails);
   if (options.subjects.size() > 1) {
-    print(fmt::format("\nExplored {}: {} failed.\n", report::counted(explorer.done.size(), "file"),
-                      failing));
+    print(fmt::format("\n{} {}: {} failed.\n", options.is_test ? "Tested" : "Explored",
+                      report::counted(explorer.done.size(), "file"), failing));
   }
-  const bool is_unwritten = print_error(write_pages(options.out, explorer.done));
+  const bool is_unwritten = print_error(write_pages(options, explorer.done));
   if (explorer.was_interrupted) return kInterrupted;
   if (is_unwritten || explorer.has_environment_failure) return kEnvironmentFailure;
   return failing > 0 ? kNotMet : kOk;
+}
+
+}  // namespace
+
+int explore_command(const Arguments& arguments, Sharding& sharding) {
+  return search_all(parse_explore_options(arguments, sharding), sharding);
+}
+
+int test_command(const Arguments& arguments) {
+  Sharding none;
+  return search_all(parse_test_options(arguments), none);
 }
 
 }  // namespace holdfast::cli

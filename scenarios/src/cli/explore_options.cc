@@ -5,16 +5,20 @@
 #include <map>
 #include <set>
 #include <sstream>
+#include <utility>
 
+#include "reports/text/plain_text.h"
 #include "scenarios/src/cli/parse_arguments.h"
 #include "scenarios/src/cli/sharding.h"
 #include "scenarios/src/clients/external/description.h"
 #include "scenarios/src/commands/explore/plan.h"
+#include "scenarios/src/model/catalogue_files.h"
 #include "scenarios/src/model/document.h"
 #include "scenarios/src/model/duration.h"
 #include "scenarios/src/model/fault_kinds.h"
 #include "scenarios/src/model/file_text.h"
 #include "scenarios/src/model/nearest_name.h"
+#include "scenarios/src/model/trust.h"
 #include "scenarios/src/util/stop.h"
 
 namespace holdfast::cli {
@@ -40,7 +44,8 @@ po::options_description explore_options_description() {
   add("strict", po::bool_switch(), "also exit with 1 for weaknesses and design limits");
   add("baseline", po::value<std::string>(),
       "fail only on findings that are not in this folder, or have become worse");
-  add("explain", po::bool_switch(), "test settings as fixes for bugs, too (slow)");
+  add("explain", po::bool_switch(),
+      "print every finding in full, and test settings as fixes for bugs, too (slow)");
   add("confirm-live", po::bool_switch(), "replay the findings on real Redis");
   add("seed", po::value<Count>(), "selects the random runs (default: 1)");
   add("set", po::value<Arguments>(), kSetHelp);
@@ -50,6 +55,60 @@ po::options_description explore_options_description() {
   add("out", po::value<std::string>()->default_value("reports-out"),
       "folder for findings/ and explore/");
   return options;
+}
+
+po::options_description test_options_description() {
+  po::options_description options(
+      "usage: holdfast test [FILE|DIR...] [options]\n"
+      "Tests each lock file: replays the findings that are saved beside it, and then tries each\n"
+      "fault at each command that the lock sends. Saves a new bug beside the file, and exits\n"
+      "with 1. The default is the working directory. This runs the project's code.\n\n"
+      "example: holdfast test mylock.json\n\noptions");
+  auto add = options.add_options();
+  add("budget", po::value<std::string>()->default_value("sites"),
+      "per file: a time (5m) or a count (1000runs), which adds random runs");
+  add("set", po::value<Arguments>(), kSetHelp);
+  add("jobs", po::value<Count>(), "parallel jobs (default: one per core)");
+  add("junit", po::value<std::string>()->default_value(""), "also write JUnit XML to this file");
+  add("out", po::value<std::string>()->default_value("reports-out"), "folder for the reports");
+  return options;
+}
+
+// Returns the lock files below a project's folder. Other JSON files are not ours, and those of the
+// project's dependencies must not run.
+std::vector<std::string> lock_files_in(const std::string& folder) {
+  std::vector<std::string> files;
+  std::uint64_t scenarios = 0;
+  for (const std::string& file : model::catalogue_files(folder)) {
+    const auto below = std::filesystem::path(file).lexically_relative(folder);
+    const auto is_dependency = [](const auto& name) {
+      return name == "site-packages" || name == "vendor";
+    };
+    const std::string text = model::read_text_file(file).value_or("");
+    const bool may_be_ours =
+        text.find(R"("servers")") != text.npos && text.find(R"("lock")") != text.npos;
+    if (!may_be_ours || std::any_of(below.begin(), below.end(), is_dependency)) continue;
+
+    // A file with a syntax error is kept, so that it gets its message.
+    model::Errors ignored;
+    const auto document = model::read_document(text, file, ignored);
+    const auto has = [&](const char* key) { return document && document->find(key) != nullptr; };
+    if (has("finding") || (document && !has("servers") && !has("lock"))) continue;
+    if (has("faults") || has("expect")) {
+      ++scenarios;
+    } else {
+      files.push_back(std::filesystem::path(file).lexically_normal());
+    }
+  }
+
+  if (scenarios > 0) {
+    print_note("Skipped " + report::counted(scenarios, "scenario") +
+               R"( with "faults" or "expect"; use holdfast run for those.)");
+  }
+  if (files.empty())
+    bad_input("test: " + folder +
+              " has no lock file; start one with holdfast new mylock --driver LANGUAGE");
+  return files;
 }
 
 void read_search_options(const po::variables_map& values, bool sharded, ExploreOptions& options) {
@@ -110,7 +169,7 @@ void read_subjects(const ParsedArguments& parsed, ExploreOptions& options) {
   for (const std::string& file : parsed.positional) {
     const auto text = model::read_text_file(file);
     if (!text) bad_input(file + ": the file cannot be read");
-    if (parsed.positional.size() > 1 && is_finding(*text, file)) continue;
+    if ((parsed.positional.size() > 1 || options.is_test) && is_finding(*text, file)) continue;
 
     auto result = parse_within_budget(*text, file, parsed.values, options);
     if (const auto* errors = std::get_if<std::vector<model::ParseError>>(&result)) {
@@ -122,14 +181,15 @@ void read_subjects(const ParsedArguments& parsed, ExploreOptions& options) {
     print_all(subject.scenario.warnings);
     const auto [other, is_first] = files_by_prefix.emplace(finding_prefix(subject), file);
     if (!is_first) {
-      bad_input("explore: the findings of " + other->second + " and " + file +
+      bad_input("the findings of " + other->second + " and " + file +
                 " would have the same names; rename one file");
     }
   }
 
   if (failed) throw Exit{kBadInput};
   if (options.subjects.empty()) {
-    bad_input("explore: all of these files are findings; test them with holdfast run --fixed");
+    bad_input(
+        "all of these files are findings; pass their lock file, or replay them with holdfast run");
   }
   // Find a missing driver before the first search, not after it.
   for (const explore::Subject& subject : options.subjects) {
@@ -175,8 +235,9 @@ ExploreOptions parse_explore_options(const Arguments& arguments, Sharding& shard
   ExploreOptions options;
   options.out = read_out(values);
   options.strict = values["strict"].as<bool>() || values.count("invariant");
-  options.explain = values["explain"].as<bool>();
+  if (values["explain"].as<bool>()) options.fixes = explore::FixesFor::all;
   options.confirm_live = values["confirm-live"].as<bool>();
+  options.is_verbose = values["explain"].as<bool>() || options.confirm_live;
 
   if (values.count("baseline")) {
     const auto folder = values["baseline"].as<std::string>();
@@ -196,6 +257,27 @@ ExploreOptions parse_explore_options(const Arguments& arguments, Sharding& shard
     read_fault_filter(values["faults"].as<std::string>(), !options.search.should_stop_random(),
                       options);
   }
+  return options;
+}
+
+ExploreOptions parse_test_options(const Arguments& arguments) {
+  ParsedArguments parsed = parse_arguments("test", arguments, test_options_description());
+  model::allow_exec();
+  ExploreOptions options;
+  options.is_test = true;
+  options.fixes = explore::FixesFor::none;
+  options.out = read_out(parsed.values);
+  options.junit = read_path(parsed.values, "junit");
+  read_search_options(parsed.values, /*sharded=*/false, options);
+
+  const Arguments paths = std::exchange(parsed.positional, {});
+  for (const std::string& path : paths.empty() ? Arguments{"."} : paths) {
+    if (!std::filesystem::exists(path)) bad_input("test: " + path + ": no such file or folder");
+    const auto files =
+        std::filesystem::is_directory(path) ? lock_files_in(path) : scenario_files({path});
+    parsed.positional.insert(parsed.positional.end(), files.begin(), files.end());
+  }
+  read_subjects(parsed, options);
   return options;
 }
 

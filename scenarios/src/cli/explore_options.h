@@ -1,4 +1,4 @@
-// The options of `holdfast explore`.
+// The options of `holdfast explore` and `holdfast test`.
 #pragma once
 
 #include <optional>
@@ -20,10 +20,15 @@ struct ExploreOptions {
   std::optional<explore::Baseline> baseline;
   bool strict = false;  // Design limits also set exit code 1.
   bool confirm_live = false;
-  bool explain = false;  // Test fixes for bugs, too.
+  explore::FixesFor fixes = explore::FixesFor::design_limits;
+  bool is_verbose = false;  // Print every finding in full.
+  bool is_test = false;     // Replay the findings beside each file first, and save new ones there.
+  std::string junit;        // Where to write a copy of junit.xml. May be empty.
 };
 
-// Returns the options and the parsed files. Throws Exit after printing the help or an error.
+// These return the options and the parsed files. They throw Exit after printing the help or an
+// error.
 ExploreOptions parse_explore_options(const Arguments& arguments, Sharding& sharding);
+ExploreOptions parse_test_options(const Arguments& arguments);
 
 }  // namespace holdfast::cli

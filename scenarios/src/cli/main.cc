@@ -46,18 +46,21 @@ struct CommandRow {
   std::string_view what;
 };
 
+// --help has two groups of commands. It only names the rest, which other commands lead to.
+constexpr std::size_t kEverydayCommands = 3, kListedCommands = 9;
 constexpr std::array kCommands{
-    CommandRow{"explore", explore_command, "search for the faults that break a lock"},
-    CommandRow{"run", run_command, "run scenarios and check their invariants"},
+    CommandRow{"new", new_command, "write a starter for your own lock, or print a scenario"},
+    CommandRow{"test", test_command, "try each fault at each command of a lock, and fail on a bug"},
+    CommandRow{"run", run_command, "run scenarios, or replay a finding"},
+    CommandRow{"explore", explore_command, "search further, with random faults and timing"},
     CommandRow{"sweep", sweep_command, "measure violation rates and costs as one setting varies"},
     CommandRow{"compare", compare_command, "run several locks through the same faults"},
     CommandRow{"check", check_command, "check a production lock log or a Jepsen history"},
-    CommandRow{"merge", merge_command, "combine the results of a command that ran with --shard"},
     CommandRow{"list", list_command, "list the catalogue of scenarios by topic"},
-    CommandRow{"new", new_command, "print a commented starter scenario"},
-    CommandRow{"report", report_command, "regenerate the reports of a finished run"},
     CommandRow{"serve", serve_command, "expose a scenario's simulated servers to any Redis client"},
-    CommandRow{"fault", fault_command, "inject a fault into a running `holdfast serve`"},
+    CommandRow{"fault", fault_command, ""},
+    CommandRow{"merge", merge_command, ""},
+    CommandRow{"report", report_command, ""},
 };
 
 // Calls the command that wrote the shards again, with their results.
@@ -99,13 +102,15 @@ void print_help() {
   print(
       "Holdfast tests Redis locks under faults, in simulation and on real servers.\n"
       "\nusage: holdfast COMMAND [options]\n       holdfast COMMAND --help\n\n");
-  for (const auto& row : kCommands) {
-    print(fmt::format("  {:<8} {}\n", row.name, row.what));
+  for (std::size_t i = 0; i < kListedCommands; ++i) {
+    print(fmt::format("{}  {:<8} {}\n", i == kEverydayCommands ? "\n" : "", kCommands[i].name,
+                      kCommands[i].what));
   }
   print(
-      "\nexample: holdfast run gc-pause --explain\n"
-      "\nexit codes: 0 all expectations met, 1 an expectation was not met, 2 bad usage or input,\n"
-      "            3 environment failure (Redis, a port or the disk), 130 interrupted\n");
+      "\nalso: fault (for serve), merge (for --shard), report (to write the pages again)\n"
+      "\nexample: holdfast new mylock --driver python && holdfast test\n"
+      "\nexit codes: 0 passed, 1 a bug or an expectation that was not met, 2 bad usage or input,\n"
+      "            3 environment failure (a driver, Redis or the disk), 130 interrupted\n");
 }
 
 // A command must end within two seconds. It may spend most of them on reporting what it has found.

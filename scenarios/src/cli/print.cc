@@ -2,6 +2,7 @@
 
 #include <unistd.h>
 
+#include <algorithm>
 #include <atomic>
 #include <cerrno>
 #include <cstdio>
@@ -50,6 +51,17 @@ void show_status(std::string_view status) {
   std::fprintf(stderr, "\r\033[K%s", report::escape_terminal(status).c_str());
 }
 
+void Progress::show(const std::function<std::string()>& text) {
+  using namespace std::chrono_literals;
+  static const bool is_terminal = isatty(STDERR_FILENO) != 0;
+  const std::lock_guard lock(mutex_);
+  const Clock::duration pause =
+      is_terminal ? 100ms : std::max<Clock::duration>(10s, shown_ - start_);
+  if (Clock::now() - shown_ < pause) return;
+  shown_ = Clock::now();
+  is_terminal ? show_status(text()) : print_note(text());
+}
+
 bool print_error(const std::optional<std::string>& problem) {
   if (!problem) return false;
   // Errors quote misplaced arguments, which may be URLs with credentials.
@@ -72,7 +84,7 @@ void print_warnings(const model::Scenario& scenario) {
   print_note(report::escape_terminal(scenario.file) +
              " has no \"clients\", so it runs the default workload: " +
              std::to_string(scenario.clients.size()) + " workers contend for one lock." +
-             (scenario.faults.empty() ? " To inject faults, use holdfast explore." : ""));
+             (scenario.faults.empty() ? " To inject faults, use holdfast test." : ""));
 }
 
 std::optional<std::string> output_error() {

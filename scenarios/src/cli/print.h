@@ -2,6 +2,9 @@
 // every line is escaped with report::escape_terminal(). tests/lint forbids other ways to print.
 #pragma once
 
+#include <chrono>
+#include <functional>
+#include <mutex>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -19,6 +22,18 @@ void print_note(std::string_view text);
 
 // Replaces the progress line on stderr. Does nothing unless stderr is a terminal.
 void show_status(std::string_view status);
+
+// Shows progress on stderr: in place on a terminal, and otherwise as a line after 10, 20, 40...
+// seconds, which keeps a log short. Thread-safe.
+class Progress {
+ public:
+  void show(const std::function<std::string()>& text);
+
+ private:
+  using Clock = std::chrono::steady_clock;
+  std::mutex mutex_;
+  Clock::time_point start_ = Clock::now(), shown_ = start_;
+};
 
 // Prints `problem`, if there is one, as one line on stderr. Returns true if there is.
 bool print_error(const std::optional<std::string>& problem);

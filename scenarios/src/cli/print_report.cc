@@ -3,6 +3,7 @@
 #include <sys/ioctl.h>
 #include <unistd.h>
 
+#include <algorithm>
 #include <cstdlib>
 #include <string_view>
 
@@ -42,9 +43,16 @@ void print_violations(const report::ScenarioResult& result) {
 }
 
 void print_report(const report::Report& report, bool explain) {
-  print("\n" + render_details(report, use_colour()));
+  const bool has_only_findings =
+      std::ranges::all_of(report.scenarios, &report::ScenarioResult::is_finding);
+  if (!explain || !has_only_findings) print("\n" + render_details(report, use_colour()));
   for (const auto& result : report.scenarios) {
     if (explain) print_violations(result);
+    for (const report::ViolationRun& trace : result.traces) {
+      const bool was_printed = explain && std::ranges::count(result.violations, trace.seed,
+                                                             &report::ViolationRun::seed) > 0;
+      if (!was_printed && !trace.output.empty()) print(render_output(trace) + "\n");
+    }
   }
   print(render_summary(report));
 }

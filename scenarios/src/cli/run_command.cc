@@ -2,9 +2,6 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <cerrno>
-#include <filesystem>
-#include <fstream>
 #include <mutex>
 #include <utility>
 
@@ -17,16 +14,15 @@
 #include "scenarios/src/analysis/expected_milestones.h"
 #include "scenarios/src/analysis/negative_controls.h"
 #include "scenarios/src/cli/command_line.h"
+#include "scenarios/src/cli/output_copy.h"
 #include "scenarios/src/cli/parse_arguments.h"
 #include "scenarios/src/cli/print_report.h"
 #include "scenarios/src/cli/run_options.h"
 #include "scenarios/src/cli/run_scenario.h"
 #include "scenarios/src/cli/sharding.h"
 #include "scenarios/src/clients/external/description.h"
-#include "scenarios/src/commands/explore/regression.h"
 #include "scenarios/src/model/parse.h"
 #include "scenarios/src/model/scale.h"
-#include "scenarios/src/model/trust.h"
 #include "scenarios/src/util/stop.h"
 #include "scenarios/src/worlds/live/backends/redis/existing_servers.h"
 #include "scenarios/src/worlds/simulated/sim_run.h"
@@ -52,16 +48,7 @@ using model::Scenario;
 
 namespace {
 
-// Parses a file. With --fixed, a finding gets the corrected lock.
 model::ParseResult parse_one(const std::string& file, const RunOptions& options) {
-  if (options.fixed) {
-    // The overrides are meant for the corrected lock, and may not fit the finding's own.
-    const auto saved = model::parse_file(file);
-    const auto* const scenario = std::get_if<Scenario>(&saved);
-    if (scenario != nullptr && scenario->finding) {
-      return explore::with_current_lock(*scenario, options.overrides);
-    }
-  }
   const bool as_written = options.live || options.overrides.empty();
   return model::parse_file(file, options.overrides,
                            as_written ? model::Worlds::as_written : model::Worlds::sim_only);
@@ -81,11 +68,6 @@ std::vector<Scenario> parse_all(const RunOptions& options) {
   }
 
   if (failed) throw Exit{kBadInput};
-  const auto is_finding = [](const Scenario& one) { return one.finding.has_value(); };
-  if (options.fixed && std::ranges::none_of(scenarios, is_finding)) {
-    bad_input(
-        "--fixed: none of the scenarios is a finding; pass files that holdfast explore saved");
-  }
   return scenarios;
 }
 
@@ -208,13 +190,13 @@ report::Report run_all(const std::vector<Scenario>& scenarios, const RunOptions&
     if (!options.sim || !scenarios[i].sim) continue;
     try {
       report.scenarios.push_back(
-          options.fixed && scenarios[i].finding
-              ? run_as_fixed(scenarios[i], options)
-              : run_simulated(scenarios[i], options, merged.empty() ? nullptr : &merged[i]));
+          run_simulated(scenarios[i], options, merged.empty() ? nullptr : &merged[i]));
     } catch (const util::Stopped&) {
       break;  // The earlier scenarios still get their reports.
     }
-    print_line(report.scenarios.back(), name_width);
+    // The explanation of a finding replaces its line, which would call a bug "ok".
+    const bool is_explained = options.explain && report.scenarios.back().is_finding;
+    if (!is_explained) print_line(report.scenarios.back(), name_width);
   }
 
   run_all_live(live, options, name_width, report.scenarios);
@@ -231,29 +213,6 @@ int exit_code(const report::Report& report, bool write_failed) {
     if (!result.met && code == kOk) code = kNotMet;
   }
   return code;
-}
-
-// Writes the file of --junit or --json in place, because it may be a device such as /dev/stdout.
-// Returns an error message, or nullopt.
-std::optional<std::string> write_copy(const std::string& path, const std::string& text,
-                                      std::ios::openmode mode = std::ios::trunc) {
-  std::ofstream file(path, std::ios::binary | mode);
-  file << text;
-  file.close();
-  if (file) return std::nullopt;
-  return "cannot write " + path + ": " + std::generic_category().message(errno);
-}
-
-// Checks that write_copy() will succeed, and will follow no link below the output folder `out`.
-std::optional<std::string> check_copy_path(const std::filesystem::path& path,
-                                           const std::filesystem::path& out) {
-  std::filesystem::path folder;
-  for (const auto& part : absolute(path)) {
-    auto problem = report::check_no_links(folder, part);
-    if (problem && model::is_below(folder, out)) return problem;
-    folder /= part;
-  }
-  return write_copy(path, "", std::ios::app);
 }
 
 // Writes the report files, prints the summary and returns the exit code.

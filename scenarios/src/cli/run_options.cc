@@ -39,8 +39,6 @@ po::options_description run_options_description() {
   add("redis-server", po::value<std::string>(),
       "live: the server program (default: redis-server or valkey-server on the PATH)");
   add("explain", po::bool_switch(), "explain each violation and test fixes against it");
-  add("fixed", po::bool_switch(),
-      "run findings with the lock that their explored file has now, and fail if the bug remains");
   add("trace", po::bool_switch(),
       "write the timeline of the first run as HTML and as Chrome trace JSON");
   return options;
@@ -127,10 +125,6 @@ RunOptions parse_run_options(const Arguments& arguments, Sharding& sharding) {
   if (values.count("shard") && options.live) bad_input("--shard needs --world sim");
   options.explain = values["explain"].as<bool>();
   options.trace = values["trace"].as<bool>();
-  options.fixed = values["fixed"].as<bool>();
-  if (options.fixed && (options.trace || !options.sim)) {
-    bad_input("--fixed only simulates, and records no trace; remove --trace or --world live");
-  }
   return options;
 }
 

@@ -31,7 +31,6 @@ struct RunOptions {
   std::optional<std::uint64_t> max_events = {};  // Overrides Scenario::max_events.
   bool explain = false;
   bool trace = false;
-  bool fixed = false;  // Findings are tests of the corrected lock.
 };
 
 // Returns the options. Throws Exit after printing the help text or an error.

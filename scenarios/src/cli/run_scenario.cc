@@ -4,7 +4,6 @@
 
 #include "scenarios/src/analysis/live/live_result.h"
 #include "scenarios/src/cli/parse_arguments.h"
-#include "scenarios/src/commands/explore/regression.h"
 #include "scenarios/src/model/overrides.h"
 
 namespace holdfast::cli {
@@ -56,19 +55,6 @@ report::ScenarioResult evaluate_batch(const Scenario& scenario, const RunOptions
       .always_test_fixes = options.explain,
       .rerun_command = [&](std::uint64_t seed) { return reproduce_simulated(scenario, seed); }};
   return analysis::simulated_result(scenario, plan, batch, interrupted);
-}
-
-report::ScenarioResult run_as_fixed(const Scenario& scenario, const RunOptions& options) {
-  // The test is deterministic and ends at its first failure, so it needs no particular seed.
-  const std::uint64_t seeds = options.seeds.value_or(scenario.seeds);
-  std::string again =
-      fmt::format("{} run {}{}{} --fixed --seed {} --seeds {} --explain", program_name,
-                  model::shell_word(scenario.file), model::as_options(options.overrides),
-                  allow_exec_option(), options.seed, seeds);
-  const analysis::RunPlan plan{.first_seed = options.seed,
-                               .seeds = seeds,
-                               .rerun_command = [&](std::uint64_t) { return again; }};
-  return explore::test_corrected_lock(scenario, plan, interrupted);
 }
 
 report::ScenarioResult run_live(const Scenario& scenario, const RunOptions& options,

@@ -22,7 +22,4 @@ report::ScenarioResult evaluate_batch(const model::Scenario& scenario, const Run
 report::ScenarioResult run_live(const model::Scenario& scenario, const RunOptions& options,
                                 history::History* last = nullptr);
 
-// Tests the corrected lock. `scenario` is a result of explore::with_current_lock().
-report::ScenarioResult run_as_fixed(const model::Scenario& scenario, const RunOptions& options);
-
 }  // namespace holdfast::cli

@@ -58,6 +58,10 @@ void check_links(const std::vector<std::string>& files, const std::string& folde
 std::vector<std::string> scenario_files(const std::vector<std::string>& paths) {
   std::vector<std::string> files;
   for (const std::string& path : paths.empty() ? Arguments{catalogue_folder()} : paths) {
+    if (!model::driver_language(path).empty() && model::is_file(path)) {
+      bad_input(path +
+                " is a driver; pass the JSON file that names it, or see holdfast new --help");
+    }
     std::error_code error;
     const bool is_folder = fs::is_directory(path, error);
     auto found = model::catalogue_files(path);

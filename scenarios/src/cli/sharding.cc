@@ -169,8 +169,6 @@ ParsedArguments Sharding::parse(const std::string& command, Arguments arguments,
   for (const std::string& option : parsed.options) {
     if (is_among(option, kSavedOptions)) {
       command_.push_back(option);
-    } else if (option == "--fixed") {
-      bad_input("--fixed cannot be divided into shards; remove --shard");
     } else if (!is_among(option, kLocalOptions)) {
       bad_input(option_name(option) + " has no effect with --shard; pass it to holdfast merge");
     }

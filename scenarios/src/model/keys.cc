@@ -11,7 +11,7 @@ const ObjectKeys scenario{
     {"$schema", "holdfast",      "name",    "description", "source",  "worlds",
      "backend", "servers",       "cluster", "network",     "guarded", "lock",
      "clients", "abort_on_loss", "faults",  "requires",    "until",   "negative_controls",
-     "expect",  "min_checked",   "seeds",   "live_scale",  "finding"},
+     "expect",  "min_checked",   "seeds",   "live_scale",  "finding", "accept"},
     {"servers"}};
 const ObjectKeys finding{
     "finding", "the finding", {"file", "set", "cause", "command"}, {"file", "cause"}};

@@ -82,6 +82,7 @@ void read_head(Fields& fields, Scenario& scenario) {
   }
   read_worlds(fields, scenario);
   if (const Value* value = fields.find("finding")) read_finding(*value, scenario, fields.errors());
+  if (const Value* value = fields.find("accept")) check_accept(*value, fields.errors());
 }
 
 constexpr Duration kLongestDefault = std::chrono::hours(24);

@@ -99,6 +99,15 @@ void read_finding(const Value& finding, Scenario& scenario, Errors& errors) {
   scenario.finding = std::move(source);
 }
 
+void check_accept(const Value& accept, Errors& errors) {
+  if (!check_named_members(accept, "accept", 0, errors)) return;
+  for (const Member& member : accept.members) {
+    if (!member.value.text.empty()) continue;
+    errors.add(member.value.origin, "\"{}\" needs a reason, as a string that is not empty",
+               member.key);
+  }
+}
+
 void read_expect(const Value& expect, Scenario& scenario, Errors& errors) {
   if (expect.type != Value::Type::object) {
     errors.add(expect.origin, "\"expect\" must be an object of invariants, not {}",

@@ -60,16 +60,27 @@ constexpr std::string_view kStarter = R"({
 }
 )";
 
+constexpr std::string_view kLockFile = R"({
+  // The Redis servers. To add a replica: "n1r": { "replica_of": "n1" }.
+  "servers": { "n1": {} },
+
+  // The TTL that your lock is asked for, and its delay between two attempts.
+  "lock": { "driver": "NAME", "ttl": "5s", "retry": "200ms" },
+
+  // The findings that must not fail the test, as in "stalled-waiter": "The reason".
+  "accept": {}
+}
+)";
+
+std::string with_name(std::string_view original, std::string_view name) {
+  std::string text(original);
+  return text.replace(text.find("NAME"), 4, name);
+}
+
 }  // namespace
 
-std::string starter_scenario(std::string_view name, std::string_view driver) {
-  std::string text(kStarter);
-  text.replace(text.find("NAME"), 4, name);
-  if (driver.empty()) return text;
-  const std::size_t lock = text.find("\"lock\": {");
-  return text.replace(
-      lock, text.find('}', lock) - lock,
-      R"("lock": { "driver": ")" + std::string(driver) + R"(", "ttl": "10s", "retry": "100ms" )");
-}
+std::string starter_scenario(std::string_view name) { return with_name(kStarter, name); }
+
+std::string starter_lock_file(std::string_view driver) { return with_name(kLockFile, driver); }
 
 }  // namespace holdfast::model

@@ -8,7 +8,9 @@ namespace holdfast::model {
 
 // Returns a commented, runnable scenario. `name` may contain only letters, digits, '.', '-' and
 // '_'.
-// If `driver` is not empty, the scenario uses that driver instead of the built-in lock.
-std::string starter_scenario(std::string_view name, std::string_view driver = {});
+std::string starter_scenario(std::string_view name);
+
+// Returns a commented lock file for `holdfast test`. The same rule applies to `driver`.
+std::string starter_lock_file(std::string_view driver);
 
 }  // namespace holdfast::model

@@ -1,7 +1,7 @@
 """Usage: fixes_test.py HOLDFAST [TEST...]
 
-Checks that a green result means something. For each broken lock, the search by command site finds
-the bug, `run --fixed` rejects a plausible wrong fix, and it accepts the right one.
+Checks that a green result means something. For each broken lock, `holdfast test` finds
+the bug, rejects a plausible wrong fix, and accepts the right one.
 """
 
 import json
@@ -30,15 +30,11 @@ class Fixes(unittest.TestCase):
     def check(self, cause, broken, wrong_fix, right_fix):
         folder = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
 
-        def run(lock, *arguments):
-            (folder / "lock.json").write_text(json.dumps({"servers": {"n1": {}}, "lock": {"ttl": "2s", **lock}}))
-            return holdfast(*arguments, cwd=folder)
-
-        found = run(broken, "explore", "lock.json", "--budget", "sites", "--out", "found")
-        self.assertIn(f"BUG: {cause} ", found.stdout)
         for lock, status in ((broken, 1), (wrong_fix, 1), (right_fix, 0)):
-            result = run(lock, "run", f"found/findings/lock-bug-{cause}.json", "--fixed")
+            (folder / "lock.json").write_text(json.dumps({"servers": {"n1": {}}, "lock": {"ttl": "2s", **lock}}))
+            result = holdfast("test", cwd=folder)
             self.assertEqual(result.returncode, status, result.stdout)
+            self.assertTrue((folder / f"lock.findings/{cause}.json").exists(), result.stdout)
 
 
 class Protocols(Fixes):
@@ -90,7 +86,7 @@ class Workloads(unittest.TestCase):
         for tries_once in (False, True):
             result = Result("explore --budget sites --faults pause", flawed(mistake="get-then-del", once=tries_once))
             self.assertEqual(result.bugs, {"deleted-by-non-owner"}, result.text)
-            self.assertIn("A paused client resumes", result.text)
+            self.assertIn("correct lock shares: pause", result.text)
 
 
 if __name__ == "__main__":

@@ -31,7 +31,8 @@ def protocol(**keys):
 
 
 def holdfast(*arguments, cwd=None):
-    return subprocess.run([HOLDFAST, *arguments, "--allow-exec"], cwd=cwd, stdout=subprocess.PIPE,
+    trust = [] if arguments[0] in ("new", "test") else ["--allow-exec"]
+    return subprocess.run([HOLDFAST, *arguments, *trust], cwd=cwd, stdout=subprocess.PIPE,
                           stderr=subprocess.STDOUT, text=True)
 
 

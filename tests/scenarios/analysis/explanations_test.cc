@@ -222,8 +222,8 @@ TEST_F(Explanations, UsefulFixesComeFirstAndUselessOnesShareALine) {
       {"d", "4", still_violated}, {"e", "5", prevents},     {"f", "6", inconclusive, "rare"}};
   text_ = report::render_violation({}, run_, false);
   EXPECT_TRUE(
-      says("fixes      e (5): prevents it\n"
-           "           b (2): only moves the window\n"
+      says("remedy     e (5): prevents it\n"
+           "           b (2): delays it\n"
            "           c and f: inconclusive; rare\n"
            "           tested without success: a and d\n"));
 }
@@ -235,7 +235,7 @@ TEST_F(Explanations, EveryFormatShowsTestedFixes) {
   all.scenarios.emplace_back().violations.push_back(run_);
   for (const std::string& text : {report::render_violation({}, run_, false),
                                   report::render_html({}, run_, ""), report::render_json(all)}) {
-    EXPECT_NE(text.find("only moves the window"), std::string::npos);
+    EXPECT_NE(text.find("delays it"), std::string::npos);
   }
 }
 

@@ -34,14 +34,13 @@ class ExploreCommand : public testing::Test {
   Sandbox sandbox;
 };
 
-TEST_F(ExploreCommand, ReportsBugsFirstAndWritesScenariosThatPass) {
+TEST_F(ExploreCommand, EndsWithTheBugAndWritesScenariosThatPass) {
   const Outcome found = explore("--budget 60runs --faults pause");
   EXPECT_EQ(found.code, 1) << found.err;
-  EXPECT_LT(found.out.find("BUG: deleted-by-non-owner"), found.out.find("Design limits"));
+  EXPECT_GT(found.out.find("BUG: deleted-by-non-owner"), found.out.find("Design limits"));
   EXPECT_TRUE(has_text(found.out, "Found 1 bug, 1 weakness and")) << found.out;
   EXPECT_TRUE(has_text(found.out, "Compare the caller's own token and delete"));
-  EXPECT_TRUE(has_text(found.out, "Make the resource check fencing tokens."));
-  EXPECT_TRUE(has_text(found.out, "Renew the lease while working"));
+  EXPECT_TRUE(has_text(found.out, "which a correct lock shares: pause, long-work"));
   EXPECT_TRUE(has_text(contents(sandbox.work() / "reports-out/explore/junit.xml"),
                        R"(<failure message="bug (deleted-by-non-owner))"));
   const Outcome replay = run_program(sandbox, {"run", "reports-out/findings"});
@@ -52,7 +51,9 @@ TEST_F(ExploreCommand, ReportsBugsFirstAndWritesScenariosThatPass) {
 TEST_F(ExploreCommand, DesignLimitsFailOnlyOnRequest) {
   const std::string correct = "--set lock.protocol=set-nx-px --budget 20runs --max-faults 0 ";
   EXPECT_EQ(explore(correct).code, 0);
-  EXPECT_EQ(explore(correct + "--strict").code, 1);
+  const Outcome strict = explore(correct + "--strict");
+  EXPECT_EQ(strict.code, 1);
+  EXPECT_TRUE(has_text(strict.out, "Renew the lease while working")) << strict.out;
   EXPECT_EQ(explore(correct + "--invariant mutual-exclusion").code, 1);
   const Outcome clean = explore(correct + "--invariant non-owner-write");
   EXPECT_EQ(clean.code, 0);
@@ -80,7 +81,7 @@ TEST_F(ExploreCommand, WeaknessesFailOnlyOnRequest) {
       "--set lock.protocol=set-nx-px --set lock.ttl=3s --budget sites --faults drop_reply ";
   const Outcome found = explore(search);
   EXPECT_EQ(found.code, 0);
-  EXPECT_TRUE(has_text(found.out, "WEAKNESS: blocked-by-own-key")) << found.out;
+  EXPECT_TRUE(has_text(found.out, "Weakness blocked-by-own-key")) << found.out;
   const Outcome replay = run_program(sandbox, {"run", "reports-out/findings", "--explain"});
   EXPECT_EQ(replay.code, 0) << replay.out;
   EXPECT_TRUE(has_text(replay.out, "weakness (blocked-by-own-key)")) << replay.out;
@@ -171,7 +172,7 @@ TEST_F(ExploreCommand, ConfirmsAFindingOnRealRedis) {
   const Outcome found = explore(
       "--faults pause --budget sites --invariant "
       "non-owner-write --set lock.request_timeout=250ms --confirm-live");
-  EXPECT_TRUE(has_text(found.out, "real Redis     confirmed")) << found.out << found.err;
+  EXPECT_TRUE(has_text(found.out, "real Redis   confirmed")) << found.out << found.err;
   EXPECT_TRUE(sandbox.tmp_is_empty());
 }
 

@@ -13,6 +13,7 @@ namespace {
 class Workflow : public testing::Test {
  protected:
   static constexpr const char* kBug = "my-lock-bug-deleted-by-non-owner.json";
+  static constexpr const char* kSaved = "my-lock.findings/deleted-by-non-owner.json";
 
   void write_lock(const std::string& protocol, const std::string& file = "my-lock.json") const {
     sandbox.write(file, R"({ "servers": { "n1": {} }, "lock": { "protocol": ")" + protocol +
@@ -83,37 +84,61 @@ TEST_F(Workflow, OnlyServeNeedsNoLock) {
   }
 }
 
-TEST_F(Workflow, FixedOptionFailsUntilTheBugIsGone) {
+TEST_F(Workflow, TestIsRedUntilTheBugIsGone) {
   write_lock("get-then-del");
-  expect("explore my-lock.json --faults pause --budget sites", 1);
-  keep(kBug);
-  expect("run known", 0, "as expected");
-  expect("run known --fixed", 1, "not fixed; bug (deleted-by-non-owner)");
+  const Outcome found = expect("test", 1, "BUG: deleted-by-non-owner causes two holders");
+  EXPECT_LE(std::ranges::count(found.out + found.err, '\n'), 30) << found.out;
+  EXPECT_TRUE(found.out.ends_with("delete only its key, in one script.\n")) << found.out;
+  EXPECT_TRUE(has_text(contents(sandbox.work() / "reports-out/explore/annotations.txt"),
+                       "::error file=my-lock.json,line=1,title=deleted-by-non-owner"));
+
+  // The saved finding fails at once, and is not written again.
+  const std::string saved = contents(sandbox.work() / kSaved);
+  EXPECT_FALSE(has_text(expect("test", 1, "Replayed 1 saved finding").out, "Covered"));
+  EXPECT_EQ(contents(sandbox.work() / kSaved), saved);
+  EXPECT_TRUE(expect(std::string("run --explain ") + kSaved, 0)
+                  .out.starts_with("VIOLATED  my-lock-bug-deleted"));
 
   // Neither a longer TTL nor another bug is a fix.
-  sandbox.write("my-lock.json", R"({ "servers": { "n1": {} },
-                                     "lock": { "protocol": "get-then-del", "ttl": "1h" } })");
-  expect("run known --fixed", 1, "--set lock.ttl=2s");
-  for (const char* protocol : {"bare-del", "setnx-only"}) {
-    write_lock(protocol);
-    expect("run known --fixed", 1, "not fixed");
-  }
+  expect("test --set lock.ttl=20s", 1, "BUG: deleted-by-non-owner");
+  EXPECT_TRUE(fs::exists(sandbox.work() / "my-lock.findings/deleted-by-non-owner-2.json"));
+  expect("test --set lock.protocol=setnx-only", 1, "BUG: key-without-ttl");
 
-  // This lock has no failpoint between two commands, and still has the design limit `pause`.
   write_lock("set-nx-px");
-  expect("run known --fixed", 0, "fixed: not found again");
-  expect("report reports-out", 0, "fixed");
-  expect("run known --fixed --set lock.protocol=bare-del", 1);
-  expect("run known gc-pause --fixed --seeds 2", 0, "2 of 2 expectations met");
-  expect("run known", 0, "as expected");
+  expect("test my-lock.json --junit junit.xml", 0, "Found 0 bugs");
+  EXPECT_TRUE(has_text(contents(sandbox.work() / "junit.xml"), R"(file="my-lock.json" time=")"));
+  expect("test --budget 20runs", 1, "Incomplete");
 }
 
-TEST_F(Workflow, FixedOptionRejectsAPartialFixThatNeedsOtherFaults) {
-  write_lock("bare-del");
-  expect("explore my-lock.json --budget sites --max-faults 0", 1, "and no fault");
-  keep(kBug);
+TEST_F(Workflow, AcceptedFindingNeedsAReasonAndHidesNoOther) {
   write_lock("get-then-del");
-  expect("run known --fixed", 1, "not fixed: a new search");
+  expect("test", 1);
+  const std::string accepting = "test --set accept.deleted-by-non-owner=known";
+  expect(accepting, 0, "Accepted deleted-by-non-owner: known");
+  expect(accepting + " --set lock.protocol=setnx-only", 1, "BUG: key-without-ttl");
+  expect(accepting + " --set lock.protocol=set-nx-px", 0, "you can remove it");
+  expect("test --set accept.deleted-by-non-owner=true", 2, "needs a reason");
+  expect("test --set accept.deleted-by-nonowner=known", 2,
+         R"(did you mean "deleted-by-non-owner")");
+}
+
+TEST_F(Workflow, TestFindsOnlyTheProjectsLockFiles) {
+  expect("test", 2, "has no lock file");
+  for (const char* folder : {"src", "node_modules", "vendor", "env/site-packages"}) {
+    fs::create_directories(sandbox.work() / folder);
+    write_lock(folder[0] == 's' ? "set-nx-px" : "bare-del", folder + std::string("/lock.json"));
+  }
+  sandbox.write("tsconfig.json", R"({ "strict": true, })");
+  sandbox.write("pause.json", contents(catalogue("gc-pause")));
+  EXPECT_TRUE(expect("test", 0, "Skipped 1 scenario").out.starts_with("Testing src/lock.json\n"));
+
+  sandbox.write("lock.py", "");
+  expect("test lock.py", 2, "lock.py is a driver");
+  fs::create_directory(sandbox.work() / "src/lock.findings");
+  sandbox.write("src/lock.findings/notes.json", "{}");
+  expect("test", 2, "notes.json:1:1: a saved finding needs");
+  sandbox.write("typo.json", R"({ "servers": { "n1": {} } "lock": {} })");
+  expect("test", 2, "typo.json:1:");
 }
 
 TEST_F(Workflow, ClusterNeedsNoSeedNode) {
@@ -129,42 +154,6 @@ TEST_F(Workflow, SearchKeepsTheFindingsOfAFileWithALongerName) {
   EXPECT_FALSE(fs::exists(sandbox.work() / "reports-out/findings/.previous"));
 }
 
-TEST_F(Workflow, DesignLimitIsFixedByTheSettingThatPreventsIt) {
-  sandbox.write("own.json", R"({ "servers": { "n1": {} }, "lock": { "ttl": "2s" } })");
-  expect("explore own.json --budget sites --faults pause,restart", 0);
-  for (const auto& [limit, setting] : {std::pair("pause", "lock.fencing=true"),
-                                       std::pair("restart", "servers.n1.persistence=aof_always")}) {
-    const auto test = "run --fixed reports-out/findings/own-limit-" + std::string(limit) + ".json";
-    expect(test, 1, "not fixed; design limit");
-    expect(test + " --set " + setting, 0, "fixed");
-  }
-}
-
-TEST_F(Workflow, FixedOptionRejectsWhatItCannotTest) {
-  write_lock("bare-del");
-  expect("run my-lock.json --fixed", 2, "none of the scenarios is a finding");
-  expect("explore my-lock.json --budget sites --max-faults 0", 1);
-  keep(kBug);
-  expect("run known --fixed --shard 1/2", 2, "remove --shard");
-  expect("run known --fixed --set until=1s", 2, "--set /until has no effect");
-  expect("run known --fixed --world live", 2, "--fixed only simulates");
-
-  sandbox.write("my-lock.json", R"({ "servers": { "n1": {} }, "lock": {}, "guarded": {} })");
-  edit_known(kBug, R"({ "clients": { "Z": [ { "acquire": "job" }, { "write": "data" } ] } })");
-  expect("run known --fixed", 2, "the finding no longer fits");
-
-  // A finding from a stranger reads nothing outside the checkout, and reveals nothing inside it.
-  for (const char* file : {"private.json", "work/private.json"}) {
-    std::ofstream(sandbox.path(file)) << R"({ "servers": { "db": "hunter2" } })";
-  }
-  for (const std::string file : {"../private.json", "private.json", "missing.json", "known"}) {
-    edit_known(kBug, R"({ "finding": { "file": ")" + file + R"(" } })");
-    EXPECT_FALSE(has_text(expect("run known --fixed", 2, "the explored file").err, "hunter2"));
-  }
-  edit_known(kBug, R"({ "finding": { "cause": "misspelled" } })");
-  expect("run known --fixed", 2, "unknown cause");
-}
-
 TEST_F(Workflow, BaselineRejectsABugThatLostItsGuard) {
   write_lock("get-then-del");
   const std::string search = "explore my-lock.json --budget 400runs --invariant mutual-exclusion";
@@ -177,7 +166,7 @@ TEST_F(Workflow, BaselineRejectsABugThatLostItsGuard) {
 
 TEST_F(Workflow, BaselineRejectsFewerFaultsAndAnotherCommand) {
   write_lock("bare-del");
-  expect("explore my-lock.json --budget sites --max-faults 0", 1, "and no fault");
+  expect("explore my-lock.json --budget sites --max-faults 0", 1, "no fault");
   keep(kBug);
   const std::string search = "explore my-lock.json --budget sites --max-faults 0 --baseline known";
   expect(search, 0);

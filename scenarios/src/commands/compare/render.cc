@@ -22,7 +22,7 @@ struct VerdictText {
   std::optional<bool> alternatives = {};  // Set if only one kind of matrix has this verdict.
 };
 constexpr std::array<VerdictText, 10> kVerdicts{{
-    {"nothing", "good", "The clients took turns in time. This is evidence, not a proof.", false},
+    {"ok", "good", "The clients took turns in time. This is evidence, not a proof.", false},
     {"ok", "good", "No violation in these runs. This is evidence, not a proof.", true},
     {"stall", "info",
      "Safe, but a call hung, or a client got the lock late or lost it needlessly."},

@@ -19,6 +19,7 @@
 #include "scenarios/src/analysis/batch.h"
 #include "scenarios/src/analysis/fixes.h"
 #include "scenarios/src/analysis/replays.h"
+#include "scenarios/src/analysis/source_location.h"
 #include "scenarios/src/model/checkout.h"
 #include "scenarios/src/model/fault_kinds.h"
 #include "scenarios/src/model/file_text.h"
@@ -226,6 +227,8 @@ void explain_finding(const Subject& subject, const SearchOptions& options, Findi
   finding.harm = report::what_happened(caused, found->lock.permits > 1);
 
   analysis::explain_violation(finding.violation, finding.run);
+  if (!finding.violation.symptom_of && !options.should_stop())
+    analysis::locate_source(*found, finding.run);
   finding.explanation = finding.run.explanation;
   finding.violation.diagnosis = finding.explanation.diagnosis;
   finding.name = finding_prefix(subject) + finding.violation.group();
@@ -336,8 +339,7 @@ void complete_finding(const Subject& subject, const SearchOptions& options, bool
   };
   const std::string& sentence = finding.explanation.sentence;
   const bool has_paths = is_crash(finding.violation.cause());
-  comment("Found by `holdfast explore`. " + (has_paths ? without_folders(sentence) : sentence) +
-          ".");
+  comment("Found by Holdfast. " + (has_paths ? without_folders(sentence) : sentence) + ".");
   comment(report::capitalized(finding.violation.labelled().text()));
   if (!finding.fixes.empty()) finding.text += "//\n// Tested fixes:\n";
   for (const report::TestedFix& fix : report::by_usefulness(finding.fixes)) {
@@ -346,12 +348,30 @@ void complete_finding(const Subject& subject, const SearchOptions& options, bool
   finding.text += subject.file_text(finding.trial, keys.dump());
 }
 
+// Returns the examples that become findings. A run whose keys could not be followed shows the harm
+// of a bug, but not its cause. That harm is left out until the bugs with a known cause are fixed.
+std::vector<std::pair<std::string, Example>> reportable_examples(const SearchResult& result) {
+  std::vector<std::pair<std::string, Example>> examples(result.examples.begin(),
+                                                        result.examples.end());
+  constexpr std::string_view kBug = "bug-";
+  const auto has_known_cause = [&](const auto& one) {
+    return one.first.starts_with(kBug) && one.second.has_keys() && !one.second.is_symptom();
+  };
+  if (std::ranges::none_of(examples, has_known_cause)) return examples;
+
+  std::erase_if(examples, [&](const auto& one) {
+    if (!one.first.starts_with(kBug) || one.second.has_keys()) return false;
+    const auto cause = analysis::cause_of_title(one.first.substr(kBug.size()));
+    return cause && can_be_symptom(*cause);
+  });
+  return examples;
+}
+
 }  // namespace
 
 std::vector<Finding> make_findings(const Subject& subject, const SearchResult& result,
-                                   const SearchOptions& options, bool always_test_fixes) {
-  const std::vector<std::pair<std::string, Example>> examples(result.examples.begin(),
-                                                              result.examples.end());
+                                   const SearchOptions& options, FixesFor fixes) {
+  const auto examples = reportable_examples(result);
   std::vector<Finding> findings(examples.size());
   analysis::for_each_index(examples.size(), options.jobs, [&](std::size_t i) {
     const auto& [group, example] = examples[i];  // The groups of bugs sort first.
@@ -383,7 +403,8 @@ std::vector<Finding> make_findings(const Subject& subject, const SearchResult& r
   per_fix.runs = std::min(result.runs, std::clamp<std::uint64_t>(result.runs / 40, least, 5'000));
   analysis::for_each_index(findings.size(), options.jobs, [&](std::size_t i) {
     // A mistake has its remedy, but only a setting can help with a design limit.
-    const bool tests_fixes = always_test_fixes || findings[i].violation.is_limit();
+    const bool tests_fixes = fixes == FixesFor::all ||
+                             (fixes == FixesFor::design_limits && findings[i].violation.is_limit());
     const std::string activity = tests_fixes ? "testing fixes for " : "replaying ";
     complete_finding(subject, reporting(per_fix, activity + group_of(findings[i])), tests_fixes,
                      findings[i]);
@@ -396,7 +417,7 @@ std::string unexplained_file(const Subject& subject, const std::string& group,
   const Json keys = {{"name", finding_prefix(subject) + group},
                      {"seeds", 1},
                      {"finding", source_of(subject, group.substr(group.find('-') + 1), "")}};
-  return "// Found by `holdfast explore`, which was interrupted. `run --explain` explains it.\n" +
+  return "// Found by a search that was interrupted. `run --explain` explains it.\n" +
          subject.file_text(example.trial, keys.dump());
 }
 

@@ -26,15 +26,19 @@ struct Finding : Shrunk {
   // The caller sets these.
   std::string live = {};                      // The result on real Redis.
   std::optional<std::string> objection = {};  // Why the baseline, if there is one, rejects it.
-  bool fails = false;                         // It fails the command.
+  std::string accepted = {};  // The reason for which the lock file accepts it, if it does.
+  bool fails = false;         // It fails the command.
 };
 
+// For which findings settings are tested as fixes. With drivers, only bugs get any.
+enum class FixesFor : std::uint8_t { none, design_limits, all };
+
 // Returns one finding per mistake or design limit, bugs first. Searches again under each fix that
-// prevents a finding. Tests fixes for design limits, but not with drivers, and for bugs if
-// `always_test_fixes`.
+// prevents a finding.
 // Once options.should_stop() is true, the remaining findings are kept without shrinking or fixes.
 std::vector<Finding> make_findings(const Subject& subject, const SearchResult& result,
-                                   const SearchOptions& options, bool always_test_fixes = false);
+                                   const SearchOptions& options,
+                                   FixesFor fixes = FixesFor::design_limits);
 
 // Returns a scenario file for an example as it is, without simulating it.
 std::string unexplained_file(const Subject& subject, const std::string& group,

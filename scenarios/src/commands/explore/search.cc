@@ -45,11 +45,11 @@ void add_coverage(const model::Scenario& scenario, const history::History& histo
 }
 
 // Simulates the trial with the number `index`, and adds its coverage and violations to `result`.
-void run_trial(const Subject& subject, const SearchOptions& options, const Trial& trial,
-               std::uint64_t index, SearchResult& result) {
+// It has no scenario if it exceeds a limit of the file format.
+void run_trial(const std::optional<model::Scenario>& scenario, const SearchOptions& options,
+               std::uint64_t index, SearchResult& result, std::uint64_t seed = kTrialSeed) {
   PlannedRun random;
   PlannedRun& planned = index < result.planned.size() ? result.planned[index] : random;
-  const auto scenario = subject.scenario_of(trial);
   if (!scenario) {
     planned.state = PlannedRun::State::unfinished;
     ++result.runs;
@@ -58,7 +58,7 @@ void run_trial(const Subject& subject, const SearchOptions& options, const Trial
   }
 
   simulated::SimRun run(*scenario);
-  const check::CheckResult& checked = run.run(kTrialSeed);
+  const check::CheckResult& checked = run.run(seed);
   auto violations = analysis::classify(*scenario, run.history(), checked, options.invariant);
 
   ++result.runs;
@@ -66,11 +66,11 @@ void run_trial(const Subject& subject, const SearchOptions& options, const Trial
 
   // A run that a busy loop ends has shown what its fault does. Without a fault, it hides the rest.
   const bool was_cut = run.history().events.back().run_end() == history::RunEnd::out_of_budget;
-  if (was_cut && (violations.empty() || trial.faults.empty())) {
+  if (was_cut && (violations.empty() || scenario->faults.empty())) {
     planned.state = PlannedRun::State::unfinished;
     ++result.unfinished;
   } else {
-    const bool had_effect = trial.faults.empty() ||
+    const bool had_effect = scenario->faults.empty() ||
                             std::ranges::count(run.history().events, history::Kind::fault_verified,
                                                &history::Event::kind) > 0;
     planned.state = had_effect ? PlannedRun::State::tested : PlannedRun::State::no_effect;
@@ -81,11 +81,13 @@ void run_trial(const Subject& subject, const SearchOptions& options, const Trial
     keep_best(result, violation.group(),
               {.trial = trial_text(*scenario),
                .invariant = violation.invariant,
-               .rank = {violation.symptom_of.has_value(), violation.diagnosis.is_overdetermined,
+               .rank = {violation.symptom_of.has_value(), !run.history().setup.evidence.server_keys,
+                        violation.diagnosis.is_overdetermined,
                         violation.is_limit() ? 0 : unusualness(scenario->faults),
                         violation.severity_rank(), scenario->faults.size(),
                         run.history().events.size(), index},
-               .first_run = index + 1});
+               .first_run = index + 1,
+               .seed = seed});
   }
   std::erase_if(violations, [](const analysis::Violation& one) { return one.symptom_of; });
   options.on_run(violations);
@@ -103,7 +105,7 @@ SearchResult run_share(const Subject& subject, const SearchOptions& options,
       const Trial trial = next < plan.size() ? with_final_durations(subject, plan[next].trial)
                                              : random_trial(subject, options.filter, options.seed,
                                                             next - plan.size());
-      run_trial(subject, options, trial, next, result);
+      run_trial(subject.scenario_of(trial), options, next, result);
     };
     if (!util::run_unless(options.should_stop, run_next)) break;
   }
@@ -147,6 +149,9 @@ std::string SearchResult::why_incomplete() const {
         "lock.retry",
         failed, all);
   }
+  if (needs_keys && !checked.contains("leak") && !key_gap.empty()) {
+    return "a saved finding needs the lock's keys, which could not be followed: " + key_gap;
+  }
   return all == 0 ? "no runs can be planned for this lock; give the file \"clients\"" : "";
 }
 
@@ -165,10 +170,24 @@ SearchResult search(const Subject& subject, const SearchOptions& options) {
   std::vector<PlannedTrial> plan;
   const auto make_plan = [&] { plan = plan_trials(subject, options.filter); };
   if (!util::run_unless(options.should_stop, make_plan)) return {.was_planned = false};
+  options.on_plan(plan.size());
 
   return analysis::run_batch(options.runs, options.share, options.jobs, [&](analysis::Share share) {
     return run_share(subject, options, plan, share);
   });
+}
+
+SearchResult replay(const std::vector<model::Scenario>& scenarios, const SearchOptions& options) {
+  SearchResult result;
+  for (const model::Scenario& scenario : scenarios) {
+    const std::size_t index = result.planned.size();
+    result.planned.push_back({"", "", scenario.name});
+    for (std::uint64_t seed = 1; seed <= scenario.seeds; ++seed) {
+      util::run_unless(options.should_stop,
+                       [&] { run_trial(scenario, options, index, result, seed); });
+    }
+  }
+  return result;
 }
 
 }  // namespace holdfast::explore

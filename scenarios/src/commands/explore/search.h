@@ -32,6 +32,7 @@ struct SearchOptions {
   unsigned jobs = 1;
   ShouldStop should_stop = [] { return false; };
   ShouldStop should_stop_random = [] { return false; };  // Applies only to the random trials.
+  std::function<void(std::size_t planned_runs)> on_plan = [](std::size_t) {};
   // Called after each run, on the thread that ran it, with the violations that count as findings.
   std::function<void(const std::vector<analysis::Violation>&)> on_run = [](const auto&) {};
   // Called often after the search, by several threads, with a text such as "shrinking
@@ -42,13 +43,16 @@ struct SearchOptions {
 struct Example {
   std::string trial;  // See trial_text(). It may come from a shard.
   check::Invariant invariant = check::Invariant::mutual_exclusion;
-  // Lower is better: another bug that may have caused it, a second cause, unusual faults (except
-  // for a design limit), severity, faults, events, and the trial's number.
-  std::array<std::uint64_t, 7> rank = {};
-  std::uint64_t first_run = 0;  // The first trial of the whole group, counted from 1.
+  // Lower is better: another bug that may have caused it, no evidence about the keys, a second
+  // cause, unusual faults (except for a design limit), severity, faults, events, and the trial's
+  // number.
+  std::array<std::uint64_t, 8> rank = {};
+  std::uint64_t first_run = 0;      // The first trial of the whole group, counted from 1.
+  std::uint64_t seed = kTrialSeed;  // Only a replay has another.
 
   bool is_symptom() const { return rank[0] != 0; }
-  bool has_faults() const { return rank[4] != 0; }
+  bool has_keys() const { return rank[1] == 0; }
+  bool has_faults() const { return rank[5] != 0; }
 };
 
 // What became of a planned trial.
@@ -70,6 +74,7 @@ struct SearchResult {
   history::Nanos ttl_margin = 0;  // The largest CheckResult::ttl_margin.
   std::string key_gap = {};       // Why some run had no evidence about the keys, if one had none.
   bool was_planned = true;        // False if the search was stopped before that.
+  bool needs_keys = false;        // It is incomplete if no run had evidence about the keys.
 
   void add(const SearchResult& other);
   std::size_t count(PlannedRun::State state) const;
@@ -83,5 +88,8 @@ std::uint64_t unusualness(const std::vector<model::FaultSpec>& faults);
 inline constexpr std::uint64_t kMostUnusual = 5;
 
 SearchResult search(const Subject& subject, const SearchOptions& options);
+
+// Simulates each scenario with its seeds, as the planned trials of a search that ends there.
+SearchResult replay(const std::vector<model::Scenario>& scenarios, const SearchOptions& options);
 
 }  // namespace holdfast::explore

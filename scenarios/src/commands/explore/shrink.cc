@@ -80,7 +80,11 @@ class Shrinker {
  public:
   Shrinker(const Subject& subject, const std::string& group, const Example& example,
            const ShouldStop& should_stop, std::uint64_t max_runs)
-      : subject_(subject), should_stop_(should_stop), group_(group), max_runs_(max_runs) {
+      : subject_(subject),
+        should_stop_(should_stop),
+        group_(group),
+        max_runs_(max_runs),
+        seed_(example.seed) {
     // Any violation of the group is acceptable at first.
     violation_ = {.invariant = example.invariant, .diagnosis = {.is_overdetermined = true}};
 
@@ -329,7 +333,7 @@ class Shrinker {
   analysis::Violation violation_;
   Json best_;
   std::pair<std::size_t, std::size_t> size_;  // The numbers of faults and clients in `best_`.
-  std::uint64_t seed_ = kTrialSeed;
+  std::uint64_t seed_;
   bool robust_ = false;  // `best_` also has the violation with the two seeds after `seed_`.
   // Whether the violation lasted for no time, in `best_` and in the last run that had it.
   bool best_is_instant_ = true, last_was_instant_ = false;

@@ -1,10 +1,16 @@
 #include "scenarios/src/commands/explore/subject.h"
 
+#include <fmt/format.h>
+
 #include <nlohmann/json.hpp>
 #include <utility>
 
+#include "scenarios/src/analysis/classify.h"
+#include "scenarios/src/clients/external/description.h"
 #include "scenarios/src/model/distribution.h"
+#include "scenarios/src/model/duration.h"
 #include "scenarios/src/model/file_text.h"
+#include "scenarios/src/model/nearest_name.h"
 #include "scenarios/src/model/overrides.h"
 #include "scenarios/src/model/parse.h"
 #include "scenarios/src/model/write.h"
@@ -37,8 +43,8 @@ void keep_shared_keys(Subject& subject, Json document) {
   for (const char* key : {"abort_on_loss", "until"}) {  // The file's own clients keep these.
     if (document.erase(key) > 0 && !subject.workload) subject.ignored.emplace_back(key);
   }
-  for (const char* key :
-       {"$schema", "source", "worlds", "live_scale", "min_checked", "clients", "finding"}) {
+  for (const char* key : {"$schema", "source", "worlds", "live_scale", "min_checked", "clients",
+                          "finding", "accept"}) {
     document.erase(key);
   }
 
@@ -56,6 +62,53 @@ void keep_shared_keys(Subject& subject, Json document) {
                                                /*allow_exceptions=*/true, /*ignore_comments=*/true);
   }
   subject.setup = document.dump();
+}
+
+void read_accepted(const model::Value& accept, Subject& subject, model::Errors& errors) {
+  std::vector<std::string> causes(report::kCauses.size());
+  std::ranges::transform(report::kCauses, causes.begin(), &report::CauseInfo::name);
+  for (const model::Member& member : accept.members) {
+    subject.accepted[member.key] = member.value.text;
+    if (analysis::cause_of_title(member.key)) continue;
+    errors.add(member.origin, R"(unknown finding "{}"{})", member.key,
+               model::suggestion(member.key, causes));
+  }
+}
+
+// A setting in which the lock's commands contradict its file.
+struct Correction {
+  std::string pointer, json, sentence;
+};
+
+std::optional<Correction> find_correction(const model::Scenario& scenario) {
+  const model::DriverSpec* const driver = scenario.lock.driver();
+  if (driver == nullptr || driver->file.empty()) return std::nullopt;
+  external::check_drivers(scenario);
+  if (!simulated::probe_keys(scenario).empty()) return std::nullopt;
+
+  // A TTL that follows the requested one is a margin or a bug, and the search will tell.
+  const Duration asked = scenario.lock.options.ttl;
+  const worlds::ObservedLock seen = simulated::observe_lock(scenario);
+  constexpr Duration kResolution = std::chrono::milliseconds(10);  // Of ObservedLock::ttl.
+  if (seen.ttl > Duration() && std::chrono::abs(seen.ttl - asked) > kResolution) {
+    model::Scenario longer = scenario;
+    longer.lock.options.ttl = 2 * asked + std::chrono::seconds(1);  // Also after rounding.
+    if (simulated::observe_lock(longer).ttl == seen.ttl) {
+      const std::string ttl = model::duration_literal(seen.ttl);
+      return {
+          {"/lock/ttl", fmt::format(R"("{}")", ttl),
+           fmt::format(
+               R"(The lock always uses a TTL of {0}, so that is tested. Set "ttl": "{0}" in {1}.)",
+               ttl, scenario.file)}};
+    }
+  }
+
+  if (!seen.renews || scenario.lock.options.watchdog) return std::nullopt;
+  return {
+      {"/lock/watchdog", "true",
+       fmt::format(
+           R"(The lock renews itself, so that is tested. Add "watchdog": true to "lock" in {}.)",
+           scenario.file)}};
 }
 
 }  // namespace
@@ -136,6 +189,17 @@ std::variant<Subject, std::vector<model::ParseError>> parse_subject(
   if (auto* problems = std::get_if<std::vector<model::ParseError>>(&parsed)) return *problems;
   subject.scenario = std::get<model::Scenario>(std::move(parsed));
   remove_faults_and_expectations(subject.scenario);
+  if (const model::Value* accept = located->find("accept")) read_accepted(*accept, subject, errors);
+  if (!errors.empty()) return errors.sorted();
+
+  const auto correction = find_correction(subject.scenario);
+  if (auto corrected = set; correction && std::exchange(corrected[correction->pointer],
+                                                        correction->json) != correction->json) {
+    auto again = parse_subject(text, file, corrected);
+    if (auto* valid = std::get_if<Subject>(&again))
+      valid->corrections.push_back(correction->sentence);
+    return again;
+  }
 
   if (!subject.scenario.has_default_clients) subject.workload = measure_workload(subject.scenario);
   if (subject.workload && subject.workload->keys.empty()) {

@@ -43,6 +43,10 @@ struct Subject {
   std::string setup = {};                 // A JSON object with the keys that all trials share.
   std::optional<Workload> workload = {};  // The file's own clients, if it has any.
   std::vector<std::string> ignored = {};  // The keys of the file that the search replaces.
+  // The file's "accept": a reason for each Violation::title().
+  std::map<std::string, std::string> accepted = {};
+  // Sentences about the settings that were taken from the lock's commands, and not from the file.
+  std::vector<std::string> corrections = {};
 
   // Returns the scenario of a generated trial, or nullopt if it exceeds a limit of the file format.
   std::optional<model::Scenario> scenario_of(const Trial& trial) const;
@@ -55,7 +59,8 @@ struct Subject {
   std::string file_text(const std::string& trial, const std::string& keys = "{}") const;
 };
 
-// Parses a scenario file. See overrides.h for `set`.
+// Parses a scenario file. See overrides.h for `set`. If a driver's lock has a TTL of its own, or a
+// watchdog that the file does not mention, the subject has those. May throw external::Failure.
 std::variant<Subject, std::vector<model::ParseError>> parse_subject(
     const std::string& text, const std::string& file,
     const std::map<std::string, std::string>& set = {});

@@ -6,6 +6,7 @@
 #include <algorithm>
 #include <array>
 #include <nlohmann/json.hpp>
+#include <ranges>
 #include <utility>
 
 #include "reports/render/escape.h"
@@ -25,12 +26,18 @@ using Json = nlohmann::ordered_json;
 using report::counted;
 using report::FixOutcome;
 
+constexpr std::size_t kColumns = 100, kIndent = 15;
+
+std::string paragraph(const std::string& text) {
+  return fmt::format("{}\n", fmt::join(report::wrap(text, kColumns), "\n"));
+}
+
 // Returns `text` wrapped in a column beside `label`, or "" if it is empty.
-std::string row(std::string_view label, const std::string& text) {
+std::string row(std::string_view label, const std::string& text, std::size_t columns = kColumns) {
   std::string lines;
   if (text.empty()) return lines;
-  for (const std::string& line : report::wrap(text, 83)) {
-    lines += fmt::format("  {:<15}{}\n", std::exchange(label, ""), line);
+  for (const std::string& line : report::wrap(text, columns - kIndent)) {
+    lines += fmt::format("  {:<{}}{}\n", std::exchange(label, ""), kIndent - 2, line);
   }
   return lines;
 }
@@ -51,7 +58,7 @@ std::string fixes_text(const Finding& finding) {
   };
 
   add(FixOutcome::prevents, "Prevented by");
-  add(FixOutcome::moves_window, "Only moves the window");
+  add(FixOutcome::moves_window, "Only delayed by");
   add(FixOutcome::blocks_lock, "Only blocks the lock");
   add(FixOutcome::inconclusive, "Inconclusive");
   return fmt::format("{}", fmt::join(sentences, " "));
@@ -85,6 +92,8 @@ report::Report as_report(const std::vector<Exploration>& explorations) {
   for (const Exploration& one : explorations) {
     report::ScenarioResult& search = all.scenarios.emplace_back();
     search.name = one.name;
+    search.file = one.file;
+    search.seconds = one.seconds;
     search.description = "A search of " + counted(one.result.runs, "run");
     search.world = history::World::sim;
     search.interrupted = one.was_interrupted;
@@ -95,9 +104,11 @@ report::Report as_report(const std::vector<Exploration>& explorations) {
 
     for (const Finding& finding : one.findings) {
       report::ScenarioResult& result = all.scenarios.emplace_back(finding_result(finding));
+      result.file = one.file;
       result.met = !finding.fails;
       result.expectation_text = finding.fails ? "no such finding" : "accepted";
       result.verdict_text = fmt::format("{}, {}", finding.harm, name(finding.violation.label()));
+      if (!finding.accepted.empty()) result.verdict_text += "; accepted: " + finding.accepted;
       if (finding.objection) result.verdict_text += "; new, because it " + *finding.objection;
       if (finding.fails) result.not_met_reason = finding.violation.labelled().text();
       // Its own page explains a weakness or design limit that passes.
@@ -111,24 +122,26 @@ report::Report as_report(const std::vector<Exploration>& explorations) {
 report::Html finding_row(const Finding& finding, const std::string& page, const std::string& file) {
   constexpr std::array kTags = {"bug", "weakness", "limit"}, kTones = {"bad", "warn", "info"};
   const report::Label label = finding.violation.label();
-  const auto place = static_cast<std::size_t>(label);
+  const auto index = static_cast<std::size_t>(label);
+  const report::SourceLocation& place = finding.run.location;
   report::Html faults;
   for (const std::string& fault : finding.run.history.fault_text) {
     if (!fault.empty()) faults += report::html("<p>{}</p>", fault);
   }
-  return report::html_template("finding.html",
-                               {{"kind", kTags[place]},
-                                {"badge", report::html_badge(kTones[place], name(label))},
-                                {"page", page},
-                                {"title", finding.violation.title()},
-                                {"harm", report::capitalized(finding.harm)},
-                                {"file", file},
-                                {"remedy", finding.violation.labelled().remedy},
-                                {"sentence", finding.explanation.sentence},
-                                {"live", finding.live},
-                                {"clients", counted(finding.clients, "client")},
-                                {"faults", faults},
-                                {"fixes", fixes_text(finding)}});
+  return report::html_template(
+      "finding.html", {{"kind", kTags[index]},
+                       {"badge", report::html_badge(kTones[index], name(label))},
+                       {"page", page},
+                       {"title", finding.violation.title()},
+                       {"harm", report::capitalized(finding.harm)},
+                       {"file", file},
+                       {"line", place.stack.empty() ? "" : place.stack[place.chosen].text()},
+                       {"remedy", finding.violation.labelled().remedy},
+                       {"sentence", finding.explanation.sentence},
+                       {"live", finding.live},
+                       {"clients", counted(finding.clients, "client")},
+                       {"faults", faults},
+                       {"fixes", fixes_text(finding)}});
 }
 
 // The names in the planned trials, each once and in order.
@@ -187,34 +200,70 @@ report::Html site_table(const Exploration& search) {
                       search.name, head, body);
 }
 
-// Describes a bug or weakness for a terminal: what it is, what it needs, and how it unfolds.
-std::string render_bug(const Finding& bug) {
-  const check::Invariant invariant = bug.violation.invariant;
-  const report::LabelledCause mistake = bug.violation.labelled();
-  std::string text = fmt::format("\n{}: {} causes {} (first in run {})\n",
-                                 bug.violation.is_bug() ? "BUG" : "WEAKNESS", bug.violation.title(),
-                                 bug.harm, report::grouped(bug.first_run));
-  text += row("result", bug.explanation.sentence);
-  text += row("mistake", mistake.reason);
+// Describes a finding for a terminal: its harm, the code, the faults that it needs, and the remedy.
+std::string render_finding(const Finding& finding) {
+  constexpr std::array kTitles{"BUG", "WEAKNESS", "DESIGN LIMIT"};
+  const report::LabelledCause cause = finding.violation.labelled();
+  std::string text =
+      fmt::format("\n{}: {} causes {}\n", kTitles[static_cast<std::size_t>(cause.label)],
+                  cause.name, finding.harm);
+  text += row("result", finding.explanation.summary.headline) + row("reason", cause.reason);
+  std::vector<std::string> symptoms(finding.symptoms.size());
+  std::ranges::transform(finding.symptoms, symptoms.begin(), &analysis::Violation::title);
+  if (!symptoms.empty()) text += row("", "That also leads to " + report::listed(symptoms) + ".");
 
-  text += row("needs", fmt::format("{} and {}", counted(bug.clients, "client"),
-                                   bug.faults.empty() ? "no fault"
-                                                      : counted(bug.faults.size(), "fault") + ":"));
-  for (const std::string& fault : bug.run.history.fault_text) text += row("", fault);
-
-  for (const report::CausalStep& cause : bug.explanation.causes) {
-    text += row(fmt::format("{:>12}", report::seconds(cause.at)), cause.text);
+  for (const auto& [part, line] : report::location_rows(finding.run.location))
+    text += row(part, line);
+  if (!finding.violation.is_limit()) {
+    text += row("command", finding.explanation.command.text) +
+            row("script", finding.explanation.command.script);
   }
-  for (const auto& [part, line] : bug.explanation.command.rows()) text += row(part, line);
 
-  std::vector<std::string> violated{std::string(name(invariant))};
-  for (const auto& also : bug.explanation.also) violated.emplace_back(name(also.invariant));
-  text += row("violates", report::listed(violated));
-  for (const analysis::Violation& symptom : bug.symptoms) {
-    text += row("also", fmt::format("{}: {}", symptom.title(), info(symptom.cause()).reason));
+  std::vector<std::string> faults = finding.run.history.fault_text;
+  std::erase(faults, "");
+  text += row("needs", faults.empty() ? "no fault" : fmt::to_string(fmt::join(faults, "; ")));
+  text += row("real Redis", finding.live) + row("accepted", finding.accepted);
+  text += row("replay", finding.run.reproduce, SIZE_MAX);  // It must work when it is pasted.
+  return text + row("remedy", cause.remedy) + row("", fixes_text(finding));
+}
+
+// Returns the rows about what the search could not check, or only with a tolerance.
+std::string render_caveats(const SearchResult& result) {
+  std::string text;
+  if (!result.checked.contains("leak") && !result.key_gap.empty()) {
+    text += row("keys", "not checked: " + result.key_gap);
   }
-  return text + row("remedy", mistake.remedy) + row("settings", fixes_text(bug)) +
-         row("real Redis", bug.live);
+  if (result.ttl_margin > 0) text += row("TTL", analysis::ttl_margin_text(result.ttl_margin));
+
+  if (result.unfinished == 0) return text;
+  return text + row("unfinished", counted(result.unfinished, "run") + " (invalid or too long)");
+}
+
+// Returns the GitHub workflow commands that mark the line of each failing finding, or its lock
+// file.
+std::string render_annotations(const std::vector<Exploration>& explorations) {
+  const auto encoded = [](const std::string& text, std::string_view reserved) {
+    std::string out;
+    for (const char c : report::escape_terminal(text)) {
+      out += reserved.find(c) == reserved.npos ? std::string(1, c) : fmt::format("%{:02X}", int{c});
+    }
+    return out;
+  };
+
+  std::string text;
+  for (const Exploration& one : explorations) {
+    for (const Finding& finding : one.findings) {
+      if (!finding.fails) continue;
+      const report::SourceLocation& location = finding.run.location;
+      const auto place =
+          location.is_users ? location.stack[location.chosen] : report::Frame{one.file, 1, ""};
+      const report::LabelledCause cause = finding.violation.labelled();
+      text += fmt::format("::error file={},line={},title={}::{}\n", encoded(place.file, "%:,"),
+                          place.line, encoded(cause.name + " causes " + finding.harm, "%:,"),
+                          encoded(cause.reason + " " + cause.remedy, "%"));
+    }
+  }
+  return text;
 }
 
 // Returns the searches and their findings for other programs. explore.md lists the keys.
@@ -231,6 +280,9 @@ std::string render_findings_json(const std::vector<Exploration>& explorations) {
     for (const Finding& finding : one.findings) {
       Json entry = {{"name", report::valid_utf8(finding.name)}, {"first_run", finding.first_run}};
       entry.update(describe(finding.violation));
+      for (const report::Frame& frame : finding.run.location.stack) {
+        entry["stack"].push_back(report::valid_utf8(frame.text()));
+      }
       entry["also"] = Json::array();
       for (const auto& symptom : finding.symptoms) entry["also"].push_back(describe(symptom));
       findings.push_back(std::move(entry));
@@ -247,27 +299,43 @@ std::string render_findings_json(const std::vector<Exploration>& explorations) {
 
 }  // namespace
 
-std::string render_findings(const std::vector<Finding>& findings) {
-  std::string text;
-  std::string limits;
-  for (const Finding& finding : findings) {
-    const analysis::Violation& violation = finding.violation;
-    if (!violation.is_limit()) {
-      text += render_bug(finding);
-      continue;
-    }
-    limits += row(violation.title(), fmt::format("{}. {}", report::capitalized(finding.harm),
-                                                 info(violation.cause()).reason));
-    limits += row("", std::string(info(violation.cause()).remedy));
-    limits += row("", fixes_text(finding));
-    if (!finding.live.empty()) limits += row("", "Real Redis: " + finding.live + ".");
+std::string render_overview(const Exploration& search, bool is_verbose) {
+  const Tried tried(search.result, /*only_run=*/true);
+  std::string text = search.coverage;
+  if (!is_verbose) {
+    text = fmt::format("Covered {}, with {} at {}. This is coverage, not a proof of safety.\n",
+                       counted(search.result.runs, "run"), counted(tried.faults.size(), "fault"),
+                       counted(tried.sites.size(), "command site")) +
+           render_caveats(search.result);
   }
 
-  if (!limits.empty()) {
-    text += "\nDesign limits, which a correct lock of this kind shares:\n" + limits;
+  std::vector<std::string> limits;
+  for (const Finding& finding : search.findings) {
+    const analysis::Violation& violation = finding.violation;
+    if (finding.fails || is_verbose) continue;
+    if (!finding.accepted.empty()) {
+      text += paragraph(fmt::format("Accepted {}: {}", violation.title(), finding.accepted));
+    } else if (violation.is_limit()) {
+      limits.push_back(violation.title());
+    } else {
+      text += paragraph(fmt::format("{} {}: {}", report::capitalized(name(violation.label())),
+                                    violation.title(), info(violation.cause()).reason));
+    }
   }
-  if (!std::ranges::all_of(findings, &Finding::complete)) {
-    text += "\nThe search ended before every finding was shrunk and its fixes were tested.\n";
+  if (!limits.empty()) {
+    text +=
+        fmt::format("Design limits, which a correct lock shares: {}.\n", fmt::join(limits, ", "));
+  }
+  if (!std::ranges::all_of(search.findings, &Finding::complete)) {
+    text += "The search ended before every finding was shrunk and its fixes were tested.\n";
+  }
+  return text + search.headline() + ".\n";
+}
+
+std::string render_findings(const std::vector<Finding>& findings, bool is_verbose) {
+  std::string text;
+  for (const Finding& finding : findings | std::views::reverse) {
+    if (finding.fails || is_verbose) text += render_finding(finding);
   }
   return text;
 }
@@ -301,7 +369,7 @@ bool Exploration::fails() const {
 
 std::string render_coverage(const SearchResult& result, const SearchOptions& options) {
   std::string text = fmt::format(
-      "\nCovered {} with {}, {} of them contended. This is coverage, not a proof of safety:\n",
+      "Covered {} with {}, {} of them contended. This is coverage, not a proof of safety:\n",
       counted(result.runs, "run"), counted(result.grants, "acquisition"),
       report::grouped(result.contended_grants));
 
@@ -331,21 +399,15 @@ std::string render_coverage(const SearchResult& result, const SearchOptions& opt
   text += row("invariants",
               fmt::format("{} checked{}{}", result.checked.size(),
                           missed.empty() ? "" : "; not checked: ", fmt::join(missed, ", ")));
-
-  if (!result.checked.contains("leak") && !result.key_gap.empty()) {
-    text += row("keys", "not checked: " + result.key_gap);
-  }
-  if (result.ttl_margin > 0) text += row("TTL", analysis::ttl_margin_text(result.ttl_margin));
-
-  if (result.unfinished == 0) return text;
-  return text + row("unfinished", counted(result.unfinished, "run") + " (invalid or too long)");
+  return text + render_caveats(result);
 }
 
 std::map<std::string, std::string> render_pages(const std::vector<Exploration>& explorations) {
   const report::Report all = as_report(explorations);
   std::map<std::string, std::string> pages{{"junit.xml", render_junit(all)},
                                            {"report.md", render_markdown(all)},
-                                           {"findings.json", render_findings_json(explorations)}};
+                                           {"findings.json", render_findings_json(explorations)},
+                                           {"annotations.txt", render_annotations(explorations)}};
 
   const bool is_single = explorations.size() == 1;
   std::array<report::Html, 3> rows;  // Both by label.
@@ -356,7 +418,7 @@ std::map<std::string, std::string> render_pages(const std::vector<Exploration>& 
   for (const Exploration& one : explorations) {
     runs += one.result.runs;
     grants += one.result.grants;
-    coverage += (is_single ? "" : "\n" + one.name + ": " + one.headline()) + one.coverage;
+    coverage += (is_single ? "" : "\n" + one.name + ": " + one.headline() + "\n") + one.coverage;
     sites += site_table(one);
     if (!one.result.why_incomplete().empty()) untested = "; incomplete for " + one.name;
     if (!one.why_untested().empty()) untested = "; nothing was tested in " + one.name;

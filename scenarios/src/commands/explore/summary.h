@@ -16,6 +16,8 @@ struct Exploration {
   std::vector<Finding> findings;
   std::string coverage;  // From render_coverage().
   bool was_interrupted = false;
+  std::string file = {};
+  double seconds = 0;  // Wall-clock time.
 
   std::string why_untested() const;  // Returns "" if the search tested something.
   // Returns a sentence without a full stop: "Found 1 bug, 0 weaknesses and 7 design limits".
@@ -23,14 +25,18 @@ struct Exploration {
   bool fails() const;  // Returns true if not everything was tested, or if some finding fails.
 };
 
-// Describes each bug in a paragraph, and each design limit in about two lines.
-std::string render_findings(const std::vector<Finding>& findings);
+// Returns what was covered, one line for each finding that does not fail, one for all design
+// limits, and the headline. If `is_verbose`, has the whole coverage and omits the findings.
+std::string render_overview(const Exploration& search, bool is_verbose);
+
+// Describes each finding that fails or, if `is_verbose`, every finding. The worst comes last.
+std::string render_findings(const std::vector<Finding>& findings, bool is_verbose);
 
 // States what the search covered.
 std::string render_coverage(const SearchResult& result, const SearchOptions& options);
 
-// Returns index.html, a page for each finding, junit.xml, report.md and findings.json, by file
-// name. The last three have an entry for each search and for each finding.
+// Returns index.html, a page for each finding, junit.xml, report.md, findings.json and
+// annotations.txt, by file name. The last has a GitHub workflow command for each failing finding.
 std::map<std::string, std::string> render_pages(const std::vector<Exploration>& explorations);
 
 }  // namespace holdfast::explore

@@ -34,6 +34,7 @@ namespace holdfast::simulated {
 using history::Event;
 using history::Kind;
 using model::Scenario;
+using worlds::ObservedLock;
 
 namespace {
 
@@ -339,7 +340,8 @@ struct SimRun::Impl final : sim::ProcessHooks, faults::FaultHost {
     constexpr std::uint64_t kEventsPerSlice = 10'000;
     for (std::uint64_t left = scenario.max_events;; left -= kEventsPerSlice) {
       util::check_for_stop();
-      const sim::SimTime until(scenario.until);
+      const sim::SimTime until(drivers.probe != nullptr ? Duration(drivers.probe->at + 1)
+                                                        : scenario.until);
       const auto end = world.kernel().run(until, std::min(left, kEventsPerSlice));
       if (end != sim::Kernel::End::out_of_budget || left <= kEventsPerSlice) return end;
     }
@@ -407,6 +409,7 @@ struct SimRun::Impl final : sim::ProcessHooks, faults::FaultHost {
   HistoryWriter writer;
   sim::WorldPlan plan;
   std::optional<sim::MessageLog> message_log;
+  std::vector<report::OutputLine> output;
   sim::World world;
   external::Simulation drivers{world.kernel(), history};
   SimInjector injector;
@@ -436,8 +439,30 @@ std::string probe_keys(const Scenario& scenario) {
   });
 }
 
-SimRun::SimRun(const Scenario& scenario)
-    : impl_(std::make_unique<Impl>(scenario, probe_keys(scenario))) {}
+ObservedLock observe_lock(const Scenario& scenario) {
+  // There is one description for each configuration of a driver.
+  static util::Memo<const external::Description*, ObservedLock> known;
+  return known.get(&external::describe(scenario, *scenario.lock.driver()), [&]() -> ObservedLock {
+    const std::optional<Scenario> probe = worlds::hold_probe(scenario);
+    if (!probe) return {};
+    const auto run = std::make_unique<SimRun::Impl>(*probe, "");
+    run->run(1, {});
+    return worlds::observed_lock(run->history);
+  });
+}
+
+void check_watchdog(const Scenario& scenario) {
+  const model::DriverSpec* const driver = scenario.lock.driver();
+  if (driver == nullptr || !scenario.lock.options.watchdog) return;
+  if (external::describe(scenario, *driver).watchdog || observe_lock(scenario).renews) return;
+  throw external::Failure(*driver, external::Failure::kRejected,
+                          R"(does not implement "watchdog"; remove it from "lock")");
+}
+
+SimRun::SimRun(const Scenario& scenario) {
+  check_watchdog(scenario);
+  impl_ = std::make_unique<Impl>(scenario, probe_keys(scenario));
+}
 SimRun::~SimRun() = default;
 const check::CheckResult& SimRun::run(std::uint64_t seed, const std::vector<std::size_t>& without) {
   const check::CheckResult& result = impl_->run(seed, without);
@@ -447,8 +472,23 @@ const check::CheckResult& SimRun::run(std::uint64_t seed, const std::vector<std:
   return result;
 }
 
-void SimRun::record_messages(std::uint64_t seed, history::Nanos focus) {
+std::vector<report::OutputLine> SimRun::record_messages(std::uint64_t seed, history::Nanos focus) {
+  impl_->drivers.output = &impl_->output;
   impl_->run(seed, {}, focus);
+  impl_->drivers.output = nullptr;
+  return std::exchange(impl_->output, {});
+}
+
+void SimRun::probe_stacks(std::uint64_t seed, external::StackProbe& probe) {
+  external::Simulation& drivers = impl_->drivers;
+  drivers.probe = &probe;
+  impl_->world.kernel().set_message_log(nullptr);
+  impl_->simulate(seed, {});
+  if (probe.command.empty() && probe.ask && !drivers.failure) probe.after = probe.ask();
+
+  impl_->world.end_processes();
+  drivers.probe = nullptr;
+  if (drivers.failure) std::rethrow_exception(std::exchange(drivers.failure, nullptr));
 }
 
 void SimRun::replay_in_new_processes(const std::vector<std::size_t>& without) {

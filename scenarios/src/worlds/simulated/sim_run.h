@@ -11,7 +11,9 @@
 
 #include "reports/check/checker.h"
 #include "reports/history/history.h"
+#include "scenarios/src/clients/external/stack_probe.h"
 #include "scenarios/src/model/model.h"
+#include "scenarios/src/worlds/common/hold_probe.h"
 
 namespace holdfast::simulated {
 
@@ -24,6 +26,14 @@ struct NotSimulated : std::runtime_error {
 // Returns why the keys that would be inferred for the scenario's lock are not to be trusted, or "".
 // Simulates each lock only once; see common/key_probe.h. Thread-safe.
 std::string probe_keys(const model::Scenario& scenario);
+
+// Returns what the scenario's driver does in worlds::hold_probe().
+// Simulates each configuration only once. Thread-safe. Throws like SimRun::run().
+worlds::ObservedLock observe_lock(const model::Scenario& scenario);
+
+// Throws external::Failure if the lock is asked for a watchdog, but its driver neither declares one
+// nor renews the key. The constructor of SimRun calls this.
+void check_watchdog(const model::Scenario& scenario);
 
 class SimRun {
  public:
@@ -39,7 +49,10 @@ class SimRun {
   const check::CheckResult& run(std::uint64_t seed, const std::vector<std::size_t>& without = {});
   const history::History& history() const;
   // Like run(), but history() gets the run's messages: in a long run, those around `focus`.
-  void record_messages(std::uint64_t seed, history::Nanos focus);
+  // Returns what its drivers printed.
+  std::vector<report::OutputLine> record_messages(std::uint64_t seed, history::Nanos focus);
+  // Simulates one seed up to the probe's time, and fills in its stacks. Leaves history() invalid.
+  void probe_stacks(std::uint64_t seed, external::StackProbe& probe);
   // Throws external::Failure unless new driver processes repeat the last run exactly. run() does
   // this for the first violation of each invariant, and also throws if a driver fails.
   void replay_in_new_processes(const std::vector<std::size_t>& without = {});
@@ -53,6 +66,7 @@ class SimRun {
 
  private:
   friend std::string probe_keys(const model::Scenario& scenario);
+  friend worlds::ObservedLock observe_lock(const model::Scenario& scenario);
   struct Impl;
   std::unique_ptr<Impl> impl_;
 };

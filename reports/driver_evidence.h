@@ -1,0 +1,44 @@
+// What a driver reveals about itself in the replay of a violation. All text is untrusted.
+#pragma once
+
+#include <compare>
+#include <cstddef>
+#include <cstdint>
+#include <string>
+#include <vector>
+
+#include "reports/history/event.h"
+
+namespace holdfast::report {
+
+struct Frame {
+  std::string file;
+  std::uint32_t line = 0;  // From 1.
+  std::string function;    // May be empty.
+
+  // Returns, for example, "billing/locks.py:41 in renew".
+  std::string text() const {
+    return file + ":" + std::to_string(line) + (function.empty() ? "" : " in " + function);
+  }
+  friend auto operator<=>(const Frame&, const Frame&) = default;
+};
+
+// The code that sent the faulty command, or in which a caller was blocked.
+struct SourceLocation {
+  // Innermost first, without the frames of the Redis client. Empty if the location is unknown.
+  std::vector<Frame> stack = {};
+  std::size_t chosen = 0;  // The index of the frame that reports lead with.
+  bool is_users = false;   // That frame is in the user's project, and not in a package.
+  bool is_wait = false;    // The caller was blocked there.
+  // The lines around the chosen one, from `first_line` on. Empty if the source was not found.
+  std::vector<std::string> excerpt = {};
+  std::uint32_t first_line = 0;
+};
+
+// A line that a driver wrote to its standard output or error.
+struct OutputLine {
+  history::Nanos at = 0;
+  std::string client, text;
+};
+
+}  // namespace holdfast::report

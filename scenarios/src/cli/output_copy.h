@@ -1,0 +1,17 @@
+// Writes the files of --junit and --json. Both functions return an error message, or nullopt.
+#pragma once
+
+#include <filesystem>
+#include <optional>
+#include <string>
+
+namespace holdfast::cli {
+
+// Writes the file in place, because it may be a device such as /dev/stdout.
+std::optional<std::string> write_copy(const std::string& path, const std::string& text);
+
+// Checks that write_copy() will succeed, and will follow no link below the output folder `out`.
+std::optional<std::string> check_copy_path(const std::filesystem::path& path,
+                                           const std::filesystem::path& out);
+
+}  // namespace holdfast::cli

@@ -1,0 +1,212 @@
+"""Usage: own_code_test.py HOLDFAST [TEST...]
+
+Checks what users learn about their own code: the faulty line, their output, their exceptions, and
+the settings that their lock really uses. `Python` needs only Debian's redis module.
+"""
+
+import json
+import os
+import pathlib
+import re
+import subprocess
+import tempfile
+import unittest
+import unittest.mock
+
+from verdicts_test import HERE, HOLDFAST, holdfast
+
+DRIVERS = HERE.parents[2] / "scenarios/drivers"
+# A is paused after its second command, until B has taken the lock.
+PAUSE = {
+    "clients": {"A": [{"acquire": "job"}, {"work": "100ms"}, {"release": "job"}],
+                "B": [{"sleep": "1500ms"}, {"acquire": "job"}, {"work": "1s"}, {"release": "job"}]},
+    "faults": [{"pause": "A", "on": {"client": "A", "point": "command_sent", "nth": 2}, "for": "2s"}]}
+# A is paused past its lease, and then works for long enough to renew B's key.
+PAUSE_IN_HOLD = {
+    "clients": {**PAUSE["clients"], "A": [{"acquire": "job"}, {"work": "1s"}, {"release": "job"}]},
+    "faults": [{"pause": "A", "at": "100ms", "for": "2s"}]}
+# A dies with the lock, for which B waits.
+CRASH = {
+    "clients": {"A": [{"acquire": "job"}, {"work": "1s"}, {"release": "job"}],
+                "B": [{"sleep": "200ms"}, {"acquire": "job", "wait": "30s"}, {"release": "job"}]},
+    "faults": [{"crash": "A", "at": "500ms"}]}
+
+
+class Project(unittest.TestCase):
+    """A folder with the starter of a language."""
+
+    def start(self, language, **files):
+        self.folder = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
+        for name, text in files.items():
+            (self.folder / name.replace("_", ".")).write_text(text)
+        wrote = holdfast("new", "mylock", "--driver", language, cwd=self.folder).stdout
+        self.driver = self.folder / re.match(r"Wrote (\S+)", wrote)[1]
+
+    def edit(self, old, new):
+        self.assertIn(old, self.driver.read_text())
+        self.driver.write_text(self.driver.read_text().replace(old, new))
+
+    def holdfast(self, command, status, lock=None, **keys):
+        lock = {"driver": str(self.driver.relative_to(self.folder)), "ttl": "1s", **(lock or {})}
+        (self.folder / "mylock.json").write_text(json.dumps({"servers": {"n1": {}}, "lock": lock, **keys}))
+        result = holdfast(*command.split(), "mylock.json", cwd=self.folder)
+        self.assertEqual(result.returncode, status, result.stdout)
+        return result.stdout
+
+    def assert_line(self, source, scenario=PAUSE, heading="line", file=None, lock=None):
+        """Expects the report to name the line that contains `source`, and returns the report."""
+        file = file or self.driver
+        ((number, line),) = [one for one in enumerate(file.read_text().splitlines(), 1) if source in one[1]]
+        text = self.holdfast("run --seeds 1 --explain", 1, lock, **scenario)
+        place = re.escape(f"{file.relative_to(self.folder)}:{number}")
+        self.assertRegex(text, rf"\n{heading} +{place}( in \S+)?\n +\| {re.escape(line.strip())}\n")
+        return text
+
+
+class Python(Project):
+    HEARTBEAT = """
+        done = threading.Event()
+        def heartbeat():
+            while not done.wait(request.ttl / 3):
+                client.pexpire(request.key, round(request.ttl * 1000))
+        threading.Thread(target=heartbeat, daemon=True).start()
+        return Lease(token=token, release=lambda: done.set() or unlock("""
+
+    def setUp(self):
+        self.start("python")
+        self.edit("import time", "import logging, threading, time")
+
+    def test_line_is_in_the_terminal_the_page_and_a_saved_report(self):
+        self.assert_line("client.delete(key)")
+        page = self.folder / "reports-out/mylock-sim-seed-1.html"
+        first = page.read_text()
+        self.assertRegex(first, r'(?s)<mark> +\d+ +return client.get.*id="timeline".*class="faulty')
+        subprocess.run([HOLDFAST, "report", "reports-out"], cwd=self.folder, check=True, capture_output=True)
+        self.assertEqual(page.read_text(), first)
+
+    def test_line_of_a_watchdog_that_nobody_declared(self):
+        self.edit("\n        return Lease(token=token, release=lambda: unlock(", self.HEARTBEAT)
+        self.assertIn("The lock renews itself", self.holdfast("test --budget 1runs", 1))
+        self.assert_line("client.pexpire", PAUSE_IN_HOLD, lock={"watchdog": True})
+
+    def test_watchdog_that_is_neither_declared_nor_seen_is_refused(self):
+        self.assertIn('does not implement "watchdog"', self.holdfast("test", 2, {"watchdog": True}))
+
+    def test_stall_shows_where_the_waiter_is_blocked(self):
+        self.edit("time.sleep(config.retry)", "threading.Event().wait(request.wait)")
+        self.assert_line("threading.Event()", CRASH, "blocked at")
+
+    def test_line_of_a_task(self):
+        self.edit("import redis\n", "import redis.asyncio as redis\n")
+        for old in ("def try_lock", "def unlock", "def acquire"):
+            self.edit(old, "async " + old)
+        for old in ("client.set(", "client.get(", "client.delete(", "try_lock(client, request"):
+            self.edit(old, "await " + old)
+        self.assert_line("client.delete(key)")
+
+    def test_output_appears_once_with_its_time(self):
+        self.edit("        deadline =", '        print("mine: print"); logging.warning("mine: log"); breakpoint()\n'
+                                        "        deadline =")
+        for command in ("run --seeds 1 --explain", "run --seeds 1 --trace", "run --seeds 1 --trace --explain"):
+            text = self.holdfast(command, 1, **PAUSE)
+            self.assertEqual(re.findall(r"(\S+ s .): .*mine: (\w+)", text),
+                             [(at, how) for at in ("0.000 s A", "1.500 s B") for how in ("print", "log")])
+        self.assertIn("B:   request = Request(key='job'", text)
+        self.assertRegex((self.folder / "reports-out/mylock-sim-seed-1.html").read_text(), 'mark printed.*mine: print')
+
+    def test_typo_is_an_error_in_the_set_up(self):
+        self.edit("unlock(client, request.key", "unlock(client, request.name")
+        self.assertRegex(self.holdfast("test", 3), r'mylock.py", line \d+, in <lambda>\n.*request.name')
+
+    def test_exception_of_the_lock_fails_its_call_with_a_traceback(self):
+        self.edit("client.get(key) == token.encode()", "client.get(key).decode() == token")
+        clients = {"A": [{"acquire": "job"}, {"work": "2s"}, {"release": "job"}]}
+        text = self.holdfast("run --seeds 1 --trace", 0, clients=clients)
+        self.assertRegex(text, r'(?s)A: Traceback.*in unlock.*A: AttributeError')
+
+    def test_constant_ttl_is_used_but_a_wrong_unit_is_a_bug(self):
+        self.edit("px=round(ttl * 1000)", "ex=6")
+        text = self.holdfast("test --budget 2runs", 1)
+        self.assertRegex(text, '(?s)always uses a TTL of 6s.*Found 0 bugs')
+        self.edit("ex=6", "ex=round(ttl * 1000)")
+        self.assertIn("BUG: long-ttl", self.holdfast("test --budget 2runs", 1, {"ttl": "100ms"}))
+
+    def test_active_virtual_environment_wins(self):
+        environment = self.folder / "env"
+        subprocess.run(["/usr/bin/python3", "-m", "venv", "--without-pip", environment], check=True)
+        self.enterContext(unittest.mock.patch.dict(os.environ, HOLDFAST_PYTHON="", VIRTUAL_ENV=str(environment)))
+        self.assertIn(f"'redis'; install it for {environment}/bin/python", self.holdfast("test", 3))
+
+        (next(environment.glob("lib/*/site-packages")) / "debian.pth").write_text("/usr/lib/python3/dist-packages")
+        first_line = self.holdfast("test --budget 1runs", 1).splitlines()[0]
+        self.assertRegex(first_line, rf"Python 3\S+ \({environment}/bin/python\), redis \d")
+
+    def test_sweep_says_what_it_can_resolve_and_how_to_do_better(self):
+        text = self.holdfast("sweep --vary lock.ttl=1s,2s --seeds 2 --jobs 1", 0, clients=PAUSE["clients"], until="1h")
+        self.assertIn("cannot show a rate below about 44 per day", text)
+        command = re.search(r"simulate:\n +(.*)", text)[1]
+        subprocess.run(command, shell=True, cwd=self.folder, check=True, capture_output=True)
+
+    def test_log_comes_from_standard_input(self):
+        lines = [{"client": client, "lock": "k", "event": event, "time": time}
+                 for time, (event, client) in enumerate((e, c) for e in ("acquired", "released") for c in "AB")]
+        result = subprocess.run([HOLDFAST, "check", "-"], input="\n".join(map(json.dumps, lines)), cwd=self.folder,
+                                capture_output=True, text=True)
+        self.assertIn("1 overlap", result.stdout, result.stderr)
+
+
+class OtherLanguages(Project):
+    def setUp(self):
+        os.environ["HOLDFAST_DRIVER_TIMEOUT"] = "2m"  # For the compilers.
+
+    def test_commonjs(self):
+        self.start("node")
+        self.assert_line("redis.del(key)")
+        self.edit("await sleep(retryMs)", "await sleep(waitMs)")
+        self.assert_line("await sleep(", CRASH, "blocked at")
+        self.edit("redis.get(key)", "redis.gett(key)")
+        self.assertRegex(self.holdfast("test", 3), r"gett is not a function\n +at unlock .*mylock.js:\d+")
+
+    def test_es_module(self):
+        self.start("node", package_json='{"type": "module"}')
+        self.assertEqual(self.driver.suffix, ".mjs")
+        self.assert_line("redis.del(key)")
+
+    def test_typescript_module_with_a_callback_lock_and_a_watchdog(self):
+        self.start("node", tsconfig_json="{}", lock_ts="""
+type Body = () => Promise<void>;
+export async function withLock(redis: any, key: string, ttlMs: number, body: Body) {
+  if (!(await redis.set(key, Math.random(), "PX", ttlMs, "NX"))) return;
+  console.log("locked");
+  const timer = setInterval(() => redis.pexpire(key, ttlMs), ttlMs / 3);
+  await body();
+  clearInterval(timer);
+}""")
+        self.edit("  return async ({", "  return ({ key, ttlMs, hold }) => hold((body) => withLock(redis, key, ttlMs, body));\n"
+                                       "  return async ({")
+        self.edit("import type", 'import { withLock } from "./lock";\nimport type')
+        text = self.assert_line("redis.pexpire", PAUSE_IN_HOLD, file=self.folder / "lock.ts", lock={"watchdog": True})
+        self.assertRegex(text, r"1.50\d s B: locked")
+
+    def test_go_module(self):
+        self.start("go", go_mod=(DRIVERS / "go/go.mod").read_text(), go_sum=(DRIVERS / "go/go.sum").read_text())
+        subprocess.run(["go", "vet", "./..."], cwd=self.folder, check=True)
+        self.assert_line("client.Del(")
+        self.edit("time.Sleep(config.Retry)", "time.Sleep(request.Wait)")
+        self.assert_line("time.Sleep(", CRASH, "blocked at")
+
+    def test_java(self):
+        self.start("java")
+        self.assert_line("redis.del(key)")
+        self.edit("Thread.sleep(retryMs)", "Thread.sleep(request.waitMs())")
+        self.assert_line("Thread.sleep(", CRASH, "blocked at")
+
+    def test_php(self):
+        self.start("php")
+        self.edit("return $redis->get($key) === $token && $redis->del($key) === 1;",
+                  "if ($redis->get($key) === $token) {\n$redis->del($key);\n}\nreturn true;")
+        self.assert_line("$redis->del(")
+
+
+if __name__ == "__main__":
+    unittest.main()
