@@ -67,6 +67,6 @@ Next steps:
   List the scenarios   $holdfast list
   Run one              $holdfast run failover-loses-lock --explain
   Run all              bash scenarios/run.sh --all
-  Write your own       see scenarios/docs/tutorial.md
+  Test your own lock   see scenarios/docs/tutorial.md
 TEXT
 exit "$status"
