@@ -25,6 +25,7 @@ usage: tests/run.sh [STAGE...] [--filter REGEX]
   --builds      build the benchmarks, and compile each source file separately
   --ci          actionlint, and the shell steps of the GitHub workflows (needs micromamba)
   --package     the Debian package, as an ordinary user in a clean Debian 12 root (needs root or sudo)
+  --archive     the relocatable archive, in a clean Debian 12 root with Python (needs root or sudo)
   --readme      the README's two commands in a clean Debian 12 root (needs root or sudo)
   --all         all of the above
 
@@ -91,6 +92,7 @@ stage_servers() {
 }
 
 stage_drivers() {
+  install_missing python3-pytest junit5  # For the tutorial.
   bash scenarios/drivers/install.sh
   (cd tests/drivers && quietly npm ci --ignore-scripts)
   bash tests/drivers/hosts/run.sh
@@ -143,6 +145,13 @@ stage_package() {
   bash tests/system/package/clean_root.sh package build/release/holdfast_*.deb
 }
 
+stage_archive() {
+  build release holdfast
+  local archive
+  archive=$(bash scenarios/package/archive.sh build/release build/archive)
+  bash tests/system/package/clean_root.sh archive "$archive"
+}
+
 stage_readme() { bash tests/system/package/clean_root.sh readme; }
 
 stage_builds() {
@@ -160,7 +169,7 @@ while [ $# -gt 0 ]; do
     filter=(-R "${1:?--filter needs a regular expression}")
     shift
   elif [ "$option" = --all ]; then
-    stages+=(fast long sanitizers determinism servers drivers benchmark alternatives arm64 tls slurm fuzz builds tidy ci package readme)
+    stages+=(fast long sanitizers determinism servers drivers benchmark alternatives arm64 tls slurm fuzz builds tidy ci package archive readme)
   elif [[ $option == --* ]] && declare -F "stage_${option#--}" >/dev/null; then
     stages+=("${option#--}")
   elif [ "$option" = --help ]; then

@@ -1,16 +1,17 @@
 #!/usr/bin/env bash
 # Runs a check in a minimal Debian 12 root. Needs root or sudo.
 #
-#   clean_root.sh package FILE.deb   an ordinary user runs the installed package, without the sources
-#   clean_root.sh readme             the README's quick start, in a root that has only git
+#   clean_root.sh package FILE.deb     an ordinary user runs the installed package, without the sources
+#   clean_root.sh archive FILE.tar.gz  the same for the archive, with only Python and redis-py
+#   clean_root.sh readme               the README's quick start, in a root that has only git
 #
 # The base system is cached in $HOLDFAST_ROOT_CACHE (default: build/clean-root).
 set -euo pipefail
 here=$(cd "$(dirname "$0")" && pwd)
 project=${here%/tests/*}
 source "$project/scenarios/package/packages.sh"
-if [[ $* != readme && ! (${1:-} == package && -f ${2:-}) ]]; then
-  echo "usage: clean_root.sh package FILE.deb | readme" >&2
+if [[ $* != readme && ! (${1:-} =~ ^(package|archive)$ && -f ${2:-}) ]]; then
+  echo "usage: clean_root.sh package FILE.deb | archive FILE.tar.gz | readme" >&2
   exit 2
 fi
 cache=${HOLDFAST_ROOT_CACHE:-$project/build/clean-root}
@@ -64,6 +65,11 @@ if [ "$1" = package ]; then
   quietly in_root "$install /tmp/holdfast.deb; useradd --create-home user"
   in_root 'su - user -c "bash /tmp/installed_test.sh /usr"'
   quietly in_root 'dpkg --purge holdfast; test ! -e /usr/share/holdfast'
+elif [ "$1" = archive ]; then
+  install -m 644 "$2" "$root/tmp/holdfast.tar.gz"
+  install -m 644 "$here/archive_test.sh" "$root/tmp"
+  quietly in_root "$install python3-redis; useradd --create-home user"
+  in_root 'su - user -c "bash /tmp/archive_test.sh /tmp/holdfast.tar.gz"'
 else
   quietly in_root "$install git; rm -r /var/lib/apt/lists/*"
   mkdir "$root/root/holdfast"

@@ -1,0 +1,51 @@
+name: Release
+
+on:
+  push:
+    tags: ["v*"]
+
+permissions:
+  contents: read
+
+defaults:
+  run:
+    shell: bash
+
+jobs:
+  archive:
+    strategy:
+      matrix:
+        runner: [ubuntu-latest, ubuntu-24.04-arm]
+    runs-on: ${{ matrix.runner }}
+    timeout-minutes: 60
+    container:
+      image: buildpack-deps:bookworm-scm # The archive needs a glibc that is as new as Debian 12's.
+      options: --init --privileged # The test of the archive creates namespaces.
+    steps:
+      - uses: actions/checkout@v4
+      - run: bash tests/run.sh --archive
+      - uses: actions/upload-artifact@v4
+        with:
+          name: archive-${{ matrix.runner }}
+          path: build/archive
+          if-no-files-found: error
+
+  publish:
+    needs: archive
+    runs-on: ubuntu-latest
+    permissions:
+      contents: write
+    steps:
+      - uses: actions/download-artifact@v4
+        with:
+          pattern: archive-*
+          merge-multiple: true
+      - env:
+          GH_TOKEN: ${{ github.token }}
+          GH_REPO: ${{ github.repository }}
+          TAG: ${{ github.ref_name }}
+        run: |
+          # The pattern matches nothing, and the step fails, if the tag is not the program's version.
+          sha256sum "holdfast-${TAG#v}"-linux-*.tar.gz >SHA256SUMS
+          gh release create "$TAG" --verify-tag --notes "See scenarios/docs/changelog.md." \
+            holdfast-*.tar.gz SHA256SUMS
