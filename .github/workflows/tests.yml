@@ -25,6 +25,7 @@ jobs:
       - run: bash tests/run.sh
       - uses: ./.github/actions/run
         with:
+          command: run
           scenarios: scenarios/catalogue/basics
           arguments: --seeds 100
           artifact: reports-${{ matrix.runner }}

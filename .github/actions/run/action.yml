@@ -1,13 +1,13 @@
 name: Holdfast
-description: Runs or explores a folder of lock scenarios and publishes the summary, JUnit XML and HTML reports
+description: Tests a project's locks, annotates each faulty line, and publishes the summary, JUnit XML and HTML reports
 
 inputs:
   command:
-    description: run or explore
-    default: run
+    description: test, explore or run
+    default: test
   scenarios:
-    description: A scenario folder or file
-    required: true
+    description: A lock file, a scenario or a folder
+    default: .
   world:
     description: For run, sim, live or both
     default: sim
@@ -37,8 +37,10 @@ runs:
       shell: bash
       run: |
         cd "$GITHUB_ACTION_PATH/../../.."
-        hash=$(find CMake* lockcore reports scenarios sim -type f -print0 | sort -z |
-          xargs -0 sha256sum /etc/os-release | sha256sum)
+        # The drivers' downloaded and compiled files are no part of the build.
+        hash=$(find CMake* lockcore reports scenarios sim \
+          -regex '.*/drivers/[a-z]*/\(node_modules\|packages\|classes\)' -prune -o -type f -print0 |
+          sort -z | xargs -0 sha256sum /etc/os-release | sha256sum)
         key=holdfast-$(uname -m)-${hash:0:16}
         printf '%s\n' "key=$key" "prefix=$RUNNER_TEMP/$key" >>"$GITHUB_OUTPUT"
 
@@ -73,7 +75,7 @@ runs:
         key: ${{ steps.build.outputs.key }}
         path: ${{ steps.build.outputs.prefix }}
 
-    - name: Run the scenarios
+    - name: Run Holdfast
       id: run
       shell: bash
       env:
@@ -84,19 +86,20 @@ runs:
       run: |
         reports=$(mktemp -d "$RUNNER_TEMP/holdfast-reports.XXXXXX")
         summaries=$reports
-        [ "$COMMAND" != explore ] || summaries=$reports/explore
+        [ "$COMMAND" = run ] || summaries=$reports/explore
         printf '%s\n' "reports=$reports" "junit=$summaries/junit.xml" >>"$GITHUB_OUTPUT"
 
         read -ra arguments <<<"${ARGUMENTS//$'\n'/ }"
         case "$COMMAND/$WORLD" in
           run/*) arguments+=(--world "$WORLD") ;;
-          explore/sim) ;;
-          *) echo "set the input command to run, or to explore without a world" >&2; exit 2 ;;
+          test/sim | explore/sim) ;;
+          *) echo "set the input command to run, or to test or explore without a world" >&2; exit 2 ;;
         esac
         status=0
         holdfast "$COMMAND" "${SCENARIOS:?set the input scenarios}" --out "$reports" \
           "${arguments[@]}" || status=$?
         if [ -f "$summaries/report.md" ]; then cat "$summaries/report.md" >>"$GITHUB_STEP_SUMMARY"; fi
+        if [ -f "$summaries/annotations.txt" ]; then cat "$summaries/annotations.txt"; fi
         exit "$status"
 
     - if: always() && steps.run.outputs.reports != ''

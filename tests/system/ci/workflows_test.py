@@ -4,7 +4,7 @@ usage: workflows_test.py BUILD_DIR ACTIONLINT
 
 Each job gets an empty folder. Third-party actions become file copies. Three things are shortened:
 cmake installs BUILD_DIR instead of compiling, tests/run.sh only checks its options, and searches
-have a small budget.
+have a small budget. gh only saves its arguments.
 """
 
 import itertools
@@ -55,8 +55,9 @@ class Job:
         shutil.rmtree(self.home, ignore_errors=True)
         self.work = self.home / "work"
         self.work.mkdir(parents=True)
-        (self.home / "cmake").write_text(CMAKE)
-        (self.home / "cmake").chmod(0o755)
+        for name, script in {"cmake": CMAKE, "gh": '#!/bin/sh\necho "$@" >~/gh.log\n'}.items():
+            (self.home / name).write_text(script)
+            (self.home / name).chmod(0o755)
         (self.home / "path").write_text(f"{self.home}\n")
 
     def holds(self, condition, context):
@@ -91,7 +92,7 @@ class Job:
             "GITHUB_PATH": self.home / "path",
             "GITHUB_STEP_SUMMARY": self.home / "summary",
             "GITHUB_RUN_NUMBER": "7",
-            "BUDGET": "4runs",
+            "BUDGET": "500runs",  # A search fails unless it finishes its planned runs.
         }
         script = re.sub(r"tests/run\.sh.*", r"\g<0> --help", script)
         result = subprocess.run(
@@ -180,13 +181,43 @@ class Workflows(unittest.TestCase):
             copy_into(next(ROOT.glob("scenarios/catalogue/*/gc-pause.json")), job.work / "my locks")
             name = f"reports-{status}"
             arguments = f"--seeds 5\n{change}"
-            job.composite({"scenarios": "my locks", "arguments": arguments, "artifact": name})
+            inputs = {"scenarios": "my locks", "arguments": arguments, "artifact": name}
+            job.composite({"command": "run", **inputs})
             self.assertEqual(job.status, status, job.log)
             self.assertEqual("Building Holdfast" in job.log, status == 0, "the build is cached")
             failures = ElementTree.parse(job.outputs["junit"]).findall(".//failure")
             self.assertEqual(len(failures), status)
             self.assertIn(f"{1 - status} of 1 expectations", (job.home / "summary").read_text())
             self.assertTrue((self.store / name / "junit.xml").exists())
+
+    def test_release_publishes_only_the_archives_of_its_tag(self):
+        jobs = load(ROOT / ".github/workflows/release.yml")["jobs"]
+        archives = [f"holdfast-1.2.3-linux-{name}.tar.gz" for name in ("aarch64", "x86_64")]
+        for runner, archive in zip(jobs["archive"]["strategy"]["matrix"]["runner"], archives):
+            job = Job(self.store)
+            (job.work / "build/archive").mkdir(parents=True)
+            (job.work / "build/archive" / archive).touch()
+            job.run(jobs["archive"]["steps"], {"matrix.runner": runner})
+            self.assertEqual(job.status, 0, job.log)
+
+        for tag, status in (("v1.2.4", 1), ("v1.2.3", 0)):
+            job = Job(self.store)
+            context = {"github.token": "", "github.repository": "", "github.ref_name": tag}
+            job.run(jobs["publish"]["steps"], context)
+            self.assertEqual(job.status, status, job.log)
+        self.assertIn(" ".join(archives), (job.home / "gh.log").read_text())
+
+    def test_action_annotates_the_faulty_line(self):
+        job = Job(self.store)
+        (job.work / "src").mkdir()
+        starter = [BUILD / "holdfast", "new", "mylock", "--driver", "python"]
+        subprocess.run(starter, cwd=job.work / "src", check=True, capture_output=True)
+        job.composite({"arguments": "--budget 25runs"})
+        self.assertEqual(job.status, 1, job.log)
+        line = int(re.search(r"^::error file=src/mylock.py,line=(\d+),", job.log, re.M)[1])
+        source = (job.work / "src/mylock.py").read_text().splitlines()
+        self.assertIn("client.delete", source[line - 1])
+        self.assertTrue(ElementTree.parse(job.outputs["junit"]).findall(".//failure"))
 
     def test_action_explores_a_folder(self):
         job = Job(self.store)
