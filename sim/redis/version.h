@@ -39,6 +39,7 @@ struct VersionTraits {
   bool wait_in_scripts = false;      // A script may call WAIT and WAITAOF, which do not block.
   bool past_expiry_deletes = false;  // SET with a PXAT in the past deletes the key.
   std::size_t eval_cache_limit = 0;  // The most scripts that EVAL caches; 0 means no limit.
+  bool shortest_floats = false;      // Prints 0.1 as "0.1", not with 17 significant digits.
   bool conditional_expire = true;    // Supports PEXPIRE NX, XX, GT and LT.
   bool set_nx_get = true;            // Supports SET with both NX and GET.
   bool set_ifeq = false;             // Supports SET IFEQ.

@@ -138,8 +138,9 @@ struct Execution {
   void null_array() { reply.type = Reply::Type::null_array; }
   void set() { reply.type = Reply::Type::set; }
   void map() { reply.type = Reply::Type::map; }
-  void real(double value);
-  void real_element(double value);
+  Reply score_reply(double score) const;
+  void real(double value) { reply = score_reply(value); }
+  void real_element(double value) { reply.elements.push_back(score_reply(value)); }
   bool resp3() const;  // Returns true if the calling client or script uses RESP3.
   void element(std::string_view text) { reply.elements.push_back(Reply::bulk(text)); }
   void error(std::string_view text);  // `text` starts with the error code.

@@ -56,15 +56,9 @@ void Execution::bulk(std::string_view text) {
   reply.text.assign(text);
 }
 
-void Execution::real(double value) {
-  reply.type = Reply::Type::real;
-  reply.text.assign(ScoreText(value).view());
-}
-
-void Execution::real_element(double value) {
-  Reply& element = reply.elements.emplace_back();
-  element.type = Reply::Type::real;
-  element.text.assign(ScoreText(value).view());
+Reply Execution::score_reply(double score) const {
+  const ScoreText text(score, process.version().shortest_floats);
+  return {Reply::Type::real, 0, std::string(text.view())};
 }
 
 bool Execution::resp3() const {

@@ -155,20 +155,18 @@ void zpopmin(Execution& run) { pop(run, false); }
 void zpopmax(Execution& run) { pop(run, true); }
 
 // Formats a score as a listpack stores it: whole numbers become integers.
-std::string compact_score_text(double score) {
-  constexpr double kLimit = 4611686018427387904.0;  // 2^62
-  const bool whole = score > -kLimit && score < kLimit && score == std::trunc(score);
-  return whole ? std::to_string(static_cast<std::int64_t>(score))
-               : std::string(ScoreText(score).view());
+std::string compact_score_text(const Execution& run, double score) {
+  return is_small_integer(score) ? std::to_string(static_cast<std::int64_t>(score))
+                                 : run.score_reply(score).text;
 }
 
 void zscan(Execution& run, const Value& value, const ScanOptions& options, Reply& found) {
   const SortedSet& set = value.sorted;
   const bool large = value.large;
-  const auto emit = [&found, large](const SortedSet::Member& member) {
+  const auto emit = [&](const SortedSet::Member& member) {
     found.elements.push_back(Reply::bulk(member.name));
-    found.elements.push_back(Reply::bulk(large ? std::string(ScoreText(member.value).view())
-                                               : compact_score_text(member.value)));
+    found.elements.push_back(Reply::bulk(large ? run.score_reply(member.value).text
+                                               : compact_score_text(run, member.value)));
   };
   if (large) return set_next_cursor(run, scan_members(set.members(), options, emit));
   for (std::size_t rank = 0; rank < set.size(); ++rank) {

@@ -2,8 +2,6 @@
 
 #include <utility>
 
-#include "sim/redis/text/float_text.h"
-
 namespace holdfast::sim::redis {
 
 void set_score(Value& set, std::string_view name, double score, const EncodingLimits& limits) {
@@ -22,8 +20,7 @@ void reply_member(Execution& run, const SortedSet::Member& member, bool with_sco
     if (with_score) run.real_element(member.value);
     return;
   }
-  Reply score = Reply::bulk(ScoreText(member.value).view());
-  score.type = Reply::Type::real;
+  Reply score = run.score_reply(member.value);
   run.reply.elements.push_back(Reply::array({Reply::bulk(member.name), std::move(score)}));
 }
 

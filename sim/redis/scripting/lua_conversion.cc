@@ -18,6 +18,8 @@ bool prefixes_error_location(lua_State* lua) {
   return engine_of(lua).version().script_texts->prefix_location;
 }
 
+bool has_shortest_floats(lua_State* lua) { return engine_of(lua).version().shortest_floats; }
+
 constexpr int kMaxReplyDepth = 64;
 
 // The position in a reply under construction.
@@ -71,7 +73,7 @@ struct ReplyField {
 
 bool take_double(lua_State* lua, Reply& reply, ReplyLevel) {
   reply.type = Reply::Type::real;
-  reply.text.assign(ScoreText(lua_tonumber(lua, -1)).view());
+  reply.text.assign(ScoreText(lua_tonumber(lua, -1), has_shortest_floats(lua)).view());
   return true;
 }
 
@@ -291,11 +293,11 @@ bool add_argument(lua_State* lua, int index, Command& command) {
   const lua_Number number = lua_tonumber(lua, index);
   constexpr lua_Number kPlain = 1e17;  // Below this, %.17g prints integers without an exponent.
   if (number > -kPlain && number < kPlain && number == std::trunc(number) &&
-      !(number == 0 && std::signbit(number))) {
+      !(number == 0 && std::signbit(number) && !has_shortest_floats(lua))) {
     command.add(IntegerText(static_cast<std::int64_t>(number)).view());
     return true;
   }
-  command.add(ScoreText(number).view());
+  command.add(ScoreText(number, has_shortest_floats(lua)).view());
   return true;
 }
 

@@ -1,7 +1,9 @@
 #include "sim/redis/text/float_text.h"
 
 #include <cerrno>
+#include <charconv>
 #include <cmath>
+#include <cstdint>
 #include <cstdio>
 #include <cstdlib>
 
@@ -25,7 +27,32 @@ std::optional<Number> parse(std::string_view text, Number (*read)(const char*, c
   return value;
 }
 
+// Lays out the shortest digits of a positive, finite number like fpconv_dtoa() in Redis, from which
+// the thresholds for an exponent come.
+std::string shortest_text(double number) {
+  std::array<char, 40> buffer{};
+  std::to_chars(buffer.data(), &buffer.back(), number, std::chars_format::scientific);
+  const std::string scientific(buffer.data());
+  const std::string mantissa = scientific.substr(0, scientific.find('e'));
+  const int exponent = std::stoi(scientific.substr(mantissa.size() + 1));
+  std::string digits = mantissa;
+  std::erase(digits, '.');
+
+  const int decimals = static_cast<int>(digits.size()) - 1 - exponent;
+  if (decimals <= 0 && decimals > -8)
+    return digits.append(static_cast<std::size_t>(-decimals), '0');
+  if (decimals > 0 && (decimals < 7 || std::abs(exponent) < 4)) {
+    if (exponent < 0) digits.insert(0, static_cast<std::size_t>(-exponent), '0');
+    return digits.insert(digits.size() - static_cast<std::size_t>(decimals), ".");
+  }
+  return mantissa + (exponent < 0 ? "e" : "e+") + std::to_string(exponent);
+}
+
 }  // namespace
+
+bool is_small_integer(double number) {
+  return std::abs(number) <= 0x1p62 && number == std::trunc(number);
+}
 
 std::optional<double> parse_double(std::string_view text) { return parse(text, &std::strtod); }
 
@@ -41,7 +68,15 @@ std::optional<long double> parse_long_double(std::string_view text) {
   return parse(text, &std::strtold);
 }
 
-ScoreText::ScoreText(double score) {
+ScoreText::ScoreText(double score, bool shortest) {
+  if (shortest && std::isfinite(score) && score != 0) {
+    const std::string text = is_small_integer(score)
+                                 ? std::to_string(static_cast<std::int64_t>(score))
+                                 : (score < 0 ? "-" : "") + shortest_text(std::abs(score));
+    size_ = text.copy(text_.data(), text_.size());
+    return;
+  }
+
   const int size = std::isinf(score)
                        ? std::snprintf(text_.data(), text_.size(), score > 0 ? "inf" : "-inf")
                        : std::snprintf(text_.data(), text_.size(), "%.17g", score);

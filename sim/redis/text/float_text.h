@@ -16,10 +16,11 @@ std::optional<double> parse_double(std::string_view text);
 std::optional<double> parse_score_bound(std::string_view text);
 std::optional<long double> parse_long_double(std::string_view text);
 
-// Formats a score with up to 17 significant digits, or as "inf" or "-inf".
+// Formats a score with up to 17 significant digits, or as "inf" or "-inf". `shortest` selects the
+// format of Redis 7.2 and later: the fewest digits that read back as the same number.
 class ScoreText {
  public:
-  explicit ScoreText(double score);
+  ScoreText(double score, bool shortest);
   ScoreText(const ScoreText&) = delete;
   ScoreText& operator=(const ScoreText&) = delete;
   std::string_view view() const { return {text_.data(), size_}; }
@@ -28,6 +29,9 @@ class ScoreText {
   std::array<char, 40> text_;
   std::size_t size_ = 0;
 };
+
+// Returns true for a whole number up to 2^62 in magnitude, which Redis treats as an integer.
+bool is_small_integer(double number);
 
 // Formats a number with up to 17 decimals, without an exponent or trailing zeros.
 std::string format_long_double(long double value);
