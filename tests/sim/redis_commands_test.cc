@@ -202,7 +202,6 @@ TEST_F(RedisCommands, FeaturesThatAreNotSimulatedReplyWithAnError) {
                                          {"DEBUG", "PROTOCOL", "map"},
                                          {"DEBUG", "RELOAD", "NOSAVE"},
                                          {"INFO", "commandstats"},
-                                         {"ZRANGE", "z", "-", "+", "BYLEX"},
                                          {"COMMAND", "LIST", "FILTERBY", "ACLCAT", "read"}};
   for (const Command& command : commands) {
     EXPECT_TRUE(call(command).starts_with("-ERR the simulated Redis does not support "))

@@ -40,7 +40,8 @@ std::vector<const CommandSpec*> known_commands(const Execution& run) {
   std::vector<const CommandSpec*> known;
   for (const CommandSpec* spec : all_commands()) {
     const bool is_subcommand = spec->name.find('|') != std::string_view::npos;
-    if (!is_subcommand && run.process.if_supported(spec) != nullptr) known.push_back(spec);
+    const CommandSpec* const supported = run.process.if_supported(spec);
+    if (!is_subcommand && supported != nullptr) known.push_back(supported);
   }
   return known;
 }

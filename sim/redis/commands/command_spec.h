@@ -47,6 +47,7 @@ struct CommandSpec {
   int last_key;           // Index of the last key. A negative index counts from the end.
   int key_step;
   void (*run)(Execution& execution);
+  const CommandSpec* older = nullptr;  // Replaces this row in versions that its flags exclude.
 };
 
 }  // namespace holdfast::sim::redis

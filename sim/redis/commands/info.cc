@@ -86,10 +86,24 @@ void backlog_lines(Execution& run, InfoText& info) {
   info.line("repl_backlog_histlen", length);
 }
 
+// Formats a size with two decimals, such as "871.36K". Even an empty server uses more than 1K.
+std::string human_size(std::int64_t bytes) {
+  constexpr std::string_view kUnits = "KMGT";
+  double size = static_cast<double>(bytes) / 1024;
+  std::size_t unit = 0;
+  for (; size >= 1024 && unit + 1 < kUnits.size(); ++unit) size /= 1024;
+
+  std::array<char, 32> text{};
+  std::to_chars(text.data(), &text.back(), size, std::chars_format::fixed, 2);
+  return std::string(text.data()) + kUnits[unit];
+}
+
 void memory_section(Execution& run, InfoText& info) {
   info.section("Memory");
-  info.line("used_memory", run.server.memory().used());
-  info.line("used_memory_peak", run.server.memory().used());
+  const std::int64_t used = run.server.memory().used();
+  info.line("used_memory", used);
+  info.line("used_memory_human", human_size(used));
+  info.line("used_memory_peak", used);
   constexpr std::int64_t kScriptState = 32'768;  // A typical value for real Redis.
   info.line("used_memory_lua", kScriptState);
   info.line("used_memory_vm_eval", kScriptState);

@@ -129,12 +129,18 @@ void zmscore(Execution& run) {
 }
 
 void reply_rank(Execution& run, bool reverse) {
+  if (run.size() > 4) return run.wrong_arity();
+  const bool with_score = run.size() == 4;
+  if (with_score && !equals_lowercase(run[3], "withscore")) return run.syntax_error();
+
   const Entry* entry = run.read(run[1], ValueType::sorted_set);
+  if (with_score) run.null_array();
   if (entry == nullptr) return;
   const SortedSet& set = entry->value.sorted;
   const std::size_t rank = set.rank(run[2]);
   if (rank == SortedSet::kNone) return;
   run.number(static_cast<std::int64_t>(reverse ? set.size() - 1 - rank : rank));
+  if (with_score) run.reply = Reply::array({run.reply, run.score_reply(set[rank].value)});
 }
 void zrank(Execution& run) { reply_rank(run, false); }
 void zrevrank(Execution& run) { reply_rank(run, true); }
@@ -174,6 +180,10 @@ void zscan(Execution& run, const Value& value, const ScanOptions& options, Reply
   }
 }
 
+// Redis 7.2 added WITHSCORE.
+constexpr CommandSpec kOldZrank = {"zrank", 3, kReads | kFast, 1, 1, 1, zrank};
+constexpr CommandSpec kOldZrevrank = {"zrevrank", 3, kReads | kFast, 1, 1, 1, zrevrank};
+
 constexpr CommandSpec kSortedSetCommands[] = {
     {"zadd", -4, kWrites | kDenyOom | kFast, 1, 1, 1, zadd},
     {"zincrby", 4, kWrites | kDenyOom | kFast, 1, 1, 1, zincrby},
@@ -181,8 +191,8 @@ constexpr CommandSpec kSortedSetCommands[] = {
     {"zcard", 2, kReads | kFast, 1, 1, 1, count_elements<ValueType::sorted_set>},
     {"zscore", 3, kReads | kFast, 1, 1, 1, zscore},
     {"zmscore", -3, kReads | kFast, 1, 1, 1, zmscore},
-    {"zrank", 3, kReads | kFast, 1, 1, 1, zrank},
-    {"zrevrank", 3, kReads | kFast, 1, 1, 1, zrevrank},
+    {"zrank", -3, kReads | kFast | kSince72, 1, 1, 1, zrank, &kOldZrank},
+    {"zrevrank", -3, kReads | kFast | kSince72, 1, 1, 1, zrevrank, &kOldZrevrank},
     {"zpopmin", -2, kWrites | kFast, 1, 1, 1, zpopmin},
     {"zpopmax", -2, kWrites | kFast, 1, 1, 1, zpopmax},
     {"zscan", -3, kReads, 1, 1, 1, scan_key<ValueType::sorted_set, zscan>},

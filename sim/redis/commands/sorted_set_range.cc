@@ -20,6 +20,16 @@ bool below(const ScoreBound& bound, double score, bool upper) {
   return bound.exclusive == upper ? score < bound.score : score <= bound.score;
 }
 
+std::string_view read_name(std::string_view text) {
+  if (text == "-" || text == "+" || text.starts_with('(') || text.starts_with('[')) return text;
+  throw CommandError("ERR min or max not valid string range item");
+}
+
+bool below(std::string_view bound, std::string_view name, bool upper) {
+  if (bound == "-" || bound == "+") return bound == "+";
+  return bound.starts_with('(') == upper ? name < bound.substr(1) : name <= bound.substr(1);
+}
+
 RankRange by_rank(std::int64_t first, std::int64_t last, std::size_t size, bool reverse) {
   const auto count = static_cast<std::int64_t>(size);
   if (first < 0) first = std::max<std::int64_t>(first + count, 0);
@@ -37,6 +47,9 @@ RangeQuery::RangeQuery(const Execution& run, RangeBy kind, std::size_t low, std:
   if (by == RangeBy::rank) {
     ranks[0] = run.integer(low);
     ranks[1] = run.integer(high);
+  } else if (by == RangeBy::name) {
+    names[0] = read_name(run[low]);
+    names[1] = read_name(run[high]);
   } else {
     scores[0] = read_score(run[low]);
     scores[1] = read_score(run[high]);
@@ -46,10 +59,15 @@ RangeQuery::RangeQuery(const Execution& run, RangeBy kind, std::size_t low, std:
 RankRange RangeQuery::select(const SortedSet& set, bool reverse, std::size_t skipped) const {
   using Member = SortedSet::Member;
   if (by == RangeBy::rank) return by_rank(ranks[0], ranks[1], set.size(), reverse);
-  const std::size_t first =
-      set.count_before([&](const Member& each) { return below(scores[0], each.value, false); });
-  const std::size_t end =
-      set.count_before([&](const Member& each) { return below(scores[1], each.value, true); });
+  const auto count_below = [&](bool upper) {
+    return set.count_before([&](const Member& each) {
+      return by == RangeBy::name ? below(names[upper], each.name, upper)
+                                 : below(scores[upper], each.value, upper);
+    });
+  };
+
+  const std::size_t first = count_below(false);
+  const std::size_t end = count_below(true);
   if (end <= first || end - first <= skipped) return {};
   return {reverse ? first : first + skipped, end - first - skipped};
 }

@@ -1,4 +1,4 @@
-// Sorted set commands that select members by rank or by score.
+// Sorted set commands that select members by rank, by score or, for BullMQ, by name.
 #include <algorithm>
 
 #include "sim/redis/commands/command.h"
@@ -14,7 +14,7 @@ namespace {
 struct RangeSyntax {
   RangeBy by = RangeBy::rank;
   bool reverse = false;
-  bool has_mode_options = false;  // The command accepts BYSCORE and REV.
+  bool has_mode_options = false;  // The command accepts BYSCORE, BYLEX and REV.
 };
 
 struct RangeOptions {
@@ -36,7 +36,8 @@ void read_range_options(Execution& run, RangeSyntax& syntax, RangeOptions& optio
     } else if (!reverse_given && equals_lowercase(run[i], "rev")) {
       syntax.reverse = reverse_given = true;
     } else if (!by_given && equals_lowercase(run[i], "bylex")) {
-      run.reject_unsimulated("ZRANGE BYLEX");
+      syntax.by = RangeBy::name;
+      by_given = true;
     } else if (!by_given && equals_lowercase(run[i], "byscore")) {
       syntax.by = RangeBy::score;
       by_given = true;
@@ -64,6 +65,10 @@ void range_generic(Execution& run, RangeSyntax syntax) {
     return run.error(
         "ERR syntax error, LIMIT is only supported in combination with either BYSCORE or BYLEX");
   }
+  if (syntax.by == RangeBy::name && options.with_scores) {
+    return run.error("ERR syntax error, WITHSCORES not supported in combination with BYLEX");
+  }
+
   const bool high_first = syntax.reverse && syntax.by != RangeBy::rank;
   const RangeQuery query(run, syntax.by, high_first ? 3 : 2, high_first ? 2 : 3);
   const Entry* entry = run.read(run[1], ValueType::sorted_set);
@@ -81,9 +86,12 @@ void zrange(Execution& run) { range_generic(run, {RangeBy::rank, false, true}); 
 void zrevrange(Execution& run) { range_generic(run, {RangeBy::rank, true, false}); }
 void zrangebyscore(Execution& run) { range_generic(run, {RangeBy::score, false, false}); }
 void zrevrangebyscore(Execution& run) { range_generic(run, {RangeBy::score, true, false}); }
+void zrangebylex(Execution& run) { range_generic(run, {RangeBy::name, false, false}); }
+void zrevrangebylex(Execution& run) { range_generic(run, {RangeBy::name, true, false}); }
 
-void zcount(Execution& run) {
-  const RangeQuery query(run, RangeBy::score, 2, 3);
+template <RangeBy By>
+void count_range(Execution& run) {
+  const RangeQuery query(run, By, 2, 3);
   const Entry* entry = run.read(run[1], ValueType::sorted_set);
   const std::size_t found = entry == nullptr ? 0 : query.select(entry->value.sorted, false).count;
   run.number(static_cast<std::int64_t>(found));
@@ -108,7 +116,10 @@ constexpr CommandSpec kSortedSetRangeCommands[] = {
     {"zrevrange", -4, kReads, 1, 1, 1, zrevrange},
     {"zrangebyscore", -4, kReads, 1, 1, 1, zrangebyscore},
     {"zrevrangebyscore", -4, kReads, 1, 1, 1, zrevrangebyscore},
-    {"zcount", 4, kReads | kFast, 1, 1, 1, zcount},
+    {"zcount", 4, kReads | kFast, 1, 1, 1, count_range<RangeBy::score>},
+    {"zrangebylex", -4, kReads, 1, 1, 1, zrangebylex},
+    {"zrevrangebylex", -4, kReads, 1, 1, 1, zrevrangebylex},
+    {"zlexcount", 4, kReads | kFast, 1, 1, 1, count_range<RangeBy::name>},
     {"zremrangebyrank", 4, kWrites, 1, 1, 1, zremrangebyrank},
     {"zremrangebyscore", 4, kWrites, 1, 1, 1, zremrangebyscore},
 };

@@ -29,9 +29,9 @@ class ServerProcess {
   // -- Identity
   const ServerOptions& options() const { return options_; }
   const VersionTraits& version() const { return *version_; }
-  // Returns `spec`, or null if the simulated version does not have that command.
+  // Returns the row that the simulated version has for a command, or null if it lacks the command.
   const CommandSpec* if_supported(const CommandSpec* spec) const {
-    return spec == nullptr || (spec->flags & version_->missing_commands) != 0 ? nullptr : spec;
+    return spec != nullptr && (spec->flags & version_->missing_commands) != 0 ? spec->older : spec;
   }
   const std::string& run_id() const { return run_id_; }
   SimTime started() const { return started_; }
