@@ -195,7 +195,7 @@ TEST_F(RedisCommands, TheSameRunGivesTheSameFingerprint) {
 }
 
 TEST_F(RedisCommands, FeaturesThatAreNotSimulatedReplyWithAnError) {
-  for (const char* name : {"SORT", "SETBIT", "SUNION", "LMPOP", "OBJECT", "SLOWLOG", "SWAPDB"}) {
+  for (const char* name : {"SORT", "SETBIT", "XGROUP", "LMPOP", "OBJECT", "SLOWLOG", "SWAPDB"}) {
     EXPECT_TRUE(run(name, "a", "b").starts_with("-ERR unknown command")) << name;
   }
   const std::vector<Command> commands = {{"CLIENT", "HELP"},

@@ -1,4 +1,7 @@
 // Set commands.
+#include <algorithm>
+#include <utility>
+#include <vector>
 
 #include "sim/redis/commands/command.h"
 #include "sim/redis/commands/scan.h"
@@ -95,6 +98,62 @@ void sscan(Execution& run, const Value& value, const ScanOptions& options, Reply
   }
 }
 
+void smove(Execution& run) {
+  Entry* source = run.data.find(run[1]);
+  const Entry* target = run.data.find(run[2]);
+  if (source == nullptr) return run.number(0);
+  run.check_type(source, ValueType::set);
+  run.check_type(target, ValueType::set);
+  run.number(is_member(source, run[3]) ? 1 : 0);
+  if (source == target || !source->value.set.erase(run[3])) return;
+
+  run.data.collection_modified(*source, EventClass::set, "srem");
+  Entry& set = run.data.find_or_create(run[2], ValueType::set);
+  const bool added = add_member(set.value, run[3], run.data.limits());
+  if (added) run.data.collection_modified(set, EventClass::set, "sadd");
+  run.propagate_verbatim(added ? 2 : 1);
+}
+
+enum class SetOperation : std::uint8_t { intersect, unite, subtract };
+
+// Combines the sets that the arguments from `first` on name. A missing key is an empty set.
+Value combine_sets(Execution& run, std::size_t first, SetOperation operation) {
+  std::vector<const Entry*> sets;
+  for (std::size_t i = first; i < run.size(); ++i) sets.push_back(run.read(run[i], ValueType::set));
+  const auto belongs = [&](std::string_view member) {
+    if (operation == SetOperation::unite) return true;
+    return std::all_of(sets.begin() + 1, sets.end(), [&](const Entry* other) {
+      return is_member(other, member) == (operation == SetOperation::intersect);
+    });
+  };
+
+  Value result{.type = ValueType::set};
+  const std::size_t sources = operation == SetOperation::unite ? sets.size() : 1;
+  for (const Entry* source : std::span(sets).first(sources)) {
+    if (source == nullptr) continue;
+    for (const std::string_view member : members_in_order(source->value)) {
+      if (belongs(member)) add_member(result, member, run.data.limits());
+    }
+  }
+  return result;
+}
+
+template <SetOperation Operation>
+void reply_combined(Execution& run) {
+  const Value result = combine_sets(run, 1, Operation);
+  run.set();
+  for (const std::string_view member : members_in_order(result)) run.element(member);
+}
+
+template <SetOperation Operation>
+void store_combined(Execution& run) {
+  Value result = combine_sets(run, 2, Operation);
+  run.number(static_cast<std::int64_t>(result.elements()));
+  if (run.data.store(run[1], std::move(result), EventClass::set, run.spec.name)) {
+    run.propagate_verbatim();
+  }
+}
+
 constexpr CommandSpec kSetCommands[] = {
     {"sadd", -3, kWrites | kDenyOom | kFast, 1, 1, 1, sadd},
     {"srem", -3, kWrites | kFast, 1, 1, 1, srem},
@@ -104,6 +163,13 @@ constexpr CommandSpec kSetCommands[] = {
     {"smembers", 2, kReads, 1, 1, 1, smembers},
     {"spop", -2, kWrites | kFast, 1, 1, 1, spop},
     {"sscan", -3, kReads, 1, 1, 1, scan_key<ValueType::set, sscan>},
+    {"smove", 4, kWrites | kFast, 1, 2, 1, smove},
+    {"sinter", -2, kReads, 1, -1, 1, reply_combined<SetOperation::intersect>},
+    {"sunion", -2, kReads, 1, -1, 1, reply_combined<SetOperation::unite>},
+    {"sdiff", -2, kReads, 1, -1, 1, reply_combined<SetOperation::subtract>},
+    {"sinterstore", -3, kWrites | kDenyOom, 1, -1, 1, store_combined<SetOperation::intersect>},
+    {"sunionstore", -3, kWrites | kDenyOom, 1, -1, 1, store_combined<SetOperation::unite>},
+    {"sdiffstore", -3, kWrites | kDenyOom, 1, -1, 1, store_combined<SetOperation::subtract>},
 };
 
 }  // namespace

@@ -20,9 +20,10 @@ std::int64_t byte_cost(std::size_t bytes) {
 constexpr std::string_view kKeyspaceScans[] = {"keys", "scan", "flushdb", "flushall"};
 
 // These commands may traverse a whole value. For all others the reply size reflects the cost.
-constexpr std::string_view kValueScans[] = {"zinterstore", "lrem",   "linsert", "lpos",
-                                            "lindex",      "lset",   "ltrim",   "del",
-                                            "dump",        "rename", "getdel"};
+constexpr std::string_view kValueScans[] = {"zinterstore", "lrem",        "linsert", "lpos",
+                                            "lindex",      "lset",        "ltrim",   "del",
+                                            "dump",        "rename",      "getdel",  "sinter",
+                                            "sinterstore", "sunionstore", "sdiff",   "sdiffstore"};
 
 template <std::size_t Size>
 bool is_one_of(std::string_view name, const std::string_view (&names)[Size]) {
