@@ -14,6 +14,14 @@ bool waits_for(const std::vector<KeyName>& keys, KeyView key) {
 
 }  // namespace
 
+bool BlockedClients::Waiter::can_be_served_by(const Entry& entry) const {
+  for (std::size_t i = 0; type == entry.value.type && i < keys.size(); ++i) {
+    if (KeyView(keys[i]) != KeyView(entry.database, entry.name)) continue;
+    if (type != ValueType::stream || entry.value.stream.has_entry_after(after[i])) return true;
+  }
+  return false;
+}
+
 void BlockedClients::reset() {
   waiters_.clear();
   ready_.clear();
@@ -30,6 +38,7 @@ void BlockedClients::add(Session& session, const CommandSpec& spec, const Comman
   for (const std::string_view key : request.keys) {
     waiter.keys.push_back({session.database, std::string(key)});
   }
+  waiter.after.assign(request.after.begin(), request.after.end());
   waiter.retry = request.retry;
 
   waiter.on_timeout = on_timeout;
@@ -99,7 +108,7 @@ std::optional<BlockedClients::Retried> BlockedClients::begin_serving(const KeyNa
   }
 
   const auto it = std::find_if(waiters_.begin(), waiters_.end(), [&](const Waiter& waiter) {
-    return waiter.type == entry->value.type && waits_for(waiter.keys, key);
+    return waiter.can_be_served_by(*entry);
   });
   if (it == waiters_.end()) return std::nullopt;
 

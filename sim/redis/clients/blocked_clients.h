@@ -1,4 +1,4 @@
-// The clients that are blocked on a list or sorted set by commands such as BLPOP and BZPOPMIN.
+// The clients that are blocked on a list, sorted set or stream by commands such as BLPOP and XREAD.
 #pragma once
 
 #include <cstdint>
@@ -18,6 +18,7 @@ class BlockedClients {
  public:
   // Rewrites a blocked command so that it pops only from `key`.
   using Retry = Command (*)(const Command& command, std::string_view key);
+  static Command retry_unchanged(const Command& command, std::string_view) { return command; }
 
   BlockedClients(Kernel& kernel, Dataset& data) : kernel_(kernel), data_(data) {}
   void reset();
@@ -27,7 +28,8 @@ class BlockedClients {
     ValueType type = ValueType::list;
     std::span<const std::string_view> keys;
     Retry retry = nullptr;
-    std::int64_t timeout_ms = 0;  // 0 blocks indefinitely.
+    std::int64_t timeout_ms = 0;           // 0 blocks indefinitely.
+    std::span<const StreamId> after = {};  // For each stream, the ID that an entry must exceed.
   };
   // Blocks the session until a key holds the requested type. `on_timeout` fires when the wall clock
   // passes the timeout.
@@ -65,11 +67,14 @@ class BlockedClients {
     Command command;
     ValueType type = ValueType::list;
     std::vector<KeyName> keys;
+    std::vector<StreamId> after;
     Retry retry = nullptr;
     Duration until{};  // The deadline on the wall clock.
     bool timed = false;
     Action on_timeout;
     EventId timeout;
+
+    bool can_be_served_by(const Entry& entry) const;
   };
   void arm(Waiter& waiter);
   void mark_ready(KeyView key, ValueType type);

@@ -77,14 +77,13 @@ void pop_scored(Execution& run, bool highest) {
 void bzpopmin(Execution& run) { pop_scored(run, false); }
 void bzpopmax(Execution& run) { pop_scored(run, true); }
 
-Command retry_unchanged(const Command& command, std::string_view) { return command; }
-
 void move_or_block(Execution& run, End from, End to) {
   const std::int64_t timeout_ms = read_timeout(run);
   const std::string_view source = run[1];
   if (!move_item(run, from, to)) {
     if (cannot_block(run)) return;  // The reply is nil.
-    return block_for_keys(run, {ValueType::list, {&source, 1}, retry_unchanged, timeout_ms});
+    return block_for_keys(
+        run, {ValueType::list, {&source, 1}, BlockedClients::retry_unchanged, timeout_ms});
   }
   if (Command* effect = run.propagate_as()) {
     const auto word = [](End end) { return end == End::tail ? "right" : "left"; };

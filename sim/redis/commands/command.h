@@ -13,14 +13,15 @@
 #include "sim/redis/server/server_process.h"
 #include "sim/redis/store/dataset.h"
 #include "sim/redis/text/integer_text.h"
+#include "sim/redis/text/letter_case.h"
 
 namespace holdfast::sim::redis {
 
 class Instance;
 struct Session;
 
-// Each function returns one group of commands. Add a command only if a lock library needs it, and
-// name that library in a comment.
+// Each function returns one group of commands. Add a command only if a lock library or a job queue
+// needs it, and name it in a comment.
 std::span<const CommandSpec> string_commands();
 std::span<const CommandSpec> string_extra_commands();
 std::span<const CommandSpec> conditional_delete_commands();
@@ -35,6 +36,7 @@ std::span<const CommandSpec> sorted_set_commands();
 std::span<const CommandSpec> sorted_set_range_commands();
 std::span<const CommandSpec> zinterstore_commands();
 std::span<const CommandSpec> blocking_commands();
+std::span<const CommandSpec> stream_commands();
 std::span<const CommandSpec> connection_commands();
 std::span<const CommandSpec> client_commands();
 std::span<const CommandSpec> client_kill_commands();
@@ -84,10 +86,10 @@ inline bool has_valid_arity(const CommandSpec& spec, std::size_t size) {
 }
 
 inline bool has_keys(const CommandSpec& spec) {
-  return spec.first_key != 0 || (spec.flags & kNumKeys) != 0;
+  return spec.first_key != 0 || (spec.flags & kMovableKeys) != 0;
 }
 
-// Calls visit(key) for the keys at fixed positions, then for the keys that follow `numkeys`.
+// Calls visit(key) for the keys at fixed positions, then for those that the arguments locate.
 template <class Visitor>
 void for_each_key(const CommandSpec& spec, const Command& command, Visitor visit) {
   const auto size = static_cast<std::int64_t>(command.size());
@@ -97,6 +99,10 @@ void for_each_key(const CommandSpec& spec, const Command& command, Visitor visit
   if (spec.first_key != 0) {
     const std::int64_t last = spec.last_key < 0 ? size + spec.last_key : spec.last_key;
     visit_range(spec.first_key, last, std::max(spec.key_step, 1));
+  }
+  for (std::int64_t i = 1; (spec.flags & kStreamKeys) != 0 && i < size; i += 2) {
+    if (!equals_lowercase(command[static_cast<std::size_t>(i)], "streams")) continue;
+    return visit_range(i + 1, i + (size - i - 1) / 2, 1);
   }
   if ((spec.flags & kNumKeys) == 0) return;
   const auto count = parse_integer(command[2]);
@@ -182,7 +188,7 @@ struct Execution {
   Command* propagate_as(std::int64_t changes = 1);
 };
 
-// Implements HLEN, LLEN, SCARD and ZCARD.
+// Implements HLEN, LLEN, SCARD, XLEN and ZCARD.
 template <ValueType Type>
 void count_elements(Execution& run) {
   const Entry* entry = run.read(run[1], Type);

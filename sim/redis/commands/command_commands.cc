@@ -12,16 +12,23 @@ struct CommandFlagName {
   std::string_view name;
 };
 // The flags are in the order in which Redis lists them.
-constexpr CommandFlagName kCommandFlagNames[] = {
-    {kWrites, "write"},       {kReads, "readonly"},
-    {kDenyOom, "denyoom"},    {kAdmin, "admin"},
-    {kPubSub, "pubsub"},      {kNoScript, "noscript"},
-    {kBlocking, "blocking"},  {kLoading, "loading"},
-    {kStale, "stale"},        {kSkipsMonitor, "skip_monitor"},
-    {kExec, "skip_slowlog"},  {kFast, "fast"},
-    {kNoAuth, "no_auth"},     {kScript, "no_mandatory_keys"},
-    {kNoMulti, "no_multi"},   {kAllowBusy, "allow_busy"},
-    {kNumKeys, "movablekeys"}};
+constexpr CommandFlagName kCommandFlagNames[] = {{kWrites, "write"},
+                                                 {kReads, "readonly"},
+                                                 {kDenyOom, "denyoom"},
+                                                 {kAdmin, "admin"},
+                                                 {kPubSub, "pubsub"},
+                                                 {kNoScript, "noscript"},
+                                                 {kBlocking, "blocking"},
+                                                 {kLoading, "loading"},
+                                                 {kStale, "stale"},
+                                                 {kSkipsMonitor, "skip_monitor"},
+                                                 {kExec, "skip_slowlog"},
+                                                 {kFast, "fast"},
+                                                 {kNoAuth, "no_auth"},
+                                                 {kScript, "no_mandatory_keys"},
+                                                 {kNoMulti, "no_multi"},
+                                                 {kAllowBusy, "allow_busy"},
+                                                 {kMovableKeys, "movablekeys"}};
 
 // Returns the six fields that every Redis version has and that cluster clients use for routing.
 // ACL categories, tips, key specifications and subcommands are omitted.
@@ -89,8 +96,8 @@ void getkeys(Execution& run) {
   run.array();
   for_each_key(*spec, command, [&](std::string_view key) { run.element(key); });
   // ZINTERSTORE needs a destination and at least one input. A script may have no keys.
-  const bool needs_inputs = (spec->flags & (kNumKeys | kScript)) == kNumKeys;
-  if (needs_inputs && run.reply.elements.size() < 2) {
+  const bool needs_inputs = (spec->flags & kMovableKeys) != 0 && (spec->flags & kScript) == 0;
+  if (needs_inputs && run.reply.elements.size() < (spec->first_key != 0 ? 2U : 1U)) {
     run.error("ERR Invalid arguments specified for command");
   }
 }

@@ -36,7 +36,9 @@ enum CommandFlags : std::uint32_t {
   kSince72 = 1 << 22,
   kSince84 = 1 << 23,
   kValkey9 = 1 << 24,
-  kNumKeys = 1 << 25,  // Argument 2 is the number of keys that follow it.
+  kNumKeys = 1 << 25,     // Argument 2 is the number of keys that follow it.
+  kStreamKeys = 1 << 26,  // The keys are the first half of the arguments after STREAMS.
+  kMovableKeys = kNumKeys | kStreamKeys,
 };
 
 struct CommandSpec {

@@ -13,7 +13,9 @@ namespace {
 
 void dump(Execution& run) {
   const Entry* entry = run.data.read(run[1]);
-  if (entry != nullptr) run.bulk(dump_value(entry->value));
+  if (entry == nullptr) return;
+  if (entry->value.type == ValueType::stream) run.reject_unsimulated("DUMP of a stream");
+  run.bulk(dump_value(entry->value));
 }
 
 // Adds with 64-bit wraparound, like Redis. A TTL that overflows gives a deadline in the past.

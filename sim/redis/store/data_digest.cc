@@ -40,6 +40,8 @@ int type_number(ValueType type) {
       return 3;
     case ValueType::hash:
       return 4;
+    case ValueType::stream:
+      return 6;
     default:
       return 0;
   }
@@ -79,6 +81,13 @@ void add_value(Sha1Digest& digest, const Value& value) {
       return;
     case ValueType::sorted_set:
       return add_sorted_set(digest, value.sorted);
+    case ValueType::stream:
+      for (const StreamEntry& entry : value.stream.entries) {
+        std::string id = stream_id_text(entry.id);
+        add_ordered(digest, id.replace(id.find('-'), 1, "."));
+        for (const std::string& word : entry.words) add_ordered(digest, word);
+      }
+      return;
     default:
       return add_ordered(digest, value.text);
   }

@@ -267,7 +267,7 @@ Entry& Dataset::find_or_create(std::string_view key, ValueType type) {
 
 void Dataset::collection_modified(Entry& entry, EventClass kind, std::string_view event) {
   signal_modified(entry, kind, event);
-  if (entry.value.elements() == 0) {
+  if (entry.value.elements() == 0 && entry.value.type != ValueType::stream) {
     remove(entry);
     notify_event(entry, EventClass::generic, "del");
   } else if (is_observed(entry)) {

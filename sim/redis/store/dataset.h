@@ -159,7 +159,8 @@ class Dataset {
   void drop_all(int database, history::DropCause cause);  // Accepts kAllDatabases.
   // Returns a collection to modify, which is created empty if it does not exist.
   Entry& find_or_create(std::string_view key, ValueType type);
-  // Signals a change to a collection, and deletes the key if the collection is now empty.
+  // Signals a change to a collection, and deletes the key if the collection is now empty. An empty
+  // stream stays.
   void collection_modified(Entry& entry, EventClass kind, std::string_view event);
   void list_appended(Entry& entry, std::string_view element);
 

@@ -16,6 +16,7 @@ enum class EventClass : char {
   set = 's',
   hash = 'h',
   sorted_set = 'z',
+  stream = 't',
   expired = 'x',
   evicted = 'e',
   added = 'n',   // A key was created. The alias "A" excludes this class.

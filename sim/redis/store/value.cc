@@ -5,8 +5,8 @@
 namespace holdfast::sim::redis {
 
 std::string_view type_name(ValueType type) {
-  constexpr std::array<std::string_view, 6> kNames = {"none", "string", "hash",
-                                                      "list", "set",    "zset"};
+  constexpr std::array<std::string_view, 7> kNames = {"none", "string", "hash",  "list",
+                                                      "set",  "zset",   "stream"};
   return kNames[static_cast<std::size_t>(type)];
 }
 
@@ -20,6 +20,8 @@ std::size_t Value::elements() const {
       return set.size();
     case ValueType::sorted_set:
       return sorted.size();
+    case ValueType::stream:
+      return stream.entries.size();
     default:
       return 0;
   }
@@ -36,6 +38,7 @@ std::vector<ValuePart> Value::members() const {
   for (std::size_t i = 0; i < sorted.size(); ++i) {
     all.push_back({sorted[i].name, std::to_string(sorted[i].value)});
   }
+  for (const StreamEntry& entry : stream.entries) all.push_back({stream_id_text(entry.id), ""});
   return all;
 }
 
@@ -47,6 +50,7 @@ void Value::copy_from(const Value& other) {
   fields.copy_from(other.fields);
   set.copy_from(other.set);
   sorted.copy_from(other.sorted);
+  stream = other.stream;
 }
 
 bool Value::equals(const Value& other) const {
@@ -54,7 +58,8 @@ bool Value::equals(const Value& other) const {
   for (std::size_t i = 0; i < list.size(); ++i) {
     if (list[i] != other.list[i]) return false;
   }
-  return fields.equals(other.fields) && set.equals(other.set) && sorted.equals(other.sorted);
+  return fields.equals(other.fields) && set.equals(other.set) && sorted.equals(other.sorted) &&
+         stream == other.stream;
 }
 
 }  // namespace holdfast::sim::redis

@@ -9,18 +9,20 @@
 
 #include "sim/redis/store/member_table.h"
 #include "sim/redis/store/sorted_set.h"
+#include "sim/redis/store/stream.h"
 #include "sim/redis/store/string_list.h"
 
 namespace holdfast::sim::redis {
 
-enum class ValueType : std::uint8_t { none, string, hash, list, set, sorted_set };
+enum class ValueType : std::uint8_t { none, string, hash, list, set, sorted_set, stream };
 std::string_view type_name(ValueType type);  // Returns the name that TYPE replies with.
 
 using FieldTable = MemberTable<std::string>;
 using StringSet = MemberTable<bool>;  // The mapped value is unused.
 
-// A part of a value: a hash field and its value, a member and its score, or an element of a set or
-// list with an empty `value`. A string is a single member with an empty `name`.
+// A part of a value: a hash field and its value, a member and its score, or an element of a set, an
+// element of a list or the ID of a stream entry with an empty `value`. A string is a single member
+// with an empty `name`.
 struct ValuePart {
   std::string name, value;
   friend bool operator==(const ValuePart&, const ValuePart&) = default;
@@ -36,6 +38,7 @@ struct Value {
   FieldTable fields = {};
   StringSet set = {};
   SortedSet sorted = {};
+  Stream stream = {};
 
   void clear() {
     type = ValueType::none;
@@ -45,6 +48,7 @@ struct Value {
     fields.clear();
     set.clear();
     sorted.clear();
+    stream = {};
   }
   std::size_t elements() const;  // Returns the size of a collection, or 0 for a string.
   std::vector<ValuePart> members() const;

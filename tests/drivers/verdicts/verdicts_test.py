@@ -213,8 +213,8 @@ class Guesses(Case):
         self.assert_label(run(flawed(keys=3), clients=clients, faults=evict), "eviction")
 
     def test_what_is_not_simulated_gives_no_verdict(self):
-        for name, step in {"XADD": {"script": "redis.call('XADD', 'audit', '*', 'a', 'b')"},
-                           "HSETEX": {"send": ["HSETEX", "$key", "PX", "1", "FIELDS", "1", "a", "b"]},
+        for name, step in {"PFADD": {"script": "redis.call('PFADD', 'audit', 'a')"},
+                           "SETBIT": {"send": ["SETBIT", "$key", "0", "1"]},
                            "IFDEQ": {"send": ["DELEX", "$key", "IFDEQ", "72e2030f8c76163f"]}}.items():
             for command in ("run --seeds 1", "explore --budget 30runs"):
                 result = Result(command, protocol(release=[step, DELETE]), clients=self.CLIENTS,
@@ -223,7 +223,7 @@ class Guesses(Case):
                 self.assertIn(name, result.text)
 
     def test_what_is_not_simulated_runs_live(self):
-        audit = {"script": "redis.call('XADD', 'audit', '*', 'a', 'b')"}
+        audit = {"script": "redis.call('PFADD', 'audit', 'a')"}
         self.assert_passes(Result("run --world live", protocol(release=[audit, DELETE]), clients=self.CLIENTS,
                                   worlds=["sim", "live"]))
 

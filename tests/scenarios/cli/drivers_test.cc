@@ -146,7 +146,7 @@ TEST_F(FakeDriver, CommandThatIsNotSimulatedGivesNoVerdict) {
     on("start", "exec 4<>/dev/tcp/n1/6379; echo '" + command + "' >&4");
   };
   for (const char* command :
-       {"XLEN log", "EVAL redis.call(ARGV[1]) 0 XLEN", "INFO errorstats", "MEMORY STATS"}) {
+       {"PFCOUNT log", "EVAL redis.call(ARGV[1]) 0 PFCOUNT", "INFO errorstats", "MEMORY STATS"}) {
     send(command);
     expect_run("sim", 3, "is not simulated");
   }
