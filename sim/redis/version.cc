@@ -8,7 +8,7 @@ namespace holdfast::sim::redis {
 
 namespace {
 
-constexpr std::uint32_t kNewerThan72 = kSince84 | kValkey9;
+constexpr std::uint32_t kNewerThan72 = kSince84 | kValkey9 | kSince84OrValkey9;
 constexpr std::uint32_t kNewerThan70 = kNewerThan72 | kSince72;
 
 // The messages of Redis 6.2 and Valkey are taken from their source code.

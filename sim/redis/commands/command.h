@@ -104,6 +104,10 @@ void for_each_key(const CommandSpec& spec, const Command& command, Visitor visit
     if (!equals_lowercase(command[static_cast<std::size_t>(i)], "streams")) continue;
     return visit_range(i + 1, i + (size - i - 1) / 2, 1);
   }
+  if ((spec.flags & kNumPairs) != 0) {
+    const std::int64_t pairs = parse_integer(command[1]).value_or(0);
+    if (pairs > 0 && pairs <= (size - 2) / 2) visit_range(2, 2 * pairs, 2);
+  }
   if ((spec.flags & kNumKeys) == 0) return;
   const auto count = parse_integer(command[2]);
   if (count && *count >= 0 && *count <= size - 3) visit_range(3, 2 + *count, 1);

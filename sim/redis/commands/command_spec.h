@@ -38,7 +38,9 @@ enum CommandFlags : std::uint32_t {
   kValkey9 = 1 << 24,
   kNumKeys = 1 << 25,     // Argument 2 is the number of keys that follow it.
   kStreamKeys = 1 << 26,  // The keys are the first half of the arguments after STREAMS.
-  kMovableKeys = kNumKeys | kStreamKeys,
+  kNumPairs = 1 << 27,    // Argument 1 is the number of key-value pairs that follow it.
+  kMovableKeys = kNumKeys | kStreamKeys | kNumPairs,
+  kSince84OrValkey9 = 1 << 28,
 };
 
 struct CommandSpec {

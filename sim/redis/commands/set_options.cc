@@ -10,14 +10,10 @@ struct SetOptionSpec {
   std::string_view text;
   std::uint16_t flag;
   std::uint16_t excludes;  // The options that conflict with this one.
-  bool for_set;
-  bool for_getex;
-  bool takes_value;  // An expire time or a comparison value follows the option.
+  bool takes_value;        // An expire time or a comparison value follows the option.
 };
 
-constexpr std::uint16_t kTimes =
-    SetOptions::kEx | SetOptions::kPx | SetOptions::kExat | SetOptions::kPxat;
-constexpr std::uint16_t kAllTtl = kTimes | SetOptions::kKeepTtl | SetOptions::kPersist;
+constexpr std::uint16_t kAllTtl = SetOptions::kTimes | SetOptions::kKeepTtl | SetOptions::kPersist;
 
 constexpr std::uint16_t kConditions =
     SetOptions::kNx | SetOptions::kXx | SetOptions::kIfEq | SetOptions::kIfNe;
@@ -31,17 +27,19 @@ constexpr std::uint16_t other_ttl_options(std::uint16_t flag) {
 }
 
 constexpr SetOptionSpec kSetOptionSpecs[] = {
-    {"nx", SetOptions::kNx, other_conditions(SetOptions::kNx), true, false, false},
-    {"xx", SetOptions::kXx, other_conditions(SetOptions::kXx), true, false, false},
-    {"get", SetOptions::kGet, 0, true, false, false},
-    {"keepttl", SetOptions::kKeepTtl, other_ttl_options(SetOptions::kKeepTtl), true, false, false},
-    {"ifeq", SetOptions::kIfEq, kConditions, true, false, true},
-    {"ifne", SetOptions::kIfNe, kConditions, true, false, true},
-    {"persist", SetOptions::kPersist, other_ttl_options(SetOptions::kPersist), false, true, false},
-    {"ex", SetOptions::kEx, other_ttl_options(SetOptions::kEx), true, true, true},
-    {"px", SetOptions::kPx, other_ttl_options(SetOptions::kPx), true, true, true},
-    {"exat", SetOptions::kExat, other_ttl_options(SetOptions::kExat), true, true, true},
-    {"pxat", SetOptions::kPxat, other_ttl_options(SetOptions::kPxat), true, true, true},
+    {"nx", SetOptions::kNx, other_conditions(SetOptions::kNx), false},
+    {"xx", SetOptions::kXx, other_conditions(SetOptions::kXx), false},
+    {"fnx", SetOptions::kFnx, SetOptions::kFxx, false},
+    {"fxx", SetOptions::kFxx, SetOptions::kFnx, false},
+    {"get", SetOptions::kGet, 0, false},
+    {"keepttl", SetOptions::kKeepTtl, other_ttl_options(SetOptions::kKeepTtl), false},
+    {"ifeq", SetOptions::kIfEq, kConditions, true},
+    {"ifne", SetOptions::kIfNe, kConditions, true},
+    {"persist", SetOptions::kPersist, other_ttl_options(SetOptions::kPersist), false},
+    {"ex", SetOptions::kEx, other_ttl_options(SetOptions::kEx), true},
+    {"px", SetOptions::kPx, other_ttl_options(SetOptions::kPx), true},
+    {"exat", SetOptions::kExat, other_ttl_options(SetOptions::kExat), true},
+    {"pxat", SetOptions::kPxat, other_ttl_options(SetOptions::kPxat), true},
 };
 
 bool is_supported(const VersionTraits& version, const SetOptions& options) {
@@ -59,16 +57,17 @@ const SetOptionSpec* find_set_option(std::string_view text) {
 
 }  // namespace
 
-bool parse_options(const Execution& run, std::size_t first, SetCommandKind command,
+bool parse_options(const Execution& run, std::size_t first, std::size_t end, unsigned accepted,
                    SetOptions& options) {
-  for (std::size_t i = first; i < run.size(); ++i) {
+  for (std::size_t i = first; i < end; ++i) {
     const SetOptionSpec* option = find_set_option(run[i]);
-    if (option == nullptr && command == SetCommandKind::set) run.reject_if_digest_comparison(i);
+    if (option == nullptr && (accepted & SetOptions::kIfEq) != 0)
+      run.reject_if_digest_comparison(i);
     if (option == nullptr || options.is(option->excludes)) return false;
-    if (command == SetCommandKind::set ? !option->for_set : !option->for_getex) return false;
+    if ((accepted & option->flag) == 0) return false;
     options.flags = static_cast<std::uint16_t>(options.flags | option->flag);
     if (!option->takes_value) continue;
-    if (++i == run.size()) return false;
+    if (++i == end) return false;
     (options.is(kConditions & option->flag) ? options.comparison_index : options.ttl_index) = i;
   }
   return is_supported(run.process.version(), options);

@@ -1,4 +1,4 @@
-// The option parser that SET and GETEX share (conformance cases E13, E16 and E18).
+// The option parser that SET, GETEX and their relatives share (conformance cases E13, E16 and E18).
 #pragma once
 
 #include <cstdint>
@@ -21,6 +21,9 @@ struct SetOptions {
     kPersist = 256,
     kIfEq = 512,
     kIfNe = 1024,
+    kFnx = 2048,
+    kFxx = 4096,
+    kTimes = kEx | kPx | kExat | kPxat,
   };
   std::string_view value = {};
   std::uint16_t flags = 0;
@@ -31,10 +34,11 @@ struct SetOptions {
   bool absolute() const { return is(kExat | kPxat); }
 };
 
-enum class SetCommandKind : std::uint8_t { set, getex };
+inline constexpr unsigned kGetexOptions = SetOptions::kTimes | SetOptions::kPersist;
 
-// Parses the arguments starting at `first`. Returns false on a syntax error, without replying.
-bool parse_options(const Execution& run, std::size_t first, SetCommandKind command,
+// Parses the arguments in [first, end), which may be the options in the mask `accepted`. Returns
+// false on a syntax error, without replying.
+bool parse_options(const Execution& run, std::size_t first, std::size_t end, unsigned accepted,
                    SetOptions& options);
 
 // Computes the deadline in Unix milliseconds. Returns kNoDeadline without an expire time.

@@ -11,6 +11,9 @@ namespace holdfast::sim::redis {
 
 namespace {
 
+constexpr unsigned kMsetexOptions =
+    SetOptions::kTimes | SetOptions::kKeepTtl | SetOptions::kNx | SetOptions::kXx;
+
 void get(Execution& run) {
   if (const Entry* entry = run.read(run[1], ValueType::string)) run.bulk(entry->value.text);
 }
@@ -81,8 +84,49 @@ void set_generic(Execution& run, const SetOptions& options, std::optional<std::i
 void set(Execution& run) {
   SetOptions options;
   options.value = run[2];
-  if (!parse_options(run, 3, SetCommandKind::set, options)) return run.syntax_error();
+  constexpr unsigned kAccepted =
+      kMsetexOptions | SetOptions::kGet | SetOptions::kIfEq | SetOptions::kIfNe;
+  if (!parse_options(run, 3, run.size(), kAccepted, options)) return run.syntax_error();
   set_generic(run, options, std::nullopt, std::nullopt);
+}
+
+// Parses the number of pairs of MSETEX, and returns the index of the argument after them.
+std::size_t read_pairs_end(const Execution& run) {
+  const bool valkey = run.process.version().is_valkey();
+  const std::int64_t pairs = run.integer_between(
+      1, 1, std::numeric_limits<std::int32_t>::max(),
+      valkey ? "ERR invalid numkeys value or out of range" : "ERR invalid numkeys value");
+  const auto end = static_cast<std::size_t>(2 + 2 * pairs);
+  if (end <= run.size()) return end;
+  throw CommandError(valkey ? kSyntaxError : "ERR wrong number of key-value pairs");
+}
+
+void msetex(Execution& run) {
+  const std::size_t end = read_pairs_end(run);
+  SetOptions options;
+  if (!parse_options(run, end, run.size(), kMsetexOptions, options)) return run.syntax_error();
+  const std::int64_t deadline_ms = expire_time(run, options);
+  for (std::size_t i = 2; i < end; i += 2) {
+    if (!is_condition_met(run, options, run.data.find(run[i]))) return run.number(0);
+  }
+
+  const bool expires = options.ttl_index != 0;
+  const bool valkey = run.process.version().is_valkey();  // It orders the events differently.
+  for (std::size_t i = 2; i < end; i += 2) {
+    const Entry* kept = options.is(SetOptions::kKeepTtl) ? run.data.find(run[i]) : nullptr;
+    Entry& entry =
+        run.data.set_string(run[i], run[i + 1], kept != nullptr ? kept->deadline_ms : deadline_ms);
+    if (expires && !valkey) run.data.notify_event(entry, EventClass::generic, "expire");
+    run.data.signal_modified(entry, EventClass::string, "set");
+    if (expires && valkey) run.data.notify_event(entry, EventClass::generic, "expire");
+  }
+
+  run.number(1);
+  Command* effect = run.propagate_as(static_cast<std::int64_t>(end / 2) - 1);
+  if (effect == nullptr) return;
+  for (std::size_t i = 0; i < end; ++i) effect->add(run[i]);
+  if (expires) effect->add("PXAT").add(IntegerText(deadline_ms).view());
+  if (options.is(SetOptions::kKeepTtl)) effect->add("KEEPTTL");
 }
 
 void setnx(Execution& run) {
@@ -118,7 +162,7 @@ void getdel(Execution& run) {
 // Replies nil for a missing key even if the expire time is invalid (conformance case E18).
 void getex(Execution& run) {
   SetOptions options;
-  if (!parse_options(run, 2, SetCommandKind::getex, options)) return run.syntax_error();
+  if (!parse_options(run, 2, run.size(), kGetexOptions, options)) return run.syntax_error();
   Entry* entry = run.read(run[1], ValueType::string);
   if (entry == nullptr) return;
   std::int64_t deadline_ms = expire_time(run, options);
@@ -180,6 +224,7 @@ constexpr CommandSpec kStringCommands[] = {
     {"setnx", 3, kWrites | kDenyOom | kFast, 1, 1, 1, setnx},
     {"setex", 4, kWrites | kDenyOom, 1, 1, 1, setex},
     {"psetex", 4, kWrites | kDenyOom, 1, 1, 1, psetex},
+    {"msetex", -4, kWrites | kDenyOom | kNumPairs | kSince84OrValkey9, 0, 0, 0, msetex},
     {"getset", 3, kWrites | kDenyOom | kFast, 1, 1, 1, getset},
     {"getdel", 2, kWrites | kFast, 1, 1, 1, getdel},
     {"getex", -2, kWrites | kFast, 1, 1, 1, getex},
