@@ -22,7 +22,10 @@ std::vector<Mirror::Access> Mirror::apply(int database, const Command& command, 
   std::vector<Access> accesses;
   for_each_key(*spec, command, [&](std::string_view key) {
     const redis::Entry* const entry = data.databases()[database].find(key);
-    const bool changed = entry != nullptr && entry->changed_by == data.command();
+    // The mirror cannot tell when a real server expires a field. Reporting no change makes the
+    // caller find that the server's notifications disagree.
+    const bool changed = entry != nullptr && entry->changed_by == data.command() &&
+                         entry->value.field_deadlines.size() == 0;
     accesses.push_back({std::string(key), changed ? change_ : Change::none});
   });
   return accesses;

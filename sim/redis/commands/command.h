@@ -29,6 +29,7 @@ std::span<const CommandSpec> database_commands();
 std::span<const CommandSpec> key_commands();
 std::span<const CommandSpec> ttl_commands();
 std::span<const CommandSpec> hash_commands();
+std::span<const CommandSpec> field_ttl_commands();
 std::span<const CommandSpec> list_commands();
 std::span<const CommandSpec> list_move_commands();
 std::span<const CommandSpec> set_commands();
@@ -206,6 +207,7 @@ void remove_members(Execution& run) {
   std::int64_t removed = 0;
   for (std::size_t i = 2; entry != nullptr && i < run.size(); ++i) {
     removed += (entry->value.*Members).erase(run[i]) ? 1 : 0;
+    if (Type == ValueType::hash) entry->value.field_deadlines.erase(run[i]);
   }
   run.number(removed);
   if (removed == 0) return;

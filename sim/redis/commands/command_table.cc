@@ -21,7 +21,8 @@ constexpr std::array kTables = {
     client_kill_commands, tracking_commands, transaction_commands,  pubsub_commands,
     config_commands,      command_commands,  server_commands,       script_commands,
     function_commands,    dump_commands,     debug_commands,        persistence_commands,
-    info_commands,        cluster_commands,  replication_commands,  stream_commands};
+    info_commands,        cluster_commands,  replication_commands,  stream_commands,
+    field_ttl_commands};
 
 class CommandTable {
  public:

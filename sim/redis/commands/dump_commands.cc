@@ -15,6 +15,7 @@ void dump(Execution& run) {
   const Entry* entry = run.data.read(run[1]);
   if (entry == nullptr) return;
   if (entry->value.type == ValueType::stream) run.reject_unsimulated("DUMP of a stream");
+  if (entry->value.field_deadlines.size() > 0) run.reject_unsimulated("DUMP of field TTLs");
   run.bulk(dump_value(entry->value));
 }
 

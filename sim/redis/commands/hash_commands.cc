@@ -2,15 +2,13 @@
 #include <cmath>
 
 #include "sim/redis/commands/command.h"
+#include "sim/redis/commands/hash_fields.h"
 #include "sim/redis/commands/scan.h"
 #include "sim/redis/text/float_text.h"
 #include "sim/redis/text/integer_text.h"
 
 namespace holdfast::sim::redis {
 
-namespace {
-
-// Returns true if the field is new.
 bool set_field(Execution& run, Entry& hash, std::string_view name, std::string_view value) {
   const EncodingLimits& limits = run.data.limits();
   const bool is_new = hash.value.fields.set(name, value);
@@ -21,9 +19,13 @@ bool set_field(Execution& run, Entry& hash, std::string_view name, std::string_v
   return is_new;
 }
 
-const std::string* field_of(const Entry* entry, std::string_view name) {
-  return entry == nullptr ? nullptr : entry->value.fields.find(name);
+const std::string* field_of(const Execution& run, const Entry* hash, std::string_view name) {
+  if (hash == nullptr) return nullptr;
+  const bool hidden = !run.data.replaying() && run.data.has_passed(hash->field_deadline_ms(name));
+  return hidden ? nullptr : hash->value.fields.find(name);
 }
+
+namespace {
 
 // Implements HSET and HMSET, which differ only in their reply.
 void hset(Execution& run) {
@@ -32,6 +34,7 @@ void hset(Execution& run) {
   std::int64_t added = 0;
   for (std::size_t i = 2; i + 1 < run.size(); i += 2) {
     added += set_field(run, hash, run[i], run[i + 1]) ? 1 : 0;
+    hash.value.field_deadlines.erase(run[i]);
   }
   run.data.collection_modified(hash, EventClass::hash, "hset");
   run.propagate_verbatim(static_cast<std::int64_t>(run.size() / 2) - 1);
@@ -40,7 +43,7 @@ void hset(Execution& run) {
 
 void hsetnx(Execution& run) {
   Entry& hash = run.find_or_create(run[1], ValueType::hash);
-  if (field_of(&hash, run[2]) != nullptr) return run.number(0);
+  if (field_of(run, &hash, run[2]) != nullptr) return run.number(0);
   set_field(run, hash, run[2], run[3]);
   run.data.collection_modified(hash, EventClass::hash, "hset");
   run.propagate_verbatim();
@@ -49,14 +52,14 @@ void hsetnx(Execution& run) {
 
 void hget(Execution& run) {
   const Entry* entry = run.read(run[1], ValueType::hash);
-  if (const std::string* value = field_of(entry, run[2])) run.bulk(*value);
+  if (const std::string* value = field_of(run, entry, run[2])) run.bulk(*value);
 }
 
 void hmget(Execution& run) {
   const Entry* entry = run.read(run[1], ValueType::hash);
   run.array();
   for (std::size_t i = 2; i < run.size(); ++i) {
-    const std::string* value = field_of(entry, run[i]);
+    const std::string* value = field_of(run, entry, run[i]);
     run.reply.elements.push_back(value == nullptr ? Reply() : Reply::bulk(*value));
   }
 }
@@ -65,12 +68,12 @@ constexpr auto hdel = remove_members<ValueType::hash, EventClass::hash, &Value::
 
 void hexists(Execution& run) {
   const Entry* entry = run.read(run[1], ValueType::hash);
-  run.number(field_of(entry, run[2]) != nullptr ? 1 : 0);
+  run.number(field_of(run, entry, run[2]) != nullptr ? 1 : 0);
 }
 
 void hstrlen(Execution& run) {
   const Entry* entry = run.read(run[1], ValueType::hash);
-  const std::string* value = field_of(entry, run[2]);
+  const std::string* value = field_of(run, entry, run[2]);
   run.number(value == nullptr ? 0 : static_cast<std::int64_t>(value->size()));
 }
 
@@ -80,6 +83,7 @@ void list_fields(Execution& run, bool names, bool values) {
   if (entry == nullptr) return;
   const FieldTable& fields = entry->value.fields;
   for (std::size_t at = 0; const FieldTable::Member* field = fields.next(at);) {
+    if (run.data.has_passed(entry->field_deadline_ms(field->name))) continue;
     if (names) run.element(field->name);
     if (values) run.element(field->value);
   }
@@ -92,7 +96,7 @@ void hincrby(Execution& run) {
   const std::int64_t by = run.integer(3);
   Entry* entry = run.find(run[1], ValueType::hash);
   std::int64_t value = 0;
-  if (const std::string* old = field_of(entry, run[2])) {
+  if (const std::string* old = field_of(run, entry, run[2])) {
     const auto parsed = parse_integer(*old);
     if (!parsed) return run.error("ERR hash value is not an integer");
     value = *parsed;
@@ -113,7 +117,7 @@ void hincrbyfloat(Execution& run) {
   if (std::isinf(*by)) return run.error("ERR value is NaN or Infinity");
   Entry* entry = run.find(run[1], ValueType::hash);
   long double value = *by;
-  if (const std::string* old = field_of(entry, run[2])) {
+  if (const std::string* old = field_of(run, entry, run[2])) {
     const auto parsed = parse_long_double(*old);
     if (!parsed) return run.error("ERR hash value is not a float");
     value += *parsed;
@@ -123,7 +127,11 @@ void hincrbyfloat(Execution& run) {
   Entry& hash = run.data.find_or_create(run[1], ValueType::hash);
   set_field(run, hash, run[2], text);
   run.data.collection_modified(hash, EventClass::hash, "hincrbyfloat");
-  if (Command* effect = run.propagate_as()) effect->add("HSET").add(run[1]).add(run[2]).add(text);
+  if (Command* effect = run.propagate_as()) {
+    *effect = hash.field_deadline_ms(run[2]) == kNoDeadline
+                  ? Command{"HSET", run[1], run[2], text}
+                  : Command{"HSETEX", run[1], "KEEPTTL", "FIELDS", "1", run[2], text};
+  }
   run.bulk(text);
 }
 

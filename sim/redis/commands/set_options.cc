@@ -73,11 +73,35 @@ bool parse_options(const Execution& run, std::size_t first, std::size_t end, uns
   return is_supported(run.process.version(), options);
 }
 
-std::int64_t expire_time(const Execution& run, const SetOptions& options) {
+std::int64_t expire_time(const Execution& run, const SetOptions& options, bool positive) {
   if (options.ttl_index == 0) return kNoDeadline;
   const bool seconds = options.is(SetOptions::kEx | SetOptions::kExat);
   const std::int64_t base = options.absolute() ? 0 : run.data.command_ms();
-  return run.deadline_ms(options.ttl_index, base, seconds ? 1000 : 1, /*positive=*/true);
+  return run.deadline_ms(options.ttl_index, base, seconds ? 1000 : 1, positive);
+}
+
+ExpireOptions parse_expire_options(const Execution& run, std::size_t end) {
+  ExpireOptions options;
+  for (std::size_t i = 3; i < end; ++i) {
+    if (equals_lowercase(run[i], "nx")) {
+      options.nx = true;
+    } else if (equals_lowercase(run[i], "xx")) {
+      options.xx = true;
+    } else if (equals_lowercase(run[i], "gt")) {
+      options.gt = true;
+    } else if (equals_lowercase(run[i], "lt")) {
+      options.lt = true;
+    } else {
+      throw CommandError("ERR Unsupported option " + std::string(truncate_argument(run[i])));
+    }
+  }
+  if (options.nx && (options.xx || options.gt || options.lt)) {
+    throw CommandError("ERR NX and XX, GT or LT options at the same time are not compatible");
+  }
+  if (options.gt && options.lt) {
+    throw CommandError("ERR GT and LT options at the same time are not compatible");
+  }
+  return options;
 }
 
 }  // namespace holdfast::sim::redis

@@ -1,4 +1,5 @@
-// The option parser that SET, GETEX and their relatives share (conformance cases E13, E16 and E18).
+// The option parsers of SET, GETEX, EXPIRE and their relatives (conformance cases E13, E16 and
+// E18).
 #pragma once
 
 #include <cstdint>
@@ -41,7 +42,24 @@ inline constexpr unsigned kGetexOptions = SetOptions::kTimes | SetOptions::kPers
 bool parse_options(const Execution& run, std::size_t first, std::size_t end, unsigned accepted,
                    SetOptions& options);
 
-// Computes the deadline in Unix milliseconds. Returns kNoDeadline without an expire time.
-std::int64_t expire_time(const Execution& run, const SetOptions& options);
+// Computes the deadline in Unix milliseconds. Returns kNoDeadline without an expire time. If
+// `positive`, rejects times below 1.
+std::int64_t expire_time(const Execution& run, const SetOptions& options, bool positive = true);
+
+// The conditions of EXPIRE and HEXPIRE.
+struct ExpireOptions {
+  bool nx = false, xx = false, gt = false, lt = false;
+
+  // Evaluates NX, XX, GT and LT. For GT and LT, a key without a TTL has an infinite TTL.
+  bool allow(std::int64_t current, std::int64_t requested) const {
+    if (nx && current != kNoDeadline) return false;
+    if (xx && current == kNoDeadline) return false;
+    if (gt && (current == kNoDeadline || requested <= current)) return false;
+    return !(lt && current != kNoDeadline && requested >= current);
+  }
+};
+
+// Parses the arguments from the third up to `end`. Throws CommandError if they are invalid.
+ExpireOptions parse_expire_options(const Execution& run, std::size_t end);
 
 }  // namespace holdfast::sim::redis

@@ -1,50 +1,14 @@
 // Commands that set, read and remove a key's TTL.
 
 #include "sim/redis/commands/command.h"
+#include "sim/redis/commands/set_options.h"
 #include "sim/redis/text/integer_text.h"
-#include "sim/redis/text/letter_case.h"
 
 namespace holdfast::sim::redis {
 
 namespace {
 
 enum class Unit : std::uint8_t { seconds, milliseconds };
-
-struct ExpireOptions {
-  bool nx = false, xx = false, gt = false, lt = false;
-
-  // Evaluates NX, XX, GT and LT. For GT and LT, a key without a TTL has an infinite TTL.
-  bool allow(std::int64_t current, std::int64_t requested) const {
-    if (nx && current != kNoDeadline) return false;
-    if (xx && current == kNoDeadline) return false;
-    if (gt && (current == kNoDeadline || requested <= current)) return false;
-    return !(lt && current != kNoDeadline && requested >= current);
-  }
-};
-
-ExpireOptions parse_expire_options(Execution& run) {
-  ExpireOptions options;
-  for (std::size_t i = 3; i < run.size(); ++i) {
-    if (equals_lowercase(run[i], "nx")) {
-      options.nx = true;
-    } else if (equals_lowercase(run[i], "xx")) {
-      options.xx = true;
-    } else if (equals_lowercase(run[i], "gt")) {
-      options.gt = true;
-    } else if (equals_lowercase(run[i], "lt")) {
-      options.lt = true;
-    } else {
-      throw CommandError("ERR Unsupported option " + std::string(truncate_argument(run[i])));
-    }
-  }
-  if (options.nx && (options.xx || options.gt || options.lt)) {
-    throw CommandError("ERR NX and XX, GT or LT options at the same time are not compatible");
-  }
-  if (options.gt && options.lt) {
-    throw CommandError("ERR GT and LT options at the same time are not compatible");
-  }
-  return options;
-}
 
 void propagate_deadline(Execution& run, std::int64_t when) {
   Command* effect = run.propagate_as();
@@ -55,7 +19,7 @@ void propagate_deadline(Execution& run, std::int64_t when) {
 
 void expire_generic(Execution& run, std::int64_t base, Unit unit) {
   if (run.size() > 3 && !run.process.version().conditional_expire) return run.wrong_arity();
-  const ExpireOptions options = parse_expire_options(run);
+  const ExpireOptions options = parse_expire_options(run, run.size());
   const std::int64_t when =
       run.deadline_ms(2, base, unit == Unit::seconds ? 1000 : 1, /*positive=*/false);
   Entry* entry = run.data.find(run[1]);

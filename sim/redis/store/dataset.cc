@@ -73,10 +73,10 @@ ServerObserver::Key Dataset::describe(const Entry& entry, std::string_view value
   key.content = &entry.value;
   key.session = sender_.session;
   key.sent = sender_.sent;
-  if (entry.present() && entry.deadline_ms != kNoDeadline) {
+  if (entry.present() && entry.end_ms() != kNoDeadline) {
     // A deadline that would overflow is reported as one in the next century, not as unknown.
     constexpr std::int64_t kLatestDeadlineMs = 4'500'000'000'000;
-    const auto end = expiry_time(std::min(entry.deadline_ms, kLatestDeadlineMs));
+    const auto end = expiry_time(std::min(entry.end_ms(), kLatestDeadlineMs));
     key.deadline = end ? end->time_since_epoch().count() : -2;
   }
   return key;
@@ -94,7 +94,11 @@ Entry& Dataset::intern(std::string_view key) {
 Entry* Dataset::find_no_touch(std::string_view key) {
   Entry* entry = keys_->find(key);
   if (entry == nullptr || !entry->present()) return nullptr;
-  if (replaying_ || !is_expired(*entry)) return entry;
+  if (replaying_ || !has_passed(entry->next_deadline_ms())) return entry;
+  if (!is_expired(*entry)) {
+    if (master_ && !expiry_paused_) delete_expired_fields(*entry, now_ms_);
+    return entry;
+  }
   report_expired(*entry);
   if (master_ && !expiry_paused_) delete_expired(*entry);
   return nullptr;
@@ -135,10 +139,34 @@ void Dataset::erase(Entry& entry) {
 }
 
 void Dataset::delete_expired(Entry& entry) {
-  ++expired_;
+  const bool by_fields = entry.end_ms() != entry.deadline_ms;
+  if (!by_fields) ++expired_;
   if (propagation_.wanted()) propagation_.add_in(entry.database).add("DEL").add(entry.name);
   erase(entry);
-  notify_event(entry, EventClass::expired, "expired");
+  if (by_fields) {
+    notify_event(entry, EventClass::hash, "hexpired");
+    notify_event(entry, EventClass::generic, "del");
+  } else {
+    notify_event(entry, EventClass::expired, "expired");
+  }
+  if (listener_ != nullptr) listener_->key_modified(entry);
+}
+
+// Deletes the fields that have expired by `now_ms`. At least one other field must remain.
+void Dataset::delete_expired_fields(Entry& entry, std::int64_t now_ms) {
+  SortedSet& deadlines = entry.value.field_deadlines;
+  const std::size_t count = deadlines.count_before([now_ms](const SortedSet::Member& field) {
+    return field.value < static_cast<double>(now_ms);
+  });
+  if (count == 0) return;
+
+  for (std::size_t i = 0; i < count; ++i) {
+    entry.value.fields.erase(deadlines[i].name);
+    if (!propagation_.wanted()) continue;
+    propagation_.add_in(entry.database).add("HDEL").add(entry.name).add(deadlines[i].name);
+  }
+  deadlines.erase_ranks(0, count);
+  notify_event(entry, EventClass::hash, "hexpired");
   if (listener_ != nullptr) listener_->key_modified(entry);
 }
 
@@ -273,6 +301,8 @@ void Dataset::collection_modified(Entry& entry, EventClass kind, std::string_vie
   } else if (is_observed(entry)) {
     observer_.key_set(describe(entry, text_of(entry)), {});
   }
+  // The change may have removed the last field without a TTL.
+  if (entry.value.field_deadlines.size() > 0) schedule_expiry(entry);
 }
 
 void Dataset::list_appended(Entry& entry, std::string_view element) {

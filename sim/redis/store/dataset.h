@@ -92,7 +92,8 @@ class Dataset {
 
   // Returns the entry for `key`. Creates an entry without a value if there is none.
   Entry& intern(std::string_view key);
-  // Returns the key, or null if it is missing or expired. A master deletes an expired key.
+  // Returns the key, or null if it is missing or expired. A master deletes an expired key, and
+  // all expired fields of a hash, as if active expiry had just run.
   Entry* find(std::string_view key) {
     Entry* entry = find_no_touch(key);
     if (entry != nullptr) entry->last_access_ms = now_ms_;
@@ -116,12 +117,13 @@ class Dataset {
     expired_ = 0;
   }
   std::int64_t now_ms() const { return now_ms_; }
-  bool is_expired(const Entry& entry) const {
-    return entry.deadline_ms != kNoDeadline && now_ms_ > entry.deadline_ms;
+  bool has_passed(std::int64_t deadline_ms) const {
+    return deadline_ms != kNoDeadline && now_ms_ > deadline_ms;
   }
+  bool is_expired(const Entry& entry) const { return has_passed(entry.end_ms()); }
   // Like is_expired(), but uses the current time instead of the command's start time.
   bool is_expired_now(const Entry& entry) const {
-    return entry.deadline_ms != kNoDeadline && wall_ms() > entry.deadline_ms;
+    return entry.end_ms() != kNoDeadline && wall_ms() > entry.end_ms();
   }
   const Keyspace& keys() const { return *keys_; }  // The selected database.
   const Databases& databases() const { return databases_; }
@@ -206,6 +208,7 @@ class Dataset {
   void report_expired(Entry& entry);
   void erase(Entry& entry);
   void delete_expired(Entry& entry);
+  void delete_expired_fields(Entry& entry, std::int64_t now_ms);
   void clock_changed();
   void flush_due_expiries();
   SimTime next_cycle(SimTime after) const;

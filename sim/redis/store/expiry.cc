@@ -31,15 +31,15 @@ std::optional<SimTime> Dataset::expiry_time(std::int64_t deadline_ms) const {
 
 // Arms the timers for a key's new deadline.
 void Dataset::schedule_expiry(Entry& entry) {
-  if (entry.deadline_ms == kNoDeadline || !entry.present()) return;
-  if (is_observed(entry) && !entry.expiry_reported) {
-    if (wall_ms() > entry.deadline_ms) {
+  if (entry.next_deadline_ms() == kNoDeadline || !entry.present()) return;
+  if (is_observed(entry) && !entry.expiry_reported && entry.end_ms() != kNoDeadline) {
+    if (is_expired_now(entry)) {
       report_expired(entry);
-    } else if (const auto end = expiry_time(entry.deadline_ms)) {
+    } else if (const auto end = expiry_time(entry.end_ms())) {
       expiry_timer_.arm(kernel_, *end, {&Dataset::on_expiry_timer, this, run_, kKeyExpires});
     }
   }
-  schedule_cycle(entry.deadline_ms);
+  schedule_cycle(entry.next_deadline_ms());
 }
 
 SimTime Dataset::next_cycle(SimTime after) const {
@@ -58,8 +58,8 @@ void Dataset::schedule_cycle(std::int64_t deadline_ms) {
 void Dataset::reschedule_expiry_timer() {
   std::optional<std::int64_t> first;
   databases_.each([&](const Entry& entry) {
-    if (entry.deadline_ms == kNoDeadline || !is_observed(entry) || entry.expiry_reported) return;
-    first = std::min(first.value_or(entry.deadline_ms), entry.deadline_ms);
+    if (entry.end_ms() == kNoDeadline || !is_observed(entry) || entry.expiry_reported) return;
+    first = std::min(first.value_or(entry.end_ms()), entry.end_ms());
   });
   if (!first) return;
   if (const auto end = expiry_time(*first)) {
@@ -70,8 +70,8 @@ void Dataset::reschedule_expiry_timer() {
 void Dataset::reschedule_cycle() {
   std::optional<std::int64_t> first;
   databases_.each([&](const Entry& entry) {
-    if (entry.deadline_ms == kNoDeadline) return;
-    first = std::min(first.value_or(entry.deadline_ms), entry.deadline_ms);
+    const std::int64_t deadline_ms = entry.next_deadline_ms();
+    if (deadline_ms != kNoDeadline) first = std::min(first.value_or(deadline_ms), deadline_ms);
   });
   if (first) schedule_cycle(*first);
 }
@@ -108,8 +108,12 @@ void Dataset::run_due_expiry_cycles() {
   volatile_keys_ = 0;
   expired_candidates_.clear();
   databases_.each([&](Entry& entry) {
-    if (entry.deadline_ms == kNoDeadline) return;
-    if (then_ms > entry.deadline_ms) expired_candidates_.push_back({&entry, volatile_keys_});
+    if (entry.next_deadline_ms() == kNoDeadline) return;
+    if (entry.end_ms() != kNoDeadline && then_ms > entry.end_ms()) {
+      expired_candidates_.push_back({&entry, volatile_keys_});
+    } else {
+      delete_expired_fields(entry, then_ms);
+    }
     ++volatile_keys_;
   });
   if (!expired_candidates_.empty()) delete_sampled(cycles);
@@ -231,7 +235,7 @@ void Dataset::freeze_wall(bool frozen) {
 void Dataset::clock_changed() {
   begin();
   databases_.each([this](Entry& entry) {
-    if (entry.deadline_ms == kNoDeadline || !is_observed(entry)) return;
+    if (entry.end_ms() == kNoDeadline || !is_observed(entry)) return;
     if (is_expired(entry)) return report_expired(entry);
     const ServerObserver::Key key = describe(entry, entry.value.text);
     if (entry.expiry_reported) {

@@ -28,6 +28,25 @@ struct Entry {
   std::uint8_t database = 0;
 
   bool present() const { return value.type != ValueType::none; }
+  // These functions return Unix milliseconds or kNoDeadline.
+  std::int64_t field_deadline_ms(std::string_view field) const {
+    const double* deadline = value.field_deadlines.score(field);
+    return deadline == nullptr ? kNoDeadline : static_cast<std::int64_t>(*deadline);
+  }
+  // Returns the time after which the key is gone, by its own TTL or by those of all its fields.
+  std::int64_t end_ms() const {
+    const std::size_t count = value.field_deadlines.size();
+    return count == 0 || count < value.fields.size() ? deadline_ms : deadline_with_field(count - 1);
+  }
+  // Returns the time after which the key or one of its fields expires.
+  std::int64_t next_deadline_ms() const {
+    return value.field_deadlines.size() == 0 ? deadline_ms : deadline_with_field(0);
+  }
+  // Returns the earlier of the key's deadline and the field deadline that has this rank.
+  std::int64_t deadline_with_field(std::size_t rank) const {
+    const auto field_ms = static_cast<std::int64_t>(value.field_deadlines[rank].value);
+    return deadline_ms != kNoDeadline && deadline_ms <= field_ms ? deadline_ms : field_ms;
+  }
 };
 
 // Entries stay valid until clear() or compact_if_needed(). A deleted key keeps its entry, so that

@@ -48,6 +48,7 @@ void Value::copy_from(const Value& other) {
   text.assign(other.text);
   list.copy_from(other.list);
   fields.copy_from(other.fields);
+  field_deadlines.copy_from(other.field_deadlines);
   set.copy_from(other.set);
   sorted.copy_from(other.sorted);
   stream = other.stream;
@@ -59,7 +60,7 @@ bool Value::equals(const Value& other) const {
     if (list[i] != other.list[i]) return false;
   }
   return fields.equals(other.fields) && set.equals(other.set) && sorted.equals(other.sorted) &&
-         stream == other.stream;
+         stream == other.stream && field_deadlines.equals(other.field_deadlines);
 }
 
 }  // namespace holdfast::sim::redis

@@ -36,6 +36,8 @@ struct Value {
   std::string text = {};
   StringList list = {};
   FieldTable fields = {};
+  // The hash fields that have a TTL. A field expires after its score, in Unix milliseconds.
+  SortedSet field_deadlines = {};
   StringSet set = {};
   SortedSet sorted = {};
   Stream stream = {};
@@ -46,6 +48,7 @@ struct Value {
     text.clear();
     list.clear();
     fields.clear();
+    field_deadlines.clear();
     set.clear();
     sorted.clear();
     stream = {};
