@@ -13,7 +13,7 @@ usage: tests/run.sh [STAGE...] [--filter REGEX]
   --sanitizers  unit tests under ASan and UBSan (GCC and clang); the lock library under TSan
   --determinism compare simulation fingerprints across compilers, optimization levels and threads
   --tidy        clang-format and clang-tidy
-  --servers     the live catalogue on Redis 8 and Valkey 9 (needs micromamba)
+  --servers     the live catalogue and the command fuzzer on Redis 8 and Valkey 9 (needs micromamba)
   --drivers     the hosts of all languages, and real lock libraries (needs Go)
   --benchmark   real bugs in published libraries, and planted ones (needs Go and Rust)
   --alternatives
@@ -77,8 +77,9 @@ stage_servers() {
     echo "--servers installs Redis and Valkey with micromamba; install micromamba first" >&2
     return 1
   fi
-  build release holdfast
+  build release holdfast holdfast_fuzz
   local package name prefix status=0
+  local -A version=([redis-server]=8.4 [valkey-server]=valkey-9)
   for package in 'redis-server>=8.4,<9' 'valkey-server>=9,<10'; do
     name=${package%%>*}
     prefix=$PWD/build/servers/$name
@@ -87,6 +88,7 @@ stage_servers() {
     build/release/holdfast run scenarios/catalogue tests/scenarios/regressions/evidence \
       "tests/scenarios/servers/$name" --world live --redis-server "$prefix/bin/$name" \
       --out "$prefix-reports" || status=1
+    build/release/tests/holdfast_fuzz --queues "${version[$name]}" --server "$prefix/bin/$name" || status=1
   done
   return "$status"
 }

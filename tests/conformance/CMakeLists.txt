@@ -36,7 +36,12 @@ add_test(NAME "conformance: random commands match real Redis"
   COMMAND holdfast_fuzz --seed 1 --sequences 2000)
 add_test(NAME "conformance: random commands match real Redis across role changes"
   COMMAND holdfast_fuzz --seed 1 --sequences 40 --roles change)
+# tests/run.sh --servers does the same with Redis 8 and Valkey 9. Longer runs reach a known difference:
+# Redis 7.0 wakes a blocked XREAD, with no entries, when XADD trims away its own entry.
+add_test(NAME "conformance: the commands of job queues match real Redis"
+  COMMAND holdfast_fuzz --seed 1 --sequences 300 --queues 7.0)
 set_tests_properties("conformance: random commands match real Redis"
+  "conformance: the commands of job queues match real Redis"
   "conformance: random commands match real Redis across role changes" PROPERTIES TIMEOUT 300 LABELS long)
 # Start this long test early, even in a fresh build where CTest has no timing data.
 set_tests_properties("conformance: random commands match real Redis" PROPERTIES COST 60)

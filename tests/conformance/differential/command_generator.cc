@@ -62,6 +62,46 @@ constexpr std::array kIndices{"0"sv,   "1"sv,    "-1"sv, "2"sv, "-2"sv, "3"sv,
 constexpr std::array kCounts{"1"sv, "2"sv, "3"sv, "0"sv, "-1"sv, "-2"sv, "x"sv, "1"sv, "10"sv};
 constexpr std::array kPatterns{"*"sv, "s?"sv,     "?[12]"sv, "f*"sv,
                                ""sv,  "m[1-2]"sv, "\\*"sv,   "[^s]*"sv};
+constexpr std::array kStreamIds{"0"sv,
+                                "1"sv,
+                                "1-1"sv,
+                                "1-2"sv,
+                                "2"sv,
+                                "2-0"sv,
+                                "3-1"sv,
+                                "0-1"sv,
+                                "1700000000000"sv,
+                                "1700000000000-1"sv,
+                                "1700000000050-7"sv,
+                                "18446744073709551615-18446744073709551615"sv,
+                                "1-x"sv};
+constexpr std::array kStreamBounds{"-"sv,
+                                   "+"sv,
+                                   "1"sv,
+                                   "(1"sv,
+                                   "(1-1"sv,
+                                   "2-0"sv,
+                                   "(0-0"sv,
+                                   "(-"sv,
+                                   "1700000000000"sv,
+                                   "(1700000000000-1"sv};
+constexpr std::array kNameBounds{"-"sv,  "+"sv, "[m1"sv, "(m1"sv, "[m3"sv,
+                                 "(m"sv, "["sv, "("sv,   "[2"sv,  "m1"sv};
+// These reach every layout of a number: plain, with a fraction and with an exponent.
+constexpr std::array kPreciseScores{"0.1"sv,
+                                    "1798286400.123"sv,
+                                    "1.7982864e17"sv,
+                                    "-1e-7"sv,
+                                    "0.000001"sv,
+                                    "0.0012345678"sv,
+                                    "123456.1234567"sv,
+                                    "1e21"sv,
+                                    "12345678901234567890"sv,
+                                    "4611686018427387904"sv,
+                                    "-0"sv,
+                                    "inf"sv,
+                                    "-2.5e300"sv,
+                                    "1000000000"sv};
 constexpr std::array kChannels{"c1"sv, "c2"sv};
 constexpr std::array kDatabases{"0"sv, "1"sv, "0"sv, "15"sv, "16"sv, "x"sv, "0"sv};
 
@@ -95,6 +135,14 @@ Values values_of(char kind) {
       return kCounts;
     case 'P':
       return kPatterns;
+    case 'J':
+      return kStreamIds;
+    case 'G':
+      return kStreamBounds;
+    case 'L':
+      return kNameBounds;
+    case 'Q':
+      return kPreciseScores;
     case 'H':
       return kChannels;
     case 'W':
@@ -122,7 +170,7 @@ std::string_view CommandGenerator::one_of(std::span<const std::string_view> valu
 
 std::string CommandGenerator::value(std::string_view kind) {
   if (kind.front() != 'K') return std::string(one_of(values_of(kind.front())));
-  constexpr std::string_view kTypes = "shltz";
+  constexpr std::string_view kTypes = "shltzx";
   char type = kind.size() > 1 ? kind[1] : '?';
   if (type == '?' || random_.chance(120'000)) type = kTypes[random_.below(kTypes.size())];
   return std::string(1, type) + std::to_string(1 + random_.below(2));
@@ -188,9 +236,9 @@ void CommandGenerator::mutate(Command& command) {
 }
 
 bool has_unordered_reply(std::string_view command) {
-  constexpr std::array kNames{"keys"sv,     "scan"sv,    "hscan"sv,   "sscan"sv,
-                              "zscan"sv,    "hgetall"sv, "hkeys"sv,   "hvals"sv,
-                              "smembers"sv, "exec"sv,    "command"sv, "pubsub"sv};
+  constexpr std::array kNames{"keys"sv,    "scan"sv,   "hscan"sv,  "sscan"sv,    "zscan"sv,
+                              "hgetall"sv, "hkeys"sv,  "hvals"sv,  "smembers"sv, "exec"sv,
+                              "command"sv, "pubsub"sv, "sinter"sv, "sunion"sv,   "sdiff"sv};
   return std::find(kNames.begin(), kNames.end(), command) != kNames.end();
 }
 

@@ -20,6 +20,7 @@ enum class Family : std::uint8_t {
   lists,
   sets,
   sorted,
+  streams,
   scripts,
   transactions,
   messages,
@@ -36,6 +37,8 @@ struct CommandTemplate {
   std::string_view words;
 };
 std::span<const CommandTemplate> command_templates();
+// Returns well-formed commands of job queues, whose replies the simulator knows in every version.
+std::span<const std::string_view> queue_templates();
 
 class CommandGenerator {
  public:

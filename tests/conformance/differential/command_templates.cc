@@ -89,6 +89,19 @@ constexpr CommandTemplate kTemplates[] = {
     {Family::sets, "smismember Kt (M)"},
     {Family::sets, "smembers Kt"},
     {Family::sets, "sscan Kt 0 [match,P] [count,1000]"},
+    {Family::sets, "smove Kt Kt M"},
+    {Family::sets, "sinter (Kt)"},
+    {Family::sets, "sunion (Kt)"},
+    {Family::sets, "sdiff (Kt)"},
+    {Family::sets, "<sinterstore|sunionstore|sdiffstore> Kt (Kt)"},
+    {Family::streams, "xadd Kx <*|J|1-*> (F,V)"},
+    {Family::streams, "xadd Kx [nomkstream] [maxlen,N|maxlen,~,N|minid,=,J] [limit,N] * F V"},
+    {Family::streams, "xtrim Kx <maxlen,N|maxlen,~,N|minid,J> [limit,N]"},
+    {Family::streams, "xlen Kx"},
+    {Family::streams, "xdel Kx (J)"},
+    {Family::streams, "xrange Kx <-|G> <+|G> [count,N]"},
+    {Family::streams, "xrevrange Kx <+|G> <-|G> [count,N]"},
+    {Family::streams, "xread [count,N] streams <Kx,J|Kx,Kx,J,$|Kx,Kx,0,0>"},
     {Family::sorted, "zadd Kz [nx|xx] [gt|lt] [ch] (S,M)"},
     {Family::sorted, "zadd Kz [nx|xx|gt|lt] incr S M"},
     {Family::sorted, "zincrby Kz S M"},
@@ -147,8 +160,55 @@ constexpr CommandTemplate kTemplates[] = {
     {Family::server, "nosuch V V"},
 };
 
+// No field expires during a sequence, because real servers delete expired fields at varying times.
+// The key "names" has equal scores, without which a range by name is unspecified.
+constexpr std::string_view kQueueTemplates[] = {
+    "xadd Kx [nomkstream] [maxlen,N|maxlen,~,N|minid,J] <*|*|J|1-*> (F,V)",
+    "xadd Kx <*|2-*> F V",
+    "xtrim Kx <maxlen,N|maxlen,~,N|minid,J>",
+    "xlen Kx",
+    "xdel Kx (J)",
+    "xrange Kx G G [count,N]",
+    "xrevrange Kx + - [count,N]",
+    "xread [count,N] streams Kx Kx <J|$> <J|$|0,0>",
+    "xread [count,N] block 0 streams Kx <J|$|$>",
+    "xread block 150 streams Kx $",
+    "hset Kh (F,V)",
+    "hdel Kh F",
+    "<hincrby|hincrbyfloat> Kh F 1",
+    "hgetall Kh",
+    "hexpire Kh <0|500|600> [nx|xx|gt|lt] fields 2 F F",
+    "hpexpire Kh <0|500400|500600> [nx|xx|gt|lt] fields 1 F",
+    "hpexpireat missing <-1|x|1> fields 1 F",
+    "hexpireat Kh <1|1700000500> fields 1 F",
+    "hpexpireat Kh <1|1700000500001|1700000600600> [nx|xx|gt|lt] fields 1 F",
+    "<httl|hpttl|hexpiretime|hpexpiretime|hpersist|hgetdel> Kh fields 2 F F",
+    "hsetex Kh [fnx|fxx] <ex,500|px,500001|pxat,1|exat,1700000600|keepttl> fields 2 F V F V",
+    "hsetex Kh [fnx|fxx] fields 1 F V",
+    "hgetex Kh <ex,500|px,500001|pxat,1|exat,1700000600|persist> fields 1 F",
+    "msetex 2 Ks V Ks V [nx|xx] [ex,500|pxat,1700000500000|keepttl|px,0]",
+    "msetex <0|1|3> Ks V",
+    "pttl K",
+    "del K",
+    "rename K K",
+    "sadd Kt (M)",
+    "smove Kt Kt M",
+    "sinter (Kt)",
+    "sunion (Kt)",
+    "sdiff (Kt)",
+    "<sinterstore|sunionstore|sdiffstore> Kt (Kt)",
+    "zadd Kz (Q,M)",
+    "zrange Kz 0 -1 withscores",
+    "<zrank|zrevrank> Kz M [withscore|withscore|x]",
+    "zadd names (0,M)",
+    "<zrangebylex|zrevrangebylex> names L L [limit,X,X]",
+    "zrange names L L bylex [rev] [withscores]",
+    "zlexcount names L L",
+};
+
 }  // namespace
 
+std::span<const std::string_view> queue_templates() { return kQueueTemplates; }
 std::span<const CommandTemplate> command_templates() { return kTemplates; }
 
 }  // namespace holdfast::conformance

@@ -116,14 +116,14 @@ std::string counts(Target& target) {
 
 class Run {
  public:
-  Run(const Sequence& sequence, Target& first, Target& second)
-      : sequence_(sequence), first_(first), second_(second) {}
+  Run(const Sequence& sequence, Target& first, Target& second, Counters counters)
+      : sequence_(sequence), first_(first), second_(second), counters_(counters) {}
 
   std::optional<Difference> run() {
     first_.begin();
     second_.begin();
     for (std::size_t at = 0; at < sequence_.size() && !difference_;) at = step(at);
-    if (!difference_ && !roles_changed_) compare_counts();
+    if (!difference_ && !roles_changed_ && counters_ == Counters::compared) compare_counts();
     return difference_;
   }
 
@@ -203,6 +203,7 @@ class Run {
   const Sequence& sequence_;
   Target& first_;
   Target& second_;
+  Counters counters_;
   bool settle_ = false;
   bool has_blocked_ = false;    // Some client has blocked during this sequence.
   bool roles_changed_ = false;  // After a role change, every step waits for replication.
@@ -221,15 +222,17 @@ Sequence without(const Sequence& sequence, std::size_t from, std::size_t count) 
 
 }  // namespace
 
-std::optional<Difference> compare(const Sequence& sequence, Target& first, Target& second) {
-  return Run(sequence, first, second).run();
+std::optional<Difference> compare(const Sequence& sequence, Target& first, Target& second,
+                                  Counters counters) {
+  return Run(sequence, first, second, counters).run();
 }
 
-Sequence shrink(Sequence sequence, Target& first, Target& second) {
+Sequence shrink(Sequence sequence, Target& first, Target& second, Counters counters) {
   const auto differs = [&](const Sequence& candidate) {
-    return compare(candidate, first, second).has_value();
+    return compare(candidate, first, second, counters).has_value();
   };
-  if (const auto found = compare(sequence, first, second)) sequence.resize(found->step + 1);
+  if (const auto found = compare(sequence, first, second, counters))
+    sequence.resize(found->step + 1);
   for (std::size_t size = std::max<std::size_t>(sequence.size() / 2, 1);; size /= 2) {
     for (std::size_t from = 0; from < sequence.size();) {
       Sequence candidate = without(sequence, from, size);

@@ -3,6 +3,8 @@
 //
 //   holdfast_fuzz [--seed N] [--sequences N | --commands N] [--server PATH] [--from NUMBER]
 //                 [--roles change]   also swap master and replica during a sequence
+//                 [--queues 7.0|8.4|valkey-9]   send the commands of job queues; the server has
+//                                               this version
 //
 // Exit codes: 0 no difference, 1 a difference (the shrunk sequence is printed), 2 invalid usage,
 // 3 redis-server could not be run.
@@ -26,7 +28,23 @@ struct Options {
   std::uint64_t commands = ~std::uint64_t{0};
   std::string server = {};
   bool roles = false;
+  std::string queues = {};  // The value of --queues, or empty.
+
+  // The simulator does not follow how each version counts the lookups of a blocked XREAD.
+  Counters counters() const { return queues.empty() ? Counters::compared : Counters::ignored; }
+  Sequence sequence(std::uint64_t number) const {
+    if (queues.empty()) return generate(seed, number, roles);
+    // Valkey 9.1 advances its time by the processor's counter, which the clock shim cannot freeze.
+    return generate_for_queues(seed, number, /*frozen_clock=*/queues != "valkey-9");
+  }
 };
+
+sim::RedisVersion version_of(const Options& options) {
+  if (options.queues.empty() || options.queues == "7.0") return sim::RedisVersion::redis_7_0;
+  if (options.queues == "8.4") return sim::RedisVersion::redis_8_4;
+  if (options.queues == "valkey-9") return sim::RedisVersion::valkey_9;
+  throw std::invalid_argument("unknown version " + options.queues + "; use 7.0, 8.4 or valkey-9");
+}
 
 std::uint64_t number(const std::string& text) {
   std::uint64_t value = 0;
@@ -54,6 +72,8 @@ Options read_options(int count, char** arguments) {
       options.sequences = ~std::uint64_t{0};
     } else if (name == "--roles" && value == "change") {
       options.roles = true;
+    } else if (name == "--queues") {
+      options.queues = value;
     } else if (name == "--server") {
       options.server = value;
     } else {
@@ -64,9 +84,9 @@ Options read_options(int count, char** arguments) {
 }
 
 int report(const Options& options, std::uint64_t sequence_number, Target& simulated, Target& real) {
-  const Sequence whole = generate(options.seed, sequence_number, options.roles);
-  const Sequence shortest = shrink(whole, simulated, real);
-  const auto difference = compare(shortest, simulated, real);
+  const Sequence whole = options.sequence(sequence_number);
+  const Sequence shortest = shrink(whole, simulated, real, options.counters());
+  const auto difference = compare(shortest, simulated, real, options.counters());
   std::printf("replies differ in sequence %llu of seed %llu; shrunk sequence:\n%s",
               static_cast<unsigned long long>(sequence_number),
               static_cast<unsigned long long>(options.seed), text_of(shortest).c_str());
@@ -74,26 +94,31 @@ int report(const Options& options, std::uint64_t sequence_number, Target& simula
     std::printf("on connection %d\n  simulated  %s\n  real       %s\n", difference->connection,
                 difference->first.c_str(), difference->second.c_str());
   }
-  std::printf("reproduce: holdfast_fuzz --seed %llu --from %llu --sequences 1%s\n",
+  std::printf("reproduce: holdfast_fuzz --seed %llu --from %llu --sequences 1%s%s%s\n",
               static_cast<unsigned long long>(options.seed),
               static_cast<unsigned long long>(sequence_number),
-              options.roles ? " --roles change" : "");
+              options.roles ? " --roles change" : "", options.queues.empty() ? "" : " --queues ",
+              options.queues.c_str());
   return 1;
 }
 
 // Owns both targets. If the real servers time out, restarts them and retries the sequence once.
 class Targets {
  public:
-  explicit Targets(const std::string& server) : server_(server), real_(make_real_target(server)) {}
+  explicit Targets(const Options& options)
+      : server_(options.server),
+        counters_(options.counters()),
+        simulated_(make_simulated_target(version_of(options))),
+        real_(make_real_target(server_)) {}
 
   bool differ(const Sequence& sequence, std::uint64_t number) {
     try {
-      return compare(sequence, *simulated_, *real_).has_value();
+      return compare(sequence, *simulated_, *real_, counters_).has_value();
     } catch (const util::EnvironmentFailure& failure) {
       std::fprintf(stderr, "sequence %llu: %s; retrying with new servers\n",
                    static_cast<unsigned long long>(number), failure.what());
       restart_real();
-      return compare(sequence, *simulated_, *real_).has_value();
+      return compare(sequence, *simulated_, *real_, counters_).has_value();
     }
   }
   void restart_real() {
@@ -105,19 +130,20 @@ class Targets {
 
  private:
   std::string server_;
-  std::unique_ptr<Target> simulated_ = make_simulated_target();
+  Counters counters_;
+  std::unique_ptr<Target> simulated_;
   std::unique_ptr<Target> real_;
 };
 
 int fuzz(const Options& options) {
-  Targets targets(options.server);
+  Targets targets(options);
   const Instant start = util::host_now();
   std::uint64_t commands = 0;
   std::uint64_t done = 0;
   std::uint64_t late = 0;
   while (done < options.sequences && commands < options.commands) {
     const std::uint64_t number = options.from + done;
-    const Sequence sequence = generate(options.seed, number, options.roles);
+    const Sequence sequence = options.sequence(number);
     if (targets.differ(sequence, number)) {
       // When timeouts coincide, Redis unblocks clients in the order of their memory addresses. Only
       // on a fresh server does that match the connection order, which the simulator uses.

@@ -72,6 +72,7 @@ class RealTarget final : public Target {
       freeze_at(node->clock, kEpoch);
       node->ask({{"CLIENT", "KILL", "TYPE", "pubsub"},
                  {"CLIENT", "KILL", "TYPE", "normal", "SKIPME", "yes"},
+                 {"CONFIG", "SET", "notify-keyspace-events", ""},
                  {"SCRIPT", "FLUSH"}});
     }
     master_.ask({{"FLUSHALL"}, {"WAIT", "1", "0"}, {"SAVE"}, {"CONFIG", "RESETSTAT"}});

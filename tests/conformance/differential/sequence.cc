@@ -4,6 +4,7 @@
 #include <chrono>
 #include <string_view>
 
+#include "sim/redis/text/letter_case.h"
 #include "tests/conformance/differential/command_generator.h"
 #include "tests/conformance/differential/script_generator.h"
 #include "tests/conformance/harness/command_text.h"
@@ -96,10 +97,54 @@ class Generator {
   std::uint32_t role_change_ppm_ = 0;
 };
 
+// Returns true for an automatic stream ID, a relative TTL or the timeout in queue_templates().
+bool reads_clock(const Command& command) {
+  for (std::size_t i = 0; i < command.size(); ++i) {
+    for (const char* word :
+         {"*", "ex", "px", "hexpire", "hpexpire", "httl", "hpttl", "pttl", "150"}) {
+      if (sim::redis::equals_lowercase(command[i], word)) return true;
+    }
+  }
+  return false;
+}
+
 }  // namespace
 
 Sequence generate(std::uint64_t seed, std::uint64_t number, bool roles) {
   return Generator(seed, number, roles).sequence();
+}
+
+Sequence generate_for_queues(std::uint64_t seed, std::uint64_t number, bool frozen_clock) {
+  sim::Random random(seed, sim::Purpose::faults, number);
+  CommandGenerator commands(random);
+  Sequence result = {{2, false, {"config", "set", "notify-keyspace-events", "EA"}},
+                     {2, false, {"psubscribe", "__keyevent*"}}};
+
+  // Neighbouring templates use the same keys, so a sequence takes most commands from a few of them.
+  const auto templates = queue_templates();
+  const std::uint64_t focus = random.below(templates.size());
+  for (int i = 0; i < 60; ++i) {
+    const std::uint64_t offset = random.below(random.chance(900'000) ? 12 : templates.size());
+    const Command command = commands.expand(templates[(focus + offset) % templates.size()]);
+    if (!frozen_clock && reads_clock(command)) continue;
+    // Only one connection has timeouts, because Redis ends simultaneous ones in no fixed order.
+    const int connection = reads_clock(command) ? 0 : static_cast<int>(random.below(2));
+    result.push_back({connection, false, command});
+    if (random.chance(50'000)) result.push_back({.clock_step = 101ms});
+  }
+  result.push_back(
+      {0, false, {"eval", "return redis.call('echo', ARGV[1] + 0)", "0", commands.value("Q")}});
+
+  for (const char* key : {"1", "2"}) {
+    const auto name = [key](const char* type) { return type + std::string(key); };
+    result.push_back({kOnReplica, false, {"xrange", name("x"), "-", "+"}});
+    result.push_back({kOnReplica, false, {"hgetall", name("h")}});
+    result.push_back(
+        {kOnReplica, false, {"hpexpiretime", name("h"), "fields", "3", "f1", "f2", "f3"}});
+    result.push_back({kOnReplica, false, {"pexpiretime", name("s")}});
+    result.push_back({kOnReplica, false, {"smembers", name("t")}});
+  }
+  return result;
 }
 
 std::string text_of(const Sequence& sequence) {

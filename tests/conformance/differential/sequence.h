@@ -30,5 +30,9 @@ std::string text_of(const Sequence& sequence);
 
 // Generates sequence `number` of a seed, deterministically. `roles` enables role changes.
 Sequence generate(std::uint64_t seed, std::uint64_t number, bool roles = false);
+// Generates a sequence from queue_templates(). It also compares the keyspace events and the
+// replica.
+// Unless `frozen_clock`, it omits the commands whose result depends on the exact time.
+Sequence generate_for_queues(std::uint64_t seed, std::uint64_t number, bool frozen_clock);
 
 }  // namespace holdfast::conformance

@@ -10,6 +10,8 @@ namespace {
 
 class SimulatedTarget final : public Target {
  public:
+  explicit SimulatedTarget(sim::RedisVersion version) : version_(version) {}
+
   void begin() override {
     kernel_.reset(1);
     for (Node* node : {&master_, &replica_}) node->begin(node == &master_ ? 1 : 2);
@@ -64,6 +66,7 @@ class SimulatedTarget final : public Target {
       sim::ServerOptions options;
       options.name = number == 1 ? "n1" : "r1";
       options.node = number;
+      options.version = target.version_;
       server.reset(options, sim::Clock(kEpoch, 0));
       server.freeze_wall(true);
     }
@@ -107,6 +110,7 @@ class SimulatedTarget final : public Target {
   // Runs all events that are due, without advancing time.
   void run() { kernel_.run(kernel_.now(), 1'000'000); }
 
+  sim::RedisVersion version_;
   sim::Kernel kernel_;
   sim::ServerObserver observer_;
   Node master_{*this};
@@ -120,6 +124,8 @@ class SimulatedTarget final : public Target {
 
 }  // namespace
 
-std::unique_ptr<Target> make_simulated_target() { return std::make_unique<SimulatedTarget>(); }
+std::unique_ptr<Target> make_simulated_target(sim::RedisVersion version) {
+  return std::make_unique<SimulatedTarget>(version);
+}
 
 }  // namespace holdfast::conformance

@@ -10,6 +10,7 @@
 
 #include <holdfast/redis_client.h>
 
+#include "sim/redis/version.h"
 #include "tests/conformance/differential/sequence.h"
 
 namespace holdfast::conformance {
@@ -37,7 +38,8 @@ class Target {
   virtual std::string info() = 0;
 };
 
-std::unique_ptr<Target> make_simulated_target();
+std::unique_ptr<Target> make_simulated_target(
+    sim::RedisVersion version = sim::RedisVersion::redis_7_0);
 // Starts real servers from the binary `server`, or from the installed one if it is empty.
 std::unique_ptr<Target> make_real_target(const std::string& server);
 
