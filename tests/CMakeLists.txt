@@ -162,6 +162,9 @@ holdfast_command_test("own code: Python" live
 holdfast_command_test("own code: other languages" drivers
   ${python} tests/drivers/verdicts/own_code_test.py $<TARGET_FILE:holdfast> OtherLanguages)
 
+holdfast_command_test("applications: small programs and PostgreSQL" live
+  ${python} tests/applications/applications_test.py $<TARGET_FILE:holdfast>)
+
 # Real lock libraries.
 holdfast_tests(drivers drivers holdfast_random_runs)
 holdfast_command_test("libraries: the matrix warns of an option that makes a library crash" drivers bash -c
@@ -214,6 +217,8 @@ holdfast_command_test("docs: the commands of the README print what is shown" liv
   ${python} tests/system/docs/commands_test.py $<TARGET_FILE:holdfast>)
 holdfast_command_test("docs: the tutorial, its test runners and the README's finding in redsync work as shown" drivers
   ${python} tests/system/docs/commands_test.py $<TARGET_FILE:holdfast> --drivers)
+set_tests_properties("docs: the tutorial, its test runners and the README's finding in redsync work as shown"
+  PROPERTIES TIMEOUT 1800)
 
 # The source rules and the test script.
 holdfast_tests(lint unit)

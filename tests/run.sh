@@ -15,6 +15,8 @@ usage: tests/run.sh [STAGE...] [--filter REGEX]
   --tidy        clang-format and clang-tidy
   --servers     the live catalogue and the command fuzzer on Redis 8 and Valkey 9 (needs micromamba)
   --drivers     the hosts of all languages, and real lock libraries (needs Go)
+  --applications
+                the example applications, and public reports about job frameworks
   --benchmark   real bugs in published libraries, and planted ones (needs Go and Rust)
   --alternatives
                 etcd, ZooKeeper and PostgreSQL locks; HOLDFAST_REPEAT=5 requires five equal tables
@@ -102,6 +104,14 @@ stage_drivers() {
   run_tests release drivers
 }
 
+stage_applications() {
+  install_missing python3-venv maven ruby-sidekiq ruby-sidekiq-cron
+  command -v node >/dev/null || install_missing nodejs
+  command -v npm >/dev/null || install_missing npm
+  build release holdfast
+  python3 tests/applications/examples_test.py build/release/holdfast
+}
+
 stage_benchmark() {
   tests/bug_benchmark/run.py
   tests/bug_benchmark/run.py --live --group current
@@ -171,7 +181,7 @@ while [ $# -gt 0 ]; do
     filter=(-R "${1:?--filter needs a regular expression}")
     shift
   elif [ "$option" = --all ]; then
-    stages+=(fast long sanitizers determinism servers drivers benchmark alternatives arm64 tls slurm fuzz builds tidy ci package archive readme)
+    stages+=(fast long sanitizers determinism servers drivers applications benchmark alternatives arm64 tls slurm fuzz builds tidy ci package archive readme)
   elif [[ $option == --* ]] && declare -F "stage_${option#--}" >/dev/null; then
     stages+=("${option#--}")
   elif [ "$option" = --help ]; then
@@ -186,7 +196,8 @@ done
 
 # shellcheck disable=SC2086
 install_missing $program_packages git iproute2 libgtest-dev libgmock-dev prometheus-cpp-dev \
-  python3-jsonschema python3-redis procps
+  python3-jsonschema python3-redis python3-flask python3-psycopg2 procps
+install_without_service postgresql postgresql
 install_without_service nutcracker nutcracker
 failed=()
 set +e  # A failure ends only its own stage. Bash would ignore `set -e` on the left side of `||`.

@@ -58,6 +58,13 @@ std::string no_effect_reason(const CheckContext& context, std::size_t fault) {
   return simulated ? " had no effect" : " could not be verified to have taken effect";
 }
 
+std::uint32_t count_jobs(const history::History& history) {
+  return static_cast<std::uint32_t>(std::ranges::count_if(history.events, [](const Event& event) {
+    return event.is(Kind::job_started) ||
+           (event.is(Kind::section_printed) && event.begins_section());
+  }));
+}
+
 void find_random_faults(CheckContext& context) {
   const std::vector<bool>& unconditional = context.history.setup.fault_unconditional;
   context.result.random_faults.clear();
@@ -72,6 +79,7 @@ void find_random_faults(CheckContext& context) {
 // without effect, or else the unmet requirement. Also sets CheckResult::ineffective_fault.
 std::string vacuous_reason(const CheckContext& context, std::string_view unmet_requires) {
   const auto& setup = context.history.setup;
+  if (setup.is_application() && context.result.jobs == 0) return std::string(kNoJobRan);
   for (std::size_t i = 0; i < setup.fault_unconditional.size(); ++i) {
     if (!setup.fault_unconditional[i] || took_effect(context.timeline, i + 1)) continue;
     if (context.timeline.first_fired[i + 1].happened()) context.result.ineffective_fault = i + 1;
@@ -119,6 +127,7 @@ const CheckResult& Checker::check(const history::History& history,
   CheckContext context(history, timeline, result, scratch_->workspace, scratch_->spare);
   result.ttl_margin = 0;
   count_grants(context);
+  result.jobs = history.setup.is_application() ? count_jobs(history) : 0;
   for (const InvariantInfo& invariant : kRegistry) context.run(invariant);
 
   find_unserved(context);

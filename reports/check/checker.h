@@ -72,6 +72,8 @@ enum class RunVerdict : std::uint8_t {
 };
 std::string_view name(RunVerdict verdict);
 
+inline constexpr std::string_view kNoJobRan = "no job ran";
+
 struct CheckResult {
   RunVerdict verdict = RunVerdict::vacuous;
   std::array<Finding, kInvariants> findings;
@@ -86,6 +88,7 @@ struct CheckResult {
   std::vector<std::size_t> random_faults = {};
   std::uint32_t grants = 0;            // The number of successful outermost acquires.
   std::uint32_t contended_grants = 0;  // Those during which another client wanted the lock.
+  std::uint32_t jobs = 0;              // The jobs and sections that an application began.
   // A client that requested a lock and never acquired it.
   struct Unserved {
     history::ActorId actor = 0;

@@ -29,12 +29,15 @@ void CheckContext::run(const InvariantInfo& invariant) {
       setup.evidence.handle ? Invariant::lease_exclusion : Invariant::mutual_exclusion;
   const bool lacks_driver = setup.all_claim(std::not_fn(&history::LockClaims::records_crashes));
   const bool is_unwanted =
+      invariant.needs(kApplication) ||
       (invariant.id == Invariant::handover && !setup.checks_handover) ||
       (invariant.needs(kDriver) && lacks_driver) ||
       (invariant.needs(kDeclaration) && std::ranges::none_of(setup.workloads, declares));
 
-  if (is_unwanted) {
+  if (setup.is_application() ? !setup.application.contains(invariant.name) : is_unwanted) {
     skip();
+  } else if (setup.is_application() && result.jobs == 0) {
+    finish(kNoJobRan);
   } else if (setup.world == history::World::serve && invariant.id != served) {
     finish("the clients were not observed");
   } else if (invariant.needs(kServerKeys) && !setup.evidence.server_keys) {

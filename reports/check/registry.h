@@ -35,6 +35,8 @@ enum class Invariant : std::uint8_t {
   handover,
   effective_renewal,
   request_rate,
+  final_check,
+  printed_overlap,
 };
 
 // A check function calls add_violation() for each violation that it finds, and then finish().
@@ -60,6 +62,8 @@ void check_library_crash(CheckContext& context);
 void check_handover(CheckContext& context);
 void check_effective_renewal(CheckContext& context);
 void check_request_rate(CheckContext& context);
+void check_final_check(CheckContext& context);
+void check_printed_overlap(CheckContext& context);
 
 // What a history must contain for an invariant to be checked. See history::Evidence.
 enum Requirement : std::uint8_t {
@@ -69,6 +73,7 @@ enum Requirement : std::uint8_t {
   kAccessLog = 4,
   kDeclaration = 8,  // A guarded resource must list the invariant in `checked_by`.
   kDriver = 16,      // Some client's lock must be an external library.
+  kApplication = 32,
 };
 
 struct InvariantInfo {
@@ -92,6 +97,8 @@ inline constexpr auto kRegistry = std::to_array<InvariantInfo>({
      "two holders", true},
     {Invariant::lease_exclusion, "lease-exclusion", check_lease_exclusion, kClientEvents,
      "no two clients have a valid lease on the same lock at the same time", "two valid leases"},
+    {Invariant::final_check, "final-check", check_final_check, kApplication,
+     "when the application has come to rest, its data passes the check", "wrong data", true},
     {Invariant::oversold, "oversold", check_oversold, kDeclaration | kAccessLog,
      "the resource accepts no more writes than there were items", "an oversold item", true},
     {Invariant::lost_update, "lost-update", check_lost_update, kDeclaration,
@@ -143,6 +150,9 @@ inline constexpr auto kRegistry = std::to_array<InvariantInfo>({
      "a slow handover"},
     {Invariant::request_rate, "request-rate", check_request_rate, kDriver,
      "a client does not send hundreds of commands for a lock without a pause", "a busy loop"},
+    {Invariant::printed_overlap, "printed-overlap", check_printed_overlap, kApplication,
+     "no two programs are between their begin and end lines at the same time",
+     "a possible overlap"},
 });
 inline constexpr std::size_t kInvariants = kRegistry.size();
 

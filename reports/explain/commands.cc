@@ -37,7 +37,9 @@ bool is_lock_command(const Record& record, const Message& message) {
   constexpr auto kHousekeeping = std::to_array<std::string_view>(
       {"ASKING", "AUTH", "CLIENT", "CLUSTER", "COMMAND", "HELLO", "INFO", "MULTI", "PING", "QUIT",
        "ROLE", "SCRIPT", "SELECT"});
-  return message.client != 0 && !message.is_reply && record.stores_locks(message.node) &&
+  const bool is_relevant =
+      record.stores_locks(message.node) || record.history.setup.is_application();
+  return message.client != 0 && !message.is_reply && is_relevant &&
          std::ranges::count(kHousekeeping, name_of(message)) == 0;
 }
 

@@ -41,6 +41,9 @@ constexpr Sentence kSentences[] = {
     {Kind::replication_resumed, "replication to {node} resumed"},
     {Kind::link_up, "the link between {client} and {node} was restored"},
     {Kind::connection_lost, "a connection between {client} and {node} was lost"},
+    {Kind::job_started, "{client} ran a job"},
+    {Kind::section_printed, "{client} printed a line"},
+    {Kind::check_returned, "the check ended"},
     {Kind::environment_failed, "the environment failed"},
 };
 

@@ -769,6 +769,13 @@ void trace_partial_updates(Chain& chain, const Record& record, const Witness& wi
 // first access is the first run.
 Summary summarize_runs_once(const Record& record, const Witness& witness) {
   const auto& events = record.history.events;
+  if (const EventIndex job = witness_event(record, witness, Kind::job_started); job != kNoEvent) {
+    return {fmt::format(
+        "{} ran the job {} at {}, and {} ran it again at {}", record.actor(witness.second_actor),
+        record.history.tokens[events[job].token], seconds(events[witness.events.front()].at),
+        record.actor(witness.first_actor), seconds(witness.overlap.begin))};
+  }
+
   const auto run =
       std::find_if(witness.events.begin(), witness.events.end(), [&](EventIndex index) {
         return index < events.size() && events[index].kind == Kind::access_executed;
@@ -782,6 +789,18 @@ Summary summarize_runs_once(const Record& record, const Witness& witness) {
   return {fmt::format("{} was run at {} by {}, and again at {} by {}",
                       record.resource(witness.resource), seconds(first.at),
                       record.actor(first.actor), seconds(witness.overlap.begin),
+                      record.actor(witness.first_actor))};
+}
+
+Summary summarize_final_check(const Record& record, const Witness& witness) {
+  const EventIndex check = witness_event(record, witness, Kind::check_returned);
+  return {fmt::format("At {} the check of the data failed: {}", seconds(witness.overlap.begin),
+                      check == kNoEvent ? "" : record.history.notes[record.event(check).note])};
+}
+
+Summary summarize_printed_overlap(const Record& record, const Witness& witness) {
+  return {fmt::format("At {} {} printed its begin line, but {} had not printed its end line",
+                      seconds(witness.overlap.begin), record.actor(witness.second_actor),
                       record.actor(witness.first_actor))};
 }
 
@@ -849,6 +868,10 @@ Explainer explainer(Invariant invariant) {
     case Invariant::sum:
       return {
           summarize_sum, {trace_writers, trace_partial_updates, trace_client}, {.resource = true}};
+    case Invariant::final_check:
+      return {summarize_final_check};
+    case Invariant::printed_overlap:
+      return {summarize_printed_overlap, {}, {.second = true}};
     case Invariant::runs_once:
       return {summarize_runs_once, {trace_writers, trace_client}, kWriters};
   }

@@ -96,6 +96,11 @@ enum class Kind : std::uint8_t {
   fault_ended,
   environment_failed,  // A live run broke, for example because a port was in use. See `note`.
   run_ended,
+
+  // Applications. These events set `actor`, and `note` to what the program has printed.
+  job_started,  // `token` is the job's id, if it has one.
+  section_printed,
+  check_returned,
 };
 
 // These three mirror the enums in <holdfast/observer.h>, which the checker must not depend on.
@@ -137,6 +142,7 @@ enum class Symptom : std::uint8_t {
   slow_replies,
   failed_replies
 };
+enum class CheckOutcome : std::uint8_t { unknown, passed, failed };
 enum class RunEnd : std::uint8_t { none, clients_done, time_limit, out_of_budget };
 
 // The values of the two holdfast::Failpoints that directly precede an access.
@@ -316,6 +322,10 @@ struct Event {
   // The other end of a link between two nodes, or the master that a restarted node replicates.
   HOLDFAST_EVENT_FIELD(NodeId, peer, raw_b, fault_fired)
   HOLDFAST_EVENT_FIELD(RunEnd, run_end, raw_a, run_ended)
+
+  // The line says that a critical section begins. Otherwise it says that one ends.
+  HOLDFAST_EVENT_FIELD(bool, begins_section, raw_a, section_printed)
+  HOLDFAST_EVENT_FIELD(CheckOutcome, check_outcome, raw_a, check_returned)
 
   // Hashes all fields except `at`, `seq`, `note` and `raw_c`, for the run's fingerprint.
   std::uint64_t hash() const {

@@ -207,10 +207,14 @@ struct Setup {
                        .records_requests = true,
                        .plain_keys = true};
   std::vector<DriverSetup> drivers = {};
+  // Set if the clients are the programs of an application. It lists the only invariants to check.
+  std::set<std::string, std::less<>> application = {};
   // Set if the history is only the part of an external history that violates this invariant. Each
   // event's note then describes the event.
   std::string excerpt_of = {}, summary = {};
 
+  bool is_application() const { return !application.empty(); }
+  bool has_child_processes() const { return is_application() || !drivers.empty(); }
   // Returns the first client of the process that `client` runs in. Usually that is `client` itself.
   ActorId process_of(ActorId client) const {
     const auto caller = std::ranges::find(callers, client, &Caller::client);

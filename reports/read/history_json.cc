@@ -102,6 +102,7 @@ constexpr auto kSetupFields = [](auto& io, auto& setup) {
     kClaimFields(inner, driver.claims);
     inner.field("description", driver.description);
   });
+  io.optional("application", setup.application);
   io.field("fault_count", setup.fault_count);
   io.field("unconditional", setup.fault_unconditional);
   io.object("evidence", setup.evidence, [](auto& inner, auto& evidence) {

@@ -53,6 +53,11 @@ MarkStyle mark_style(const Record& record, EventIndex index) {
       return {"mark", "role", "master"};
     case Kind::node_demoted:
       return {"mark", "role", "replica"};
+    case Kind::job_started:
+      return {"access", "", record.history.tokens[e.token]};
+    case Kind::check_returned:
+      return {"access", e.check_outcome() == history::CheckOutcome::passed ? "" : "refused",
+              "check"};
     case Kind::write_lost:
       return {"mark", "loss", "write lost"};
     case Kind::key_dropped:

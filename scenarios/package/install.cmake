@@ -9,8 +9,8 @@ endif()
 
 # The data keeps its paths, so the paths in the documentation also apply below share/holdfast.
 set(data share/holdfast/scenarios)
-install(DIRECTORY catalogue comparisons docs drivers examples protocols DESTINATION ${data}
-  REGEX "/(node_modules|packages|classes|__pycache__|\\.gitignore|update_[a-z]+\\.sh)$" EXCLUDE
+install(DIRECTORY applications catalogue comparisons docs drivers examples protocols DESTINATION ${data}
+  REGEX "/(node_modules|packages|target|classes|__pycache__|\\.gitignore|update_[a-z]+\\.sh)$" EXCLUDE
   PATTERN "*.sh" PERMISSIONS OWNER_READ OWNER_WRITE OWNER_EXECUTE GROUP_READ GROUP_EXECUTE
     WORLD_READ WORLD_EXECUTE)
 install(FILES protocol.schema.json scenario.schema.json DESTINATION ${data})

@@ -68,6 +68,8 @@ class Network {
     return find(node, session) != nullptr;
   }
   void closed_by_server(history::NodeId node, SessionId session);
+  // Puts another server in the place of a node that has no sessions, until the next reset().
+  void replace_server(history::NodeId node, Node& server) { ports_[node - 1U].server = &server; }
 
   // -- Faults. sim/world.h documents each function.
   void redirect(history::NodeId address, history::NodeId node);

@@ -234,9 +234,6 @@ string use_network(const string& how, const string& target) {
     connect_to(udp, address);
     send(udp, "x", 1, 0);
   }
-  if (const int tcp = socket(AF_INET, SOCK_STREAM, 0); how == "listen") {
-    if (bind(tcp, generic, sizeof address) == 0) listen(tcp, 1);
-  }
   if (int pair[2]; how == "sendmmsg" && socketpair(AF_UNIX, SOCK_DGRAM, 0, pair) == 0) {
     sockaddr_un second{AF_UNIX, "/run/x"};
     mmsghdr messages[2] = {};
@@ -281,7 +278,6 @@ string experiment(const string& name, const string& argument) {
   if (name == "boot-reply") return boot_reply;
   if (name == "wall") return to_string(time(nullptr));
   if (name == "features") return to_string(getauxval(AT_HWCAP2));
-  if (name == "alarm") return to_string(alarm(1));
   if (name == "exit") _exit(4);
   if (name == "abort") abort();
   if (name == "clock-loop") {

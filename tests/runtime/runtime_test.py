@@ -136,7 +136,6 @@ class Threads(unittest.TestCase):
         crash = {"type": "crash", "message": "the process ended with exit 4"}
         self.assertEqual(supervisor.begin("exit"), [crash])
         self.assertIn("signal 6", supervisor.begin("abort")[0]["message"])
-        self.assertIn("signal timer", Supervisor(self).begin("alarm")[0]["message"])
 
 
 class Entropy(unittest.TestCase):
@@ -230,7 +229,6 @@ class Network(unittest.TestCase):
             (f"tcp:{tcp_port}", f"connects to 127.0.0.1:{tcp_port}"),
             (f"sendto:{udp_port}", f"datagram to 127.0.0.1:{udp_port}"),
             (f"udp:{udp_port}", f"datagram to 127.0.0.1:{udp_port}"),
-            ("listen:8080", "listens on 127.0.0.1:8080"),
             ("unix", "connects to /run/x"),
             ("sendmmsg", "datagram to /run/x"),
             ("dns:short", "malformed DNS query of 5 bytes"),

@@ -60,6 +60,7 @@ enum class Failpoint : std::uint8_t {
   released,        // release() is about to return.
   protocol_step,   // Between two steps of a lock defined by a protocol file.
   command_sent,    // Another library, run by a driver, has sent a command that names a lock.
+  line_printed,    // A simulated application has printed a line about its work.
 };
 
 // The logical thread that a coroutine runs on. A scenario can pause each thread separately.

@@ -92,7 +92,8 @@ void check_non_owner_write(CheckContext& context) {
 
   // Element 0 of both lists is unused.
   if (context.timeline.key_spans.size() <= 1) return context.finish("no lock key");
-  const bool contended = context.timeline.grants.size() > 2;
+  const bool contended =
+      context.timeline.grants.size() > 2 || context.history.setup.is_application();
   context.finish(contended ? "" : "no contention");
 }
 

@@ -43,6 +43,7 @@ enum class Cause : std::uint8_t {
   gives_up_early,
   unbounded_call,
   library_crash,
+  race,
 
   // Weaknesses.
   wait_ignored,
@@ -56,6 +57,8 @@ enum class Cause : std::uint8_t {
   no_timeout,
   busy_loop,
   throws_on_loss,
+  breaks_after,
+  printed_overlap,
 
   // Design limits.
   pause,
@@ -165,6 +168,9 @@ inline constexpr auto kCauses = std::to_array<CauseInfo>({
     {Cause::library_crash, "library-crash", "An uncaught error in the library ended the process.",
      "Catch the errors of background work. Report them as a failed call, or as a loss of the "
      "lock."},
+    {Cause::race, "race", "The application goes wrong although nothing fails.",
+     "Make all copies take the same lock, and hold it until the work is committed. Keep a "
+     "scheduled job's lock until every copy has passed its time."},
 
     {Cause::wait_ignored, "wait-ignored",
      "An acquire succeeded although its WAIT timed out, and a failover then lost the key.",
@@ -198,6 +204,12 @@ inline constexpr auto kCauses = std::to_array<CauseInfo>({
     {Cause::throws_on_loss, "throws-on-loss",
      "The library ended the process with an uncaught error after it had lost the lock.",
      "Install the library's handler for a lost lock, and stop the work there.", LockCall::renewal},
+    {Cause::breaks_after, "breaks-after", "The application goes wrong after a fault.",
+     "No lock survives every fault. Make the job safe to repeat, or let the database reject a "
+     "stale write."},
+    {Cause::printed_overlap, "printed-overlap",
+     "By their lines, two programs were in the section at once. Lines prove no harm.",
+     R"(Make sure that no exception skips the end line, and add a "check" of the data.)"},
 
     {Cause::pause, "pause", "A paused client resumes after its lease has expired.",
      "No lease survives a long enough pause. Make the resource check fencing tokens."},

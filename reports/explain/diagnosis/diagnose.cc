@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "reports/explain/diagnosis/applications.h"
 #include "reports/explain/diagnosis/clocks.h"
 #include "reports/explain/diagnosis/lost_locks.h"
 #include "reports/explain/diagnosis/stalls.h"
@@ -274,6 +275,8 @@ Diagnosis diagnose(const Record& record, const check::CheckResult& result, Invar
   const bool has_event =
       !witness.events.empty() && witness.events.back() < record.history.events.size();
   if (!has_event || !record.history.setup.excerpt_of.empty()) return {};
+  if (record.history.setup.is_application())
+    return diagnose_application(record, invariant, witness);
   if (invariant == Invariant::library_crash) return diagnose_crash(record, witness);
   if (invariant == Invariant::request_rate) return diagnose_busy_loop(record, witness);
   if (invariant == Invariant::non_owner_write) {

@@ -101,9 +101,16 @@ Diagnosis leftover_key(const Record& record, const check::CheckResult& result, c
   };
   if (std::ranges::any_of(record.keys, was_revived)) return {Cause::failover, kNoEvent, key.grant};
 
-  const bool is_abandoned = owner.acquire_outcome == history::AcquireOutcome::cancelled &&
-                            !record.history.setup.claims_of(owner.actor).cleans_up;
+  // The commands of a cancelled acquire may be sent during the client's next one.
   const bool is_of_lease = owner.acquired && key.token == owner.token;
+  const auto was_cancelled = [&](const Grant& call) {
+    return call.acquire_outcome == history::AcquireOutcome::cancelled &&
+           call.returned.at + check::kBackgroundGrace >= owner.called.at;
+  };
+  const bool is_abandoned =
+      !record.history.setup.claims_of(owner.actor).cleans_up &&
+      (was_cancelled(owner) ||
+       (!is_of_lease && was_cancelled(record.grants[owner.previous_of_actor])));
   return {is_abandoned ? Cause::abandoned_key : Cause::key_left_behind, kNoEvent, key.grant,
           is_of_lease ? LockCall::release : LockCall::acquire};
 }

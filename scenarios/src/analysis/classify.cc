@@ -3,12 +3,15 @@
 #include <algorithm>
 #include <array>
 #include <cctype>
+#include <set>
 #include <sstream>
 #include <tuple>
 
+#include "reports/explain/diagnosis/applications.h"
 #include "reports/explain/diagnosis/diagnose.h"
 #include "reports/explain/explain.h"
 #include "scenarios/src/analysis/replays.h"
+#include "scenarios/src/model/fault_kinds.h"
 
 namespace holdfast::analysis {
 namespace {
@@ -43,6 +46,25 @@ std::string error_words(const model::Scenario& scenario, const history::History&
   return result;
 }
 
+// Returns the kinds of the unusual faults before a violation, as in "-crash-pause".
+std::string fault_words(const model::Scenario& scenario, const report::Record& record,
+                        const Witness& witness, const report::RedundantFaults& redundant = {}) {
+  std::set<std::string> kinds;
+  for (const check::EventIndex index : unusual_faults(record, witness.overlap.begin)) {
+    const history::Event& event = record.event(index);
+    if (event.changes_clock()) {
+      kinds.emplace("clock");
+    } else if (!redundant || std::ranges::count(redundant->faults, event.fault_number()) == 0) {
+      const auto number = static_cast<std::size_t>(event.fault_number());
+      kinds.emplace(kind_of(scenario.faults[number - 1]).name());
+    }
+  }
+
+  std::string words;
+  for (const std::string& kind : kinds) words += "-" + kind;
+  return words;
+}
+
 // Sorts the violations by cause, and keeps the best example of each group.
 void keep_best_of_each_group(std::vector<Violation>& all) {
   std::ranges::sort(all, {}, [](const Violation& one) {
@@ -73,8 +95,8 @@ std::string Violation::title() const {
 }
 
 std::optional<Cause> cause_of_title(std::string_view title) {
-  for (const Cause crash : {Cause::library_crash, Cause::throws_on_loss}) {
-    if (title.starts_with(info(crash).name)) return crash;
+  for (const Cause cause : {Cause::library_crash, Cause::throws_on_loss, Cause::breaks_after}) {
+    if (title.starts_with(info(cause).name)) return cause;
   }
   return report::cause_named(title.substr(0, title.find("-in-")));
 }
@@ -110,6 +132,7 @@ std::vector<Violation> classify(const model::Scenario& scenario, const history::
       Violation& one =
           all.emplace_back(Violation{invariant, i, diagnose(record, result, invariant, witness)});
       if (is_crash(one.cause())) one.error = error_words(scenario, history, witness);
+      if (one.cause() == Cause::breaks_after) one.error = fault_words(scenario, record, witness);
     }
   }
 
@@ -137,6 +160,9 @@ void add_labels(const model::Scenario& scenario, report::ViolationRun& run) {
   Violation explained{invariant, static_cast<std::size_t>(&witness - witnesses.data()),
                       run.explanation.diagnosis};
   if (is_crash(explained.cause())) explained.error = error_words(scenario, run.history, witness);
+  if (explained.cause() == Cause::breaks_after) {
+    explained.error = fault_words(scenario, record, witness, run.redundant_faults);
+  }
   await_recovery({scenario, record, invariant, witness}, explained.diagnosis);
   run.explanation.diagnosis = explained.diagnosis;
   run.labels = {explained.labelled()};

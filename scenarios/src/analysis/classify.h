@@ -16,7 +16,8 @@ struct Violation {
   check::Invariant invariant = check::Invariant::mutual_exclusion;
   std::size_t witness = 0;  // An index into the invariant's witnesses.
   report::Diagnosis diagnosis = {};
-  std::string error = {};  // For a library crash, a few words that tell it from other crashes.
+  // For a library crash, a few words that tell it from other crashes. For breaks-after, the faults.
+  std::string error = {};
   // Another bug of the same run that may have brought this one about.
   std::optional<report::Cause> symptom_of = {};
 

@@ -117,6 +117,7 @@ bool is_checked_enough(const Scenario& scenario, const RunStatistics::Count& cou
 bool must_be_checked(const Scenario& scenario, Invariant invariant,
                      const RunStatistics& statistics) {
   if (!scenario.expect.empty()) return scenario.expect.contains(std::string(name(invariant)));
+  if (scenario.application) return true;
 
   const auto was_checked = [&](Invariant other) {
     return is_checked_enough(scenario, statistics.invariants[static_cast<std::size_t>(other)],
@@ -128,8 +129,14 @@ bool must_be_checked(const Scenario& scenario, Invariant invariant,
 
 // Returns true for a workload invariant that no guarded resource declares.
 bool is_undeclared(const Scenario& scenario, Invariant invariant) {
+  const bool is_expected = scenario.expect.contains(std::string(name(invariant)));
+  if (scenario.application) {
+    return !is_expected &&
+           std::ranges::count(application_invariants(scenario), name(invariant)) == 0;
+  }
+  if (check::info(invariant).needs(check::kApplication)) return !is_expected;
   if (check::info(invariant).needs(check::kDriver)) {
-    return !uses_drivers(scenario) && !scenario.expect.contains(std::string(name(invariant)));
+    return !uses_drivers(scenario) && !is_expected;
   }
   if (invariant == check::Invariant::handover) return !checks_handover(scenario);
   if (!check::info(invariant).needs(check::kDeclaration)) return false;
@@ -156,7 +163,8 @@ InvariantCount count_of(const Scenario& scenario, Invariant invariant, const Bat
   count.not_checked_reason = batch.not_checked_reasons[static_cast<std::size_t>(invariant)];
   count.first_violated_seed = counted.first_violated_seed;
 
-  count.met = met(expected, counted, statistics);
+  const bool is_warning = invariant == Invariant::printed_overlap && found == scenario.expect.end();
+  count.met = is_warning || met(expected, counted, statistics);
   if (!count.met) {
     mismatches.add(mismatch_of(expected), how_often_violated(expected, count, batch), invariant);
   } else if (must_be_checked(scenario, invariant, statistics) &&

@@ -277,6 +277,7 @@ class FixTrial {
     HOLDFAST_CHECK(before_[invariant].state == State::violated);
     const check::Witness& witness = report::primary_witness(before_, invariant);
     diagnosis_ = diagnose(report::Record(run.history()), before_, invariant, witness);
+    needs_lost_key_ = before_[check::Invariant::non_owner_write].state == State::violated;
     faults_ = effective_faults(run.history(), witness.overlap.begin);
     events_ = run.history().events;
     violated_ = violated_in(before_);
@@ -362,6 +363,9 @@ class FixTrial {
     run_seeds_without_fix();
     if (const auto verdict = compare_seeds(fix, run, violated)) return *verdict;
     if (recurs_when_slower(fixed)) return when_slower;
+    if (fix.scope == report::FixScope::ttl && needs_lost_key_) {
+      return {FixOutcome::moves_window, "the mistake remains, and returns whenever a key is lost"};
+    }
 
     // An acquisition that overlapped with another holder is no loss.
     const std::size_t overlaps =
@@ -462,6 +466,7 @@ class FixTrial {
   std::vector<history::Event> events_;
   Invariants violated_;  // By any seed without a fix.
   std::set<std::int64_t> faults_;
+  bool needs_lost_key_ = false;  // A client has changed another holder's key.
   bool finished_ = false;
   std::uint64_t seeds_ = 1, violations_ = 1;  // Without a fix, counting from seed_.
 };
@@ -470,6 +475,7 @@ class FixTrial {
 
 std::vector<Fix> applicable_fixes(const Scenario& scenario) {
   std::vector<Fix> fixes;
+  if (scenario.application) return fixes;
   add_driver_fixes(scenario, fixes);
   for (const Remedy& remedy : kRemedies) {
     Fix fix{remedy.name, "", scenario, remedy.scope, remedy.acts_on};
@@ -492,6 +498,7 @@ std::vector<Fix> applicable_fixes(const Scenario& scenario) {
 std::vector<report::TestedFix> test_fixes(const Scenario& scenario, std::uint64_t seed,
                                           check::Invariant invariant,
                                           const std::function<bool()>& should_stop) {
+  if (scenario.application) return {};
   FixTrial trial(scenario, seed, invariant);
   std::vector<report::TestedFix> results;
   for (Fix& fix : applicable_fixes(scenario)) {

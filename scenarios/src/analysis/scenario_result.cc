@@ -25,7 +25,7 @@ void mark_interrupted(report::ScenarioResult& result) {
 
 // Returns true if the hundreds of replays that test the fixes take only about a second.
 bool is_fast_to_replay(const history::History& history) {
-  return history.setup.drivers.empty() && history.kernel_events <= 10'000;
+  return !history.setup.has_child_processes() && history.kernel_events <= 10'000;
 }
 
 // Returns the first run that has the cause which the finding names, explained as that.

@@ -118,6 +118,11 @@ std::string verdict_text(const Scenario& scenario, const ScenarioResult& result,
                        grouped(statistics.runs));
   }
 
+  if (scenario.application) {
+    return fmt::format("no violation in {}, {} checked{}", report::counted(result.runs, "run"),
+                       grouped(result.checked), random_faults_text(scenario, statistics));
+  }
+
   // Add whatever shows how much, or how little, the runs have tested.
   return fmt::format(
       "no violation in {}, {} checked, {}{}{}{}{}{}{}", report::counted(result.runs, "run"),

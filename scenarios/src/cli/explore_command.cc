@@ -29,8 +29,8 @@
 namespace holdfast::explore {
 HOLDFAST_SHARD_MEMBERS(Example, trial, invariant, rank, first_run, seed)
 HOLDFAST_SHARD_MEMBERS(PlannedRun, site, command, fault, state, worst)
-HOLDFAST_SHARD_MEMBERS(SearchResult, runs, unfinished, grants, contended_grants, faults, checked,
-                       examples, planned, ttl_margin, key_gap, was_planned, needs_keys)
+HOLDFAST_SHARD_MEMBERS(SearchResult, runs, unfinished, grants, contended_grants, jobs, faults,
+                       checked, examples, planned, ttl_margin, key_gap, was_planned, needs_keys)
 }  // namespace holdfast::explore
 
 namespace holdfast::cli {
@@ -304,7 +304,8 @@ void print_search_plan(const ExploreOptions& options, const explore::Subject& su
   if (&subject != &options.subjects.front()) print("\n");
   print(report::escape_terminal(fmt::format(
             "{} {}{}{}", options.is_test ? "Testing" : "Exploring", subject.scenario.file,
-            subject.workload ? " with its own clients" : "", environment_text(subject.scenario))) +
+            subject.workload && !subject.scenario.application ? " with its own clients" : "",
+            environment_text(subject.scenario))) +
         "\n");
   for (const std::string& sentence : subject.corrections)
     print(report::escape_terminal(sentence) + "\n");

@@ -86,7 +86,8 @@ std::vector<std::string> lock_files_in(const std::string& folder) {
     };
     const std::string text = model::read_text_file(file).value_or("");
     const bool may_be_ours =
-        text.find(R"("servers")") != text.npos && text.find(R"("lock")") != text.npos;
+        text.find(R"("servers")") != text.npos &&
+        (text.find(R"("lock")") != text.npos || text.find(R"("app")") != text.npos);
     if (!may_be_ours || std::any_of(below.begin(), below.end(), is_dependency)) continue;
 
     // A file with a syntax error is kept, so that it gets its message.

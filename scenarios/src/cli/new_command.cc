@@ -3,6 +3,7 @@
 
 #include <algorithm>
 #include <boost/algorithm/string/erase.hpp>
+#include <boost/algorithm/string/replace.hpp>
 #include <cctype>
 #include <filesystem>
 #include <nlohmann/json.hpp>
@@ -20,7 +21,7 @@ namespace {
 namespace fs = std::filesystem;
 
 constexpr const char* kNewUsage =
-    "usage: holdfast new NAME [--driver python|node|typescript|go|java|php]";
+    "usage: holdfast new NAME [--driver python|node|typescript|go|java|php | --app]";
 
 // Returns the nearest file with this name in the working directory or above it, or "".
 std::string project_file(const char* name) {
@@ -34,7 +35,8 @@ std::string project_file(const char* name) {
 // The text of each new file, by its path. The first is the driver.
 using NewFiles = std::vector<std::pair<std::string, std::string>>;
 
-// Returns a starter that suits the project, and the types that an editor needs for it.
+// Returns a starter that suits the project, and the types that an editor needs for it. Without a
+// language, it is an application.
 NewFiles starter_files(const std::string& name, const std::string& language) {
   const auto shipped = [](const std::string& file) {
     const fs::path path = external::drivers_folder() / file;
@@ -42,6 +44,11 @@ NewFiles starter_files(const std::string& name, const std::string& language) {
     throw std::runtime_error("cannot read " + path.string() + "; reinstall or set HOLDFAST_DATA");
   };
 
+  if (language.empty()) {
+    const std::string file = shipped("application/starter.json");
+    return {{name + ".py", shipped("application/starter.py")},
+            {name + ".json", boost::replace_all_copy(file, "starter.py", name + ".py")}};
+  }
   if (language == "python") {
     return {{name + ".py", shipped("python/starter.py")},
             {"holdfast_driver.pyi", shipped("python/holdfast_driver/__init__.py")}};
@@ -72,7 +79,7 @@ NewFiles starter_files(const std::string& name, const std::string& language) {
 }
 
 // Writes a starter driver and its lock file to the working directory. Overwrites nothing.
-int write_driver_starter(const std::string& name, const std::string& language) {
+int write_starter(const std::string& name, const std::string& language) {
   NewFiles files = starter_files(name, language);
   const std::string code = files.front().first, json = name + ".json";
   const auto is_taken = [](const std::string& file) { return exists(fs::symlink_status(file)); };
@@ -80,13 +87,15 @@ int write_driver_starter(const std::string& name, const std::string& language) {
     if (is_taken(file)) bad_input("new: " + file + " already exists; choose another name");
   }
 
-  files.emplace_back(json, model::starter_lock_file(code));
+  if (!language.empty()) files.emplace_back(json, model::starter_lock_file(code));
   exit_on_error(report::create_folder(".", fs::path(code).parent_path()));
   for (const auto& [file, text] : files) {
     if (!is_taken(file)) exit_on_error(report::write_file(file, text));  // Locks share their types.
   }
-  print(fmt::format("Wrote {} and {}. Put your lock into the first, and run:\n  {} test {}\n", code,
-                    json, program_name, json));
+  const char* const task =
+      language.empty() ? "program's command into the second" : "lock into the first";
+  print(fmt::format("Wrote {} and {}. Put your {}, and run:\n  {} test {}\n", code, json, task,
+                    program_name, json));
   return kOk;
 }
 
@@ -100,10 +109,13 @@ int new_command(const Arguments& arguments) {
       "example: holdfast new mylock --driver python && holdfast test\n\noptions");
   auto add = options.add_options();
   add("driver", po::value<std::string>(), "the language of your lock (default NAME: mylock)");
+  add("app", "write a starter for a whole program, which needs no driver (default NAME: myapp)");
 
   auto [values, names, given] = parse_arguments("new", arguments, options);
   if (names.empty() && values.contains("driver")) names = {"mylock"};
-  if (names.size() != 1) bad_input(kNewUsage);
+  if (names.empty() && values.contains("app")) names = {"myapp"};
+  if (names.size() != 1 || (values.contains("app") && values.contains("driver")))
+    bad_input(kNewUsage);
 
   // The name becomes part of file names and of suggested commands.
   const std::string& name = names[0];
@@ -114,8 +126,10 @@ int new_command(const Arguments& arguments) {
     bad_input("new: '" + name + "': expected a name of letters, digits, '-', '_' and '.'");
   }
 
+  if (values.contains("app")) return write_starter(name, "");
   if (values.contains("driver")) {
-    return write_driver_starter(name, values["driver"].as<std::string>());
+    const auto language = values["driver"].as<std::string>();
+    return write_starter(name, language.empty() ? "\"\"" : language);
   }
   print(model::starter_scenario(name));
   return kOk;

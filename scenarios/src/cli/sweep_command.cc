@@ -83,6 +83,8 @@ void load_scenarios(const std::string& file, const po::variables_map& values, sw
       throw Exit{kBadInput};
     }
     auto& scenario = sweep.scenarios.emplace_back(std::get<model::Scenario>(std::move(parsed)));
+    if (scenario.application)
+      bad_input(file + ": sweep measures locks; use run for an application");
     if (!scenario.sim) bad_input(file + ": sweep only simulates; add \"sim\" to \"worlds\"");
     scenario.max_events = max_events.value_or(scenario.max_events);
 

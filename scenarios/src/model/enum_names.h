@@ -44,8 +44,8 @@ inline constexpr EnumNames<Persistence> kPersistenceNames{"none", "rdb", "aof_no
 inline constexpr EnumNames<RedisVersion> kVersionNames{"6.2", "7.0",      "7.2",
                                                        "8.4", "valkey-8", "valkey-9"};
 inline constexpr EnumNames<Failpoint> kFailpointNames{
-    "acquire_sent", "quorum_counted", "acquired", "before_write",  "before_read", "before_renew",
-    "renewed",      "before_release", "released", "protocol_step", "command_sent"};
+    "acquire_sent", "quorum_counted", "acquired", "before_write",  "before_read",  "before_renew",
+    "renewed",      "before_release", "released", "protocol_step", "command_sent", "line_printed"};
 inline constexpr EnumNames<ThreadRole> kThreadRoleNames{"caller", "watchdog"};
 inline constexpr EnumNames<LockSpec::Algorithm> kAlgorithmNames{"single", "redlock", "protocol"};
 inline constexpr EnumNames<Wake> kWakeNames{"poll", "publish"};

@@ -11,7 +11,8 @@ const ObjectKeys scenario{
     {"$schema", "holdfast",      "name",    "description", "source",  "worlds",
      "backend", "servers",       "cluster", "network",     "guarded", "lock",
      "clients", "abort_on_loss", "faults",  "requires",    "until",   "negative_controls",
-     "expect",  "min_checked",   "seeds",   "live_scale",  "finding", "accept"},
+     "expect",  "min_checked",   "seeds",   "live_scale",  "finding", "accept",
+     "app",     "services"},
     {"servers"}};
 const ObjectKeys finding{
     "finding", "the finding", {"file", "set", "cause", "command"}, {"file", "cause"}};
@@ -70,6 +71,16 @@ const ObjectKeys client{
     {"steps"}};
 const ObjectKeys client_lock{
     "client_lock", "a client's lock", {"driver", "options", "watchdog"}, {"driver"}};
+const ObjectKeys app{"app", "the application", {"check", "job", "begin", "end", "key"}, {}};
+const ObjectKeys program{"program",
+                         "a client of an application",
+                         {"command", "count", "env", "start", "requests", "clock"},
+                         {"command"}};
+const ObjectKeys requests{
+    "requests", "the requests", {"send", "every", "body", "port"}, {"send", "every"}};
+const ObjectKeys service{
+    "service", "a service", {"command", "env", "data", "ready", "user"}, {"command"}};
+const ObjectKeys postgresql{"postgresql", "a PostgreSQL service", {"postgresql"}, {"postgresql"}};
 const ObjectKeys negative_control{
     "negative_control", "a negative control", {"name", "set", "violates"}, {"name", "violates"}};
 
@@ -123,8 +134,9 @@ std::vector<DefinedKeys> all_object_keys() {
 
   // The flag says whether the object belongs in a protocol file.
   for (const ObjectKeys* object :
-       {&scenario, &server, &cluster, &clock, &network, &latency, &guarded, &lock, &client,
-        &client_lock, &finding, &negative_control, &on_point, &distribution, &lognormal}) {
+       {&scenario,  &server, &cluster,     &clock,    &network,          &latency,   &guarded,
+        &lock,      &client, &client_lock, &finding,  &negative_control, &on_point,  &distribution,
+        &lognormal, &app,    &program,     &requests, &service,          &postgresql}) {
     all.push_back({false, object});
   }
   for (const ObjectKeys& step : steps) all.push_back({false, &step});

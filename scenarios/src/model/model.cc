@@ -26,7 +26,8 @@ bool has_driver(const Scenario& scenario, std::string_view client) {
 
 bool uses_drivers(const Scenario& scenario) {
   const auto has_own = [](const ClientSpec& one) { return one.driver.has_value(); };
-  return scenario.lock.driver() || std::ranges::any_of(scenario.clients, has_own);
+  return scenario.application || scenario.lock.driver() ||
+         std::ranges::any_of(scenario.clients, has_own);
 }
 
 bool is_driver_failpoint(Failpoint point) {
@@ -69,6 +70,20 @@ bool is_client(const Scenario& scenario, std::string_view name) {
 
 bool is_sentinel(const Scenario& scenario, std::string_view name) {
   return std::ranges::count(scenario.sentinels, name) > 0;
+}
+
+bool is_service(const Scenario& scenario, std::string_view name) {
+  const auto client = std::ranges::find(scenario.clients, name, &ClientSpec::name);
+  return client != scenario.clients.end() && client->is(ProgramSpec::Role::service);
+}
+
+std::vector<std::string> application_invariants(const Scenario& scenario) {
+  std::vector<std::string> names;
+  if (scenario.clients.back().is(ProgramSpec::Role::check)) names.emplace_back("final-check");
+  if (scenario.application->job.has_group()) names.emplace_back("runs-once");
+  if (!scenario.application->key.empty()) names.emplace_back("non-owner-write");
+  if (scenario.application->begin.is_set()) names.emplace_back("printed-overlap");
+  return names;
 }
 
 std::string process_of(const Scenario& scenario, const std::string& name) {

@@ -17,6 +17,7 @@
 #include <holdfast/lock.h>
 
 #include "reports/history/claim.h"
+#include "scenarios/src/model/line_pattern.h"
 
 namespace holdfast::model {
 
@@ -158,6 +159,7 @@ struct DriverSpec {
   std::string options = "{}";             // A JSON object.
   std::optional<bool> watchdog = {};      // Overrides LockOptions::watchdog.
   Origin origin = {};
+  std::string_view noun = "driver";  // What errors call it. See ProgramSpec::launch.
 };
 
 struct LockSpec {
@@ -225,6 +227,41 @@ struct Step {
   Origin origin = {};
 };
 
+// HTTP requests that a program gets at random intervals.
+struct RequestSpec {
+  std::string line;  // Such as "POST /buy".
+  std::string body = {};
+  Duration every{};  // The mean interval.
+  int port = 0;      // 0 means the first port on which the program listens.
+};
+
+// A process of an application. It runs unchanged, and has no steps.
+struct ProgramSpec {
+  enum class Role : std::uint8_t {
+    copy,     // An entry of "clients".
+    service,  // The others can connect to it. It has a node with its name.
+    check,    // It runs after the time limit. Without a command, it is ApplicationSpec::script.
+  };
+  Role role = Role::copy;
+  DriverSpec launch = {};  // The command and its folder.
+  std::map<std::string, std::string> env = {};
+  Duration start{};
+  std::optional<RequestSpec> requests = {};
+
+  // These are for services.
+  std::string data = {};   // The absolute path of the file or folder that is copied to $DATA.
+  std::string ready = {};  // A part of the line after which it accepts requests.
+  std::string user = {};
+  bool is_postgresql = false;  // `data` is an SQL file, and Holdfast supplies the command.
+};
+
+// How to tell what an application does, and whether that is right.
+struct ApplicationSpec {
+  LinePattern job, begin, end;
+  std::string key = {};     // The lock's key, or empty.
+  std::string script = {};  // The final check, if it is in Lua.
+};
+
 struct ClientSpec {
   std::string name;
   // If true, the client leaves its critical section as soon as its lease is lost.
@@ -238,6 +275,9 @@ struct ClientSpec {
   int distinct_keys = 0;  // If positive, the group's lock keys end in ":1" up to this number.
   // If set, the client is another thread or task in the process of this earlier client.
   std::string process = {};
+  std::optional<ProgramSpec> program = {};  // Set for all clients of an application.
+
+  bool is(ProgramSpec::Role role) const { return program && program->role == role; }
 };
 
 // Says when a fault is injected. Exactly one of `at` and `on` is set in a scenario's faults.
@@ -425,6 +465,7 @@ struct Scenario {
   ServerSpec guarded_server = {.name = "guarded"};
   LockSpec lock;
   std::vector<ClientSpec> clients;
+  std::optional<ApplicationSpec> application = {};  // If set, `lock` only lists the masters.
   bool has_default_clients = false;  // The file has no "clients". The parser supplies some.
   std::vector<FaultSpec> faults;
   std::vector<RequiredFact> required_facts;
@@ -452,6 +493,9 @@ struct Scenario {
 const ServerSpec* find_server(const Scenario& scenario, std::string_view name);
 bool is_client(const Scenario& scenario, std::string_view name);
 bool is_sentinel(const Scenario& scenario, std::string_view name);
+bool is_service(const Scenario& scenario, std::string_view name);
+// Returns the names of the invariants for which an application has evidence.
+std::vector<std::string> application_invariants(const Scenario& scenario);
 // Returns the first client of the process that the client `name` runs in, or else `name` itself.
 std::string process_of(const Scenario& scenario, const std::string& name);
 // Returns true if the scenario asks for the invariant `handover`, which is off by default.
@@ -470,6 +514,7 @@ bool is_used(const Scenario& scenario, const std::string& server);
 // Returns the client's own driver, or else the scenario's, or null.
 const DriverSpec* driver_of(const Scenario& scenario, const ClientSpec& client);
 bool has_driver(const Scenario& scenario, std::string_view client);
+// Returns true if runs need child processes: drivers, or the programs of an application.
 bool uses_drivers(const Scenario& scenario);
 bool is_driver_failpoint(Failpoint point);
 // Returns "node", "python", "java", "go" or "php" according to the file's extension, or "".

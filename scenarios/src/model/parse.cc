@@ -19,7 +19,7 @@ namespace {
 
 constexpr double kMinScale = 0.001;
 constexpr double kMaxScale = 1000;
-constexpr std::uint64_t kDriverSeeds = 100;
+constexpr std::uint64_t kDriverSeeds = 100, kApplicationSeeds = 10;
 
 // Reads "worlds", which replaces the default of simulated runs only.
 void read_worlds(Fields& fields, Scenario& scenario) {
@@ -101,7 +101,7 @@ Duration length(const std::vector<Step>& steps) {
 
 // Raises the default "until" to the combined duration of all steps and faults.
 void extend_default_time_limit(Scenario& scenario) {
-  Duration all{};
+  Duration all = scenario.application ? scenario.until : Duration();
   for (const ClientSpec& client : scenario.clients) all += length(client.steps);
   for (const FaultSpec& fault : scenario.faults) {
     const Duration lasts = fault.duration.value_or(fault.restart_after().value_or(Duration{}));
@@ -125,7 +125,12 @@ void add_default_keys(Value& document, Worlds worlds, Errors& errors) {
   // The default clients write to a resource, which checks fencing tokens if the lock issues them.
   const Value* const lock = document.find("lock");
   const bool has_lock = lock != nullptr;
-  if (document.find("clients") == nullptr && document.find("guarded") == nullptr) {
+  const bool is_application = document.find("app") != nullptr;
+  if (has_lock && is_application) {
+    errors.add(lock->origin, R"(an application brings its own lock; remove "lock")");
+  }
+  if (!is_application && document.find("clients") == nullptr &&
+      document.find("guarded") == nullptr) {
     const Value* const fencing = has_lock ? lock->find("fencing") : nullptr;
     add("guarded", fmt::format(R"({{ "data": {{ "fencing": {} }} }})",
                                fencing != nullptr && fencing->boolean));
@@ -133,7 +138,9 @@ void add_default_keys(Value& document, Worlds worlds, Errors& errors) {
 
   const Value* const servers = document.find("servers");
   if (has_lock || servers == nullptr) return;
-  if (worlds != Worlds::served) {
+  if (worlds == Worlds::served && is_application) {
+    errors.add(document.origin, R"(serve has no programs; remove "app", or use holdfast run)");
+  } else if (worlds != Worlds::served && !is_application) {
     errors.add(document.origin,
                R"("lock" is missing in a scenario file; "lock": {} selects the built-in lock)");
   }
@@ -180,7 +187,11 @@ void read_sections(Fields& fields, const std::string& folder, Scenario& scenario
   if (const Value* value = fields.find("network")) read_network(*value, scenario, errors);
   if (const Value* value = fields.find("guarded")) read_guarded(*value, scenario, errors);
   if (const Value* value = fields.find("lock")) read_lock(*value, folder, scenario, errors);
-  if (const Value* value = fields.find("clients")) {
+  if (fields.has("app")) {
+    read_application(fields, scenario);
+  } else if (fields.has("services")) {
+    fields.error("services", R"("services" requires the key "app" in place of "lock")");
+  } else if (const Value* value = fields.find("clients")) {
     read_clients(*value, abort_on_loss, scenario, errors);
   } else if (fields.has("lock")) {
     if (!errors.empty()) return;  // The clients would be built from invalid values.
@@ -213,12 +224,12 @@ void infer_guarding_keys(Scenario& scenario) {
 }
 
 void clear_workload(Scenario& scenario) {
-  scenario.clients.clear();
+  if (!scenario.application) scenario.clients.clear();
   scenario.has_default_clients = false;
   scenario.faults.clear();
   scenario.text.clear();
   scenario.warnings.clear();
-  scenario.until = Scenario().until;
+  if (!scenario.application) scenario.until = Scenario().until;
 }
 
 // Returns the longest of the time limit, the steps and the faults.
@@ -272,7 +283,8 @@ ParseResult parse_text(std::string_view text, const std::string& file,
     read_head(fields, scenario);
     if (!read_backend(fields, scenario, worlds)) return errors.sorted();
     read_sections(fields, folder_of(file), scenario, errors);
-    if (uses_drivers(scenario) && !fields.has("seeds")) scenario.seeds = kDriverSeeds;
+    if (uses_drivers(scenario) && !fields.has("seeds"))
+      scenario.seeds = scenario.application ? kApplicationSeeds : kDriverSeeds;
     if (errors.empty()) check_backend(*document, scenario, errors);
     if (errors.empty()) check_cluster(scenario, errors);
     if (worlds != Worlds::as_written) {
@@ -290,11 +302,12 @@ ParseResult parse_text(std::string_view text, const std::string& file,
 ParseResult parse_workload(Scenario base, std::string_view text) {
   static const ObjectKeys workload{
       "", "a workload", {"abort_on_loss", "clients", "faults", "until"}, {"clients"}};
+  static const ObjectKeys only_faults{"", "a workload", {"faults", "until"}, {"until"}};
   Errors errors;
   const auto document = read_document(text, base.file, errors);
   if (!document) return errors.sorted();
   clear_workload(base);
-  Fields fields(*document, workload, errors);
+  Fields fields(*document, base.application ? only_faults : workload, errors);
   fields.read("until", base.until, LowerBound::above_zero);
   read_sections(fields, "", base, errors);
   if (!errors.empty()) return errors.sorted();

@@ -23,6 +23,9 @@ void read_guarded(const Value& guarded, Scenario& scenario, Errors& errors);
 // Searches for protocol files relative to `folder`, which contains the scenario file.
 void read_lock(const Value& lock, const std::string& folder, Scenario& scenario, Errors& errors);
 void read_clients(const Value& clients, bool abort_on_loss, Scenario& scenario, Errors& errors);
+// Replaces read_clients() if the file has "app".
+void read_application(Fields& file, Scenario& scenario);
+ProgramSpec read_program(Fields& client, const Scenario& scenario);
 void read_faults(const Value& faults, Scenario& scenario, Errors& errors);
 void read_requires(const Value& facts, Scenario& scenario, Errors& errors);
 void read_negative_controls(const Value& negative_controls, Scenario& scenario, Errors& errors);

@@ -293,6 +293,19 @@ std::vector<ClientSpec> read_client(const Member& member, bool abort_on_loss,
   client.origin = member.origin;
   client.abort_on_loss = abort_on_loss;
 
+  if (scenario.application) {
+    Fields fields(member.value, keys::program, errors);
+    if (const Value* clock = fields.find("clock")) {
+      read_clock(*clock, client.wall_offset, client.clock_ppm, errors);
+    }
+    client.program = read_program(fields, scenario);
+    return expand_count(client, fields);
+  }
+  if (const Value* command = member.value.find("command")) {
+    errors.add(command->origin, R"("command" requires the key "app" in place of "lock")");
+    return {client};
+  }
+
   StepReader steps(scenario, errors);
   if (member.value.type == Value::Type::array) {
     client.steps = steps.read(member.value);

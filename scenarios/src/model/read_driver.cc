@@ -44,8 +44,17 @@ void check_driver_fault(const Scenario& scenario, const FaultSpec& fault, Errors
   }
 
   const auto& on = fault.when.on;
+  if (scenario.application && (fault.is<Cancel>() || (pause != nullptr && pause->thread))) {
+    errors.add(fault.origin, "a fault cannot single out a call or thread of a program; remove it");
+  }
   if (!on) return;
-  if (!has_driver(scenario, on->client)) {
+  if (scenario.application) {
+    if (on->point == Failpoint::command_sent || on->point == Failpoint::line_printed) return;
+    errors.add(fault.origin,
+               R"(a program hits only "command_sent" and "line_printed"; use one of them)");
+  } else if (on->point == Failpoint::line_printed) {
+    errors.add(fault.origin, R"(failpoint "line_printed" requires the key "app")");
+  } else if (!has_driver(scenario, on->client)) {
     if (on->point == Failpoint::command_sent) {
       errors.add(fault.origin, "failpoint \"command_sent\" requires a lock with a \"driver\"");
     }

@@ -18,6 +18,11 @@ bool check_invariant(const std::string& name, const Scenario& scenario, const Or
   const auto has = [&](const std::vector<std::string>& words) {
     return std::find(words.begin(), words.end(), name) != words.end();
   };
+  if (scenario.application) {
+    if (!errors.empty() || has(application_invariants(scenario))) return true;
+    errors.add(origin, R"("app" has no evidence for invariant "{}"; remove it)", name);
+    return false;
+  }
   if (!has(workload_invariant_names())) return true;
   for (const GuardedSpec& resource : scenario.guarded) {
     if (has(resource.checked_by)) return true;

@@ -58,6 +58,7 @@ bool check_fault_target(const Value& name, FaultTarget type, const Scenario& sce
 // Puts the client, else the Sentinel, else the master first.
 void order_link_ends(FaultSpec& fault, const Scenario& scenario) {
   const auto rank = [&](const std::string& end, const std::string& other) {
+    if (is_service(scenario, end)) return 4;
     if (is_client(scenario, end)) return 0;
     if (is_sentinel(scenario, end)) return 1;
     return find_server(scenario, end)->replica_of == other ? 3 : 2;
@@ -71,6 +72,11 @@ void order_link_ends(FaultSpec& fault, const Scenario& scenario) {
 std::string link_error(const FaultSpec& fault, const Scenario& scenario, FaultSource source) {
   const std::string no_link =
       fmt::format("there is no link between \"{}\" and \"{}\": ", fault.target, fault.peer);
+  if (is_service(scenario, fault.peer)) {
+    const bool is_from_copy =
+        is_client(scenario, fault.target) && !is_service(scenario, fault.target);
+    return is_from_copy ? "" : no_link + "name a client and a service";
+  }
   if (is_client(scenario, fault.peer)) return no_link + "both are clients";
   if (is_client(scenario, fault.target)) return "";
 
@@ -113,6 +119,7 @@ std::vector<std::string> expand_target(const std::string& name, const Scenario& 
   if (name == "each server") names = server_names(scenario);
   if (name == "each sentinel") names = scenario.sentinels;
   for (const ClientSpec& client : scenario.clients) {
+    if (client.program && !client.is(ProgramSpec::Role::copy)) continue;
     if (name == "each client" || name == "each " + client.group) names.push_back(client.name);
   }
   if (names.empty()) names.push_back(name);

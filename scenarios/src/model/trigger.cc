@@ -80,8 +80,9 @@ constexpr auto kFailpointPhrases = std::to_array<FailpointPhrase>({{"acquire req
                                                                    {"release", true},
                                                                    {"release"},
                                                                    {"follow-up command", true},
-                                                                   {"lock command"}});
-static_assert(kFailpointPhrases.size() == static_cast<std::size_t>(Failpoint::command_sent) + 1);
+                                                                   {"command"},
+                                                                   {"matching line"}});
+static_assert(kFailpointPhrases.size() == static_cast<std::size_t>(Failpoint::line_printed) + 1);
 
 std::string_view ordinal_suffix(std::uint64_t n) {
   const std::uint64_t last = n % 100 / 10 == 1 ? 0 : n % 10;

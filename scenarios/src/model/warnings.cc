@@ -173,6 +173,7 @@ void warn_of_undetectable_loss(const Scenario& scenario, std::vector<ParseError>
 
 std::vector<ParseError> warnings_of(const Scenario& scenario) {
   std::vector<ParseError> warnings;
+  if (scenario.application) return warnings;
   const LockSpec& lock = scenario.lock;
   // Without unlimited renewals the first lease expires, so acquiring again may be intentional.
   if (lock.options.watchdog && !lock.options.max_hold && !lock.reentrant && lock.permits == 1) {

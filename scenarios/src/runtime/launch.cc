@@ -134,6 +134,7 @@ void launch(System& system, char* const* command) {
 
   thread.id = ++system.last_id;
   thread.process = open_process(thread.tid, thread.id, 1, 0);
+  system.groups[thread.id] = thread.id;
   if (!Descriptor(syscall(SYS_pidfd_getfd, thread.process.pidfd.number(), kChannel, 0)).is_open()) {
     refuse("pidfd_getfd", errno);
   }

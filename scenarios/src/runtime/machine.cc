@@ -78,10 +78,11 @@ Machine::~Machine() {
     collect_threads(process.id);
   }
   Tracee::forget_dead();
+  for (const std::string& file : system_.shared_files) unlink(file.c_str());
 }
 
-void Machine::open_network() {
-  system_.has_network = true;
+void Machine::open_network(int sockets) {
+  system_.sockets_left = sockets;
   for (Thread& thread : system_.threads) {
     if (thread.wait_for && thread.wait_for->for_network) thread.wait_for->woken = true;
   }
@@ -107,6 +108,7 @@ Nanos Machine::next_timer() const {
   for (const auto& [key, timer] : system_.timers) {
     next = std::min(next, system_.due(timer.deadline));
   }
+  for (const auto& [id, alarm] : system_.alarms) next = std::min(next, alarm.deadline.at);
   return next;
 }
 
@@ -124,6 +126,13 @@ void Machine::run(ClockPage clocks) {
     const Nanos count = timer.interval > 0 ? 1 + (clocks.monotonic - due) / timer.interval : 1;
     timer.deadline.at = timer.interval > 0 ? timer.deadline.at + count * timer.interval : kNever;
     checked(write(timer.counter.number(), &count, sizeof count), "write");
+  }
+
+  for (auto& [id, alarm] : system_.alarms) {
+    if (alarm.deadline.at > clocks.monotonic) continue;
+    alarm.deadline = system_.after(alarm.interval > 0 ? alarm.interval : -1);
+    const auto main = std::ranges::find(system_.threads, id, &Thread::id);
+    if (main != system_.threads.end()) System::signal(*main, SIGALRM);
   }
 
   while (Thread* const thread = pick()) resume(*thread);
@@ -210,6 +219,12 @@ bool Machine::end_wait(Thread& thread) {
     return true;
   }
 
+  // The supervisor cannot see that a signalfd in an epoll set is ready. PostgreSQL has one.
+  if (thread.call() == SCMP_SYS(epoll_wait) || thread.call() == SCMP_SYS(epoll_pwait)) {
+    thread.answer(-EINTR);
+    return true;
+  }
+
   // These calls unblock or accept the pending signal, so only the kernel can complete them.
   if (thread.call() == SCMP_SYS(rt_sigsuspend) || thread.call() == SCMP_SYS(rt_sigtimedwait)) {
     return true;
@@ -258,6 +273,7 @@ void Machine::adopt_child(Thread& parent, bool is_vfork) {
   child.process = (flags & CLONE_THREAD) != 0
                       ? parent.process
                       : open_process(child.tid, child.id, parent.process.id, parent.process.vdso);
+  system_.groups.try_emplace(child.process.id, system_.groups[parent.process.id]);
   if ((flags & CLONE_PARENT_SETTID) != 0) parent.put(parent.argument(2), child.id);
   if ((flags & CLONE_CHILD_SETTID) != 0) child.put(parent.child_tid_argument(), child.id);
   if ((flags & CLONE_CHILD_CLEARTID) != 0) child.cleared_at_exit = parent.child_tid_argument();
@@ -283,6 +299,7 @@ void Machine::bury(Thread& thread, int status) {
   }
 
   collect_threads(dead.process.id);
+  system_.alarms.erase(dead.process.id);
   if (dead.process.parent_id == Process().parent_id) exit_status_ = status;
   system_.zombies.push_back({dead.process.id, dead.process.parent_id, status});
   wake_parent(dead.process);

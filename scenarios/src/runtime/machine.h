@@ -28,8 +28,9 @@ class Machine {
   void run(ClockPage clocks);
   // Returns the monotonic time of the earliest timeout, or kNever.
   Nanos next_timer() const;
-  // Lets the program create Internet sockets. Until then, a thread that tries has to wait.
-  void open_network();
+  // Lets the program create this many Internet sockets. A thread that needs more has to wait.
+  static constexpr int kAllSockets = std::numeric_limits<int>::max();
+  void open_network(int sockets = kAllSockets);
   bool waits_for_network() const;
   // Moves the idle program into a snapshot, or returns nothing if that is not possible.
   std::optional<Snapshot> freeze();

@@ -19,12 +19,7 @@ namespace {
 
 constexpr std::uint16_t kDnsPort = 53, kFirstLocalPort = 32768;
 
-[[noreturn]] void forbid(const std::string& action) {
-  throw std::runtime_error(
-      "it " + action +
-      ", but a simulation has only the scenario's servers; use the nodes that the driver is "
-      "given, or set \"worlds\" to [\"live\"]");
-}
+constexpr std::size_t kMostOffers = 128;  // The usual backlog of listen().
 
 in_addr_t address_of_host(std::size_t index) {
   return htonl(ntohl(inet_addr(kNameServer)) + 1 + static_cast<std::uint32_t>(index));
@@ -96,6 +91,19 @@ Descriptor make_peer(const Descriptor& end, int type) {
 
 }  // namespace
 
+void Network::forbid(const std::string& action) const {
+  throw std::runtime_error("it " + action + ", but a simulation has only the scenario's hosts; " +
+                           remedy);
+}
+
+void Network::note_use(const Socket& socket) {
+  if (first_used_ == 0) first_used_ = socket.number;
+}
+
+bool Network::listens() const {
+  return std::ranges::count(sockets_, Phase::listening, &Socket::phase) > 0;
+}
+
 std::string Network::add_host(const std::string& host) {
   const auto index = static_cast<std::size_t>(std::ranges::find(hosts_, host) - hosts_.begin());
   if (index == hosts_.size()) hosts_.push_back(host);
@@ -123,7 +131,11 @@ Outcome Network::open(Thread& thread) {
   if (thread.argument(0) == AF_UNIX) return Proceed{};
   if (thread.argument(0) != AF_INET) return -EAFNOSUPPORT;  // Programs then fall back to IPv4.
   if (type != SOCK_STREAM && type != SOCK_DGRAM) return -EACCES;
+  return create(thread, type, flags);
+}
 
+// Replaces the thread's call by one that creates a socket, which is then the last of sockets_.
+Outcome Network::create(Thread& thread, int type, int flags) {
   // SOCK_SEQPACKET keeps the bounds of messages, and ignores the address in sendto().
   const int unix_type = type == SOCK_STREAM ? SOCK_STREAM : SOCK_SEQPACKET;
   const std::int64_t number =
@@ -131,12 +143,50 @@ Outcome Network::open(Thread& thread) {
   if (number < 0) return number;
   const Descriptor end = thread.borrow(static_cast<int>(number));
   sockets_.push_back({inode_of(end), {make_peer(end, unix_type)}, type == SOCK_DGRAM});
+  sockets_.back().number = ++created_;
 
   static const std::string filler(65536, '\0');
   while (type == SOCK_STREAM && end.is_ready(POLLOUT)) {
     checked(send(end.number(), filler.data(), filler.size(), MSG_DONTWAIT), "send");
   }
   return number;
+}
+
+bool Network::offer(int connection, int port) {
+  const auto listener = std::ranges::find_if(sockets_, [port](const Socket& socket) {
+    return socket.phase == Phase::listening && (port == 0 || port == ntohs(socket.port));
+  });
+  if (listener == sockets_.end() || offers_.size() >= kMostOffers) return false;
+  offers_.push_back({connection, listener->inode});
+  listener->peer.unsent += '!';
+  listener->peer.flush();
+  return true;
+}
+
+Outcome Network::accept(Thread& thread, const Socket& listener) {
+  const auto next = std::ranges::find(offers_, listener.inode, &Offer::listener);
+  if (next == offers_.end()) return -EAGAIN;
+  char byte = 0;
+  recv(thread.borrow(thread.int_argument(0)).number(), &byte, 1, MSG_DONTWAIT);
+
+  const sockaddr_in caller{AF_INET, htons(kFirstLocalPort), {htonl(INADDR_LOOPBACK)}, {}};
+  put_sized(thread, thread.argument(1), thread.argument(2), caller);
+  const int flags = thread.call() == SCMP_SYS(accept4) ? thread.int_argument(3) : 0;
+  const std::uint16_t port = listener.port;
+  const Outcome result = create(thread, SOCK_STREAM, flags);
+  if (std::get<std::int64_t>(result) < 0) return result;
+
+  const Offer offer = std::move(*next);
+  offers_.erase(next);
+  Socket& socket = sockets_.back();
+  socket.phase = Phase::connecting;
+  socket.connection = offer.connection;
+  socket.address = caller;
+  socket.port = port;
+  establish(offer.connection);
+  deliver(offer.connection, offer.bytes);
+  if (offer.is_closed) sever(offer.connection, 0);
+  return result;
 }
 
 Outcome Network::connect(Thread& thread) {
@@ -160,6 +210,7 @@ Outcome Network::connect(Thread& thread) {
 
   const bool is_first = socket->phase == Phase::created;
   if (is_first) {
+    note_use(*socket);
     socket->address = thread.get<sockaddr_in>(thread.argument(1));
     if (socket->is_datagram) return 0;  // This sends nothing. collect() checks the address.
 
@@ -189,6 +240,7 @@ Outcome Network::send_to(Thread& thread) {
     if (address == 0) continue;
     if (socket == nullptr) forbid("sends a datagram to " + unix_path(thread, address));
 
+    note_use(*socket);
     // collect() could miss an address that the next message replaces.
     socket->address = thread.get<sockaddr_in>(address);
     if (!socket->is_datagram || !is_name_server(socket->address)) {
@@ -210,13 +262,16 @@ Outcome Network::control(Thread& thread) {
 
   switch (thread.call()) {
     case SCMP_SYS(bind):
-      socket->address = thread.get<sockaddr_in>(thread.argument(1));
+      socket->port = thread.get<sockaddr_in>(thread.argument(1)).sin_port;
       return 0;
     case SCMP_SYS(listen):
-      forbid("listens on " + address_text(socket->address));
+      note_use(*socket);
+      socket->phase = Phase::listening;
+      return 0;
     case SCMP_SYS(getsockname): {
-      const auto port = static_cast<std::uint16_t>(kFirstLocalPort | socket->connection);
-      return put(1, sockaddr_in{AF_INET, htons(port), {htonl(INADDR_LOOPBACK)}, {}});
+      const auto unbound = static_cast<std::uint16_t>(kFirstLocalPort | socket->connection);
+      const std::uint16_t port = socket->port != 0 ? socket->port : htons(unbound);
+      return put(1, sockaddr_in{AF_INET, port, {htonl(INADDR_LOOPBACK)}, {}});
     }
     case SCMP_SYS(getpeername): {
       const bool connected = socket->is_datagram || socket->phase == Phase::established ||
@@ -236,6 +291,7 @@ Outcome Network::control(Thread& thread) {
 
 Outcome Network::receive(Thread& thread, ino_t inode) {
   Socket* const socket = find(inode);
+  if (socket != nullptr && socket->phase == Phase::listening) return accept(thread, *socket);
   if (socket == nullptr || (socket->error == 0 && !socket->is_datagram)) return Proceed{};
 
   // The Unix socket would report the wrong sender, and the length of its address.
@@ -267,6 +323,8 @@ void Network::establish(int connection) {
 }
 
 void Network::deliver(int connection, const std::string& bytes) {
+  const auto offer = std::ranges::find(offers_, connection, &Offer::connection);
+  if (offer != offers_.end()) offer->bytes += bytes;
   if (Socket* const socket = open_connection(connection)) {
     socket->peer.unsent += bytes;
     socket->peer.flush();
@@ -274,6 +332,8 @@ void Network::deliver(int connection, const std::string& bytes) {
 }
 
 void Network::sever(int connection, int error) {
+  const auto offer = std::ranges::find(offers_, connection, &Offer::connection);
+  if (offer != offers_.end()) offer->is_closed = true;
   establish(connection);
   if (Socket* const socket = open_connection(connection)) {
     socket->peer = {};
@@ -324,6 +384,11 @@ bool Network::collect(Socket& socket, short events) {
 
   if ((events & (POLLHUP | POLLRDHUP)) == 0) return true;
   if (socket.connection != 0) traffic_.push_back({Traffic::Kind::close, socket.connection});
+  std::erase_if(offers_, [&](const Offer& offer) {
+    if (offer.listener == socket.inode)
+      traffic_.push_back({Traffic::Kind::close, offer.connection});
+    return offer.listener == socket.inode;
+  });
   socket.peer = {};
   socket.phase = Phase::closed;
   if ((events & POLLHUP) != 0) socket.inode = 0;

@@ -2,7 +2,8 @@
 //
 // A TCP or UDP socket is really a Unix socket whose other end the supervisor holds. The kernel thus
 // implements reading, writing and polling. While a TCP connection is not established, filler bytes
-// keep the send buffer full, so that the socket is not writable.
+// keep the send buffer full, so that the socket is not writable. A listening socket has one byte to
+// read for each connection that waits for accept().
 #pragma once
 
 #include <netinet/in.h>
@@ -25,7 +26,7 @@ inline constexpr std::uint16_t kRedisPort = 6379;
 struct Traffic {
   enum class Kind : std::uint8_t { connect, write, close };
   Kind kind;
-  int connection;         // Counted from 1.
+  int connection;         // Counted from 1, or negative if the program has accepted it.
   std::string text = {};  // The host or the bytes.
 };
 
@@ -38,6 +39,11 @@ class Network {
   std::string add_host(const std::string& host);
   // Returns true if the program has connected to that port.
   bool has_used_localhost() const { return has_used_localhost_; }
+  // Numbers the Internet sockets from 1. Returns the first that the program has connected, sent on
+  // or listened on, or 0.
+  int first_used() const { return first_used_; }
+  bool has_sockets() const { return !sockets_.empty(); }
+  bool listens() const;
 
   Outcome open(Thread& thread);
   Outcome connect(Thread& thread);
@@ -52,13 +58,26 @@ class Network {
   void deliver(int connection, const std::string& bytes);
   void sever(int connection, int error);
   void sever_all();
+  // Queues a connection at the socket that listens on `port`, or at the first one for 0. Returns
+  // false if there is none, or its queue is full.
+  bool offer(int connection, int port = 0);
 
   // Moves data in both directions, answers DNS queries, and appends to `traffic`. Returns true if a
   // thread may now be able to continue.
   bool exchange(std::vector<Traffic>& traffic);
 
+  // What the error for a forbidden use of the network advises.
+  std::string remedy = R"(use the nodes that the driver is given, or set "worlds" to ["live"])";
+
  private:
-  enum class Phase : std::uint8_t { created, connecting, established, confirmed, closed };
+  enum class Phase : std::uint8_t {
+    created,
+    listening,
+    connecting,
+    established,
+    confirmed,
+    closed
+  };
   struct Socket {
     ino_t inode;  // Of the program's end.
     Stream peer;
@@ -67,7 +86,21 @@ class Network {
     int connection = 0;
     int error = 0;  // For SO_ERROR or the next read.
     sockaddr_in address{};
+    int number = 0;          // See first_used().
+    std::uint16_t port = 0;  // In network byte order. 0 until it is bound.
   };
+  // A connection that waits for accept(), and what has happened on it so far.
+  struct Offer {
+    int connection;
+    ino_t listener;
+    std::string bytes = {};
+    bool is_closed = false;
+  };
+
+  [[noreturn]] void forbid(const std::string& action) const;
+  Outcome create(Thread& thread, int type, int flags);
+  Outcome accept(Thread& thread, const Socket& listener);
+  void note_use(const Socket& socket);
 
   Socket* find(ino_t inode);
   Socket* socket_of(const Thread& thread);
@@ -79,7 +112,8 @@ class Network {
   std::set<std::string> reachable_;
   std::deque<Socket> sockets_;
   std::vector<Traffic> traffic_;
-  int connections_ = 0;
+  std::deque<Offer> offers_;
+  int connections_ = 0, created_ = 0, first_used_ = 0;
   bool has_used_localhost_ = false;
 };
 

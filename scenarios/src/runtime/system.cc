@@ -4,13 +4,16 @@
 #include <fcntl.h>
 #include <linux/futex.h>
 #include <seccomp.h>
+#include <sys/file.h>
 #include <sys/mman.h>
 #include <sys/resource.h>
+#include <sys/shm.h>
 #include <sys/socket.h>
 #include <sys/stat.h>
 #include <sys/syscall.h>
 #include <sys/sysinfo.h>
 #include <sys/sysmacros.h>
+#include <sys/time.h>
 #include <sys/timerfd.h>
 #include <sys/times.h>
 #include <sys/utsname.h>
@@ -100,14 +103,33 @@ Outcome set_timer(System& system, Thread& thread) {
   return 0;
 }
 
-// Allows only the calls that cancel a timer.
-Outcome set_signal_timer(System& /*system*/, Thread& thread) {
-  const Word setting = thread.argument(thread.call() == SCMP_SYS(setitimer) ? 1 : 2);
-  const bool cancels = thread.call() == SCMP_SYS(alarm)
-                           ? thread.argument(0) == 0
-                           : time_at(thread, setting + offsetof(itimerspec, it_value)) == 0;
-  if (!cancels) reject("a signal timer");
-  return Proceed{};
+// Handles alarm(), setitimer() and getitimer(). Computing takes no time, so the timers that count
+// it never fire.
+Outcome set_alarm(System& system, Thread& thread) {
+  const bool is_alarm = thread.call() == SCMP_SYS(alarm);
+  Timer of_processor_time;
+  const bool is_real = is_alarm || thread.int_argument(0) == ITIMER_REAL;
+  Timer& timer = is_real ? system.alarms[thread.process.id] : of_processor_time;
+  const Nanos left = timer.deadline.at == kNever ? 0 : timer.deadline.at - system.clocks.monotonic;
+  const auto set = [&](Nanos span, Nanos interval) {
+    timer = {{}, system.after(span == 0 ? -1 : span), interval};
+  };
+  if (is_alarm) {
+    set(static_cast<unsigned>(thread.argument(0)) * kSecond, 0);
+    return (left + kSecond - 1) / kSecond;
+  }
+
+  const auto as_timeval = [](Nanos span) {
+    return timeval{span / kSecond, span % kSecond / kMicrosecond};
+  };
+  const itimerval before{as_timeval(timer.interval), as_timeval(left)};
+  const bool only_reads = thread.call() == SCMP_SYS(getitimer);
+  if (const Word setting = thread.argument(1); !only_reads && setting != 0) {
+    set(time_at(thread, setting + offsetof(itimerval, it_value), kMicrosecond),
+        time_at(thread, setting, kMicrosecond));
+  }
+  thread.put(thread.argument(only_reads ? 1 : 2), before);
+  return 0;
 }
 
 // -- Threads, processes and signals
@@ -157,16 +179,44 @@ Outcome exit_thread(System& system, Thread& thread) {
   return Wait{.interruptible = false};
 }
 
-// The supervisor sends the signal. The kernel delivers it when the target continues.
 Outcome send_signal(System& system, Thread& thread) {
   const int first = thread.call() == SCMP_SYS(tgkill) ? 1 : 0;
-  const auto target = std::ranges::find(system.threads, thread.int_argument(first), &Thread::id);
-  if (target == system.threads.end()) return -ESRCH;
+  const pid_t wanted = thread.int_argument(first);
+  const pid_t group = wanted == 0 ? system.groups[thread.process.id] : -wanted;
 
-  const int signal = thread.int_argument(first + 1);
-  if (syscall(SYS_tgkill, target->process.pid, target->tid, signal) != 0) return -errno;
-  if (signal != 0 && &*target != &thread) target->signalled = true;
+  std::int64_t result = -ESRCH;
+  for (Thread& target : system.threads) {
+    const bool is_member = target.id == target.process.id && system.groups[target.id] == group;
+    if (target.id == wanted || is_member) {
+      result = System::signal(target, thread.int_argument(first + 1));
+    }
+  }
+  thread.signalled = false;
+  return result;
+}
+
+// The kernel's groups stay as they are. A session is treated like a group.
+Outcome process_group(System& system, Thread& thread) {
+  const long call = thread.call();
+  const bool has_id = call != SCMP_SYS(getpgrp) && call != SCMP_SYS(setsid);
+  const pid_t id =
+      has_id && thread.int_argument(0) != 0 ? thread.int_argument(0) : thread.process.id;
+  const auto group = system.groups.find(id);
+  if (group == system.groups.end()) return -ESRCH;
+
+  if (call == SCMP_SYS(setsid)) group->second = id;
+  if (call != SCMP_SYS(setpgid)) return group->second;
+  group->second = thread.int_argument(1) != 0 ? thread.int_argument(1) : id;
   return 0;
+}
+
+// A System V segment outlives its processes, unless it is marked for removal. Linux still lets
+// others attach it then.
+Outcome attach_segment(System& /*system*/, Thread& thread) {
+  const int segment = thread.int_argument(0);
+  const std::int64_t address = thread.finish();
+  if (address >= 0) shmctl(segment, IPC_RMID, nullptr);
+  return address;
 }
 
 Outcome wait_for_signal(System& system, Thread& thread) {
@@ -267,6 +317,11 @@ Outcome open_file(System& system, Thread& thread) {
   std::array<char, 64> path{};
   thread.read(name, path.data(), path.size() - 1);
   const auto file = replaced.find(path.data());
+  const Word flags = thread.argument(thread.call() == SCMP_SYS(openat) ? 2 : 1);
+  if ((flags & O_CREAT) != 0 && std::string_view(path.data()).starts_with("/dev/shm/") &&
+      access(path.data(), F_OK) != 0) {
+    system.shared_files.emplace_back(path.data());
+  }
   if (file == replaced.end()) return Proceed{};
 
   const std::int64_t number = thread.substitute(SCMP_SYS(memfd_create), {name, MFD_CLOEXEC});
@@ -307,6 +362,17 @@ Outcome read_or_accept(System& system, Thread& thread) {
     wait.timeout_result = -EAGAIN;
   }
   return wait;
+}
+
+// The holder may belong to another runtime, so a waiter polls. A lock belongs to the open file,
+// which the supervisor's descriptor shares.
+Outcome lock_file(System& system, Thread& thread) {
+  constexpr Nanos kPollInterval = 5 * kMillisecond;
+  const int operation = thread.int_argument(1);
+  const Descriptor file = thread.borrow(thread.int_argument(0));
+  if (flock(file.number(), operation | LOCK_NB) == 0) return 0;
+  if (errno != EWOULDBLOCK || (operation & LOCK_NB) != 0) return -errno;
+  return Wait{system.after(kPollInterval)};
 }
 
 Outcome wait_for_events(System& system, Thread& thread, std::vector<pollfd> watched, Nanos span) {
@@ -352,8 +418,11 @@ Outcome wait_for_epoll(System& system, Thread& thread) {
 }
 
 Outcome open_socket(System& system, Thread& thread) {
-  if (system.has_network || thread.argument(0) != AF_INET) return system.network.open(thread);
-  return Wait{.interruptible = false, .for_network = true};
+  if (thread.argument(0) == AF_INET) {
+    if (system.sockets_left == 0) return Wait{.interruptible = false, .for_network = true};
+    --system.sockets_left;
+  }
+  return system.network.open(thread);
 }
 
 template <Outcome (Network::*method)(Thread&)>
@@ -372,13 +441,17 @@ const std::vector<CallGroup> kCalls{
     {sleep, {SCMP_SYS(nanosleep), SCMP_SYS(clock_nanosleep)}},
     {create_timer, {SCMP_SYS(timerfd_create)}},
     {set_timer, {SCMP_SYS(timerfd_settime)}},
-    {set_signal_timer, {SCMP_SYS(alarm), SCMP_SYS(setitimer), SCMP_SYS(timer_settime)}},
+    {set_alarm, {SCMP_SYS(alarm), SCMP_SYS(setitimer), SCMP_SYS(getitimer)}},
     // A yield is a wait that is already over.
     {[](System& system, Thread&) { return Outcome(Wait{system.after(0), 0}); },
      {SCMP_SYS(sched_yield)}},
     {set_tid_address, {SCMP_SYS(set_tid_address)}},
     {exit_thread, {SCMP_SYS(exit)}},
     {send_signal, {SCMP_SYS(kill), SCMP_SYS(tkill), SCMP_SYS(tgkill)}},
+    {process_group,
+     {SCMP_SYS(getpgrp), SCMP_SYS(getpgid), SCMP_SYS(setpgid), SCMP_SYS(getsid), SCMP_SYS(setsid)}},
+    {attach_segment, {SCMP_SYS(shmat)}},
+    {lock_file, {SCMP_SYS(flock)}},
     {wait_for_signal, {SCMP_SYS(pause), SCMP_SYS(rt_sigsuspend), SCMP_SYS(rt_sigtimedwait)}},
     {wait_for_child, {SCMP_SYS(wait4), SCMP_SYS(waitid)}},
     {describe_machine,
@@ -400,8 +473,8 @@ const std::vector<CallGroup> kCalls{
       SCMP_SYS(getsockopt), SCMP_SYS(setsockopt)}}};
 
 // These would bypass the supervisor. Programs have fallbacks, because older kernels lack them.
-constexpr std::array kMissingCalls{"clone3", "rseq", "io_uring_setup", "futex_waitv",
-                                   "epoll_pwait2"};
+constexpr std::array kMissingCalls{"clone3",      "rseq",         "io_uring_setup",
+                                   "futex_waitv", "epoll_pwait2", "timer_create"};
 
 }  // namespace
 
@@ -436,6 +509,12 @@ std::int64_t System::wake_futex(pid_t process, Word futex, std::uint32_t bits, s
     next->second->woken = true;
   }
   return count;
+}
+
+std::int64_t System::signal(Thread& target, int number) {
+  if (syscall(SYS_tgkill, target.process.pid, target.tid, number) != 0) return -errno;
+  target.signalled = target.signalled || number != 0;
+  return 0;
 }
 
 Outcome System::handle_call(Thread& thread) {

@@ -11,9 +11,9 @@
 
 namespace holdfast::runtime {
 
-// A timerfd of the program, which the kernel knows as an eventfd.
+// A timer of the program.
 struct Timer {
-  Descriptor counter;
+  Descriptor counter;  // The kernel knows a timerfd as this eventfd.
   Deadline deadline;
   Nanos interval = 0;
 };
@@ -33,6 +33,8 @@ struct System {
   void fill_random(const Thread& thread, Word address, std::size_t size);
   // Wakes up to `limit` threads of the process that wait on the futex. Returns their number.
   std::int64_t wake_futex(pid_t process, Word futex, std::uint32_t bits, std::int64_t limit);
+  // Sends a signal, which the kernel delivers when the thread continues. Returns 0 or -errno.
+  static std::int64_t signal(Thread& target, int number);
 
   // Decides what becomes of the call at whose entry the thread is stopped. Throws an error for the
   // user if the call cannot be simulated.
@@ -47,11 +49,14 @@ struct System {
   std::mt19937_64 entropy;
   std::list<Thread> threads;                      // Oldest first.
   std::map<std::pair<pid_t, int>, Timer> timers;  // By process and descriptor number.
+  std::map<pid_t, Timer> alarms;                  // The timer of SIGALRM, by process.
+  std::map<pid_t, pid_t> groups;                  // The group of each process.
+  std::vector<std::string> shared_files;          // Those in /dev/shm that the program has created.
   std::vector<Zombie> zombies;
   Network network;
   Stream channel;  // Connected to the program's descriptor 3.
   std::string host_name;
-  bool has_network = false;  // Without it, a thread waits when it creates an Internet socket.
+  int sockets_left = 0;  // At 0, a thread waits when it creates an Internet socket.
   pid_t last_id = 0;
   std::uint64_t last_ticket = 0;
 };

@@ -142,6 +142,8 @@ DRIVER_EXAMPLES = {
 }
 # Only a mutant of the lock library has this cause. tests/system/mutants checks it.
 MUTANT_CAUSES = {"false-result"}
+# tests/applications checks these.
+APPLICATION_CAUSES = {"race", "breaks-after", "printed-overlap"}
 
 
 def negligible_faults(document):
@@ -197,7 +199,7 @@ def check(name, example, folder):
 def main():
     table = re.findall(r'\{Cause::\w+,\s+"([\w-]+)"', (ROOT / "reports/explain/diagnosis/causes.h").read_text())
     problems = [f"{name} needs both a row and an example"
-                for name in set(table) ^ {*EXAMPLES, *DRIVER_EXAMPLES, *MUTANT_CAUSES}]
+                for name in set(table) ^ {*EXAMPLES, *DRIVER_EXAMPLES, *MUTANT_CAUSES, *APPLICATION_CAUSES}]
 
     for name, example in DRIVER_EXAMPLES.items() if "--drivers" in sys.argv else [*EXAMPLES.items(), *REGRESSIONS]:
         with tempfile.TemporaryDirectory() as folder:

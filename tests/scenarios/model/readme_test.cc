@@ -98,8 +98,9 @@ TEST(Readme, CompleteScenariosParse) {
 
 TEST(Readme, ReferencesMentionEveryKey) {
   const std::string docs = HOLDFAST_SOURCE_DIR "/scenarios/docs/";
-  const std::string format =
-      read_text_file(docs + "format.md").value() + read_text_file(docs + "faults.md").value();
+  const std::string format = read_text_file(docs + "format.md").value() +
+                             read_text_file(docs + "faults.md").value() +
+                             read_text_file(docs + "applications.md").value();
   const std::string protocols = read_text_file(docs + "protocols.md").value();
   for (const DefinedKeys& defined : all_object_keys()) {
     const std::string& page = defined.protocol_file ? protocols : format;

@@ -1,4 +1,4 @@
-// The findings that the user has accepted. See scenarios/docs/ci.md.
+// The findings that the user has accepted. See scenarios/docs/explore.md.
 #pragma once
 
 #include <cstddef>

@@ -348,30 +348,31 @@ void complete_finding(const Subject& subject, const SearchOptions& options, bool
   finding.text += subject.file_text(finding.trial, keys.dump());
 }
 
-// Returns the examples that become findings. A run whose keys could not be followed shows the harm
-// of a bug, but not its cause. That harm is left out until the bugs with a known cause are fixed.
-std::vector<std::pair<std::string, Example>> reportable_examples(const SearchResult& result) {
-  std::vector<std::pair<std::string, Example>> examples(result.examples.begin(),
-                                                        result.examples.end());
-  constexpr std::string_view kBug = "bug-";
-  const auto has_known_cause = [&](const auto& one) {
-    return one.first.starts_with(kBug) && one.second.has_keys() && !one.second.is_symptom();
+// A run whose keys could not be followed shows the harm of a bug, but not its cause. Removes that
+// harm while there are bugs with a known cause.
+void remove_unexplained_harm(std::vector<Finding>& findings) {
+  const auto has_keys = [](const Finding& one) {
+    return one.run.history.setup.evidence.server_keys;
   };
-  if (std::ranges::none_of(examples, has_known_cause)) return examples;
-
-  std::erase_if(examples, [&](const auto& one) {
-    if (!one.first.starts_with(kBug) || one.second.has_keys()) return false;
-    const auto cause = analysis::cause_of_title(one.first.substr(kBug.size()));
-    return cause && can_be_symptom(*cause);
+  const auto has_known_cause = [&](const Finding& one) {
+    return one.violation.is_bug() && has_keys(one) && !one.violation.symptom_of;
+  };
+  if (std::ranges::none_of(findings, has_known_cause)) return;
+  std::erase_if(findings, [&](const Finding& one) {
+    return one.violation.is_bug() && !has_keys(one) && can_be_symptom(one.violation.cause());
   });
-  return examples;
 }
 
 }  // namespace
 
 std::vector<Finding> make_findings(const Subject& subject, const SearchResult& result,
                                    const SearchOptions& options, FixesFor fixes) {
-  const auto examples = reportable_examples(result);
+  // If an application needs no fault to go wrong, the faults of other runs prove nothing.
+  std::vector<std::pair<std::string, Example>> examples(result.examples.begin(),
+                                                        result.examples.end());
+  if (result.examples.contains("bug-race")) {
+    std::erase_if(examples, [](const auto& one) { return one.first.starts_with("weakness-"); });
+  }
   std::vector<Finding> findings(examples.size());
   analysis::for_each_index(examples.size(), options.jobs, [&](std::size_t i) {
     const auto& [group, example] = examples[i];  // The groups of bugs sort first.
@@ -395,6 +396,7 @@ std::vector<Finding> make_findings(const Subject& subject, const SearchResult& r
     explain_finding(subject, reporting(options, "explaining " + group_of(findings[i])),
                     findings[i]);
   });
+  remove_unexplained_harm(findings);
   merge_symptoms(findings);
 
   // A finding has several fixes, so each new search gets only a small share of the runs.

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <array>
 
+#include "scenarios/src/commands/explore/application_trials.h"
 #include "scenarios/src/commands/explore/site_trials.h"
 #include "scenarios/src/worlds/common/lock_claims.h"
 #include "scenarios/src/worlds/simulated/sim_run.h"
@@ -206,7 +207,7 @@ bool can_generate_clients(const model::Scenario& scenario) {
          std::ranges::none_of(std::array{"A", "B", "C", "D", "N"}, is_taken);
 }
 
-std::vector<PlannedTrial> plan_trials(const Subject& subject, const FaultFilter& filter) {
+static std::vector<PlannedTrial> lock_trials(const Subject& subject) {
   const bool generates = can_generate_clients(subject.scenario);
   const TrialParts parts(subject);
   std::vector<PlannedTrial> plan = site_trials(subject, parts, generates);
@@ -218,7 +219,11 @@ std::vector<PlannedTrial> plan_trials(const Subject& subject, const FaultFilter&
     plan.insert(first_site, workloads.begin(), workloads.end());
     plan.insert(plan.end(), situations.begin(), situations.end());
   }
+  return plan;
+}
 
+std::vector<PlannedTrial> plan_trials(const Subject& subject, const FaultFilter& filter) {
+  auto plan = subject.scenario.application ? application_trials(subject) : lock_trials(subject);
   std::erase_if(plan, [&](const PlannedTrial& one) {
     const auto is_allowed = [&](const FaultSpec& fault) { return filter.allows(fault); };
     const Faults& faults = one.trial.faults;

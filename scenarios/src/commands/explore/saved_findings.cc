@@ -17,7 +17,8 @@ namespace {
 std::optional<model::Scenario> with_current_lock(const Subject& subject, model::Value finding) {
   constexpr std::array kTrialKeys{"clients", "faults", "until", "abort_on_loss"};
   std::erase_if(finding.members, [&](const model::Member& member) {
-    return std::ranges::count(kTrialKeys, member.key) == 0;
+    return std::ranges::count(kTrialKeys, member.key) == 0 ||
+           (member.key == "clients" && subject.scenario.application);
   });
   auto scenario = subject.parse(to_json(finding));
   try {

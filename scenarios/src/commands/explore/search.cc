@@ -25,6 +25,7 @@ void add_coverage(const model::Scenario& scenario, const history::History& histo
                   const check::CheckResult& checked, const SearchOptions& options,
                   SearchResult& result) {
   result.grants += checked.grants;
+  result.jobs += checked.jobs;
   result.contended_grants += checked.contended_grants;
   result.ttl_margin = std::max(result.ttl_margin, checked.ttl_margin);
   if (!history.setup.evidence.server_keys) {
@@ -118,6 +119,7 @@ void SearchResult::add(const SearchResult& other) {
   runs += other.runs;
   unfinished += other.unfinished;
   grants += other.grants;
+  jobs += other.jobs;
   contended_grants += other.contended_grants;
   ttl_margin = std::max(ttl_margin, other.ttl_margin);
   key_gap = std::max(key_gap, other.key_gap);

@@ -51,7 +51,6 @@ struct Example {
   std::uint64_t seed = kTrialSeed;  // Only a replay has another.
 
   bool is_symptom() const { return rank[0] != 0; }
-  bool has_keys() const { return rank[1] == 0; }
   bool has_faults() const { return rank[5] != 0; }
 };
 
@@ -66,7 +65,7 @@ struct PlannedRun {
 struct SearchResult {
   std::uint64_t runs = 0;
   std::uint64_t unfinished = 0;  // Trials that were invalid or exceeded the event budget.
-  std::uint64_t grants = 0, contended_grants = 0;
+  std::uint64_t grants = 0, contended_grants = 0, jobs = 0;
   std::map<std::string, std::uint64_t> faults = {};   // How often each kind of fault fired.
   std::map<std::string, std::uint64_t> checked = {};  // How many runs checked each invariant.
   std::map<std::string, Example> examples = {};       // By Violation::group().

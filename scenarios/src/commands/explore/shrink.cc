@@ -103,11 +103,13 @@ class Shrinker {
     for (Json before; before != best_;) {
       before = best_;
       remove_faults();
-      replace_unusual_faults();
-      attempt(Path("/clients"), remove_last_turns);
-      for (const auto& client : before["clients"].items()) remove_client(client.key());
-      attempt(Path("/clients"), use_single_keys);
-      simplify(Path("/clients"));
+      if (!subject_.scenario.application) {
+        replace_unusual_faults();
+        attempt(Path("/clients"), remove_last_turns);
+        for (const auto& client : before["clients"].items()) remove_client(client.key());
+        attempt(Path("/clients"), use_single_keys);
+        simplify(Path("/clients"));
+      }
       simplify(Path());  // The faults and the other keys.
     }
     return {best_.dump(), violation_, !stopped_, seed_};

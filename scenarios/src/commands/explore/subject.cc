@@ -43,10 +43,11 @@ void keep_shared_keys(Subject& subject, Json document) {
   for (const char* key : {"abort_on_loss", "until"}) {  // The file's own clients keep these.
     if (document.erase(key) > 0 && !subject.workload) subject.ignored.emplace_back(key);
   }
-  for (const char* key : {"$schema", "source", "worlds", "live_scale", "min_checked", "clients",
-                          "finding", "accept"}) {
+  for (const char* key :
+       {"$schema", "source", "worlds", "live_scale", "min_checked", "finding", "accept"}) {
     document.erase(key);
   }
+  if (!subject.scenario.application) document.erase("clients");
 
   // A trial has its own clients, so it would not get the default resource.
   if (!subject.workload && !document.contains("guarded")) {
@@ -201,8 +202,14 @@ std::variant<Subject, std::vector<model::ParseError>> parse_subject(
     return again;
   }
 
-  if (!subject.scenario.has_default_clients) subject.workload = measure_workload(subject.scenario);
-  if (subject.workload && subject.workload->keys.empty()) {
+  const model::Scenario& scenario = subject.scenario;
+  if (scenario.application) {
+    subject.workload = {.clients = scenario.clients,
+                        .until_ms = std::max<std::int64_t>(1, to_ms(scenario.until))};
+  } else if (!scenario.has_default_clients) {
+    subject.workload = measure_workload(scenario);
+  }
+  if (!scenario.application && subject.workload && subject.workload->keys.empty()) {
     errors.add(located->find("clients")->origin,
                "no client acquires a lock; add an \"acquire\" step or remove \"clients\"");
     return errors.sorted();

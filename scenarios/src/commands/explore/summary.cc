@@ -200,6 +200,12 @@ report::Html site_table(const Exploration& search) {
                       search.name, head, body);
 }
 
+std::string needs_text(const Finding& finding) {
+  std::vector<std::string> faults = finding.run.history.fault_text;
+  std::erase(faults, "");
+  return faults.empty() ? "no fault" : fmt::to_string(fmt::join(faults, "; "));
+}
+
 // Describes a finding for a terminal: its harm, the code, the faults that it needs, and the remedy.
 std::string render_finding(const Finding& finding) {
   constexpr std::array kTitles{"BUG", "WEAKNESS", "DESIGN LIMIT"};
@@ -219,9 +225,7 @@ std::string render_finding(const Finding& finding) {
             row("script", finding.explanation.command.script);
   }
 
-  std::vector<std::string> faults = finding.run.history.fault_text;
-  std::erase(faults, "");
-  text += row("needs", faults.empty() ? "no fault" : fmt::to_string(fmt::join(faults, "; ")));
+  text += row("needs", needs_text(finding));
   text += row("real Redis", finding.live) + row("accepted", finding.accepted);
   text += row("replay", finding.run.reproduce, SIZE_MAX);  // It must work when it is pasted.
   return text + row("remedy", cause.remedy) + row("", fixes_text(finding));
@@ -304,7 +308,8 @@ std::string render_overview(const Exploration& search, bool is_verbose) {
   std::string text = search.coverage;
   if (!is_verbose) {
     text = fmt::format("Covered {}, with {} at {}. This is coverage, not a proof of safety.\n",
-                       counted(search.result.runs, "run"), counted(tried.faults.size(), "fault"),
+                       counted(search.result.runs, "run"),
+                       counted(tried.faults.size(), "kind") + " of fault",
                        counted(tried.sites.size(), "command site")) +
            render_caveats(search.result);
   }
@@ -317,6 +322,9 @@ std::string render_overview(const Exploration& search, bool is_verbose) {
       text += paragraph(fmt::format("Accepted {}: {}", violation.title(), finding.accepted));
     } else if (violation.is_limit()) {
       limits.push_back(violation.title());
+    } else if (violation.cause() >= report::Cause::breaks_after) {
+      text += paragraph(fmt::format("Weakness {}: {}. It needs: {}.", violation.title(),
+                                    finding.explanation.summary.headline, needs_text(finding)));
     } else {
       text += paragraph(fmt::format("{} {}: {}", report::capitalized(name(violation.label())),
                                     violation.title(), info(violation.cause()).reason));
@@ -344,7 +352,8 @@ std::string Exploration::why_untested() const {
   if (!result.examples.empty()) return "";
   if (!result.was_planned) return result.why_incomplete();
   if (result.unfinished == result.runs) return "no run finished";
-  if (result.grants == 0) return "no client acquired the lock. `run` shows why";
+  if (result.grants + result.jobs == 0)
+    return "no client acquired the lock or ran a job. `run --trace` shows why";
   return result.checked.empty() ? "no run could check the invariant" : "";
 }
 
@@ -368,10 +377,12 @@ bool Exploration::fails() const {
 }
 
 std::string render_coverage(const SearchResult& result, const SearchOptions& options) {
-  std::string text = fmt::format(
-      "Covered {} with {}, {} of them contended. This is coverage, not a proof of safety:\n",
-      counted(result.runs, "run"), counted(result.grants, "acquisition"),
-      report::grouped(result.contended_grants));
+  const std::string work = result.jobs > 0 ? counted(result.jobs, "job")
+                                           : fmt::format("{}, {} of them contended",
+                                                         counted(result.grants, "acquisition"),
+                                                         report::grouped(result.contended_grants));
+  std::string text = fmt::format("Covered {} with {}. This is coverage, not a proof of safety:\n",
+                                 counted(result.runs, "run"), work);
 
   const Tried tried(result, /*only_run=*/true);
   text += row("sites", fmt::format("{}{}", counted(tried.sites.size(), "command site"),
@@ -389,8 +400,9 @@ std::string render_coverage(const SearchResult& result, const SearchOptions& opt
   // Name the invariants that the user could expect, but that no run checked.
   std::vector<std::string> missed;
   for (const check::InvariantInfo& invariant : check::kRegistry) {
-    const bool applies_to_all =
-        !invariant.needs(check::kDeclaration) && !invariant.needs(check::kDriver);
+    const bool applies_to_all = result.jobs == 0 && !invariant.needs(check::kDeclaration) &&
+                                !invariant.needs(check::kDriver) &&
+                                !invariant.needs(check::kApplication);
     const bool wanted = options.invariant ? options.invariant == invariant.id : applies_to_all;
     if (wanted && !result.checked.contains(std::string(invariant.name))) {
       missed.emplace_back(invariant.name);

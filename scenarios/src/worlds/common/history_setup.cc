@@ -114,6 +114,9 @@ void describe_nodes(const Scenario& scenario, History& history) {
       {static_cast<history::NodeId>(history.nodes.intern(clients::kGuardedServer)), 0, true});
   // Events may name Sentinels, but they store no keys and so are not in setup.nodes.
   for (const auto& sentinel : scenario.sentinels) history.nodes.intern(sentinel);
+  for (const auto& client : scenario.clients) {
+    if (client.is(model::ProgramSpec::Role::service)) history.nodes.intern(client.name);
+  }
 }
 
 }  // namespace
@@ -176,6 +179,9 @@ void init_history(const Scenario& scenario, history::World world, History& histo
       if (is_new) keys.push_back(key);
     }
   }
+  if (scenario.application && !scenario.application->key.empty()) {
+    history.resources.intern(keys.emplace_back(scenario.application->key));
+  }
   for (const auto& guarded : scenario.guarded) {
     const auto resource = static_cast<history::ResourceId>(history.resources.intern(guarded.name));
     setup.guarded.push_back(resource);
@@ -191,6 +197,10 @@ void init_history(const Scenario& scenario, history::World world, History& histo
   }
 
   setup.claims = claims_of(scenario);
+  if (scenario.application) {
+    setup.claims = {.plain_keys = true};
+    for (const std::string& name : application_invariants(scenario)) setup.application.insert(name);
+  }
   for (const auto& client : scenario.clients) {
     setup.clients.push_back(static_cast<history::ActorId>(history.actors.intern(client.name)));
     if (const auto first = static_cast<history::ActorId>(history.actors.find(client.process))) {

@@ -9,6 +9,7 @@
 
 #include "scenarios/src/clients/client_program.h"
 #include "scenarios/src/clients/external/driver_process.h"
+#include "scenarios/src/clients/external/simulated_application.h"
 #include "scenarios/src/clients/external/simulated_driver.h"
 #include "scenarios/src/clients/guarded_resource.h"
 #include "scenarios/src/clients/observer_bridge.h"
@@ -200,6 +201,7 @@ struct SimRun::Impl final : sim::ProcessHooks, faults::FaultHost {
           run.endpoints, {std::string(clients::kGuardedServer)}};
       setup.callers = worlds::callers_in(run.history.setup, actor);
       unfinished = setup.callers.size() + 1;
+      if (setup.client.program) return run.application.run(run.world.process(actor), setup);
       if (driver_of(run.scenario, setup.client) != nullptr) {
         setup.external_lock =
             external::simulate_driver(run.drivers, run.world.process(actor), setup);
@@ -322,13 +324,16 @@ struct SimRun::Impl final : sim::ProcessHooks, faults::FaultHost {
     world.kernel().set_message_log(nullptr);
     if (logs) message_log->finish(sim::LatencyTable(plan.latency).max(), history);
     const std::size_t recorded = history.events.size();
-    if (!history.setup.drivers.empty()) world.end_processes();
+    if (history.setup.has_child_processes()) world.end_processes();
+    application.end_run();
     history.events.resize(recorded);
 
     if (!writer.missing_feature().empty()) {
       drivers.failure = nullptr;
-      throw NotSimulated("the lock uses " + writer.missing_feature() +
-                         ", which is not simulated; correct it, or use --world live");
+      throw NotSimulated(
+          (scenario.application ? "a program uses " : "the lock uses ") + writer.missing_feature() +
+          ", which is not simulated; " +
+          (scenario.application ? "turn that feature off" : "correct it, or use --world live"));
     }
     if (drivers.failure) std::rethrow_exception(std::exchange(drivers.failure, nullptr));
     if (!key_misfit.empty()) history.setup.evidence.add_key_gap(key_misfit);
@@ -338,10 +343,11 @@ struct SimRun::Impl final : sim::ProcessHooks, faults::FaultHost {
   // Runs the scenario's events in slices of a few milliseconds. Throws Stopped between two.
   sim::Kernel::End run_kernel() {
     constexpr std::uint64_t kEventsPerSlice = 10'000;
+    const bool has_check = history.setup.application.contains("final-check");
+    const Duration limit = scenario.until + (has_check ? external::kTimeForCheck : Duration());
+    const sim::SimTime until(drivers.probe != nullptr ? Duration(drivers.probe->at + 1) : limit);
     for (std::uint64_t left = scenario.max_events;; left -= kEventsPerSlice) {
       util::check_for_stop();
-      const sim::SimTime until(drivers.probe != nullptr ? Duration(drivers.probe->at + 1)
-                                                        : scenario.until);
       const auto end = world.kernel().run(until, std::min(left, kEventsPerSlice));
       if (end != sim::Kernel::End::out_of_budget || left <= kEventsPerSlice) return end;
     }
@@ -410,8 +416,10 @@ struct SimRun::Impl final : sim::ProcessHooks, faults::FaultHost {
   sim::WorldPlan plan;
   std::optional<sim::MessageLog> message_log;
   std::vector<report::OutputLine> output;
+  std::vector<external::ProgramHit> hits;
   sim::World world;
   external::Simulation drivers{world.kernel(), history};
+  external::SimulatedApplication application{drivers, world.network()};
   SimInjector injector;
   faults::FaultScheduler scheduler;
   std::vector<Endpoint> endpoints;
@@ -466,7 +474,7 @@ SimRun::SimRun(const Scenario& scenario) {
 SimRun::~SimRun() = default;
 const check::CheckResult& SimRun::run(std::uint64_t seed, const std::vector<std::size_t>& without) {
   const check::CheckResult& result = impl_->run(seed, without);
-  if (!history().setup.drivers.empty() && impl_->is_new_violation(result)) {
+  if (history().setup.has_child_processes() && impl_->is_new_violation(result)) {
     replay_in_new_processes(without);
   }
   return result;
@@ -477,6 +485,13 @@ std::vector<report::OutputLine> SimRun::record_messages(std::uint64_t seed, hist
   impl_->run(seed, {}, focus);
   impl_->drivers.output = nullptr;
   return std::exchange(impl_->output, {});
+}
+
+std::vector<external::ProgramHit> SimRun::record_program_hits(std::uint64_t seed) {
+  impl_->application.hits = &impl_->hits;
+  impl_->run(seed, {});
+  impl_->application.hits = nullptr;
+  return std::exchange(impl_->hits, {});
 }
 
 void SimRun::probe_stacks(std::uint64_t seed, external::StackProbe& probe) {
@@ -493,12 +508,18 @@ void SimRun::probe_stacks(std::uint64_t seed, external::StackProbe& probe) {
 
 void SimRun::replay_in_new_processes(const std::vector<std::size_t>& without) {
   const history::Setup& setup = history().setup;
-  if (setup.drivers.empty()) return;
+  if (!setup.has_child_processes()) return;
   const Scenario& scenario = impl_->scenario;
   const auto again = std::make_unique<Impl>(scenario, impl_->key_misfit);
   again->run(setup.seed, without);
   if (again->history.fingerprint == history().fingerprint) return;
 
+  if (scenario.application) {
+    throw external::Failure(
+        scenario.clients.front().program->launch, external::Failure::kBroken,
+        "or another program is not deterministic: seed " + std::to_string(setup.seed) +
+            " ran differently the second time; let programs write files only in $TMPDIR");
+  }
   throw external::Failure(
       *driver_of(scenario, scenario.clients[setup.drivers[0].client - 1U]),
       external::Failure::kBroken,

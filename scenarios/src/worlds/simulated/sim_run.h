@@ -11,6 +11,7 @@
 
 #include "reports/check/checker.h"
 #include "reports/history/history.h"
+#include "scenarios/src/clients/external/program_hit.h"
 #include "scenarios/src/clients/external/stack_probe.h"
 #include "scenarios/src/model/model.h"
 #include "scenarios/src/worlds/common/hold_probe.h"
@@ -51,6 +52,8 @@ class SimRun {
   // Like run(), but history() gets the run's messages: in a long run, those around `focus`.
   // Returns what its drivers printed.
   std::vector<report::OutputLine> record_messages(std::uint64_t seed, history::Nanos focus);
+  // Like run(), and returns the failpoints that an application's programs have hit.
+  std::vector<external::ProgramHit> record_program_hits(std::uint64_t seed);
   // Simulates one seed up to the probe's time, and fills in its stacks. Leaves history() invalid.
   void probe_stacks(std::uint64_t seed, external::StackProbe& probe);
   // Throws external::Failure unless new driver processes repeat the last run exactly. run() does

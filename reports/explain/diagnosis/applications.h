@@ -1,0 +1,23 @@
+// Diagnoses the violations of an application. Holdfast does not see its calls of the lock, so a
+// label follows from the faults that a violation needs.
+#pragma once
+
+#include <vector>
+
+#include "reports/check/checker.h"
+#include "reports/explain/diagnosis/diagnosis.h"
+#include "reports/explain/record.h"
+
+namespace holdfast::report {
+
+// What healthy machines in one region have: the time that a busy database or another zone adds to
+// a round trip, and the offset of a clock that NTP keeps.
+inline constexpr history::Nanos kOrdinaryDelay = 50'000'000, kOrdinaryOffset = 100'000'000;
+
+// Returns the fault_fired events up to `at`, and the initial clock errors, that are not ordinary.
+std::vector<EventIndex> unusual_faults(const Record& record, history::Nanos at);
+
+Diagnosis diagnose_application(const Record& record, check::Invariant invariant,
+                               const check::Witness& witness);
+
+}  // namespace holdfast::report

@@ -1,0 +1,3 @@
+create table stock (n integer);
+insert into stock values (100);
+create table sales (stock_seen integer);

@@ -1,0 +1,200 @@
+// Reads "app", "services" and the clients that are commands. scenarios/docs/applications.md
+// describes them.
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+
+#include <algorithm>
+#include <filesystem>
+#include <stdexcept>
+
+#include "scenarios/src/model/file_text.h"
+#include "scenarios/src/model/read.h"
+
+namespace holdfast::model {
+namespace {
+
+using ProgramRole = ProgramSpec::Role;
+
+// Reads an array of words. A finding shares its programs with the explored file.
+DriverSpec read_launch(const Value& command, std::string_view key, const Scenario& scenario,
+                       Errors& errors) {
+  const std::string& owner = scenario.finding ? scenario.finding->file : scenario.file;
+  DriverSpec launch{.origin = command.origin, .noun = "program"};
+  launch.folder = std::filesystem::absolute(folder_of(owner) + ".").lexically_normal();
+  if (command.items.empty()) {
+    errors.add(command.origin, R"("{}" must be an array of words, such as ["python3", "app.py"])",
+               key);
+    return launch;
+  }
+  launch.command = strings_of(command, fmt::format("\"{}\"", key), errors);
+  launch.name = fmt::to_string(fmt::join(launch.command, " "));
+  return launch;
+}
+
+void read_variables(Fields& fields, ProgramSpec& program) {
+  const Value* const env = fields.find("env");
+  if (env == nullptr) return;
+  if (env->type != Value::Type::object) {
+    fields.error("env", "\"env\" must be an object, not " + describe(*env));
+  }
+  for (const Member& variable : env->members) {
+    if (variable.key.empty() || variable.key.find('=') != std::string::npos) {
+      fields.errors().add(variable.origin, R"("{}" is no name for a variable)", variable.key);
+    }
+    program.env[variable.key] =
+        string_of(variable.value, "a variable", fields.errors()).value_or("");
+  }
+}
+
+RequestSpec read_requests(const Value& value, Errors& errors) {
+  Fields fields(value, keys::requests, errors);
+  RequestSpec requests;
+  fields.read("send", requests.line);
+  fields.read("body", requests.body);
+  fields.read("every", requests.every, LowerBound::above_zero);
+  fields.read("port", requests.port, 1, 65'535);
+  if (fields.has("send") && !LinePattern("^[A-Z]+ /[!-~]*$").find_in(requests.line)) {
+    fields.error("send", R"("send" must be a method and a path, such as "POST /buy", not "{}")",
+                 requests.line);
+  }
+  if (requests.every > Duration() && requests.every < std::chrono::milliseconds(1)) {
+    fields.error("every", "\"every\" must be at least 1ms");
+  }
+  return requests;
+}
+
+// Reads the path of `key` into `program.data`. It must be a file or a folder, as `is_file` says.
+void read_data(Fields& fields, std::string_view key, bool is_file, ProgramSpec& program) {
+  std::string name;
+  fields.read(key, name);
+  if (!fields.has(key)) return;
+  program.data = std::filesystem::path(program.launch.folder) / name;
+  std::error_code missing;
+  if (is_file ? model::is_file(program.data) : std::filesystem::is_directory(program.data, missing))
+    return;
+  fields.error(key, R"(there is no {} "{}"; correct "{}")", is_file ? "file" : "folder",
+               program.data, key);
+}
+
+ProgramSpec read_service(const Value& value, const Scenario& scenario, Errors& errors) {
+  const Value* const sql = value.find("postgresql");
+  Fields fields(value, sql != nullptr ? keys::postgresql : keys::service, errors);
+  ProgramSpec service{.role = ProgramRole::service, .is_postgresql = sql != nullptr};
+  if (sql != nullptr) {
+    Value name{.type = Value::Type::array, .members = {}, .origin = sql->origin};
+    name.items.push_back({.type = Value::Type::string, .text = "postgres", .members = {}});
+    service.launch = read_launch(name, "postgresql", scenario, errors);
+    read_data(fields, "postgresql", /*is_file=*/true, service);
+    service.ready = "ready to accept";
+    service.user = "nobody";  // PostgreSQL refuses to run as root.
+  } else if (const Value* command = fields.find("command")) {
+    service.launch = read_launch(*command, "command", scenario, errors);
+    read_data(fields, "data", /*is_file=*/false, service);
+    fields.read("ready", service.ready);
+    fields.read("user", service.user);
+    read_variables(fields, service);
+  }
+  return service;
+}
+
+void read_pattern(Fields& fields, std::string_view key, LinePattern& pattern) {
+  if (!fields.has(key)) return;
+  const auto text = string_of(*fields.find(key), fmt::format("\"{}\"", key), fields.errors());
+  try {
+    if (text) pattern = LinePattern(*text);
+  } catch (const std::invalid_argument& error) {
+    fields.error(key, R"("{}" is no valid regular expression: {})", key, error.what());
+  }
+}
+
+void add_program(std::string name, const Origin& origin, ProgramSpec program, Scenario& scenario,
+                 Errors& errors) {
+  if (is_client(scenario, name) || is_sentinel(scenario, name) || name == "guarded" ||
+      find_server(scenario, name) != nullptr) {
+    errors.add(origin, R"(the name "{}" is taken; rename one of the two)", name);
+  }
+  scenario.clients.push_back(
+      {.name = std::move(name), .steps = {}, .origin = origin, .program = std::move(program)});
+}
+
+// Rejects a file from which no run could conclude anything.
+void check_evidence(Fields& fields, const Scenario& scenario) {
+  const ApplicationSpec& application = *scenario.application;
+  if (fields.has("begin") != fields.has("end")) {
+    fields.error(fields.has("begin") ? "begin" : "end", R"("begin" and "end" need each other)");
+  } else if (application_invariants(scenario).empty()) {
+    fields.error("check", R"("app" checks nothing; add "check", or "job" with a group for the id)");
+  }
+
+  const auto gets_requests = [](const ClientSpec& client) {
+    return client.program->requests.has_value();
+  };
+  if (!application.job.is_set() && !application.begin.is_set() &&
+      std::ranges::none_of(scenario.clients, gets_requests)) {
+    fields.error("job",
+                 R"(nothing would show that a job ran; add "job", or a client's "requests")");
+  }
+}
+
+}  // namespace
+
+ProgramSpec read_program(Fields& fields, const Scenario& scenario) {
+  ProgramSpec program;
+  if (const Value* command = fields.find("command")) {
+    program.launch = read_launch(*command, "command", scenario, fields.errors());
+  }
+  read_variables(fields, program);
+  fields.read("start", program.start, LowerBound::zero);
+  if (program.start >= scenario.until) {
+    fields.error("start", R"("start" must be before the run ends; increase "until")");
+  }
+  if (const Value* value = fields.find("requests")) {
+    program.requests = read_requests(*value, fields.errors());
+  }
+  return program;
+}
+
+void read_application(Fields& file, Scenario& scenario) {
+  Errors& errors = file.errors();
+  for (const char* key : {"guarded", "abort_on_loss", "requires", "backend", "live_scale"}) {
+    if (file.has(key)) file.error(key, R"("{}" does not apply to an application; remove it)", key);
+  }
+  if (scenario.live) file.error("worlds", R"(an application cannot run live; remove "worlds")");
+  if (!file.has("until")) scenario.until = std::chrono::seconds(10);
+
+  Fields fields(*file.find("app"), keys::app, errors);
+  ApplicationSpec& application = scenario.application.emplace();
+  read_pattern(fields, "job", application.job);
+  read_pattern(fields, "begin", application.begin);
+  read_pattern(fields, "end", application.end);
+  fields.read("key", application.key);
+
+  if (!file.has("clients")) return file.error("app", R"("app" requires the key "clients")");
+  read_clients(*file.find("clients"), false, scenario, errors);
+  const Value* const services = file.find("services");
+  if (services != nullptr && check_named_members(*services, "services", 1, errors)) {
+    for (const Member& one : services->members) {
+      add_program(one.key, one.origin, read_service(one.value, scenario, errors), scenario, errors);
+    }
+  }
+
+  if (const Value* check = fields.find("check")) {
+    ProgramSpec program{.role = ProgramRole::check};
+    if (check->type == Value::Type::string) {
+      application.script = check->text;
+      program.launch = {.name = check->text, .origin = check->origin};
+    } else {
+      program.launch = read_launch(*check, "check", scenario, errors);
+    }
+    program.launch.noun = "check";
+    add_program("check", check->origin, std::move(program), scenario, errors);
+  }
+
+  if (scenario.clients.size() > kMaxDriverClients) {
+    file.error("clients", "an application can have at most {} programs; remove some",
+               kMaxDriverClients);
+  }
+  if (errors.empty()) check_evidence(fields, scenario);
+}
+
+}  // namespace holdfast::model

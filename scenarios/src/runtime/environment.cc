@@ -1,0 +1,110 @@
+#include "scenarios/src/runtime/environment.h"
+
+#include <fcntl.h>
+#include <fnmatch.h>
+#include <grp.h>
+#include <pwd.h>
+#include <sys/prctl.h>
+
+#include <algorithm>
+#include <array>
+#include <cstdlib>
+#include <set>
+#include <sstream>
+#include <stdexcept>
+#include <vector>
+
+#include "scenarios/src/runtime/launch.h"
+
+// NOLINTBEGIN(concurrency-mt-unsafe): the runtime's other thread only waits.
+namespace holdfast::runtime {
+namespace {
+
+namespace fs = std::filesystem;
+
+constexpr std::array kRelatedVariables{
+    "PATH",    "HOME",   "LD_LIBRARY_PATH", "VIRTUAL_ENV", "CONDA_PREFIX", "PYTHON*",
+    "PYENV_*", "NODE_*", "CLASSPATH",       "JAVA_*",      "GODEBUG",      "PHP*",
+    "RUBY*",   "GEM_*",  "BUNDLE_*",        "RBENV_*",     "ASDF_*",       "HOLDFAST_RUNTIME"};
+
+// Replaces `to` by a copy of `from`.
+void replace_folder(const fs::path& from, const fs::path& to) {
+  fs::remove_all(to);
+  fs::copy(from, to, fs::copy_options::recursive | fs::copy_options::copy_symlinks);
+}
+
+}  // namespace
+
+void remove_unrelated_variables() {
+  std::vector<std::string> wanted(kRelatedVariables.begin(), kRelatedVariables.end());
+  const char* const passed = std::getenv("HOLDFAST_PASS_ENV");
+  std::istringstream list(passed == nullptr ? "" : passed);
+  for (std::string name; std::getline(list, name, ',');) wanted.push_back(name);
+
+  std::set<std::string> kept{"LANG=C.UTF-8", "TZ=UTC"};  // Sorted, because the order matters too.
+  for (char** entry = environ; *entry != nullptr; ++entry) {
+    const std::string variable = *entry, name = variable.substr(0, variable.find('='));
+    const auto matches = [&](const std::string& one) {
+      return fnmatch(one.c_str(), name.c_str(), 0) == 0;
+    };
+    if (name == variable || std::ranges::none_of(wanted, matches)) continue;
+    std::erase_if(kept, [&](const std::string& other) { return other.starts_with(name + "="); });
+    kept.insert(variable);
+  }
+
+  clearenv();
+  for (const std::string& variable : kept) {
+    const std::size_t equals = variable.find('=');
+    setenv(variable.substr(0, equals).c_str(), variable.c_str() + equals + 1, 1);
+  }
+}
+
+Workspace::Workspace() {
+  std::string path = "/tmp/holdfast-program-XXXXXX";
+  if (mkdtemp(path.data()) == nullptr) util::fail_with_errno("mkdtemp");
+  root_ = path;
+
+  std::array<int, 2> ends{};
+  checked(pipe2(ends.data(), O_CLOEXEC), "pipe");
+  const Descriptor reading_end(ends[0]);
+  lifeline_ = Descriptor(ends[1]);
+  if (checked(fork(), "fork") == 0) {
+    setsid();  // Holdfast kills the runtime's whole process group.
+    dup2(ends[0], STDIN_FILENO);
+    for (int number = STDOUT_FILENO; number <= kChannel; ++number) close(number);
+    // A dying program can still create a file during the first attempt.
+    execl("/bin/sh", "sh", "-c", R"(read -r _; rm -rf "$0" || { sleep 1; rm -rf "$0"; })",
+          path.c_str(), nullptr);
+    _exit(1);
+  }
+
+  fs::create_directories(temporary());
+  fs::create_directories(data());
+}
+
+void Workspace::clear_temporary() const {
+  fs::remove_all(temporary());
+  fs::create_directory(temporary());
+}
+
+void Workspace::save() const { replace_folder(current(), root_ / "saved"); }
+void Workspace::restore() const { replace_folder(root_ / "saved", current()); }
+
+void Workspace::change_user(const std::string& name) const {
+  if (geteuid() != 0) return;
+  const passwd* const user = getpwnam(name.c_str());
+  if (user == nullptr) throw std::runtime_error("there is no user " + name + R"(; correct "user")");
+
+  checked(chown(root_.c_str(), user->pw_uid, user->pw_gid), "chown");
+  for (const fs::directory_entry& entry : fs::recursive_directory_iterator(root_)) {
+    checked(lchown(entry.path().c_str(), user->pw_uid, user->pw_gid), "chown");
+  }
+  checked(setgroups(0, nullptr), "setgroups");
+  checked(setgid(user->pw_gid), "setgid");
+  checked(setuid(user->pw_uid), "setuid");
+  prctl(PR_SET_DUMPABLE, 1);  // Otherwise this process could not trace its children.
+  setenv("HOME", temporary().c_str(), 1);
+}
+
+}  // namespace holdfast::runtime
+// NOLINTEND(concurrency-mt-unsafe)

@@ -1,0 +1,150 @@
+"""Usage: applications_test.py HOLDFAST [TEST...]
+
+Runs small applications. They need PostgreSQL, and Debian's Flask, psycopg2 and redis-py.
+"""
+
+import glob
+import json
+import os
+import pathlib
+import shutil
+import subprocess
+import sys
+import tempfile
+import time
+import unittest
+
+ROOT = pathlib.Path(__file__).resolve().parents[2]
+HOLDFAST = os.path.abspath(sys.argv.pop(1))
+# Shell scripts boot much faster than Python.
+COUNTER = "echo job; n=$(redis-cli GET n); sleep 0.1; redis-cli SET n $((n + 1)); redis-cli INCR done"
+COUNTS_MATCH = "return redis.call('GET', 'n') == redis.call('GET', 'done')"
+
+
+def shell(script, **keys):
+    return {"command": ["sh", "-c", script], **keys}
+
+
+class Applications(unittest.TestCase):
+    def setUp(self):
+        self.folder = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
+
+    def holdfast(self, code, *arguments, **variables):
+        result = subprocess.run([HOLDFAST, *arguments], cwd=self.folder, text=True, capture_output=True,
+                                env={"PATH": "/usr/bin:/bin", **variables})
+        self.assertEqual(result.returncode, code, result.stdout + result.stderr)
+        return " ".join((result.stdout + result.stderr).split())
+
+    def run_file(self, code, clients, app, variables={}, **keys):
+        scenario = {"servers": {"n1": {}}, "clients": clients, "app": app, "until": "3s", "seeds": 1, **keys}
+        (self.folder / "app.json").write_text(json.dumps(scenario))
+        return self.holdfast(code, "run", "app.json", "--allow-exec", "--explain", "--trace", **variables)
+
+    def fingerprint(self):
+        (report,) = json.loads((self.folder / "reports-out/report.json").read_text())["scenarios"]
+        return report["traces"][0]["fingerprint"]
+
+    def test_starter_is_red_and_then_green(self):
+        self.holdfast(0, "new", "--app")
+        (self.folder / "myapp.json").write_text((self.folder / "myapp.json").read_text().replace('"5s"', '"2s"'))
+        self.assertIn("BUG: race causes a repeated task", self.holdfast(1, "test", "--budget=2runs"))
+        code = self.folder / "myapp.py"
+        code.write_text(code.read_text().replace('not client.get(f"sent:{second}")', "client.setnx(second, 1)"))
+        self.assertIn("Found 0 bugs, 0 weaknesses", self.holdfast(0, "test"))
+
+    def test_commit_after_unlock_is_found_and_nothing_is_left_behind(self):
+        segments = pathlib.Path("/proc/sysvipc/shm").read_text()
+        shutil.copytree(ROOT / "scenarios/applications/stock-python", self.folder / "shop")
+        shutil.copy(ROOT / "scenarios/applications/stock.sql", self.folder)
+        before = set(glob.glob("/tmp/holdfast-program-*"))
+        slow = ["--set", 'faults=[{"delay": ["shop1", "db"], "by": "10ms", "at": "0s"}]', "--set", "until=2s"]
+        options = ["--seeds=1", "--jobs=1", "--allow-exec", "--explain", *slow]
+        self.assertIn("bug (race)", self.holdfast(1, "run", "shop/broken.json", *options))
+        crash = ["--set", 'faults.1={"crash": "db", "at": "1s", "restart_after": "100ms"}']
+        self.holdfast(0, "run", "shop/fixed.json", *options, *crash)
+
+        for _ in range(100):  # Another process removes the folders, just after Holdfast has ended.
+            if not (left := set(glob.glob("/tmp/holdfast-program-*")) - before):
+                break
+            time.sleep(0.1)
+        self.assertEqual((left, pathlib.Path("/proc/sysvipc/shm").read_text()), (set(), segments))
+
+    def test_label_depends_on_the_fault_that_a_violation_needs(self):
+        app = {"job": "job", "check": COUNTS_MATCH}
+        apart = {"A": shell(COUNTER), "B": shell(COUNTER, start="1s")}
+        self.run_file(0, apart, app)
+        self.assertIn("bug (race)", self.run_file(1, {"w": shell(COUNTER, count=2)}, app))
+        pause = {"pause": "A", "on": {"client": "A", "point": "line_printed"}, "after": "50ms", "for": "2s"}
+        self.assertIn("weakness (breaks-after-pause)", self.run_file(1, apart, app, faults=[pause]))
+
+    def test_check_waits_for_work_that_is_under_way(self):
+        slow = "echo job; redis-cli SET n 1; sleep 5; redis-cli SET done 1"
+        self.run_file(0, {"A": shell(slow)}, {"job": "job", "check": COUNTS_MATCH})
+
+    def test_overlap_of_lines_is_only_a_warning(self):
+        clients, app = {"w": shell("echo in; sleep 1; echo out", count=2)}, {"begin": "in", "end": "out"}
+        self.assertIn("weakness (printed-overlap)", self.run_file(0, clients, app))
+        crashed = {"A": shell("echo in; sleep 9"), "B": shell("echo in; echo out", start="1s")}
+        self.assertIn("no violation", self.run_file(0, crashed, app, faults=[{"crash": "A", "at": "500ms"}]))
+
+    def test_lock_cause_is_named_only_with_a_key(self):
+        clients = {"A": shell("echo job 1; redis-cli SET k a NX PX 500; sleep 1.2; redis-cli DEL k"),
+                   "B": shell("redis-cli SET k b NX PX 500", start="1s")}
+        self.run_file(0, clients, {"job": r"job (\d)"})
+        self.assertIn("bug (deleted-by-non-owner)", self.run_file(1, clients, {"job": r"job (\d)", "key": "k"}))
+
+    def test_run_without_a_job_is_not_ok(self):
+        self.assertIn("no job ran", self.run_file(1, {"A": shell("sleep 9")}, {"job": "job", "check": "return true"}))
+
+    def test_copies_have_their_own_host_and_folder_and_a_fixed_environment(self):
+        script = 'echo "job $(hostname)"; echo "job$(ls $TMPDIR) $HOSTNAME$STRAY."; touch $TMPDIR/x; redis-cli SET k "$(env | wc -c)"'
+        self.run_file(0, {"w": shell(script, count=2)}, {"job": "job(.*)"})
+        first = self.fingerprint()
+        self.run_file(0, {"w": shell(script, count=2)}, {"job": "job(.*)"}, variables={"STRAY": "x"})
+        self.assertEqual(self.fingerprint(), first)
+        self.run_file(0, {"w": shell(script, count=2)}, {"job": "job(.*)"}, variables={"STRAY": "x", "HOLDFAST_PASS_ENV": "STRAY"})
+        self.assertNotEqual(self.fingerprint(), first)
+
+    def test_timers_process_groups_and_file_locks_work(self):
+        # `timeout` kills the group, and with it the holder of the file lock.
+        script = "timeout 1 flock $TMPDIR/f sleep 99 & sleep 0.1; flock $TMPDIR/f redis-cli SET at $(date +%s); echo job"
+        self.run_file(0, {"A": shell(script)}, {"job": "job", "check": "return redis.call('EXISTS', 'at')"})
+
+    def test_service_has_its_data_and_outlives_a_restart(self):
+        (self.folder / "data").mkdir()
+        (self.folder / "data/word").write_text("true")
+        server = {"command": ["python3", "-m", "http.server", "-d", "$DATA"], "data": "data", "ready": "Serving",
+                  "user": "nobody", "env": {"PYTHONNOUSERSITE": "1"}}
+        self.folder.chmod(0o755)
+        fetch = ["bash", "-c", r"exec 3<>/dev/tcp/files/80; printf 'GET /word HTTP/1.0\r\n\r\n' >&3; cat <&3"]
+        self.run_file(0, {"A": shell("echo job")}, {"job": "job", "check": fetch}, services={"files": server},
+                      faults=[{"crash": "files", "at": "1s", "restart_after": "1s"}])
+
+    def test_requests_reach_their_port_with_their_body(self):
+        serve = ("import socket; idle, server = (socket.create_server(('', port)) for port in (1, 2))\n"
+                 "while True: print(server.accept()[0].recv(999).decode().split()[-1])")
+        requests = {"send": "PUT /", "every": "200ms", "port": 2, "body": '"seven"'}
+        output = self.run_file(1, {"A": {"command": ["python3", "-c", serve], "requests": requests}}, {"job": '"(.*)"'})
+        self.assertIn("A ran the job seven", output)
+
+    def test_mistakes_in_the_set_up_get_one_error(self):
+        job = {"job": "(job)"}
+        for code, client, app, error in [
+                (3, {"command": ["no-such-program"]}, job, "ended with exit 127 without any fault"),
+                (3, shell("redis-cli -h api.example.com PING"), job, 'looks up api.example.com, but'),
+                (3, shell("redis-cli -h db PING"), job, 'declare it in "services"'),
+                (3, shell("redis-cli PFADD k v"), job, "a program uses the command PFADD"),
+                (2, shell("echo job"), {**job, "check": ["echo", "fine"]}, "must start with true or false"),
+                (2, shell("echo job"), {**job, "check": "retrun"}, "Error compiling script"),
+                (2, shell("echo job"), {"job": "job"}, '"app" checks nothing'),
+                (2, shell("echo job"), {"job": "(job"}, "no valid regular expression")]:
+            with self.subTest(error):
+                self.assertIn(error, self.run_file(code, {"A": client}, app))
+
+    def test_programs_need_trust(self):
+        self.run_file(0, {"A": shell("echo job")}, {"job": "(job)"})
+        self.assertIn("pass --allow-exec", self.holdfast(2, "run", "app.json"))
+
+
+if __name__ == "__main__":
+    unittest.main()

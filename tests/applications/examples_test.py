@@ -1,0 +1,126 @@
+"""Usage: examples_test.py HOLDFAST [TEST...]
+
+Runs the examples in scenarios/applications, and published job frameworks from their stock command
+lines. Installs their packages in build/applications. Needs PostgreSQL, Maven, npm and Sidekiq.
+"""
+
+import json
+import os
+import pathlib
+import subprocess
+import sys
+import tempfile
+import unittest
+
+ROOT = pathlib.Path(__file__).resolve().parents[2]
+EXAMPLES, PROGRAMS = ROOT / "scenarios/applications", ROOT / "tests/applications/programs"
+HOLDFAST = os.path.abspath(sys.argv.pop(1))
+
+
+def with_packages(*requirements):
+    """Returns variables that select a virtual environment with these packages."""
+    folder = ROOT / "build/applications" / "+".join(requirements)
+    if not (folder / "complete").exists():
+        subprocess.run(["/usr/bin/python3", "-m", "venv", folder], check=True)
+        subprocess.run([folder / "bin/pip", "install", "--quiet", *requirements], check=True)
+        (folder / "complete").touch()
+    return {"PATH": f"{folder}/bin:/usr/bin:/bin"}
+
+
+class Case(unittest.TestCase):
+    variables = {}
+
+    def holdfast(self, *arguments):
+        """Returns the folder of the reports."""
+        out = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
+        result = subprocess.run([HOLDFAST, *arguments, "--allow-exec", "--out", out], text=True,
+                                env={**os.environ, **self.variables}, capture_output=True)
+        self.assertLess(result.returncode, 2, result.stdout + result.stderr)
+        return out
+
+    def labels(self, file, seeds=1, **changes):
+        """Returns the labels of the violations. Requires every run to be checked."""
+        options = [f"--set={key}={json.dumps(value)}" for key, value in changes.items()]
+        out = self.holdfast("run", file, f"--seeds={seeds}", *options)
+        (report,) = json.loads((out / "report.json").read_text())["scenarios"]
+        self.assertEqual(report["checked"], seeds)
+        return {label["name"] for run in report["violations"] for label in run["labels"]}
+
+    def bugs(self, file, budget):
+        out = self.holdfast("explore", file, f"--budget={budget}")
+        (search,) = json.loads((out / "explore/findings.json").read_text())["searches"]
+        self.assertTrue(search["tested"])
+        return [one["cause"] for one in search["findings"] if one["label"] == "bug"]
+
+
+class Examples(Case):
+    def check(self, name, runs):
+        """`runs` covers the trials in which a race can show. Faults give only weaknesses."""
+        self.assertEqual(self.bugs(EXAMPLES / name / "broken.json", f"{runs}runs"), ["race"])
+        self.assertEqual(self.bugs(EXAMPLES / name / "fixed.json", f"{runs}runs"), [])
+        self.assertEqual(self.labels(EXAMPLES / name / "fixed.json", seeds=3), set())
+
+    def check_python(self, name, runs):
+        self.variables = with_packages(*(EXAMPLES / name / "requirements.txt").read_text().split())
+        self.check(name, runs)
+
+    def check_java(self, name, runs):
+        subprocess.run(["mvn", "-q", "-B", "compile", "dependency:copy-dependencies"], cwd=EXAMPLES / name, check=True)
+        self.check(name, runs)
+
+    def test_stock_in_python(self):
+        self.check_python("stock-python", 9)
+
+    def test_stock_in_spring(self):
+        self.check_java("stock-spring", 3)
+
+    def test_shedlock(self):
+        self.check_java("shedlock", 6)
+
+    def test_bullmq(self):
+        subprocess.run(["npm", "install", "--silent", "--ignore-scripts", "--no-package-lock"],
+                       cwd=EXAMPLES / "bullmq", check=True)
+        self.check("bullmq", 6)
+
+    def test_redbeat(self):
+        self.check_python("redbeat", 10)
+
+
+class PublicReports(Case):
+    def test_arq_runs_a_unique_job_twice_until_fixed(self):
+        self.variables = with_packages("arq==0.19", "aioredis==1.3.1", "pydantic==1.10.27")
+        self.assertEqual(self.labels(PROGRAMS / "arq/app.json"), {"race"})
+        self.variables = with_packages("arq==0.28.0", "redis==5.3.1")
+        self.assertEqual(self.bugs(PROGRAMS / "arq/app.json", "16runs"), [])
+
+    def test_rq_extends_the_lock_of_its_successor_until_fixed(self):
+        stall = [{"pause": "A", "at": "10s", "for": "75s"}]
+        self.variables = with_packages("rq==1.9.0", "redis==4.6.0", "click==8.5.1", "setuptools==65.5.0")
+        self.assertEqual(self.labels(PROGRAMS / "rq/app.json", faults=stall), {"extended-by-non-owner"})
+        self.variables = with_packages("rq==3.1.0", "redis==5.3.1")
+        self.assertEqual(self.labels(PROGRAMS / "rq/app.json", faults=stall), set())
+
+    def test_rq_scheduler_enqueues_twice_after_a_long_cycle(self):
+        self.variables = with_packages("rq-scheduler==0.14.0", "rq==3.1.0", "redis==5.3.1")
+        slow = [{"delay": ["A", "n1"], "by": "100ms", "at": "1s"}]
+        self.assertEqual(self.labels(PROGRAMS / "rq-scheduler/app.json", faults=slow), {"breaks-after-delay"})
+        self.assertEqual(self.bugs(PROGRAMS / "rq-scheduler/app.json", "13runs"), [])
+
+    def test_saq_retries_a_job_that_it_sweeps_too_early(self):
+        self.variables = with_packages("saq==0.26.4", "redis==5.3.1", "typing_extensions==4.16.0")
+        pause = [{"pause": "A", "at": "59.9s", "for": "500ms"}]
+        self.assertEqual(self.labels(PROGRAMS / "saq/app.json", faults=pause), {"breaks-after-pause"})
+        self.assertEqual(self.labels(PROGRAMS / "saq/app.json", seeds=3), set())
+
+    def test_huey_lets_two_workers_in_only_if_it_flushes_its_locks(self):
+        self.variables = with_packages("huey==3.5.5", "redis==5.3.1")
+        flushes = {"clients.B.command": ["huey_consumer", "tasks.huey", "--flush-locks"]}
+        self.assertEqual(self.labels(PROGRAMS / "huey/app.json", **flushes), {"printed-overlap"})
+        self.assertEqual(self.labels(PROGRAMS / "huey/app.json", seeds=3), set())
+
+    def test_sidekiq_cron_gets_no_bug(self):
+        self.assertEqual(self.bugs(PROGRAMS / "sidekiq-cron/app.json", "6runs"), [])
+
+
+if __name__ == "__main__":
+    unittest.main()
