@@ -76,6 +76,23 @@ class Applications(unittest.TestCase):
         self.assertIn("bug (race)", self.run_file(1, {"w": shell(COUNTER, count=2)}, app))
         pause = {"pause": "A", "on": {"client": "A", "point": "line_printed"}, "after": "50ms", "for": "2s"}
         self.assertIn("weakness (breaks-after-pause)", self.run_file(1, apart, app, faults=[pause]))
+        steps = {"clock": "n1", "step": "100ms", "every": "10ms"}
+        keeps = {"A": shell("echo job; redis-cli SET k v EX 20")}, {"job": "job", "check": "return redis.call('EXISTS', 'k')"}
+        self.assertIn("breaks-after-clock", self.run_file(1, *keeps, faults=[steps]))
+
+    def test_lines_of_a_snapshots_boot_keep_their_times(self):
+        code = "import time; [time.sleep(0.05) for _ in range(20)]; print('job 1'); time.sleep(9)"
+        clients = {"w": {"command": ["python3", "-c", code], "count": 2}}
+        self.assertIn("ran it again at 1.0", self.run_file(1, clients, {"job": r"job (\d)"}))
+        self.run_file(0, clients, {"job": r"job (\d)"}, faults=[{"crash": "w2", "at": "500ms"}])
+
+    def test_check_may_fail_with_its_exit_code_too(self):
+        check = ["sh", "-c", "echo false $DATABASE; exit 1"]
+        self.assertIn("failed: false reason", self.run_file(1, {"A": shell("echo job")}, {"job": "job", "check": check}))
+
+    def test_search_that_never_sees_the_key_is_not_green(self):
+        self.run_file(1, {"A": shell("echo job")}, {"job": "(job)", "key": "mistyped"})
+        self.assertIn("no run had evidence for non-owner-write", self.holdfast(1, "test"))
 
     def test_check_waits_for_work_that_is_under_way(self):
         slow = "echo job; redis-cli SET n 1; sleep 5; redis-cli SET done 1"
@@ -134,7 +151,7 @@ class Applications(unittest.TestCase):
                 (3, shell("redis-cli -h api.example.com PING"), job, 'looks up api.example.com, but'),
                 (3, shell("redis-cli -h db PING"), job, 'declare it in "services"'),
                 (3, shell("redis-cli PFADD k v"), job, "a program uses the command PFADD"),
-                (2, shell("echo job"), {**job, "check": ["echo", "fine"]}, "must start with true or false"),
+                (2, shell("echo job"), {**job, "check": ["echo", "fine"]}, "gave no result"),
                 (2, shell("echo job"), {**job, "check": "retrun"}, "Error compiling script"),
                 (2, shell("echo job"), {"job": "job"}, '"app" checks nothing'),
                 (2, shell("echo job"), {"job": "(job"}, "no valid regular expression")]:

@@ -69,13 +69,13 @@ class Examples(Case):
         self.check(name, runs)
 
     def test_stock_in_python(self):
-        self.check_python("stock-python", 9)
+        self.check_python("stock-python", 13)
 
     def test_stock_in_spring(self):
-        self.check_java("stock-spring", 3)
+        self.check_java("stock-spring", 2)
 
     def test_shedlock(self):
-        self.check_java("shedlock", 6)
+        self.check_java("shedlock", 9)
 
     def test_bullmq(self):
         subprocess.run(["npm", "install", "--silent", "--ignore-scripts", "--no-package-lock"],

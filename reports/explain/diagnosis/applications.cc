@@ -1,6 +1,7 @@
 #include "reports/explain/diagnosis/applications.h"
 
 #include <cstdlib>
+#include <map>
 #include <set>
 
 #include "reports/explain/diagnosis/lost_locks.h"
@@ -12,25 +13,29 @@ namespace {
 using history::Event;
 using history::Kind;
 
-// A running clock that NTP keeps never jumps back.
-bool is_ordinary_effect(const Record& record, const Event& effect) {
+// Adds a clock step to `offset`, which is that clock's sum so far. A running clock that NTP keeps
+// never jumps back.
+bool is_ordinary_effect(const Record& record, const Event& effect, history::Nanos& offset) {
   if (effect.is(Kind::node_impaired)) return effect.delay() > 0 && effect.delay() <= kOrdinaryDelay;
   if (effect.is(Kind::clock_rate)) return record.calm.is_negligible(effect);
-  return effect.is(Kind::clock_stepped) && std::abs(effect.clock_step()) <= kOrdinaryOffset &&
-         (effect.at == 0 || effect.clock_step() > 0);
+  if (!effect.is(Kind::clock_stepped)) return false;
+  offset += effect.clock_step();
+  return std::abs(offset) <= kOrdinaryOffset && (effect.at == 0 || effect.clock_step() > 0);
 }
 
 }  // namespace
 
 std::vector<EventIndex> unusual_faults(const Record& record, history::Nanos at) {
   std::set<std::int64_t> ordinary;
+  std::map<std::pair<history::ActorId, history::NodeId>, history::Nanos> offsets;
   std::vector<EventIndex> found;
   for (EventIndex i = 0; i < index_after(record, at); ++i) {
     const Event& event = record.event(i);
-    if (is_ordinary_effect(record, event)) {
+    if (is_ordinary_effect(record, event, offsets[{event.actor, event.node}])) {
       ordinary.insert(fault_behind(record, i));
-    } else if (event.is(Kind::fault_fired) ||
-               (event.changes_clock() && event.at == 0 && fault_behind(record, i) == 0)) {
+    } else if (event.changes_clock() && fault_behind(record, i) != 0) {
+      ordinary.erase(fault_behind(record, i));  // A recurring step has added up.
+    } else if (event.is(Kind::fault_fired) || (event.changes_clock() && event.at == 0)) {
       found.push_back(i);
     }
   }

@@ -202,6 +202,8 @@ struct Explorer {
     for (const auto& [group, example] : result.examples) {
       const std::string file = fmt::format("{}/{}{}.json", folder, finding_prefix(subject), group);
       if (print_error(report::write_file(file, unexplained_file(subject, group, example)))) return;
+      const bool has_bug = result.examples.begin()->first.starts_with("bug-");
+      if (has_bug && !group.starts_with("bug-")) continue;
       print(fmt::format("To see a finding: {} run {} --explain{}\n", program_name,
                         model::shell_word(file), allow_exec_option()));
     }

@@ -5,6 +5,7 @@
 #include <grp.h>
 #include <pwd.h>
 #include <sys/prctl.h>
+#include <sys/stat.h>
 
 #include <algorithm>
 #include <array>
@@ -27,10 +28,26 @@ constexpr std::array kRelatedVariables{
     "PYENV_*", "NODE_*", "CLASSPATH",       "JAVA_*",      "GODEBUG",      "PHP*",
     "RUBY*",   "GEM_*",  "BUNDLE_*",        "RBENV_*",     "ASDF_*",       "HOLDFAST_RUNTIME"};
 
+// Also removes the folders that a program has made read-only.
+void remove_folder(const fs::path& folder) {
+  std::error_code missing;
+  for (const fs::directory_entry& entry : fs::recursive_directory_iterator(folder, missing)) {
+    if (entry.is_symlink() || !entry.is_directory()) continue;
+    fs::permissions(entry, fs::perms::owner_all, fs::perm_options::add);
+  }
+  fs::remove_all(folder);
+}
+
 // Replaces `to` by a copy of `from`.
 void replace_folder(const fs::path& from, const fs::path& to) {
-  fs::remove_all(to);
+  remove_folder(to);
   fs::copy(from, to, fs::copy_options::recursive | fs::copy_options::copy_symlinks);
+
+  // A program may send the time of a file, so that must not be the time of copying.
+  const std::array<timespec, 2> long_ago{{{1'600'000'000, 0}, {1'600'000'000, 0}}};
+  for (const fs::directory_entry& entry : fs::recursive_directory_iterator(to)) {
+    utimensat(AT_FDCWD, entry.path().c_str(), long_ago.data(), AT_SYMLINK_NOFOLLOW);
+  }
 }
 
 }  // namespace
@@ -73,7 +90,8 @@ Workspace::Workspace() {
     dup2(ends[0], STDIN_FILENO);
     for (int number = STDOUT_FILENO; number <= kChannel; ++number) close(number);
     // A dying program can still create a file during the first attempt.
-    execl("/bin/sh", "sh", "-c", R"(read -r _; rm -rf "$0" || { sleep 1; rm -rf "$0"; })",
+    execl("/bin/sh", "sh", "-c",
+          R"(read -r _; rm -rf "$0" || { sleep 1; chmod -R u+rwX "$0"; rm -rf "$0"; })",
           path.c_str(), nullptr);
     _exit(1);
   }
@@ -83,7 +101,7 @@ Workspace::Workspace() {
 }
 
 void Workspace::clear_temporary() const {
-  fs::remove_all(temporary());
+  remove_folder(temporary());
   fs::create_directory(temporary());
 }
 

@@ -20,6 +20,8 @@ class Workspace {
 
   std::filesystem::path temporary() const { return current() / "tmp"; }
   std::filesystem::path data() const { return current() / "data"; }
+  // The folders are removed only after all copies of this descriptor are closed.
+  int lifeline() const { return lifeline_.number(); }
   void clear_temporary() const;
   void save() const;
   void restore() const;  // Returns both folders to their state at save().
@@ -31,7 +33,7 @@ class Workspace {
   std::filesystem::path current() const { return root_ / "current"; }
 
   std::filesystem::path root_;
-  Descriptor lifeline_;  // The process that removes the folders waits until this is closed.
+  Descriptor lifeline_;
 };
 
 }  // namespace holdfast::runtime

@@ -2,7 +2,7 @@
 
 #include <sys/wait.h>
 
-#include <boost/algorithm/string/replace.hpp>
+#include <cctype>
 #include <cstdlib>
 #include <set>
 #include <stdexcept>
@@ -31,24 +31,32 @@ std::string pending_output() {
 
 void discard_output() { checked(ftruncate(STDOUT_FILENO, 0), "ftruncate"); }
 
+// Replaces `variable` wherever it is not the start of a longer name.
+void expand(std::string_view variable, const std::string& value, std::string& text) {
+  for (std::size_t at = 0; (at = text.find(variable, at)) != text.npos; ++at) {
+    const auto next = static_cast<unsigned char>(text[at + variable.size()]);
+    if (std::isalnum(next) == 0 && next != '_') text.replace(at, variable.size(), value);
+  }
+}
+
 class ProgramSupervisor final : public Supervisor {
  public:
   explicit ProgramSupervisor(char* const* command) {
-    for (; *command != nullptr; ++command) words_.push_back(with_folders(*command));
-    for (std::string& word : words_) command_.push_back(word.data());
-    command_.push_back(nullptr);
+    for (; *command != nullptr; ++command) words_.emplace_back(*command);
   }
 
  private:
   std::string with_folders(std::string text) const {
-    boost::replace_all(text, "$DATA", workspace_.data().native());
-    boost::replace_all(text, "$TMPDIR", workspace_.temporary().native());
+    if (program_.at("is_service")) expand("$DATA", workspace_.data(), text);
+    expand("$TMPDIR", workspace_.temporary(), text);
     return text;
   }
 
   std::string handshake(Json hello) override {
     program_ = hello.at("program");
     hosts_ = hello.at("hosts");
+    for (std::string& word : words_) command_.push_back((word = with_folders(word)).data());
+    command_.push_back(nullptr);
     for (const auto& [name, value] : program_.at("env").items()) {
       setenv(name.c_str(), with_folders(value).c_str(), 1);  // NOLINT(concurrency-mt-unsafe)
     }
@@ -67,9 +75,11 @@ class ProgramSupervisor final : public Supervisor {
   // Runs outside the simulation, where it is faster and may fill pipes.
   void run_setup() {
     const auto words = program_["setup"].get<std::vector<std::string>>();
-    const std::vector output{std::pair(STDOUT_FILENO, STDOUT_FILENO),
-                             {STDOUT_FILENO, STDERR_FILENO}};
-    util::ChildProcess setup({words.front(), words, {}, {}, output});
+    // With the lifeline, it can end cleanly even if this process is killed.
+    const std::vector<std::pair<int, int>> descriptors{{STDOUT_FILENO, STDOUT_FILENO},
+                                                       {STDOUT_FILENO, STDERR_FILENO},
+                                                       {workspace_.lifeline(), STDERR_FILENO + 1}};
+    util::ChildProcess setup({words.front(), words, {}, {}, descriptors});
     while (!setup.wait_for_exit(std::chrono::seconds(1))) {
     }
     if (setup.exit_code() != 0) throw std::runtime_error("its data could not be set up");
@@ -92,16 +102,19 @@ class ProgramSupervisor final : public Supervisor {
   // also stops.
   std::vector<Traffic> run_until(Nanos wall, const auto& is_done) {
     const Nanos began = machine_->clocks().monotonic;
+    printed_at_.clear();
     for (Nanos now = began;; now = machine_->next_timer()) {
       boot_time_ = now - began;
       std::vector<Traffic> traffic = run({now, wall + boot_time_});
       const Nanos sleep = machine_->next_timer() - now;
+      printed_at_.try_emplace(static_cast<std::size_t>(lseek(STDOUT_FILENO, 0, SEEK_END)),
+                              boot_time_);
       if (!traffic.empty() || machine_->exit_status() || is_done(sleep)) return traffic;
     }
   }
 
   // A snapshot is a remembered boot. It ends before the first socket that the program will use,
-  // which only an earlier boot can reveal. Its output is left for Holdfast.
+  // which only an earlier boot can reveal.
   void take_snapshot() {
     const Nanos wall = program_.at("wall").get<Nanos>() * kMicrosecond;
     const auto is_booted = [this](Nanos sleep) {
@@ -122,9 +135,9 @@ class ProgramSupervisor final : public Supervisor {
     if (!machine_->network().has_sockets()) snapshot_ = machine_->freeze();
     machine_.reset();
     snapshot_age_ = boot_time_;
-    if (snapshot_) return;
+    boot_output_ = pending_output();
     discard_output();
-    workspace_.clear_temporary();
+    if (!snapshot_) workspace_.clear_temporary();
   }
 
   void start(Json& message, std::uint64_t seed) override {
@@ -132,15 +145,20 @@ class ProgramSupervisor final : public Supervisor {
     const bool is_restart = message.at("is_restart");
     if (!is_restart) workspace_.restore();
     Nanos delay = 0;
+    next_output_ = printed_at_.end();
     if (snapshot_ && !is_restart) {
       machine_.emplace(*snapshot_, seed);
       machine_->open_network();
       add_hosts();
       delay = snapshot_age_;
+      next_output_ = printed_at_.begin();
     } else {
       launch(seed, Machine::kAllSockets);
     }
-    if (program_.at("is_service")) boot_service(clocks_of(message).wall);
+    if (program_.at("is_service")) {
+      boot_service(clocks_of(message).wall);
+      next_output_ = printed_at_.end();
+    }
 
     wake_at_ = machine_->clocks().monotonic;
     origin_ = wake_at_ - delay - message.at("now").get<Nanos>() * kMicrosecond;
@@ -182,7 +200,18 @@ class ProgramSupervisor final : public Supervisor {
     next_request_ = request_after(now);
   }
 
+  // Returns when a copy of the snapshot has to print the next part of its boot's output.
+  Nanos next_output_time() const {
+    return next_output_ == printed_at_.end() ? kNever
+                                             : wake_at_ - snapshot_age_ + next_output_->second;
+  }
+
   void advance(ClockPage clocks) override {
+    for (; next_output_time() <= clocks.monotonic; ++next_output_) {
+      const std::size_t from =
+          next_output_ == printed_at_.begin() ? 0 : std::prev(next_output_)->first;
+      checked(write(STDOUT_FILENO, &boot_output_[from], next_output_->first - from), "write");
+    }
     is_awake_ = clocks.monotonic >= wake_at_;
     if (!is_awake_) return;
     if (next_request_ <= clocks.monotonic) send_request(clocks.monotonic);
@@ -203,14 +232,19 @@ class ProgramSupervisor final : public Supervisor {
   }
 
   Nanos next_timer() const override {
-    return is_awake_ ? std::min(machine_->next_timer(), next_request_) : wake_at_;
+    return is_awake_ ? std::min(machine_->next_timer(), next_request_)
+                     : std::min(wake_at_, next_output_time());
   }
 
   const Workspace workspace_;
   std::vector<std::string> words_;
   std::vector<char*> command_;  // Points into words_.
   Json program_, hosts_;
-  Nanos boot_time_ = 0;  // Of the latest run_until().
+  // Of the latest run_until(): how long it took, and when the output reached each size.
+  Nanos boot_time_ = 0;
+  std::map<std::size_t, Nanos> printed_at_;
+  std::map<std::size_t, Nanos>::const_iterator next_output_;
+  std::string boot_output_;
   // A copy waits for as long as the snapshot's boot took, so that it sees no clock jump.
   Nanos snapshot_age_ = 0, wake_at_ = 0;
   bool is_awake_ = false, has_exited_ = false;

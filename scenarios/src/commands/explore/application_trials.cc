@@ -16,6 +16,8 @@ using model::FaultSpec;
 using model::Trigger;
 using ProgramRole = model::ProgramSpec::Role;
 
+// A race that half of all runs have is then missed in fewer than 1 % of the searches.
+constexpr std::uint64_t kSeeds = 8;
 constexpr Ms kShortPause(500), kDowntime(1'000), kLargeOffset(2'000);
 constexpr Ms kLongestOrdinaryDelay(report::kOrdinaryDelay / 2 / 1'000'000);  // In each direction.
 
@@ -95,21 +97,31 @@ std::vector<std::pair<const char*, FaultSpec>> menu_of(const std::string& client
 // Computing takes no simulated time, so only latency opens the windows that a race needs.
 void add_ordinary_conditions(const Subject& subject, std::vector<PlannedTrial>& plan) {
   const Trigger from_start{.at = Duration()};
+  std::uint64_t seed = kTrialSeed;
+  const auto add = [&](std::string name, Faults faults) {
+    plan.push_back({"", "", std::move(name), with_faults(subject, std::move(faults))});
+    plan.back().trial.seed = seed++ % kSeeds + 1;
+  };
+
+  // Slow links for one copy let the others overtake it. Slow links for all widen every window.
   for (const Ms delay : {Ms(10), Ms(2), kLongestOrdinaryDelay}) {
     for (const std::string& host : hosts_of(subject.scenario)) {
-      for (const std::string& client : programs(subject.scenario, ProgramRole::copy, 1)) {
-        const FaultSpec slow{model::Delay{.by = delay}, client, host, from_start};
-        plan.push_back({"", "", "latency to " + host, with_faults(subject, {slow})});
+      Faults all;
+      for (const std::string& client :
+           programs(subject.scenario, ProgramRole::copy, model::kMaxDriverClients)) {
+        all.push_back({model::Delay{.by = delay}, client, host, from_start});
       }
+      add("latency to " + host, {all.front()});
+      if (all.size() > 1) add("latency to " + host, all);
     }
   }
 
   for (const Duration offset : {Duration(report::kOrdinaryOffset), Duration(kLargeOffset)}) {
     for (const std::string& client : programs(subject.scenario, ProgramRole::copy, 2)) {
-      const FaultSpec ahead = on_process(model::ClockChange{.step = offset}, client, from_start);
-      plan.push_back({"", "", "clock offset", with_faults(subject, {ahead})});
+      add("clock offset", {on_process(model::ClockChange{.step = offset}, client, from_start)});
     }
   }
+  for (std::uint64_t i = 1; i < kSeeds; ++i) add("no fault", {});
 }
 
 void add_faults_on_hosts(const Subject& subject, const Trigger& when, Ms long_time,
@@ -171,7 +183,9 @@ Trial random_application_trial(const Subject& subject, const FaultFilter& filter
   }
   std::erase_if(faults, [&](const FaultSpec& fault) { return !filter.allows(fault); });
   faults.resize(std::min(faults.size(), filter.max_faults));
-  return with_faults(subject, std::move(faults));
+  Trial trial = with_faults(subject, std::move(faults));
+  trial.seed = 1 + draw.below(kSeeds);
+  return trial;
 }
 
 }  // namespace holdfast::explore

@@ -323,7 +323,7 @@ void complete_finding(const Subject& subject, const SearchOptions& options, bool
   const bool has_time = !options.should_stop() && deserves_replays(subject, finding);
   constexpr std::uint64_t kSeedsWithDrivers = 3;
   const std::uint64_t seeds = uses_drivers(*found) ? kSeedsWithDrivers : kSeedsPerFinding;
-  Json keys = observed_expectations(*found, has_time ? seeds : finding.seed);
+  Json keys = observed_expectations(*found, std::max(has_time ? seeds : 0, finding.seed));
   keys["name"] = finding.name;
   std::string_view reason = info(finding.violation.cause()).reason;
   reason.remove_suffix(1);  // A description has no full stop.

@@ -55,6 +55,10 @@ SavedFindings::SavedFindings(const Subject& lock)
       scenario->finding = {.file = file, .cause = cause->text};
       // The shrinker changes the seed only for a lock that is cheap to simulate.
       scenario->seeds = uses_drivers(*scenario) ? kTrialSeed : kSeedsPerFinding;
+      if (const model::Value* seeds = document->find("seeds"); seeds && scenario->application) {
+        scenario->seeds =
+            std::clamp(static_cast<std::uint64_t>(seeds->integer), kTrialSeed, kSeedsPerFinding);
+      }
       scenarios.push_back(std::move(*scenario));
     } else {
       outdated.push_back(file);

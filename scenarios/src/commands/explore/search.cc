@@ -38,6 +38,10 @@ void add_coverage(const model::Scenario& scenario, const history::History& histo
     ++result.checked[std::string(invariant.name)];
   }
 
+  for (const std::string& name : history.setup.application) {
+    if (!options.invariant) result.checked.try_emplace(name, 0);
+  }
+
   for (const history::Event& event : history.events) {
     if (!event.is(history::Kind::fault_fired)) continue;
     const auto& fault = scenario.faults[static_cast<std::size_t>(event.fault_number() - 1)];
@@ -48,7 +52,7 @@ void add_coverage(const model::Scenario& scenario, const history::History& histo
 // Simulates the trial with the number `index`, and adds its coverage and violations to `result`.
 // It has no scenario if it exceeds a limit of the file format.
 void run_trial(const std::optional<model::Scenario>& scenario, const SearchOptions& options,
-               std::uint64_t index, SearchResult& result, std::uint64_t seed = kTrialSeed) {
+               std::uint64_t index, SearchResult& result, std::uint64_t seed) {
   PlannedRun random;
   PlannedRun& planned = index < result.planned.size() ? result.planned[index] : random;
   if (!scenario) {
@@ -106,7 +110,7 @@ SearchResult run_share(const Subject& subject, const SearchOptions& options,
       const Trial trial = next < plan.size() ? with_final_durations(subject, plan[next].trial)
                                              : random_trial(subject, options.filter, options.seed,
                                                             next - plan.size());
-      run_trial(subject.scenario_of(trial), options, next, result);
+      run_trial(subject.scenario_of(trial), options, next, result, trial.seed);
     };
     if (!util::run_unless(options.should_stop, run_next)) break;
   }
@@ -150,6 +154,9 @@ std::string SearchResult::why_incomplete() const {
         "{} of its {} planned runs were too long; end any busy loop, lower lock.ttl or raise "
         "lock.retry",
         failed, all);
+  }
+  for (const auto& [invariant, count] : checked) {
+    if (count == 0) return fmt::format(R"(no run had evidence for {}; correct "app")", invariant);
   }
   if (needs_keys && !checked.contains("leak") && !key_gap.empty()) {
     return "a saved finding needs the lock's keys, which could not be followed: " + key_gap;

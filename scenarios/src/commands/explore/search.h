@@ -47,8 +47,8 @@ struct Example {
   // cause, unusual faults (except for a design limit), severity, faults, events, and the trial's
   // number.
   std::array<std::uint64_t, 8> rank = {};
-  std::uint64_t first_run = 0;      // The first trial of the whole group, counted from 1.
-  std::uint64_t seed = kTrialSeed;  // Only a replay has another.
+  std::uint64_t first_run = 0;  // The first trial of the whole group, counted from 1.
+  std::uint64_t seed = kTrialSeed;
 
   bool is_symptom() const { return rank[0] != 0; }
   bool has_faults() const { return rank[5] != 0; }

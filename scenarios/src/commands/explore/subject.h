@@ -13,7 +13,7 @@
 
 namespace holdfast::explore {
 
-// The search simulates every trial with this seed, so the trial alone determines the run.
+// The seed of a trial, unless it is for an application. A lock's trials vary its clients instead.
 inline constexpr std::uint64_t kTrialSeed = 1;
 
 struct Trial {
@@ -21,6 +21,7 @@ struct Trial {
   std::vector<model::FaultSpec> faults = {};
   // If set, the faults are to end shortly after this client has acquired. See plan.h.
   std::string heals_during_hold = {};
+  std::uint64_t seed = kTrialSeed;
 };
 
 // A trial with its place in the report of what was covered.

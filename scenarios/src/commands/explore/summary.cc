@@ -237,6 +237,10 @@ std::string render_caveats(const SearchResult& result) {
   if (!result.checked.contains("leak") && !result.key_gap.empty()) {
     text += row("keys", "not checked: " + result.key_gap);
   }
+  if (const auto check = result.checked.find("final-check");
+      check != result.checked.end() && check->second < result.runs) {
+    text += row("check", "gave no result in " + counted(result.runs - check->second, "run"));
+  }
   if (result.ttl_margin > 0) text += row("TTL", analysis::ttl_margin_text(result.ttl_margin));
 
   if (result.unfinished == 0) return text;
