@@ -96,8 +96,13 @@ void Network::forbid(const std::string& action) const {
                            remedy);
 }
 
-void Network::note_use(const Socket& socket) {
-  if (first_used_ == 0) first_used_ = socket.number;
+void Network::note_use() {
+  if (first_used_ != 0) return;
+  const auto is_open = [](const Socket& one) {
+    return one.peer.end.is_open() && !one.peer.end.is_ready(0);
+  };
+  const auto oldest = std::ranges::find_if(sockets_, is_open);
+  first_used_ = oldest == sockets_.end() ? created_ : oldest->number;
 }
 
 bool Network::listens() const {
@@ -210,7 +215,7 @@ Outcome Network::connect(Thread& thread) {
 
   const bool is_first = socket->phase == Phase::created;
   if (is_first) {
-    note_use(*socket);
+    note_use();
     socket->address = thread.get<sockaddr_in>(thread.argument(1));
     if (socket->is_datagram) return 0;  // This sends nothing. collect() checks the address.
 
@@ -240,7 +245,7 @@ Outcome Network::send_to(Thread& thread) {
     if (address == 0) continue;
     if (socket == nullptr) forbid("sends a datagram to " + unix_path(thread, address));
 
-    note_use(*socket);
+    note_use();
     // collect() could miss an address that the next message replaces.
     socket->address = thread.get<sockaddr_in>(address);
     if (!socket->is_datagram || !is_name_server(socket->address)) {
@@ -265,7 +270,7 @@ Outcome Network::control(Thread& thread) {
       socket->port = thread.get<sockaddr_in>(thread.argument(1)).sin_port;
       return 0;
     case SCMP_SYS(listen):
-      note_use(*socket);
+      note_use();
       socket->phase = Phase::listening;
       return 0;
     case SCMP_SYS(getsockname): {

@@ -39,8 +39,8 @@ class Network {
   std::string add_host(const std::string& host);
   // Returns true if the program has connected to that port.
   bool has_used_localhost() const { return has_used_localhost_; }
-  // Numbers the Internet sockets from 1. Returns the first that the program has connected, sent on
-  // or listened on, or 0.
+  // Numbers the Internet sockets from 1. Returns the oldest that was open when the program first
+  // connected, sent or listened, or 0.
   int first_used() const { return first_used_; }
   bool has_sockets() const { return !sockets_.empty(); }
   bool listens() const;
@@ -100,7 +100,7 @@ class Network {
   [[noreturn]] void forbid(const std::string& action) const;
   Outcome create(Thread& thread, int type, int flags);
   Outcome accept(Thread& thread, const Socket& listener);
-  void note_use(const Socket& socket);
+  void note_use();
 
   Socket* find(ino_t inode);
   Socket* socket_of(const Thread& thread);
