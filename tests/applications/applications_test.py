@@ -52,6 +52,10 @@ class Applications(unittest.TestCase):
         code.write_text(code.read_text().replace('not client.get(f"sent:{second}")', "client.setnx(second, 1)"))
         self.assertIn("Found 0 bugs, 0 weaknesses", self.holdfast(0, "test"))
 
+    def test_documented_file_is_the_example(self):
+        example = (ROOT / "scenarios/applications/stock-python/broken.json").read_text().split("\n", 1)[1]
+        self.assertIn(example, (ROOT / "scenarios/docs/applications.md").read_text())
+
     def test_commit_after_unlock_is_found_and_nothing_is_left_behind(self):
         segments = pathlib.Path("/proc/sysvipc/shm").read_text()
         shutil.copytree(ROOT / "scenarios/applications/stock-python", self.folder / "shop")

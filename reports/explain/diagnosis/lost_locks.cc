@@ -270,6 +270,7 @@ Diagnosis LostLock::own_removal(EventIndex index) const {
                          !record_.event(holder_.window_end).is(Kind::release_called);
   const bool is_cleanup = removal.call() == Call::lease && holder_.lost.happened() &&
                           !record_.calm.is_calm(holder_.actor, {holder_.returned.at, removal.at});
+  if (is_cleanup && !had_ended && !holder_.watchdog) return {Cause::outage};
   if (had_ended || is_cleanup) return missing_renewal({holder_.confirmed_at(), removal.at});
 
   Diagnosis deleted{.cause = Cause::deleted_by_owner, .event = index};

@@ -135,9 +135,9 @@ TEST_P(LockKind, EveryFailpointFiresOrIsRejected) {
        schema.at("$defs").at("on_point").at("properties").at("point").at("enum")) {
     Json paused = changed(base_, "on");
     paused["faults"][0]["on"]["point"] = point;
-    if (point == "protocol_step" || point == "command_sent") {
+    if (point == "protocol_step" || point == "command_sent" || point == "line_printed") {
       EXPECT_TRUE(std::holds_alternative<ParseErrors>(parse(paused)));
-      if (point == "command_sent" || !base_.at("lock").contains("protocol")) continue;
+      if (point != "protocol_step" || !base_.at("lock").contains("protocol")) continue;
       paused = changed(paused, "two-steps");
     }
     const auto scenario = std::get<model::Scenario>(parse(paused));

@@ -166,7 +166,9 @@ std::vector<PlannedTrial> application_trials(const Subject& subject) {
   return plan;
 }
 
-Trial random_application_trial(const Subject& subject, const FaultFilter& filter, Draw& draw) {
+Trial random_application_trial(const Subject& subject, const FaultFilter& filter,
+                               std::uint64_t seed, std::uint64_t index) {
+  Draw draw(seed, index);
   const auto copies = programs(subject.scenario, ProgramRole::copy, model::kMaxDriverClients);
   const auto hosts = hosts_of(subject.scenario);
   const std::int64_t until = subject.workload->until_ms;

@@ -13,6 +13,7 @@ namespace holdfast::explore {
 std::vector<PlannedTrial> application_trials(const Subject& subject);
 
 // Returns ordinary delays of random lengths, and in every other trial one fault at a random time.
-Trial random_application_trial(const Subject& subject, const FaultFilter& filter, Draw& draw);
+Trial random_application_trial(const Subject& subject, const FaultFilter& filter,
+                               std::uint64_t seed, std::uint64_t index);
 
 }  // namespace holdfast::explore

@@ -5,7 +5,6 @@
 #include <algorithm>
 #include <array>
 
-#include "scenarios/src/commands/explore/application_trials.h"
 #include "scenarios/src/commands/explore/fault_list.h"
 #include "scenarios/src/worlds/common/lock_claims.h"
 
@@ -391,7 +390,6 @@ constexpr auto kGenerators = std::to_array<Generator>({
 Trial random_trial(const Subject& subject, const FaultFilter& filter, std::uint64_t seed,
                    std::uint64_t index) {
   Draw draw(seed, index);
-  if (subject.scenario.application) return random_application_trial(subject, filter, draw);
   const std::int64_t ttl = to_ms(subject.scenario.lock.options.ttl);
   Workload workload = subject.workload ? with_random_timing(*subject.workload, ttl, draw)
                                        : random_workload(subject.scenario, draw);

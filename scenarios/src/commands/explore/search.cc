@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <vector>
 
+#include "scenarios/src/commands/explore/application_trials.h"
 #include "scenarios/src/commands/explore/plan.h"
 #include "scenarios/src/model/fault_kinds.h"
 #include "scenarios/src/util/stop.h"
@@ -104,12 +105,13 @@ SearchResult run_share(const Subject& subject, const SearchOptions& options,
   SearchResult result;
   for (const PlannedTrial& one : plan) result.planned.push_back({one.site, one.command, one.fault});
 
+  const auto draw_trial = subject.scenario.application ? random_application_trial : random_trial;
   for (std::uint64_t next = share.first; next < options.runs; next += share.stride) {
     if (next >= plan.size() && options.should_stop_random()) break;
     const auto run_next = [&] {
       const Trial trial = next < plan.size() ? with_final_durations(subject, plan[next].trial)
-                                             : random_trial(subject, options.filter, options.seed,
-                                                            next - plan.size());
+                                             : draw_trial(subject, options.filter, options.seed,
+                                                          next - plan.size());
       run_trial(subject.scenario_of(trial), options, next, result, trial.seed);
     };
     if (!util::run_unless(options.should_stop, run_next)) break;
