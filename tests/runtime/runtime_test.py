@@ -383,7 +383,7 @@ class Program(unittest.TestCase):
         (self.folder / "spins.json").write_text(json.dumps(lock))
         result = self.run_program([HOLDFAST, "explore", "spins.json", "--allow-exec", "--budget=1s"])
         self.assertEqual(result.returncode, 1, result.stderr)
-        self.assertIn("the search ended before its first run", result.stdout)
+        self.assertIn("one run take longer than --budget 1s", result.stderr)
 
     def test_killed_holdfast_leaves_no_process(self):
         with subprocess.Popen(self.command("hang"), cwd=self.folder) as holdfast:

@@ -87,7 +87,8 @@ class Python(Project):
     def test_line_of_a_watchdog_that_nobody_declared(self):
         self.edit("\n        return Lease(token=token, release=lambda: unlock(", self.HEARTBEAT)
         self.assertIn("The lock renews itself", self.holdfast("test --budget 1runs", 1))
-        self.assert_line("client.pexpire", PAUSE_IN_HOLD, lock={"watchdog": True})
+        finding = {"file": str(self.folder / "mylock.json"), "cause": "extended-by-non-owner"}
+        self.assert_line("client.pexpire", {**PAUSE_IN_HOLD, "finding": finding}, lock={"watchdog": True})
 
     def test_watchdog_that_is_neither_declared_nor_seen_is_refused(self):
         self.assertIn('does not implement "watchdog"', self.holdfast("test", 2, {"watchdog": True}))
@@ -98,6 +99,7 @@ class Python(Project):
 
     def test_line_of_a_task(self):
         self.edit("import redis\n", "import redis.asyncio as redis\n")
+        self.edit('node["host"], node["port"]', 'host=node["host"], port=node["port"]')
         for old in ("def try_lock", "def unlock", "def acquire"):
             self.edit(old, "async " + old)
         for old in ("client.set(", "client.get(", "client.delete(", "try_lock(client, request"):
