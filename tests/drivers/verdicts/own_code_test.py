@@ -24,7 +24,9 @@ PAUSE = {
 # A is paused past its lease, and then works for long enough to renew B's key.
 PAUSE_IN_HOLD = {
     "clients": {**PAUSE["clients"], "A": [{"acquire": "job"}, {"work": "1s"}, {"release": "job"}]},
-    "faults": [{"pause": "A", "at": "100ms", "for": "2s"}]}
+    "faults": [{"pause": "A", "at": "100ms", "for": "2s"}],
+    "expect": {"mutual-exclusion": "violated", "non-owner-write": "violated"},
+    "finding": {"file": "mylock.json", "cause": "extended-by-non-owner"}}
 # A dies with the lock, for which B waits.
 CRASH = {
     "clients": {"A": [{"acquire": "job"}, {"work": "1s"}, {"release": "job"}],
@@ -57,7 +59,7 @@ class Project(unittest.TestCase):
         """Expects the report to name the line that contains `source`, and returns the report."""
         file = file or self.driver
         ((number, line),) = [one for one in enumerate(file.read_text().splitlines(), 1) if source in one[1]]
-        text = self.holdfast("run --seeds 1 --explain", 1, lock, **scenario)
+        text = self.holdfast("run --seeds 1 --explain", 0 if "expect" in scenario else 1, lock, **scenario)
         place = re.escape(f"{file.relative_to(self.folder)}:{number}")
         self.assertRegex(text, rf"\n{heading} +{place}( in \S+)?\n +\| {re.escape(line.strip())}\n")
         return text
@@ -87,8 +89,7 @@ class Python(Project):
     def test_line_of_a_watchdog_that_nobody_declared(self):
         self.edit("\n        return Lease(token=token, release=lambda: unlock(", self.HEARTBEAT)
         self.assertIn("The lock renews itself", self.holdfast("test --budget 1runs", 1))
-        finding = {"file": str(self.folder / "mylock.json"), "cause": "extended-by-non-owner"}
-        self.assert_line("client.pexpire", {**PAUSE_IN_HOLD, "finding": finding}, lock={"watchdog": True})
+        self.assert_line("client.pexpire", PAUSE_IN_HOLD, lock={"watchdog": True})
 
     def test_watchdog_that_is_neither_declared_nor_seen_is_refused(self):
         self.assertIn('does not implement "watchdog"', self.holdfast("test", 2, {"watchdog": True}))
@@ -99,7 +100,7 @@ class Python(Project):
 
     def test_line_of_a_task(self):
         self.edit("import redis\n", "import redis.asyncio as redis\n")
-        self.edit('node["host"], node["port"]', 'host=node["host"], port=node["port"]')
+        self.edit('node["host"], node["port"], socket_timeout=0.25', 'host=node["host"], port=node["port"]')
         for old in ("def try_lock", "def unlock", "def acquire"):
             self.edit(old, "async " + old)
         for old in ("client.set(", "client.get(", "client.delete(", "try_lock(client, request"):
@@ -187,7 +188,8 @@ export async function withLock(redis: any, key: string, ttlMs: number, body: Bod
         self.edit("  return async ({", "  return ({ key, ttlMs, hold }) => hold((body) => withLock(redis, key, ttlMs, body));\n"
                                        "  return async ({")
         self.edit("import type", 'import { withLock } from "./lock";\nimport type')
-        text = self.assert_line("redis.pexpire", PAUSE_IN_HOLD, file=self.folder / "lock.ts", lock={"watchdog": True})
+        leaks = {**PAUSE_IN_HOLD, "expect": {**PAUSE_IN_HOLD["expect"], "leak": "violated"}}
+        text = self.assert_line("redis.pexpire", leaks, file=self.folder / "lock.ts", lock={"watchdog": True})
         self.assertRegex(text, r"1.50\d s B: locked")
 
     def test_go_module(self):

@@ -1,5 +1,8 @@
 #include "scenarios/src/commands/sweep/statistics.h"
 
+// Boost would prepare tables in long double before main(), which aborts under Valgrind.
+#define BOOST_MATH_NO_LONG_DOUBLE_MATH_FUNCTIONS
+
 #include <algorithm>
 #include <boost/math/distributions/gamma.hpp>
 #include <boost/math/distributions/normal.hpp>
