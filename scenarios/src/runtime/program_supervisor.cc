@@ -183,7 +183,7 @@ class ProgramSupervisor final : public Supervisor {
     for (const Traffic& traffic : run_until(wall, is_ready)) forward(traffic);
   }
 
-  // The intervals are random, so that the requests of several copies meet at all distances.
+  // Returns the time of the next request. Random intervals let the requests of two copies overlap.
   Nanos request_after(Nanos now) {
     const auto longest = 2 * program_["requests"].at("every").get<Word>() * kMicrosecond;
     const Nanos next = now + kMicrosecond + static_cast<Nanos>(intervals_() % longest);
