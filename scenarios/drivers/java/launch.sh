@@ -32,11 +32,13 @@ fi
 [ "$2" != --compile ] || exit 0
 
 # Java cannot open a descriptor by its number. The first options keep JVM messages off the channel,
-# and the next ones shorten the start and hide the real cgroups. The host opens two packages to seed
-# their generators.
+# and the next ones shorten the start and hide the real cgroups. Each wake-up of the JVM's own threads
+# costs a simulated step, so the intervals are a day. The host opens two packages to seed their generators.
 exec ${HOLDFAST_RUNTIME:+"$HOLDFAST_RUNTIME"} java \
   -Xlog:disable -XX:+DisplayVMOutputToStderr -XX:-PrintWarnings \
   -XX:-UsePerfData ${HOLDFAST_RUNTIME:+-XX:-UseContainerSupport} -XX:+UseSerialGC -XX:TieredStopAtLevel=1 \
-  -XX:+UnlockDiagnosticVMOptions -XX:-BytecodeVerificationRemote \
+  -XX:+UnlockDiagnosticVMOptions -XX:-BytecodeVerificationRemote -XX:+IgnoreUnrecognizedVMOptions \
+  -XX:GuaranteedSafepointInterval=86400000 -XX:AsyncDeflationInterval=86400000 \
+  -XX:GuaranteedAsyncDeflationInterval=86400000 \
   --add-opens java.base/java.lang=ALL-UNNAMED --add-opens java.base/java.util.concurrent=ALL-UNNAMED \
   -cp "$classes:$classes/driver:$libraries" holdfast.Host "$classes/driver" <&3 >&3

@@ -28,7 +28,7 @@ std::string exit_text(int status) {
 std::string Supervisor::handle(Json message) {
   const std::string type = message.at("type");
   if (type == "hello") {
-    const Pinned pinned;
+    const util::Pinned pinned;
     boot_ = message.value("boot", std::uint32_t{0});
     message.erase("boot");
     return handshake(std::move(message));
@@ -40,7 +40,8 @@ std::string Supervisor::handle(Json message) {
   }
 
   if (type == "start") {
-    pinned_.emplace();
+    pinned_.emplace(message.value("processor", sched_getcpu()));
+    message.erase("processor");
     // A live driver may need time, or a server, before it sends this itself.
     output_ = line_of({{"type", "started"}});
     start(message, std::uint64_t{boot_ + 1} << 32 | message.value("seed", 0U));

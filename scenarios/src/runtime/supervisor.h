@@ -1,11 +1,11 @@
 // Runs one process tree for Holdfast, in steps. The subclasses differ in how they start it.
 //
 // Holdfast first sends `hello`, whose `boot` differs between all processes of a run. Any number of
-// runs follow, each from `start` to `stop`. Each line from Holdfast is then one step, and has the
-// client's clocks in microseconds, as `now` and `wall`. A step takes no simulated time, and ends
-// with `idle`, whose `next` is the time of the earliest timer. It has `localhost` once the program
-// has connected to that, and `listens` while it has a listening socket. A paused client gets no
-// steps.
+// runs follow, each from `start` to `stop`, on the `processor` that `start` names. Each line from
+// Holdfast is then one step, and has the client's clocks in microseconds, as `now` and `wall`. A
+// step takes no simulated time, and ends with `idle`, whose `next` is the time of the earliest
+// timer. It has `localhost` once the program has connected to that, and `listens` while it has a
+// listening socket. A paused client gets no steps.
 //
 //   From Holdfast: timer, connected {socket}, accepted {socket}, data {socket, bytes},
 //                  closed {socket, reason}, stop
@@ -15,14 +15,13 @@
 // Bytes are in base64.
 #pragma once
 
-#include <sched.h>
-
 #include <nlohmann/json.hpp>
 #include <optional>
 #include <string>
 #include <vector>
 
 #include "scenarios/src/runtime/machine.h"
+#include "scenarios/src/util/pinned.h"
 
 namespace holdfast::runtime {
 
@@ -33,24 +32,6 @@ std::string line_of(const Json& message);
 std::optional<std::string> take_line(std::string& buffer);
 // Returns "exit 1" or "signal 9" for a wait status.
 std::string exit_text(int status);
-
-// Keeps this thread and its new children on the current processor while it exists. The supervisor
-// and the program take turns, and waking another processor for each turn costs 60% more.
-class Pinned {
- public:
-  Pinned() {
-    sched_getaffinity(0, sizeof allowed_, &allowed_);
-    cpu_set_t current{};
-    CPU_SET(static_cast<std::size_t>(sched_getcpu()), &current);
-    sched_setaffinity(0, sizeof current, &current);
-  }
-  Pinned(const Pinned&) = delete;
-  Pinned& operator=(const Pinned&) = delete;
-  ~Pinned() { sched_setaffinity(0, sizeof allowed_, &allowed_); }
-
- private:
-  cpu_set_t allowed_{};
-};
 
 class Supervisor {
  public:
@@ -84,7 +65,7 @@ class Supervisor {
  private:
   void step(const std::string& type, Json message);
 
-  std::optional<Pinned> pinned_;
+  std::optional<util::Pinned> pinned_;
 };
 
 }  // namespace holdfast::runtime

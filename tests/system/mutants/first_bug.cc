@@ -44,14 +44,14 @@ bool print_first_bug(double cpu_seconds, const std::string& protocol) {
   while (cpu_time() < cpu_seconds) {
     Search& next = *std::ranges::min_element(searches, {}, &Search::seconds);
     const double start = cpu_time();
-    // Each search plans its trials anew, which takes a few runs.
-    constexpr std::uint64_t kBatch = 25;
+    // Each search plans its trials anew, which takes a few runs, so the batches grow.
+    const std::uint64_t batch = std::max<std::uint64_t>(25, next.runs / 4);
     const auto result =
-        explore::search(next.subject, {.runs = next.runs + kBatch, .share = {next.runs}});
+        explore::search(next.subject, {.runs = next.runs + batch, .share = {next.runs}});
     const double end = cpu_time();
     next.seconds += end - start;
-    next.runs += kBatch;
-    runs += kBatch;
+    next.runs += batch;
+    runs += batch;
     for (const auto& [group, example] : result.examples) {
       // A step of the wall clock is a bug only for the lock library, which claims to survive it.
       if (!group.starts_with("bug-") && group != "weakness-wall-clock") continue;
