@@ -242,6 +242,8 @@ Diagnosis diagnose_grant(const Record& record, const check::CheckResult& result,
             record, first,
             witness_event(record, witness, Kind::validity_checked, Kind::valid_until));
       }
+      // The lock core records its own look at the clock, so it knew that the lease had ended.
+      if (first.tracks_lease()) return {Cause::granted_after_expiry, kNoEvent, first.index};
       return diagnose_late_grant(record, first, {first.called.at, first.returned.at},
                                  first.acquired_until);
     case Invariant::effective_renewal:

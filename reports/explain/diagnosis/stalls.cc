@@ -189,6 +189,18 @@ Diagnosis idle_waiter(const Record& record, const Grant& waiter, Interval stall)
           .detail = fmt::format("It recovers after {}.", span(waiter.returned.at - since))};
 }
 
+// Returns true if `write` may come from a watchdog. A command counts for whichever call is in
+// progress in its process, although it may continue the work of another caller that has given up.
+bool may_be_background(const Record& record, const StoredKey& key, const Event& write) {
+  const auto gave_up = [&](const Grant& call) {
+    return call.actor != write.actor && record.same_process(call.actor, write.actor) &&
+           !call.acquired && call.called.at <= key.set.at && call.returned.happened() &&
+           call.returned.at <= write.at;
+  };
+  return write.actor != 0 &&
+         (write.call() == Call::background || std::ranges::any_of(record.all_grants(), gave_up));
+}
+
 // Diagnoses a stall by the keys that were in the way, or returns nullopt if none was.
 std::optional<Diagnosis> blocking_keys(const Record& record, const check::CheckResult& result,
                                        const Grant& waiter, Interval stall) {
@@ -209,7 +221,7 @@ std::optional<Diagnosis> blocking_keys(const Record& record, const check::CheckR
       if (leftover.cause != Cause::key_left_behind) return leftover;
 
       const Event& write = record.event(last.opened);
-      if (write.is(Kind::key_ttl_changed) && write.actor != 0 && write.call() == Call::background) {
+      if (write.is(Kind::key_ttl_changed) && may_be_background(record, key, write)) {
         return Diagnosis{Cause::zombie_renewal, last.opened, last.grant};
       }
     }
@@ -247,8 +259,15 @@ Diagnosis diagnose_leak(const Record& record, const check::CheckResult& result,
   if (key == record.key_spans.end()) return {Cause::key_left_behind, kNoEvent, owner.index};
 
   if (witness.rule == Rule::long_ttl) return long_ttl(record, *key);
-  if (witness.rule == Rule::no_cleanup) return {Cause::no_cleanup, kNoEvent, owner.index};
-  return leftover_key(record, result, *key);
+  if (witness.rule != Rule::no_cleanup) return leftover_key(record, result, *key);
+
+  Diagnosis left{Cause::no_cleanup, kNoEvent, owner.index};
+  const Event& write = record.event(key->opened);
+  if (write.is_command() && write.sent_at() > owner.finished().at) {
+    left.remedy =
+        "Do not let the Redis client send or repeat a command after its caller has given up.";
+  }
+  return left;
 }
 
 Diagnosis diagnose_progress(const Record& record, const check::CheckResult& result,
