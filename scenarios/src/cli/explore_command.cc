@@ -260,6 +260,7 @@ struct Explorer {
         throw explore::NotReproducible();  // A shard is forged.
     }
 
+    const auto start = steady_clock::now();
     explore::SearchOptions search = options.search;
     search.should_stop = [&] { return interrupted || steady_clock::now() >= deadline; };
 
@@ -288,6 +289,7 @@ struct Explorer {
     done.push_back({subject.scenario.name, result, std::move(findings),
                     render_coverage(result, options.search), was_interrupted,
                     subject.scenario.file});
+    done.back().seconds_after_search = analysis::seconds_since(start);
   }
 };
 

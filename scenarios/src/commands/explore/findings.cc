@@ -349,7 +349,7 @@ void complete_finding(const Subject& subject, const SearchOptions& options, bool
 }
 
 // A run whose keys could not be followed shows the harm of a bug, but not its cause. Removes that
-// harm while there are bugs with a known cause.
+// harm while there are bugs with a known cause. No key can explain a call that outlasts its bound.
 void remove_unexplained_harm(std::vector<Finding>& findings) {
   const auto has_keys = [](const Finding& one) {
     return one.run.history.setup.evidence.server_keys;
@@ -359,7 +359,8 @@ void remove_unexplained_harm(std::vector<Finding>& findings) {
   };
   if (std::ranges::none_of(findings, has_known_cause)) return;
   std::erase_if(findings, [&](const Finding& one) {
-    return one.violation.is_bug() && !has_keys(one) && can_be_symptom(one.violation.cause());
+    return one.violation.is_bug() && !has_keys(one) && can_be_symptom(one.violation.cause()) &&
+           one.violation.invariant != check::Invariant::bounded_calls;
   });
 }
 

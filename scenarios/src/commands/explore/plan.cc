@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <array>
 
+#include "reports/check/thresholds.h"
 #include "scenarios/src/commands/explore/application_trials.h"
 #include "scenarios/src/commands/explore/site_trials.h"
 #include "scenarios/src/worlds/common/lock_claims.h"
@@ -37,6 +38,7 @@ class OtherTrials : TrialParts {
     add_failover();
     add_faults_on_holder();
     add_faults_on_waiter();
+    add_long_outages();
     add_wrong_clocks();
     return std::exchange(trials_, {});
   }
@@ -174,6 +176,27 @@ class OtherTrials : TrialParts {
           on_masters(model::Partition{PartitionMode::stall}, "B", at_command("B", nth), long_wait))
           .heals_during_hold = "B";
     }
+  }
+
+  // A repeats one call through an outage, as a periodic job does, and again long after it. What a
+  // library accumulates with each failure, such as a pool's connections, must not outlast that.
+  void add_long_outages() {
+    constexpr int kFailures = 10;  // More than the eight connections of Jedis's default pool.
+    using enum Step::Kind;
+    const ClientSpec turn = client("A", {}, percent(50), percent(10));
+    const Duration outage = (kFailures + 1) * ttl;
+    std::vector<Step> steps = turn.steps;
+    steps.insert(steps.end(),
+                 {{.kind = sleep, .duration = kAfterWarmUp},
+                  {.kind = repeat, .times = kFailures, .steps = turn.steps},
+                  {.kind = sleep, .duration = outage + Duration(check::kLongestRecovery)},
+                  {.kind = repeat, .times = 2, .steps = turn.steps}});
+    Workload load = workload({{.name = "A", .steps = steps}});
+    load.until_ms += to_ms(2 * outage + Duration(check::kLongestRecovery));
+
+    add("long outage", load,
+        on_masters(model::Partition{PartitionMode::refuse}, "A", after_warm_up_, outage));
+    add("many errors", load, on_masters(rejected_writes(), "A", after_warm_up_, outage));
   }
 
   void add_wrong_clocks() {

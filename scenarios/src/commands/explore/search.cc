@@ -51,9 +51,10 @@ void add_coverage(const model::Scenario& scenario, const history::History& histo
 }
 
 // Simulates the trial with the number `index`, and adds its coverage and violations to `result`.
-// It has no scenario if it exceeds a limit of the file format.
+// It has no scenario if it exceeds a limit of the file format. See PlannedTrial for `has_sites`.
 void run_trial(const std::optional<model::Scenario>& scenario, const SearchOptions& options,
-               std::uint64_t index, SearchResult& result, std::uint64_t seed) {
+               std::uint64_t index, SearchResult& result, std::uint64_t seed,
+               bool has_sites = false) {
   PlannedRun random;
   PlannedRun& planned = index < result.planned.size() ? result.planned[index] : random;
   if (!scenario) {
@@ -70,9 +71,9 @@ void run_trial(const std::optional<model::Scenario>& scenario, const SearchOptio
   ++result.runs;
   add_coverage(*scenario, run.history(), checked, options, result);
 
-  // A run that a busy loop ends has shown what its fault does. Without a fault, it hides the rest.
+  // A run that a busy loop ends has shown what its trial does, but it hides its later sites.
   const bool was_cut = run.history().events.back().run_end() == history::RunEnd::out_of_budget;
-  if (was_cut && (violations.empty() || scenario->faults.empty())) {
+  if (was_cut && (violations.empty() || has_sites)) {
     planned.state = PlannedRun::State::unfinished;
     ++result.unfinished;
   } else {
@@ -112,7 +113,8 @@ SearchResult run_share(const Subject& subject, const SearchOptions& options,
       const Trial trial = next < plan.size() ? with_final_durations(subject, plan[next].trial)
                                              : draw_trial(subject, options.filter, options.seed,
                                                           next - plan.size());
-      run_trial(subject.scenario_of(trial), options, next, result, trial.seed);
+      run_trial(subject.scenario_of(trial), options, next, result, trial.seed,
+                next < plan.size() && plan[next].has_sites);
     };
     if (!util::run_unless(options.should_stop, run_next)) break;
   }
@@ -194,8 +196,9 @@ SearchResult replay(const std::vector<model::Scenario>& scenarios, const SearchO
     const std::size_t index = result.planned.size();
     result.planned.push_back({"", "", scenario.name});
     for (std::uint64_t seed = 1; seed <= scenario.seeds; ++seed) {
-      util::run_unless(options.should_stop,
-                       [&] { run_trial(scenario, options, index, result, seed); });
+      util::run_unless(options.should_stop, [&] {
+        run_trial(scenario, options, index, result, seed, scenario.faults.empty());
+      });
     }
   }
   return result;

@@ -106,12 +106,22 @@ std::vector<Base> generated_bases(const TrialParts& parts) {
                    parts.with_epilogue({long_turn(parts), quitter(parts, "B", {}, 10)}),
                    SiteDetail::command,
                    {long_pause, crash, lost_key}});
-  if (worlds::can_share_process(parts.scenario)) {
-    bases.push_back({"one process",
-                     parts.with_epilogue(callers(parts)),
-                     SiteDetail::command,
-                     {long_pause, late_reply, error, lost_reply, lost_key, cancel}});
-  }
+  if (!worlds::can_share_process(parts.scenario)) return bases;
+
+  const Clients all = callers(parts);
+  bases.push_back({"one process",
+                   parts.with_epilogue(all),
+                   SiteDetail::command,
+                   {long_pause, late_reply, error, lost_reply, lost_key, cancel}});
+  // In the same way, a third caller can repair the state that two share in their process.
+  bases.push_back({"holder and waiter in one process",
+                   parts.workload({all[0], all[1]}),
+                   SiteDetail::command,
+                   {cancel}});
+  bases.push_back({"holder and quitter in one process",
+                   parts.workload({all[0], all[2]}),
+                   SiteDetail::command,
+                   {cancel}});
   return bases;
 }
 
@@ -140,9 +150,8 @@ Faults faults_at(const TrialParts& parts, const Site& site, Entry entry) {
     case Entry::error:
       // A waiter gets many errors in a row. A watchdog that renews every third of the TTL gets one,
       // and then has time to try again.
-      return parts.on_masters(
-          model::ErrorReply{"OOM command not allowed when used memory > 'maxmemory'.", true},
-          process, site.sent, site.call == history::Call::acquire ? long_fault : parts.percent(20));
+      return parts.on_masters(rejected_writes(), process, site.sent,
+                              site.call == history::Call::acquire ? long_fault : parts.percent(20));
     case Entry::lost_reply:
       return parts.on_masters(model::DropReply{.then_reset = true}, process, site.sent);
     case Entry::lost_key:
@@ -184,7 +193,7 @@ std::vector<PlannedTrial> site_trials(const Subject& subject, const TrialParts& 
 
   std::vector<PlannedTrial> trials;
   for (Base& base : bases) {
-    trials.push_back({"", "", base.name, {base.workload}});
+    trials.push_back({"", "", base.name, {base.workload}, /*has_sites=*/true});
     const auto scenario = subject.scenario_of({base.workload});
     const bool has_warm_up = generates && base.menu.empty();
     if (scenario)

@@ -30,6 +30,7 @@ struct PlannedTrial {
   std::string command;  // As in Site.
   std::string fault;    // The entry of the menu, or else a name for the whole trial.
   Trial trial;
+  bool has_sites = false;  // Further trials are derived from the commands of this one.
 };
 
 // Returns the clients, faults and time limit as a JSON object. Shards store a trial in this form,

@@ -300,6 +300,8 @@ std::string render_findings_json(const std::vector<Exploration>& explorations) {
                         {"tested", one.why_untested().empty()},
                         {"complete", one.result.why_incomplete().empty()},
                         {"interrupted", one.was_interrupted},
+                        {"seconds", one.seconds},
+                        {"seconds_after_search", one.seconds_after_search},
                         {"findings", findings}});
   }
   return Json{{"holdfast_findings", 1}, {"searches", searches}}.dump(1) + "\n";

@@ -17,7 +17,8 @@ struct Exploration {
   std::string coverage;  // From render_coverage().
   bool was_interrupted = false;
   std::string file = {};
-  double seconds = 0;  // Wall-clock time.
+  // Wall-clock time, in all and for shrinking, explaining and fixes.
+  double seconds = 0, seconds_after_search = 0;
 
   std::string why_untested() const;  // Returns "" if the search tested something.
   // Returns a sentence without a full stop: "Found 1 bug, 0 weaknesses and 7 design limits".

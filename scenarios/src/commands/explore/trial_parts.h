@@ -64,6 +64,10 @@ inline model::FaultSpec on_process(model::Fault effect, const std::string& name,
       .effect = std::move(effect), .target = name, .when = std::move(when), .duration = duration};
 }
 
+inline model::ErrorReply rejected_writes() {
+  return {"OOM command not allowed when used memory > 'maxmemory'.", /*writes_only=*/true};
+}
+
 // Returns `first`, followed by the steps of `second`.
 inline model::ClientSpec followed_by(model::ClientSpec first, const model::ClientSpec& second) {
   first.steps.insert(first.steps.end(), second.steps.begin(), second.steps.end());
