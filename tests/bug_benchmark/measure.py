@@ -19,6 +19,7 @@ class Row:
     scenario: Outcome = None
     findings: list = dataclasses.field(default_factory=list)  # Of a planted lock or a current bug.
     cpu_seconds: list = dataclasses.field(default_factory=list)  # Of each search.
+    share_after_search: float = None  # Of the search of a broken lock.
     problems: list = dataclasses.field(default_factory=list)  # These fail the command.
     details: list = dataclasses.field(default_factory=list)  # Lines for --details.
     broken_run: Result = None  # The scenario with the broken version.
@@ -59,6 +60,8 @@ def run_searches(program, entry, row):
         row.cpu_seconds.append(result.cpu_seconds)
         row.details.append(describe(f"search, {version}", result))
 
+    row.share_after_search = results[0].share_after_search
+
     # The other findings of a validation entry stay unread, unless its score depends on them.
     row.search = score_search(entry, *(result.findings for result in results),
                               are_complete=[result.is_complete for result in results])
@@ -94,6 +97,7 @@ def measure_planted(program, lock):
 
     row.findings = [finding for finding in result.findings if not finding.is_symptom]
     row.cpu_seconds = [result.cpu_seconds]
+    row.share_after_search = result.share_after_search if lock.expected else None
     row.problems = lock.problems(row.findings)
     if not result.is_complete:
         row.problems.append("the CPU limit ended the search")

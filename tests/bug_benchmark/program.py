@@ -44,6 +44,7 @@ class Result:
     cpu_seconds: float  # Of the whole command, including its drivers.
     folder: pathlib.Path  # Has the reports and output.txt.
     is_complete: bool = True  # False if CPU_LIMIT ended a search before its last run.
+    share_after_search: float = 0  # Of a search's time: shrinking, explaining and fixes.
     # Only for a scenario: how many runs had all facts, and whether a client got the lock.
     runs_with_facts: int = 0
     has_grant: bool = False
@@ -75,7 +76,8 @@ class Program:
             raise Error(f"the search tested nothing; see {folder}/output.txt")
         findings = [Finding(part["label"], part["cause"], part["call"], one["first_run"], is_symptom=part is not one)
                     for one in search["findings"] for part in [one, *one["also"]] if part["label"] != "design limit"]
-        return Result(findings, seconds, folder, is_complete=search["complete"] and search["runs"] >= (runs or 0))
+        return Result(findings, seconds, folder, is_complete=search["complete"] and search["runs"] >= (runs or 0),
+                      share_after_search=search["seconds_after_search"] / search["seconds"])
 
     def run(self, file, facts, world, identity, environment):
         """Returns the result of `holdfast run` with `facts` as the required facts."""

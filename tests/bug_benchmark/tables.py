@@ -1,6 +1,7 @@
 """Formats rows for the terminal and for the results page."""
 
 import re
+import statistics
 
 from entries import LANGUAGES, ROOT
 from score import Outcome
@@ -83,6 +84,23 @@ def scores(rows):
     return table(["Locks", "Right in the search", "Right in the scenario"], lines) if lines else ""
 
 
+def costs(rows):
+    """Returns the median CPU seconds of a command, and the share that follows the search."""
+    def kind(row):
+        if row.group == "planted":
+            return "Planted and correct, with random runs"
+        return "Java libraries" if row.subject.library.registry == "maven" else "Other libraries"
+
+    searched = [row for row in rows if row.cpu_seconds]
+    lines = []
+    for title in sorted(set(map(kind, searched))):
+        members = [row for row in searched if kind(row) == title]
+        seconds = statistics.median(one for row in members for one in row.cpu_seconds)
+        shares = [row.share_after_search for row in members if row.share_after_search is not None] or [0]
+        lines.append([title, f"{seconds:.0f}", f"{statistics.median(shares):.0%}, at most {max(shares):.0%}"])
+    return table(["Locks", "Median CPU s", "Time after the search, if broken"], lines) if lines else ""
+
+
 def link(entry):
     return f"[{entry.name}]({entry.report})" if entry.report else entry.name
 
@@ -105,7 +123,7 @@ def publish(rows):
     def members(group):
         return [row for row in rows if row.group == group]
 
-    tables = {"scores": scores(rows), "working": fixed_bugs(members("working")),
+    tables = {"scores": scores(rows), "costs": costs(rows), "working": fixed_bugs(members("working")),
               "validation": fixed_bugs(members("validation")),
               "current": current_bugs(members("current"))}
     PAGE.write_text(re.sub(r"(<!-- (\w+) -->\n)(\|.*\n)*", lambda match: match[1] + tables[match[2]],

@@ -43,7 +43,9 @@ class ReentrantLock {
 exports.describe = () => ({ wait: "limited", claim: "none" });
 
 exports.connect = ({ nodes: [{ host, port }], retryMs }) => {
-  const redis = new Redis({ host, port, commandTimeout: 500 }).on("error", () => {});
+  // ioredis would otherwise repeat an attempt after a reconnect, even if it has dropped the cleanup.
+  const options = { host, port, commandTimeout: 500, autoResendUnfulfilledCommands: false };
+  const redis = new Redis(options).on("error", () => {});
   return async ({ key, ttlMs, waitMs }) => {
     const lock = new ReentrantLock(redis, key, ttlMs);
     return (await lock.enter(waitMs, retryMs)) ? { token: lock.owner, release: () => lock.leave() } : null;

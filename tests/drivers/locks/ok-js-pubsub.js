@@ -58,7 +58,8 @@ exports.describe = () => ({ wait: "limited", claim: "none" });
 
 exports.connect = ({ nodes: [{ host, port }], retryMs }) => {
   // ioredis does not catch a timeout of its own SUBSCRIBE after a reconnect, which ends the process.
-  const options = { host, port, commandTimeout: 500, autoResubscribe: false };
+  // It would also repeat an attempt after a reconnect, even if it has dropped the cleanup.
+  const options = { host, port, commandTimeout: 500, autoResubscribe: false, autoResendUnfulfilledCommands: false };
   const open = () => new Redis(options).on("error", () => {});
   const [redis, subscriber] = [open(), open()];
   return async ({ key, ttlMs, waitMs }) => {

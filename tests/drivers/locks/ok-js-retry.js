@@ -33,7 +33,9 @@ async function lock(redis, key, ttlMs, waitMs, retryMs) {
 exports.describe = () => ({ wait: "limited", claim: "none" });
 
 exports.connect = ({ nodes: [{ host, port }], retryMs }) => {
-  const redis = new Redis({ host, port, commandTimeout: 500 }).on("error", () => {});
+  // ioredis would otherwise repeat an attempt after a reconnect, even if it has dropped the cleanup.
+  const options = { host, port, commandTimeout: 500, autoResendUnfulfilledCommands: false };
+  const redis = new Redis(options).on("error", () => {});
   return async ({ key, ttlMs, waitMs }) => {
     const token = await lock(redis, key, ttlMs, waitMs, retryMs);
     return token && { token, release: () => redis.eval(RELEASE, 1, key, token) };

@@ -1,22 +1,34 @@
 #include "tests/system/mutants/first_bug.h"
 
+#include <fmt/format.h>
+
 #include <algorithm>
-#include <cstdio>
 #include <ctime>
 #include <vector>
 
+#include "scenarios/src/commands/explore/plan.h"
 #include "scenarios/src/commands/explore/shrink.h"
 #include "scenarios/src/model/file_text.h"
+#include "scenarios/src/worlds/simulated/sim_run.h"
+#include "tests/system/random/lock_core_rules.h"
 
 namespace holdfast::test {
 namespace {
 
 double cpu_time() { return static_cast<double>(std::clock()) / CLOCKS_PER_SEC; }
 
+// The trials of `holdfast explore` for one file.
 struct Search {
   explore::Subject subject;
-  std::uint64_t runs = 0;
+  std::vector<explore::PlannedTrial> plan = explore::plan_trials(subject, {});
+  std::size_t runs = 0;
   double seconds = 0;
+
+  explore::Trial next_trial() {
+    const std::size_t index = runs++;
+    if (index < plan.size()) return explore::with_final_durations(subject, plan[index].trial);
+    return explore::random_trial(subject, {}, /*seed=*/1, index - plan.size());
+  }
 };
 
 Search load_example(const std::string& file, const std::map<std::string, std::string>& set = {}) {
@@ -36,35 +48,58 @@ std::vector<Search> searches_for(const std::string& protocol) {
   return all;
 }
 
+// Shrinks a violation, and returns the columns "faults", "clients" and "finding".
+std::string describe(const Search& search, const model::Scenario& scenario,
+                     const analysis::Violation& bug) {
+  const explore::Example example{explore::trial_text(scenario), bug.invariant};
+  const auto shrunk = explore::shrink(search.subject, bug.group(), example, [] { return false; });
+  const auto found = search.subject.parse(shrunk.trial).value_or(model::Scenario());
+  return fmt::format("{:6} {:7}  {}: {} ({})", found.faults.size(), found.clients.size(),
+                     found.name, shrunk.violation.title(), name(bug.invariant));
+}
+
+// A step of the wall clock is a bug only for the lock library, which claims to survive it.
+bool is_mistake(const analysis::Violation& one) {
+  return one.is_bug() || one.cause() == report::Cause::wall_clock;
+}
+
 }  // namespace
 
 bool print_first_bug(double cpu_seconds, const std::string& protocol) {
   std::vector<Search> searches = searches_for(protocol);
   std::size_t runs = 0;
-  while (cpu_time() < cpu_seconds) {
+  const auto effort = [&] { return fmt::format("{:7} {:7.2f}", runs, cpu_time()); };
+  std::string by_stricter_rule;
+
+  for (double start = 0; (start = cpu_time()) < cpu_seconds;) {
     Search& next = *std::ranges::min_element(searches, {}, &Search::seconds);
-    const double start = cpu_time();
-    // Each search plans its trials anew, which takes a few runs, so the batches grow.
-    const std::uint64_t batch = std::max<std::uint64_t>(25, next.runs / 4);
-    const auto result =
-        explore::search(next.subject, {.runs = next.runs + batch, .share = {next.runs}});
-    const double end = cpu_time();
-    next.seconds += end - start;
-    next.runs += batch;
-    runs += batch;
-    for (const auto& [group, example] : result.examples) {
-      // A step of the wall clock is a bug only for the lock library, which claims to survive it.
-      if (!group.starts_with("bug-") && group != "weakness-wall-clock") continue;
-      const auto shrunk = explore::shrink(next.subject, group, example, [] { return false; });
-      const auto found = next.subject.parse(shrunk.trial).value_or(model::Scenario());
-      std::printf("%7zu %7.2f %6zu %7zu  %s: %s (%s)\n", runs, end, found.faults.size(),
-                  found.clients.size(), found.name.c_str(), shrunk.violation.title().c_str(),
-                  std::string(name(example.invariant)).c_str());
+    const auto scenario = next.subject.scenario_of(next.next_trial());
+    if (!scenario) continue;
+    simulated::SimRun run(*scenario);
+    const check::CheckResult& result = run.run(explore::kTrialSeed);
+    ++runs;
+
+    const auto violations = analysis::classify(*scenario, run.history(), result);
+    if (const auto bug = std::ranges::find_if(violations, is_mistake); bug != violations.end()) {
+      const std::string until_found = effort();
+      fmt::print("{} {}\n", until_found, describe(next, *scenario, *bug));
       return true;
     }
+
+    const auto broken = by_stricter_rule.empty()
+                            ? random::find_bug(*scenario, run.history(), result)
+                            : std::nullopt;
+    if (broken) {
+      by_stricter_rule = fmt::format("{} {:6} {:7}  {}: only by the lock core's rules ({})",
+                                     effort(), scenario->faults.size(), scenario->clients.size(),
+                                     scenario->name, name(*broken));
+    }
+    next.seconds += cpu_time() - start;
   }
-  std::printf("%7zu %7.2f %6s %7s  no bug found\n", runs, cpu_time(), "-", "-");
-  return false;
+
+  const bool was_found = !by_stricter_rule.empty();
+  fmt::print("{}\n", was_found ? by_stricter_rule : effort() + "      -       -  no bug found");
+  return was_found;
 }
 
 }  // namespace holdfast::test

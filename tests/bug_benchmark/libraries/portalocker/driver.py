@@ -1,8 +1,11 @@
 """portalocker.RedisLock. A holder is a subscriber of a channel, so there is no key or TTL.
 
 Its thread runs with or without `watchdog`, and reports a loss by interrupting the main thread.
+It notices a silent partition only with `self_check_interval`, which the claim therefore needs. That
+option is not the default, and is new in 4.2.0.
 """
 
+import inspect
 import signal
 
 import portalocker
@@ -37,8 +40,10 @@ def connect(config):
     signal.signal(signal.SIGINT, on_interrupt)
 
     def acquire(request):
-        address = {"host": node["host"], "port": node["port"]}
-        lock = portalocker.RedisLock(request.key, redis_kwargs=address, flags=FLAGS[request.mode])
+        options = {"redis_kwargs": {"host": node["host"], "port": node["port"]}, "flags": FLAGS[request.mode]}
+        if "self_check_interval" in inspect.signature(portalocker.RedisLock).parameters:
+            options["self_check_interval"] = request.ttl / 3
+        lock = portalocker.RedisLock(request.key, **options)
         try:
             lock.acquire(timeout=request.wait, check_interval=config.retry)
         except portalocker.AlreadyLocked:
