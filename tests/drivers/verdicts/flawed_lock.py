@@ -12,9 +12,16 @@ from holdfast_driver import Description, Lease
 IF_OWNER = "if redis.call('get', KEYS[1]) == ARGV[1] then return redis.call(%s) end return 0"
 DELETE = IF_OWNER % "'del', KEYS[1]"
 RENEW = IF_OWNER % "'pexpireat', KEYS[1], ARGV[2]"
+POOL_SIZE = 8
 
 
 class Lock:
+    # The callers of a process share these.
+    callers = set()  # The ids of the requests that are acquiring.
+    failed_calls = 0
+    holders = 0
+    release_hangs = False
+
     def __init__(self, servers, options, request):
         self.servers, self.options, self.request = servers, options, request
         self.token = "constant" if options.get("constant_token") else uuid.uuid4().hex
@@ -88,6 +95,9 @@ class Lock:
 
     def release(self):
         self.released.set()
+        Lock.holders -= 1
+        if Lock.release_hangs:
+            threading.Event().wait()
         return self.makes("release-does-nothing") or self.delete()
 
 
@@ -115,6 +125,8 @@ def connect(config):
         nonlocal breaker_open_until
         if time.monotonic() < breaker_open_until:
             return False
+        if config.options.get("mistake") == "failure-leaks-connection" and Lock.failed_calls >= POOL_SIZE:
+            return False
         try:
             if script:
                 servers[0].evalsha(script, 1, "job")
@@ -126,6 +138,16 @@ def connect(config):
             return False
 
     def acquire(request):
+        Lock.callers.add(id(request))
+        lease = wait_for_lock(request)
+        Lock.callers.remove(id(request))
+        Lock.holders += lease is not None
+        Lock.failed_calls += lease is None
+        if config.options.get("mistake") == "quitter-drops-state" and lease is None:
+            Lock.release_hangs |= Lock.holders > 0 and not Lock.callers
+        return lease
+
+    def wait_for_lock(request):
         give_up_at = time.monotonic() + request.wait
         while True:
             lock = Lock(servers, config.options, request)

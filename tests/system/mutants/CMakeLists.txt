@@ -63,5 +63,9 @@ add_test(NAME "mutants: explore calls a missing drift allowance a bug"
   COMMAND holdfast_mutant_no-drift-allowance explore 60)
 set_tests_properties("mutants: explore calls a missing drift allowance a bug"
   PROPERTIES PASS_REGULAR_EXPRESSION "wrong-deadline")
+add_test(NAME "mutants: explore does not blame a pause for a missing validity check"
+  COMMAND holdfast_mutant_validity-unchecked explore 60)
+set_tests_properties("mutants: explore does not blame a pause for a missing validity check"
+  PROPERTIES PASS_REGULAR_EXPRESSION "granted-after-expiry")
 get_property(tests DIRECTORY PROPERTY TESTS)
 set_tests_properties(${tests} PROPERTIES TIMEOUT 120 LABELS unit)
