@@ -32,15 +32,22 @@ const Grant& first_grant(const Record& record, const Witness& witness) {
 
 // -- Leftover keys
 
-// Diagnoses a key on `node` that its owner's release changed without removing it, because it had
+// Diagnoses a key that its owner's release changed without removing it, because it had
 // been counted twice: by a failed acquire of the same client, or by a repeated command.
-std::optional<Diagnosis> extra_count(const Record& record, const Grant& owner,
-                                     history::NodeId node) {
+std::optional<Diagnosis> extra_count(const Record& record, const Grant& owner, const KeySpan& key) {
+  // Until the key exists, a waiter's acquire may be credited with the renewals of another caller.
+  const auto is_stored = [&](const StoredKey& one) {
+    return one.node == key.node && one.token == key.token && one.set.event <= key.opened &&
+           one.removed.event > key.opened;
+  };
+  const auto stored = std::ranges::find_if(record.keys, is_stored);
+  const Nanos created = stored == record.keys.end() ? 0 : stored->set.at;
+
   std::vector<EventIndex> attempts;
   bool counted_down = false;
   for (EventIndex i = owner.called.event; i < record.history.events.size(); ++i) {
     const Event& event = record.event(i);
-    if (event.node != node || event.grant != owner.id) continue;
+    if (event.node != key.node || event.grant != owner.id || event.at < created) continue;
     if (event.is(Kind::key_deleted) && event.call() == Call::release) return std::nullopt;
     if (!event.is(Kind::command_executed) || !event.changed_key()) continue;
     if (event.call() == Call::acquire) attempts.push_back(i);
@@ -87,7 +94,7 @@ Diagnosis leftover_key(const Record& record, const check::CheckResult& result, c
   const bool is_foreign = write.is(Kind::key_ttl_changed) && write.actor != 0 &&
                           !record.same_process(write.actor, key.setter);
   if (is_foreign) return diagnose_foreign_write(record, key.opened);
-  if (const auto counted = extra_count(record, owner, key.node)) return *counted;
+  if (const auto counted = extra_count(record, owner, key)) return *counted;
   const auto& zombies = result[check::Invariant::zombie_renewal].witnesses;
   if (std::ranges::count(zombies, owner.id, &Witness::first_grant) > 0) {
     return {Cause::zombie_renewal, key.opened, key.grant};
