@@ -213,6 +213,7 @@ std::optional<Diagnosis> blocking_keys(const Record& record, const check::CheckR
                                        const Grant& waiter, Interval stall) {
   std::set<history::ActorId> contenders;
   bool own_key_stayed = false;
+  Nanos free_since = stall.begin;
   for (const StoredKey& key : record.keys) {
     if (key.lock != waiter.lock || key.removed.at <= stall.begin) continue;
     if (key.set.at >= stall.end) break;
@@ -235,10 +236,12 @@ std::optional<Diagnosis> blocking_keys(const Record& record, const check::CheckR
 
     if (key.set.at < stall.begin) continue;
     contenders.insert(key.setter);
+    free_since = std::max(free_since, key.removed.at);
     own_key_stayed |= key.setter == waiter.actor && blocked > check::certain_lease(waiter.lease);
   }
 
-  if (contenders.size() == 1 && own_key_stayed) {
+  // The waiter's own keys do not explain why it then left the lock free for a whole lease.
+  if (contenders.size() == 1 && own_key_stayed && stall.end - free_since < waiter.lease) {
     return Diagnosis{Cause::key_left_behind, kNoEvent, waiter.index, LockCall::acquire};
   }
   if (waiter.setup->nodes.size() == 1 || contenders.size() <= 1) return std::nullopt;

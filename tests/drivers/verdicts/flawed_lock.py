@@ -158,6 +158,8 @@ def connect(config):
                 return Lease(token=token, release=lock.release, extend=lock.extend)
             if config.options.get("once") or time.monotonic() + config.retry > give_up_at:
                 return None
+            if lock.makes("waiter-oversleeps"):
+                time.sleep(1000 * config.retry)
             time.sleep(0 if lock.makes("waiter-spins") else config.retry)
 
     return acquire

@@ -206,6 +206,12 @@ class Guesses(Case):
                      faults=[{"cancel": "A", "on": {"client": "A", "point": "command_sent"}}])
         self.assertNotIn("bug (", result.text)
 
+    def test_expired_key_of_a_cancelled_caller_explains_no_stall(self):  # walrus 0.8.0
+        result = run(flawed(mistake="waiter-oversleeps", hide_token=True),
+                     clients={"A": turn("100us", "20s"), "B": {"process": "A", "steps": turn("0s", "20s")}},
+                     faults=[{"cancel": "B", "on": {"client": "A", "point": "command_sent"}}])
+        self.assertEqual(result.labels, {"stalled-waiter"}, result.text)
+
     def test_majority_of_declared_keys_backs_a_holder(self):
         clients = {"A": turn("0s", "0s", {"work": "1s"}), "B": turn("200ms")}
         evict = [{"evict": "n1", "key": f"job:{i}", "at": "100ms"} for i in range(2)]
