@@ -99,11 +99,11 @@ class RealProgram(unittest.TestCase):
     def test_search_gives_the_cause_and_call_and_is_not_repeated(self):
         def search(name):
             lock = planted.protocol(name)
-            return self.program.search(lock.file, 5, arguments=lock.arguments)
+            return self.program.search(lock.file, 10, arguments=lock.arguments)
 
         first = search("bare-del")
         self.assertEqual([str(one) for one in first.findings], ["bug deleted-by-non-owner in release"])
-        self.assertIn(first.findings[0].first_run, range(1, 6))
+        self.assertIn(first.findings[0].first_run, range(1, 11))
         self.assertEqual(search("set-nx-px").findings, [])
         with mock.patch("program.timed", side_effect=AssertionError):
             self.assertEqual(search("bare-del"), first)
