@@ -115,10 +115,11 @@ holdfast_command_test("analysis: every cause that needs a driver has an example"
 holdfast_tests(scenarios/commands/compare unit holdfast_compare)
 holdfast_tests(scenarios/commands/sweep unit holdfast_sweep LONG *BoostedAccuracy*)
 holdfast_tests(scenarios/commands/explore unit holdfast_explore)
+holdfast_tests(scenarios/clients/external live holdfast_explore)
 holdfast_tests(scenarios/faults live holdfast_serve holdfast_live)
 holdfast_tests(scenarios/worlds/live live holdfast_live_analysis LONG LiveSentinels.* RoleWatcherTest.*)
 holdfast_tests(scenarios/worlds/serve live holdfast_serve holdfast_live Hiredis::Hiredis)
-holdfast_tests(scenarios/cli live holdfast_live LONG LiveRun.* ExploreCommand.Confirms*)
+holdfast_tests(scenarios/cli live holdfast_live LONG LiveRun.* ExploreCommand.Confirms* *.EndsTheCommandAfterAMinute)
 foreach(name faults live serve cli)
   add_dependencies(holdfast_${name}_test holdfast)
 endforeach()
@@ -163,7 +164,9 @@ holdfast_command_test("own code: other languages" drivers
   ${python} tests/drivers/verdicts/own_code_test.py $<TARGET_FILE:holdfast> OtherLanguages)
 
 holdfast_command_test("applications: small programs and PostgreSQL" live
-  ${python} tests/applications/applications_test.py $<TARGET_FILE:holdfast>)
+  ${python} tests/applications/applications_test.py $<TARGET_FILE:holdfast> Applications)
+holdfast_command_test("applications: ordinary calls work, also in containers" live
+  ${python} tests/applications/applications_test.py $<TARGET_FILE:holdfast> OrdinaryCalls Containers)
 
 # Real lock libraries.
 holdfast_tests(drivers drivers holdfast_random_runs)

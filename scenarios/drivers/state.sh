@@ -5,3 +5,9 @@ if [ -e "$drivers/../CMakeLists.txt" ]; then
 else
   state=${XDG_DATA_HOME:-$HOME/.local/share}/holdfast/drivers
 fi
+
+# Tells Holdfast that a launch script is "compiling", which has no time limit, or has "compiled".
+announce() {
+  [ "$mode" = --compile ] || echo "{\"type\":\"$1\"}" >&3
+}
+mode=${2-}

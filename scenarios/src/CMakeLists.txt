@@ -18,31 +18,13 @@ target_link_libraries(holdfast_model PUBLIC holdfast_lockcore holdfast_check)
 target_compile_options(holdfast_model PRIVATE -ffp-contract=off)  # See model/distribution.cc.
 
 holdfast_layer(util util/*.cc)
-target_link_libraries(holdfast_util PUBLIC holdfast_sim)
+target_link_libraries(holdfast_util PUBLIC holdfast_os holdfast_sim)
 
 holdfast_layer(faults faults/*.cc)
 target_link_libraries(holdfast_faults PUBLIC holdfast_model holdfast_history holdfast_sim)
 
 holdfast_layer(clients clients/*.cc)
 target_link_libraries(holdfast_clients PUBLIC holdfast_model holdfast_lockcore holdfast_history)
-
-# The simulation runtime is a program of its own, which traces drivers.
-if(CMAKE_SYSTEM_PROCESSOR MATCHES "^(x86_64|aarch64)$")
-  pkg_check_modules(SECCOMP REQUIRED IMPORTED_TARGET libseccomp>=2.5)
-  find_package(Threads REQUIRED)
-  file(GLOB runtime_sources CONFIGURE_DEPENDS runtime/*.cc)
-  list(FILTER runtime_sources EXCLUDE REGEX "/(x86_64|aarch64|other_processor)\\.cc$")
-  list(APPEND runtime_sources runtime/${CMAKE_SYSTEM_PROCESSOR}.cc)
-  set(runtime_libraries holdfast_util PkgConfig::SECCOMP Threads::Threads Boost::headers
-    nlohmann_json::nlohmann_json)
-else()
-  set(runtime_sources runtime/other_processor.cc)
-endif()
-add_executable(holdfast_runtime ${runtime_sources})
-holdfast_group_sources(holdfast_runtime)
-target_link_libraries(holdfast_runtime PRIVATE holdfast_warnings ${runtime_libraries})
-set_target_properties(holdfast_runtime PROPERTIES
-  OUTPUT_NAME holdfast-runtime RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR})
 
 holdfast_layer(external clients/external/*.cc)
 add_dependencies(holdfast_external holdfast_runtime)
@@ -97,7 +79,7 @@ holdfast_reuse_headers(holdfast_check holdfast_util holdfast_faults holdfast_cli
 
 # Optimizing the others fully would double their build time, for no gain.
 set(others holdfast_model holdfast_reports holdfast_external holdfast_live holdfast_serve holdfast_analysis
-  holdfast_live_analysis holdfast_explore holdfast_sweep holdfast_compare holdfast_runtime holdfast)
+  holdfast_live_analysis holdfast_explore holdfast_sweep holdfast_compare holdfast)
 file(CONFIGURE OUTPUT precompiled.cc CONTENT "")
 add_library(holdfast_headers OBJECT ${CMAKE_CURRENT_BINARY_DIR}/precompiled.cc)
 target_link_libraries(holdfast_headers PRIVATE holdfast_warnings)

@@ -88,6 +88,10 @@ class ServerObserver {
   // Called when a client uses a command or an option that a real server of some version may have,
   // but the simulator does not. The client gets an error. `feature` is untrusted text.
   virtual void not_simulated(std::string_view /*feature*/) {}
+  // Called after each kScriptReport instructions of a script, or equal work in a library function.
+  // `continued` means that nothing else has run since the previous call. Returning false aborts
+  // the script.
+  virtual bool script_may_continue(bool /*continued*/) { return true; }
   // Called when a client's WAIT or WAITAOF for at least one replica gets its reply.
   virtual void wait_returned(history::NodeId, history::ActorId, bool /*replicated*/) {}
   // Called when a master starts or stops rejecting writes with NOREPLICAS or CLUSTERDOWN.

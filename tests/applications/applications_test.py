@@ -25,7 +25,11 @@ def shell(script, **keys):
     return {"command": ["sh", "-c", script], **keys}
 
 
-class Applications(unittest.TestCase):
+def python(code, **keys):
+    return {"command": ["python3", "-c", code], **keys}
+
+
+class Case(unittest.TestCase):
     def setUp(self):
         self.folder = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
 
@@ -44,6 +48,8 @@ class Applications(unittest.TestCase):
         (report,) = json.loads((self.folder / "reports-out/report.json").read_text())["scenarios"]
         return report["traces"][0]["fingerprint"]
 
+
+class Applications(Case):
     def test_starter_is_red_and_then_green(self):
         self.holdfast(0, "new", "--app")
         (self.folder / "myapp.json").write_text((self.folder / "myapp.json").read_text().replace('"5s"', '"2s"'))
@@ -165,6 +171,82 @@ class Applications(unittest.TestCase):
     def test_programs_need_trust(self):
         self.run_file(0, {"A": shell("echo job")}, {"job": "(job)"})
         self.assertIn("pass --allow-exec", self.holdfast(2, "run", "app.json"))
+
+
+class OrdinaryCalls(Case):
+    JOB = {"job": r"job (\d+)"}
+
+    def assert_runs(self, code):
+        self.assertIn("no violation", self.run_file(0, {"a": python(code + "\nprint('job 1')")}, self.JOB))
+
+    def test_large_command_and_reply(self):
+        self.assert_runs("import redis; r = redis.Redis(); r.set('k', 'x' * 3000000); assert len(r.get('k')) == 3000000")
+
+    def test_large_output_of_a_child(self):
+        self.assert_runs("import subprocess; assert len(subprocess.check_output(['head', '-c', '70000', '/dev/zero'])) == 70000")
+
+    def test_large_response_of_a_program_and_of_a_service(self):
+        serve = python("import http.server as h\n"
+                       "class H(h.BaseHTTPRequestHandler):\n"
+                       "  def do_GET(s): s.send_response(200); s.end_headers(); s.wfile.write(b'x' * 600000)\n"
+                       "h.HTTPServer(('', 8000), H).serve_forever()")
+        requested = {**serve, "requests": {"send": "GET /", "every": "500ms"}}
+        self.assertIn("(GET /: 200)", self.run_file(0, {"a": requested}, {"check": "return 1"}))
+        # The service has closed the connection long before this reads.
+        fetch = python("import time, urllib.request as u; r = u.urlopen('http://web:8000'); time.sleep(1)\n"
+                       "assert len(r.read()) == 600000; print('job 1')")
+        self.run_file(0, {"a": fetch}, self.JOB, services={"web": serve})
+
+    def test_range_lock_of_a_file(self):
+        self.assert_runs("import fcntl, os, time\n"
+                         "f = open(os.environ['TMPDIR'] + '/l', 'w'); fcntl.lockf(f, fcntl.LOCK_EX)\n"
+                         "if os.fork() == 0: fcntl.lockf(f, fcntl.LOCK_EX); os._exit(0)\n"
+                         "time.sleep(.1); f.close(); os.wait()")
+
+    def test_own_sockets_and_proc_entry(self):
+        self.assert_runs("import multiprocessing as m; m.Manager().dict()")
+        self.assert_runs("import multiprocessing as m; p = m.get_context('forkserver').Process(); p.start(); p.join()")
+        self.assert_runs("import socket as s; l = s.create_server(('', 80)); s.create_connection(('localhost', 80))")
+        self.assert_runs("import os; open(f'/proc/{os.getpid()}/stat')")
+
+    def test_no_line_is_lost_in_much_output(self):
+        code = "import os, time; time.sleep(.5); print('job 7'); print('x' * 1100000); print('job', os.getpid())"
+        self.assertIn("ran it again", self.run_file(1, {"a": python(code, count=2)}, self.JOB))
+
+    def test_endless_output_is_an_error(self):
+        for command in (["yes"], ["cat", "/dev/zero"], ["sh", "-c", "sleep 1; yes"]):
+            self.assertIn("printed more than 16 MiB", self.run_file(3, {"a": {"command": command}}, self.JOB))
+
+    def test_programs_that_share_a_file_are_never_answered_from_memory(self):
+        # B has the same messages in each run, but prints its job only if A has been paused.
+        (self.folder / "lock").touch()
+        clients = {"A": shell("echo job 1; flock lock sleep 0.5"),
+                   "B": shell("flock -n lock echo job 2 || echo job 1", start="1s")}
+        self.run_file(0, clients, self.JOB)
+        # Two runs at once would share the file, too.
+        self.assertIn("Weakness breaks-after-pause", self.holdfast(0, "test", "--jobs", "1"))
+
+
+@unittest.skipUnless(subprocess.run(["unshare", "-rm", "true"], capture_output=True).returncode == 0, "needs namespaces")
+class Containers(Case):
+    def run_inside(self, setup, **keys):
+        scenario = {"servers": {"n1": {}}, "clients": {"A": shell("echo job")}, "app": {"job": "(job)"}, **keys}
+        (self.folder / "app.json").write_text(json.dumps(scenario))
+        out = self.enterContext(tempfile.TemporaryDirectory(dir="/dev/shm"))
+        command = ["unshare", "-rm", "sh", "-c", f'{setup} "$@"', "sh", HOLDFAST, "run", "app.json"]
+        result = subprocess.run([*command, "--allow-exec", "--seeds=1", "--out", out], cwd=self.folder, text=True,
+                                capture_output=True, env={"PATH": "/usr/bin:/bin"})
+        return result.returncode, result.stderr
+
+    def test_root_that_is_the_only_user_is_told_to_become_another(self):
+        code, error = self.run_inside("", services={"db": shell("true", user="nobody")})
+        self.assertEqual(code, 3, error)
+        self.assertIn("run Holdfast as an ordinary user", error)
+
+    def test_read_only_tmp_needs_tmpdir(self):
+        read_only = "mount --rbind /tmp /tmp && mount -o remount,ro,bind /tmp &&"
+        self.assertIn("set TMPDIR to a writable folder", self.run_inside(read_only)[1])
+        self.assertEqual(self.run_inside(read_only + " TMPDIR=/dev/shm"), (0, ""))
 
 
 if __name__ == "__main__":

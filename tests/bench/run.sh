@@ -1,15 +1,15 @@
 #!/usr/bin/env bash
-# Usage: run.sh [kernel] [locks] [explore] [sweep] [serve] [drivers] [check]
+# Usage: run.sh [kernel] [locks] [explore] [sweep] [serve] [drivers] [search] [check]
 # Installs missing packages, then builds and runs the named benchmarks (default: all).
 set -euo pipefail
 cd "$(dirname "$0")/../.."
 source scenarios/package/packages.sh
 parts=("$@")
-if [ "${#parts[@]}" = 0 ]; then parts=(kernel locks explore sweep serve drivers check); fi
+if [ "${#parts[@]}" = 0 ]; then parts=(kernel locks explore sweep serve drivers search check); fi
 for part in "${parts[@]}"; do
   case "$part" in
-    kernel | locks | explore | sweep | serve | drivers | check) ;;
-    *) echo "usage: tests/bench/run.sh [kernel] [locks] [explore] [sweep] [serve] [drivers] [check]" >&2; exit 2 ;;
+    kernel | locks | explore | sweep | serve | drivers | search | check) ;;
+    *) echo "usage: tests/bench/run.sh [kernel] [locks] [explore] [sweep] [serve] [drivers] [search] [check]" >&2; exit 2 ;;
   esac
 done
 
@@ -52,6 +52,11 @@ for part in "${parts[@]}"; do
       bash scenarios/drivers/install.sh
       quietly cmake --build build/bench --target holdfast
       python3 tests/bench/driver_runs.py build/bench/holdfast || status=1
+      ;;
+    search)
+      bash scenarios/drivers/install.sh
+      quietly cmake --build build/bench --target holdfast
+      python3 tests/bench/search_cost.py build/bench/holdfast ${HOLDFAST_BASELINE:+"$HOLDFAST_BASELINE"} || status=1
       ;;
   esac
 done

@@ -65,7 +65,8 @@ class Program:
     def search(self, file, runs, identity="", environment=None, arguments=()):
         """Returns the result of `holdfast explore`. If `runs` is None, it has no random phase.
         `identity` stands for the file's driver."""
-        options = [*arguments, *([f"--budget={runs}runs", f"--seed={self.seed}"] if runs else ["--budget=sites"])]
+        options = ["--keep-going", *arguments,
+                   *([f"--budget={runs}runs", f"--seed={self.seed}"] if runs else ["--budget=sites"])]
         folder, seconds = self.execute("explore", file, options, identity, environment)
 
         searches = json.loads((folder / "explore/findings.json").read_text())["searches"]

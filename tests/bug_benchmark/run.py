@@ -8,6 +8,7 @@ separate its versions, if a finding needs a decision, or if a planted or correct
 import argparse
 import concurrent.futures
 import functools
+import itertools
 import os
 import pathlib
 import re
@@ -95,8 +96,11 @@ def measure_all(options, program, entries, locks):
     rows = []
     if not options.live:
         print(tables.HEADER, flush=True)
+    # A simulated run stays on its processor, so each job gets its own.
+    processors = itertools.cycle(os.sched_getaffinity(0))
+    pin = None if options.live else lambda: os.sched_setaffinity(0, {next(processors)})
     # Live runs depend on real time, so they get the machine to themselves.
-    with concurrent.futures.ThreadPoolExecutor(1 if options.live else options.jobs) as pool:
+    with concurrent.futures.ThreadPoolExecutor(1 if options.live else options.jobs, initializer=pin) as pool:
         for row in pool.map(lambda job: job(), jobs):
             rows.append(row)
             text = tables.live_account(row) if options.live else tables.terminal_line(row)

@@ -62,13 +62,13 @@ std::vector<explore::Subject> supported_subjects(const std::string& name) {
 class DriverFingerprints : public testing::TestWithParam<std::string> {
  protected:
   // Runs the seeds from `first` up to `end` forwards and backwards, each with its own random
-  // faults.
+  // faults. Only the first order may use the step cache.
   void compare_orders(const explore::Subject& subject, std::uint64_t first, std::uint64_t end) {
     std::vector<std::uint64_t> forwards;
     for (std::uint64_t seed = first; seed < end; ++seed)
-      forwards.push_back(fingerprint(subject, seed));
+      forwards.push_back(fingerprint(subject, seed, /*uses_cache=*/true));
     for (std::uint64_t seed = end; seed-- > first;) {
-      EXPECT_EQ(fingerprint(subject, seed), forwards[seed - first])
+      EXPECT_EQ(fingerprint(subject, seed, /*uses_cache=*/false), forwards[seed - first])
           << "seed " << seed << " of "
           << subject.file_text(explore::trial_text(trial(subject, seed)));
     }
@@ -81,9 +81,10 @@ class DriverFingerprints : public testing::TestWithParam<std::string> {
     return subject.scenario_of(random_trial(subject, {}, seed, 0)).value();
   }
 
-  std::uint64_t fingerprint(const explore::Subject& subject, std::uint64_t seed) {
+  std::uint64_t fingerprint(const explore::Subject& subject, std::uint64_t seed, bool uses_cache) {
     const model::Scenario model = trial(subject, seed);
     simulated::SimRun run(model);
+    if (!uses_cache) run.bypass_step_cache();
     run.run(seed);
     const auto has = [&](history::Kind kind) {
       return std::ranges::count(run.history().events, kind, &history::Event::kind) > 0;

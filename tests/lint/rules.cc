@@ -17,7 +17,7 @@ std::string at(const SourceFile& file, std::size_t line, std::string_view what) 
 // its neighbours in the same layer.
 const std::vector<std::vector<std::string_view>> kProgramLayers = {
     {"model/", "util/"},
-    {"clients/", "faults/", "runtime/"},
+    {"clients/", "faults/"},
     {"clients/external/"},
     {"worlds/common/"},
     {"worlds/simulated/"},
@@ -125,12 +125,13 @@ Findings bad_awaits(const SourceFile& file) {
 
 Findings nondeterminism(const SourceFile& file) {
   // The three files of analysis/ divide whole runs among threads, and time them for the report.
-  static constexpr std::array<std::string_view, 13> kExemptPaths{
+  static constexpr std::array<std::string_view, 14> kExemptPaths{
       "lockcore/src/io/",
+      "sim/os/",
+      "sim/runtime/",
       "scenarios/src/worlds/live/",
       "scenarios/src/worlds/serve/",
       "scenarios/src/clients/external/",
-      "scenarios/src/runtime/",
       "scenarios/src/util/",
       "scenarios/src/analysis/live/",
       "scenarios/src/analysis/batch.cc",
@@ -192,6 +193,8 @@ Findings layering_violations(const SourceFile& file) {
       {"reports/", std::regex(R"(#include "(lockcore|sim|scenarios|tests)/)")},
       {"reports/", std::regex(R"(#include <holdfast/(?!detail/assert\.h))")},
       {"sim/core/", std::regex(R"(#include "sim/(?!core/))")},
+      {"sim/client/", std::regex(R"(#include "sim/(os|runtime)/)")},
+      {"sim/redis/", std::regex(R"(#include "sim/(os|runtime)/)")},
       {"reports/history/", std::regex(R"(#include (<nlohmann|<fmt|"reports/(?!history/)))")},
       {"reports/check/", std::regex(R"(#include (<nlohmann|<fmt|"reports/(?!history/|check/)))")},
       {"sim/", std::regex(R"(#include "(reports/(?!history/)|scenarios|tests)/?)")},

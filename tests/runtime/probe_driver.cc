@@ -1,5 +1,6 @@
 // A live driver without a lock, for the tests of the simulation runtime. The key of an acquire
-// names an experiment, and the token is its result. Without an argument, it refuses snapshots.
+// names an experiment, and the token is its result. Most experiments also run natively. Without an
+// argument, it refuses snapshots.
 #include <arpa/inet.h>
 #include <fcntl.h>
 #include <netdb.h>
@@ -10,9 +11,15 @@
 #include <sys/mman.h>
 #include <sys/prctl.h>
 #include <sys/select.h>
+#include <sys/sem.h>
+#include <sys/shm.h>
 #include <sys/socket.h>
+#include <sys/stat.h>
+#include <sys/syscall.h>
 #include <sys/timerfd.h>
+#include <sys/uio.h>
 #include <sys/un.h>
+#include <sys/wait.h>
 #include <unistd.h>
 
 #include <atomic>
@@ -256,6 +263,155 @@ string run_shell() {
   return to_string(WEXITSTATUS(pclose(output))) + " " + line;
 }
 
+// More than a pipe or a socket holds. No part of it repeats at a power of two.
+const string large = [] {
+  string text;
+  for (int number = 0; text.size() < 1'000'000; ++number) text += to_string(number);
+  return text;
+}();
+
+string read_to_end(int input) {
+  string all;
+  char bytes[10'000];
+  for (ssize_t count = 0; (count = read(input, bytes, sizeof bytes)) > 0;) {
+    all.append(bytes, static_cast<std::size_t>(count));
+  }
+  return all;
+}
+
+string describe_write(ssize_t count) {
+  if (count < 0) return error_name();
+  return count == std::ssize(large) ? "whole" : "partial";
+}
+
+// Writes with one call, of which the reader takes nothing for 100 ms. `how` says what else happens.
+string write_large(const string& how) {
+  int ends[2] = {};
+  const bool is_socket = how == "send" || how == "sendmsg" || how == "timeout";
+  if ((is_socket ? socketpair(AF_UNIX, SOCK_STREAM, 0, ends) : pipe(ends)) != 0)
+    return error_name();
+  const timeval limit{0, 20'000};
+  if (how == "timeout") setsockopt(ends[1], SOL_SOCKET, SO_SNDTIMEO, &limit, sizeof limit);
+  std::signal(SIGPIPE, SIG_IGN);
+  std::signal(SIGUSR1, [](int) {});
+
+  string received;
+  std::thread reader([&, writer = pthread_self()] {
+    std::this_thread::sleep_for(100ms);
+    if (how == "signal" || how == "ignored-signal") {
+      pthread_kill(writer, how == "signal" ? SIGUSR1 : SIGWINCH);
+    }
+    std::this_thread::sleep_for(400ms);
+    if (how != "closed") received = read_to_end(ends[0]);
+    close(ends[0]);
+  });
+
+  char* const bytes = const_cast<char*>(large.data());
+  iovec parts[] = {{bytes, 70'001}, {bytes, 0}, {bytes + 70'001, large.size() - 70'001}};
+  msghdr message{};
+  message.msg_iov = parts;
+  message.msg_iovlen = 3;
+  ssize_t count = 0;
+  if (how == "send") {
+    count = send(ends[1], bytes, large.size(), 0);
+  } else {
+    count = how == "sendmsg" ? sendmsg(ends[1], &message, 0) : writev(ends[1], parts, 3);
+  }
+
+  string result = describe_write(count);
+  if (how == "closed") result += " " + describe_write(write(ends[1], bytes, 1));
+  close(ends[1]);
+  reader.join();
+  return received == large.substr(0, static_cast<std::size_t>(count)) ? result + " intact" : result;
+}
+
+// Waits for a range that a child process holds for 2 s. With "alarm", a signal arrives after 1 s.
+string lock_range(const string& how) {
+  const int file = fileno(tmpfile());
+  const flock whole{F_WRLCK, SEEK_SET, 0, 0, 0};
+  const pid_t child = fork();
+  if (child == 0) _exit(fcntl(file, F_SETLKW, &whole) + static_cast<int>(sleep(2)));
+  for (flock holder = whole; fcntl(file, F_GETLK, &holder) == 0 && holder.l_type == F_UNLCK;) {
+    holder = whole;
+    std::this_thread::sleep_for(1ms);
+  }
+
+  struct sigaction action{};
+  action.sa_handler = [](int) {};
+  sigaction(SIGALRM, &action, nullptr);
+  if (how == "alarm") alarm(1);
+  const bool is_refused = fcntl(file, F_SETLK, &whole) != 0;
+  const string result = fcntl(file, F_SETLKW, &whole) == 0 ? "locked" : error_name();
+  kill(child, SIGKILL);
+  waitpid(child, nullptr, 0);
+  return is_refused ? result : "not held";
+}
+
+// Sends a large request to a server in this process, which echoes it after its end.
+template <class Address>
+string use_own_server(int family, Address address, socklen_t size) {
+  auto* const generic = reinterpret_cast<sockaddr*>(&address);
+  const int listener = socket(family, SOCK_STREAM, 0), client = socket(family, SOCK_STREAM, 0);
+  if (bind(listener, generic, size) != 0 || listen(listener, 1) != 0) return error_name();
+  getsockname(listener, generic, &size);
+  if (connect(client, generic, size) != 0) return error_name();
+
+  const std::jthread server([listener] {
+    std::this_thread::sleep_for(100ms);
+    const int connection = accept(listener, nullptr, nullptr);
+    const string request = read_to_end(connection);
+    send(connection, request.data(), request.size(), 0);
+    close(connection);
+  });
+  send(client, large.data(), large.size(), 0);
+  shutdown(client, SHUT_WR);
+  std::this_thread::sleep_for(100ms);
+  return read_to_end(client) == large ? "echoed" : "damaged";
+}
+
+string use_own_socket(const string& family) {
+  if (family == "tcp") return use_own_server(AF_INET, ipv4("127.0.0.1", 0), sizeof(sockaddr_in));
+  char folder[] = "/tmp/holdfast-probe-XXXXXX";
+  if (mkdtemp(folder) == nullptr || chdir(folder) != 0) return error_name();
+  string result = use_own_server(AF_UNIX, sockaddr_un{AF_UNIX, "own"}, sizeof(sockaddr_un));
+  unlink("own");
+  rmdir(folder);
+  return result;
+}
+
+string read_own_entry() {
+  string name;
+  std::thread([&name] {
+    prctl(PR_SET_NAME, "worker");
+    const string folder = "/proc/" + to_string(getpid()) + "/task/" + to_string(gettid());
+    struct stat status{};
+    if (stat(folder.c_str(), &status) != 0) return;
+    name = read_to_end(open((folder + "/comm").c_str(), O_RDONLY));
+  }).join();
+  return name.substr(0, name.find('\n'));
+}
+
+// Waits for a System V semaphore, which the runtime does not simulate.
+string wait_for_semaphore(int semaphore) {
+  std::thread([semaphore] {
+    prctl(PR_SET_NAME, "waiter");
+    sembuf down{0, -1, 0};
+    semop(semaphore, &down, 1);
+  }).join();
+  return "returned";
+}
+
+// Attaches the segment with this key, which it creates if necessary.
+string attach_segment(key_t key) {
+  const int segment = shmget(key, 4096, IPC_CREAT | 0600);
+  return shmdt(shmat(segment, nullptr, 0)) == 0 ? "attached" : error_name();
+}
+
+string set_up_asynchronous_io() {
+  unsigned long context = 0;
+  return syscall(SYS_io_setup, 1, &context) == 0 ? "available" : error_name();
+}
+
 string experiment(const string& name, const string& argument) {
   if (name == "race") return race();
   if (name == "spin") return spin();
@@ -269,6 +425,13 @@ string experiment(const string& name, const string& argument) {
   if (name == "boot-token") return "boot-" + drawn_at_boot;
   if (name == "ping") return ping(argument);
   if (name == "shell") return run_shell();
+  if (name == "write") return write_large(argument);
+  if (name == "lock-range") return lock_range(argument);
+  if (name == "own-socket") return use_own_socket(argument);
+  if (name == "own-proc") return read_own_entry();
+  if (name == "semaphore") return wait_for_semaphore(atoi(argument.c_str()));
+  if (name == "segment") return attach_segment(atoi(argument.c_str()));
+  if (name == "asynchronous-io") return set_up_asynchronous_io();
   if (name == "old-thread") return use_old_thread();
   if (name == "old-duplicate") {
     epoll_ctl(same_events, EPOLL_CTL_DEL, event, nullptr);

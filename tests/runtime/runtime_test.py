@@ -5,6 +5,7 @@ side of the simulation protocol. The last class runs the whole program.
 """
 
 import base64
+import ctypes
 import errno
 import json
 import os
@@ -24,6 +25,8 @@ from pathlib import Path
 HOLDFAST, RUNTIME, PROBE, DENY_CALL = (os.path.abspath(path) for path in sys.argv[1:5])
 WALL_US = 1_700_000_000_000_000
 NOBODY = 65534
+LIBC = ctypes.CDLL(None)
+IPC_RMID, IPC_CREAT = 0, 0o1000
 TIMEOUT = int(os.environ.get("TEST_TIMEOUT", 60))  # In seconds. An emulator needs more.
 PYTHON_DRIVER = """
 import os, random, socket, uuid
@@ -50,7 +53,7 @@ class Supervisor:
         self.hello = self._exchange({"type": "hello", "boot": boot}, "hello")[-1]
 
     def _exchange(self, message, last):
-        self._socket.sendall(json.dumps(message).encode() + b"\n")
+        self._socket.sendall(json.dumps(message, separators=(",", ":")).encode() + b"\n")
         replies = [json.loads(self._lines.readline())]
         while replies[-1]["type"] not in (last, "error"):
             replies.append(json.loads(self._lines.readline()))
@@ -81,6 +84,33 @@ class Supervisor:
         return self.wait(self.begin(key, seed))[0]["token"]
 
 
+class SameAsLinux(unittest.TestCase):
+    """Each experiment has the same result with and without the runtime."""
+
+    def check(self, results):
+        natives = {key: Supervisor(self, command=(PROBE,)) for key in results}
+        for key, expected in results.items():
+            with self.subTest(key):
+                native = natives[key]._exchange({"type": "acquire", "id": 1, "key": key}, "return")
+                simulated = [Supervisor(self, mode).token(key) for mode in ("", "snapshot")]
+                self.assertEqual([native[-1]["token"], *simulated], [expected] * 3)
+
+    def test_waits_and_signals(self):
+        self.check({"condition": "notified", "descriptors": "1,2", "spin": "done", "clock-loop": "done",
+                    "interrupt:restart": "read", "interrupt:blocked": "read", "interrupt:fail": "EINTR"})
+
+    def test_blocking_write_waits_for_its_reader(self):
+        whole = {f"write:{how}": "whole intact" for how in ("writev", "send", "sendmsg", "ignored-signal")}
+        self.check({**whole, "write:signal": "partial intact", "write:timeout": "partial intact",
+                    "write:closed": "partial EPIPE"})
+
+    def test_range_lock_waits_for_its_holder(self):
+        self.check({"lock-range": "locked", "lock-range:alarm": "EINTR"})
+
+    def test_program_reaches_its_own_sockets_and_proc_entry(self):
+        self.check({"own-socket:tcp": "echoed", "own-socket:unix": "echoed", "own-proc": "worker"})
+
+
 class Threads(unittest.TestCase):
     def test_seed_alone_decides_the_order_of_threads(self):
         for mode in ("", "snapshot"):
@@ -98,6 +128,7 @@ class Threads(unittest.TestCase):
             ("interrupt:restart", "read", 2000),
             ("interrupt:blocked", "read", 2000),
             ("interrupt:fail", "EINTR", 2000),
+            ("write:send", "whole intact", 500),
         ]:
             self.assertEqual((supervisor.token(key), supervisor.now // 1000), (token, ms), key)
 
@@ -248,6 +279,24 @@ class Platform(unittest.TestCase):
         command = (DENY_CALL, "personality", str(errno.EPERM), RUNTIME, PROBE)
         tokens = [Supervisor(self, "snapshot", command=command).token("race") for _ in range(2)]
         self.assertEqual(tokens, [Supervisor(self, "snapshot").token("race")] * 2)
+
+    def test_native_asynchronous_io_is_refused(self):
+        self.assertEqual(Supervisor(self).token("asynchronous-io"), "ENOSYS")
+
+    def test_call_that_blocks_in_the_kernel_is_named(self):
+        semaphore = LIBC.semget(0, 1, 0o600)
+        self.addCleanup(LIBC.semctl, semaphore, 0, IPC_RMID)
+        (error,) = Supervisor(self).begin(f"semaphore:{semaphore}")
+        self.assertRegex(error["message"], rf'^the thread "waiter" of {re.escape(PROBE)} blocks in sem\w*op\(\)')
+
+    def test_only_the_programs_own_shared_memory_is_removed(self):
+        own, others = os.getpid() * 2, os.getpid() * 2 + 1
+        segment = LIBC.shmget(others, 4096, IPC_CREAT | 0o600)
+        self.addCleanup(LIBC.shmctl, segment, IPC_RMID, None)
+        supervisor = Supervisor(self)
+        self.assertEqual([supervisor.token(f"segment:{key}") for key in (own, others)], ["attached"] * 2)
+        supervisor.step("stop")
+        self.assertEqual([LIBC.shmget(key, 0, 0) for key in (own, others)], [-1, segment])
 
     @unittest.skipUnless(os.getuid() == 0, "all other tests already run as an ordinary user")
     def test_needs_no_root(self):

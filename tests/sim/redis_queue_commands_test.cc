@@ -157,6 +157,14 @@ TEST_F(RedisQueueCommands, FieldsExpireWithoutAccessAndTheLastTakesTheKey) {
   EXPECT_EQ(run("EXISTS", "h"), ":0");
 }
 
+TEST_F(RedisQueueCommands, FieldTtlTakesOneConditionBeforeOrAfterTheFields) {
+  run("HSET", "h", "a", "1");
+  EXPECT_EQ(run("HPEXPIREAT", "h", "4000000000000", "FIELDS", "1", "a", "NX"), "[:1]");
+  EXPECT_EQ(run("HPEXPIREAT", "h", "5000000000000", "FIELDS", "1", "a", "NX"), "[:0]");
+  EXPECT_EQ(run("HEXPIREAT", "h", "5000000000", "XX", "GT", "FIELDS", "1", "a"),
+            "-ERR Multiple condition flags specified");
+}
+
 TEST_F(RedisQueueCommands, ReplicaHidesAnExpiredFieldUntilTheMasterDeletesIt) {
   start(2, RedisVersion::redis_8_4).replicate_from(node(1));
   at_ms(10);

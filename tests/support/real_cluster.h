@@ -6,10 +6,10 @@
 #include <vector>
 
 #include "lockcore/src/redis/hash_slot.h"
-#include "scenarios/src/util/environment_failure.h"
 #include "scenarios/src/worlds/live/backends/redis/cluster_nodes.h"
 #include "scenarios/src/worlds/live/network/reserved_port.h"
 #include "scenarios/src/worlds/live/process/temporary_folder.h"
+#include "sim/os/environment_failure.h"
 
 namespace holdfast::test {
 
@@ -65,7 +65,7 @@ class RealCluster {
  private:
   Reply run(std::size_t node, const Command& command) {
     Reply reply = nodes[node].call(command);
-    if (reply.is_error()) throw util::EnvironmentFailure(nodes[node].name() + ": " + reply.text);
+    if (reply.is_error()) throw os::EnvironmentFailure(nodes[node].name() + ": " + reply.text);
     return reply;
   }
   void set_slot(std::size_t node, HashSlot slot, const char* state, std::size_t other) {

@@ -19,11 +19,13 @@ program=$state/go/packages/${digest%% *}
 # Only Go knows whether a user's module has changed. The overlay puts both files into one folder.
 if [ "$folder" != "$here" ] || [ ! -x "$program" ]; then
   mkdir -p "${program%/*}" || exit
+  announce compiling
   if ! printf '{"Replace":{"holdfast_driver.go":"%s","holdfast_host.go":"%s"}}' "$1" "$here/host/host.go" |
     CGO_ENABLED=${CGO_ENABLED:-0} GOPROXY=off flock "$program.lock" \
       go -C "$folder" build -overlay /dev/stdin -o "$program" holdfast_driver.go holdfast_host.go >&2; then
     echo "if Go or a module is missing, run $drivers/install.sh go, or go mod download in your module" >&2
     exit 127
   fi
+  announce compiled
 fi
 [ "$2" = --compile ] || exec ${HOLDFAST_RUNTIME:+"$HOLDFAST_RUNTIME"} "$program" "$1"

@@ -23,22 +23,27 @@ digest=$(echo "$name:$CLASSPATH" | cat - "$1" "$here"/host/*.java "$here/pom.xml
 classes=$state/java/classes/${digest%% *}
 if [ ! -d "$classes" ]; then
   mkdir -p "$classes.$$/driver" || exit
+  announce compiling
   javac -J-XX:TieredStopAtLevel=1 -J-XX:+UseSerialGC -proc:none -nowarn -encoding UTF-8 \
     -cp "$libraries" -d "$classes.$$/driver" "$1" "$here"/host/*.java >&2 &&
     mv "$classes.$$/driver/holdfast" "$classes.$$" && mv -T "$classes.$$" "$classes" 2>/dev/null
   rm -rf "$classes.$$"
   [ -d "$classes" ] || exit 1
+  announce compiled
 fi
 [ "$2" != --compile ] || exit 0
 
 # Java cannot open a descriptor by its number. The first options keep JVM messages off the channel,
-# and the next ones shorten the start and hide the real cgroups. Each wake-up of the JVM's own threads
-# costs a simulated step, so the intervals are a day. The host opens two packages to seed their generators.
+# and the next ones shorten the start and hide the real cgroups. Each wake-up of the JVM's own
+# threads costs a simulated step, so the intervals are a day. The warm-up must compile early. The
+# host opens two packages to seed their generators.
 exec ${HOLDFAST_RUNTIME:+"$HOLDFAST_RUNTIME"} java \
   -Xlog:disable -XX:+DisplayVMOutputToStderr -XX:-PrintWarnings \
   -XX:-UsePerfData ${HOLDFAST_RUNTIME:+-XX:-UseContainerSupport} -XX:+UseSerialGC -XX:TieredStopAtLevel=1 \
   -XX:+UnlockDiagnosticVMOptions -XX:-BytecodeVerificationRemote -XX:+IgnoreUnrecognizedVMOptions \
   -XX:GuaranteedSafepointInterval=86400000 -XX:AsyncDeflationInterval=86400000 \
   -XX:GuaranteedAsyncDeflationInterval=86400000 \
+  ${HOLDFAST_RUNTIME:+-XX:CompileThresholdScaling=0.1 -XX:CompileCommand=quiet} \
+  -Dholdfast.compileNothing="$here/host/compile_nothing.json" \
   --add-opens java.base/java.lang=ALL-UNNAMED --add-opens java.base/java.util.concurrent=ALL-UNNAMED \
   -cp "$classes:$classes/driver:$libraries" holdfast.Host "$classes/driver" <&3 >&3

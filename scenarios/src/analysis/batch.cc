@@ -112,16 +112,13 @@ double seconds_since(std::chrono::steady_clock::time_point start) {
 }
 
 report::ViolationRun record_violation(const model::Scenario& scenario, std::uint64_t seed,
-                                      std::string reproduce, Replay replay) {
+                                      std::string reproduce) {
   report::ViolationRun violation;
   violation.seed = seed;
   violation.reproduce = std::move(reproduce);
   simulated::SimRun run(scenario);
   violation.check_result = run.run(seed);
   violation.history = run.history();
-
-  // Throws if a driver does not repeat the run exactly.
-  if (replay == Replay::in_new_processes) run.replay_in_new_processes();
 
   // Messages are recorded around the time of the most severe violation.
   const check::CheckResult& result = violation.check_result;
@@ -133,7 +130,9 @@ report::ViolationRun record_violation(const model::Scenario& scenario, std::uint
 
   // Repeat the run in a new world. Equal fingerprints confirm that it is deterministic.
   simulated::SimRun again(scenario);
+  again.bypass_step_cache();
   violation.output = output_around(focus, again.record_messages(seed, focus));
+  again.require_fingerprint(violation.history.fingerprint);
   violation.rerun_identical = again.history().fingerprint == violation.history.fingerprint;
   if (violation.rerun_identical) {
     violation.history.messages = again.history().messages;

@@ -39,13 +39,9 @@ BatchResult run_seeds(const model::Scenario& scenario, std::uint64_t first, std:
 // Returns the wall-clock time since `start`.
 double seconds_since(std::chrono::steady_clock::time_point start);
 
-// Whether drivers must repeat a run in new processes, which takes time but shows hidden state.
-enum class Replay : std::uint8_t { in_new_processes, in_same_processes };
-
 // Simulates one seed and returns its full record, without an explanation. `reproduce` is the
-// command line that the report shows.
+// command line that the report shows. Throws external::Failure if a driver does not repeat the run.
 report::ViolationRun record_violation(const model::Scenario& scenario, std::uint64_t seed,
-                                      std::string reproduce,
-                                      Replay replay = Replay::in_new_processes);
+                                      std::string reproduce);
 
 }  // namespace holdfast::analysis

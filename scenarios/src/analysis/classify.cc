@@ -101,6 +101,21 @@ std::optional<Cause> cause_of_title(std::string_view title) {
   return report::cause_named(title.substr(0, title.find("-in-")));
 }
 
+std::optional<Violation> violation_of_group(std::string_view group, Invariant invariant) {
+  const std::string_view title = group.substr(group.find('-') + 1);
+  const std::optional<Cause> cause = cause_of_title(title);
+  if (!cause) return std::nullopt;
+
+  Violation violation{.invariant = invariant, .diagnosis = {.cause = *cause}};
+  if (!is_shown_by_command(*cause)) violation.error = title.substr(info(*cause).name.size());
+  using enum report::LockCall;
+  for (const report::LockCall call : {violation.diagnosis.call, acquire, renewal, release}) {
+    violation.diagnosis.call = call;
+    if (violation.group() == group) return violation;
+  }
+  return std::nullopt;
+}
+
 std::string Violation::group() const {
   constexpr std::array kPrefixes = {"bug-", "weakness-", "limit-"};
   return kPrefixes[static_cast<std::size_t>(label())] + title();

@@ -37,6 +37,10 @@ struct Violation {
 // Reverses Violation::title(). Returns nullopt for an unknown title.
 std::optional<report::Cause> cause_of_title(std::string_view title);
 
+// Returns a violation of `invariant` that has only what its group() tells, or nullopt if there is
+// no such group.
+std::optional<Violation> violation_of_group(std::string_view group, check::Invariant invariant);
+
 // Returns the most severe violation of each group, in the order of report::Cause: bugs come first.
 // If `only` is set, ignores the other invariants. If the history is from a simulation of
 // `scenario`, replays it to test each diagnosis that is a guess.

@@ -58,7 +58,10 @@ report::ScenarioResult simulated_result(const model::Scenario& scenario, const R
   const auto record = [&](std::uint64_t seed) {
     return record_violation(scenario, seed, plan.rerun_command(seed));
   };
-  if (scenario.finding && result.met) result.violations = run_of_finding(scenario, plan);
+  // A finding that was saved after Ctrl-C may have no expectations.
+  if (scenario.finding && (result.met || scenario.expect.empty())) {
+    result.violations = run_of_finding(scenario, plan);
+  }
   result.is_finding = !result.violations.empty();
   if (!result.is_finding) {
     result.violations =

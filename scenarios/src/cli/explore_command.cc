@@ -30,7 +30,8 @@ namespace holdfast::explore {
 HOLDFAST_SHARD_MEMBERS(Example, trial, invariant, rank, first_run, seed)
 HOLDFAST_SHARD_MEMBERS(PlannedRun, site, command, fault, state, worst)
 HOLDFAST_SHARD_MEMBERS(SearchResult, runs, unfinished, grants, contended_grants, jobs, faults,
-                       checked, examples, planned, ttl_margin, key_gap, was_planned, needs_keys)
+                       checked, examples, planned, ttl_margin, key_gap, was_planned, needs_keys,
+                       stopped_at_bug)
 }  // namespace holdfast::explore
 
 namespace holdfast::cli {
@@ -163,11 +164,14 @@ struct Explorer {
   // For a test: the saved findings of the current file, and whether a replay has failed.
   const explore::SavedFindings* saved = nullptr;
   bool is_replay = false;
+  // The groups that had looked like bugs of the current file, but did not fail it in the end.
+  std::set<std::string> false_alarms = {};
 
-  // Returns the end of the subject's time budget, counted from now.
-  steady_clock::time_point deadline_of(const explore::Subject& subject) const {
+  // Returns the end of the subject's time budget, counted from `start`.
+  steady_clock::time_point deadline_of(const explore::Subject& subject,
+                                       steady_clock::time_point start) const {
     const auto time = time_for(subject);
-    return time ? steady_clock::now() + *time : steady_clock::time_point::max();
+    return time ? start + *time : steady_clock::time_point::max();
   }
   std::optional<Duration> time_for(const explore::Subject& subject) const {
     return uses_drivers(subject.scenario) ? options.time_with_drivers : options.time;
@@ -179,7 +183,7 @@ struct Explorer {
     // the fixes for a bug need another quarter, and a search without bugs needs only a tenth.
     SearchProgress progress(subject, status);
     const auto search_end = [&] {
-      const int bug_parts = options.fixes == explore::FixesFor::all ? 2 : 4;
+      const int bug_parts = options.depth == explore::Depth::all_fixes ? 2 : 4;
       const int driver_parts = progress.has_bug() ? bug_parts : 10;
       const int parts = uses_drivers(subject.scenario) ? driver_parts : 4;
       return deadline - time_for(subject).value_or(Duration()) / parts;
@@ -190,23 +194,16 @@ struct Explorer {
     const auto is_late = [&] { return steady_clock::now() >= search_end(); };
     search.should_stop = [&] { return interrupted || (!options.finishes_plan && is_late()); };
     if (options.finishes_plan) search.should_stop_random = is_late;
+    search.ends_search = [&](const analysis::Violation& one) {
+      return !options.keeps_going && one.is_bug() && !subject.accepted.contains(one.title()) &&
+             !false_alarms.contains(one.group());
+    };
     search.on_plan = [&](std::size_t runs) { progress.planned = runs; };
     search.on_run = [&](const auto& violations) { progress.add(violations); };
     explore::SearchResult result = explore::search(subject, search);
+    result.needs_keys = saved != nullptr && saved->needs_keys;
     show_status("");
     return result;
-  }
-
-  // Saves the runs that had violations as they are, because there is no time to replay them.
-  void save_examples(const explore::Subject& subject, const explore::SearchResult& result) const {
-    for (const auto& [group, example] : result.examples) {
-      const std::string file = fmt::format("{}/{}{}.json", folder, finding_prefix(subject), group);
-      if (print_error(report::write_file(file, unexplained_file(subject, group, example)))) return;
-      const bool has_bug = result.examples.begin()->first.starts_with("bug-");
-      if (has_bug && !group.starts_with("bug-")) continue;
-      print(fmt::format("To see a finding: {} run {} --explain{}\n", program_name,
-                        model::shell_word(file), allow_exec_option()));
-    }
   }
 
   // Returns the replays of the saved findings if one fails, and otherwise the result of a search.
@@ -222,11 +219,7 @@ struct Explorer {
           "Replayed {}{}.\n", report::counted(saved->scenarios.size(), "saved finding"),
           is_replay ? ". The search will follow once no replay fails" : " without a failure"));
     }
-    if (is_replay) return replays;
-
-    explore::SearchResult result = search(subject, deadline);
-    result.needs_keys = saved->needs_keys;
-    return result;
+    return is_replay ? replays : search(subject, deadline);
   }
 
   // Decides whether the finding fails the command, and saves it.
@@ -251,31 +244,59 @@ struct Explorer {
                                         model::shell_word(file), allow_exec_option());
   }
 
-  // Shrinks and saves the findings, and adds the search to `done`.
-  void conclude(const explore::Subject& subject, const explore::SearchResult& result,
-                steady_clock::time_point deadline) {
+  // Returns the findings of a search that began at `start`.
+  std::vector<explore::Finding> findings_of(const explore::Subject& subject,
+                                            explore::SearchResult& result,
+                                            steady_clock::time_point start) {
     for (const auto& [group, example] : result.examples) {
       const bool is_known = static_cast<std::size_t>(example.invariant) < check::kInvariants;
       if (!is_known || example.seed - 1 >= explore::kSeedsPerFinding)
         throw explore::NotReproducible();  // A shard is forged.
     }
 
-    const auto start = steady_clock::now();
+    // If the planned runs took longer than the default budget, the rest gets as long again.
+    auto deadline = deadline_of(subject, start);
+    const auto end = steady_clock::now();
+    if (options.finishes_plan && end + (end - start) / 4 > deadline) deadline = end + (end - start);
+
     explore::SearchOptions search = options.search;
     search.should_stop = [&] { return interrupted || steady_clock::now() >= deadline; };
-
     search.on_progress = [&](const std::string& activity) {
       status.show([&] { return activity; });
     };
-    std::vector<explore::Finding> findings;
-    try {
-      findings = make_findings(subject, result, search, options.fixes);
-    } catch (const util::Stopped&) {
-      interrupted = true;  // Nothing else stops the replays.
+
+    // A user who has a bug to fix does not wait for design limits.
+    explore::SearchOptions confirming = search;
+    if (result.stopped_at_bug) confirming.should_stop = [] { return true; };
+    confirm_design_limits(subject, confirming, result);
+    return make_findings(subject, result, search, options.depth);
+  }
+
+  // Shrinks and saves the findings, and adds the search to `done`.
+  void conclude(const explore::Subject& subject, explore::SearchResult result,
+                steady_clock::time_point start) {
+    auto search_end = steady_clock::now();
+    std::vector<explore::Finding> findings = findings_of(subject, result, start);
+
+    // A replay can show that a bug is only a weakness. The search must then go on.
+    const auto fails = [&](const explore::Finding& one) {
+      return one.violation.is_bug() && !subject.accepted.contains(one.violation.title());
+    };
+    while (result.stopped_at_bug && std::ranges::none_of(findings, fails)) {
+      for (const auto& [group, example] : result.examples) {
+        if (!example.is_symptom()) false_alarms.insert(group);
+      }
+      if (interrupted) {
+        result.stopped_at_bug = false;
+        break;
+      }
+      result = search(subject, deadline_of(subject, start));
+      search_end = steady_clock::now();
+      findings = findings_of(subject, result, start);
     }
+    false_alarms.clear();
 
     archive_findings(subject, folder);
-    if (findings.empty()) save_examples(subject, result);
     for (explore::Finding& finding : findings) judge_and_save(subject, finding);
 
     for (explore::Finding& finding : findings) {
@@ -289,7 +310,7 @@ struct Explorer {
     done.push_back({subject.scenario.name, result, std::move(findings),
                     render_coverage(result, options.search), was_interrupted,
                     subject.scenario.file});
-    done.back().seconds_after_search = analysis::seconds_since(start);
+    done.back().seconds_after_search = analysis::seconds_since(search_end);
   }
 };
 
@@ -358,7 +379,7 @@ int search_all(const ExploreOptions& options, Sharding& sharding) {
     const explore::Subject& subject = options.subjects[i];
     print_search_plan(options, subject);
     const auto start = steady_clock::now();
-    auto deadline = explorer.deadline_of(subject);
+    const auto deadline = explorer.deadline_of(subject, start);
     explore::SearchResult result;
     if (options.is_test) {
       explorer.saved = &saved[i];
@@ -366,11 +387,7 @@ int search_all(const ExploreOptions& options, Sharding& sharding) {
     } else {
       result = merged.empty() ? explorer.search(subject, deadline) : merged[i];
     }
-
-    // If the planned runs took longer than the default budget, the rest gets as long again.
-    const auto end = steady_clock::now();
-    if (options.finishes_plan && end + (end - start) / 4 > deadline) deadline = end + (end - start);
-    explorer.conclude(subject, result, deadline);
+    explorer.conclude(subject, std::move(result), start);
     explorer.done.back().seconds = analysis::seconds_since(start);
     print_exploration(options, subject, explorer.done.back(), explorer.is_replay);
   }

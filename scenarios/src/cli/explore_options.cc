@@ -25,6 +25,8 @@ namespace holdfast::cli {
 
 namespace {
 
+constexpr const char* kKeepGoingHelp = "search on after the first bug";
+
 po::options_description explore_options_description() {
   po::options_description options(
       "usage: holdfast explore SCENARIO... [options]\n"
@@ -38,6 +40,7 @@ po::options_description explore_options_description() {
   add("budget", po::value<std::string>(),
       "per file: a time (30s), a count (10000runs), or \"sites\" for no random runs "
       "(default: all sites, then random runs up to 10s, or 1m with drivers)");
+  add("keep-going", po::bool_switch(), kKeepGoingHelp);
   add("faults", po::value<std::string>(), "use only these kinds, as in pause,partition");
   add("max-faults", po::value<Count>(), "per run (default: 50)");
   add("invariant", po::value<std::string>(), "check only this invariant; implies --strict");
@@ -45,7 +48,7 @@ po::options_description explore_options_description() {
   add("baseline", po::value<std::string>(),
       "fail only on findings that are not in this folder, or have become worse");
   add("explain", po::bool_switch(),
-      "print every finding in full, and test settings as fixes for bugs, too (slow)");
+      "explain every finding, also design limits, and test settings as fixes (slow)");
   add("confirm-live", po::bool_switch(), "replay the findings on real Redis");
   add("seed", po::value<Count>(), "selects the random runs (default: 1)");
   add("set", po::value<Arguments>(), kSetHelp);
@@ -61,12 +64,14 @@ po::options_description test_options_description() {
   po::options_description options(
       "usage: holdfast test [FILE|DIR...] [options]\n"
       "Tests each lock file: replays the findings that are saved beside it, and then tries each\n"
-      "fault at each command that the lock sends. Saves a new bug beside the file, and exits\n"
-      "with 1. The default is the working directory. This runs the project's code.\n\n"
+      "fault at each command that the lock sends. Stops at the first bug, saves it beside the\n"
+      "file, and exits with 1. The default is the working directory. This runs the project's "
+      "code.\n\n"
       "example: holdfast test mylock.json\n\noptions");
   auto add = options.add_options();
   add("budget", po::value<std::string>()->default_value("sites"),
       "per file: a time (5m) or a count (1000runs), which adds random runs");
+  add("keep-going", po::bool_switch(), kKeepGoingHelp);
   add("set", po::value<Arguments>(), kSetHelp);
   add("jobs", po::value<Count>(), "parallel jobs (default: one per core)");
   add("junit", po::value<std::string>()->default_value(""), "also write JUnit XML to this file");
@@ -114,6 +119,9 @@ std::vector<std::string> lock_files_in(const std::string& folder) {
 
 void read_search_options(const po::variables_map& values, bool sharded, ExploreOptions& options) {
   explore::SearchOptions& search = options.search;
+
+  // A shard cannot know whether another has an earlier bug, and a baseline is compared with all.
+  options.keeps_going = values["keep-going"].as<bool>() || sharded || options.baseline;
 
   options.finishes_plan = values.count("budget") == 0;
   if (options.finishes_plan) {
@@ -236,9 +244,12 @@ ExploreOptions parse_explore_options(const Arguments& arguments, Sharding& shard
   ExploreOptions options;
   options.out = read_out(values);
   options.strict = values["strict"].as<bool>() || values.count("invariant");
-  if (values["explain"].as<bool>()) options.fixes = explore::FixesFor::all;
   options.confirm_live = values["confirm-live"].as<bool>();
   options.is_verbose = values["explain"].as<bool>() || options.confirm_live;
+  if (options.strict || options.confirm_live || values.count("baseline")) {
+    options.depth = explore::Depth::design_limits;
+  }
+  if (values["explain"].as<bool>()) options.depth = explore::Depth::all_fixes;
 
   if (values.count("baseline")) {
     const auto folder = values["baseline"].as<std::string>();
@@ -266,7 +277,6 @@ ExploreOptions parse_test_options(const Arguments& arguments) {
   model::allow_exec();
   ExploreOptions options;
   options.is_test = true;
-  options.fixes = explore::FixesFor::none;
   options.out = read_out(parsed.values);
   options.junit = read_path(parsed.values, "junit");
   read_search_options(parsed.values, /*sharded=*/false, options);

@@ -20,7 +20,8 @@ struct ExploreOptions {
   std::optional<explore::Baseline> baseline;
   bool strict = false;  // Design limits also set exit code 1.
   bool confirm_live = false;
-  explore::FixesFor fixes = explore::FixesFor::design_limits;
+  bool keeps_going = false;  // Search on after a bug.
+  explore::Depth depth = explore::Depth::mistakes;
   bool is_verbose = false;  // Print every finding in full.
   bool is_test = false;     // Replay the findings beside each file first, and save new ones there.
   std::string junit;        // Where to write a copy of junit.xml. May be empty.

@@ -1,5 +1,6 @@
 // The entry point of the `holdfast` program.
 #include <fmt/format.h>
+#include <unistd.h>
 
 #include <algorithm>
 #include <array>
@@ -16,6 +17,7 @@
 #include "scenarios/src/clients/external/description.h"
 #include "scenarios/src/commands/explore/shrink.h"
 #include "scenarios/src/model/trust.h"
+#include "scenarios/src/util/memo.h"
 #include "scenarios/src/util/stop.h"
 #include "scenarios/src/worlds/live/client/live_client.h"
 
@@ -113,10 +115,25 @@ void print_help() {
       "            3 environment failure (a driver, Redis or the disk), 130 interrupted\n");
 }
 
+extern "C" void exit_at_once(int) { _exit(kInterrupted); }
+
 // A command must end within two seconds. It may spend most of them on reporting what it has found.
 extern "C" void on_signal(int) {
   interrupted.store(true);
   util::stop_all_after(std::chrono::milliseconds(1400));
+
+  // One Lua instruction can take very long, and nothing can interrupt it.
+  constexpr unsigned kSecondsUntilExit = 10;
+  if (std::signal(SIGALRM, exit_at_once) != exit_at_once) alarm(kSecondsUntilExit);
+}
+
+// Prints a note the first time that a driver is compiled. Thread-safe.
+void note_compiling(const std::string& driver) {
+  static util::Memo<std::string, bool> noted;
+  noted.get(driver, [&] {
+    print_note("Compiling " + driver + "...");
+    return true;
+  });
 }
 
 // Runs the named subcommand and returns its exit code.
@@ -171,6 +188,7 @@ int main(int argc, char** argv) {
   std::signal(SIGTERM, on_signal);
   std::signal(SIGPIPE, SIG_IGN);
   if (argc > 0) program_name = argv[0];
+  holdfast::external::on_compiling = note_compiling;
 
   const int code = run(Arguments(argv + 1, argv + argc));
   const bool output_lost = print_error(output_error());

@@ -27,7 +27,8 @@ constexpr std::array kSavedOptions = {"--brute-force", "--budget",     "--explai
                                       "--seeds",       "--set",        "--strict",     "--target",
                                       "--trace",       "--vary"};
 // The options that apply only to the shard's own process. All others must be given to the merge.
-constexpr std::array kLocalOptions = {"--allow-exec", "--jobs", "--out", "--shard", "--world"};
+constexpr std::array kLocalOptions = {"--keep-going", "--allow-exec", "--jobs",
+                                      "--out",        "--shard",      "--world"};
 
 std::string option_name(const std::string& option) { return option.substr(0, option.find('=')); }
 

@@ -4,7 +4,7 @@
 #include <filesystem>
 #include <string>
 
-#include "scenarios/src/util/environment_failure.h"
+#include "sim/os/environment_failure.h"
 
 namespace holdfast::util {
 
@@ -15,7 +15,7 @@ inline std::filesystem::path find_installed_file(const std::string& file) {
   for (const auto& folder : {directory, installed, directory.parent_path()}) {
     if (std::filesystem::exists(folder / file)) return folder / file;
   }
-  throw EnvironmentFailure("cannot find " + file + " in " + installed.string());
+  throw os::EnvironmentFailure("cannot find " + file + " in " + installed.string());
 }
 
 }  // namespace holdfast::util

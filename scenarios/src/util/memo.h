@@ -14,7 +14,7 @@ class Memo {
   Value get(const Key& key, const auto& compute) {
     const std::lock_guard lock(mutex_);
     const auto found = known_.find(key);
-    return found != known_.end() ? found->second : known_[key] = compute();
+    return found != known_.end() ? found->second : (known_[key] = compute());
   }
 
  private:

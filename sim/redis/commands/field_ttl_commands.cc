@@ -17,20 +17,25 @@ using FieldNames = std::vector<std::string_view>;
 // The replies for one field.
 enum FieldResult { kNoField = -2, kNoFieldTtl = -1, kSkipped = 0, kChanged = 1, kDeleted = 2 };
 
-// The arguments "FIELDS count field ...", which end every command in this file.
+// The arguments "FIELDS count field ...", which every command in this file has.
 struct FieldList {
   std::size_t at = 0;  // Index of the word FIELDS.
   FieldNames names = {};
+  std::size_t end = 0;  // Index of the argument after the last field.
 };
 
-// Looks for FIELDS from argument `first` on. Each field takes `step` arguments.
-FieldList read_field_list(const Execution& run, std::size_t first, std::size_t step = 1) {
+// Looks for FIELDS from argument `first` on. Each field takes `step` arguments. Other arguments may
+// follow only if `may_continue`.
+FieldList read_field_list(const Execution& run, std::size_t first, std::size_t step = 1,
+                          bool may_continue = false) {
   FieldList list{first};
   while (list.at < run.size() && !equals_lowercase(run[list.at], "fields")) ++list.at;
-  for (std::size_t i = list.at + 2; i < run.size(); i += step) list.names.push_back(run[i]);
-
-  const bool complete = !list.names.empty() && list.at + 2 + step * list.names.size() == run.size();
-  if (complete && run[list.at + 1] == std::to_string(list.names.size())) return list;
+  for (list.end = list.at + 2; list.end + step <= run.size();) {
+    list.names.push_back(run[list.end]);
+    list.end += step;
+    const bool is_complete = run[list.at + 1] == std::to_string(list.names.size());
+    if (is_complete && (may_continue || list.end == run.size())) return list;
+  }
   throw CommandError(
       "ERR numfields should be greater than 0 and match the provided number of fields");
 }
@@ -137,8 +142,15 @@ void expire_fields(Execution& run, const FieldNames& names, std::int64_t deadlin
 // `Unit` is the option of SET that reads its time in the same way.
 template <std::uint16_t Unit>
 void hexpire(Execution& run) {
-  const FieldList list = read_field_list(run, 3);
-  const ExpireOptions condition = parse_expire_options(run, list.at);
+  // Redis takes one condition, before or after the fields. Valkey takes several, before them.
+  const bool is_redis = !run.process.version().is_valkey();
+  const FieldList list = read_field_list(run, 3, 1, /*may_continue=*/is_redis);
+  const ExpireOptions condition = list.end < run.size()
+                                      ? parse_expire_options(run, list.end, run.size())
+                                      : parse_expire_options(run, 3, list.at);
+  if (is_redis && (list.at - 3) + (run.size() - list.end) > 1) {
+    throw CommandError("ERR Multiple condition flags specified");
+  }
   expire_fields(run, list.names, read_field_deadline(run, {.flags = Unit, .ttl_index = 2}),
                 condition);
 }

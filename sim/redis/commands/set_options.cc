@@ -80,9 +80,9 @@ std::int64_t expire_time(const Execution& run, const SetOptions& options, bool p
   return run.deadline_ms(options.ttl_index, base, seconds ? 1000 : 1, positive);
 }
 
-ExpireOptions parse_expire_options(const Execution& run, std::size_t end) {
+ExpireOptions parse_expire_options(const Execution& run, std::size_t begin, std::size_t end) {
   ExpireOptions options;
-  for (std::size_t i = 3; i < end; ++i) {
+  for (std::size_t i = begin; i < end; ++i) {
     if (equals_lowercase(run[i], "nx")) {
       options.nx = true;
     } else if (equals_lowercase(run[i], "xx")) {

@@ -59,7 +59,7 @@ struct ExpireOptions {
   }
 };
 
-// Parses the arguments from the third up to `end`. Throws CommandError if they are invalid.
-ExpireOptions parse_expire_options(const Execution& run, std::size_t end);
+// Parses the arguments from `begin` up to `end`. Throws CommandError if they are invalid.
+ExpireOptions parse_expire_options(const Execution& run, std::size_t begin, std::size_t end);
 
 }  // namespace holdfast::sim::redis

@@ -19,7 +19,7 @@ void propagate_deadline(Execution& run, std::int64_t when) {
 
 void expire_generic(Execution& run, std::int64_t base, Unit unit) {
   if (run.size() > 3 && !run.process.version().conditional_expire) return run.wrong_arity();
-  const ExpireOptions options = parse_expire_options(run, run.size());
+  const ExpireOptions options = parse_expire_options(run, 3, run.size());
   const std::int64_t when =
       run.deadline_ms(2, base, unit == Unit::seconds ? 1000 : 1, /*positive=*/false);
   Entry* entry = run.data.find(run[1]);

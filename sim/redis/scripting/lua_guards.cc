@@ -123,9 +123,16 @@ int match_pattern(lua_State* lua) {
 int repeat_text(lua_State* lua) {
   std::size_t length = 0;
   luaL_checklstring(lua, 1, &length);
-  if (length > 0) return lua_tocfunction(lua, lua_upvalueindex(1))(lua);
-  luaL_checkint(lua, 2);
-  lua_pushliteral(lua, "");
+  if (length == 0) {
+    luaL_checkint(lua, 2);
+    lua_pushliteral(lua, "");
+    return 1;
+  }
+
+  constexpr std::size_t kBytesPerInstruction = 4;  // Lua copies one byte at a time.
+  lua_tocfunction(lua, lua_upvalueindex(1))(lua);
+  engine_of(lua).report_work(static_cast<std::int64_t>(lua_objlen(lua, -1) / kBytesPerInstruction));
+  engine_of(lua).count_instructions(lua, 0);  // Raises the error of an abort.
   return 1;
 }
 
@@ -179,9 +186,9 @@ int resume_wrapped(lua_State* lua) {
 }
 
 // Charges time for a new coroutine. Each has its own instruction counter, so a tree of short
-// coroutines would never reach the hook. With this charge, at least 1% of their work is counted.
+// coroutines would never reach the hook.
 int create_coroutine(lua_State* lua) {
-  engine_of(lua).count_work(lua, kScriptStep / 100);
+  engine_of(lua).count_work(lua, kScriptReport);
   return lua_tocfunction(lua, lua_upvalueindex(1))(lua);
 }
 

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <lua.hpp>
+#include <utility>
 
 #include "sim/redis/scripting/functions.h"
 #include "sim/redis/scripting/lua_conversion.h"
@@ -129,12 +130,22 @@ void ScriptEngine::add_libraries(const std::vector<std::string>& codes) {
   }
 }
 
+void ScriptEngine::report_work(std::int64_t instructions) {
+  for (unreported_ += instructions; unreported_ >= kScriptReport; unreported_ -= kScriptReport) {
+    if (is_aborting()) continue;
+    const bool continued = std::exchange(has_reported_, true);
+    if (!process_.observer().script_may_continue(continued)) abort_reason_ = AbortReason::endless;
+  }
+}
+
 void ScriptEngine::count_instructions(lua_State* lua, int count) {
+  report_work(count);
   instructions_ += count;
   if (instructions_ >= kScriptStep && abort_reason_ == AbortReason::none) {
     const auto steps = static_cast<std::uint64_t>(instructions_ / kScriptStep);
     instructions_ %= kScriptStep;
     const bool was_suspended = slow_.advance_time(steps_ += steps, steps);
+    if (was_suspended) has_reported_ = false;
     if (!was_suspended && steps_ > kEndlessSteps) abort_reason_ = AbortReason::endless;
   }
   constexpr std::uint64_t kLoadTimeoutMs = 500;  // The limit of FUNCTION LOAD in Redis.
@@ -168,8 +179,8 @@ void ScriptEngine::count_bytes(std::size_t bytes) {
 void ScriptEngine::on_hook(lua_State* lua) {
   const std::size_t steps = bytes_ / kBytesPerStep;
   bytes_ %= kBytesPerStep;
-  if (steps > 0) lua_sethook(lua_, count_hook, LUA_MASKCOUNT, kScriptStep);
-  count_work(lua, static_cast<std::int64_t>(std::max<std::size_t>(steps, 1)) * kScriptStep);
+  if (steps > 0) lua_sethook(lua_, count_hook, LUA_MASKCOUNT, kScriptReport);
+  count_work(lua, steps > 0 ? static_cast<std::int64_t>(steps) * kScriptStep : kScriptReport);
 }
 
 bool ScriptEngine::may_run_long(const Command& command) {
@@ -344,8 +355,10 @@ void ScriptEngine::begin(const Script& script, bool read_only) {
   instructions_ = 0;
   steps_ = 0;
   bytes_ = 0;
+  unreported_ = 0;
+  has_reported_ = false;
   abort_reason_ = AbortReason::none;
-  lua_sethook(lua_, count_hook, script.may_run_long ? LUA_MASKCOUNT : 0, kScriptStep);
+  lua_sethook(lua_, count_hook, script.may_run_long ? LUA_MASKCOUNT : 0, kScriptReport);
 }
 
 void ScriptEngine::make_error_reply(const Script& script, Reply& reply) {

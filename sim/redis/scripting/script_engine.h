@@ -86,7 +86,7 @@ class ScriptEngine {
   // Returns true if the script that `command` calls may need to be suspended.
   bool may_run_long(const Command& command);
   // An aborted script stops at its next instruction, even inside pcall. A script is `endless` if it
-  // cannot be suspended and has run for kEndlessSteps.
+  // cannot be suspended and has run for kEndlessSteps, or if the observer does not let it continue.
   enum class AbortReason : std::uint8_t { none, killed, abandoned, endless };
   void abort_script(AbortReason reason) { abort_reason_ = reason; }
   bool is_aborting() const { return abort_reason_ != AbortReason::none; }
@@ -124,6 +124,8 @@ class ScriptEngine {
   void count_instructions(lua_State* lua, int count);
   // Like count_instructions(), for work that a library function does in C.
   void count_work(lua_State* lua, std::int64_t instructions);
+  // Tells the observer of work, without advancing time. May abort the script.
+  void report_work(std::int64_t instructions);
   // Records an allocation. Its time is charged at the next instruction.
   void count_bytes(std::size_t bytes);
   void on_hook(lua_State* lua);
@@ -162,7 +164,9 @@ class ScriptEngine {
   std::uint64_t random_state_ = 0;
   int instructions_ = 0;  // Instructions executed in the current step.
   std::uint64_t steps_ = 0;
-  std::size_t bytes_ = 0;  // Allocated bytes that have not been charged yet.
+  std::int64_t unreported_ = 0;  // In instructions.
+  bool has_reported_ = false;    // Since the script began or was last suspended.
+  std::size_t bytes_ = 0;        // Allocated bytes that have not been charged yet.
   const Script* running_ = nullptr;
   Execution* caller_ = nullptr;
   AbortReason abort_reason_ = AbortReason::none;

@@ -17,6 +17,7 @@
 namespace holdfast::sim::redis {
 
 inline constexpr int kScriptStep = 100'000;       // In Lua instructions.
+inline constexpr int kScriptReport = 1'000;       // See ServerObserver::script_may_continue().
 inline constexpr int kInstructionsPerCall = 100;  // The fixed cost of a redis.call.
 inline constexpr std::uint64_t kEndlessSteps = 1'000;
 

@@ -14,8 +14,8 @@
 #include <stdexcept>
 #include <string>
 
-#include "scenarios/src/util/environment_failure.h"
-#include "scenarios/src/util/fault_evidence.h"
+#include "sim/os/environment_failure.h"
+#include "sim/os/fault_evidence.h"
 #include "tests/conformance/differential/compare.h"
 
 namespace holdfast::conformance {
@@ -114,7 +114,7 @@ class Targets {
   bool differ(const Sequence& sequence, std::uint64_t number) {
     try {
       return compare(sequence, *simulated_, *real_, counters_).has_value();
-    } catch (const util::EnvironmentFailure& failure) {
+    } catch (const os::EnvironmentFailure& failure) {
       std::fprintf(stderr, "sequence %llu: %s; retrying with new servers\n",
                    static_cast<unsigned long long>(number), failure.what());
       restart_real();
@@ -137,7 +137,7 @@ class Targets {
 
 int fuzz(const Options& options) {
   Targets targets(options);
-  const Instant start = util::host_now();
+  const Instant start = os::host_now();
   std::uint64_t commands = 0;
   std::uint64_t done = 0;
   std::uint64_t late = 0;
@@ -157,7 +157,7 @@ int fuzz(const Options& options) {
     commands += sequence.size();
     ++done;
   }
-  const auto milliseconds = (util::host_now() - start) / std::chrono::milliseconds(1);
+  const auto milliseconds = (os::host_now() - start) / std::chrono::milliseconds(1);
   std::printf("no difference in %llu sequences, %llu commands, %lld ms\n",
               static_cast<unsigned long long>(done), static_cast<unsigned long long>(commands),
               static_cast<long long>(milliseconds));

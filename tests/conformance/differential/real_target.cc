@@ -1,10 +1,10 @@
 #include <array>
 #include <stdexcept>
 
-#include "scenarios/src/util/environment_failure.h"
 #include "scenarios/src/worlds/live/backends/redis/redis_process.h"
 #include "scenarios/src/worlds/live/backends/redis/server_clock.h"
 #include "scenarios/src/worlds/live/process/temporary_folder.h"
+#include "sim/os/environment_failure.h"
 #include "tests/conformance/differential/target.h"
 #include "tests/conformance/harness/command_text.h"
 #include "tests/conformance/harness/real_connection.h"
@@ -47,7 +47,7 @@ struct Node {
     Response response;
     for (std::size_t i = 0; i < commands.size(); ++i) response = control->receive(kStartupTimeout);
     if (response.kind != Response::Kind::reply) {
-      throw util::EnvironmentFailure("redis-server " + redis->name() + " did not reply");
+      throw os::EnvironmentFailure("redis-server " + redis->name() + " did not reply");
     }
     return response.reply;
   }

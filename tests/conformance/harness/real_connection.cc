@@ -10,13 +10,13 @@
 #include <array>
 #include <cerrno>
 
-#include "scenarios/src/util/fault_evidence.h"
 #include "scenarios/src/worlds/live/network/server_address.h"
+#include "sim/os/fault_evidence.h"
 
 namespace holdfast::conformance {
 namespace {
 
-Duration since_boot() { return util::host_now().time_since_epoch(); }
+Duration since_boot() { return os::host_now().time_since_epoch(); }
 
 }  // namespace
 

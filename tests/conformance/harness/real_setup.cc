@@ -4,16 +4,16 @@
 #include <functional>
 #include <string>
 
-#include "scenarios/src/util/environment_failure.h"
+#include "sim/os/environment_failure.h"
 #include "sim/redis/cluster/slots.h"
 
 namespace holdfast::conformance {
 namespace {
 
 void wait_until(const std::string& what, const std::function<bool()>& holds) {
-  const Instant end = util::host_now() + 20s;
+  const Instant end = os::host_now() + 20s;
   while (!holds()) {
-    if (util::host_now() > end) throw util::EnvironmentFailure("timed out waiting for " + what);
+    if (os::host_now() > end) throw os::EnvironmentFailure("timed out waiting for " + what);
     const timespec nap{0, 10'000'000};
     nanosleep(&nap, nullptr);
   }
@@ -22,8 +22,8 @@ void wait_until(const std::string& what, const std::function<bool()>& holds) {
 void require_ok(live::RedisProcess& server, const Command& command) {
   const Reply reply = server.call(command);
   if (!reply.is_ok())
-    throw util::EnvironmentFailure(server.name() +
-                                   " rejected a cluster setup command: " + reply.text);
+    throw os::EnvironmentFailure(server.name() +
+                                 " rejected a cluster setup command: " + reply.text);
 }
 
 std::size_t count(std::string_view text, std::string_view part) {

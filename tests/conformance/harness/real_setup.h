@@ -18,7 +18,7 @@ struct ClusterServer {
 };
 
 // Assigns the slots evenly to the masters and waits until all nodes agree. Throws
-// util::EnvironmentFailure on timeout.
+// os::EnvironmentFailure on timeout.
 void form_cluster(const std::vector<ClusterServer>& servers);
 
 // Writes the configuration of a Sentinel that monitors "mymaster".

@@ -2,8 +2,8 @@
 
 #include <time.h>
 
-#include "scenarios/src/util/environment_failure.h"
-#include "scenarios/src/util/fault_evidence.h"
+#include "sim/os/environment_failure.h"
+#include "sim/os/fault_evidence.h"
 #include "tests/conformance/harness/command_text.h"
 #include "tests/conformance/harness/real_setup.h"
 
@@ -162,7 +162,7 @@ RealConnection& RealTestbed::at(const Connection& connection) {
   return *open;
 }
 
-Duration RealTestbed::now() { return util::host_now().time_since_epoch(); }
+Duration RealTestbed::now() { return os::host_now().time_since_epoch(); }
 
 void RealTestbed::sleep(Duration time) {
   const auto seconds = std::chrono::duration_cast<std::chrono::seconds>(time);

@@ -23,7 +23,7 @@ void freeze_at(live::ServerClock& clock, Duration wall);
 class RealTestbed final : public Testbed {
  public:
   // Starts the servers and waits for replication and discovery to finish. Throws
-  // util::EnvironmentFailure if that fails.
+  // os::EnvironmentFailure if that fails.
   explicit RealTestbed(const Topology& topology);
 
   bool exact() const override { return false; }

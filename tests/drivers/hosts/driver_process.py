@@ -38,6 +38,8 @@ class DriverProcess:
 
     def receive(self):
         message = json.loads(self._lines.readline())
+        if message["type"] in ("compiling", "compiled"):
+            return self.receive()
         return {name: value for name, value in message.items() if value is not None}
 
     def request(self, kind, **fields):

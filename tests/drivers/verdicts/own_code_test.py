@@ -8,6 +8,8 @@ import json
 import os
 import pathlib
 import re
+import shutil
+import signal
 import subprocess
 import tempfile
 import unittest
@@ -106,6 +108,45 @@ class Python(Project):
         for old in ("client.set(", "client.get(", "client.delete(", "try_lock(client, request"):
             self.edit(old, "await " + old)
         self.assert_line("client.delete(key)")
+
+    def test_calls_of_one_caller_share_their_context_and_their_task(self):
+        self.driver.write_text((HERE / "token_in_context.py").read_text())
+        clients = {"A": [{"acquire": "job"}, {"work": "300ms"}, {"check_held": "job"}, {"release": "job"}],
+                   "B": {"process": "A", "steps": [{"sleep": "100ms"}, {"acquire": "job", "wait": "500ms"}, {"release": "job"}]}}
+        self.holdfast("run --seeds 1", 0, clients=clients, requires=["A released", "B acquired"])
+
+    def test_no_run_repeats_the_clients_lazy_set_up(self):
+        self.edit("import redis\n", "import redis, sys\nsys.addaudithook(lambda event, _: event == 'open' and print('opens'))\n")
+        self.assertNotIn("opens", self.holdfast("run --seeds 1 --trace", 0, clients=CRASH["clients"]))
+
+    def test_warm_up_does_not_call_a_patch_of_the_client(self):
+        self.edit("import redis\n", "import redis\ncalls, plain_set = [], redis.Redis.set\n"
+                  "redis.Redis.set = lambda *a, **k: calls.append(print('calls so far:', len(calls))) or plain_set(*a, **k)\n")
+        self.assertIn("A: calls so far: 0", self.holdfast("run --seeds 1 --trace", 0, clients=CRASH["clients"]))
+
+    def test_search_stops_at_the_first_bug_with_any_number_of_jobs(self):
+        texts = []
+        for jobs in (1, 3):
+            shutil.rmtree(self.folder / "mylock.findings", ignore_errors=True)
+            texts.append(self.holdfast(f"test --jobs {jobs}", 1))
+        self.assertEqual(*(re.sub(r"(?m)^run \d+ of .*\n|^(shrinking|explaining|replaying) .*\n", "", text) for text in texts))
+        self.assertRegex(texts[0], r"(?s)Stopped at the first bug.*\n  line +mylock.py:\d+ in unlock")
+
+    def test_each_finding_replays_after_ctrl_c(self):
+        self.holdfast("run --seeds 1", 0)
+        command = [HOLDFAST, "test", "--keep-going", "--budget=1h"]
+        with subprocess.Popen(command, cwd=self.folder, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True) as test:
+            next(line for line in test.stdout if line.startswith("Found deleted-by-non-owner"))
+            test.send_signal(signal.SIGINT)
+            text = test.stdout.read()
+        self.assertEqual(test.returncode, 130, text)
+        self.assertIn("BUG: deleted-by-non-owner", text)
+
+        replays = re.findall(r"replay +(.*?([\w-]+)\.json .*)", text)
+        self.assertGreater(len(replays), 1, text)
+        for replay, name in replays:
+            shown = subprocess.run(replay.split(), cwd=self.folder, capture_output=True, text=True).stdout
+            self.assertIn(f"({re.sub('^mylock-[a-z]+-', '', name)}):", shown)
 
     def test_output_appears_once_with_its_time(self):
         self.edit("        deadline =", '        print("mine: print"); logging.warning("mine: log"); breakpoint()\n'

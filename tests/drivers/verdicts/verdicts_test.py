@@ -43,7 +43,8 @@ class Result:
         with tempfile.TemporaryDirectory() as folder:
             file = pathlib.Path(folder, "case.json")
             file.write_text(json.dumps({"servers": {"n1": {}}, "lock": {"ttl": "2s", **lock}, **keys}))
-            done = holdfast(*command.split(), file, "--out", folder)
+            whole = ["--keep-going"] if command.startswith("explore") else []
+            done = holdfast(*command.split(), *whole, file, "--out", folder)
         self.status = done.returncode
         self.text = " ".join(done.stdout.split())
         self.labels = set(re.findall(r"(?:bug|weakness|design limit) \(([\w-]+)\):", self.text))

@@ -28,9 +28,9 @@ const LockOptions kPlain{.ttl = 60s, .request_timeout = 2s};
 const LockOptions kFenced{.ttl = 60s, .request_timeout = 2s, .fencing = true};
 
 bool eventually(const std::function<bool()>& holds) {
-  const Instant end = util::host_now() + 30s;
+  const Instant end = os::host_now() + 30s;
   for (; !holds(); std::this_thread::sleep_for(10ms)) {
-    if (util::host_now() > end) return false;
+    if (os::host_now() > end) return false;
   }
   return true;
 }

@@ -162,6 +162,13 @@ TEST_F(FakeDriver, HangingProcessIsKilled) {
   expect_run("sim", 3, "did not reply within 300ms");
 }
 
+TEST_F(FakeDriver, CompilerIsAnnouncedAndHasNoTimeLimit) {
+  setenv("HOLDFAST_DRIVER_TIMEOUT", "2s", 1);
+  on("hello", R"(if [ ! -e built ]; then say '{"type":"compiling"}'; sleep 3; >built; )"
+              R"(say '{"type":"compiled"}'; fi)");
+  expect_run("live", 0, "Compiling bash");
+}
+
 TEST_F(FakeDriver, UnrepeatableViolationIsNotReported) {
   set_behaviour("token=$(wc -l <messages)");
   expect_run("sim", 3, "is not deterministic");

@@ -35,7 +35,7 @@ class ExploreCommand : public testing::Test {
 };
 
 TEST_F(ExploreCommand, EndsWithTheBugAndWritesScenariosThatPass) {
-  const Outcome found = explore("--budget 60runs --faults pause");
+  const Outcome found = explore("--budget 60runs --faults pause --keep-going");
   EXPECT_EQ(found.code, 1) << found.err;
   EXPECT_GT(found.out.find("BUG: deleted-by-non-owner"), found.out.find("Design limits"));
   EXPECT_TRUE(has_text(found.out, "Found 1 bug, 1 weakness and")) << found.out;
@@ -46,6 +46,37 @@ TEST_F(ExploreCommand, EndsWithTheBugAndWritesScenariosThatPass) {
   const Outcome replay = run_program(sandbox, {"run", "reports-out/findings"});
   EXPECT_EQ(replay.code, 0) << replay.out << replay.err;
   EXPECT_TRUE(has_text(replay.out, " 10 runs")) << replay.out;
+}
+
+TEST_F(ExploreCommand, StopsAtTheSameFirstBugWithAnyNumberOfJobs) {
+  const Outcome one = explore("--set lock.protocol=get-then-del --budget 1h --jobs 1");
+  EXPECT_TRUE(has_text(one.out, "Stopped at the first bug")) << one.out;
+  EXPECT_FALSE(has_text(one.out, "Incomplete")) << one.out;
+  EXPECT_TRUE(has_text(contents(sandbox.work() / "reports-out/explore/findings.json"),
+                       R"("complete": false)"));
+  const auto findings = take_findings();
+  EXPECT_EQ(explore("--set lock.protocol=get-then-del --budget 1h --jobs 8").out, one.out);
+  EXPECT_EQ(take_findings(), findings);
+}
+
+TEST_F(ExploreCommand, AcceptedBugDoesNotStopTheSearch) {
+  const Outcome found = explore("--budget sites --set accept.deleted-by-non-owner=known");
+  EXPECT_FALSE(has_text(found.out, "Stopped")) << found.out;
+  EXPECT_TRUE(has_text(found.out, "server-clock")) << found.out;  // The last trials have that.
+}
+
+TEST_F(ExploreCommand, DesignLimitIsExplainedOnlyOnRequest) {
+  const std::string search = "--set lock.protocol=set-nx-px --budget sites --faults pause ";
+  const fs::path page = sandbox.work() / "reports-out/explore/lock-limit-pause.html";
+  EXPECT_EQ(explore(search).code, 0);
+  EXPECT_FALSE(fs::exists(page));
+  const Outcome replay =
+      run_program(sandbox, {"run", "reports-out/findings/lock-limit-pause.json", "--explain"});
+  EXPECT_EQ(replay.code, 0) << replay.out;
+  EXPECT_TRUE(has_text(replay.out, "design limit (pause)")) << replay.out;
+
+  EXPECT_EQ(explore(search + "--explain").code, 0);
+  EXPECT_TRUE(fs::exists(page));
 }
 
 TEST_F(ExploreCommand, DesignLimitsFailOnlyOnRequest) {
@@ -91,7 +122,7 @@ TEST_F(ExploreCommand, WeaknessesFailOnlyOnRequest) {
 TEST_F(ExploreCommand, BaselineAcceptsOnlyItsOwnFindings) {
   const std::string search = "--budget sites --faults pause ";
   const std::string bug = "lock-bug-deleted-by-non-owner";
-  ASSERT_EQ(explore(search + "--out known").code, 1);
+  ASSERT_EQ(explore(search + "--out known --keep-going --strict").code, 1);
   const Outcome same = explore(search + "--baseline known --strict");
   EXPECT_EQ(same.code, 0) << same.out << same.err;
   EXPECT_TRUE(has_text(same.out, "known  " + bug)) << same.out;
@@ -142,7 +173,7 @@ TEST_F(ExploreCommand, VariesTheTimingOfTheFilesOwnClients) {
 
 TEST_F(ExploreCommand, ResultsDoNotDependOnJobsOrShards) {
   for (const std::string budget : {"100runs", "sites"}) {
-    const std::string options = "--faults pause --budget " + budget;
+    const std::string options = "--keep-going --faults pause --budget " + budget;
     const Outcome one = explore(options + " --jobs 1");
     const auto findings = take_findings();
     ASSERT_FALSE(findings.empty());
@@ -159,7 +190,8 @@ TEST_F(ExploreCommand, ResultsDoNotDependOnJobsOrShards) {
 }
 
 TEST_F(ExploreCommand, CtrlCKeepsTheFindings) {
-  StartedProgram program(sandbox, {"explore", "lock.json", "--budget", "1h", "--jobs", "1"});
+  StartedProgram program(sandbox,
+                         {"explore", "lock.json", "--budget", "1h", "--jobs", "1", "--keep-going"});
   ASSERT_TRUE(program.reaches(
       [&] { return has_text(contents(sandbox.path("err")), "Found deleted-by-non-owner"); }));
   program.interrupt();

@@ -156,7 +156,8 @@ TEST_F(Workflow, SearchKeepsTheFindingsOfAFileWithALongerName) {
 
 TEST_F(Workflow, BaselineRejectsABugThatLostItsGuard) {
   write_lock("get-then-del");
-  const std::string search = "explore my-lock.json --budget 400runs --invariant mutual-exclusion";
+  const std::string search =
+      "explore my-lock.json --keep-going --budget 400runs --invariant mutual-exclusion";
   expect(search, 1);
   fs::copy(sandbox.work() / "reports-out/findings", sandbox.work() / "known");
   expect(search + " --baseline known", 0, "known  my-lock-bug-deleted-by-non-owner");
@@ -180,9 +181,9 @@ TEST_F(Workflow, BaselineRejectsFewerFaultsAndAnotherCommand) {
 TEST_F(Workflow, ExploreSearchesEachLockOfAFolderButNoFinding) {
   write_lock("bare-del", "broken.json");
   write_lock("set-nx-px", "correct.json");
-  const Outcome first =
-      expect("explore . --budget sites --max-faults 0", 1, "Explored 2 files: 1 failed.");
-  EXPECT_EQ(expect("explore . --budget sites --max-faults 0", 1).out, first.out);
+  const Outcome first = expect("explore . --budget sites --max-faults 0 --keep-going", 1,
+                               "Explored 2 files: 1 failed.");
+  EXPECT_EQ(expect("explore . --budget sites --max-faults 0 --keep-going", 1).out, first.out);
 
   const std::string markdown = contents(sandbox.work() / "reports-out/explore/report.md");
   EXPECT_TRUE(has_text(markdown, "**NOT MET** | broken-bug-deleted-by-non-owner")) << markdown;

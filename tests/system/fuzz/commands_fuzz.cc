@@ -5,11 +5,11 @@
 #include <string>
 #include <string_view>
 
-#include "scenarios/src/util/reply_writer.h"
-#include "scenarios/src/util/request_parser.h"
 #include "sim/core/kernel.h"
 #include "sim/redis/server.h"
 #include "sim/redis/server_observer.h"
+#include "sim/redis/text/reply_writer.h"
+#include "sim/redis/text/request_parser.h"
 
 namespace holdfast::sim {
 namespace {
@@ -24,7 +24,7 @@ class Clients final : public ServerHost, public ServerObserver {
  private:
   void write(const Reply& reply) {
     bytes_.clear();
-    util::write_reply(bytes_, reply);
+    sim::redis::write_reply(bytes_, reply);
   }
   std::string bytes_;
 };
@@ -42,7 +42,7 @@ void run_commands(std::string_view bytes) {
   server.reset(options, Clock(std::chrono::hours(24 * 365 * 50), 0));
   SessionId sessions[3] = {};
   for (SessionId& session : sessions) session = server.open_session(1);
-  util::RequestParser parser;
+  sim::redis::RequestParser parser;
   while (bytes.size() > 1) {
     const auto selector = static_cast<unsigned char>(bytes[0]);
     const std::size_t end = std::min(bytes.find('\0', 1), bytes.size());
@@ -50,7 +50,7 @@ void run_commands(std::string_view bytes) {
     parser.append("\n");
     bytes.remove_prefix(std::min(end + 1, bytes.size()));
     Command command;
-    while (parser.next(command) == util::RequestParser::Result::command) {
+    while (parser.next(command) == sim::redis::RequestParser::Result::command) {
       server.receive(sessions[selector % 3U], std::move(command));
     }
     if (!parser.error().empty() || !server.running()) return;

@@ -6,7 +6,7 @@
 
 #include <holdfast/detail/assert.h>
 
-#include "scenarios/src/util/request_parser.h"
+#include "sim/redis/text/request_parser.h"
 
 namespace holdfast::serve {
 namespace {
@@ -20,15 +20,15 @@ struct Parsed {
 };
 
 Parsed parse(std::string_view bytes, std::size_t piece) {
-  util::RequestParser parser;
+  sim::redis::RequestParser parser;
   Parsed parsed;
   for (std::size_t at = 0; at < bytes.size(); at += piece) {
     parser.append(bytes.substr(at, piece));
-    for (auto result = util::RequestParser::Result::command;
-         result == util::RequestParser::Result::command;) {
+    for (auto result = sim::redis::RequestParser::Result::command;
+         result == sim::redis::RequestParser::Result::command;) {
       Command command;
       result = parser.next(command);
-      if (result == util::RequestParser::Result::command)
+      if (result == sim::redis::RequestParser::Result::command)
         parsed.commands.push_back(std::move(command));
     }
     if (!parser.error().empty()) break;

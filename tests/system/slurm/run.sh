@@ -93,7 +93,7 @@ compare() {  # holdfast arguments...
 }
 
 start_cluster
-compare explore "$here/bare-del.json" --budget "${runs}runs"
+compare explore "$here/bare-del.json" --budget "${runs}runs" --keep-going
 [ -n "$(ls out/findings)" ]
 compare run "$here/random-pauses.json" --seeds "$runs"
 compare sweep "$here/random-pauses.json" --vary lock.ttl=1s,2s --seeds "$runs"

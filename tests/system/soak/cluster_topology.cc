@@ -4,7 +4,7 @@
 
 namespace holdfast::soak {
 
-using util::host_now;
+using os::host_now;
 using namespace std::chrono_literals;
 
 namespace {
@@ -17,12 +17,12 @@ class ClusterTopology final : public Topology {
   }
 
   std::vector<std::string> nodes() const override { return {cluster_.address(0)}; }
-  void poll() override { run_due(util::host_now()); }
+  void poll() override { run_due(os::host_now()); }
 
  private:
   // Runs `step` as soon as `ready` returns true.
   void when(const std::function<bool()>& ready, const std::function<void()>& step) {
-    later(util::host_now() + 50ms, [=, this] { ready() ? step() : when(ready, step); });
+    later(os::host_now() + 50ms, [=, this] { ready() ? step() : when(ready, step); });
   }
   bool is_master(std::size_t node) {
     return cluster_.nodes[node].info("replication", "role") == "master";
@@ -42,11 +42,11 @@ class ClusterTopology final : public Topology {
 
   // Waits for new grants first. They prove that the clients recovered and the keys are replicated.
   void schedule_fault() {
-    const Instant earliest = util::host_now() + between(300ms, 2s);
-    const auto recovered = [this, earliest, before = writes_(), limit = util::host_now() + 30s] {
-      if (util::host_now() > limit)
-        throw util::EnvironmentFailure("the cluster or its clients did not recover within 30 s");
-      return util::host_now() > earliest && writes_() > before + 20 && is_stable();
+    const Instant earliest = os::host_now() + between(300ms, 2s);
+    const auto recovered = [this, earliest, before = writes_(), limit = os::host_now() + 30s] {
+      if (os::host_now() > limit)
+        throw os::EnvironmentFailure("the cluster or its clients did not recover within 30 s");
+      return os::host_now() > earliest && writes_() > before + 20 && is_stable();
     };
     when(recovered, [this] {
       std::size_t shard = 0;
@@ -60,7 +60,7 @@ class ClusterTopology final : public Topology {
     const test::RealCluster::Migration move{slot_of(kSoakedKey), master_of(shard),
                                             master_of((shard + 1 + below(2)) % 3)};
     cluster_.open(move);
-    const Instant moved = util::host_now() + between(1ms, 200ms);
+    const Instant moved = os::host_now() + between(1ms, 200ms);
     later(moved, [this, move] { cluster_.move_keys(move); });
     later(moved + between(1ms, 400ms), [this, move] {
       cluster_.finish(move);

@@ -1,11 +1,11 @@
-#include "scenarios/src/util/environment_failure.h"
 #include "scenarios/src/worlds/live/backends/redis/redis_process.h"
+#include "sim/os/environment_failure.h"
 #include "tests/system/soak/topology.h"
 
 namespace holdfast::soak {
 
 using model::Persistence;
-using util::host_now;
+using os::host_now;
 using namespace std::chrono_literals;
 
 namespace {
@@ -34,23 +34,22 @@ class FiveServers final : public Topology {
     return all;
   }
   void poll() override {
-    run_due(util::host_now());
+    run_due(os::host_now());
     for (const auto& server : servers_) {
-      if (const auto how = server->unexpected_exit()) throw util::EnvironmentFailure(*how);
+      if (const auto how = server->unexpected_exit()) throw os::EnvironmentFailure(*how);
     }
   }
 
  private:
   void schedule_fault() {
     const std::int64_t writes = writes_();
-    later(util::host_now() + kVotesAfter + between(0s, 1s),
-          [this, writes] { inject_fault(writes); });
+    later(os::host_now() + kVotesAfter + between(0s, 1s), [this, writes] { inject_fault(writes); });
   }
   // A restarted node has lost its fencing counter and relearns it from later grants. Wait for some
   // grants before killing more nodes, or the tokens could legitimately go backwards.
   void inject_fault(std::int64_t writes_before) {
     if (writes_() < writes_before + 20) {
-      later(util::host_now() + 200ms, [this, writes_before] { inject_fault(writes_before); });
+      later(os::host_now() + 200ms, [this, writes_before] { inject_fault(writes_before); });
       return;
     }
     const std::size_t first = below(5);
@@ -60,7 +59,7 @@ class FiveServers final : public Topology {
       servers_[victim]->kill_hard();
       ++kills_;
     }
-    later(util::host_now() + ttl_ + ttl_ / 10, [this, victims] {
+    later(os::host_now() + ttl_ + ttl_ / 10, [this, victims] {
       for (const std::size_t victim : victims) {
         servers_[victim]->restart(Persistence::none, std::nullopt);
       }

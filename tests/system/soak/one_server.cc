@@ -1,11 +1,11 @@
-#include "scenarios/src/util/environment_failure.h"
 #include "scenarios/src/worlds/live/backends/redis/redis_process.h"
+#include "sim/os/environment_failure.h"
 #include "tests/system/soak/topology.h"
 
 namespace holdfast::soak {
 
 using model::Persistence;
-using util::host_now;
+using os::host_now;
 using namespace std::chrono_literals;
 
 namespace {
@@ -21,8 +21,8 @@ class OneServer final : public Topology {
     return {"127.0.0.1:" + std::to_string(server_.port())};
   }
   void poll() override {
-    run_due(util::host_now());
-    if (const auto how = server_.unexpected_exit()) throw util::EnvironmentFailure(*how);
+    run_due(os::host_now());
+    if (const auto how = server_.unexpected_exit()) throw os::EnvironmentFailure(*how);
   }
 
  private:
@@ -35,13 +35,13 @@ class OneServer final : public Topology {
   }
 
   void schedule_fault() {
-    later(util::host_now() + between(1s, 3s), [this] { inject_fault(); });
+    later(os::host_now() + between(1s, 3s), [this] { inject_fault(); });
   }
   void inject_fault() {
     if (below(2) == 0) {
       server_.stop();
       ++pauses_;
-      later(util::host_now() + between(200ms, 1500ms), [this] {
+      later(os::host_now() + between(200ms, 1500ms), [this] {
         server_.cont();
         schedule_fault();
       });
@@ -49,7 +49,7 @@ class OneServer final : public Topology {
     }
     server_.kill_hard();
     ++kills_;
-    later(util::host_now() + between(100ms, 800ms), [this] {
+    later(os::host_now() + between(100ms, 800ms), [this] {
       server_.restart(Persistence::aof_always, std::nullopt);
       schedule_fault();
     });

@@ -2,7 +2,7 @@
 
 #include <charconv>
 
-#include "scenarios/src/util/environment_failure.h"
+#include "sim/os/environment_failure.h"
 
 namespace holdfast::soak {
 namespace {
@@ -29,8 +29,8 @@ std::int64_t number(const std::string& text) {
 Reply Resource::call(const Command& command) {
   auto reply = server_.try_call(command, kReplyTimeout);
   if (!reply || reply->is_error()) {
-    throw util::EnvironmentFailure("cannot access the guarded resource: " +
-                                   (reply ? reply->text : server_.last_error()));
+    throw os::EnvironmentFailure("cannot access the guarded resource: " +
+                                 (reply ? reply->text : server_.last_error()));
   }
   return *std::move(reply);
 }

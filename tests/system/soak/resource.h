@@ -21,7 +21,7 @@ class Resource {
  public:
   explicit Resource(std::uint16_t port) : server_("127.0.0.1", port) {}
 
-  // All methods throw util::EnvironmentFailure if the server does not reply.
+  // All methods throw os::EnvironmentFailure if the server does not reply.
   std::int64_t read_counter();
   void write_counter(std::int64_t value, const std::string& grant);
   // Returns false if the token is stale.

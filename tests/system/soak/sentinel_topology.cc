@@ -9,8 +9,8 @@
 #include "lockcore/src/redis/master_connection.h"
 #include "lockcore/src/redis/scripts.h"
 #include "scenarios/src/model/parse.h"
-#include "scenarios/src/util/environment_failure.h"
 #include "scenarios/src/worlds/live/backends/redis/sentinels.h"
+#include "sim/os/environment_failure.h"
 #include "tests/system/soak/replica_progress.h"
 #include "tests/system/soak/soaked_lock.h"
 #include "tests/system/soak/topology.h"
@@ -18,7 +18,7 @@
 namespace holdfast::soak {
 
 using model::Persistence;
-using util::host_now;
+using os::host_now;
 using namespace std::chrono_literals;
 
 namespace {
@@ -78,7 +78,7 @@ class SentinelTopology final : public Topology {
     return {"sentinel://" + sentinels + "/" + scenario_.servers[0].name};
   }
   void poll() override {
-    run_due(util::host_now());
+    run_due(os::host_now());
     poll_roles();
   }
   std::vector<Disruption> disruptions() const override { return disruptions_; }
@@ -93,7 +93,7 @@ class SentinelTopology final : public Topology {
   };
 
   void schedule_fault() {
-    later(util::host_now() + between(3s, 6s), [this] { inject_fault(); });
+    later(os::host_now() + between(3s, 6s), [this] { inject_fault(); });
   }
   void inject_fault() {
     schedule_fault();
@@ -106,7 +106,7 @@ class SentinelTopology final : public Topology {
     if (victim == servers_.end()) return;
     if (victim->name != master_ || lot % 2 == 0) return kill(*victim);
     for (live::ProxyLink* link : links_to(*victim)) link->hold(live::Direction::to_client);
-    later(util::host_now() + kHeldBack, [this, victim] { kill(*victim); });
+    later(os::host_now() + kHeldBack, [this, victim] { kill(*victim); });
   }
   std::vector<live::ProxyLink*> links_to(const Server& master) {
     std::vector<live::ProxyLink*> links;
@@ -117,7 +117,7 @@ class SentinelTopology final : public Topology {
   }
   void kill(Server& server) {
     server.process->kill_hard();
-    server.killed = util::host_now();
+    server.killed = os::host_now();
     server.is_synced = server.grants = false;
     ++kills_;
     for (live::ProxyLink* link : links_to(server)) {
@@ -131,16 +131,16 @@ class SentinelTopology final : public Topology {
     }
     // Sometimes restart the server before the Sentinels notice that it is down.
     const Duration dead = kills_ > 1 && below(3) == 0 ? between(300ms, 1500ms) : between(3s, 4s);
-    later(util::host_now() + dead, [this, &server] { restart(server); });
+    later(os::host_now() + dead, [this, &server] { restart(server); });
   }
   // Waits until the replica sees its master link close, so that it has applied all data in flight.
   void drain_replica(Server& replica) {
     if (!replica.is_synced) return;
-    const Instant deadline = util::host_now() + 5s;
+    const Instant deadline = os::host_now() + 5s;
     while (replica.is_synced) {
       poll_server(replica);
-      if (util::host_now() > deadline)
-        throw util::EnvironmentFailure(replica.name + " did not notice that its master died");
+      if (os::host_now() > deadline)
+        throw os::EnvironmentFailure(replica.name + " did not notice that its master died");
     }
     progress_.reached(replica.name, token_at(replica));
   }
@@ -160,16 +160,16 @@ class SentinelTopology final : public Topology {
     if (!sentinel->is_responsive()) return;
     sentinel->kill_hard();
     ++kills_;
-    later(util::host_now() + between(1s, 3s),
+    later(os::host_now() + between(1s, 3s),
           [sentinel] { sentinel->restart(Persistence::none, std::nullopt); });
   }
 
   void poll_roles() {
-    const Instant now = util::host_now();
+    const Instant now = os::host_now();
     if (now - last_poll_ < kPollInterval) return;
-    if (const auto how = sentinels_->unexpected_exit()) throw util::EnvironmentFailure(*how);
+    if (const auto how = sentinels_->unexpected_exit()) throw os::EnvironmentFailure(*how);
     for (Server& server : servers_) {
-      if (const auto how = server.process->unexpected_exit()) throw util::EnvironmentFailure(*how);
+      if (const auto how = server.process->unexpected_exit()) throw os::EnvironmentFailure(*how);
       if (server.process->is_responsive()) poll_server(server);
     }
     for (auto& [sentinel, view] : views_) {

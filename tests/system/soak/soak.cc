@@ -6,15 +6,15 @@
 #include <memory>
 #include <vector>
 
-#include "scenarios/src/util/child_process.h"
-#include "scenarios/src/util/environment_failure.h"
 #include "scenarios/src/worlds/live/backends/redis/redis_process.h"
 #include "scenarios/src/worlds/live/process/temporary_folder.h"
+#include "sim/os/child_process.h"
+#include "sim/os/environment_failure.h"
 #include "tests/system/soak/topology.h"
 
 namespace holdfast::soak {
 
-using util::host_now;
+using os::host_now;
 using namespace std::chrono_literals;
 
 namespace {
@@ -33,7 +33,7 @@ class Soak {
                 : options.kind == Kind::five    ? make_five(setup)
                 : options.kind == Kind::cluster ? make_cluster(setup)
                                                 : make_sentinel(setup);
-    begun_ = util::host_now();
+    begun_ = os::host_now();
     for (int i = 1; i <= options.workers; ++i) start_worker(i);
   }
 
@@ -43,7 +43,7 @@ class Soak {
     try {
       run_until_workers_exit(interrupted);
       if (!interrupted) check_worker_exits();
-    } catch (const util::EnvironmentFailure& failure) {
+    } catch (const os::EnvironmentFailure& failure) {
       result.inconclusive = failure.what();
     }
     result.interrupted = interrupted;
@@ -86,16 +86,16 @@ class Soak {
     config.until = begun_ + options_.length;
     config.overruns_at = begun_ + kOverrunInterval * (number - 1) + 300ms;
     config.overruns_every = kOverrunInterval * options_.workers;
-    util::SpawnOptions plan{"/proc/self/exe", {"holdfast_soak", "worker", to_json(config)}, {}};
+    os::SpawnOptions plan{"/proc/self/exe", {"holdfast_soak", "worker", to_json(config)}, {}};
     plan.output = folder_.path() / (config.name + ".log");
-    workers_.push_back({config, std::make_unique<util::ChildProcess>(plan)});
+    workers_.push_back({config, std::make_unique<os::ChildProcess>(plan)});
   }
 
   void run_until_workers_exit(const std::atomic<bool>& interrupted) {
     const Instant last = begun_ + options_.length + kExitGrace;
     while (!interrupted && any_works()) {
       topology_->poll();
-      if (util::host_now() > last) throw util::EnvironmentFailure("a worker did not exit in time");
+      if (os::host_now() > last) throw os::EnvironmentFailure("a worker did not exit in time");
       const timespec nap{0, 5'000'000};
       nanosleep(&nap, nullptr);
     }
@@ -112,8 +112,8 @@ class Soak {
       if (worker.process->exit_code() == 0) continue;
       std::ifstream log(folder_.path() / (worker.config.name + ".log"));
       const std::string output{std::istreambuf_iterator<char>(log), {}};
-      throw util::EnvironmentFailure("worker " + worker.config.name + " ended: " +
-                                     worker.process->exit_description() + " " + output);
+      throw os::EnvironmentFailure("worker " + worker.config.name +
+                                   " ended: " + worker.process->exit_description() + " " + output);
     }
   }
 
@@ -149,7 +149,7 @@ class Soak {
 
   struct Worker {
     WorkerConfig config;
-    std::unique_ptr<util::ChildProcess> process;
+    std::unique_ptr<os::ChildProcess> process;
   };
   SoakOptions options_;
   live::TemporaryFolder folder_;

@@ -32,7 +32,7 @@ struct SoakResult {
 };
 
 // Runs the test and stops every process that it started, even when interrupted. Throws
-// util::EnvironmentFailure if the servers do not start or the resource's logs cannot be read.
+// os::EnvironmentFailure if the servers do not start or the resource's logs cannot be read.
 SoakResult run_soak(const SoakOptions& options, const std::atomic<bool>& interrupted);
 
 }  // namespace holdfast::soak

@@ -11,7 +11,7 @@
 #include <string>
 #include <vector>
 
-#include "scenarios/src/util/environment_failure.h"
+#include "sim/os/environment_failure.h"
 #include "tests/system/soak/soak.h"
 #include "tests/system/soak/worker.h"
 
@@ -174,7 +174,7 @@ json in_json(const Part& part, const SoakResult& result) {
 SoakResult soak(const SoakOptions& options) {
   try {
     return run_soak(options, interrupted);
-  } catch (const util::EnvironmentFailure& failure) {
+  } catch (const os::EnvironmentFailure& failure) {
     SoakResult result;
     result.interrupted = interrupted;
     result.inconclusive = failure.what();
@@ -196,7 +196,7 @@ int run(const Request& request) {
   if (!request.json_file.empty()) {
     std::ofstream file(request.json_file);
     file << all.dump(2) << "\n";
-    if (!file.flush()) throw util::EnvironmentFailure("cannot write " + request.json_file);
+    if (!file.flush()) throw os::EnvironmentFailure("cannot write " + request.json_file);
   }
   if (interrupted) return 130;
   if (wrong) return 1;
@@ -217,7 +217,7 @@ int start(int count, char** words) {
   } catch (const options::error& error) {
     std::cerr << "holdfast_soak: " << error.what() << "\n";
     return 2;
-  } catch (const util::EnvironmentFailure& failure) {
+  } catch (const os::EnvironmentFailure& failure) {
     std::cerr << "holdfast_soak: " << failure.what() << "\n";
     return interrupted ? 130 : 3;
   }

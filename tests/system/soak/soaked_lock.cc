@@ -5,13 +5,13 @@
 
 #include <holdfast/blocking_lock.h>
 
-#include "scenarios/src/util/fault_evidence.h"
 #include "scenarios/src/worlds/live/backends/redis/command_connection.h"
+#include "sim/os/fault_evidence.h"
 #include "tests/system/soak/worker.h"
 
 namespace holdfast::soak {
 
-using util::host_now;
+using os::host_now;
 using namespace std::chrono_literals;
 
 namespace {
@@ -46,22 +46,22 @@ class LibraryLock final : public SoakedLock {
   bool acquire(GrantRecord& record, bool no_renewal) override {
     lock_ = no_renewal ? &unrenewed_ : &renewed_;
     loss_notified_ = false;
-    record.requested_at = util::host_now();
+    record.requested_at = os::host_now();
     if (!lock_->try_lock_for(200ms)) return false;
-    record.acquired_at = util::host_now();
+    record.acquired_at = os::host_now();
     valid_until_ = record.acquired_at + lock_->valid_for();
     return true;
   }
   // Reads the clock first, so that now + left never overestimates the end of the lease.
   Duration valid_for() override {
-    const Instant now = util::host_now();
+    const Instant now = os::host_now();
     const Duration left = lock_->valid_for();
     if (left > Duration::zero()) valid_until_ = now + left;
     return left;
   }
   std::int64_t token() override { return lock_->fencing_token(); }
   void release(GrantRecord& record) override {
-    const Instant now = util::host_now();
+    const Instant now = os::host_now();
     // If the lease was lost, use the last expiry time that was observed.
     record.valid_until = lock_->held() ? now : std::min(valid_until_, now);
     lock_->unlock();
@@ -84,20 +84,20 @@ class TokenlessLock final : public SoakedLock {
       : ttl_(config.ttl), server_("127.0.0.1", port_of(config.nodes.front())) {}
 
   bool acquire(GrantRecord& record, bool) override {
-    record.requested_at = util::host_now();
+    record.requested_at = os::host_now();
     const auto ms = std::chrono::floor<std::chrono::milliseconds>(ttl_).count();
     const auto reply =
         server_.try_call({"SET", kSoakedKey, "1", "NX", "PX", std::to_string(ms)}, 1s);
     if (!reply || !reply->is_ok()) return false;
     until_ = record.requested_at + ttl_ - ttl_ / 100;
-    record.acquired_at = util::host_now();
+    record.acquired_at = os::host_now();
     token_ = server_.try_call({"INCR", "soak:fence"}, 1s).value_or(Reply{}).integer;
     return true;
   }
-  Duration valid_for() override { return std::max(until_ - util::host_now(), Duration::zero()); }
+  Duration valid_for() override { return std::max(until_ - os::host_now(), Duration::zero()); }
   std::int64_t token() override { return token_; }
   void release(GrantRecord& record) override {
-    record.valid_until = std::min(util::host_now(), until_);
+    record.valid_until = std::min(os::host_now(), until_);
     server_.try_call({"DEL", kSoakedKey}, 1s);
   }
 
@@ -123,7 +123,7 @@ class EndlessLock final : public SoakedLock {
   Duration valid_for() override { return ttl_; }
   std::int64_t token() override { return lock_.token(); }
   void release(GrantRecord& record) override {
-    const Instant now = util::host_now();
+    const Instant now = os::host_now();
     lock_.release(record);
     record.valid_until = now;
   }

@@ -34,7 +34,7 @@ class Topology {
   virtual ~Topology() = default;
   virtual std::vector<std::string> nodes() const = 0;  // Returns ClientOptions::nodes.
   // Injects and heals the faults that are due. Call every few milliseconds. Throws
-  // util::EnvironmentFailure.
+  // os::EnvironmentFailure.
   virtual void poll() = 0;
   virtual std::vector<Disruption> disruptions() const { return {}; }
   std::uint64_t kills() const { return kills_; }

@@ -12,8 +12,8 @@
 #include <random>
 #include <thread>
 
-#include "scenarios/src/util/environment_failure.h"
-#include "scenarios/src/util/fault_evidence.h"
+#include "sim/os/environment_failure.h"
+#include "sim/os/fault_evidence.h"
 #include "tests/system/soak/grant_record.h"
 #include "tests/system/soak/resource.h"
 #include "tests/system/soak/soaked_lock.h"
@@ -21,7 +21,7 @@
 namespace holdfast::soak {
 
 using nlohmann::json;
-using util::host_now;
+using os::host_now;
 using namespace std::chrono_literals;
 
 namespace {
@@ -51,16 +51,16 @@ class Worker {
         resource_(config_.resource),
         lock_(make_lock(config_)),
         records_(open(config_.records.c_str(), O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, 0600)) {
-    if (records_ < 0) util::fail_with_errno("cannot write " + config_.records);
+    if (records_ < 0) os::fail_with_errno("cannot write " + config_.records);
   }
   ~Worker() { close(records_); }
   Worker(const Worker&) = delete;
   Worker& operator=(const Worker&) = delete;
 
   void work() {
-    while (util::host_now() < config_.until) {
+    while (os::host_now() < config_.until) {
       GrantRecord record;
-      const bool overruns = util::host_now() >= config_.overruns_at;
+      const bool overruns = os::host_now() >= config_.overruns_at;
       if (!lock_->acquire(record, overruns)) {
         std::this_thread::sleep_for(between(2ms, 10ms));
         continue;

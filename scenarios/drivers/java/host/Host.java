@@ -111,7 +111,7 @@ public final class Host {
     try {
       var description = driver.describe(config);
       var spare = gson.fromJson(line, Message.class).warmUp;
-      if (spare != null) warmUp((Driver) type.newInstance(), line, spare);
+      if (spare != null) WarmUp.run(() -> (Driver) type.newInstance(), parseConfig(line), spare);
 
       var reply = gson.toJsonTree(description).getAsJsonObject();
       reply.addProperty("protocol", 1);
@@ -131,27 +131,6 @@ public final class Host {
   /** Reads from a tree, which truncates fractions of a millisecond instead of rejecting them. */
   private Config parseConfig(String hello) {
     return gson.fromJson(JsonParser.parseString(hello), Config.class);
-  }
-
-  /**
-   * Takes one lock on plain servers, so that the snapshot from which simulated runs start has loaded
-   * the library's classes. Skips a driver that cannot be closed, whose threads would remain.
-   */
-  private void warmUp(Driver spare, String hello, List<Driver.Node> servers) throws Exception {
-    if (!(spare instanceof AutoCloseable closeable)) return;
-    Config plain = parseConfig(hello);
-    plain.sentinel = plain.cluster = false;
-    try (closeable) {
-      spare.describe(plain);
-      spare.connect(plain, servers);
-      Lease lease = spare.acquire(
-          new Driver.Request(List.of("warm-up"), false, 0, plain.ttlMs, 0, () -> {}, () -> {}));
-      if (plain.watchdog) Thread.sleep(plain.ttlMs / 2);
-      lease.release.close();
-    } catch (Exception onlySlower) {
-      // The runs load the remaining classes themselves.
-    }
-    Thread.sleep(2_000); // Netty's global executor ends after an idle second.
   }
 
   /** Seeds the JDK's shared generators, which all runs would otherwise inherit from the snapshot. */

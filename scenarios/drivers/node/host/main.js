@@ -8,6 +8,7 @@ const { configOf, replyToHello } = require("./handshake");
 const { Session, driverFile: file, reportUncaughtErrors } = require("./session");
 const { compileDriver } = require("./source");
 const { allStacks, recordWaits } = require("./stacks");
+const { warmUp } = require("./warm_up");
 
 const PROTOCOL = 1;
 const channel = new Channel(3, handle);
@@ -33,12 +34,14 @@ async function handle(message) {
   session = new Session(loaded.exports, configOf(hello), message, (reply) => channel.send(reply));
 }
 
-function greet(message) {
+async function greet(message) {
   hello = message;
   if (hello.protocol !== PROTOCOL) {
     throw new Error(`protocol ${hello.protocol} is not supported; this host speaks ${PROTOCOL}`);
   }
   compileDriver(file)(loaded);
-  channel.send(replyToHello(loaded.exports, file, hello));
+  const reply = replyToHello(loaded.exports, file, hello);
+  await warmUp(hello.warm_up);
+  channel.send(reply);
   reportUncaughtErrors(channel);
 }

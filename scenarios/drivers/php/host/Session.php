@@ -38,6 +38,9 @@ final class Session
         if ($reason = $this->findUnsupported()) {
             return ['type' => 'unsupported', 'message' => $reason];
         }
+        if (isset($hello['warm_up'])) {
+            WarmUp::usePredis($hello['warm_up'][0]);
+        }
         return [
             'type' => 'hello',
             'protocol' => self::PROTOCOL,

@@ -10,6 +10,7 @@ require __DIR__ . '/Driver.php';
 require __DIR__ . '/Lease.php';
 require __DIR__ . '/Session.php';
 require __DIR__ . '/StackReporter.php';
+require __DIR__ . '/WarmUp.php';
 
 $channel = fopen('php://fd/3', 'r+');
 // PHP would otherwise stop reading after default_socket_timeout.

@@ -23,6 +23,7 @@
 #include "scenarios/src/model/checkout.h"
 #include "scenarios/src/model/fault_kinds.h"
 #include "scenarios/src/model/file_text.h"
+#include "scenarios/src/util/stop.h"
 #include "scenarios/src/worlds/simulated/sim_run.h"
 
 namespace holdfast::explore {
@@ -31,12 +32,14 @@ namespace {
 using Json = nlohmann::ordered_json;
 using model::Scenario;
 
-// Returns the expectations that the scenario meets, as keys of a scenario file.
+// Returns the expectations that the scenario meets, as keys of a scenario file. Returns none if the
+// runs are abandoned.
 Json observed_expectations(const Scenario& scenario, std::uint64_t seeds) {
   const std::atomic<bool> never{false};
   const auto statistics = analysis::run_seeds(scenario, kTrialSeed, seeds, 1, never).statistics;
 
   Json keys = {{"seeds", seeds}, {"expect", Json::object()}};
+  if (statistics.runs < seeds) return keys;
   for (const check::InvariantInfo& invariant : check::kRegistry) {
     const auto& count = statistics.invariants[static_cast<std::size_t>(invariant.id)];
     if (count.violated == 0) continue;
@@ -175,23 +178,19 @@ bool deserves_replays(const Subject& subject, const Finding& finding) {
          !uses_drivers(subject.scenario);
 }
 
-// Returns how many runs may go into shrinking the example of `group`. With drivers, all findings
-// share half as many as the search had, and a bug gets twice the share of a weakness.
+// Returns how many runs may go into shrinking an example. Only those of drivers are limited.
 std::uint64_t shrinking_runs(const Subject& subject, const SearchResult& result,
-                             const std::string& group) {
+                             const Example& example, const analysis::Violation& violation) {
+  // The first suffice to try without the faults, the epilogue and each client. The second also
+  // suffice for each step and number of a planned trial.
+  constexpr std::uint64_t kFewRuns = 8, kManyRuns = 40;
   if (!uses_drivers(subject.scenario)) return UINT64_MAX;
-  const auto shares_of = [&](const std::string& name) -> std::uint64_t {
-    if (result.examples.at(name).is_symptom() || name.starts_with("limit-")) return 0;
-    return name.starts_with("bug-") ? 2 : 1;
-  };
-  std::uint64_t shares = 0;
-  for (const auto& [name, example] : result.examples) shares += shares_of(name);
 
-  // These suffice to try without the faults, the epilogue and each client.
-  constexpr std::uint64_t kFewRuns = 8;
-  if (shares_of(group) == 0)
-    return result.examples.at(group).first_run > result.planned.size() ? kFewRuns : 0;
-  return shares_of(group) * std::max(kFewRuns, result.runs / 2 / shares);
+  // A random trial is larger, and may have any number of faults that it does not need.
+  const bool is_random = example.rank.back() >= result.planned.size();
+  if (example.is_symptom() || violation.is_limit()) return is_random ? kFewRuns : 0;
+  const std::uint64_t runs = violation.is_bug() ? kManyRuns : kFewRuns;
+  return is_random ? 3 * runs : runs;
 }
 
 // Returns `options` with a should_stop() that also reports what is being done.
@@ -203,14 +202,28 @@ SearchOptions reporting(SearchOptions options, const std::string& activity) {
   return options;
 }
 
+// Returns the finding of an example as it is, without simulating it. Throws NotReproducible if the
+// example is from a forged shard.
+Finding plain_finding(const Subject& subject, const std::string& group, const Example& example) {
+  const auto violation = analysis::violation_of_group(group, example.invariant);
+  if (!violation || !subject.parse(example.trial) || example.has_late_timers()) {
+    throw NotReproducible();
+  }
+  Finding finding{{example.trial, *violation, /*complete=*/true, example.seed}};
+  finding.first_run = example.first_run;
+  return finding;
+}
+
+// Calls `work`, which simulates. Returns false if Ctrl-C has left no time to finish it.
+bool if_time_remains(const std::function<void()>& work) {
+  return util::run_unless([] { return false; }, work);
+}
+
 // Records and explains the run of a shrunk finding.
-void explain_finding(const Subject& subject, const SearchOptions& options, Finding& finding) {
+void explain_finding(const Subject& subject, Finding& finding) {
   const auto found = subject.parse(finding.trial);
   HOLDFAST_CHECK(found.has_value());
-  const bool verifies = !options.should_stop() && deserves_replays(subject, finding);
-  finding.run = analysis::record_violation(
-      *found, finding.seed, "",
-      verifies ? analysis::Replay::in_new_processes : analysis::Replay::in_same_processes);
+  finding.run = analysis::record_violation(*found, finding.seed, "");
   const auto& witnesses = finding.run.check_result[finding.violation.invariant].witnesses;
   if (finding.violation.witness >= witnesses.size()) throw NotReproducible();
 
@@ -227,13 +240,10 @@ void explain_finding(const Subject& subject, const SearchOptions& options, Findi
   finding.harm = report::what_happened(caused, found->lock.permits > 1);
 
   analysis::explain_violation(finding.violation, finding.run);
-  if (!finding.violation.symptom_of && !options.should_stop())
-    analysis::locate_source(*found, finding.run);
   finding.explanation = finding.run.explanation;
   finding.violation.diagnosis = finding.explanation.diagnosis;
-  finding.name = finding_prefix(subject) + finding.violation.group();
-  finding.clients = found->clients.size();
-  finding.faults = found->faults;
+  finding.is_explained = true;
+  if (!finding.violation.symptom_of) analysis::locate_source(*found, finding.run);
 }
 
 // Returns true if `later` is the mistake of `earlier` again: it occurred only together with that
@@ -319,8 +329,16 @@ void complete_finding(const Subject& subject, const SearchOptions& options, bool
   const auto found = subject.parse(finding.trial);
   HOLDFAST_CHECK(found.has_value());
 
+  finding.name = report::file_name(finding_prefix(subject) + finding.violation.group());
+  finding.clients = found->clients.size();
+  finding.faults = found->faults;
+  if (!finding.is_explained) {
+    finding.harm = report::what_happened({finding.violation.invariant}, found->lock.permits > 1);
+  }
+
   // Without time, run only the seeds up to the one that has the violation, and test no fixes.
-  const bool has_time = !options.should_stop() && deserves_replays(subject, finding);
+  const bool has_time =
+      finding.is_explained && !options.should_stop() && deserves_replays(subject, finding);
   constexpr std::uint64_t kSeedsWithDrivers = 3;
   const std::uint64_t seeds = uses_drivers(*found) ? kSeedsWithDrivers : kSeedsPerFinding;
   Json keys = observed_expectations(*found, std::max(has_time ? seeds : 0, finding.seed));
@@ -330,8 +348,10 @@ void complete_finding(const Subject& subject, const SearchOptions& options, bool
   keys["description"] = reason;
   keys["finding"] =
       source_of(subject, finding.violation.title(), finding.explanation.command.guarded_id());
-  if (has_time && tests_fixes) add_tested_fixes(subject, *found, options, finding);
-  if (options.should_stop()) finding.complete = false;
+  if (has_time && tests_fixes) {
+    if_time_remains([&] { add_tested_fixes(subject, *found, options, finding); });
+  }
+  if (finding.is_explained && options.should_stop()) finding.complete = false;
 
   // The file starts with a comment that explains it.
   const auto comment = [&](const std::string& text) {
@@ -339,7 +359,9 @@ void complete_finding(const Subject& subject, const SearchOptions& options, bool
   };
   const std::string& sentence = finding.explanation.sentence;
   const bool has_paths = is_crash(finding.violation.cause());
-  comment("Found by Holdfast. " + (has_paths ? without_folders(sentence) : sentence) + ".");
+  const std::string summary = has_paths ? without_folders(sentence) : sentence;
+  comment(fmt::format("Found by Holdfast. {}.",
+                      finding.is_explained ? summary : "`holdfast run --explain` explains it"));
   comment(report::capitalized(finding.violation.labelled().text()));
   if (!finding.fixes.empty()) finding.text += "//\n// Tested fixes:\n";
   for (const report::TestedFix& fix : report::by_usefulness(finding.fixes)) {
@@ -355,11 +377,12 @@ void remove_unexplained_harm(std::vector<Finding>& findings) {
     return one.run.history.setup.evidence.server_keys;
   };
   const auto has_known_cause = [&](const Finding& one) {
-    return one.violation.is_bug() && has_keys(one) && !one.violation.symptom_of;
+    return one.is_explained && one.violation.is_bug() && has_keys(one) && !one.violation.symptom_of;
   };
   if (std::ranges::none_of(findings, has_known_cause)) return;
   std::erase_if(findings, [&](const Finding& one) {
-    return one.violation.is_bug() && !has_keys(one) && can_be_symptom(one.violation.cause()) &&
+    return one.is_explained && one.violation.is_bug() && !has_keys(one) &&
+           can_be_symptom(one.violation.cause()) &&
            one.violation.invariant != check::Invariant::bounded_calls;
   });
 }
@@ -367,22 +390,36 @@ void remove_unexplained_harm(std::vector<Finding>& findings) {
 }  // namespace
 
 std::vector<Finding> make_findings(const Subject& subject, const SearchResult& result,
-                                   const SearchOptions& options, FixesFor fixes) {
+                                   const SearchOptions& options, Depth depth) {
   // If an application needs no fault to go wrong, the faults of other runs prove nothing.
   std::vector<std::pair<std::string, Example>> examples(result.examples.begin(),
                                                         result.examples.end());
   if (result.examples.contains("bug-race")) {
     std::erase_if(examples, [](const auto& one) { return one.first.starts_with("weakness-"); });
   }
+  const auto is_wanted = [depth](const Finding& finding) {
+    return !finding.violation.is_limit() || depth >= Depth::design_limits;
+  };
+
   std::vector<Finding> findings(examples.size());
   analysis::for_each_index(examples.size(), options.jobs, [&](std::size_t i) {
-    const auto& [group, example] = examples[i];  // The groups of bugs sort first.
+    const std::string& group = examples[i].first;  // The groups of bugs sort first.
+    const Example& example = examples[i].second;
+    Finding& finding = findings[i] = plain_finding(subject, group, example);
+    if (!is_wanted(finding)) return;
+
     const SearchOptions shrinking = reporting(options, "shrinking " + group);
-    findings[i] = {shrink(subject, group, example, shrinking.should_stop,
-                          shrinking_runs(subject, result, group))};
-    findings[i].first_run = example.first_run;
-    await_recovery(subject, findings[i]);
+    const bool was_shrunk = if_time_remains([&] {
+      static_cast<Shrunk&>(finding) =
+          shrink(subject, group, example, shrinking.should_stop,
+                 shrinking_runs(subject, result, example, finding.violation));
+      await_recovery(subject, finding);
+    });
+    if (!was_shrunk) finding.complete = false;
+    if (!was_shrunk && example.is_symptom()) finding.trial.clear();
   });
+  // It is unknown under which bug these symptoms belong.
+  std::erase_if(findings, [](const Finding& finding) { return finding.trial.empty(); });
 
   // Shrinking can move an example to another group. Keep the most severe and smallest of each.
   std::ranges::sort(findings, {}, [](const Finding& finding) {
@@ -394,8 +431,9 @@ std::vector<Finding> make_findings(const Subject& subject, const SearchResult& r
   findings.erase(std::ranges::unique(findings, {}, group_of).begin(), findings.end());
 
   analysis::for_each_index(findings.size(), options.jobs, [&](std::size_t i) {
-    explain_finding(subject, reporting(options, "explaining " + group_of(findings[i])),
-                    findings[i]);
+    if (!is_wanted(findings[i])) return;
+    options.on_progress("explaining " + group_of(findings[i]));
+    if_time_remains([&] { explain_finding(subject, findings[i]); });
   });
   remove_unexplained_harm(findings);
   merge_symptoms(findings);
@@ -403,25 +441,17 @@ std::vector<Finding> make_findings(const Subject& subject, const SearchResult& r
   // A finding has several fixes, so each new search gets only a small share of the runs.
   SearchOptions per_fix = options;
   const std::uint64_t least = uses_drivers(subject.scenario) ? 50 : 200;
-  per_fix.runs = std::min(result.runs, std::clamp<std::uint64_t>(result.runs / 40, least, 5'000));
+  const std::uint64_t most = result.stopped_at_bug ? options.runs : result.runs;
+  per_fix.runs = std::min(most, std::clamp<std::uint64_t>(result.runs / 40, least, 5'000));
   analysis::for_each_index(findings.size(), options.jobs, [&](std::size_t i) {
     // A mistake has its remedy, but only a setting can help with a design limit.
-    const bool tests_fixes = fixes == FixesFor::all ||
-                             (fixes == FixesFor::design_limits && findings[i].violation.is_limit());
+    const bool tests_fixes = depth == Depth::all_fixes ||
+                             (depth == Depth::design_limits && findings[i].violation.is_limit());
     const std::string activity = tests_fixes ? "testing fixes for " : "replaying ";
     complete_finding(subject, reporting(per_fix, activity + group_of(findings[i])), tests_fixes,
                      findings[i]);
   });
   return findings;
-}
-
-std::string unexplained_file(const Subject& subject, const std::string& group,
-                             const Example& example) {
-  const Json keys = {{"name", finding_prefix(subject) + group},
-                     {"seeds", 1},
-                     {"finding", source_of(subject, group.substr(group.find('-') + 1), "")}};
-  return "// Found by a search that was interrupted. `run --explain` explains it.\n" +
-         subject.file_text(example.trial, keys.dump());
 }
 
 std::string finding_prefix(const Subject& subject) {

@@ -13,6 +13,8 @@ namespace holdfast::explore {
 
 struct Finding : Shrunk {
   std::string name = {};  // Of the scenario and its file.
+  // If this is false, `explanation` and `run` are empty, and `violation` has only its group.
+  bool is_explained = false;
   report::Explanation explanation = {};
   std::vector<model::FaultSpec> faults = {};
   std::size_t clients = 0;
@@ -30,19 +32,20 @@ struct Finding : Shrunk {
   bool fails = false;         // It fails the command.
 };
 
-// For which findings settings are tested as fixes. With drivers, only bugs get any.
-enum class FixesFor : std::uint8_t { none, design_limits, all };
+// How much work goes into the findings. Each level includes the ones before it.
+enum class Depth : std::uint8_t {
+  mistakes,       // Shrink and explain the bugs and weaknesses.
+  design_limits,  // Also the design limits. Without drivers, test settings as their fixes.
+  all_fixes,      // Also test settings as fixes for the others. With drivers, only for bugs.
+};
 
 // Returns one finding per mistake or design limit, bugs first. Searches again under each fix that
-// prevents a finding.
+// prevents a finding. No example may have late timers.
 // Once options.should_stop() is true, the remaining findings are kept without shrinking or fixes.
+// Once runs are abandoned (see util::Stopped), they are also kept without an explanation.
 std::vector<Finding> make_findings(const Subject& subject, const SearchResult& result,
                                    const SearchOptions& options,
-                                   FixesFor fixes = FixesFor::design_limits);
-
-// Returns a scenario file for an example as it is, without simulating it.
-std::string unexplained_file(const Subject& subject, const std::string& group,
-                             const Example& example);
+                                   Depth depth = Depth::design_limits);
 
 // Returns the start of the names of the subject's findings.
 std::string finding_prefix(const Subject& subject);

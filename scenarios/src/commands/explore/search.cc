@@ -3,6 +3,9 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <atomic>
+#include <exception>
+#include <mutex>
 #include <vector>
 
 #include "scenarios/src/commands/explore/application_trials.h"
@@ -50,76 +53,160 @@ void add_coverage(const model::Scenario& scenario, const history::History& histo
   }
 }
 
-// Simulates the trial with the number `index`, and adds its coverage and violations to `result`.
-// It has no scenario if it exceeds a limit of the file format. See PlannedTrial for `has_sites`.
-void run_trial(const std::optional<model::Scenario>& scenario, const SearchOptions& options,
-               std::uint64_t index, SearchResult& result, std::uint64_t seed,
-               bool has_sites = false) {
-  PlannedRun random;
-  PlannedRun& planned = index < result.planned.size() ? result.planned[index] : random;
-  if (!scenario) {
-    planned.state = PlannedRun::State::unfinished;
-    ++result.runs;
-    ++result.unfinished;
-    return;
-  }
+// What one trial adds to a search.
+struct TrialResult {
+  SearchResult sum = {};  // Has no planned runs.
+  PlannedRun::State state = PlannedRun::State::unfinished;
+  std::vector<analysis::Violation> violations = {};
+  std::exception_ptr failure = nullptr;
+};
+
+// How to simulate a trial. PlannedTrial explains the last two.
+struct TrialSettings {
+  std::uint64_t index = 0;
+  std::uint64_t seed = kTrialSeed;
+  bool has_sites = false;
+  Duration exact_timers_until = Duration::max();
+};
+
+Example example_of(const analysis::Violation& violation, const model::Scenario& scenario,
+                   const simulated::SimRun& run, const TrialSettings& trial) {
+  const history::History& history = run.history();
+  return {
+      .trial = trial_text(scenario),
+      .invariant = violation.invariant,
+      .rank = {violation.symptom_of.has_value(), run.has_late_timers(),
+               !history.setup.evidence.server_keys, violation.diagnosis.is_overdetermined,
+               violation.is_limit() ? 0 : unusualness(scenario.faults), violation.severity_rank(),
+               scenario.faults.size(), history.events.size(), trial.index},
+      .first_run = trial.index + 1,
+      .seed = trial.seed};
+}
+
+// Simulates one trial. It has no scenario if it exceeds a limit of the file format.
+TrialResult run_trial(const std::optional<model::Scenario>& scenario, const SearchOptions& options,
+                      TrialSettings trial) {
+  TrialResult result{.sum = {.runs = 1, .unfinished = 1}};
+  if (!scenario) return result;
 
   simulated::SimRun run(*scenario);
-  const check::CheckResult& checked = run.run(seed);
-  auto violations = analysis::classify(*scenario, run.history(), checked, options.invariant);
+  run.skip_idle_ticks_after(trial.exact_timers_until);
+  const check::CheckResult& checked = run.run(trial.seed);
+  result.violations = analysis::classify(*scenario, run.history(), checked, options.invariant);
+  const bool was_cut = run.history().events.back().run_end() == history::RunEnd::out_of_budget;
+  const bool has_only_limits =
+      std::ranges::all_of(result.violations, &analysis::Violation::is_limit);
+  if (run.has_late_timers() && (was_cut || !has_only_limits)) {
+    trial.exact_timers_until = Duration::max();
+    return run_trial(scenario, options, trial);
+  }
 
-  ++result.runs;
-  add_coverage(*scenario, run.history(), checked, options, result);
+  add_coverage(*scenario, run.history(), checked, options, result.sum);
+  for (const analysis::Violation& violation : result.violations) {
+    keep_best(result.sum, violation.group(), example_of(violation, *scenario, run, trial));
+  }
 
   // A run that a busy loop ends has shown what its trial does, but it hides its later sites.
-  const bool was_cut = run.history().events.back().run_end() == history::RunEnd::out_of_budget;
-  if (was_cut && (violations.empty() || has_sites)) {
-    planned.state = PlannedRun::State::unfinished;
-    ++result.unfinished;
-  } else {
-    const bool had_effect = scenario->faults.empty() ||
-                            std::ranges::count(run.history().events, history::Kind::fault_verified,
-                                               &history::Event::kind) > 0;
-    planned.state = had_effect ? PlannedRun::State::tested : PlannedRun::State::no_effect;
-  }
-  if (!violations.empty()) planned.worst = violations.front().group();
-
-  for (const analysis::Violation& violation : violations) {
-    keep_best(result, violation.group(),
-              {.trial = trial_text(*scenario),
-               .invariant = violation.invariant,
-               .rank = {violation.symptom_of.has_value(), !run.history().setup.evidence.server_keys,
-                        violation.diagnosis.is_overdetermined,
-                        violation.is_limit() ? 0 : unusualness(scenario->faults),
-                        violation.severity_rank(), scenario->faults.size(),
-                        run.history().events.size(), index},
-               .first_run = index + 1,
-               .seed = seed});
-  }
-  std::erase_if(violations, [](const analysis::Violation& one) { return one.symptom_of; });
-  options.on_run(violations);
-}
-
-// Runs the planned and then the random trials whose numbers belong to `share`.
-SearchResult run_share(const Subject& subject, const SearchOptions& options,
-                       const std::vector<PlannedTrial>& plan, analysis::Share share) {
-  SearchResult result;
-  for (const PlannedTrial& one : plan) result.planned.push_back({one.site, one.command, one.fault});
-
-  const auto draw_trial = subject.scenario.application ? random_application_trial : random_trial;
-  for (std::uint64_t next = share.first; next < options.runs; next += share.stride) {
-    if (next >= plan.size() && options.should_stop_random()) break;
-    const auto run_next = [&] {
-      const Trial trial = next < plan.size() ? with_final_durations(subject, plan[next].trial)
-                                             : draw_trial(subject, options.filter, options.seed,
-                                                          next - plan.size());
-      run_trial(subject.scenario_of(trial), options, next, result, trial.seed,
-                next < plan.size() && plan[next].has_sites);
-    };
-    if (!util::run_unless(options.should_stop, run_next)) break;
-  }
+  if (was_cut && (result.violations.empty() || trial.has_sites)) return result;
+  const bool had_effect = scenario->faults.empty() ||
+                          std::ranges::count(run.history().events, history::Kind::fault_verified,
+                                             &history::Event::kind) > 0;
+  result.state = had_effect ? PlannedRun::State::tested : PlannedRun::State::no_effect;
+  result.sum.unfinished = 0;
   return result;
 }
+
+// Simulates the planned or random trial with this number.
+TrialResult run_numbered(const Subject& subject, const SearchOptions& options,
+                         const std::vector<PlannedTrial>& plan, std::uint64_t index) {
+  if (index < plan.size()) {
+    const PlannedTrial& planned = plan[index];
+    const Trial trial = with_final_durations(subject, planned.trial);
+    return run_trial(subject.scenario_of(trial), options,
+                     {index, trial.seed, planned.has_sites, planned.exact_timers_until});
+  }
+
+  const auto draw = subject.scenario.application ? random_application_trial : random_trial;
+  const Trial trial = draw(subject, options.filter, options.seed, index - plan.size());
+  return run_trial(subject.scenario_of(trial), options,
+                   {.index = index, .seed = trial.seed, .exact_timers_until = Duration()});
+}
+
+// Adds the trial with the number `index` to `result`, or throws its failure.
+void add_trial(const SearchOptions& options, std::uint64_t index, TrialResult trial,
+               SearchResult& result) {
+  if (trial.failure) std::rethrow_exception(trial.failure);
+  result.add(trial.sum);
+  if (index < result.planned.size()) {
+    result.planned[index].state = trial.state;
+    if (!trial.violations.empty()) result.planned[index].worst = trial.violations.front().group();
+  }
+
+  std::erase_if(trial.violations, [](const analysis::Violation& one) { return one.symptom_of; });
+  options.on_run(trial.violations);
+  result.stopped_at_bug = std::ranges::any_of(trial.violations, options.ends_search);
+}
+
+// Runs the trials of a search on several threads, and adds them up in the order of their numbers.
+// The trial that ends the search is thus the same for any number of threads.
+class OrderedTrials {
+ public:
+  OrderedTrials(const Subject& subject, const SearchOptions& options,
+                const std::vector<PlannedTrial>& plan)
+      : subject_(subject), options_(options), plan_(plan) {
+    for (const PlannedTrial& one : plan) {
+      result_.planned.push_back({one.site, one.command, one.fault});
+    }
+  }
+
+  SearchResult run() {
+    analysis::for_each_index(options_.jobs, options_.jobs, [this](std::size_t) { work(); });
+
+    // An abandoned trial leaves a gap.
+    while (!waiting_.empty() && !has_ended_) add_first_waiting();
+    return std::move(result_);
+  }
+
+ private:
+  void work() {
+    const ShouldStop should_stop = [this] { return has_ended_ || options_.should_stop(); };
+    for (std::uint64_t turn = 0; (turn = next_turn_++) < options_.share.size(options_.runs);) {
+      const std::uint64_t index = options_.share[turn];
+      if (index >= plan_.size() && options_.should_stop_random()) return;
+
+      TrialResult trial;
+      try {
+        const auto simulate = [&] { trial = run_numbered(subject_, options_, plan_, index); };
+        if (!util::run_unless(should_stop, simulate)) return;
+      } catch (const std::exception&) {
+        trial.failure = std::current_exception();
+      }
+
+      const std::lock_guard lock(mutex_);
+      waiting_.emplace(turn, std::move(trial));
+      while (waiting_.contains(added_turns_) && !has_ended_) add_first_waiting();
+    }
+  }
+
+  void add_first_waiting() {
+    auto first = waiting_.extract(waiting_.begin());
+    has_ended_ = first.mapped().failure != nullptr;
+    add_trial(options_, options_.share[first.key()], std::move(first.mapped()), result_);
+    has_ended_ = result_.stopped_at_bug;
+    ++added_turns_;
+  }
+
+  const Subject& subject_;
+  const SearchOptions& options_;
+  const std::vector<PlannedTrial>& plan_;
+  std::atomic<std::uint64_t> next_turn_ = 0;  // A turn is a position in options_.share.
+  std::atomic<bool> has_ended_ = false;
+
+  std::mutex mutex_;                              // Guards the rest.
+  std::map<std::uint64_t, TrialResult> waiting_;  // By turn. An earlier one is still running.
+  std::uint64_t added_turns_ = 0;
+  SearchResult result_;
+};
 
 }  // namespace
 
@@ -146,6 +233,7 @@ std::size_t SearchResult::count(PlannedRun::State state) const {
 }
 
 std::string SearchResult::why_incomplete() const {
+  if (stopped_at_bug) return "";
   if (!was_planned) return "the search ended before its first run; it needs --budget sites";
 
   const std::size_t all = planned.size();
@@ -184,10 +272,28 @@ SearchResult search(const Subject& subject, const SearchOptions& options) {
   const auto make_plan = [&] { plan = plan_trials(subject, options.filter); };
   if (!util::run_unless(options.should_stop, make_plan)) return {.was_planned = false};
   options.on_plan(plan.size());
+  return OrderedTrials(subject, options, plan).run();
+}
 
-  return analysis::run_batch(options.runs, options.share, options.jobs, [&](analysis::Share share) {
-    return run_share(subject, options, plan, share);
+void confirm_design_limits(const Subject& subject, const SearchOptions& options,
+                           SearchResult& result) {
+  std::vector<Example> unconfirmed;
+  std::erase_if(result.examples, [&](const auto& entry) {
+    if (entry.second.has_late_timers()) unconfirmed.push_back(entry.second);
+    return entry.second.has_late_timers();
   });
+
+  std::vector<TrialResult> repeats(unconfirmed.size());
+  analysis::for_each_index(repeats.size(), options.jobs, [&](std::size_t i) {
+    const Example& example = unconfirmed[i];
+    util::run_unless(options.should_stop, [&] {
+      repeats[i] = run_trial(subject.parse(example.trial), options,
+                             {.index = example.rank.back(), .seed = example.seed});
+    });
+  });
+  for (const TrialResult& repeat : repeats) {
+    for (const auto& [group, example] : repeat.sum.examples) keep_best(result, group, example);
+  }
 }
 
 SearchResult replay(const std::vector<model::Scenario>& scenarios, const SearchOptions& options) {
@@ -197,7 +303,8 @@ SearchResult replay(const std::vector<model::Scenario>& scenarios, const SearchO
     result.planned.push_back({"", "", scenario.name});
     for (std::uint64_t seed = 1; seed <= scenario.seeds; ++seed) {
       util::run_unless(options.should_stop, [&] {
-        run_trial(scenario, options, index, result, seed, scenario.faults.empty());
+        const TrialSettings trial{index, seed, /*has_sites=*/scenario.faults.empty()};
+        add_trial(options, index, run_trial(scenario, options, trial), result);
       });
     }
   }

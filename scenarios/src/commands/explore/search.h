@@ -1,6 +1,10 @@
 // Simulates the planned trials (see plan.h) and then random ones, and keeps the best example of
 // each group of violations. Trials are numbered and independent, so the result does not depend on
 // how they are divided among threads or shards.
+//
+// The search wakes idle drivers late; see SimRun::skip_idle_ticks_after(). It repeats a run with
+// exact timers if that has a bug or a weakness. Design limits are far more common, so only the best
+// example of each is repeated, by confirm_design_limits().
 #pragma once
 
 #include <array>
@@ -32,8 +36,11 @@ struct SearchOptions {
   unsigned jobs = 1;
   ShouldStop should_stop = [] { return false; };
   ShouldStop should_stop_random = [] { return false; };  // Applies only to the random trials.
+  // The search ends with the first trial that has such a violation, unless that is a symptom.
+  std::function<bool(const analysis::Violation&)> ends_search = [](const auto&) { return false; };
   std::function<void(std::size_t planned_runs)> on_plan = [](std::size_t) {};
-  // Called after each run, on the thread that ran it, with the violations that count as findings.
+  // Called for each run in order, by one thread at a time, with the violations that count as
+  // findings.
   std::function<void(const std::vector<analysis::Violation>&)> on_run = [](const auto&) {};
   // Called often after the search, by several threads, with a text such as "shrinking
   // bug-short-ttl".
@@ -43,15 +50,15 @@ struct SearchOptions {
 struct Example {
   std::string trial;  // See trial_text(). It may come from a shard.
   check::Invariant invariant = check::Invariant::mutual_exclusion;
-  // Lower is better: another bug that may have caused it, no evidence about the keys, a second
-  // cause, unusual faults (except for a design limit), severity, faults, events, and the trial's
-  // number.
-  std::array<std::uint64_t, 8> rank = {};
+  // Lower is better: another bug that may have caused it, late timers, no evidence about the keys,
+  // a second cause, unusual faults (except for a design limit), severity, faults, events, and the
+  // trial's number.
+  std::array<std::uint64_t, 9> rank = {};
   std::uint64_t first_run = 0;  // The first trial of the whole group, counted from 1.
   std::uint64_t seed = kTrialSeed;
 
   bool is_symptom() const { return rank[0] != 0; }
-  bool has_faults() const { return rank[5] != 0; }
+  bool has_late_timers() const { return rank[1] != 0; }
 };
 
 // What became of a planned trial.
@@ -74,10 +81,12 @@ struct SearchResult {
   std::string key_gap = {};       // Why some run had no evidence about the keys, if one had none.
   bool was_planned = true;        // False if the search was stopped before that.
   bool needs_keys = false;        // It is incomplete if no run had evidence about the keys.
+  bool stopped_at_bug = false;    // See SearchOptions::ends_search.
 
   void add(const SearchResult& other);
   std::size_t count(PlannedRun::State state) const;
-  // Returns why not all planned trials were tested, and what that needs, or "".
+  // Returns why not all planned trials were tested, and what that needs. Returns "" if they were,
+  // or if the search has stopped at a bug.
   std::string why_incomplete() const;
 };
 
@@ -87,6 +96,11 @@ std::uint64_t unusualness(const std::vector<model::FaultSpec>& faults);
 inline constexpr std::uint64_t kMostUnusual = 5;
 
 SearchResult search(const Subject& subject, const SearchOptions& options);
+
+// Repeats each example that had late timers with exact ones, and replaces it by what that run has.
+// Once options.should_stop() is true, only removes them.
+void confirm_design_limits(const Subject& subject, const SearchOptions& options,
+                           SearchResult& result);
 
 // Simulates each scenario with its seeds, as the planned trials of a search that ends there.
 SearchResult replay(const std::vector<model::Scenario>& scenarios, const SearchOptions& options);

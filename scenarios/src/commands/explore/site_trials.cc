@@ -193,7 +193,7 @@ std::vector<PlannedTrial> site_trials(const Subject& subject, const TrialParts& 
 
   std::vector<PlannedTrial> trials;
   for (Base& base : bases) {
-    trials.push_back({"", "", base.name, {base.workload}, /*has_sites=*/true});
+    trials.push_back({"", "", base.name, {base.workload}, /*has_sites=*/true, Duration::max()});
     const auto scenario = subject.scenario_of({base.workload});
     const bool has_warm_up = generates && base.menu.empty();
     if (scenario)
@@ -215,7 +215,7 @@ std::vector<PlannedTrial> site_trials(const Subject& subject, const TrialParts& 
           add_punctual_contender(parts, site, entry, trial.workload);
         }
         trials.push_back({fmt::format("{} {}. {}", base.name, i + 1, site.name), site.command,
-                          kEntryNames[index], std::move(trial)});
+                          kEntryNames[index], std::move(trial), /*has_sites=*/false, site.at});
       }
     }
   }

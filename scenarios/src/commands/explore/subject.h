@@ -31,6 +31,8 @@ struct PlannedTrial {
   std::string fault;    // The entry of the menu, or else a name for the whole trial.
   Trial trial;
   bool has_sites = false;  // Further trials are derived from the commands of this one.
+  // Up to this time, the run must be exactly the one in which its site was found.
+  Duration exact_timers_until = {};
 };
 
 // Returns the clients, faults and time limit as a JSON object. Shards store a trial in this form,

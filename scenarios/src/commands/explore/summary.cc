@@ -71,7 +71,7 @@ report::ScenarioResult finding_result(const Finding& finding) {
   result.world = history::World::sim;
   result.met = true;
   result.description = info(finding.violation.cause()).reason;
-  result.violations.emplace_back(finding.run).fixes = finding.fixes;
+  if (finding.is_explained) result.violations.emplace_back(finding.run).fixes = finding.fixes;
   return result;
 }
 
@@ -118,30 +118,39 @@ report::Report as_report(const std::vector<Exploration>& explorations) {
   return all;
 }
 
-// Returns the finding's entry in index.html, which links to `page`. `file` may be empty.
+std::vector<std::string> fault_texts(const Finding& finding) {
+  std::vector<std::string> texts = finding.run.history.fault_text;
+  std::erase(texts, "");
+  if (finding.is_explained) return texts;
+  for (const model::FaultSpec& fault : finding.faults) texts.push_back(fault.describe());
+  return texts;
+}
+
+// Returns the finding's entry in index.html, which links to `page`. That and `file` may be empty.
 report::Html finding_row(const Finding& finding, const std::string& page, const std::string& file) {
   constexpr std::array kTags = {"bug", "weakness", "limit"}, kTones = {"bad", "warn", "info"};
   const report::Label label = finding.violation.label();
   const auto index = static_cast<std::size_t>(label);
   const report::SourceLocation& place = finding.run.location;
+  const report::Html title = report::html("<b>{}</b>", finding.violation.title());
   report::Html faults;
-  for (const std::string& fault : finding.run.history.fault_text) {
-    if (!fault.empty()) faults += report::html("<p>{}</p>", fault);
-  }
+  for (const std::string& fault : fault_texts(finding)) faults += report::html("<p>{}</p>", fault);
+  const report::LabelledCause cause = finding.violation.labelled();
   return report::html_template(
-      "finding.html", {{"kind", kTags[index]},
-                       {"badge", report::html_badge(kTones[index], name(label))},
-                       {"page", page},
-                       {"title", finding.violation.title()},
-                       {"harm", report::capitalized(finding.harm)},
-                       {"file", file},
-                       {"line", place.stack.empty() ? "" : place.stack[place.chosen].text()},
-                       {"remedy", finding.violation.labelled().remedy},
-                       {"sentence", finding.explanation.sentence},
-                       {"live", finding.live},
-                       {"clients", counted(finding.clients, "client")},
-                       {"faults", faults},
-                       {"fixes", fixes_text(finding)}});
+      "finding.html",
+      {{"kind", kTags[index]},
+       {"badge", report::html_badge(kTones[index], name(label))},
+       {"title", page.empty() ? title : report::html(R"(<a href="{}">{}</a>)", page, title)},
+       {"harm", report::capitalized(finding.harm)},
+       {"file", file},
+       {"line", place.stack.empty() ? "" : place.stack[place.chosen].text()},
+       {"remedy", cause.remedy},
+       {"sentence", finding.is_explained ? finding.explanation.sentence : cause.reason},
+       {"replay", finding.is_explained ? "" : finding.run.reproduce},
+       {"live", finding.live},
+       {"clients", counted(finding.clients, "client")},
+       {"faults", faults},
+       {"fixes", fixes_text(finding)}});
 }
 
 // The names in the planned trials, each once and in order.
@@ -201,8 +210,7 @@ report::Html site_table(const Exploration& search) {
 }
 
 std::string needs_text(const Finding& finding) {
-  std::vector<std::string> faults = finding.run.history.fault_text;
-  std::erase(faults, "");
+  const std::vector<std::string> faults = fault_texts(finding);
   return faults.empty() ? "no fault" : fmt::to_string(fmt::join(faults, "; "));
 }
 
@@ -295,14 +303,15 @@ std::string render_findings_json(const std::vector<Exploration>& explorations) {
       for (const auto& symptom : finding.symptoms) entry["also"].push_back(describe(symptom));
       findings.push_back(std::move(entry));
     }
-    searches.push_back({{"name", report::valid_utf8(one.name)},
-                        {"runs", one.result.runs},
-                        {"tested", one.why_untested().empty()},
-                        {"complete", one.result.why_incomplete().empty()},
-                        {"interrupted", one.was_interrupted},
-                        {"seconds", one.seconds},
-                        {"seconds_after_search", one.seconds_after_search},
-                        {"findings", findings}});
+    searches.push_back(
+        {{"name", report::valid_utf8(one.name)},
+         {"runs", one.result.runs},
+         {"tested", one.why_untested().empty()},
+         {"complete", one.result.why_incomplete().empty() && !one.result.stopped_at_bug},
+         {"interrupted", one.was_interrupted},
+         {"seconds", one.seconds},
+         {"seconds_after_search", one.seconds_after_search},
+         {"findings", findings}});
   }
   return Json{{"holdfast_findings", 1}, {"searches", searches}}.dump(1) + "\n";
 }
@@ -340,6 +349,11 @@ std::string render_overview(const Exploration& search, bool is_verbose) {
     text +=
         fmt::format("Design limits, which a correct lock shares: {}.\n", fmt::join(limits, ", "));
   }
+  for (const Finding& finding : search.findings) {
+    if (!search.was_interrupted || finding.fails || is_verbose) continue;
+    text += row("replay", finding.run.reproduce, SIZE_MAX);
+  }
+  if (search.result.stopped_at_bug) text += "Stopped at the first bug; --keep-going searches on.\n";
   if (!std::ranges::all_of(search.findings, &Finding::complete)) {
     text += "The search ended before every finding was shrunk and its fixes were tested.\n";
   }
@@ -366,10 +380,6 @@ std::string Exploration::why_untested() const {
 std::string Exploration::headline() const {
   using enum report::Label;
   if (!why_untested().empty()) return "Nothing was tested: " + why_untested();
-  if (findings.empty() && !result.examples.empty()) {
-    return "Interrupted before " + counted(result.examples.size(), "finding") +
-           " could be explained";
-  }
   const std::string found =
       count_findings(count_labelled(findings, bug), count_labelled(findings, weakness),
                      count_labelled(findings, design_limit));
@@ -442,9 +452,11 @@ std::map<std::string, std::string> render_pages(const std::vector<Exploration>& 
     if (!one.why_untested().empty()) untested = "; nothing was tested in " + one.name;
 
     for (const Finding& finding : one.findings) {
-      const std::string page = report::file_name(finding.name) + ".html";
-      const report::ScenarioResult shown = finding_result(finding);
-      pages[page] = report::render_html(shown, shown.violations.front(), finding.text);
+      const std::string page = finding.is_explained ? finding.name + ".html" : "";
+      if (finding.is_explained) {
+        const report::ScenarioResult shown = finding_result(finding);
+        pages[page] = report::render_html(shown, shown.violations.front(), finding.text);
+      }
       const auto label = static_cast<std::size_t>(finding.violation.label());
       rows[label] += finding_row(finding, page, is_single ? "" : one.name);
       ++counts[label];

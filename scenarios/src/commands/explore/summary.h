@@ -36,7 +36,7 @@ std::string render_findings(const std::vector<Finding>& findings, bool is_verbos
 // States what the search covered.
 std::string render_coverage(const SearchResult& result, const SearchOptions& options);
 
-// Returns index.html, a page for each finding, junit.xml, report.md, findings.json and
+// Returns index.html, a page for each explained finding, junit.xml, report.md, findings.json and
 // annotations.txt, by file name. The last has a GitHub workflow command for each failing finding.
 std::map<std::string, std::string> render_pages(const std::vector<Exploration>& explorations);
 

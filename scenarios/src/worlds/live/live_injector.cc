@@ -8,7 +8,7 @@
 #include "scenarios/src/faults/administrator.h"
 #include "scenarios/src/faults/fault_recorder.h"
 #include "scenarios/src/model/fault_kinds.h"
-#include "scenarios/src/util/environment_failure.h"
+#include "sim/os/environment_failure.h"
 
 namespace holdfast::live {
 
@@ -35,20 +35,18 @@ struct LiveInjector::Mechanism {
   ClientProcess& client() { return injector.hooks_.client(fault.target); }
 
   // Records that the fault began at `at`, and returns it as verified by `evidence`.
-  Injection began(const util::FaultEvidence& evidence, Instant at) {
+  Injection began(const os::FaultEvidence& evidence, Instant at) {
     recorder.began(fault, {.at = at});
     return {Outcome::verified, evidence.observation};
   }
-  Injection began(const util::FaultEvidence& evidence) {
-    return began(evidence, evidence.verified);
-  }
+  Injection began(const os::FaultEvidence& evidence) { return began(evidence, evidence.verified); }
 
   // Returns the proxies that carry the fault's link. Cluster nodes and Sentinels connect to each
   // other, so their links have several. Throws if the link has no proxy.
   std::vector<ProxyLink*> proxies() {
     if (on_client) {
       if (backend.is_address(fault.peer)) return {&backend.link(fault.target, fault.peer)};
-      throw util::EnvironmentFailure(
+      throw os::EnvironmentFailure(
           "a live link from a client to a replica supports only a permanent partition with "
           "\"mode\": \"refuse\", not: " +
           fault.describe());
@@ -80,7 +78,7 @@ struct LiveInjector::Mechanism {
 
   Injection inject(const model::Pause&) {
     if (on_client) return began(client().process().stop());
-    const util::FaultEvidence evidence = server().stop();
+    const os::FaultEvidence evidence = server().stop();
     return began(evidence, evidence.begun);
   }
   void heal(const model::Pause&) {
@@ -91,7 +89,7 @@ struct LiveInjector::Mechanism {
 
   Injection inject(const model::Crash&) {
     if (on_client) client().expect_kill();
-    const util::FaultEvidence evidence =
+    const os::FaultEvidence evidence =
         on_client ? client().process().kill_hard() : server().kill_hard();
     if (!on_client && on_redis && !cluster.is_sentinel(fault.target)) {
       cluster.stop_monitor(fault.target);
@@ -115,15 +113,15 @@ struct LiveInjector::Mechanism {
     if (!restart.replica_of.empty()) {
       // The new replica connects directly, so it would bypass a partition.
       if (active.partition({.target = fault.target, .peer = restart.replica_of}).any()) {
-        throw util::EnvironmentFailure("a live run cannot restart " + fault.target +
-                                       " as a replica of " + restart.replica_of +
-                                       " while they are partitioned; end the partition first");
+        throw os::EnvironmentFailure("a live run cannot restart " + fault.target +
+                                     " as a replica of " + restart.replica_of +
+                                     " while they are partitioned; end the partition first");
       }
       master = MasterAddress{"127.0.0.1", cluster.port(restart.replica_of)};
     }
 
     cluster.close_to_clients(fault.target);
-    const util::FaultEvidence evidence =
+    const os::FaultEvidence evidence =
         redis().restart(restart.persistence.value_or(spec->persistence), master);
     Injection result = began(evidence);
     if (master) {
@@ -179,7 +177,7 @@ struct LiveInjector::Mechanism {
                                                   : backend.block(fault.target, fault.peer));
     }
 
-    util::FaultEvidence evidence;
+    os::FaultEvidence evidence;
     for (ProxyLink* link : proxies()) {
       evidence = holds ? link->hold(partition.direction) : link->refuse();
     }
@@ -207,8 +205,8 @@ struct LiveInjector::Mechanism {
     return result;
   }
 
-  util::FaultEvidence update_delay() {
-    util::FaultEvidence evidence;
+  os::FaultEvidence update_delay() {
+    os::FaultEvidence evidence;
     for (ProxyLink* link : proxies()) {
       link->delay(Direction::to_server, active.delay(fault, Direction::to_server));
       evidence = link->delay(Direction::to_client, active.delay(fault, Direction::to_client));
@@ -342,15 +340,14 @@ bool LiveInjector::is_running(const ResolvedFault& fault) {
 // the time of the hit. Throws EnvironmentFailure if the client keeps running.
 void LiveInjector::await_self_injection(const ResolvedFault& fault, Instant at) {
   ClientProcess& client = hooks_.client(fault.target);
-  util::ChildProcess& process = client.process();
+  os::ChildProcess& process = client.process();
   const bool crashes = fault.is<model::Crash>();
   if (crashes) client.expect_kill();
   if (crashes ? !process.wait_for_exit(2s) : !process.wait_for_stop(2s)) {
-    throw util::EnvironmentFailure("client " + fault.target +
-                                   " still runs 2 s after its failpoint");
+    throw os::EnvironmentFailure("client " + fault.target + " still runs 2 s after its failpoint");
   }
 
-  recorder().began(fault, {.at = crashes ? at : util::host_now()});
+  recorder().began(fault, {.at = crashes ? at : os::host_now()});
   recorder().verified(fault.number,
                       crashes ? process.exit_description() : "every thread is stopped");
 }

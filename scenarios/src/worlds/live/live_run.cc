@@ -16,8 +16,6 @@
 #include "scenarios/src/clients/observer_bridge.h"
 #include "scenarios/src/faults/fault_scheduler.h"
 #include "scenarios/src/model/scale.h"
-#include "scenarios/src/util/environment_failure.h"
-#include "scenarios/src/util/request_parser.h"
 #include "scenarios/src/worlds/common/callers.h"
 #include "scenarios/src/worlds/common/cluster_routing.h"
 #include "scenarios/src/worlds/common/dropped_replies.h"
@@ -31,6 +29,8 @@
 #include "scenarios/src/worlds/live/live_history.h"
 #include "scenarios/src/worlds/live/live_injector.h"
 #include "scenarios/src/worlds/live/process/stall_detector.h"
+#include "sim/os/environment_failure.h"
+#include "sim/redis/text/request_parser.h"
 
 namespace holdfast::live {
 
@@ -72,7 +72,7 @@ class LiveRun final : faults::FaultHost {
         write_outages_(scenario, cluster_, record_, history),
         injector_(scenario, locks_, cluster_,
                   {[this](const std::string& name) -> auto& { return latest_incarnation(name); },
-                   [this](const std::string& name) { start_client(name, util::host_now()); },
+                   [this](const std::string& name) { start_client(name, os::host_now()); },
                    [this](const std::string& server) { roles_.restarted(server); }}),
         scheduler_(scenario, history, injector_, *this) {}
 
@@ -109,7 +109,7 @@ class LiveRun final : faults::FaultHost {
     clients_.clear();
     cluster_.stop_sentinels();
     roles_.poll();
-    const Instant end = util::host_now();
+    const Instant end = os::host_now();
     cluster_.check_nothing_was_denied();
     worlds::LockKeys keys(history_);
     cluster_.record_server_events(record_, keys, end);
@@ -125,7 +125,7 @@ class LiveRun final : faults::FaultHost {
 
  private:
   // -- faults::FaultHost
-  Instant now() override { return util::host_now(); }
+  Instant now() override { return os::host_now(); }
   std::string leader() override { return locks_.leader(); }
   void set_timer(Instant at, sim::Action action) override { timers_.emplace(at, action); }
   void record(const Event& event, Instant at, std::string_view note) override {
@@ -201,11 +201,11 @@ class LiveRun final : faults::FaultHost {
     // A client's first line says that it is ready.
     for (const auto& client : clients_) {
       while (client->lines().empty() && !interrupted_) {
-        if (const auto how = client->unexpected_exit()) throw util::ProcessDied(*how);
+        if (const auto how = client->unexpected_exit()) throw os::ProcessDied(*how);
         std::this_thread::sleep_for(kProcessPollInterval);
       }
     }
-    return util::host_now();
+    return os::host_now();
   }
 
   // Puts a gate on the client's links to the lock servers, which holds its requests once it has
@@ -223,10 +223,10 @@ class LiveRun final : faults::FaultHost {
 
     // Count only the commands that name a lock.
     gate->matches = [&names = history_](std::string_view request) {
-      util::RequestParser parser;
+      sim::redis::RequestParser parser;
       parser.append(request);
       Command command;
-      return parser.next(command) == util::RequestParser::Result::command &&
+      return parser.next(command) == sim::redis::RequestParser::Result::command &&
              external::names_a_lock(command, names);
     };
 
@@ -252,8 +252,8 @@ class LiveRun final : faults::FaultHost {
           kill(-client.process().pid(), fault.is<model::Crash>() ? SIGKILL : SIGSTOP);
         }
       }
-      scheduler_.on_failpoint(client.actor(), hit.point, hit.nth, util::host_now());
-      run_timers(util::host_now());
+      scheduler_.on_failpoint(client.actor(), hit.point, hit.nth, os::host_now());
+      run_timers(os::host_now());
 
       // A cancellation must reach the library before the reply does.
       const auto cancels = [&hit](const model::FaultSpec& fault) {
@@ -274,21 +274,21 @@ class LiveRun final : faults::FaultHost {
     const Instant until = start_ + scenario_.until;
     while (!interrupted_) {
       injector_.poll();
-      run_timers(util::host_now());
+      run_timers(os::host_now());
       roles_.poll();
       if (existing_ == nullptr) write_outages_.poll();
 
       wait_for_events(until);
-      const bool expired = util::host_now() >= until;  // If so, all earlier lines are in the pipes.
+      const bool expired = os::host_now() >= until;  // If so, all earlier lines are in the pipes.
       read_lines();
       for (const auto& [client, gate] : gates_) {
         while (gate->is_closed()) open_gate(latest_incarnation(client), *gate);
       }
 
-      if (const auto how = cluster_.unexpected_exit()) throw util::ProcessDied(*how);
-      if (const auto how = locks_.unexpected_exit()) throw util::ProcessDied(*how);
+      if (const auto how = cluster_.unexpected_exit()) throw os::ProcessDied(*how);
+      if (const auto how = locks_.unexpected_exit()) throw os::ProcessDied(*how);
       for (auto& client : clients_) {
-        if (const auto how = client->unexpected_exit()) throw util::ProcessDied(*how);
+        if (const auto how = client->unexpected_exit()) throw os::ProcessDied(*how);
       }
 
       // A pending fault keeps the run going, unless it is only the next repetition of a recurring
@@ -299,7 +299,7 @@ class LiveRun final : faults::FaultHost {
       if (all_done() && std::ranges::all_of(timers_, recurs)) return history::RunEnd::clients_done;
       if (expired) return history::RunEnd::time_limit;
     }
-    throw util::EnvironmentFailure("interrupted");
+    throw os::EnvironmentFailure("interrupted");
   }
 
   // Sleeps until a client writes, a timer is due, `until` arrives, or the processes need polling.
@@ -346,7 +346,7 @@ class LiveRun final : faults::FaultHost {
     const Duration grace_period = 4 * clients::request_timeout(scenario_.lock.options) + 1s;
     for (auto& client : clients_) {
       if (!client->process().running() && client->events() < 0) continue;
-      if (!client->done() || util::host_now() < *client->done_at() + grace_period) return false;
+      if (!client->done() || os::host_now() < *client->done_at() + grace_period) return false;
     }
     return true;
   }
@@ -402,9 +402,9 @@ LiveRecording run_live(const Scenario& scenario, const LiveOptions& options,
     LiveRun run(scenario, scaled, options, history, existing ? &*existing : nullptr, interrupted);
     run.run();
     recording.stall = run.stall();
-  } catch (const util::EnvironmentFailure& failure) {
+  } catch (const os::EnvironmentFailure& failure) {
     recording.fail(failure.what());
-    recording.process_died = dynamic_cast<const util::ProcessDied*>(&failure) != nullptr;
+    recording.process_died = dynamic_cast<const os::ProcessDied*>(&failure) != nullptr;
   }
   return recording;
 }

@@ -6,7 +6,7 @@
 #include <array>
 #include <utility>
 
-#include "scenarios/src/util/reply_writer.h"
+#include "sim/redis/text/reply_writer.h"
 
 namespace holdfast::serve {
 namespace {
@@ -108,15 +108,15 @@ void Connection::run_requests() {
   Command command;
   while (may_run()) {
     switch (parser_.next(command, server().client_limits(session))) {
-      case util::RequestParser::Result::command:
+      case sim::redis::RequestParser::Result::command:
         owner_.execute(*this, command);
         break;
-      case util::RequestParser::Result::need_more:
+      case sim::redis::RequestParser::Result::need_more:
         return update_reading();
-      case util::RequestParser::Result::malformed:
+      case sim::redis::RequestParser::Result::malformed:
         reply(Reply::error(parser_.error()));
         return close_when_sent();
-      case util::RequestParser::Result::too_large:
+      case sim::redis::RequestParser::Result::too_large:
         return close();
     }
   }
@@ -157,7 +157,7 @@ void Connection::faults_changed() {
 
 void Connection::reply(const Reply& reply) {
   if (muted_ || state_ == State::closing) return;
-  util::write_reply(out_, reply);
+  sim::redis::write_reply(out_, reply);
   queue_output();
 }
 

@@ -12,10 +12,10 @@
 
 #include <holdfast/redis_client.h>
 
-#include "scenarios/src/util/request_parser.h"
 #include "scenarios/src/worlds/serve/cluster.h"
 #include "scenarios/src/worlds/serve/delay_line.h"
 #include "scenarios/src/worlds/serve/listener.h"
+#include "sim/redis/text/request_parser.h"
 
 namespace holdfast::serve {
 
@@ -128,7 +128,7 @@ class Connection {
   sim::EventId soft_limit_timer_ = {};
   std::optional<sim::SimTime> stalled_since_;  // Set while input may be waiting for a fault to end.
   DelayLine delayed_input_;
-  util::RequestParser parser_;
+  sim::redis::RequestParser parser_;
   std::string out_;           // New output. It then moves through the buffers below.
   DelayLine delayed_output_;  // Waiting for an injected delay.
   std::string ready_;         // Waiting for the socket, or for a partition to heal.

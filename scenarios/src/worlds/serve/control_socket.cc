@@ -9,8 +9,8 @@
 #include <system_error>
 #include <utility>
 
-#include "scenarios/src/util/reply_writer.h"
-#include "scenarios/src/util/request_parser.h"
+#include "sim/redis/text/reply_writer.h"
+#include "sim/redis/text/request_parser.h"
 
 namespace holdfast::serve {
 namespace {
@@ -62,17 +62,17 @@ class ControlSocket::Session {
     Command command;
     for (;;) {
       switch (parser_.next(command)) {
-        case util::RequestParser::Result::command:
+        case sim::redis::RequestParser::Result::command:
           // Do not execute the body of an HTTP request as inline commands.
           if (command.size() == 3 && command[2].starts_with("HTTP/")) return close();
           write(owner_->handler_(command));
           break;
-        case util::RequestParser::Result::need_more:
+        case sim::redis::RequestParser::Result::need_more:
           return;
-        case util::RequestParser::Result::malformed:
+        case sim::redis::RequestParser::Result::malformed:
           write(Reply::error(parser_.error()));
           return close();
-        case util::RequestParser::Result::too_large:
+        case sim::redis::RequestParser::Result::too_large:
           return close();
       }
 
@@ -83,7 +83,7 @@ class ControlSocket::Session {
   // Replies are short, so a full socket buffer means that the peer is not reading. Disconnect it.
   void write(const Reply& reply) {
     std::string text;
-    util::write_reply(text, reply);
+    sim::redis::write_reply(text, reply);
     uv_buf_t buffer = uv_buf_init(text.data(), static_cast<unsigned>(text.size()));
     const int sent = uv_try_write(stream(), &buffer, 1);
     if (sent < 0 || static_cast<std::size_t>(sent) < text.size()) close();
@@ -98,7 +98,7 @@ class ControlSocket::Session {
 
   ControlSocket* owner_;
   uv_pipe_t socket_{};
-  util::RequestParser parser_;
+  sim::redis::RequestParser parser_;
   std::array<char, 4096> bytes_{};
 };
 

@@ -3,6 +3,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <string>
 #include <vector>
 
@@ -33,9 +34,14 @@ class HistoryWriter final : public sim::ServerObserver {
   // something that is not simulated.
   bool is_busy() const { return is_busy_; }
   const std::string& missing_feature() const { return missing_feature_; }
+  // If set, decides whether a long script may go on. See script_may_continue().
+  std::function<bool(bool continued)> on_script_work;
 
   // sim::ServerObserver
   void not_simulated(std::string_view feature) override;
+  bool script_may_continue(bool continued) override {
+    return !on_script_work || on_script_work(continued);
+  }
   std::uint16_t watch_in_database(history::NodeId node, int database,
                                   std::string_view key) override;
   void key_set(const Key& key, std::string_view previous) override;

@@ -1,5 +1,7 @@
 #include "scenarios/src/worlds/simulated/sim_run.h"
 
+#include <fmt/format.h>
+
 #include <map>
 #include <optional>
 #include <string>
@@ -17,6 +19,7 @@
 #include "scenarios/src/model/distribution.h"
 #include "scenarios/src/model/requires.h"
 #include "scenarios/src/util/memo.h"
+#include "scenarios/src/util/script_time.h"
 #include "scenarios/src/util/stop.h"
 #include "scenarios/src/worlds/common/callers.h"
 #include "scenarios/src/worlds/common/cluster_routing.h"
@@ -47,6 +50,8 @@ constexpr std::uint32_t kValidUntilAction = 0x0a11d;
 constexpr std::uint32_t kSettledAction = 0x0e2d;
 // A loop iteration in which no time passes costs this many events, so that a busy loop stops early.
 constexpr std::uint64_t kInstantIterationCost = 100;
+// The Lua instructions between two reports of a script take about as long as this many events.
+constexpr std::uint64_t kScriptReportCost = 10;
 // The initial uptime exceeds any TTL, so that no server is excluded as recently restarted.
 constexpr Duration kInitialUptime = std::chrono::days(400);
 
@@ -92,6 +97,7 @@ struct SimRun::Impl final : sim::ProcessHooks, faults::FaultHost {
         injector(one, history, world),
         scheduler(one, history, injector, *this),
         endpoints(worlds::addresses(one)) {
+    writer.on_script_work = [this](bool continued) { return charge_script(continued); };
     for (std::size_t i = 0; i < one.clients.size(); ++i) {
       clients.push_back(std::make_unique<Client>(*this, i));
     }
@@ -112,7 +118,7 @@ struct SimRun::Impl final : sim::ProcessHooks, faults::FaultHost {
     // Charges a loop iteration to the run's budget. Stops the run and returns false if that is
     // spent.
     bool count_iteration(bool took_time) override {
-      if (!took_time) ++run.instant_iterations;
+      if (!took_time) run.other_work += kInstantIterationCost;
       if (!run.is_out_of_budget()) return true;
       run.world.kernel().stop();
       return false;
@@ -296,9 +302,23 @@ struct SimRun::Impl final : sim::ProcessHooks, faults::FaultHost {
   void close() {
     if (--open == 0) world.kernel().after(settle(), {&Impl::settled, this, 0, kSettledAction});
   }
-  // Covers the work that clients do without returning to the kernel, which counts its own events.
-  bool is_out_of_budget() const {
-    return history.events.size() + kInstantIterationCost * instant_iterations > scenario.max_events;
+  // Covers the work that clients and scripts do without returning to the kernel, which counts its
+  // own events.
+  bool is_out_of_budget() const { return history.events.size() + other_work > scenario.max_events; }
+
+  // Charges a long script to the budgets of the run and of the command. Stops the run and returns
+  // false if either is spent, or the run is abandoned.
+  bool charge_script(bool continued) {
+    other_work += kScriptReportCost;
+    drivers.guarded([continued] {
+      util::check_for_stop();
+      if (util::count_script_time(continued)) return;
+      throw std::runtime_error(fmt::format(
+          "Lua scripts have computed for {} s in all; make them cheaper, or use fewer runs",
+          util::kMostScriptTime.count()));
+    });
+    if (is_out_of_budget()) world.kernel().stop();
+    return !drivers.failure && !is_out_of_budget();
   }
 
   // Returns how long the run continues after the last client or fault has finished.
@@ -326,6 +346,7 @@ struct SimRun::Impl final : sim::ProcessHooks, faults::FaultHost {
     const std::size_t recorded = history.events.size();
     if (history.setup.has_child_processes()) world.end_processes();
     application.end_run();
+    drivers.processor.reset();
     history.events.resize(recorded);
 
     if (!writer.missing_feature().empty()) {
@@ -340,9 +361,9 @@ struct SimRun::Impl final : sim::ProcessHooks, faults::FaultHost {
     return checker.check(history, unmet_requires());
   }
 
-  // Runs the scenario's events in slices of a few milliseconds. Throws Stopped between two.
+  // Runs the scenario's events in slices of about a millisecond. Throws Stopped between two.
   sim::Kernel::End run_kernel() {
-    constexpr std::uint64_t kEventsPerSlice = 10'000;
+    constexpr std::uint64_t kEventsPerSlice = 2'000;
     const bool has_check = history.setup.application.contains("final-check");
     const Duration limit = scenario.until + (has_check ? external::kTimeForCheck : Duration());
     const sim::SimTime until(drivers.probe != nullptr ? Duration(drivers.probe->at + 1) : limit);
@@ -366,8 +387,9 @@ struct SimRun::Impl final : sim::ProcessHooks, faults::FaultHost {
     }
     for (const Event& skew : worlds::clocks_at_start(scenario, history)) record(skew);
 
-    instant_iterations = 0;
+    other_work = 0;
     drivers.started = 0;
+    drivers.has_late_timers = false;
     injector.reset();
     scheduler.start(now(), seed, without);
     for (auto& client : clients) {
@@ -389,16 +411,6 @@ struct SimRun::Impl final : sim::ProcessHooks, faults::FaultHost {
     worlds::follow_cluster_routing(scenario, history);
     history.fingerprint = world.kernel().fingerprint();
     history.kernel_events = world.kernel().events();
-  }
-
-  // Returns true if no earlier run of a scenario with this name violated one of these invariants.
-  bool is_new_violation(const check::CheckResult& result) const {
-    bool is_new = false;
-    for (const check::InvariantInfo& invariant : check::kRegistry) {
-      if (result[invariant.id].state != check::State::violated) continue;
-      is_new |= external::note_first_occurrence(scenario.name + " " + std::string(invariant.name));
-    }
-    return is_new;
   }
 
   // Returns the first of the scenario's `requires` that did not occur, or an empty string.
@@ -427,8 +439,8 @@ struct SimRun::Impl final : sim::ProcessHooks, faults::FaultHost {
   std::vector<model::Fact> facts;  // The scenario's `requires`, already validated by the parser.
   check::Checker checker;
   FailpointObserver failpoint_observer;
-  std::int64_t open = 0;  // The clients and faults that have not finished.
-  std::uint64_t instant_iterations = 0;
+  std::int64_t open = 0;         // The clients and faults that have not finished.
+  std::uint64_t other_work = 0;  // In events. See is_out_of_budget().
 };
 
 std::string probe_keys(const Scenario& scenario) {
@@ -474,8 +486,14 @@ SimRun::SimRun(const Scenario& scenario) {
 SimRun::~SimRun() = default;
 const check::CheckResult& SimRun::run(std::uint64_t seed, const std::vector<std::size_t>& without) {
   const check::CheckResult& result = impl_->run(seed, without);
-  if (history().setup.has_child_processes() && impl_->is_new_violation(result)) {
-    replay_in_new_processes(without);
+  const bool is_suspect =
+      history().setup.has_child_processes() && result.verdict == check::RunVerdict::violated;
+  if (is_suspect && external::note_first_occurrence(impl_->scenario.name)) {
+    SimRun again(impl_->scenario);
+    again.impl_->drivers.options = impl_->drivers.options;
+    again.bypass_step_cache();
+    again.impl_->run(seed, without);
+    again.require_fingerprint(history().fingerprint);
   }
   return result;
 }
@@ -506,28 +524,27 @@ void SimRun::probe_stacks(std::uint64_t seed, external::StackProbe& probe) {
   if (drivers.failure) std::rethrow_exception(std::exchange(drivers.failure, nullptr));
 }
 
-void SimRun::replay_in_new_processes(const std::vector<std::size_t>& without) {
+void SimRun::require_fingerprint(std::uint64_t earlier) const {
   const history::Setup& setup = history().setup;
-  if (!setup.has_child_processes()) return;
-  const Scenario& scenario = impl_->scenario;
-  const auto again = std::make_unique<Impl>(scenario, impl_->key_misfit);
-  again->run(setup.seed, without);
-  if (again->history.fingerprint == history().fingerprint) return;
+  if (!setup.has_child_processes() || history().fingerprint == earlier) return;
 
-  if (scenario.application) {
-    throw external::Failure(
-        scenario.clients.front().program->launch, external::Failure::kBroken,
-        "or another program is not deterministic: seed " + std::to_string(setup.seed) +
-            " ran differently the second time; let programs write files only in $TMPDIR");
-  }
+  const Scenario& scenario = impl_->scenario;
+  const model::DriverSpec& blamed =
+      scenario.application ? scenario.clients.front().program->launch
+                           : *driver_of(scenario, scenario.clients[setup.drivers[0].client - 1U]);
   throw external::Failure(
-      *driver_of(scenario, scenario.clients[setup.drivers[0].client - 1U]),
-      external::Failure::kBroken,
-      "is not deterministic: seed " + std::to_string(setup.seed) +
-          " ran differently in new processes; avoid files and random numbers from the "
-          "processor in the scenario's drivers (see \"Limits\" in drivers.md), or set "
-          "\"worlds\" to [\"live\"]");
+      blamed, external::Failure::kBroken,
+      fmt::format("{}is not deterministic: seed {} ran differently in new processes; {}",
+                  scenario.application ? "or another program " : "", setup.seed,
+                  external::kAdviceForDeterminism));
 }
+
+void SimRun::bypass_step_cache() { impl_->drivers.options.uses_cache = false; }
+void SimRun::skip_idle_ticks_after(Duration time) {
+  impl_->drivers.options.exact_timers_until = time;
+}
+bool SimRun::has_late_timers() const { return impl_->drivers.has_late_timers; }
+
 void SimRun::observe_failpoints(FailpointObserver observer) {
   impl_->failpoint_observer = std::move(observer);
 }

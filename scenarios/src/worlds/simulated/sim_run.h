@@ -45,8 +45,8 @@ class SimRun {
   SimRun& operator=(const SimRun&) = delete;
 
   // Simulates one seed and checks the history. The result and history() are valid until the next
-  // call. `without` lists the indices (from 0) of faults to omit. Throws NotSimulated and
-  // util::Stopped.
+  // call. `without` lists the indices (from 0) of faults to omit. Throws NotSimulated,
+  // util::Stopped, external::Failure, and std::runtime_error if scripts have taken too long.
   const check::CheckResult& run(std::uint64_t seed, const std::vector<std::size_t>& without = {});
   const history::History& history() const;
   // Like run(), but history() gets the run's messages: in a long run, those around `focus`.
@@ -56,9 +56,16 @@ class SimRun {
   std::vector<external::ProgramHit> record_program_hits(std::uint64_t seed);
   // Simulates one seed up to the probe's time, and fills in its stacks. Leaves history() invalid.
   void probe_stacks(std::uint64_t seed, external::StackProbe& probe);
-  // Throws external::Failure unless new driver processes repeat the last run exactly. run() does
-  // this for the first violation of each invariant, and also throws if a driver fails.
-  void replay_in_new_processes(const std::vector<std::size_t>& without = {});
+  // Throws external::Failure if the last run had child processes, and another fingerprint than an
+  // earlier one of the same seed. run() checks that for the first violation of each scenario.
+  void require_fingerprint(std::uint64_t earlier) const;
+
+  // Makes the child processes of later runs execute every step, instead of answering from memory.
+  void bypass_step_cache();
+  // Lets later runs wake an idle driver late, from this simulated time on. That is much faster if
+  // its library has a timer wheel, but such a run is no replay of its scenario and seed.
+  void skip_idle_ticks_after(Duration time);
+  bool has_late_timers() const;  // Returns true if the last run has woken a driver late.
 
   // Reports every failpoint hit of later runs. The history has only those that trigger a fault.
   using FailpointObserver =

@@ -1,5 +1,5 @@
 // Tests starting, pausing and killing child processes.
-#include "scenarios/src/util/child_process.h"
+#include "sim/os/child_process.h"
 
 #include <gtest/gtest.h>
 #include <signal.h>
@@ -11,24 +11,22 @@
 #include <fstream>
 #include <string>
 
-#include "scenarios/src/util/environment_failure.h"
 #include "scenarios/src/worlds/live/process/temporary_folder.h"
+#include "sim/os/environment_failure.h"
 
 namespace holdfast::live {
 namespace {
 
 using namespace std::chrono_literals;
 
-util::SpawnOptions shell(const std::string& script) {
-  return {"/bin/sh", {"sh", "-c", script}, {}};
-}
+os::SpawnOptions shell(const std::string& script) { return {"/bin/sh", {"sh", "-c", script}, {}}; }
 
 TEST(ChildProcess, ReportsExitCodeOrSignal) {
-  util::ChildProcess seven(shell("exit 7"));
+  os::ChildProcess seven(shell("exit 7"));
   ASSERT_TRUE(seven.wait_for_exit(10s));
   EXPECT_EQ(seven.exit_code(), 7);
   EXPECT_EQ(seven.exit_description(), "exit 7");
-  util::ChildProcess killed(shell("exec sleep 1000"));
+  os::ChildProcess killed(shell("exec sleep 1000"));
   EXPECT_TRUE(killed.running());
   killed.kill_hard();
   EXPECT_EQ(killed.exit_code(), std::nullopt);
@@ -36,19 +34,19 @@ TEST(ChildProcess, ReportsExitCodeOrSignal) {
 }
 
 TEST(ChildProcess, ReportsMissingProgram) {
-  const util::SpawnOptions plan{"/nonexistent/program", {"program"}, {}};
+  const os::SpawnOptions plan{"/nonexistent/program", {"program"}, {}};
   try {
-    util::ChildProcess child(plan);
+    os::ChildProcess child(plan);
     FAIL() << "it started";
-  } catch (const util::EnvironmentFailure& failure) {
+  } catch (const os::EnvironmentFailure& failure) {
     EXPECT_STREQ(failure.what(), "cannot run /nonexistent/program: No such file or directory");
   }
 }
 
 TEST(ChildProcess, StopAndContChangeTheProcessState) {
-  util::ChildProcess child(shell("while :; do :; done"));
+  os::ChildProcess child(shell("while :; do :; done"));
   EXPECT_FALSE(child.stopped());
-  const util::FaultEvidence stopped = child.stop();
+  const os::FaultEvidence stopped = child.stop();
   EXPECT_TRUE(child.stopped());
   EXPECT_LE(stopped.begun, stopped.verified);
   child.cont();
@@ -56,7 +54,7 @@ TEST(ChildProcess, StopAndContChangeTheProcessState) {
 }
 
 TEST(ChildProcess, DetectsChildThatStopsItself) {
-  util::ChildProcess child(shell("kill -STOP $$; exit 3"));
+  os::ChildProcess child(shell("kill -STOP $$; exit 3"));
   ASSERT_TRUE(child.wait_for_stop(10s));
   child.cont();
   ASSERT_TRUE(child.wait_for_exit(10s));
@@ -64,9 +62,9 @@ TEST(ChildProcess, DetectsChildThatStopsItself) {
 }
 
 TEST(ChildProcess, StopAfterExitThrows) {
-  util::ChildProcess child(shell("exit 0"));
+  os::ChildProcess child(shell("exit 0"));
   ASSERT_TRUE(child.wait_for_exit(10s));
-  EXPECT_THROW(child.stop(), util::EnvironmentFailure);
+  EXPECT_THROW(child.stop(), os::EnvironmentFailure);
   EXPECT_FALSE(child.stopped());
 }
 
@@ -74,11 +72,11 @@ TEST(ChildProcess, PassesEnvironmentAndOnlyTheListedDescriptors) {
   const TemporaryFolder folder;
   int text[2];
   ASSERT_EQ(pipe(text), 0);
-  util::SpawnOptions plan = shell("read line; echo $line $WORD; ls /proc/self/fd | wc -w");
+  os::SpawnOptions plan = shell("read line; echo $line $WORD; ls /proc/self/fd | wc -w");
   plan.environment = {{"WORD", "two"}};
   plan.output = folder.path() / "output";
   plan.descriptors = {{text[0], 0}};
-  util::ChildProcess child(plan);
+  os::ChildProcess child(plan);
   ASSERT_EQ(write(text[1], "one\n", 4), 4);
   ASSERT_TRUE(child.wait_for_exit(10s));
   std::ifstream in(plan.output);
@@ -96,7 +94,7 @@ TEST(ChildProcess, DiesWhenParentIsKilled) {
   ASSERT_EQ(pipe(numbers), 0);
   const pid_t runner = fork();
   if (runner == 0) {
-    util::ChildProcess child(shell("exec sleep 1000"));
+    os::ChildProcess child(shell("exec sleep 1000"));
     const pid_t pid = child.pid();
     if (write(numbers[1], &pid, sizeof pid) < 0) _exit(1);
     for (;;) ::pause();
@@ -107,7 +105,7 @@ TEST(ChildProcess, DiesWhenParentIsKilled) {
   EXPECT_EQ(kill(grandchild, 0), 0);
   kill(runner, SIGKILL);
   waitpid(runner, nullptr, 0);
-  const Instant end = util::host_now() + 10s;
+  const Instant end = os::host_now() + 10s;
   // The dead process may remain a zombie until its new parent reaps it.
   const auto is_dead = [grandchild] {
     std::ifstream in("/proc/" + std::to_string(grandchild) + "/stat");
@@ -115,7 +113,7 @@ TEST(ChildProcess, DiesWhenParentIsKilled) {
     std::getline(in, line);
     return line.empty() || line.find(") Z ") != std::string::npos;
   };
-  while (!is_dead() && util::host_now() < end) usleep(1000);
+  while (!is_dead() && os::host_now() < end) usleep(1000);
   EXPECT_TRUE(is_dead());
   close(numbers[0]);
   close(numbers[1]);

@@ -6,11 +6,11 @@
 #include <nlohmann/json.hpp>
 
 #include "scenarios/src/model/parse.h"
-#include "scenarios/src/util/environment_failure.h"
 #include "scenarios/src/worlds/live/backends/redis/monitor.h"
 #include "scenarios/src/worlds/live/backends/redis/redis_process.h"
 #include "scenarios/src/worlds/live/client/key_prefix.h"
 #include "scenarios/src/worlds/live/network/server_address.h"
+#include "sim/os/environment_failure.h"
 #include "tests/scenarios/cli/started_program.h"
 #include "tests/scenarios/worlds/live/one_redis.h"
 
@@ -84,7 +84,7 @@ TEST(ClockReading, AgreesUnlessTheClockJumped) {
   stepped.wall_minus_host += std::chrono::hours(1);
   EXPECT_FALSE(read_clock(commands).agrees_with(stepped));
   node->kill_hard();
-  EXPECT_THROW(read_clock(commands), util::EnvironmentFailure);
+  EXPECT_THROW(read_clock(commands), os::EnvironmentFailure);
 }
 
 std::string refusal(const std::string& text, const std::string& servers) {
@@ -238,7 +238,7 @@ TEST(ExistingServers, RejectsReplica) {
   const auto replica = servers.start(options);
   const auto scenario = parsed(holdfast::test::contents(catalogue("gc-pause")));
   EXPECT_NO_THROW(ExistingServers(scenario, addresses(at(*master))));
-  EXPECT_THROW(ExistingServers(scenario, addresses(at(*replica))), util::EnvironmentFailure);
+  EXPECT_THROW(ExistingServers(scenario, addresses(at(*replica))), os::EnvironmentFailure);
 }
 
 }  // namespace

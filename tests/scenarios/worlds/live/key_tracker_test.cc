@@ -146,7 +146,7 @@ TEST_F(KeyTrackerTest, SnapshotOfRealServerIsOrderedAmongCommands) {
   }
   notifies_ = true;
   Words changes;
-  for (const auto& event : events_until(util::host_now().time_since_epoch())) {
+  for (const auto& event : events_until(os::host_now().time_since_epoch())) {
     if (!event.starts_with("executed")) changes.push_back(event.substr(0, event.find(" @")));
   }
   EXPECT_EQ(changes, (Words{"set  ta", "set A ta", "deleted A ta"}));

@@ -8,8 +8,8 @@
 #include <string>
 #include <vector>
 
-#include "scenarios/src/util/environment_failure.h"
 #include "scenarios/src/worlds/live/backends/redis/server_clock.h"
+#include "sim/os/environment_failure.h"
 #include "tests/scenarios/worlds/live/one_redis.h"
 
 namespace holdfast::live {
@@ -54,13 +54,13 @@ TEST(Monitor, RecordsCommandsAndScriptCallsInOrder) {
   test::Servers servers;
   const auto redis = servers.start("n1");
   Monitor monitor(*redis);
-  const Instant begin = util::host_now();
+  const Instant begin = os::host_now();
   const std::string script = "return redis.call('get', KEYS[1])";
   redis->call({"SET", "k", "v", "NX", "PX", "10000"});
   redis->call({"EVAL", script, "1", "k"});
   redis->call({"DEL", "k"});
   ASSERT_TRUE(monitor.catch_up(*redis, 10s));
-  const Instant end = util::host_now();
+  const Instant end = os::host_now();
   const auto lines = monitor.lines();
   EXPECT_EQ(words_of(lines), (std::vector<Words>{{"SET", "k", "v", "NX", "PX", "10000"},
                                                  {"EVAL", script, "1", "k"},
@@ -115,8 +115,8 @@ TEST(Monitor, DetectsServerExit) {
   Monitor monitor(*redis);
   EXPECT_FALSE(monitor.ended());
   redis->kill_hard();
-  const Instant end = util::host_now() + 10s;
-  while (!monitor.ended() && util::host_now() < end) {
+  const Instant end = os::host_now() + 10s;
+  while (!monitor.ended() && os::host_now() < end) {
   }
   EXPECT_TRUE(monitor.ended());
   redis->restart(model::Persistence::none, std::nullopt);
@@ -129,7 +129,7 @@ TEST(Monitor, ThrowsIfServerIsDown) {
   test::Servers servers;
   const auto redis = servers.start("n1");
   redis->kill_hard();
-  EXPECT_THROW(Monitor monitor(*redis), util::EnvironmentFailure);
+  EXPECT_THROW(Monitor monitor(*redis), os::EnvironmentFailure);
 }
 
 }  // namespace

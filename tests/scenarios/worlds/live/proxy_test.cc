@@ -32,8 +32,8 @@ struct LinkedServer {
   Reply at_server(const Command& command) { return redis->call(command); }
   // Polls the server directly until `command` returns `wanted`. Returns false on timeout.
   bool server_shows(const Command& command, const Reply& wanted) {
-    const Instant end = util::host_now() + kLongTimeout;
-    while (util::host_now() < end) {
+    const Instant end = os::host_now() + kLongTimeout;
+    while (os::host_now() < end) {
       if (at_server(command) == wanted) return true;
     }
     return false;
@@ -107,7 +107,7 @@ TEST(Proxy, HoldAlsoDelaysConnectionClose) {
 TEST(Proxy, RefuseResetsOpenConnectionsAndRejectsNewOnes) {
   LinkedServer fixture;
   ASSERT_TRUE(fixture.call({"PING"}));
-  const util::FaultEvidence evidence = fixture.link.refuse();
+  const os::FaultEvidence evidence = fixture.link.refuse();
   EXPECT_NE(evidence.observation.find("1 connections reset"), std::string::npos)
       << evidence.observation;
   EXPECT_EQ(fixture.call({"PING"}), std::nullopt);
@@ -155,9 +155,9 @@ TEST(Proxy, DelaysOfBothDirectionsAddUp) {
   ASSERT_TRUE(fixture.call({"PING"}));
   fixture.link.delay(Direction::to_server, 60ms);
   fixture.link.delay(Direction::to_client, 40ms);
-  const Instant begin = util::host_now();
+  const Instant begin = os::host_now();
   ASSERT_TRUE(fixture.call({"PING"}));
-  EXPECT_GE(util::host_now() - begin, 100ms);
+  EXPECT_GE(os::host_now() - begin, 100ms);
   fixture.link.delay(Direction::both, Duration::zero());
   ASSERT_TRUE(fixture.call({"PING"}));
   EXPECT_EQ(fixture.link.counters().to_client.messages, 3u);
@@ -177,14 +177,14 @@ TEST(Proxy, RefusesConnectionsWhileTargetIsDown) {
   LinkedServer fixture;
   ASSERT_TRUE(fixture.call({"PING"}));
   fixture.redis->kill_hard();
-  const Instant end = util::host_now() + kLongTimeout;
+  const Instant end = os::host_now() + kLongTimeout;
   do {
     EXPECT_EQ(fixture.call({"PING"}), std::nullopt);
-  } while (fixture.client.last_error() != "Connection refused" && util::host_now() < end);
+  } while (fixture.client.last_error() != "Connection refused" && os::host_now() < end);
   EXPECT_EQ(fixture.client.last_error(), "Connection refused");
   fixture.redis->restart(model::Persistence::none, std::nullopt);
   std::optional<Reply> pong;
-  while (!pong && util::host_now() < end) pong = fixture.call({"PING"});
+  while (!pong && os::host_now() < end) pong = fixture.call({"PING"});
   EXPECT_TRUE(pong);
 }
 
@@ -202,8 +202,8 @@ TEST(Proxy, AHeldReplicationLinkLosesTheLockWhenTheMasterDies) {
 
   link.hold(Direction::to_client);
   ASSERT_TRUE(master->call({"SET", "lock", "A", "NX", "PX", "30000"}).is_ok());
-  const Instant end = util::host_now() + kLongTimeout;
-  while (link.counters().to_client.queued_bytes == 0 && util::host_now() < end) {
+  const Instant end = os::host_now() + kLongTimeout;
+  while (link.counters().to_client.queued_bytes == 0 && os::host_now() < end) {
   }
   EXPECT_GT(link.counters().to_client.queued_bytes, 0u);
   EXPECT_GT(master->replication_offset(), replica->replication_offset());

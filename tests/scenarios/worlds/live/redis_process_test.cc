@@ -11,8 +11,8 @@
 #include <stdexcept>
 #include <string>
 
-#include "scenarios/src/util/environment_failure.h"
 #include "scenarios/src/worlds/live/backends/redis/command_connection.h"
+#include "sim/os/environment_failure.h"
 #include "tests/scenarios/worlds/live/one_redis.h"
 
 namespace holdfast::live {
@@ -67,7 +67,7 @@ TEST(RedisProcess, ReportsPortInUse) {
   try {
     servers.start(options);
     FAIL() << "it started";
-  } catch (const util::EnvironmentFailure& failure) {
+  } catch (const os::EnvironmentFailure& failure) {
     const std::string text = failure.what();
     EXPECT_THAT(text, testing::MatchesRegex("redis-server n2 .port [0-9]+. failed to start: [^;]+; "
                                             "Warning: Could not create [^\n]*Address already in use"
@@ -79,23 +79,23 @@ TEST(RedisProcess, DetectsUnexpectedExit) {
   Servers servers;
   const auto redis = servers.start("n1");
   EXPECT_EQ(redis->unexpected_exit(), std::nullopt);
-  EXPECT_THROW(redis->call({"DEBUG", "SEGFAULT"}), util::EnvironmentFailure);
-  const Instant end = util::host_now() + 10s;
-  while (!redis->unexpected_exit() && util::host_now() < end) {
+  EXPECT_THROW(redis->call({"DEBUG", "SEGFAULT"}), os::EnvironmentFailure);
+  const Instant end = os::host_now() + 10s;
+  while (!redis->unexpected_exit() && os::host_now() < end) {
   }
   ASSERT_TRUE(redis->unexpected_exit());
   EXPECT_THAT(*redis->unexpected_exit(),
               testing::ContainsRegex("exited unexpectedly: signal 11; [^;\n]*"
                                      "crashed by signal: 11[^;\n]*$"));
-  EXPECT_THROW(redis->call({"PING"}), util::EnvironmentFailure);
+  EXPECT_THROW(redis->call({"PING"}), os::EnvironmentFailure);
 }
 
 TEST(RedisProcess, ReportsPanicMessage) {
   Servers servers;
   const auto redis = servers.start("n1");
-  EXPECT_THROW(redis->call({"DEBUG", "PANIC"}), util::EnvironmentFailure);
-  const Instant end = util::host_now() + 10s;
-  while (!redis->unexpected_exit() && util::host_now() < end) {
+  EXPECT_THROW(redis->call({"DEBUG", "PANIC"}), os::EnvironmentFailure);
+  const Instant end = os::host_now() + 10s;
+  while (!redis->unexpected_exit() && os::host_now() < end) {
   }
   EXPECT_THAT(*redis->unexpected_exit(), testing::ContainsRegex("; Guru Meditation: [^;\n]*$"));
 }
@@ -183,7 +183,7 @@ TEST(RedisProcess, PromotesReplicaAndDemotesOldMaster) {
   EXPECT_EQ(replica->call({"DEL", "lock"}).text,
             "READONLY You can't write against a read only replica.");
 
-  const util::FaultEvidence promoted = replica->promote();
+  const os::FaultEvidence promoted = replica->promote();
   EXPECT_EQ(promoted.observation.substr(0, 19), "ROLE reports master");
   EXPECT_TRUE(replica->call({"DEL", "lock"}).is_integer(1));
   master->follow({"127.0.0.1", replica->port()});
@@ -195,7 +195,7 @@ TEST(RedisProcess, PromotesReplicaAndDemotesOldMaster) {
 TEST(RedisProcess, WaitingForMoreReplicasThanThereAreIsAnError) {
   Servers servers;
   const auto redis = servers.start("n1");
-  EXPECT_THROW(redis->wait_for_replicas(1, 10ms), util::EnvironmentFailure);
+  EXPECT_THROW(redis->wait_for_replicas(1, 10ms), os::EnvironmentFailure);
 }
 
 }  // namespace

@@ -36,7 +36,7 @@ class RoleWatcherTest : public testing::Test {
   RoleWatcherTest() { worlds::init_history(scenario_, history::World::live, names_); }
 
   bool poll_until(const std::function<bool()>& state, Duration timeout) {
-    for (const Instant end = util::host_now() + timeout; util::host_now() < end;) {
+    for (const Instant end = os::host_now() + timeout; os::host_now() < end;) {
       roles_->poll();
       if (state()) return true;
       const timespec nap{0, 5'000'000};
@@ -61,7 +61,7 @@ class RoleWatcherTest : public testing::Test {
     roles_->restarted(server);
   }
   std::vector<std::string> role_changes() {
-    record_->finish(util::host_now(), history::RunEnd::clients_done);
+    record_->finish(os::host_now(), history::RunEnd::clients_done);
     std::vector<std::string> changes;
     for (const Event& event : names_.events) {
       const std::string node = names_.nodes[event.node];
@@ -80,7 +80,7 @@ class RoleWatcherTest : public testing::Test {
   const model::Scenario scenario_ = watched_master();
   history::History names_;
   std::unique_ptr<TestCluster> cluster_ = std::make_unique<TestCluster>(scenario_, names_);
-  std::unique_ptr<LiveHistory> record_ = std::make_unique<LiveHistory>(names_, util::host_now());
+  std::unique_ptr<LiveHistory> record_ = std::make_unique<LiveHistory>(names_, os::host_now());
   std::unique_ptr<RoleWatcher> roles_ =
       std::make_unique<RoleWatcher>(scenario_, *cluster_, *record_, names_);
 };
@@ -103,7 +103,7 @@ TEST_F(RoleWatcherTest, OldMasterRejoinsAsReplica) {
   cluster_->stop_sentinels();
   poll_until([] { return false; }, 50ms);
   worlds::LockKeys keys(names_);
-  cluster_->record_server_events(*record_, keys, util::host_now());
+  cluster_->record_server_events(*record_, keys, os::host_now());
   EXPECT_EQ(role_changes(),
             (std::vector<std::string>{"n1r promoted", "n1 is n1r", "n1 follows n1r"}));
   EXPECT_TRUE(names_.setup.evidence.server_keys);

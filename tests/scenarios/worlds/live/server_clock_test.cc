@@ -8,7 +8,7 @@
 #include <memory>
 #include <string>
 
-#include "scenarios/src/util/environment_failure.h"
+#include "sim/os/environment_failure.h"
 #include "tests/scenarios/worlds/live/one_redis.h"
 
 namespace holdfast::live {
@@ -37,7 +37,7 @@ TEST(ServerClock, ForwardJumpExpiresLock) {
   SkewedServer skewed;
   skewed.take_lock("3000");
   EXPECT_GT(skewed.pttl(), 0);
-  const util::FaultEvidence evidence = skewed.clock.step(10s, *skewed.redis);
+  const os::FaultEvidence evidence = skewed.clock.step(10s, *skewed.redis);
   EXPECT_NE(evidence.observation.find("ahead of the host's"), std::string::npos);
   EXPECT_TRUE(skewed.redis->call({"GET", "lock"}).is_nil());
 }
@@ -54,13 +54,12 @@ TEST(ServerClock, AFastClockShortensALockByItsRate) {
   SkewedServer skewed;
   skewed.clock.set_rate(250'000, *skewed.redis);
   skewed.take_lock("60000");
-  const Instant begin = util::host_now();
+  const Instant begin = os::host_now();
   const std::int64_t first = skewed.pttl();
-  while (util::host_now() - begin < 400ms) {
+  while (os::host_now() - begin < 400ms) {
   }
   const std::int64_t passed_by_server = first - skewed.pttl();
-  const auto passed =
-      std::chrono::ceil<std::chrono::milliseconds>(util::host_now() - begin).count();
+  const auto passed = std::chrono::ceil<std::chrono::milliseconds>(os::host_now() - begin).count();
   EXPECT_GE(passed_by_server, 400 * 5 / 4 - 2);
   EXPECT_LE(passed_by_server, passed * 5 / 4 + 2);
   skewed.clock.verify(*skewed.redis);
@@ -71,8 +70,8 @@ TEST(ServerClock, FrozenClockPreventsExpiry) {
   skewed.take_lock("50");
   skewed.clock.set_rate(-1'000'000, *skewed.redis);
   const std::int64_t left = skewed.pttl();
-  const Instant begin = util::host_now();
-  while (util::host_now() - begin < 100ms) {
+  const Instant begin = os::host_now();
+  while (os::host_now() - begin < 100ms) {
   }
   EXPECT_EQ(skewed.pttl(), left);
   EXPECT_EQ(skewed.redis->call({"GET", "lock"}), Reply::bulk("A"));
@@ -99,7 +98,7 @@ TEST(ServerClock, TheShimIsFoundNearTheProgram) {
 
 TEST(ServerClock, VerificationFailsWithoutShim) {
   SkewedServer unskewed(false);
-  EXPECT_THROW(unskewed.clock.step(10s, *unskewed.redis), util::EnvironmentFailure);
+  EXPECT_THROW(unskewed.clock.step(10s, *unskewed.redis), os::EnvironmentFailure);
 }
 
 }  // namespace

@@ -1,4 +1,4 @@
-#include "scenarios/src/util/request_parser.h"
+#include "sim/redis/text/request_parser.h"
 
 #include <gtest/gtest.h>
 
@@ -10,7 +10,7 @@
 namespace holdfast::serve {
 namespace {
 
-using Result = util::RequestParser::Result;
+using Result = sim::redis::RequestParser::Result;
 
 // Formats each parsed request as "[a|b|c]", followed by the protocol error, if any.
 class Reader {
@@ -37,7 +37,7 @@ class Reader {
   const std::string& seen() const { return seen_; }
 
  private:
-  util::RequestParser parser_;
+  sim::redis::RequestParser parser_;
   bool ended_ = false;
   std::string seen_;
 };
@@ -121,7 +121,7 @@ TEST(RequestParser, ReportsRedisProtocolErrors) {
 
 TEST(RequestParser, LimitsUnauthenticatedClients) {
   const auto end = [](std::string_view bytes) {
-    util::RequestParser parser;
+    sim::redis::RequestParser parser;
     Command command;
     parser.append(bytes);
     return parser.next(command, {.unauthenticated = true}) == Result::need_more ? ""

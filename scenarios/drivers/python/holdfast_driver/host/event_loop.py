@@ -1,13 +1,15 @@
 """Runs the awaitables of a driver on one asyncio event loop, which has its own thread."""
 
+import contextvars
 import functools
+import sys
 import threading
 
 _starting = threading.Lock()
 
 
 def _run(loop):
-    """Passes an exit or interrupt in a task to the caller that waits for it, and goes on."""
+    """Goes on after an exit or interrupt in a task. Whoever awaits that task gets it."""
     while True:
         try:
             loop.run_forever()
@@ -33,24 +35,72 @@ def tasks():
     return asyncio.all_tasks(_loop())
 
 
-def wait_for(awaitable, on_start=None):
-    """Runs `awaitable` in a task until that ends, and returns its result.
+class Caller:
+    """The context variables and the task that all calls of one caller share.
 
-    Calls `on_start(cancel)` first. Any thread may call `cancel()` to cancel the task. The result
-    is then None, unless the task has finished or goes on.
+    A lock may keep its token in a ContextVar, or know its holder by asyncio.current_task(). In an
+    application, one `async with` block has both the acquire and the release.
     """
-    import asyncio
 
-    async def run():
-        if not on_start:
-            return await awaitable
-        task = asyncio.current_task()
-        on_start(lambda: loop.call_soon_threadsafe(task.cancel))
+    def __init__(self, context=None):
+        self.context = contextvars.copy_context() if context is None else context
+        self._task = self._calls = None  # Both are created by the first awaitable.
+        self._running = None  # The future of the call in progress.
+
+    def wait_for(self, awaitable, on_start=None):
+        """Awaits `awaitable` in the caller's task, and returns its result.
+
+        Calls `on_start(cancel)` first. Any thread may call `cancel()` to cancel the call. The
+        result is then None, unless the call has finished or goes on.
+        """
+        from concurrent.futures import Future
+
+        with _starting:
+            loop = _loop()
+        result = Future()
+        loop.call_soon_threadsafe(self._submit, (awaitable, on_start, result))
+        return result.result()
+
+    def _submit(self, call):
+        import asyncio
+
+        if not self._task:
+            self._calls = asyncio.Queue()
+            if sys.version_info >= (3, 11):
+                self._task = _loop().create_task(self._serve(), context=self.context)
+            else:  # The task gets a copy, so the plain functions do not see its changes.
+                self._task = self.context.run(_loop().create_task, self._serve())
+        self._calls.put_nowait(call)
+
+    async def _serve(self):
+        import asyncio
+
+        while True:
+            try:
+                call = await self._calls.get()
+            except asyncio.CancelledError:
+                continue  # A library may cancel the holder's task, which has no work to stop.
+            while hasattr(self._task, "uncancel") and self._task.uncancel():
+                pass
+            # The caller's thread may enter the context only after this task has left it.
+            _loop().call_soon(await self._await(*call))
+
+    async def _await(self, awaitable, on_start, result):
+        """Returns the function that completes `result`."""
+        import asyncio
+
+        def cancel():
+            if self._running is result:
+                self._task.cancel()
+
+        self._running = result
         try:
-            return await awaitable
+            if on_start:
+                on_start(lambda: _loop().call_soon_threadsafe(cancel))
+            return functools.partial(result.set_result, await awaitable)
         except asyncio.CancelledError:
-            return None
-
-    with _starting:
-        loop = _loop()
-    return asyncio.run_coroutine_threadsafe(run(), loop).result()
+            return functools.partial(result.set_result, None) if on_start else result.cancel
+        except BaseException as error:
+            return functools.partial(result.set_exception, error)
+        finally:
+            self._running = None

@@ -1,7 +1,9 @@
 """Sets up the process, performs the handshake and starts the session."""
 
 import encodings.idna  # noqa: F401  Each run would otherwise import it for its first connection.
+import functools
 import gc
+import operator
 import os
 import random
 import signal
@@ -13,6 +15,7 @@ from .driver_file import DriverFile
 from .inbox import Inbox
 from .session import Session, report_thread_failures
 from .stacks import all_stacks, print_locals, print_traceback
+from .warm_up import warm_up
 
 
 def main(path):
@@ -22,6 +25,13 @@ def main(path):
         _serve(channel, path, channel.receive())
     except Exception as error:
         channel.fail(error)
+
+
+def _remember_process_id():
+    """redis-py asks for the id three times per command, and each system call stops a simulation."""
+    ask, known = os.getpid, [os.getpid()]
+    os.register_at_fork(after_in_child=lambda: known.append(ask()))
+    os.getpid = functools.partial(operator.getitem, known, -1)
 
 
 def _serve(channel, path, hello):
@@ -55,9 +65,11 @@ def _serve(channel, path, hello):
     report_thread_failures(channel.fail)
     sys.breakpointhook = print_locals
 
+    _remember_process_id()
     seed, own_seeds = random.seed, []
     random.seed = lambda a=None, version=2: own_seeds.append(a) or seed(a, version)
     driver = DriverFile(path, hello)
+    warm_up(hello.get("warm_up"))
     driver.handshake(channel.send)
     gc.freeze()  # A collection would write to every page that a run shares with its snapshot.
     try:

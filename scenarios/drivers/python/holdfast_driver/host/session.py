@@ -1,5 +1,6 @@
 """Maps the calls of one process to a driver."""
 
+import functools
 import inspect
 import threading
 import traceback
@@ -7,7 +8,7 @@ from collections.abc import Awaitable
 
 from .. import DriverError, Lease, Request, Store
 from .channel import error_text
-from .event_loop import wait_for
+from .event_loop import Caller
 from .stacks import print_traceback
 
 
@@ -25,14 +26,14 @@ def is_driver_failure(error):
     return innermost.f_globals.get("__name__") == "__driver__"
 
 
-def _invoke(name, function, *arguments):
+def _invoke(caller, name, function, *arguments):
     try:
-        result = function(*arguments)
+        result = caller.context.run(function, *arguments)
     except TypeError as error:
         if error.__traceback__.tb_next is None:
             raise DriverError(f"cannot call the driver's {name} function: {error}") from None
         raise
-    return wait_for(result) if isinstance(result, Awaitable) else result
+    return caller.wait_for(result) if isinstance(result, Awaitable) else result
 
 
 def _takes_one_argument(function):
@@ -46,10 +47,10 @@ def _succeeded(result):
     return result is None or bool(result)
 
 
-def _valid_ms(lease):
+def _valid_ms(caller, lease):
     """Raises DriverError, because failing the call would drop a lease that was granted."""
     try:
-        return _invoke("remaining", lease.remaining) * 1000 if lease.remaining else None
+        return _invoke(caller, "remaining", lease.remaining) * 1000 if lease.remaining else None
     except Exception as error:
         failure = DriverError(f"remaining() raised {error_text(error)}")
         raise failure.with_traceback(error.__traceback__) from None
@@ -91,22 +92,25 @@ class Session:
         is_redis = self._description.backend == "redis"
         if is_redis:
             self._send("started")
-        self._attempt(self._connect)  # After a failure, the next call connects again.
+        first = Caller()
+        self._attempt(self._connect, first)  # After a failure, the next call connects again.
         if not is_redis:
             self._send("started")
 
-        for caller in range(1, self._callers):
-            threading.Thread(target=self._serve, args=(caller,), daemon=True).start()
-        self._serve(0)
+        # The others start with the context variables that connect() has set.
+        for number in range(1, self._callers):
+            arguments = (number, Caller(first.context.copy()))
+            threading.Thread(target=self._serve, args=arguments, daemon=True).start()
+        self._serve(0, first)
 
-    def _serve(self, caller):
+    def _serve(self, number, caller):
         try:
             while True:
-                self._answer(self._inbox.next_call(caller))
+                self._answer(caller, self._inbox.next_call(number))
         except (SystemExit, KeyboardInterrupt) as error:
             self._crash(error)
 
-    def _answer(self, call):
+    def _answer(self, caller, call):
         handlers = {
             "acquire": self._acquire,
             "extend": self._extend,
@@ -115,7 +119,7 @@ class Session:
             "read": self._read,
             "write": self._write,
         }
-        result = self._attempt(handlers[call["type"]], call)
+        result = self._attempt(handlers[call["type"]], caller, call)
         lease = result.pop("lease", None)
         with self._notifying:
             self._send("return", id=call["id"], **result)
@@ -134,13 +138,13 @@ class Session:
             print_traceback(error)
             return {"ok": False, "error": error_text(error)}
 
-    def _connect(self):
+    def _connect(self, caller):
         with self._connecting:
-            return self._client or self._create_client()
+            return self._client or self._create_client(caller)
 
-    def _create_client(self):
+    def _create_client(self, caller):
         try:
-            self._client = _invoke("connect", self._module.connect, self._config)
+            self._client = _invoke(caller, "connect", self._module.connect, self._config)
         except (AttributeError, LookupError, TypeError, ValueError) as error:
             failure = DriverError(f"connect() raised {error_text(error)}")
             raise failure.with_traceback(error.__traceback__) from None
@@ -151,14 +155,17 @@ class Session:
             raise DriverError("connect() must return the acquire function, which takes a Request")
         return self._client
 
-    def _read(self, call):
-        return {"ok": True, "value": _invoke("read", self._connect().read, call["key"])}
+    def _read(self, caller, call):
+        return {
+            "ok": True,
+            "value": _invoke(caller, "read", self._connect(caller).read, call["key"]),
+        }
 
-    def _write(self, call):
-        accepted = _invoke("write", self._connect().write, call["key"], call["value"])
+    def _write(self, caller, call):
+        accepted = _invoke(caller, "write", self._connect(caller).write, call["key"], call["value"])
         return {"ok": _succeeded(accepted)}
 
-    def _acquire(self, call):
+    def _acquire(self, caller, call):
         request = Request(
             key=call["key"],
             mode=call.get("mode", "write"),
@@ -168,9 +175,10 @@ class Session:
             on_renewed=lambda: self._on_renewed(call["id"]),
             keys=call.get("keys") or [call["key"]],
         )
-        lease = self._inbox.run_interruptible(call["id"], self._connect(), request)
+        acquire = functools.partial(caller.context.run, self._connect(caller))
+        lease = self._inbox.run_interruptible(call["id"], acquire, request)
         if isinstance(lease, Awaitable):
-            lease = wait_for(lease, lambda cancel: self._inbox.on_cancel(call["id"], cancel))
+            lease = caller.wait_for(lease, functools.partial(self._inbox.on_cancel, call["id"]))
         if not lease:
             return {"ok": False}
         if not isinstance(lease, Lease):
@@ -182,23 +190,23 @@ class Session:
             "lease": lease,
             "token": _token_text(lease.token),
             "fencing_token": lease.fencing_token,
-            "valid_ms": _valid_ms(lease),
+            "valid_ms": _valid_ms(caller, lease),
         }
 
-    def _extend(self, call):
+    def _extend(self, caller, call):
         lease = self._leases[call["lock"]]
-        if not _succeeded(_invoke("extend", lease.extend, call["ttl_ms"] / 1000)):
+        if not _succeeded(_invoke(caller, "extend", lease.extend, call["ttl_ms"] / 1000)):
             return {"ok": False}
-        return {"ok": True, "valid_ms": _valid_ms(lease)}
+        return {"ok": True, "valid_ms": _valid_ms(caller, lease)}
 
-    def _held(self, call):
+    def _held(self, caller, call):
         lease = self._leases[call["lock"]]
-        return {"ok": bool(_invoke("held", lease.held))} if lease.held else {}
+        return {"ok": bool(_invoke(caller, "held", lease.held))} if lease.held else {}
 
-    def _release(self, call):
+    def _release(self, caller, call):
         with self._notifying:
             lease = self._leases.pop(call["lock"])
-        return {"ok": _succeeded(_invoke("release", lease.release))}
+        return {"ok": _succeeded(_invoke(caller, "release", lease.release))}
 
     def _on_lost(self, lock):
         with self._notifying:
@@ -209,7 +217,8 @@ class Session:
     def _on_renewed(self, lock):
         with self._notifying:
             if lock in self._leases and self._leases[lock].remaining:
-                self._send("renewed", lock=lock, valid_ms=_valid_ms(self._leases[lock]))
+                # This is no call of the holder, which may be in one.
+                self._send("renewed", lock=lock, valid_ms=_valid_ms(Caller(), self._leases[lock]))
 
 
 def report_thread_failures(fail):

@@ -52,7 +52,14 @@ def print_traceback(error):
     start = error.__traceback__
     while start and (_is_host(start.tb_frame) or _is_pythons(start.tb_frame)):
         start = start.tb_next
-    traceback.print_exception(type(error), error, start or error.__traceback__, chain=False)
+
+    # print_exception() would check each file on the disk, parse each line, and write line by line.
+    frames = [
+        (frame.f_code.co_filename, line, frame.f_code.co_name, None)
+        for frame, line in traceback.walk_tb(start or error.__traceback__)
+    ]
+    lines = traceback.format_list(frames) + traceback.format_exception_only(type(error), error)
+    sys.stderr.write("".join(["Traceback (most recent call last):\n", *lines]))
 
 
 def print_locals(*arguments, **options):

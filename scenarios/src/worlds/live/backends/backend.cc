@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "scenarios/src/util/environment_failure.h"
+#include "sim/os/environment_failure.h"
 
 namespace holdfast::live {
 
@@ -12,7 +12,7 @@ std::optional<std::string> ServerProcess::unexpected_exit() {
 }
 
 void ServerProcess::fail(const std::string& problem) const {
-  throw util::EnvironmentFailure(describe(problem));
+  throw os::EnvironmentFailure(describe(problem));
 }
 
 std::vector<ClientConfig::Address> Backend::addresses(const std::string& client) {
@@ -27,7 +27,7 @@ Backend::Link& Backend::find_link(const std::string& client, const std::string& 
   for (auto& one : links_) {
     if (one.client == client && one.address == address) return one;
   }
-  throw util::EnvironmentFailure("client " + client + " has no link to " + address);
+  throw os::EnvironmentFailure("client " + client + " has no link to " + address);
 }
 
 ProxyLink& Backend::link(const std::string& client, const std::string& address) {
@@ -39,17 +39,17 @@ bool Backend::is_open(const Link& link) const {
          !blocked_.contains({link.client, link.target});
 }
 
-util::FaultEvidence Backend::refuse(const std::string& client, const std::string& address) {
+os::FaultEvidence Backend::refuse(const std::string& client, const std::string& address) {
   Link& one = find_link(client, address);
   one.refused = true;
   return one.link->refuse();
 }
 
-util::FaultEvidence Backend::accept(const std::string& client, const std::string& address) {
+os::FaultEvidence Backend::accept(const std::string& client, const std::string& address) {
   Link& one = find_link(client, address);
   one.refused = false;
   if (is_open(one)) return one.link->accept();
-  return {util::host_now(), util::host_now(),
+  return {os::host_now(), os::host_now(),
           "the link stays closed because of another fault or a restart"};
 }
 
@@ -80,13 +80,13 @@ bool Backend::is_address(const std::string& name) const {
   return std::ranges::count(links_, name, &Link::address) > 0;
 }
 
-util::FaultEvidence Backend::block(const std::string& client, const std::string& server) {
-  const Instant begun = util::host_now();
+os::FaultEvidence Backend::block(const std::string& client, const std::string& server) {
+  const Instant begun = os::host_now();
   blocked_.emplace(client, server);
   for (auto& one : links_) {
     if (one.client == client && one.target == server) one.link->refuse();
   }
-  return {begun, util::host_now(), "no link of " + client + " leads to " + server};
+  return {begun, os::host_now(), "no link of " + client + " leads to " + server};
 }
 
 }  // namespace holdfast::live

@@ -9,10 +9,10 @@
 #include <utility>
 #include <vector>
 
-#include "scenarios/src/util/child_process.h"
 #include "scenarios/src/worlds/live/client/client_protocol.h"
 #include "scenarios/src/worlds/live/network/proxy.h"
 #include "scenarios/src/worlds/live/process/temporary_folder.h"
+#include "sim/os/child_process.h"
 
 namespace holdfast::live {
 
@@ -23,13 +23,12 @@ class ServerProcess {
   virtual std::uint16_t port() const = 0;
 
   // Pause and resume the server with SIGSTOP and SIGCONT.
-  util::FaultEvidence stop() { return child_->stop(); }
-  util::FaultEvidence cont() { return child_->cont(); }
+  os::FaultEvidence stop() { return child_->stop(); }
+  os::FaultEvidence cont() { return child_->cont(); }
   // Kills the server and waits for the exit. Writes that were not persisted are lost.
-  virtual util::FaultEvidence kill_hard() = 0;
-  virtual util::FaultEvidence
-  restart() = 0;  // Keeps the port, the settings and the persisted data.
-  virtual util::FaultEvidence promote() = 0;  // Makes a replica accept writes.
+  virtual os::FaultEvidence kill_hard() = 0;
+  virtual os::FaultEvidence restart() = 0;  // Keeps the port, the settings and the persisted data.
+  virtual os::FaultEvidence promote() = 0;  // Makes a replica accept writes.
 
   bool running() { return child_->running(); }  // Also true while the server is paused.
   bool is_responsive() { return child_->running() && !child_->stopped(); }
@@ -41,7 +40,7 @@ class ServerProcess {
   virtual std::string describe(const std::string& problem) const = 0;
   [[noreturn]] void fail(const std::string& problem) const;
 
-  std::unique_ptr<util::ChildProcess> child_;
+  std::unique_ptr<os::ChildProcess> child_;
   bool killed_ = false;  // kill_hard() was called.
 };
 
@@ -62,14 +61,14 @@ class Backend {
   bool is_address(const std::string& name) const;
   ProxyLink& link(const std::string& client, const std::string& address);
   // Resets the client's connections to `address` and refuses new ones until accept() is called.
-  util::FaultEvidence refuse(const std::string& client, const std::string& address);
-  util::FaultEvidence accept(const std::string& client, const std::string& address);
+  os::FaultEvidence refuse(const std::string& client, const std::string& address);
+  os::FaultEvidence accept(const std::string& client, const std::string& address);
   // Refuse and allow all client connections to `server`. A restarting Redis server stays closed
   // until MONITOR is attached again, so that no command goes unobserved.
   void close_to_clients(const std::string& server);
   void open_to_clients(const std::string& server);
   // Prevents `client` from reaching the replica `server`, even after the replica is promoted.
-  util::FaultEvidence block(const std::string& client, const std::string& server);
+  os::FaultEvidence block(const std::string& client, const std::string& server);
   // Points `address` at the promoted `replica`, as a DNS or proxy update does after a failover.
   void redirect(const std::string& address, const std::string& replica);
 

@@ -11,8 +11,8 @@
 
 #include "scenarios/src/clients/external/description.h"
 #include "scenarios/src/model/file_text.h"
-#include "scenarios/src/util/environment_failure.h"
 #include "scenarios/src/worlds/live/network/reserved_port.h"
+#include "sim/os/environment_failure.h"
 
 namespace holdfast::live {
 namespace {
@@ -23,10 +23,10 @@ constexpr auto kServerTimeout = 90s;  // Three JVMs start slowly on a busy host.
 
 // Polls `condition` until it is true. Throws EnvironmentFailure on timeout or interruption.
 void await(const std::string& what, const std::atomic<bool>& interrupted, const auto& condition) {
-  const Instant end = util::host_now() + kServerTimeout;
+  const Instant end = os::host_now() + kServerTimeout;
   while (!condition()) {
-    if (interrupted || util::host_now() > end) {
-      throw util::EnvironmentFailure("gave up waiting for " + what);
+    if (interrupted || os::host_now() > end) {
+      throw os::EnvironmentFailure("gave up waiting for " + what);
     }
     std::this_thread::sleep_for(100ms);
   }
@@ -51,42 +51,42 @@ class ScriptedServer final : public ServerProcess {
   }
 
   void launch() {
-    child_ = std::make_unique<util::ChildProcess>(script("run"));
+    child_ = std::make_unique<os::ChildProcess>(script("run"));
     killed_ = false;
   }
   // Runs an action of the script. Returns its output, or an empty string if it fails.
   std::string call(const std::string& action) const {
-    const util::SpawnOptions options = script(action);
+    const os::SpawnOptions options = script(action);
     std::filesystem::remove(options.output);
-    util::ChildProcess tool(options);
+    os::ChildProcess tool(options);
     return tool.wait_for_exit(kServerTimeout) && tool.exit_code() == 0 ? output(action) : "";
   }
   // Returns "leader", "follower", or an empty string if the server is not ready.
   std::string role() { return listens() ? call("role") : ""; }
 
-  util::FaultEvidence kill_hard() override {
-    if (const auto how = unexpected_exit()) throw util::ProcessDied(*how);
-    const Instant begun = util::host_now();
+  os::FaultEvidence kill_hard() override {
+    if (const auto how = unexpected_exit()) throw os::ProcessDied(*how);
+    const Instant begun = os::host_now();
     killed_ = true;
     end_process_tree();
-    const util::FaultEvidence exited = child_->kill_hard();
+    const os::FaultEvidence exited = child_->kill_hard();
     return {begun, exited.verified, exited.observation};
   }
-  util::FaultEvidence restart() override {
-    const Instant begun = util::host_now();
+  os::FaultEvidence restart() override {
+    const Instant begun = os::host_now();
     launch();
     await("a restart of " + scenario_.backend, interrupted_, [this] { return listens(); });
-    return {begun, util::host_now(), "the new process accepts connections"};
+    return {begun, os::host_now(), "the new process accepts connections"};
   }
-  util::FaultEvidence promote() override {
-    const Instant begun = util::host_now();
+  os::FaultEvidence promote() override {
+    const Instant begun = os::host_now();
     call("promote");
     if (role() != "leader") fail("was not promoted: " + output("promote"));
-    return {begun, util::host_now(), "the standby has left recovery"};
+    return {begun, os::host_now(), "the standby has left recovery"};
   }
 
  private:
-  util::SpawnOptions script(const std::string& action) const {
+  os::SpawnOptions script(const std::string& action) const {
     const auto file = external::drivers_folder() / "servers" / (scenario_.backend + ".sh");
     return {"/bin/bash", {"bash", file, action}, variables_, data_.string() + "." + action};
   }
@@ -101,7 +101,7 @@ class ScriptedServer final : public ServerProcess {
                        log.substr(tail));
   }
   bool listens() {
-    if (const auto how = unexpected_exit()) throw util::ProcessDied(*how);
+    if (const auto how = unexpected_exit()) throw os::ProcessDied(*how);
     return is_responsive() && !refuses(SocketAddress::loopback(port()));
   }
   // PostgreSQL has a process group for each session. SIGQUIT aborts them all without a checkpoint.
@@ -128,7 +128,7 @@ class ScriptedBackend final : public Backend {
 
     setup.server = servers_.begin()->second.call("version");
     if (setup.server.empty()) {
-      throw util::EnvironmentFailure(
+      throw os::EnvironmentFailure(
           fmt::format("{0} is not installed; run {1}/servers/install.sh {0}", scenario.backend,
                       external::drivers_folder().string()));
     }
@@ -137,7 +137,7 @@ class ScriptedBackend final : public Backend {
     for (auto& [name, one] : servers_) one.launch();
     for (auto& entry : servers_) {
       await(scenario.backend + " " + entry.first + " to start", interrupted, [&] {
-        if (const auto how = unexpected_exit()) throw util::ProcessDied(*how);
+        if (const auto how = unexpected_exit()) throw os::ProcessDied(*how);
         return !entry.second.role().empty();
       });
     }
@@ -162,7 +162,7 @@ class ScriptedBackend final : public Backend {
       // A majority of the three servers must be up.
       if (std::ranges::count_if(servers_, [](auto& one) { return one.second.is_responsive(); }) <
           2) {
-        throw util::EnvironmentFailure(
+        throw os::EnvironmentFailure(
             "two servers are down, so there is no \"leader\"; name a server");
       }
       found =

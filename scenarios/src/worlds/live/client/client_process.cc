@@ -8,7 +8,7 @@
 #include <utility>
 
 #include "scenarios/src/model/file_text.h"
-#include "scenarios/src/util/environment_failure.h"
+#include "sim/os/environment_failure.h"
 
 namespace holdfast::live {
 
@@ -24,7 +24,7 @@ struct Pipe {
 
 Pipe make_pipe() {
   std::array<int, 2> ends{};
-  if (pipe2(ends.data(), O_CLOEXEC) != 0) util::fail_with_errno("cannot make a pipe");
+  if (pipe2(ends.data(), O_CLOEXEC) != 0) os::fail_with_errno("cannot make a pipe");
   return {ends[0], ends[1]};
 }
 
@@ -49,17 +49,17 @@ ClientProcess::ClientProcess(const ClientConfig& config, const std::filesystem::
   const Pipe to_client = make_pipe();
   const Pipe from_client = make_pipe();
 
-  util::SpawnOptions plan;
+  os::SpawnOptions plan;
   plan.program = "/proc/self/exe";
   plan.arguments = {"holdfast", "live-client", std::to_string(kEventsDescriptor)};
   plan.output = log;
-  plan.group = util::ProcessGroup::signalled;  // Includes the client's driver.
+  plan.group = os::ProcessGroup::signalled;  // Includes the client's driver.
   plan.descriptors = {{to_client.read, STDIN_FILENO}, {from_client.write, kEventsDescriptor}};
 
   stdin_ = to_client.write;
   events_ = from_client.read;
   try {
-    child_ = std::make_unique<util::ChildProcess>(plan);
+    child_ = std::make_unique<os::ChildProcess>(plan);
   } catch (...) {
     close(to_client.read);
     close(from_client.write);
@@ -104,10 +104,10 @@ std::vector<ClientLine> ClientProcess::lines() {
   std::size_t begin = 0;
   for (auto end = unread_.find('\n'); end != std::string::npos; end = unread_.find('\n', begin)) {
     const auto line = parse_client_line(std::string_view(unread_).substr(begin, end - begin));
-    if (!line) throw util::EnvironmentFailure("client " + name_ + " wrote a malformed event line");
+    if (!line) throw os::EnvironmentFailure("client " + name_ + " wrote a malformed event line");
 
     if (line->kind == history::Kind::client_done) {
-      if (--unfinished_ == 0) done_at_ = util::host_now();
+      if (--unfinished_ == 0) done_at_ = os::host_now();
       holds_locks_ = holds_locks_ || line->event().renewed_locks() > 0;
     }
     if (line->kind == history::Kind::process_crashed) expect_kill();  // Its library has crashed.

@@ -8,8 +8,8 @@
 #include <string>
 #include <vector>
 
-#include "scenarios/src/util/child_process.h"
 #include "scenarios/src/worlds/live/client/client_protocol.h"
+#include "sim/os/child_process.h"
 
 namespace holdfast::live {
 
@@ -37,7 +37,7 @@ class ClientProcess {
   // Sends the start time to a client whose configuration had none.
   void start_at(Instant start);
 
-  util::ChildProcess& process() { return *child_; }
+  os::ChildProcess& process() { return *child_; }
   // Records that a fault is about to kill the process, so that its exit is not an error.
   void expect_kill() { kill_expected_ = true; }
   // Returns an error message if the process exited without finishing its steps and no fault killed
@@ -62,7 +62,7 @@ class ClientProcess {
   std::optional<Instant> done_at_;
   bool holds_locks_ = false;
   std::string unread_;
-  std::unique_ptr<util::ChildProcess> child_;
+  std::unique_ptr<os::ChildProcess> child_;
 };
 
 }  // namespace holdfast::live

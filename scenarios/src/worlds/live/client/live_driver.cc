@@ -33,7 +33,7 @@ struct LiveDriver {
       : env(loop),
         recorder(setup.recorder),
         process({setup.scenario, *driver_of(setup.scenario, setup.client), history::World::live},
-                util::ProcessGroup::inherited),
+                os::ProcessGroup::inherited),
         lock(loop, process.description(), [this](const Json& call) { send(call); }) {}
 
   // Blocks briefly for the reply, so that polling does not add to the latency of a fast call.

@@ -14,9 +14,9 @@
 #include <utility>
 
 #include "lockcore/src/io/sigpipe_guard.h"
-#include "scenarios/src/util/environment_failure.h"
 #include "scenarios/src/util/uv_loop.h"
 #include "scenarios/src/worlds/live/network/proxy_pipe.h"
+#include "sim/os/environment_failure.h"
 
 namespace holdfast::live {
 namespace {
@@ -41,52 +41,52 @@ class Link final : public ProxyLink {
   const std::string& host() const override { return state_.alias.host; }
   std::uint16_t port() const override { return port_; }
 
-  util::FaultEvidence hold(Direction direction) override {
+  os::FaultEvidence hold(Direction direction) override {
     return change("holds", [this, direction] {
       for (auto* flow : flows(direction)) flow->held = true;
     });
   }
-  util::FaultEvidence release(Direction direction) override {
+  os::FaultEvidence release(Direction direction) override {
     return change("released", [this, direction] {
       for (auto* flow : flows(direction)) flow->held = false;
       for (ProxyPipe* pipe : std::set(state_.pipes)) pipe->pump();
     });
   }
-  util::FaultEvidence stall(bool stalled) override {
+  os::FaultEvidence stall(bool stalled) override {
     return change(stalled ? "stalls" : "resumed", [this, stalled] {
       for (ProxyPipe* pipe : std::set(state_.pipes)) pipe->stall(stalled);
     });
   }
-  util::FaultEvidence refuse() override {
-    util::FaultEvidence evidence = change("refuses", [this] {
+  os::FaultEvidence refuse() override {
+    os::FaultEvidence evidence = change("refuses", [this] {
       refusing_ = true;
       update_listener();
       reset_all();
     });
 
     // Verify the fault with a test connection. On a busy host that may time out, so retry.
-    const Instant timeout = util::host_now() + 2s;
+    const Instant timeout = os::host_now() + 2s;
     while (!refuses(own_address(port_), 200ms)) {
-      if (util::host_now() > timeout) {
-        throw util::EnvironmentFailure("link " + name_ +
-                                       " still accepts connections after being partitioned");
+      if (os::host_now() > timeout) {
+        throw os::EnvironmentFailure("link " + name_ +
+                                     " still accepts connections after being partitioned");
       }
     }
 
     evidence.observation += ", connect: Connection refused";
-    evidence.verified = util::host_now();
+    evidence.verified = os::host_now();
     return evidence;
   }
-  util::FaultEvidence accept() override {
+  os::FaultEvidence accept() override {
     return change("accepts", [this] {
       refusing_ = false;
       probe_target();
     });
   }
-  util::FaultEvidence reset() override {
+  os::FaultEvidence reset() override {
     return change("reset", [this] { reset_all(); });
   }
-  util::FaultEvidence delay(Direction direction, Duration extra) override {
+  os::FaultEvidence delay(Direction direction, Duration extra) override {
     return change("delays", [this, direction, extra] {
       for (auto* flow : flows(direction)) flow->delay = extra;
     });
@@ -100,7 +100,7 @@ class Link final : public ProxyLink {
       state_.then_reset = then_reset;
     });
   }
-  util::FaultEvidence retarget(std::uint16_t port) override {
+  os::FaultEvidence retarget(std::uint16_t port) override {
     return change("forwards to port " + std::to_string(port), [this, port] {
       state_.target = SocketAddress::loopback(port);
       reset_all();
@@ -161,14 +161,14 @@ class Link final : public ProxyLink {
 
   // Runs `action` on the proxy thread. Returns evidence that describes it as `what`, with the
   // number of connections that it reset and the bytes that are queued afterwards.
-  util::FaultEvidence change(const std::string& what, const std::function<void()>& action) {
-    util::FaultEvidence evidence;
-    evidence.begun = util::host_now();
+  os::FaultEvidence change(const std::string& what, const std::function<void()>& action) {
+    os::FaultEvidence evidence;
+    evidence.begun = os::host_now();
     const std::uint64_t resets = counters().resets;
     on_thread(action);
 
     const LinkCounters now = counters();
-    evidence.verified = util::host_now();
+    evidence.verified = os::host_now();
     evidence.observation = "link " + name_ + " " + what + ", " +
                            std::to_string(now.resets - resets) + " connections reset, " +
                            std::to_string(now.to_server.queued_bytes + now.to_client.queued_bytes) +
@@ -230,7 +230,7 @@ class Link final : public ProxyLink {
     target_gone_ = refuses(state_.target);
     update_listener();
     if (target_gone_ || (!refusing_ && !listening_)) {
-      probe_.set(core_, util::host_now() + 2ms, [this] { probe_target(); });
+      probe_.set(core_, os::host_now() + 2ms, [this] { probe_target(); });
     }
   }
 
@@ -305,7 +305,7 @@ ProxyLink& Proxy::State::add(std::unique_ptr<Link> link, std::uint16_t port) {
   });
 
   if (result != 0) {
-    throw util::EnvironmentFailure("no port for link " + link->name() + ": " + uv_strerror(result));
+    throw os::EnvironmentFailure("no port for link " + link->name() + ": " + uv_strerror(result));
   }
 
   links.push_back(std::move(link));

@@ -13,7 +13,7 @@
 #include <vector>
 
 #include "scenarios/src/model/model.h"
-#include "scenarios/src/util/fault_evidence.h"
+#include "sim/os/fault_evidence.h"
 
 namespace holdfast::live {
 
@@ -84,24 +84,24 @@ class ProxyLink {
 
   // Buffers all data and connection closes until release(), then delivers them in order. New
   // connections are still accepted. This models a partition that silently drops packets.
-  virtual util::FaultEvidence hold(Direction direction) = 0;
-  virtual util::FaultEvidence release(Direction direction) = 0;
+  virtual os::FaultEvidence hold(Direction direction) = 0;
+  virtual os::FaultEvidence release(Direction direction) = 0;
   // Holds or releases both directions of the connections that are open. New ones are not affected.
-  virtual util::FaultEvidence stall(bool stalled) = 0;
+  virtual os::FaultEvidence stall(bool stalled) = 0;
   // Resets open connections and refuses new ones until accept(). Verified with a test connection.
-  virtual util::FaultEvidence refuse() = 0;
-  virtual util::FaultEvidence accept() = 0;
+  virtual os::FaultEvidence refuse() = 0;
+  virtual os::FaultEvidence accept() = 0;
   // Resets open connections (RST). Commands that reached the server run, but their replies are
   // lost.
-  virtual util::FaultEvidence reset() = 0;
+  virtual os::FaultEvidence reset() = 0;
   // Delays every later message by `extra`, preserving order. Zero removes the delay.
-  virtual util::FaultEvidence delay(Direction direction, Duration extra) = 0;
+  virtual os::FaultEvidence delay(Direction direction, Duration extra) = 0;
   // Drops the next `count` replies, then resets the connection if `then_reset` is set. TCP cannot
   // skip bytes, so without a reset all later replies on that connection are dropped too. Its
   // requests still reach the server.
   virtual void drop_replies(std::uint32_t count, bool then_reset) = 0;
   // Resets open connections and forwards new ones to `port`.
-  virtual util::FaultEvidence retarget(std::uint16_t port) = 0;
+  virtual os::FaultEvidence retarget(std::uint16_t port) = 0;
 
   virtual void set_gate(std::shared_ptr<RequestGate> gate) = 0;
 

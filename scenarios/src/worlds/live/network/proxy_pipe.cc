@@ -164,7 +164,7 @@ void ProxyPipe::ended(Stream& stream, bool reset) {
 
 // Queues a message with the link's current delay. It never overtakes an earlier message.
 void ProxyPipe::enqueue(Stream& stream, Message message) {
-  message.arrived = util::host_now();
+  message.arrived = os::host_now();
   message.due = message.arrived + stream.rules->delay;
   if (!stream.queue.empty()) message.due = std::max(message.due, stream.queue.back().due);
   if (stream.rules->held && !message.end) ++stream.counters->held;
@@ -186,8 +186,8 @@ void ProxyPipe::pump(Stream& stream) {
   while (!closing_ && !stalled_ && !stream.rules->held && stream.ready && !stream.queue.empty()) {
     const bool gated = &stream == &to_server_ && link_.gate && link_.gate->is_closed();
     const Instant due =
-        gated ? util::host_now() + std::chrono::milliseconds(1) : stream.queue.front().due;
-    if (gated || due > util::host_now()) {
+        gated ? os::host_now() + std::chrono::milliseconds(1) : stream.queue.front().due;
+    if (gated || due > os::host_now()) {
       stream.timer.set(core, due, [this, &stream] { pump(stream); });
       return;
     }
@@ -219,7 +219,7 @@ void ProxyPipe::deliver(Stream& stream, Message message) {
   ++stream.counters->messages;
   stream.counters->bytes += message.bytes.size();
   if (&stream == &to_server_ && stream.framed && log_ != nullptr) {
-    log_->push_back({message.arrived, util::host_now(), message.bytes});
+    log_->push_back({message.arrived, os::host_now(), message.bytes});
   }
 
   auto* const write = new Write{{}, std::move(message.bytes)};

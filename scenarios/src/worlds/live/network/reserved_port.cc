@@ -4,8 +4,8 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-#include "scenarios/src/util/environment_failure.h"
 #include "scenarios/src/worlds/live/network/server_address.h"
+#include "sim/os/environment_failure.h"
 
 namespace holdfast::live {
 
@@ -24,7 +24,7 @@ ReservedPort::ReservedPort() : socket_(socket(AF_INET, SOCK_STREAM | SOCK_CLOEXE
   }
 
   if (socket_ >= 0) close(socket_);
-  util::fail_with_errno("no free port on 127.0.0.1");
+  os::fail_with_errno("no free port on 127.0.0.1");
 }
 
 ReservedPort::~ReservedPort() { close(socket_); }

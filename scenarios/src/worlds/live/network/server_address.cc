@@ -8,7 +8,7 @@
 #include <stdexcept>
 
 #include "lockcore/src/io/node_list.h"
-#include "scenarios/src/util/environment_failure.h"
+#include "sim/os/environment_failure.h"
 
 namespace holdfast::live {
 namespace {
@@ -76,7 +76,7 @@ SocketAddress resolve(const Endpoint& address) {
   const int error =
       getaddrinfo(address.host.c_str(), std::to_string(address.port).c_str(), &wanted, &found);
   if (error != 0) {
-    throw util::EnvironmentFailure("cannot resolve " + address.name + ": " + gai_strerror(error));
+    throw os::EnvironmentFailure("cannot resolve " + address.name + ": " + gai_strerror(error));
   }
 
   SocketAddress result;
@@ -95,7 +95,7 @@ bool same_address(const Endpoint& a, const Endpoint& b) {
     const SocketAddress second = resolve(b);
     return first.length == second.length &&
            std::memcmp(&first.storage, &second.storage, first.length) == 0;
-  } catch (const util::EnvironmentFailure&) {
+  } catch (const os::EnvironmentFailure&) {
     return false;
   }
 }

@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <chrono>
 
-#include "scenarios/src/util/fault_evidence.h"
+#include "sim/os/fault_evidence.h"
 
 namespace holdfast::live {
 
@@ -17,9 +17,9 @@ StallDetector::~StallDetector() {
 void StallDetector::run() {
   constexpr Duration kEvery = std::chrono::milliseconds(10);
   while (!stopping_) {
-    const Instant due = util::host_now() + kEvery;
+    const Instant due = os::host_now() + kEvery;
     std::this_thread::sleep_for(kEvery);
-    longest_ = std::max(longest_.load(), (util::host_now() - due).count());
+    longest_ = std::max(longest_.load(), (os::host_now() - due).count());
   }
 }
 

@@ -13,7 +13,7 @@
 #include <string_view>
 #include <system_error>
 
-#include "scenarios/src/util/environment_failure.h"
+#include "sim/os/environment_failure.h"
 
 namespace holdfast::live {
 namespace {
@@ -86,7 +86,7 @@ TemporaryFolder::TemporaryFolder() {
   std::string pattern =
       (parent / (std::string(kPrefix) + pid + "-" + start_time(pid) + "-XXXXXX")).string();
   if (mkdtemp(pattern.data()) == nullptr) {
-    util::fail_with_errno("cannot create a folder in " + parent.string());
+    os::fail_with_errno("cannot create a folder in " + parent.string());
   }
   path_ = pattern;
 
@@ -97,7 +97,7 @@ TemporaryFolder::TemporaryFolder() {
     fs::remove_all(path_, ignored);
     if (lock_fd_ >= 0) close(lock_fd_);
     errno = error;
-    util::fail_with_errno("cannot write in " + pattern);
+    os::fail_with_errno("cannot write in " + pattern);
   }
 }
 

@@ -6,7 +6,7 @@
 #include <fstream>
 #include <thread>
 
-#include "scenarios/src/util/environment_failure.h"
+#include "sim/os/environment_failure.h"
 #include "sim/redis/cluster/slots.h"
 
 namespace holdfast::live {
@@ -47,10 +47,10 @@ bool is_cluster_up(RedisProcess& node) {
 }
 
 void wait_for_cluster(RedisProcess& node) {
-  const Instant end = util::host_now() + 20s;
+  const Instant end = os::host_now() + 20s;
   while (!is_cluster_up(node)) {
-    if (util::host_now() > end) {
-      throw util::EnvironmentFailure(node.name() + " did not reach cluster_state:ok within 20 s");
+    if (os::host_now() > end) {
+      throw os::EnvironmentFailure(node.name() + " did not reach cluster_state:ok within 20 s");
     }
     std::this_thread::sleep_for(10ms);
   }

@@ -12,8 +12,8 @@
 #include "scenarios/src/clients/guarded_resource.h"
 #include "scenarios/src/model/file_text.h"
 #include "scenarios/src/model/trust.h"
-#include "scenarios/src/util/environment_failure.h"
-#include "scenarios/src/util/fault_evidence.h"
+#include "sim/os/environment_failure.h"
+#include "sim/os/fault_evidence.h"
 
 namespace holdfast::live {
 namespace {
@@ -29,7 +29,7 @@ constexpr Duration kReplyTimeout = 5s;
 // start with it too. It has a random part because other hosts may use the same servers.
 std::string new_prefix() {
   std::uint32_t random = 0;
-  if (getrandom(&random, sizeof random, 0) != sizeof random) util::fail_with_errno("getrandom");
+  if (getrandom(&random, sizeof random, 0) != sizeof random) os::fail_with_errno("getrandom");
   return fmt::format("{{holdfast:{}-{:08x}}}:", getpid(), random);
 }
 
@@ -164,12 +164,12 @@ ClockReading read_clock(CommandConnection& server) {
 
   ClockReading best;
   for (int i = 0; i < kSamples; ++i) {
-    const Instant before = util::host_now();
+    const Instant before = os::host_now();
     const auto time = server.try_call({"TIME"}, kReplyTimeout);
-    const Duration half = (util::host_now() - before) / 2;
+    const Duration half = (os::host_now() - before) / 2;
     if (!time || time->elements.size() != 2) {
-      throw util::EnvironmentFailure("cannot read a Redis server's clock with TIME: " +
-                                     (time ? time->text : server.last_error()));
+      throw os::EnvironmentFailure("cannot read a Redis server's clock with TIME: " +
+                                   (time ? time->text : server.last_error()));
     }
 
     // Assume that the server read its clock in the middle of the round trip. The error is then at
@@ -212,12 +212,12 @@ void ExistingServers::add_server(std::string name, const Endpoint& address) {
   const auto call = [&](const Command& command) {
     auto reply = server.commands->try_call(command, kReplyTimeout);
     if (!reply) {
-      throw util::EnvironmentFailure("cannot reach the Redis server at " + address.name + ": " +
-                                     server.commands->last_error());
+      throw os::EnvironmentFailure("cannot reach the Redis server at " + address.name + ": " +
+                                   server.commands->last_error());
     }
     if (reply->is_error()) {
-      throw util::EnvironmentFailure("the Redis server at " + address.name +
-                                     " replied with an error: " + reply->text);
+      throw os::EnvironmentFailure("the Redis server at " + address.name +
+                                   " replied with an error: " + reply->text);
     }
     return *std::move(reply);
   };
@@ -226,7 +226,7 @@ void ExistingServers::add_server(std::string name, const Endpoint& address) {
 
   // Redirects would take the clients to nodes without fault injection or monitoring.
   if (is_cluster_node(*server.commands, key_prefix_)) {
-    throw util::EnvironmentFailure(
+    throw os::EnvironmentFailure(
         "the Redis server at " + address.name +
         " is a Redis Cluster node; give --redis a standalone server, or run a "
         "cluster scenario without --redis");
@@ -234,7 +234,7 @@ void ExistingServers::add_server(std::string name, const Endpoint& address) {
 
   const Reply role = call({"ROLE"});
   if (role.elements.empty() || role.elements[0].text != "master") {
-    throw util::EnvironmentFailure("the Redis server at " + address.name + " is not a master");
+    throw os::EnvironmentFailure("the Redis server at " + address.name + " is not a master");
   }
 
   server.clock = read_clock(*server.commands);

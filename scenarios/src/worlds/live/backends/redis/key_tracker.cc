@@ -57,7 +57,7 @@ WallInstant expiry_of(const Mirror::Content& key) {
 
 KeySnapshot take_snapshot(RedisProcess& server, history::DropCause drop_cause) {
   server.call({"READONLY"});  // Allows reads on a cluster replica. Other servers reject it.
-  return {server.call({"EVAL", kSnapshotScript, "0"}), util::host_now(), drop_cause};
+  return {server.call({"EVAL", kSnapshotScript, "0"}), os::host_now(), drop_cause};
 }
 
 // Adds `event` to the history with the key's id and value. Ignores a key that is not a lock key.

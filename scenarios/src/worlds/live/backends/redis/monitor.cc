@@ -12,8 +12,8 @@
 
 #include "lockcore/src/io/reply_conversion.h"
 #include "lockcore/src/io/sigpipe_guard.h"
-#include "scenarios/src/util/environment_failure.h"
-#include "scenarios/src/util/fault_evidence.h"
+#include "sim/os/environment_failure.h"
+#include "sim/os/fault_evidence.h"
 
 namespace holdfast::live {
 namespace {
@@ -66,11 +66,11 @@ void Monitor::State::read_all() {
   const detail::SigpipeGuard no_sigpipe;
   void* reply = nullptr;
   while (redisGetReply(connection.context(), &reply) == REDIS_OK) {
-    take(detail::convert(*static_cast<redisReply*>(reply)), util::host_now());
+    take(detail::convert(*static_cast<redisReply*>(reply)), os::host_now());
     freeReplyObject(reply);
   }
   const std::lock_guard lock(mutex);
-  ended = util::host_now();
+  ended = os::host_now();
   changed.notify_all();
 }
 
@@ -110,8 +110,8 @@ Monitor::Monitor(const Endpoint& server, std::string key_prefix)
   CommandConnection& connection = state_->connection;
   const auto reply = connection.try_call({"MONITOR"}, 5s);
   if (!reply || !reply->is_ok()) {
-    throw util::EnvironmentFailure("redis-server " + server.name + " refuses MONITOR: " +
-                                   (reply ? reply->text : connection.last_error()));
+    throw os::EnvironmentFailure("redis-server " + server.name + " refuses MONITOR: " +
+                                 (reply ? reply->text : connection.last_error()));
   }
 
   // From now on, the reader thread owns the connection and waits without a timeout. It sends the
@@ -123,8 +123,8 @@ Monitor::Monitor(const Endpoint& server, std::string key_prefix)
   std::unique_lock lock(state_->mutex);
   state_->changed.wait_for(lock, 5s, [this] { return state_->subscribed || state_->ended; });
   if (!state_->subscribed || !state_->malformed.empty()) {
-    throw util::EnvironmentFailure("redis-server " + server.name + " refuses PSUBSCRIBE: " +
-                                   (state_->subscribed ? state_->malformed : "no reply"));
+    throw os::EnvironmentFailure("redis-server " + server.name + " refuses PSUBSCRIBE: " +
+                                 (state_->subscribed ? state_->malformed : "no reply"));
   }
 }
 

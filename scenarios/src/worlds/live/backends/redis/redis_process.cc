@@ -10,8 +10,8 @@
 #include <tuple>
 #include <utility>
 
-#include "scenarios/src/util/environment_failure.h"
 #include "scenarios/src/worlds/live/network/reserved_port.h"
+#include "sim/os/environment_failure.h"
 
 namespace holdfast::live {
 namespace {
@@ -72,8 +72,8 @@ RedisProcess::RedisProcess(const ServerBinary& binary, RedisOptions options)
   std::error_code error;
   std::filesystem::create_directories(options_.folder, error);
   if (error) {
-    throw util::EnvironmentFailure("cannot create " + options_.folder.string() + ": " +
-                                   error.message());
+    throw os::EnvironmentFailure("cannot create " + options_.folder.string() + ": " +
+                                 error.message());
   }
   if (!options_.admin_password.empty()) write_acl_file();
 
@@ -157,18 +157,18 @@ std::vector<std::string> RedisProcess::arguments() const {
 }
 
 void RedisProcess::launch() {
-  util::SpawnOptions plan{binary_.path, arguments(), options_.environment};
+  os::SpawnOptions plan{binary_.path, arguments(), options_.environment};
   plan.output = options_.folder / "output";
   commands_ = std::make_unique<CommandConnection>(endpoint());
-  child_ = std::make_unique<util::ChildProcess>(plan);
+  child_ = std::make_unique<os::ChildProcess>(plan);
   killed_ = false;
 }
 
 // Waits until the server has loaded its data. Compares process_id, because an unrelated server
 // could be listening on the same port.
 bool RedisProcess::wait_until_ready() {
-  const Instant end = util::host_now() + kStartTimeout;
-  while (child_->running() && util::host_now() < end) {
+  const Instant end = os::host_now() + kStartTimeout;
+  while (child_->running() && os::host_now() < end) {
     const auto reply = commands_->try_call({"INFO", "server"}, 1s);
     const std::string process = reply ? info_field(reply->text, "process_id") : std::string();
     const auto pong = commands_->try_call({"PING"}, 1s);  // An error while the server is loading.
@@ -206,8 +206,8 @@ std::string RedisProcess::describe(const std::string& problem) const {
          problem + last_log_errors();
 }
 
-util::FaultEvidence RedisProcess::kill_hard() {
-  if (const auto why = unexpected_exit()) throw util::EnvironmentFailure(*why);
+os::FaultEvidence RedisProcess::kill_hard() {
+  if (const auto why = unexpected_exit()) throw os::EnvironmentFailure(*why);
 
   // Redis may reply to a client before it writes to MONITOR, so a kill could hide an acknowledged
   // write. Stop further writes, and wait one round trip for the output of the earlier ones.
@@ -222,9 +222,9 @@ util::FaultEvidence RedisProcess::kill_hard() {
   return child_->kill_hard();
 }
 
-util::FaultEvidence RedisProcess::restart(Persistence persistence,
-                                          std::optional<MasterAddress> replica_of) {
-  const Instant begun = util::host_now();
+os::FaultEvidence RedisProcess::restart(Persistence persistence,
+                                        std::optional<MasterAddress> replica_of) {
+  const Instant begun = os::host_now();
   options_.persistence = persistence;
   options_.replica_of = std::move(replica_of);
 
@@ -240,7 +240,7 @@ util::FaultEvidence RedisProcess::restart(Persistence persistence,
 
   const Reply size = call({"DBSIZE"});  // Fails on a Sentinel.
   const std::string keys = size.is_error() ? "" : ", " + std::to_string(size.integer) + " keys";
-  return {begun, util::host_now(), "run id " + info("server", "run_id") + keys};
+  return {begun, os::host_now(), "run id " + info("server", "run_id") + keys};
 }
 
 void RedisProcess::expect_role(const std::string& role, const std::string& after) {
@@ -250,19 +250,19 @@ void RedisProcess::expect_role(const std::string& role, const std::string& after
   }
 }
 
-util::FaultEvidence RedisProcess::promote() {
-  const Instant begun = util::host_now();
+os::FaultEvidence RedisProcess::promote() {
+  const Instant begun = os::host_now();
   call({"REPLICAOF", "NO", "ONE"});
   expect_role("master", "REPLICAOF NO ONE");
-  return {begun, util::host_now(),
+  return {begun, os::host_now(),
           "ROLE reports master, offset " + std::to_string(replication_offset())};
 }
 
-util::FaultEvidence RedisProcess::follow(const MasterAddress& master) {
-  const Instant begun = util::host_now();
+os::FaultEvidence RedisProcess::follow(const MasterAddress& master) {
+  const Instant begun = os::host_now();
   call({"REPLICAOF", master.host, std::to_string(master.port)});
   expect_role("slave", "REPLICAOF");
-  return {begun, util::host_now(), "ROLE reports replica of port " + std::to_string(master.port)};
+  return {begun, os::host_now(), "ROLE reports replica of port " + std::to_string(master.port)};
 }
 
 void RedisProcess::wait_for_replicas(int count, Duration timeout) {
@@ -292,7 +292,7 @@ void RedisProcess::save_snapshot() {
 }
 
 Reply RedisProcess::call(const Command& command, Duration timeout) {
-  if (const auto why = unexpected_exit()) throw util::EnvironmentFailure(*why);
+  if (const auto why = unexpected_exit()) throw os::EnvironmentFailure(*why);
   auto reply = commands_->try_call(command, timeout);
 
   // A fault or a role change may have closed the idle connection, so retry once.

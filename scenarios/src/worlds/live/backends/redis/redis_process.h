@@ -58,18 +58,18 @@ class RedisProcess final : public ServerProcess {
   pid_t pid() const noexcept { return child_->pid(); }
   Endpoint endpoint() const;  // Includes the administrator's credentials.
 
-  util::FaultEvidence kill_hard() override;
-  util::FaultEvidence restart() override {
+  os::FaultEvidence kill_hard() override;
+  os::FaultEvidence restart() override {
     return restart(options_.persistence, options_.replica_of);
   }
   // Restarts the server on the same port. It loads the files that `persistence` uses. With
   // Persistence::none, the data files are deleted first.
-  util::FaultEvidence restart(model::Persistence persistence,
-                              std::optional<MasterAddress> replica_of);
+  os::FaultEvidence restart(model::Persistence persistence,
+                            std::optional<MasterAddress> replica_of);
   // Sends REPLICAOF NO ONE and verifies the result with ROLE.
-  util::FaultEvidence promote() override;
+  os::FaultEvidence promote() override;
   // Sends REPLICAOF and verifies the result with ROLE. Does not wait for synchronization.
-  util::FaultEvidence follow(const MasterAddress& master);
+  os::FaultEvidence follow(const MasterAddress& master);
 
   // Uses WAIT until `count` replicas have acknowledged all writes so far. master_link_status is not
   // enough: it is "up" as much as a second before the command stream starts.

@@ -47,7 +47,7 @@ RoleWatcher::Watched* RoleWatcher::find(const std::string& server) {
 }
 
 void RoleWatcher::poll() {
-  const Instant now = util::host_now();
+  const Instant now = os::host_now();
   if (now - last_poll_ < kRolePollInterval) return;
   last_poll_ = now;
 
@@ -115,7 +115,7 @@ void RoleWatcher::update_cluster_role(Watched& server) {
 
   if (std::exchange(server.master, master) == master) return;
   server.syncing = !master.empty();
-  const Instant now = util::host_now();
+  const Instant now = os::host_now();
   if (!master.empty()) return node_event(Kind::node_demoted, now, server.name, master);
   node_event(Kind::node_promoted, now, server.name, {});
   node_event(Kind::master_changed, now, server.name, server.address);
@@ -125,7 +125,7 @@ void RoleWatcher::restarted(const std::string& server) {
   Watched* const watched = find(server);
   if (watched != nullptr) watched->syncing = !watched->master.empty();
   if (watched == nullptr || is_redis_cluster_) return cluster_.open_to_clients(server);
-  update_role(*watched, cluster_.master_of(server), util::host_now());
+  update_role(*watched, cluster_.master_of(server), os::host_now());
 }
 
 // Records a master change as soon as any one Sentinel reports it, since clients may then learn it.
@@ -141,7 +141,7 @@ void RoleWatcher::poll_sentinel(SentinelView& view) {
   view.reported_master = reported_master;
   if (masters_.at(view.address) == reported_master) return;
   masters_.at(view.address) = reported_master;
-  node_event(Kind::master_changed, util::host_now(), reported_master, view.address);
+  node_event(Kind::master_changed, os::host_now(), reported_master, view.address);
   cluster_.open_to_clients(reported_master);
 }
 

@@ -8,7 +8,7 @@
 
 #include <holdfast/detail/assert.h>
 
-#include "scenarios/src/util/environment_failure.h"
+#include "sim/os/environment_failure.h"
 
 namespace holdfast::live {
 
@@ -69,12 +69,12 @@ Sentinels::Sentinels(const Scenario& scenario, const Mesh& mesh, const ServerBin
     : mesh_(mesh), admin_password_(std::move(admin_password)) {
   for (const std::string& name : scenario.sentinels) start(name, scenario, binary, folder);
 
-  const Instant end = util::host_now() + kDiscoveryTimeout;
+  const Instant end = os::host_now() + kDiscoveryTimeout;
   for (Sentinel& sentinel : all_) {
     while (!is_ready(sentinel, scenario)) {
-      if (util::host_now() > end) {
-        throw util::EnvironmentFailure("sentinel " + sentinel.name +
-                                       " did not reach all of its monitored instances within 20 s");
+      if (os::host_now() > end) {
+        throw os::EnvironmentFailure("sentinel " + sentinel.name +
+                                     " did not reach all of its monitored instances within 20 s");
       }
       std::this_thread::sleep_for(10ms);
     }

@@ -9,10 +9,10 @@
 #include <sstream>
 #include <utility>
 
-#include "scenarios/src/util/child_process.h"
-#include "scenarios/src/util/environment_failure.h"
 #include "scenarios/src/worlds/live/backends/redis/command_connection.h"
 #include "scenarios/src/worlds/live/process/temporary_folder.h"
+#include "sim/os/child_process.h"
+#include "sim/os/environment_failure.h"
 
 namespace holdfast::live {
 namespace {
@@ -28,9 +28,9 @@ bool is_executable(const fs::path& path) {
 void read_version(ServerBinary& binary) {
   const TemporaryFolder folder;
   const fs::path output = folder.path() / "version";
-  util::SpawnOptions plan{binary.path, {"redis-server", "--version"}, {}};
+  os::SpawnOptions plan{binary.path, {"redis-server", "--version"}, {}};
   plan.output = output;
-  util::ChildProcess child(plan);
+  os::ChildProcess child(plan);
   child.wait_for_exit(std::chrono::seconds(30));
 
   std::ifstream in(output);
@@ -40,11 +40,11 @@ void read_version(ServerBinary& binary) {
 
   // A full disk also leaves the output empty, so report that cause first.
   if (std::error_code error; fs::space(folder.path(), error).available == 0 && !error) {
-    throw util::EnvironmentFailure("no space is left in " + folder.path().parent_path().string() +
-                                   " (TMPDIR)");
+    throw os::EnvironmentFailure("no space is left in " + folder.path().parent_path().string() +
+                                 " (TMPDIR)");
   }
   if (std::sscanf(binary.version.c_str(), "%d.%d", &binary.major, &binary.minor) != 2) {
-    throw util::EnvironmentFailure(binary.path + " --version did not print a Redis version");
+    throw os::EnvironmentFailure(binary.path + " --version did not print a Redis version");
   }
 }
 
@@ -90,7 +90,7 @@ ServerBinary find_server_binary(const std::string& preferred) {
   }
 
   if (binary.path.empty()) {
-    throw util::EnvironmentFailure(
+    throw os::EnvironmentFailure(
         "no redis-server on the PATH: install it (Debian: redis-tools is enough and starts no "
         "service) or use --redis-server");
   }

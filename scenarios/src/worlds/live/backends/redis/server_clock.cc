@@ -5,9 +5,9 @@
 
 #include <string>
 
-#include "scenarios/src/util/environment_failure.h"
 #include "scenarios/src/worlds/live/process/shim_support.h"
 #include "scenarios/src/worlds/live/shim/clock_page.h"
+#include "sim/os/environment_failure.h"
 
 namespace holdfast::live {
 namespace {
@@ -39,8 +39,8 @@ std::int64_t server_time_ns(RedisProcess& server) {
   if (reply.elements.size() != 2) {
     const std::string reported = server.info("server", "server_time_usec");
     if (!reported.empty()) return std::stoll(reported) * 1'000;
-    throw util::EnvironmentFailure("redis-server " + server.name() +
-                                   " did not report its time in TIME or INFO");
+    throw os::EnvironmentFailure("redis-server " + server.name() +
+                                 " did not report its time in TIME or INFO");
   }
   return std::stoll(reply.elements[0].text) * 1'000'000'000 +
          std::stoll(reply.elements[1].text) * 1'000;
@@ -68,24 +68,24 @@ void ServerClock::adjust(Duration by, std::int64_t ppm) {
   publish(*page_, {wall, monotonic, ppm});
 }
 
-util::FaultEvidence ServerClock::step(Duration by, RedisProcess& server) {
-  const Instant begun = util::host_now();
+os::FaultEvidence ServerClock::step(Duration by, RedisProcess& server) {
+  const Instant begun = os::host_now();
   adjust(by, page_->rate_ppm);
-  util::FaultEvidence evidence = verify(server);
+  os::FaultEvidence evidence = verify(server);
   evidence.begun = begun;
   return evidence;
 }
 
-util::FaultEvidence ServerClock::set_rate(std::int64_t ppm, RedisProcess& server) {
-  const Instant begun = util::host_now();
+os::FaultEvidence ServerClock::set_rate(std::int64_t ppm, RedisProcess& server) {
+  const Instant begun = os::host_now();
   adjust(Duration::zero(), ppm);
-  util::FaultEvidence evidence = verify(server);
+  os::FaultEvidence evidence = verify(server);
   evidence.begun = begun;
   return evidence;
 }
 
-util::FaultEvidence ServerClock::verify(RedisProcess& server) const {
-  const Instant begun = util::host_now();
+os::FaultEvidence ServerClock::verify(RedisProcess& server) const {
+  const Instant begun = os::host_now();
 
   // The server's time must lie between two readings of the expected clock.
   const std::int64_t earliest = now().time_since_epoch().count();
@@ -94,13 +94,13 @@ util::FaultEvidence ServerClock::verify(RedisProcess& server) const {
 
   constexpr std::int64_t kMicrosecond = 1000;  // TIME truncates to microseconds.
   if (reported < earliest - kMicrosecond || reported > latest) {
-    throw util::EnvironmentFailure(
+    throw os::EnvironmentFailure(
         "the clock of redis-server " + server.name() + " is " +
         std::to_string((reported - earliest) / kMicrosecond) +
         " us away from the time it was set to; the clock shim may not be loaded");
   }
 
-  return {begun, util::host_now(),
+  return {begun, os::host_now(),
           "TIME of " + server.name() + " is " + std::to_string(offset().count() / 1'000'000) +
               " ms ahead of the host's, rate " + std::to_string(rate_ppm()) + " ppm"};
 }

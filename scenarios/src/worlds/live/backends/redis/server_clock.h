@@ -13,8 +13,8 @@
 
 #include <holdfast/time.h>
 
-#include "scenarios/src/util/fault_evidence.h"
 #include "scenarios/src/worlds/live/backends/redis/redis_process.h"
+#include "sim/os/fault_evidence.h"
 
 struct holdfast_clock_page;
 
@@ -35,14 +35,14 @@ class ServerClock {
   std::vector<std::pair<std::string, std::string>> environment() const;
 
   // Makes the clock jump by `by`, which may be negative.
-  util::FaultEvidence step(Duration by, RedisProcess& server);
+  os::FaultEvidence step(Duration by, RedisProcess& server);
   // Makes the clock run (1 + ppm / 10^6) times as fast as the host's. A rate of -10^6 freezes it.
-  util::FaultEvidence set_rate(std::int64_t ppm, RedisProcess& server);
+  os::FaultEvidence set_rate(std::int64_t ppm, RedisProcess& server);
   // Steps the clock and sets its rate without verification, for example before the server starts.
   void adjust(Duration by, std::int64_t ppm);
 
   // Reads the server's time and throws EnvironmentFailure if it differs from now().
-  util::FaultEvidence verify(RedisProcess& server) const;
+  os::FaultEvidence verify(RedisProcess& server) const;
 
   WallInstant now() const;
   // Returns how far this clock is ahead of the host's wall clock.

@@ -11,9 +11,9 @@
 #include "scenarios/src/clients/recorder.h"
 #include "scenarios/src/model/enum_names.h"
 #include "scenarios/src/model/trust.h"
-#include "scenarios/src/util/environment_failure.h"
 #include "scenarios/src/worlds/live/backends/redis/cluster_nodes.h"
 #include "scenarios/src/worlds/live/backends/redis/key_tracker.h"
+#include "sim/os/environment_failure.h"
 
 namespace holdfast::live {
 
@@ -29,7 +29,7 @@ constexpr Duration kSyncTimeout = 10s;
 
 Duration wall_minus_host() {
   const auto wall = std::chrono::system_clock::now().time_since_epoch();
-  return std::chrono::duration_cast<Duration>(wall) - util::host_now().time_since_epoch();
+  return std::chrono::duration_cast<Duration>(wall) - os::host_now().time_since_epoch();
 }
 
 std::string random_password() {
@@ -134,8 +134,8 @@ TestCluster::TestCluster(const model::Scenario& scenario, history::History& name
     : TestCluster(scenario, names,
                   find_server_binary(program.empty() ? preferred_program(scenario) : program)) {
   if (scenario.cluster && binary_->major < 7) {
-    throw util::EnvironmentFailure("a live cluster requires Redis 7.0 or later, but " +
-                                   binary_->path + " is " + binary_->version);
+    throw os::EnvironmentFailure("a live cluster requires Redis 7.0 or later, but " +
+                                 binary_->path + " is " + binary_->version);
   }
   if (scenario.lock.protocol() && !model::is_exec_allowed()) admin_password_ = random_password();
   if (scenario.cluster || !scenario.sentinels.empty()) make_mesh();
@@ -195,9 +195,9 @@ void TestCluster::identify(Server& server, std::string_view info) {
 
   const ServerSpec* const spec = find_server(scenario_, server.name);
   if (spec == nullptr || !spec->version || *spec->version == version.family) return;
-  throw util::EnvironmentFailure(
-      server.name + " requires version " + model::kVersionNames.word(*spec->version) +
-      ", but the server is " + version.text + "; select another with --redis-server");
+  throw os::EnvironmentFailure(server.name + " requires version " +
+                               model::kVersionNames.word(*spec->version) + ", but the server is " +
+                               version.text + "; select another with --redis-server");
 }
 
 // Starts one redis-server as `spec` describes, checks its version and attaches MONITOR. Does not
@@ -221,7 +221,7 @@ void TestCluster::start_server(const ServerSpec& spec, bool needs_clock_shim) {
   if (needs_clock_shim) {
     one->clock.emplace(folder_.path() / (spec.name + ".clock"), find_clock_shim());
     one->clock->adjust(spec.clock_offset, spec.clock_ppm);
-    one->times->record_change(util::host_now(), one->clock->offset(), spec.clock_ppm);
+    one->times->record_change(os::host_now(), one->clock->offset(), spec.clock_ppm);
     options.environment = one->clock->environment();
   }
 
@@ -270,7 +270,7 @@ TestCluster::Server& TestCluster::find(const std::string& name) {
   for (auto& one : servers_) {
     if (one->name == name) return *one;
   }
-  throw util::EnvironmentFailure("there is no server " + name + " in this run");
+  throw os::EnvironmentFailure("there is no server " + name + " in this run");
 }
 
 bool TestCluster::is_sentinel(const std::string& name) {
@@ -291,7 +291,7 @@ RedisProcess& TestCluster::server(const std::string& name) {
   if (is_sentinel(name)) return *sentinels_->find(name);
   Server& one = find(name);
   if (one.process == nullptr) {
-    throw util::EnvironmentFailure(
+    throw os::EnvironmentFailure(
         name + " is an existing server (--redis) and cannot be the target of a fault");
   }
   return *one.process;
@@ -299,7 +299,7 @@ RedisProcess& TestCluster::server(const std::string& name) {
 
 ProxyLink& TestCluster::replication_link(const std::string& replica) {
   Server& one = find(replica);
-  if (one.replication == nullptr) throw util::EnvironmentFailure(replica + " is not a replica");
+  if (one.replication == nullptr) throw os::EnvironmentFailure(replica + " is not a replica");
   return *one.replication;
 }
 
@@ -350,7 +350,7 @@ void TestCluster::step_clock(const std::string& name, Duration by) {
   }
 
   Server& one = find(name);
-  const Instant before = util::host_now();
+  const Instant before = os::host_now();
   one.clock->step(by, *one.process);
   one.times->record_change(before, one.clock->offset(), one.clock->rate_ppm());
 }
@@ -362,7 +362,7 @@ void TestCluster::set_clock_rate(const std::string& name, std::int64_t ppm) {
   }
 
   Server& one = find(name);
-  const Instant before = util::host_now();
+  const Instant before = os::host_now();
   const Duration ahead = one.clock->offset();
   one.clock->set_rate(ppm, *one.process);
   one.times->record_change(before, ahead, ppm);

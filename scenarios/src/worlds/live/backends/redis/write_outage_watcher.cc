@@ -45,7 +45,7 @@ WriteOutageWatcher::WriteOutageWatcher(const model::Scenario& scenario, TestClus
 }
 
 void WriteOutageWatcher::poll() {
-  const Instant now = util::host_now();
+  const Instant now = os::host_now();
   if (now - last_poll_ < kPeriod) return;
   last_poll_ = now;
 
@@ -63,7 +63,7 @@ void WriteOutageWatcher::poll() {
     event.kind = history::Kind::node_impaired;
     event.node = static_cast<history::NodeId>(names_.nodes.find(server.name));
     event.set_impaired(server.rejects_writes);
-    history_.add(util::host_now(), event);
+    history_.add(os::host_now(), event);
   }
 }
 

@@ -1,0 +1,146 @@
+#include "sim/runtime/driver_supervisor.h"
+
+#include <sys/wait.h>
+
+#include <stdexcept>
+
+#include "sim/runtime/warm_up.h"
+
+namespace holdfast::runtime {
+namespace {
+
+// The simulated time in which a driver must answer `hello`. It only ends a wait that cannot end.
+constexpr Nanos kHandshakeLimit = 3600 * kSecond;
+
+bool has_type(const Json& message, const char* type) {
+  return message.is_object() && message.value("type", Json()) == type;
+}
+
+class DriverSupervisor final : public Supervisor {
+ public:
+  explicit DriverSupervisor(char* const* command) : command_(command) {}
+
+ private:
+  // Boots the driver for its description, and keeps it as a snapshot unless it objects.
+  std::string handshake(Json hello) override {
+    hello_ = hello;
+
+    machine_.emplace(command_, host_name(), boot_);
+    machine_->open_network();
+    for (int node = 0; node < hello.value("node_count", 1); ++node) {
+      const std::string address = machine_->network().add_host("warm-up-" + std::to_string(node));
+      hello["warm_up"].push_back({{"host", address}, {"port", kRedisPort}});
+    }
+    std::string line = greet(hello);
+    Json reply = Json::parse(line, nullptr, /*allow_exceptions=*/false);
+    if (!has_type(reply, "hello")) return line;
+
+    if (reply["snapshot"] != false) take_snapshot();
+    machine_.reset();
+    reply["simulated"] = true;
+    return line_of(reply);
+  }
+
+  // A driver that has connected on import needs that connection, and what it has sent on it, in
+  // each run. Its snapshot is therefore taken from a second boot, before the first socket. So is
+  // that of a driver that listens.
+  void take_snapshot() {
+    const Network& network = machine_->network();
+    if (network.has_used_localhost() || network.listens()) boot_without_network(boot_);
+    machine_->network().sever_all();
+    run(machine_->clocks());
+    snapshot_ = machine_->freeze();
+  }
+
+  // Boots the driver until it has replied to `hello`, or needs the network for that.
+  void boot_without_network(std::uint64_t seed) {
+    machine_.emplace(command_, host_name(), seed);
+    greet(hello_);
+  }
+
+  std::string host_name() const { return "client-" + std::to_string(boot_); }
+
+  // Sends `hello` to a new process, and lets time pass until it replies. Returns the reply, or ""
+  // if the process waits for the network instead.
+  std::string greet(const Json& hello) {
+    WarmUpServers servers;
+    from_channel_.clear();
+    machine_->channel().unsent = line_of(hello);
+    ClockPage clocks = machine_->clocks();
+    for (const Nanos limit = clocks.monotonic + kHandshakeLimit;;) {
+      const std::vector<Traffic> traffic = run(clocks);
+      if (auto reply = take_line(from_channel_)) return *reply;
+      if (machine_->waits_for_network()) return "";
+      if (const auto status = machine_->exit_status()) {
+        throw std::runtime_error("the process ended with " + exit_text(*status) +
+                                 " before it sent \"hello\"");
+      }
+
+      for (const Traffic& one : traffic) servers.serve(one, machine_->network());
+      if (!traffic.empty()) continue;
+      const Nanos next = machine_->next_timer();
+      if (next > limit) throw std::runtime_error("it waits forever without replying to \"hello\"");
+      clocks = {next, clocks.wall + (next - clocks.monotonic)};
+    }
+  }
+
+  // Provides the process of a run, and replaces the host names in `message` with addresses.
+  void start(Json& message, std::uint64_t seed) override {
+    if (snapshot_) {
+      machine_.emplace(*snapshot_, seed);
+    } else {
+      boot_without_network(seed);
+    }
+
+    from_channel_.clear();
+    has_started_ = false;
+    origin_ = machine_->clocks().monotonic - message.at("now").get<Nanos>() * kMicrosecond;
+    machine_->open_network();
+    for (const Json& host : message["hosts"]) machine_->network().add_host(host);
+    give_addresses(message["nodes"]);
+    message.erase("hosts");
+  }
+
+  void give_addresses(Json& nodes) {
+    if (!nodes.is_structured()) return;
+    if (nodes.contains("host")) nodes["host"] = machine_->network().add_host(nodes["host"]);
+    for (Json& part : nodes) give_addresses(part);
+  }
+
+  void receive(const Json& message) override { machine_->channel().unsent += line_of(message); }
+
+  void advance(ClockPage clocks) override {
+    for (const Traffic& traffic : run(clocks)) forward(traffic);
+
+    while (const auto line = take_line(from_channel_)) {
+      // Holdfast already has these two replies.
+      const Json message = has_started_ ? Json() : Json::parse(*line, nullptr, false);
+      if (has_type(message, "error") && machine_->network().has_used_localhost()) {
+        throw std::runtime_error(message.value("message", "") +
+                                 "; if it needs a server on import, move that into connect(), "
+                                 "which is called again after a fault");
+      }
+      has_started_ |= has_type(message, "started");
+      if (!has_type(message, "started") && !has_type(message, "hello")) output_ += *line;
+    }
+
+    if (const auto status = machine_->exit_status()) {
+      // As in a live run, only an exit after `started` is the library's fault.
+      const bool is_crash = has_started_ && WIFEXITED(*status);
+      output_ += line_of({{"type", is_crash ? "crash" : "error"},
+                          {"message", "the process ended with " + exit_text(*status)}});
+    }
+  }
+
+  char* const* command_;
+  Json hello_;
+  bool has_started_ = false;
+};
+
+}  // namespace
+
+std::unique_ptr<Supervisor> supervise_driver(char* const* command) {
+  return std::make_unique<DriverSupervisor>(command);
+}
+
+}  // namespace holdfast::runtime

@@ -1,0 +1,162 @@
+#include "sim/runtime/environment.h"
+
+#include <fcntl.h>
+#include <fnmatch.h>
+#include <grp.h>
+#include <pwd.h>
+#include <sys/prctl.h>
+#include <sys/stat.h>
+
+#include <algorithm>
+#include <array>
+#include <cstdlib>
+#include <set>
+#include <sstream>
+#include <stdexcept>
+#include <vector>
+
+#include <holdfast/detail/assert.h>
+
+// NOLINTBEGIN(concurrency-mt-unsafe): the runtime's other thread only waits.
+namespace holdfast::runtime {
+namespace {
+
+namespace fs = std::filesystem;
+
+constexpr std::array kRelatedVariables{
+    "PATH",    "HOME",   "LD_LIBRARY_PATH", "VIRTUAL_ENV", "CONDA_PREFIX", "PYTHON*",
+    "PYENV_*", "NODE_*", "CLASSPATH",       "JAVA_*",      "GODEBUG",      "PHP*",
+    "RUBY*",   "GEM_*",  "BUNDLE_*",        "RBENV_*",     "ASDF_*",       "HOLDFAST_RUNTIME"};
+
+std::string users_temporary_folder;  // The value of TMPDIR before it was removed.
+std::string workspace_folder;        // Empty until the Workspace exists.
+
+// Creates a folder in /tmp or, if that fails, in the user's TMPDIR.
+fs::path make_temporary_folder() {
+  std::string path;
+  for (const std::string& parent : {std::string("/tmp"), users_temporary_folder}) {
+    if (parent.empty()) continue;
+    path = parent + "/holdfast-program-XXXXXX";
+    if (mkdtemp(path.data()) != nullptr) return fs::canonical(path);
+  }
+  throw std::runtime_error("its folder " + path + " cannot be created (" +
+                           std::generic_category().message(errno) +
+                           "); set TMPDIR to a writable folder");
+}
+
+// Also removes the folders that a program has made read-only.
+void remove_folder(const fs::path& folder) {
+  std::error_code missing;
+  for (const fs::directory_entry& entry : fs::recursive_directory_iterator(folder, missing)) {
+    if (entry.is_symlink() || !entry.is_directory()) continue;
+    fs::permissions(entry, fs::perms::owner_all, fs::perm_options::add);
+  }
+  fs::remove_all(folder);
+}
+
+// Replaces `to` by a copy of `from`.
+void replace_folder(const fs::path& from, const fs::path& to) {
+  remove_folder(to);
+  fs::copy(from, to, fs::copy_options::recursive | fs::copy_options::copy_symlinks);
+
+  // A program may send the time of a file, so that must not be the time of copying.
+  const std::array<timespec, 2> long_ago{{{1'600'000'000, 0}, {1'600'000'000, 0}}};
+  for (const fs::directory_entry& entry : fs::recursive_directory_iterator(to)) {
+    utimensat(AT_FDCWD, entry.path().c_str(), long_ago.data(), AT_SYMLINK_NOFOLLOW);
+  }
+}
+
+}  // namespace
+
+void remove_unrelated_variables() {
+  if (const char* const folder = std::getenv("TMPDIR")) users_temporary_folder = folder;
+  std::vector<std::string> wanted(kRelatedVariables.begin(), kRelatedVariables.end());
+  const char* const passed = std::getenv("HOLDFAST_PASS_ENV");
+  std::istringstream list(passed == nullptr ? "" : passed);
+  for (std::string name; std::getline(list, name, ',');) wanted.push_back(name);
+
+  std::set<std::string> kept{"LANG=C.UTF-8", "TZ=UTC"};  // Sorted, because the order matters too.
+  for (char** entry = environ; *entry != nullptr; ++entry) {
+    const std::string variable = *entry, name = variable.substr(0, variable.find('='));
+    const auto matches = [&](const std::string& one) {
+      return fnmatch(one.c_str(), name.c_str(), 0) == 0;
+    };
+    if (name == variable || std::ranges::none_of(wanted, matches)) continue;
+    std::erase_if(kept, [&](const std::string& other) { return other.starts_with(name + "="); });
+    kept.insert(variable);
+  }
+
+  clearenv();
+  for (const std::string& variable : kept) {
+    const std::size_t equals = variable.find('=');
+    setenv(variable.substr(0, equals).c_str(), variable.c_str() + equals + 1, 1);
+  }
+}
+
+bool is_in_workspace(const fs::path& file) {
+  return !workspace_folder.empty() && file.native().starts_with(workspace_folder);
+}
+
+bool is_shared_file(const fs::path& file) {
+  const std::string& path = file.native();
+  const bool is_device = path.starts_with("/dev/") && !path.starts_with("/dev/shm/");
+  return file.is_absolute() && !is_device && !is_in_workspace(file) && !path.starts_with("/proc/");
+}
+
+Workspace::Workspace() : root_(make_temporary_folder()) {
+  HOLDFAST_CHECK(workspace_folder.empty());  // A runtime has one program.
+  workspace_folder = root_;
+
+  std::array<int, 2> ends{};
+  checked(pipe2(ends.data(), O_CLOEXEC), "pipe");
+  const Descriptor reading_end(ends[0]);
+  lifeline_ = Descriptor(ends[1]);
+  if (checked(fork(), "fork") == 0) {
+    setsid();  // Holdfast kills the runtime's whole process group.
+    dup2(ends[0], STDIN_FILENO);
+    for (int number = STDOUT_FILENO; number <= kChannel; ++number) close(number);
+    // A dying program can still create a file during the first attempt.
+    execl("/bin/sh", "sh", "-c",
+          R"(read -r _; rm -rf "$0" || { sleep 1; chmod -R u+rwX "$0"; rm -rf "$0"; })",
+          root_.c_str(), nullptr);
+    _exit(1);
+  }
+
+  fs::create_directories(temporary());
+  fs::create_directories(data());
+}
+
+void Workspace::clear_temporary() const {
+  remove_folder(temporary());
+  fs::create_directory(temporary());
+}
+
+void Workspace::save() const { replace_folder(current(), root_ / "saved"); }
+void Workspace::restore() const { replace_folder(root_ / "saved", current()); }
+
+void Workspace::change_user(const std::string& name) const {
+  if (geteuid() != 0) return;
+  const passwd* const user = getpwnam(name.c_str());
+  if (user == nullptr) throw std::runtime_error("there is no user " + name + R"(; correct "user")");
+
+  // In a container, root may lack the capabilities for this, or be the only user.
+  const auto require = [&name](int result) {
+    if (result == 0) return;
+    throw std::runtime_error(
+        "it must run as the ordinary user " + name + ", but root cannot become that user here (" +
+        std::generic_category().message(errno) +
+        "); run Holdfast as an ordinary user, as with docker run --user " + name);
+  };
+  require(chown(root_.c_str(), user->pw_uid, user->pw_gid));
+  for (const fs::directory_entry& entry : fs::recursive_directory_iterator(root_)) {
+    require(lchown(entry.path().c_str(), user->pw_uid, user->pw_gid));
+  }
+  require(setgroups(0, nullptr));
+  require(setgid(user->pw_gid));
+  require(setuid(user->pw_uid));
+  prctl(PR_SET_DUMPABLE, 1);  // Otherwise this process could not trace its children.
+  setenv("HOME", temporary().c_str(), 1);
+}
+
+}  // namespace holdfast::runtime
+// NOLINTEND(concurrency-mt-unsafe)

@@ -1,0 +1,45 @@
+// What a simulated process gets from the machine: its environment variables, folders and user.
+#pragma once
+
+#include <filesystem>
+#include <string>
+
+#include "sim/runtime/descriptor.h"
+
+namespace holdfast::runtime {
+
+// Keeps only the variables with which languages find their code, and those that HOLDFAST_PASS_ENV
+// lists. Any other would change addresses and allocations, and with them the run.
+void remove_unrelated_variables();
+
+// Returns true if the absolute path is in this process's Workspace.
+bool is_in_workspace(const std::filesystem::path& file);
+// Returns false if other processes of a run cannot see the file with this absolute path: it is a
+// device, a pipe, or in the workspace.
+bool is_shared_file(const std::filesystem::path& file);
+
+// The folders of one program. They are in /tmp, where their paths have the same length on all
+// machines, or else in $TMPDIR. They are removed when this process ends, even by SIGKILL.
+class Workspace {
+ public:
+  Workspace();
+
+  std::filesystem::path temporary() const { return current() / "tmp"; }
+  std::filesystem::path data() const { return current() / "data"; }
+  // The folders are removed only after all copies of this descriptor are closed.
+  int lifeline() const { return lifeline_.number(); }
+  void clear_temporary() const;
+  void save() const;
+  void restore() const;  // Returns both folders to their state at save().
+  // Gives the folders to the user, and makes this process run as that user. Does nothing unless it
+  // runs as root. Throws if there is no such user, or the change is not permitted.
+  void change_user(const std::string& name) const;
+
+ private:
+  std::filesystem::path current() const { return root_ / "current"; }
+
+  std::filesystem::path root_;
+  Descriptor lifeline_;
+};
+
+}  // namespace holdfast::runtime

@@ -1,0 +1,282 @@
+#include "sim/runtime/files.h"
+
+#include <fcntl.h>
+#include <seccomp.h>
+#include <sys/file.h>
+#include <sys/mman.h>
+#include <sys/shm.h>
+#include <sys/socket.h>
+#include <sys/stat.h>
+#include <sys/sysmacros.h>
+#include <sys/uio.h>
+
+#include <algorithm>
+#include <array>
+#include <climits>
+
+namespace holdfast::runtime {
+namespace {
+
+namespace fs = std::filesystem;
+
+constexpr Nanos kLockPollInterval = 5 * kMillisecond;
+
+// Returns which argument of the call is a path. If that is the second, the first is a folder.
+int path_index(const Thread& thread) {
+  constexpr std::array<long, 6> kWithoutFolder{SCMP_SYS(open),     SCMP_SYS(stat),
+                                               SCMP_SYS(lstat),    SCMP_SYS(access),
+                                               SCMP_SYS(readlink), SCMP_SYS(mkdir)};
+  return std::ranges::count(kWithoutFolder, thread.call()) > 0 ? 0 : 1;
+}
+
+std::string path_argument(const Thread& thread) {
+  return thread.text_at(thread.argument(path_index(thread)));
+}
+
+fs::path absolute_path_argument(const Thread& thread) {
+  const int folder = path_index(thread) == 0 ? AT_FDCWD : thread.int_argument(0);
+  return thread.resolve(path_argument(thread), folder);
+}
+
+// Returns a path below /proc with the kernel's ids in place of the virtual ones.
+std::string with_kernel_ids(const System& system, const fs::path& path) {
+  fs::path real;
+  for (const fs::path& part : path) {
+    const auto is_named = [&](const Thread& one) { return part == std::to_string(one.id); };
+    const auto named = std::ranges::find_if(system.threads, is_named);
+    real /= named == system.threads.end() ? part : fs::path(std::to_string(named->tid));
+  }
+  return real;
+}
+
+// Returns a wait for one descriptor, which ends after the socket's SO_RCVTIMEO or SO_SNDTIMEO.
+Wait wait_until_ready(const System& system, int number, const Descriptor& file, short event) {
+  Wait wait{.watched = {{number, event, 0}}, .copies = {file}};
+  timeval limit{};
+  socklen_t size = sizeof limit;
+  getsockopt(file.number(), SOL_SOCKET, event == POLLIN ? SO_RCVTIMEO : SO_SNDTIMEO, &limit, &size);
+  if (const Nanos span = limit.tv_sec * kSecond + limit.tv_usec * kMicrosecond; span > 0) {
+    wait.deadline = system.after(span);
+    wait.timeout_result = -EAGAIN;
+  }
+  return wait;
+}
+
+// Returns true if a read or write on `file` may not return at once.
+bool is_blocking(const Thread& thread, const Descriptor& file) {
+  const long call = thread.call();
+  Word flags = 0;
+  if (call == SCMP_SYS(recvfrom) || call == SCMP_SYS(sendto)) flags = thread.argument(3);
+  if (call == SCMP_SYS(recvmsg) || call == SCMP_SYS(sendmsg)) flags = thread.argument(2);
+  return (flags & MSG_DONTWAIT) == 0 && (fcntl(file.number(), F_GETFL) & O_NONBLOCK) == 0;
+}
+
+// Returns action(), during which `file` is non-blocking. No other thread runs and could notice.
+std::int64_t without_blocking(const Descriptor& file, const auto& action) {
+  const int flags = fcntl(file.number(), F_GETFL);
+  fcntl(file.number(), F_SETFL, flags | O_NONBLOCK);
+  const std::int64_t result = action();
+  fcntl(file.number(), F_SETFL, flags);
+  return result;
+}
+
+// Returns the buffers of a call that only writes bytes. Returns nothing if the call also has an
+// address or descriptors, or takes its bytes from a file.
+std::optional<std::vector<iovec>> plain_buffers(const Thread& thread) {
+  const long call = thread.call();
+  if (call == SCMP_SYS(write) || (call == SCMP_SYS(sendto) && thread.argument(4) == 0)) {
+    return std::vector{remote_buffer(thread.argument(1), thread.argument(2))};
+  }
+
+  Word list = thread.argument(1);
+  std::size_t count = static_cast<unsigned>(thread.argument(2));
+  if (call == SCMP_SYS(sendmsg)) {
+    const auto message = thread.get<msghdr>(thread.argument(1));
+    if (message.msg_name != nullptr || message.msg_controllen != 0) return std::nullopt;
+    list = reinterpret_cast<Word>(message.msg_iov);
+    count = message.msg_iovlen;
+  } else if (call != SCMP_SYS(writev)) {
+    return std::nullopt;
+  }
+  std::vector<iovec> buffers(std::min<std::size_t>(count, UIO_MAXIOV));
+  thread.read(list, buffers.data(), buffers.size() * sizeof(iovec));
+  return buffers;
+}
+
+// Returns the next part of the buffers that the thread has not written yet.
+std::string unwritten_part(const Thread& thread, const std::vector<iovec>& buffers) {
+  constexpr std::size_t kLongestPart = 1 << 18;  // More than a datagram, which must stay whole.
+  std::string part;
+  std::size_t to_skip = thread.written;
+  for (const iovec& buffer : buffers) {
+    const std::size_t skipped = std::min(to_skip, buffer.iov_len);
+    const std::size_t size = std::min(buffer.iov_len - skipped, kLongestPart - part.size());
+    to_skip -= skipped;
+    part.resize(part.size() + size);
+    thread.read(reinterpret_cast<Word>(buffer.iov_base) + skipped, &part[part.size() - size], size);
+  }
+  return part;
+}
+
+// Writes for the thread, which thus stays at the entry of its call while `file` is full.
+Outcome write_all(const System& system, Thread& thread, const Descriptor& file,
+                  const std::vector<iovec>& buffers) {
+  for (std::string part; !(part = unwritten_part(thread, buffers)).empty();) {
+    // Without a reader, this process would get the SIGPIPE.
+    if (file.is_ready(0)) break;
+    const std::int64_t count = without_blocking(file, [&] {
+      const ssize_t sent = send(file.number(), part.data(), part.size(), MSG_NOSIGNAL);
+      if (sent >= 0 || errno != ENOTSOCK) return sent < 0 ? -errno : sent;
+      const ssize_t written = write(file.number(), part.data(), part.size());
+      return written < 0 ? -errno : written;
+    });
+    if (count == -EAGAIN) return wait_until_ready(system, thread.int_argument(0), file, POLLOUT);
+    if (count < 0) break;
+    thread.written += static_cast<std::size_t>(count);
+  }
+
+  if (thread.written == 0) return Proceed{};  // The kernel reports the error, if there is one.
+  return static_cast<std::int64_t>(std::exchange(thread.written, 0));
+}
+
+}  // namespace
+
+Outcome inspect_file(System& system, Thread& thread) {
+  const std::string path = path_argument(thread);
+  if (!path.starts_with("/proc/")) return Proceed{};
+  const std::string real = with_kernel_ids(system, path);
+  if (real == path || real.size() >= kScratchSize) return Proceed{};
+
+  const Word scratch = thread.scratch();
+  thread.write(scratch, real.c_str(), real.size() + 1);
+  const auto argument = [&](int index) {
+    return index == path_index(thread) ? scratch : thread.argument(index);
+  };
+  return thread.substitute(thread.call(),
+                           {argument(0), argument(1), argument(2), argument(3), argument(4)});
+}
+
+Outcome open_file(System& system, Thread& thread) {
+  // A supervisor has only one host name.
+  static const std::map<std::string, std::string> replaced{
+      {"/etc/hosts", "127.0.0.1 localhost " + system.host_name + "\n"},
+      {"/etc/nsswitch.conf", "passwd: files\ngroup: files\nhosts: files dns\n"},
+      {"/etc/resolv.conf", std::string("nameserver ") + kNameServer + "\n"},
+      {"/proc/cgroups", ""},
+      {"/proc/self/cgroup", ""},
+      {"/sys/devices/system/cpu/online", "0\n"},
+      {"/sys/devices/system/cpu/possible", "0\n"},
+      {"/var/lib/libuuid/clock.txt", ""}};
+
+  const std::string path = path_argument(thread);
+  if (const auto file = replaced.find(path); file != replaced.end()) {
+    const Word name = thread.argument(path_index(thread));
+    const std::int64_t number = thread.substitute(SCMP_SYS(memfd_create), {name, MFD_CLOEXEC});
+    const Descriptor copy = thread.borrow(static_cast<int>(number));
+    checked(pwrite(copy.number(), file->second.data(), file->second.size(), 0), "pwrite");
+    return number;
+  }
+
+  const int flags = thread.int_argument(path_index(thread) + 1);
+  if ((flags & (O_ACCMODE | O_CREAT)) != O_RDONLY)
+    system.note_change(absolute_path_argument(thread));
+  if ((flags & O_CREAT) == 0 || !path.starts_with("/dev/shm/") || fs::exists(path)) {
+    return path.starts_with("/proc/") ? inspect_file(system, thread) : Proceed{};
+  }
+
+  const std::int64_t number = thread.finish();
+  if (number >= 0) system.shared_memory_files[path] = thread.borrow(static_cast<int>(number));
+  return number;
+}
+
+Outcome make_folder(System& system, Thread& thread) {
+  system.note_change(absolute_path_argument(thread));
+  return Proceed{};
+}
+
+// The lock belongs to the open file, which the supervisor's descriptor shares.
+Outcome lock_file(System& system, Thread& thread) {
+  system.note_change(thread.resolve("", thread.int_argument(0)));
+  const int operation = thread.int_argument(1);
+  const Descriptor file = thread.borrow(thread.int_argument(0));
+  if (flock(file.number(), operation | LOCK_NB) == 0) return 0;
+  if (errno != EWOULDBLOCK || (operation & LOCK_NB) != 0) return -errno;
+  return Wait{system.after(kLockPollInterval)};
+}
+
+// The lock may belong to the process, so only the thread itself can try it. After a failure, the
+// thread enters its call again, because only there can it wait.
+Outcome lock_range(System& system, Thread& thread) {
+  system.note_change(thread.resolve("", thread.int_argument(0)));
+  const int command = thread.int_argument(1);
+  if (command != F_SETLKW && command != F_OFD_SETLKW) return Proceed{};
+  if (std::exchange(thread.was_refused_lock, false)) return Wait{system.after(kLockPollInterval)};
+
+  const Word attempt = command == F_SETLKW ? F_SETLK : F_OFD_SETLK;
+  const std::int64_t result =
+      thread.substitute(thread.call(), {thread.argument(0), attempt, thread.argument(2)});
+  if (result != -EAGAIN && result != -EACCES) return result;
+  thread.was_refused_lock = true;
+  thread.rewind();
+  return Proceed{};
+}
+
+Outcome read_or_accept(System& system, Thread& thread) {
+  const int number = thread.int_argument(0);
+  const Descriptor file = thread.borrow(number);
+  struct stat status{};
+  if (fstat(file.number(), &status) != 0 || S_ISREG(status.st_mode)) return Proceed{};
+
+  // These are /dev/random and /dev/urandom.
+  if (status.st_rdev == makedev(1, 8) || status.st_rdev == makedev(1, 9)) {
+    if (thread.call() != SCMP_SYS(read)) reject("readv() on a random device");
+    system.fill_random(thread, thread.argument(1), thread.argument(2));
+    return static_cast<std::int64_t>(thread.argument(2));
+  }
+
+  if (is_blocking(thread, file) && !file.is_ready(POLLIN)) {
+    return wait_until_ready(system, number, file, POLLIN);
+  }
+  return S_ISSOCK(status.st_mode) ? system.network.receive(thread, status.st_ino) : Proceed{};
+}
+
+Outcome write_or_send(System& system, Thread& thread) {
+  system.network.check_recipients(thread);
+  const int number = thread.int_argument(0);
+  const Descriptor file = thread.borrow(number);
+  struct stat status{};
+  const bool can_be_full =
+      fstat(file.number(), &status) == 0 && (S_ISFIFO(status.st_mode) || S_ISSOCK(status.st_mode));
+  if (thread.written == 0 && !(can_be_full && is_blocking(thread, file))) return Proceed{};
+
+  if (const auto buffers = plain_buffers(thread)) return write_all(system, thread, file, *buffers);
+
+  // The other calls may write only a part.
+  if (!file.is_ready(POLLOUT)) return wait_until_ready(system, number, file, POLLOUT);
+  return without_blocking(file, [&] { return thread.finish(); });
+}
+
+Outcome get_segment(System& system, Thread& thread) {
+  const std::int64_t result = thread.finish();
+  const auto segment = static_cast<int>(result);
+  shmid_ds status{};
+  if (result >= 0 && shmctl(segment, IPC_STAT, &status) == 0 &&
+      status.shm_cpid == thread.process.pid) {
+    system.own_segments.insert(segment);
+  }
+  return result;
+}
+
+Outcome attach_segment(System& system, Thread& thread) {
+  const int segment = thread.int_argument(0);
+  const std::int64_t address = thread.finish();
+  if (address < 0) return address;
+  if (system.own_segments.contains(segment)) {
+    shmctl(segment, IPC_RMID, nullptr);
+  } else {
+    system.shares_files = true;
+  }
+  return address;
+}
+
+}  // namespace holdfast::runtime

@@ -1,0 +1,351 @@
+#include "sim/runtime/machine.h"
+
+#include <sched.h>
+#include <seccomp.h>
+#include <sys/shm.h>
+#include <sys/stat.h>
+#include <sys/wait.h>
+
+#include <algorithm>
+#include <utility>
+
+#include <holdfast/detail/assert.h>
+
+#include "sim/runtime/calls.h"
+#include "sim/runtime/launch.h"
+#include "sim/runtime/spin.h"
+
+namespace holdfast::runtime {
+namespace {
+
+// Time stands still while a thread runs, so a loop that polls would never end. A thread therefore
+// sleeps after this many calls without a wait. The sleeps double from 2 us to 4 ms, so that honest
+// work takes little time and a long loop few steps.
+constexpr unsigned kCallsPerSleep = 256, kMaxDoublings = 12;
+
+// A thread that spins sleeps, too, so that the one for which it waits can run. These sleeps double
+// from 250 us. After a second in all, the thread keeps running, and the driver fails as hung.
+constexpr Nanos kFirstSpinSleep = 250 * kMicrosecond;
+constexpr unsigned kMaxSpinSleeps = 12;
+
+// After one in this many calls, another thread may run. Each switch costs a poll().
+constexpr unsigned kCallsPerSwitch = 8;
+
+// The kernel's codes for an interrupted call. With the first, SA_RESTART repeats the call. With the
+// second, any signal handler makes it fail with EINTR.
+constexpr int kRestartSys = 512, kRestartNoHand = 514;
+
+constexpr pid_t kFirstId = 5'000'000;  // Above all real ids, which end at 2^22.
+
+// Ends the call of a thread that was sent a signal. With one of the codes above, the kernel chooses
+// between a restart and EINTR. It does so only if it has a signal to deliver, which an empty
+// ppoll() reveals. Otherwise the thread repeats its call.
+void interrupt(Thread& thread, int code) {
+  const Word no_time = thread.scratch();
+  thread.put(no_time, timespec{});
+  // The first argument is unused. It stays, because arm64 keeps a copy of it for the restart.
+  if (thread.substitute(SCMP_SYS(ppoll), {thread.argument(0), 0, no_time, 0}) == 0) {
+    return thread.rewind();
+  }
+  thread.set_result(-code);
+  thread.store();
+}
+
+}  // namespace
+
+Machine::Machine(char* const* command, std::string host_name, std::uint64_t seed)
+    : schedule_(~seed) {
+  system_.host_name = std::move(host_name);
+
+  // Programs seed generators from their id and from both clocks.
+  constexpr Nanos kYear = kSecond * 3600 * 24 * 365;
+  system_.entropy.seed(seed);
+  const auto below = [this](Nanos limit) {
+    return static_cast<Nanos>(system_.entropy() % static_cast<Word>(limit));
+  };
+  system_.last_id = kFirstId + static_cast<pid_t>(below(1'000'000'000));
+  system_.clocks = {1000 * kSecond + below(kYear), 49 * kYear + below(kYear)};
+  launch(system_, command);
+}
+
+Machine::Machine(const Snapshot& snapshot, std::uint64_t seed)
+    : system_(snapshot.copy()), schedule_(~seed) {
+  system_.entropy.seed(seed);
+  // This is enough for generators that are seeded from the clock, and too little to matter to
+  // timers.
+  system_.clocks.monotonic += static_cast<Nanos>(system_.entropy() % kMillisecond);
+}
+
+Machine::~Machine() {
+  while (!system_.threads.empty()) {
+    const Process process = system_.threads.back().process;
+    kill(process.pid, SIGKILL);
+    collect_threads(process.id);
+  }
+  Tracee::forget_dead();
+
+  for (const int segment : system_.own_segments) shmctl(segment, IPC_RMID, nullptr);
+  for (const auto& [path, file] : system_.shared_memory_files) {
+    // If the program has removed its file, the name may now be that of another program's.
+    struct stat status{};
+    if (fstat(file.number(), &status) == 0 && status.st_nlink > 0) unlink(path.c_str());
+  }
+}
+
+void Machine::open_network(int sockets) {
+  system_.sockets_left = sockets;
+  for (Thread& thread : system_.threads) {
+    if (thread.wait_for && thread.wait_for->for_network) thread.wait_for->woken = true;
+  }
+}
+
+bool Machine::waits_for_network() const {
+  return std::ranges::any_of(system_.threads, [](const Thread& thread) {
+    return thread.wait_for && thread.wait_for->for_network;
+  });
+}
+
+std::optional<Snapshot> Machine::freeze() {
+  if (exit_status_ || !Snapshot::is_possible(system_)) return std::nullopt;
+  system_.network = {};
+  return Snapshot(std::exchange(system_, {}));
+}
+
+Nanos Machine::next_timer() const {
+  Nanos next = kNever;
+  for (const Thread& thread : system_.threads) {
+    if (thread.wait_for) next = std::min(next, system_.due(thread.wait_for->deadline));
+  }
+  for (const auto& [key, timer] : system_.timers) {
+    next = std::min(next, system_.due(timer.deadline));
+  }
+  for (const auto& [id, alarm] : system_.alarms) next = std::min(next, alarm.deadline.at);
+  return next;
+}
+
+void Machine::run(ClockPage clocks) {
+  HOLDFAST_CHECK(clocks.monotonic >= system_.clocks.monotonic);
+  system_.clocks = clocks;
+  for (const Thread& thread : system_.threads) {
+    if (thread.id == thread.process.id && thread.process.vdso != 0) {
+      thread.put(thread.process.vdso + kPageSize, clocks);
+    }
+  }
+
+  for (auto& [key, timer] : system_.timers) {
+    const Nanos due = system_.due(timer.deadline);
+    if (due > clocks.monotonic) continue;
+    const Nanos count = timer.interval > 0 ? 1 + (clocks.monotonic - due) / timer.interval : 1;
+    timer.deadline.at = timer.interval > 0 ? timer.deadline.at + count * timer.interval : kNever;
+    checked(write(timer.counter.number(), &count, sizeof count), "write");
+  }
+
+  for (auto& [id, alarm] : system_.alarms) {
+    if (alarm.deadline.at > clocks.monotonic) continue;
+    alarm.deadline = system_.after(alarm.interval > 0 ? alarm.interval : -1);
+    const auto main = std::ranges::find(system_.threads, id, &Thread::id);
+    if (main != system_.threads.end()) System::signal(*main, SIGALRM);
+  }
+
+  while (Thread* const thread = pick()) resume(*thread);
+}
+
+// Returns one of the threads that can continue, or null.
+Thread* Machine::pick() {
+  std::vector<pollfd> events;
+  for (const Thread& thread : system_.threads) {
+    for (std::size_t i = 0; thread.wait_for && i < thread.wait_for->copies.size(); ++i) {
+      const Wait& wait = *thread.wait_for;
+      HOLDFAST_CHECK(wait.copies.size() == wait.watched.size());
+      events.push_back({wait.copies[i].number(), wait.watched[i].events, 0});
+    }
+  }
+  poll(events.data(), events.size(), 0);
+
+  std::vector<Thread*> runnable;
+  auto event = events.begin();
+  for (Thread& thread : system_.threads) {
+    if (auto& wait = thread.wait_for) {
+      // Another thread may take the data first, so this does not carry over to the next pick.
+      if (!wait->copies.empty()) {
+        const auto first = std::exchange(event, event + std::ssize(wait->copies));
+        wait->woken = std::any_of(first, event, [](const pollfd& one) { return one.revents != 0; });
+      }
+      const bool is_over = wait->woken || (thread.signalled && wait->interruptible) ||
+                           system_.due(wait->deadline) <= system_.clocks.monotonic;
+      if (!is_over) continue;
+    }
+    runnable.push_back(&thread);
+  }
+  return runnable.empty() ? nullptr : runnable[schedule_() % runnable.size()];
+}
+
+// Runs a thread until it waits, ends, or gives way to another.
+void Machine::resume(Thread& thread) {
+  if (thread.wait_for && !end_wait(thread)) return;
+  thread.signalled = false;
+  if (thread.created != 0) {
+    thread.finish();
+    thread.answer(std::exchange(thread.created, 0));
+  }
+
+  for (int signal = 0;;) {
+    const std::optional<int> stop = run_until_stop_or_spin(thread, std::exchange(signal, 0));
+    if (!stop) {
+      if (thread.spins == kMaxSpinSleeps) continue;
+      const Deadline end = system_.after(kFirstSpinSleep << thread.spins++);
+      thread.wait_for = {.deadline = end, .at_call = false, .interruptible = false};
+      return;
+    }
+
+    const int status = *stop;
+    if (!WIFSTOPPED(status)) return bury(thread, status);
+    thread.load();
+
+    const int event = status >> 16;
+    const Word cycles = static_cast<Word>(system_.clocks.monotonic) + cycles_;
+    if (event == PTRACE_EVENT_SECCOMP) {
+      if (!enter_call(thread)) return;
+    } else if (event == PTRACE_EVENT_EXEC) {
+      prepare_program(system_, thread);
+      wake_parent(thread.process);
+    } else if (event != 0) {
+      return adopt_child(thread, event == PTRACE_EVENT_VFORK);
+    } else if (WSTOPSIG(status) == SIGSEGV && thread.emulate_cycle_counter(cycles)) {
+      ++cycles_;
+    } else {
+      signal = WSTOPSIG(status);
+    }
+  }
+}
+
+// Completes the call of a thread that pick() has chosen. Returns true if the thread should run.
+bool Machine::end_wait(Thread& thread) {
+  const Wait wait = std::move(*std::exchange(thread.wait_for, std::nullopt));
+  const Nanos left = system_.due(wait.deadline) - system_.clocks.monotonic;
+  if (thread.created != 0 || !wait.at_call) return true;
+  if (wait.woken) return apply(thread, wait.futex != 0 ? 0 : handle_call(system_, thread));
+  if (thread.written > 0) return end_partial_write(thread, /*has_timed_out=*/left <= 0);
+  if (left <= 0 && wait.timeout_result) {
+    clear_events(thread);
+    thread.answer(*wait.timeout_result);
+    return true;
+  }
+
+  // A call that polls tries again, unless a signal has arrived at the same time.
+  if (!thread.signalled || !wait.interruptible) {
+    HOLDFAST_CHECK(left <= 0);  // Nothing else ends a wait.
+    return apply(thread, handle_call(system_, thread));
+  }
+
+  // The supervisor cannot see that a signalfd in an epoll set is ready. PostgreSQL has one.
+  if (thread.call() == SCMP_SYS(epoll_wait) || thread.call() == SCMP_SYS(epoll_pwait)) {
+    thread.answer(-EINTR);
+    return true;
+  }
+
+  // These calls unblock or accept the pending signal, so only the kernel can complete them.
+  if (thread.call() == SCMP_SYS(rt_sigsuspend) || thread.call() == SCMP_SYS(rt_sigtimedwait)) {
+    return true;
+  }
+  thread.put(wait.time_left, timespec{left / kSecond, left % kSecond});
+  const bool restarts = !wait.timeout_result && thread.call() != SCMP_SYS(pause);
+  interrupt(thread, restarts ? kRestartSys : kRestartNoHand);
+  return true;
+}
+
+// A timeout or a signal makes a write return the bytes so far. Returns like end_wait().
+bool Machine::end_partial_write(Thread& thread, bool has_timed_out) {
+  if (has_timed_out || thread.has_effective_signal()) {
+    thread.answer(static_cast<std::int64_t>(std::exchange(thread.written, 0)));
+    return true;
+  }
+  thread.signalled = false;
+  return apply(thread, handle_call(system_, thread));
+}
+
+// Handles the call at which a thread has stopped. Returns true if the thread should keep running.
+bool Machine::enter_call(Thread& thread) {
+  HOLDFAST_CHECK(thread.written == 0 && thread.created == 0);  // Its previous call is over.
+  thread.spins = 0;
+  if (++thread.busy_calls % kCallsPerSleep == 0) {
+    const unsigned doublings = std::min(thread.busy_calls / kCallsPerSleep, kMaxDoublings);
+    thread.wait_for = {.deadline = system_.after(kMicrosecond << doublings),
+                       .interruptible = false};
+    return false;
+  }
+  return apply(thread, handle_call(system_, thread));
+}
+
+bool Machine::apply(Thread& thread, Outcome outcome) {
+  if (const auto* const value = std::get_if<std::int64_t>(&outcome)) {
+    thread.answer(*value);
+    return schedule_() % kCallsPerSwitch != 0;
+  }
+  if (auto* const wait = std::get_if<Wait>(&outcome)) {
+    if (system_.due(wait->deadline) > system_.clocks.monotonic) thread.busy_calls = 0;
+    thread.wait_for = std::move(*wait);
+    return false;
+  }
+  return true;  // No other thread may run before the kernel has executed the call.
+}
+
+// Records the thread or process that `parent` has created, and hides its real id.
+void Machine::adopt_child(Thread& parent, bool is_vfork) {
+  unsigned long tid = 0;
+  ptrace(PTRACE_GETEVENTMSG, parent.tid, 0, &tid);
+  HOLDFAST_CHECK(tid < kFirstId);
+  Thread& child = system_.threads.emplace_back();
+  child.tid = static_cast<pid_t>(tid);
+  child.id = parent.created = ++system_.last_id;
+  child.wait();
+
+  const Word flags = parent.call() == SCMP_SYS(clone) ? parent.argument(0) : 0;
+  child.process = (flags & CLONE_THREAD) != 0
+                      ? parent.process
+                      : open_process(child.tid, child.id, parent.process.id, parent.process.vdso);
+  system_.groups.try_emplace(child.process.id, system_.groups[parent.process.id]);
+  if ((flags & CLONE_PARENT_SETTID) != 0) parent.put(parent.argument(2), child.id);
+  if ((flags & CLONE_CHILD_SETTID) != 0) child.put(parent.child_tid_argument(), child.id);
+  if ((flags & CLONE_CHILD_CLEARTID) != 0) child.cleared_at_exit = parent.child_tid_argument();
+  if (is_vfork) parent.wait_for = {.child = child.id, .interruptible = false};
+}
+
+void Machine::wake_parent(const Process& child) {
+  for (Thread& thread : system_.threads) {
+    if (thread.process.id != child.parent_id || !thread.wait_for) continue;
+    Wait& wait = *thread.wait_for;
+    wait.woken |= wait.child == child.id || wait.child == kAnyChild;
+  }
+}
+
+// Removes a thread that has died, and its process unless the thread ended alone.
+void Machine::bury(Thread& thread, int status) {
+  const Thread dead = std::move(thread);
+  system_.threads.remove_if([id = dead.id](const Thread& other) { return other.id == id; });
+  if (dead.call() == SCMP_SYS(exit) && dead.id != dead.process.id) {
+    // The kernel has cleared the word, but does not know the waiters.
+    system_.wake_futex(dead.process.id, dead.cleared_at_exit, ~0U, 1);
+    return;
+  }
+
+  collect_threads(dead.process.id);
+  system_.alarms.erase(dead.process.id);
+  if (dead.process.parent_id == Process().parent_id) exit_status_ = status;
+  system_.zombies.push_back({dead.process.id, dead.process.parent_id, status});
+  wake_parent(dead.process);
+  const auto parent = std::ranges::find(system_.threads, dead.process.parent_id, &Thread::id);
+  if (parent != system_.threads.end()) parent->signalled = true;  // The kernel has sent SIGCHLD.
+}
+
+// Waits for the threads of a dying process, and removes them.
+void Machine::collect_threads(pid_t process) {
+  const auto belongs = [process](const Thread& thread) { return thread.process.id == process; };
+  for (const Thread& thread : system_.threads) {
+    while (belongs(thread) && WIFSTOPPED(thread.wait())) {
+    }
+  }
+  system_.threads.remove_if(belongs);
+}
+
+}  // namespace holdfast::runtime

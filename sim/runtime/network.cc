@@ -1,0 +1,529 @@
+#include "sim/runtime/network.h"
+
+#include <arpa/inet.h>
+#include <fcntl.h>
+#include <seccomp.h>
+#include <strings.h>
+#include <sys/socket.h>
+#include <sys/stat.h>
+#include <sys/uio.h>
+#include <sys/un.h>
+
+#include <algorithm>
+#include <array>
+#include <stdexcept>
+#include <utility>
+
+#include <holdfast/detail/assert.h>
+
+#include "sim/runtime/environment.h"
+
+namespace holdfast::runtime {
+namespace {
+
+constexpr std::uint16_t kDnsPort = 53;
+
+// The ports of sockets that have not chosen one: those that connect, and those that listen.
+constexpr std::uint16_t kFirstLocalPort = 32768, kFirstListeningPort = 49152;
+
+constexpr std::size_t kMostOffers = 128;  // The usual backlog of listen().
+
+in_addr_t address_of_host(std::size_t index) {
+  return htonl(ntohl(inet_addr(kNameServer)) + 1 + static_cast<std::uint32_t>(index));
+}
+
+std::string ip_text(in_addr_t address) {
+  std::array<char, INET_ADDRSTRLEN> text{};
+  return inet_ntop(AF_INET, &address, text.data(), text.size());
+}
+
+std::string address_text(const sockaddr_in& address) {
+  return ip_text(address.sin_addr.s_addr) + ":" + std::to_string(ntohs(address.sin_port));
+}
+
+// Returns the absolute path of a Unix socket's address, or its abstract name after the usual "@".
+std::string unix_name(const Thread& thread, Word address, Word size = sizeof(sockaddr_un)) {
+  sockaddr_un name{};
+  thread.read(address, &name, std::min<Word>(static_cast<socklen_t>(size), sizeof name));
+  const bool is_abstract = name.sun_path[0] == 0;
+  if (is_abstract) name.sun_path[0] = '@';
+  const std::string text(name.sun_path, strnlen(name.sun_path, sizeof name.sun_path));
+  return is_abstract ? text : thread.resolve(text, AT_FDCWD).string();
+}
+
+bool is_name_server(const sockaddr_in& address) {
+  return address.sin_addr.s_addr == inet_addr(kNameServer) && ntohs(address.sin_port) == kDnsPort;
+}
+
+// Returns where the address of each message of the thread's call is, or 0 for one that has none.
+std::vector<Word> recipients_of(const Thread& thread) {
+  if (thread.call() == SCMP_SYS(sendto)) return {thread.argument(4)};
+  if (thread.call() != SCMP_SYS(sendmsg) && thread.call() != SCMP_SYS(sendmmsg)) return {};
+
+  // An mmsghdr starts with a msghdr. The kernel ignores the messages after UIO_MAXIOV.
+  const auto requested = static_cast<unsigned>(thread.argument(2));
+  const bool is_batch = thread.call() == SCMP_SYS(sendmmsg);
+  std::vector<Word> addresses(is_batch ? std::min<unsigned>(requested, UIO_MAXIOV) : 1);
+  for (std::size_t i = 0; i < addresses.size(); ++i) {
+    const Word message = thread.argument(1) + i * sizeof(mmsghdr);
+    addresses[i] = thread.get<Word>(message + offsetof(msghdr, msg_name));
+  }
+  return addresses;
+}
+
+ino_t inode_of(const Descriptor& file) {
+  struct stat status{};
+  fstat(file.number(), &status);
+  return S_ISSOCK(status.st_mode) ? status.st_ino : 0;
+}
+
+// Stores a result whose buffer has a length, as getsockopt() does. Returns 0.
+template <class T>
+std::int64_t put_sized(const Thread& thread, Word buffer, Word length, const T& value) {
+  if (buffer == 0) return 0;
+  thread.write(buffer, &value, std::min<std::size_t>(sizeof value, thread.get<socklen_t>(length)));
+  thread.put<socklen_t>(length, sizeof value);
+  return 0;
+}
+
+// Connects the Unix socket `end` to a new one, and returns that.
+Descriptor make_peer(const Descriptor& end, int type) {
+  const Descriptor listener(checked(socket(AF_UNIX, type | SOCK_CLOEXEC, 0), "socket"));
+  sockaddr_un name{AF_UNIX, {}};
+  auto* const address = reinterpret_cast<sockaddr*>(&name);
+  socklen_t size = sizeof name;
+
+  // An empty name makes the kernel choose one.
+  checked(bind(listener.number(), address, sizeof name.sun_family), "bind");
+  checked(listen(listener.number(), 1), "listen");
+  getsockname(listener.number(), address, &size);
+  checked(connect(end.number(), address, size), "connect");
+  return Descriptor(checked(accept4(listener.number(), nullptr, nullptr, SOCK_CLOEXEC), "accept"));
+}
+
+}  // namespace
+
+void Network::forbid(const std::string& action) const {
+  throw std::runtime_error("it " + action + ", but a simulation has only the scenario's hosts; " +
+                           remedy);
+}
+
+void Network::note_use() {
+  if (first_used_ != 0) return;
+  const auto is_open = [](const Socket& one) {
+    return one.peer.end.is_open() && !one.peer.end.is_ready(0);
+  };
+  const auto oldest = std::ranges::find_if(sockets_, is_open);
+  first_used_ = oldest == sockets_.end() ? created_ : oldest->number;
+}
+
+bool Network::listens() const {
+  return std::ranges::count(sockets_, Phase::listening, &Socket::phase) > 0;
+}
+
+std::string Network::add_host(const std::string& host) {
+  const auto index = static_cast<std::size_t>(std::ranges::find(hosts_, host) - hosts_.begin());
+  if (index == hosts_.size()) hosts_.push_back(host);
+  reachable_.insert(host);
+  return ip_text(address_of_host(index));
+}
+
+Network::Socket* Network::find(ino_t inode) {
+  const auto found = std::ranges::find(sockets_, inode, &Socket::inode);
+  return found == sockets_.end() ? nullptr : &*found;
+}
+
+Network::Socket* Network::socket_of(const Thread& thread) {
+  return find(inode_of(thread.borrow(thread.int_argument(0))));
+}
+
+Network::Socket* Network::open_connection(int connection) {
+  const auto found = std::ranges::find(sockets_, connection, &Socket::connection);
+  return found == sockets_.end() || found->phase == Phase::closed ? nullptr : &*found;
+}
+
+Outcome Network::open(Thread& thread) {
+  const int flags = thread.int_argument(1) & (SOCK_NONBLOCK | SOCK_CLOEXEC);
+  const int type = thread.int_argument(1) & ~flags;
+  if (thread.argument(0) == AF_UNIX) return Proceed{};
+  if (thread.argument(0) != AF_INET) return -EAFNOSUPPORT;  // Programs then fall back to IPv4.
+  if (type != SOCK_STREAM && type != SOCK_DGRAM) return -EACCES;
+  return create(thread, type, flags);
+}
+
+// Replaces the thread's call by one that creates a socket, which is then the last of sockets_.
+Outcome Network::create(Thread& thread, int type, int flags) {
+  // SOCK_SEQPACKET keeps the bounds of messages, and ignores the address in sendto().
+  const int unix_type = type == SOCK_STREAM ? SOCK_STREAM : SOCK_SEQPACKET;
+  const std::int64_t number =
+      thread.substitute(SCMP_SYS(socket), {AF_UNIX, static_cast<Word>(unix_type | flags), 0});
+  if (number < 0) return number;
+  const Descriptor end = thread.borrow(static_cast<int>(number));
+  sockets_.push_back({inode_of(end), {make_peer(end, unix_type)}, type == SOCK_DGRAM});
+  sockets_.back().number = ++created_;
+
+  static const std::string filler(65536, '\0');
+  while (type == SOCK_STREAM && end.is_ready(POLLOUT)) {
+    checked(send(end.number(), filler.data(), filler.size(), MSG_DONTWAIT), "send");
+  }
+  return number;
+}
+
+Network::Socket* Network::listener_on(int port) {
+  const auto found = std::ranges::find_if(sockets_, [port](const Socket& socket) {
+    return socket.phase == Phase::listening && (port == 0 || port == ntohs(socket.port));
+  });
+  return found == sockets_.end() ? nullptr : &*found;
+}
+
+void Network::enqueue(Socket& listener, int connection, int partner) {
+  offers_.push_back({connection, listener.inode, partner});
+  listener.peer.unsent += '!';
+  listener.peer.flush();
+}
+
+bool Network::offer(int connection, int port) {
+  HOLDFAST_CHECK(connection < 0);  // The positive numbers are the program's.
+  Socket* const listener = listener_on(port);
+  if (listener == nullptr || offers_.size() >= kMostOffers) return false;
+  enqueue(*listener, connection, 0);
+  return true;
+}
+
+Outcome Network::accept(Thread& thread, const Socket& listener) {
+  const auto next = std::ranges::find(offers_, listener.inode, &Offer::listener);
+  if (next == offers_.end()) return -EAGAIN;
+  char byte = 0;
+  recv(thread.borrow(thread.int_argument(0)).number(), &byte, 1, MSG_DONTWAIT);
+
+  const auto callers_port = static_cast<std::uint16_t>(kFirstLocalPort | next->partner);
+  const sockaddr_in caller{AF_INET, htons(callers_port), {htonl(INADDR_LOOPBACK)}, {}};
+  put_sized(thread, thread.argument(1), thread.argument(2), caller);
+  const int flags = thread.call() == SCMP_SYS(accept4) ? thread.int_argument(3) : 0;
+  const std::uint16_t port = listener.port;
+  const Outcome result = create(thread, SOCK_STREAM, flags);
+  if (std::get<std::int64_t>(result) < 0) return result;
+
+  const Offer offer = std::move(*next);
+  offers_.erase(next);
+  Socket& socket = sockets_.back();
+  socket.phase = Phase::connecting;
+  socket.connection = offer.connection;
+  socket.address = caller;
+  socket.port = port;
+  socket.partner = offer.partner;
+  establish(offer.connection);
+  deliver(offer.connection, offer.bytes);
+  if (offer.is_closed) sever(offer.connection, 0);
+  return result;
+}
+
+Outcome Network::connect_unix(const Thread& thread) const {
+  const std::string name = unix_name(thread, thread.argument(1), thread.argument(2));
+  if (unix_names_.contains(name)) return Proceed{};
+
+  // System libraries try these daemons first, and can do without them.
+  for (const char* optional : {"/nscd/socket", "/uuidd/request", "/dev/log"}) {
+    if (name.ends_with(optional)) return -ENOENT;
+  }
+  if (is_in_workspace(name)) return -ENOENT;  // The program's own server may not listen yet.
+  forbid("connects to " + name);
+}
+
+// Starts to connect a TCP socket to its address.
+void Network::begin_connection(Socket& socket) {
+  socket.phase = Phase::connecting;
+  socket.connection = ++connections_;
+
+  const std::uint32_t ip = ntohl(socket.address.sin_addr.s_addr);
+  const int port = ntohs(socket.address.sin_port);
+  const bool is_own_host = ip == INADDR_ANY || ip >> IN_CLASSA_NSHIFT == IN_LOOPBACKNET;
+  if (Socket* const listener = is_own_host && port != 0 ? listener_on(port) : nullptr) {
+    socket.partner = ++connections_;
+    enqueue(*listener, socket.partner, socket.connection);
+    return establish(socket.connection);
+  }
+
+  const bool is_local_redis = ip == INADDR_LOOPBACK && port == kRedisPort;
+  has_used_localhost_ |= is_local_redis;
+  const std::size_t host = is_local_redis ? 0 : ip - ntohl(address_of_host(0));
+  if (host >= hosts_.size()) forbid("connects to " + address_text(socket.address));
+  if (!reachable_.contains(hosts_[host])) forbid("connects to " + hosts_[host]);
+  traffic_.push_back({Traffic::Kind::connect, socket.connection, hosts_[host]});
+}
+
+Outcome Network::connect(Thread& thread) {
+  Socket* const socket = socket_of(thread);
+  if (socket == nullptr) return connect_unix(thread);
+
+  if (socket->error != 0) return -std::exchange(socket->error, 0);
+  if (socket->phase == Phase::established) {
+    socket->phase = Phase::confirmed;
+    return 0;
+  }
+  if (socket->phase == Phase::closed) return -ECONNABORTED;
+  if (socket->phase == Phase::confirmed) return -EISCONN;
+
+  const bool is_first = socket->phase == Phase::created;
+  if (is_first) {
+    note_use();
+    socket->address = thread.get<sockaddr_in>(thread.argument(1));
+    if (socket->is_datagram) return 0;  // This sends nothing. collect() checks the address.
+    begin_connection(*socket);
+  }
+
+  const int number = thread.int_argument(0);
+  if ((fcntl(thread.borrow(number).number(), F_GETFL) & O_NONBLOCK) != 0) {
+    return is_first ? -EINPROGRESS : -EALREADY;
+  }
+  Wait writable{.watched = {{number, POLLOUT, 0}}};
+  thread.borrow_watched(writable);
+  return writable;
+}
+
+void Network::check_recipients(Thread& thread) {
+  for (const Word address : recipients_of(thread)) {
+    if (address == 0) continue;
+    Socket* const socket = socket_of(thread);
+    if (socket == nullptr) {
+      const std::string name = unix_name(thread, address);
+      if (!unix_names_.contains(name)) forbid("sends a datagram to " + name);
+      continue;
+    }
+
+    note_use();
+    // collect() could miss an address that the next message replaces.
+    socket->address = thread.get<sockaddr_in>(address);
+    if (!socket->is_datagram || !is_name_server(socket->address)) {
+      forbid("sends a datagram to " + address_text(socket->address));
+    }
+  }
+}
+
+Outcome Network::control(Thread& thread) {
+  Socket* const socket = socket_of(thread);
+  if (socket == nullptr && thread.call() == SCMP_SYS(bind)) {
+    const std::string name = unix_name(thread, thread.argument(1), thread.argument(2));
+    const std::int64_t result = thread.finish();
+    if (result == 0) unix_names_.insert(name);
+    return result;
+  }
+  if (socket == nullptr) return Proceed{};
+  const auto option = [&](int name) {
+    return thread.int_argument(1) == SOL_SOCKET && thread.int_argument(2) == name;
+  };
+  const auto put = [&](int argument, const auto& value) {
+    return put_sized(thread, thread.argument(argument), thread.argument(argument + 1), value);
+  };
+
+  const std::uint16_t free_port =
+      htons(static_cast<std::uint16_t>(kFirstListeningPort | socket->number));
+  switch (thread.call()) {
+    case SCMP_SYS(bind):
+      socket->port = thread.get<sockaddr_in>(thread.argument(1)).sin_port;
+      if (socket->port == 0) socket->port = free_port;
+      return 0;
+    case SCMP_SYS(listen):
+      note_use();
+      if (socket->port == 0) socket->port = free_port;
+      socket->phase = Phase::listening;
+      return 0;
+    case SCMP_SYS(getsockname): {
+      const auto unbound = static_cast<std::uint16_t>(kFirstLocalPort | socket->connection);
+      const std::uint16_t port = socket->port != 0 ? socket->port : htons(unbound);
+      return put(1, sockaddr_in{AF_INET, port, {htonl(INADDR_LOOPBACK)}, {}});
+    }
+    case SCMP_SYS(getpeername): {
+      const bool connected = socket->is_datagram || socket->phase == Phase::established ||
+                             socket->phase == Phase::confirmed;
+      return connected ? put(1, socket->address) : -ENOTCONN;
+    }
+    case SCMP_SYS(getsockopt):
+      if (option(SO_ERROR)) return put(3, std::exchange(socket->error, 0));
+      if (option(SO_DOMAIN)) return put(3, int{AF_INET});
+      if (option(SO_TYPE) && socket->is_datagram) return put(3, int{SOCK_DGRAM});
+      if (thread.int_argument(1) == SOL_SOCKET) return Proceed{};
+      return put(3, 0);
+    default:  // The kernel stores the two options of setsockopt() that have an effect.
+      return option(SO_RCVTIMEO) || option(SO_SNDTIMEO) ? Outcome(Proceed{}) : 0;
+  }
+}
+
+Outcome Network::receive(Thread& thread, ino_t inode) {
+  Socket* const socket = find(inode);
+  if (socket != nullptr && socket->phase == Phase::listening) return accept(thread, *socket);
+  if (socket == nullptr || (socket->error == 0 && !socket->is_datagram)) return Proceed{};
+
+  // The Unix socket would report the wrong sender, and the length of its address.
+  Word sender = 0, length = 0;
+  if (thread.call() == SCMP_SYS(recvfrom)) {
+    sender = thread.argument(4);
+    length = thread.argument(5);
+  } else if (thread.call() == SCMP_SYS(recvmsg)) {
+    sender = thread.get<Word>(thread.argument(1) + offsetof(msghdr, msg_name));
+    length = thread.argument(1) + offsetof(msghdr, msg_namelen);
+  }
+  const auto capacity = thread.get<socklen_t>(length);
+
+  const std::int64_t count = thread.finish();
+  if (count == 0 && socket->error != 0) return -std::exchange(socket->error, 0);
+  if (count > 0 && socket->is_datagram) {
+    thread.put(length, capacity);
+    put_sized(thread, sender, length, socket->address);
+  }
+  return count;
+}
+
+void Network::establish(int connection) {
+  Socket* const socket = open_connection(connection);
+  if (socket == nullptr || socket->phase != Phase::connecting) return;
+  while (!socket->peer.receive().empty()) {  // Removes the filler.
+  }
+  socket->phase = Phase::established;
+}
+
+void Network::deliver(int connection, const std::string& bytes) {
+  const auto offer = std::ranges::find(offers_, connection, &Offer::connection);
+  if (offer != offers_.end()) offer->bytes += bytes;
+  if (Socket* const socket = open_connection(connection)) {
+    socket->peer.unsent += bytes;
+    socket->peer.flush();
+  }
+}
+
+void Network::sever(int connection, int error) {
+  const auto offer = std::ranges::find(offers_, connection, &Offer::connection);
+  if (offer != offers_.end()) offer->is_closed = true;
+  establish(connection);
+  Socket* const socket = open_connection(connection);
+  if (socket == nullptr) return;
+
+  socket->closes_when_sent = error == 0 && !socket->peer.unsent.empty();
+  if (socket->closes_when_sent) return;
+  socket->peer = {};
+  socket->phase = Phase::closed;
+  socket->error = error;
+}
+
+void Network::sever_all() {
+  for (int connection = 1; connection <= connections_; ++connection) sever(connection, ECONNRESET);
+}
+
+bool Network::exchange(std::vector<Traffic>& traffic) {
+  std::vector<pollfd> peers;
+  for (const Socket& socket : sockets_) {
+    // Filler is not data. Hang-ups are always reported.
+    const bool has_filler = !socket.is_datagram && socket.phase < Phase::established;
+    const auto events = static_cast<short>(has_filler ? 0 : POLLIN | POLLRDHUP);
+    peers.push_back({socket.peer.end.number(), events, 0});
+  }
+  poll(peers.data(), peers.size(), 0);
+
+  bool changed = false;
+  for (std::size_t i = 0; i < peers.size(); ++i) {
+    Socket& socket = sockets_[i];
+    changed |= socket.peer.flush();
+    if (const short events = peers[i].revents; events != 0) {
+      changed |= socket.partner != 0 ? relay(socket, events) : collect(socket, events);
+    }
+    if (socket.closes_when_sent) sever(socket.connection, 0);
+  }
+  std::erase_if(sockets_, [](const Socket& socket) { return socket.inode == 0; });
+
+  std::ranges::move(traffic_, std::back_inserter(traffic));
+  traffic_.clear();
+  return changed;
+}
+
+// Takes what the program has written. Clears the inode of a socket that the program has closed.
+bool Network::collect(Socket& socket, short events) {
+  const bool has_data = socket.is_datagram || socket.phase >= Phase::established;
+  for (std::string bytes; has_data && !(bytes = socket.peer.receive()).empty();) {
+    if (!socket.is_datagram) {
+      traffic_.push_back({Traffic::Kind::write, socket.connection, bytes});
+    } else if (is_name_server(socket.address)) {
+      socket.peer.unsent = answer_query(bytes);
+      socket.peer.flush();
+    } else {
+      forbid("sends a datagram to " + address_text(socket.address));
+    }
+  }
+
+  if ((events & (POLLHUP | POLLRDHUP)) == 0) return true;
+  if (socket.connection != 0) traffic_.push_back({Traffic::Kind::close, socket.connection});
+  for (const Offer& offer : offers_) {
+    if (offer.listener != socket.inode) continue;
+    if (offer.partner != 0) {
+      sever(offer.partner, ECONNRESET);
+    } else {
+      traffic_.push_back({Traffic::Kind::close, offer.connection});
+    }
+  }
+  std::erase_if(offers_, [&](const Offer& offer) { return offer.listener == socket.inode; });
+  socket.peer = {};
+  socket.phase = Phase::closed;
+  if ((events & POLLHUP) != 0) socket.inode = 0;
+  return true;
+}
+
+// Passes on what the program has done with one end of a connection to itself. Bytes stay in that
+// end while the other is full or not yet accepted. Returns true if anything has moved.
+bool Network::relay(Socket& from, short events) {
+  if (std::ranges::count(offers_, from.partner, &Offer::connection) > 0) return false;
+
+  bool has_moved = false;
+  if (Socket* const to = open_connection(from.partner)) {
+    while (to->peer.unsent.empty() && !(to->peer.unsent = from.peer.receive()).empty()) {
+      has_moved |= to->peer.flush();
+    }
+    if (!to->peer.unsent.empty()) return has_moved;
+    if ((events & POLLRDHUP) != 0 && !std::exchange(to->has_end_of_file, true)) {
+      shutdown(to->peer.end.number(), SHUT_WR);
+      has_moved = true;
+    }
+  }
+
+  if ((events & POLLHUP) == 0) return has_moved;
+  sever(from.partner, 0);
+  from.inode = 0;
+  return true;
+}
+
+// Returns the response to a DNS query (RFC 1035, section 4.1). Only hosts have a record, of type A.
+std::string Network::answer_query(const std::string& query) {
+  using namespace std::string_literals;
+  constexpr std::size_t kHeaderSize = 12, kTypeAndClassSize = 4;
+
+  std::string name;
+  std::size_t at = kHeaderSize;
+  while (at < query.size() && query[at] != 0) {
+    const auto size = static_cast<unsigned char>(query[at++]);
+    name += (name.empty() ? "" : ".") + query.substr(at, size);
+    at += size;
+  }
+  if (++at + kTypeAndClassSize > query.size()) {
+    forbid("sends a malformed DNS query of " + std::to_string(query.size()) + " bytes");
+  }
+
+  auto host = std::ranges::find_if(
+      hosts_, [&](const std::string& one) { return strcasecmp(one.c_str(), name.c_str()) == 0; });
+  if (host == hosts_.end() && !name.ends_with(".arpa")) {
+    // A name without a domain may be a placeholder that is never used. go-redis has one.
+    if (name.find('.') != std::string::npos) forbid("looks up " + name);
+    host = hosts_.insert(host, name);
+  }
+  const bool has_record = host != hosts_.end() && query.substr(at, 2) == "\0\1"s;
+
+  // The id, the flags of an authoritative answer, the counts of the four sections, the question.
+  std::string response = query.substr(0, 2) + "\x85\x80\0\1\0"s + (has_record ? '\1' : '\0') +
+                         "\0\0\0\0"s +
+                         query.substr(kHeaderSize, at + kTypeAndClassSize - kHeaderSize);
+  if (!has_record) return response;
+
+  // A pointer to the question's name, the type A, the class IN, a TTL of one hour, and 4 bytes.
+  response += "\xc0\x0c\0\1\0\1\0\0\x0e\x10\0\4"s;
+  const in_addr_t address = address_of_host(static_cast<std::size_t>(host - hosts_.begin()));
+  return response.append(reinterpret_cast<const char*>(&address), sizeof address);
+}
+
+}  // namespace holdfast::runtime

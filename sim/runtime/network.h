@@ -1,0 +1,135 @@
+// The program's network. No socket of the program is an Internet socket, so no packet can leave.
+//
+// A TCP or UDP socket is really a Unix socket whose other end the supervisor holds. The kernel thus
+// implements reading, writing and polling. While a TCP connection is not established, filler bytes
+// keep the send buffer full, so that the socket is not writable. A listening socket has one byte to
+// read for each connection that waits for accept(). A connection to one of the program's own ports
+// is two such sockets, between which the supervisor relays the bytes.
+#pragma once
+
+#include <netinet/in.h>
+
+#include <deque>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "sim/runtime/thread.h"
+
+namespace holdfast::runtime {
+
+// The DNS server inside the runtime. Simulated hosts have the addresses after it. RFC 2544 reserves
+// this range for tests.
+inline constexpr const char* kNameServer = "198.18.0.1";
+inline constexpr std::uint16_t kRedisPort = 6379;
+
+// What the program has done with a TCP connection.
+struct Traffic {
+  enum class Kind : std::uint8_t { connect, write, close };
+  Kind kind;
+  int connection;         // Counted from 1, or negative if the program has accepted it.
+  std::string text = {};  // The host or the bytes.
+};
+
+// The methods that take a thread handle its current system call. Any use of the network other than
+// a connection to a simulated host or to the program itself, or a lookup of a simulated host,
+// throws an error that has the address.
+class Network {
+ public:
+  // Makes `host` reachable, and returns its IPv4 address. Port 6379 of 127.0.0.1 also leads to the
+  // first host.
+  std::string add_host(const std::string& host);
+  // Returns true if the program has connected to that port.
+  bool has_used_localhost() const { return has_used_localhost_; }
+  // Numbers the Internet sockets from 1. Returns the oldest that was open when the program first
+  // connected, sent or listened, or 0.
+  int first_used() const { return first_used_; }
+  bool has_sockets() const { return !sockets_.empty(); }
+  bool listens() const;
+  // Returns true if the program has bound a Unix socket.
+  bool has_unix_names() const { return !unix_names_.empty(); }
+
+  Outcome open(Thread& thread);
+  Outcome connect(Thread& thread);
+  // Throws if the thread's call sends a datagram to a forbidden address.
+  void check_recipients(Thread& thread);
+  // Handles options, bind(), listen() and the calls that return an address.
+  Outcome control(Thread& thread);
+  // Handles a read that cannot block, of any kind of descriptor with this inode.
+  Outcome receive(Thread& thread, ino_t inode);
+
+  // These pass an event of the simulated network to the program. They ignore a closed connection.
+  void establish(int connection);
+  void deliver(int connection, const std::string& bytes);
+  void sever(int connection, int error);
+  void sever_all();
+  // Queues a connection at the socket that listens on `port`, or at the first one for 0. Returns
+  // false if there is none, or its queue is full.
+  bool offer(int connection, int port = 0);
+
+  // Moves data in both directions, answers DNS queries, and appends to `traffic`. Returns true if a
+  // thread may now be able to continue.
+  bool exchange(std::vector<Traffic>& traffic);
+
+  // What the error for a forbidden use of the network advises.
+  std::string remedy = R"(use the nodes that the driver is given, or set "worlds" to ["live"])";
+
+ private:
+  enum class Phase : std::uint8_t {
+    created,
+    listening,
+    connecting,
+    established,
+    confirmed,
+    closed
+  };
+  struct Socket {
+    ino_t inode;  // Of the program's end.
+    Stream peer;
+    bool is_datagram;
+    Phase phase = Phase::created;  // `confirmed` means that connect() has reported its result.
+    int connection = 0;
+    int error = 0;  // For SO_ERROR or the next read.
+    sockaddr_in address{};
+    int number = 0;          // See first_used().
+    std::uint16_t port = 0;  // In network byte order. 0 until it is bound.
+    int partner = 0;         // The connection at the other end, if that is the program's, too.
+    bool has_end_of_file = false;   // Its partner has shut down its writing side.
+    bool closes_when_sent = false;  // It is to be severed after the peer's unsent bytes.
+  };
+  // A connection that waits for accept(), and what has happened on it so far.
+  struct Offer {
+    int connection;
+    ino_t listener;
+    int partner = 0;
+    std::string bytes = {};
+    bool is_closed = false;
+  };
+
+  [[noreturn]] void forbid(const std::string& action) const;
+  Outcome create(Thread& thread, int type, int flags);
+  Outcome accept(Thread& thread, const Socket& listener);
+  Outcome connect_unix(const Thread& thread) const;
+  void begin_connection(Socket& socket);
+  Socket* listener_on(int port);
+  void enqueue(Socket& listener, int connection, int partner);
+  void note_use();
+
+  Socket* find(ino_t inode);
+  Socket* socket_of(const Thread& thread);
+  Socket* open_connection(int connection);
+  bool collect(Socket& socket, short events);
+  bool relay(Socket& from, short events);
+  std::string answer_query(const std::string& query);
+
+  std::vector<std::string> hosts_;  // In the order of their addresses.
+  std::set<std::string> reachable_;
+  std::set<std::string> unix_names_;  // Those that the program has bound.
+  std::deque<Socket> sockets_;
+  std::vector<Traffic> traffic_;
+  std::deque<Offer> offers_;
+  int connections_ = 0, created_ = 0, first_used_ = 0;
+  bool has_used_localhost_ = false;
+};
+
+}  // namespace holdfast::runtime

@@ -1,0 +1,119 @@
+#include "sim/runtime/supervisor.h"
+
+#include <sys/wait.h>
+
+#include <utility>
+
+#include <holdfast/detail/assert.h>
+
+#include "sim/runtime/base64.h"
+
+namespace holdfast::runtime {
+
+std::string line_of(const Json& message) {
+  return message.dump(-1, ' ', /*ensure_ascii=*/false, Json::error_handler_t::replace) + '\n';
+}
+
+std::optional<std::string> take_line(std::string& buffer) {
+  const std::size_t end = buffer.find('\n');
+  if (end == std::string::npos) return std::nullopt;
+  std::string line = buffer.substr(0, end + 1);
+  buffer.erase(0, end + 1);
+  return line;
+}
+
+std::string exit_text(int status) {
+  return WIFEXITED(status) ? "exit " + std::to_string(WEXITSTATUS(status))
+                           : "signal " + std::to_string(WTERMSIG(status));
+}
+
+std::string Supervisor::handle(Json message) {
+  const std::string type = message.at("type");
+  if (type == "hello") {
+    const os::Pinned pinned;
+    boot_ = message.value("boot", std::uint32_t{0});
+    message.erase("boot");
+    return handshake(std::move(message));
+  }
+  if (type == "stop") {
+    machine_.reset();
+    pinned_.reset();
+    return line_of({{"type", "idle"}});
+  }
+
+  if (type == "start") {
+    pinned_.emplace(message.value("processor", sched_getcpu()));
+    message.erase("processor");
+    // A live driver may need time, or a server, before it sends this itself.
+    output_ = line_of({{"type", "started"}});
+    start(message, std::uint64_t{boot_ + 1} << 32 | message.value("seed", 0U));
+  }
+  step(type, std::move(message));
+  return std::exchange(output_, {});
+}
+
+// The odd nanoseconds keep two clients from seeding their generators with the same time.
+ClockPage Supervisor::clocks_of(const Json& message) const {
+  return {origin_ + message.at("now").get<Nanos>() * kMicrosecond,
+          message.at("wall").get<Nanos>() * kMicrosecond + boot_ % kMicrosecond};
+}
+
+void Supervisor::step(const std::string& type, Json message) {
+  HOLDFAST_CHECK(machine_.has_value());  // Holdfast sends steps only between `start` and `stop`.
+  const ClockPage clocks = clocks_of(message);
+  const int socket = message.value("socket", 0);
+  Network& network = machine_->network();
+  if (type == "connected") {
+    network.establish(socket);
+  } else if (type == "accepted") {
+    if (!network.offer(socket)) forward({Traffic::Kind::close, socket});
+  } else if (type == "data") {
+    network.deliver(socket, from_base64(message.at("bytes")));
+  } else if (type == "closed") {
+    const Json& reason = message.at("reason");
+    const int error = reason == "refused" ? ECONNREFUSED : ECONNRESET;
+    network.sever(socket, reason == "end" ? 0 : error);
+  } else if (type != "timer") {
+    message.erase("now");
+    message.erase("wall");
+    receive(message);
+  }
+
+  // After a pause, a real process finds all its data at once. Holdfast sends `timer` after it.
+  const bool is_resuming = socket != 0 && next_timer() < clocks.monotonic - kMicrosecond;
+  if (!is_resuming) advance(clocks);
+
+  Json idle = {{"type", "idle"}};
+  if (const Nanos next = next_timer(); next != kNever) {
+    idle["next"] = (next - origin_ + kMicrosecond - 1) / kMicrosecond;
+  }
+  if (network.has_used_localhost()) idle["localhost"] = true;
+  if (network.listens()) idle["listens"] = true;
+  if (machine_->shares_files()) idle["shares_files"] = true;
+  output_ += line_of(idle);
+}
+
+std::vector<Traffic> Supervisor::run(ClockPage clocks) {
+  std::vector<Traffic> traffic;
+  Stream& channel = machine_->channel();
+  channel.flush();
+  for (bool changed = true; changed;) {
+    machine_->run(clocks);
+    const std::string bytes = channel.receive();
+    from_channel_ += bytes;
+    changed = machine_->network().exchange(traffic) || channel.flush() || !bytes.empty();
+  }
+  return traffic;
+}
+
+void Supervisor::forward(const Traffic& traffic) {
+  Json message = {{"type", "close"}, {"socket", traffic.connection}};
+  if (traffic.kind == Traffic::Kind::connect) {
+    message.update({{"type", "connect"}, {"host", traffic.text}});
+  } else if (traffic.kind == Traffic::Kind::write) {
+    message.update({{"type", "write"}, {"bytes", to_base64(traffic.text)}});
+  }
+  output_ += line_of(message);
+}
+
+}  // namespace holdfast::runtime

@@ -1,0 +1,130 @@
+"""Measures the CPU time and the peak memory of `holdfast test`, with all its processes.
+
+With a second program, also measures that one, and exits with 1 if a ratio misses its goal. The
+goals are for a comparison with 0.4.0. Both programs need the packages of their drivers/install.sh.
+"""
+
+import argparse
+import ctypes
+import dataclasses
+import json
+import os
+import pathlib
+import re
+import subprocess
+import sys
+import tempfile
+import time
+
+PR_SET_CHILD_SUBREAPER = 36
+RELEASE = json.dumps("if redis.call('GET', KEYS[1]) == ARGV[1] then return redis.call('DEL', KEYS[1]) end")
+
+
+@dataclasses.dataclass
+class Case:
+    name: str
+    driver: str  # The language of a starter, or else a shipped driver.
+    goal: float = None  # The highest share of the other program's CPU time.
+    fix: tuple = None  # The pattern of the starter's bug, and its replacement.
+    is_complete: bool = True  # The search goes on after a bug.
+
+
+CASES = [
+    Case("python-red", "python", 0.20, is_complete=False),
+    Case("python", "python", 0.40,
+         (r"return client\.get.*", f"return client.eval({RELEASE}, 1, key, token) == 1")),
+    Case("node", "node", 0.40,
+         (r"if \(\(await redis\.get.*\n.*", f"return (await redis.eval({RELEASE}, 1, key, token)) === 1;")),
+    Case("go", "go", None,
+         (r"if owner, err(.*\n){3}.*", f"return client.Eval(ctx, {RELEASE}, []string{{key}}, token).Bool()")),
+    Case("java", "java", None,
+         (r"if \(!token\.equals.*\n.*", f"redis.eval({RELEASE}, List.of(key), List.of(token));")),
+    Case("lettuce", "spring-integration"),
+    Case("redisson", "redisson", 0.25),
+]
+
+
+def write_lock(program, case, folder):
+    if case.driver in ("redisson", "spring-integration"):
+        lock = {"driver": case.driver, "ttl": "10s", "watchdog": True}
+        (folder / "mylock.json").write_text(json.dumps({"servers": {"n1": {}}, "lock": lock}))
+        return
+    subprocess.run([program, "new", "--driver", case.driver], cwd=folder, check=True, capture_output=True)
+    if case.fix:
+        starter = folder / json.loads(re.search(r'"driver": (".*?")', (folder / "mylock.json").read_text())[1])
+        fixed, count = re.subn(case.fix[0], lambda _: case.fix[1], starter.read_text())
+        assert count == 1, f"{starter.name} has changed; update the fix of {case.name}"
+        starter.write_text(fixed)
+
+
+def megabytes_below(pid):
+    """Returns the memory of the descendants of a process. Pages that they share count once."""
+    total = 0
+    for task in pathlib.Path(f"/proc/{pid}/task").glob("*"):
+        try:
+            for child in (task / "children").read_text().split():
+                total += megabytes_below(child)
+                size = re.search(r"Pss: +(\d+)", pathlib.Path(f"/proc/{child}/smaps_rollup").read_text())
+                total += int(size[1]) / 1024 if size else 0
+        except OSError:
+            pass  # The process has just ended.
+    return total
+
+
+def measure(program, case):
+    """Returns the CPU seconds, the peak memory in MB, and the line with the findings."""
+    with tempfile.TemporaryDirectory() as name:
+        folder = pathlib.Path(name)
+        write_lock(program, case, folder)
+        can_stop = b"--keep-going" in subprocess.check_output([program, "test", "--help"])
+        options = ["--keep-going"] if case.is_complete and can_stop else []
+        with open(folder / "output.txt", "w") as output:
+            child = subprocess.Popen([program, "test", "--jobs=1", *options], cwd=folder, stdout=output,
+                                     stderr=subprocess.STDOUT)
+
+        seconds = peak = 0
+        try:
+            while True:
+                pid, status, usage = os.wait3(os.WNOHANG)
+                if pid == 0:
+                    peak = max(peak, megabytes_below(os.getpid()))
+                    time.sleep(0.5)
+                    continue
+                seconds += usage.ru_utime + usage.ru_stime
+                if pid == child.pid:
+                    child.returncode = os.waitstatus_to_exitcode(status)
+        except ChildProcessError:
+            pass  # The orphans have ended, too.
+
+        text = (folder / "output.txt").read_text()
+        found = re.search(r"^Found \d+ bug.*", text, re.MULTILINE)
+        if child.returncode not in (0, 1) or not found:
+            sys.exit(f"{case.name}: {program} exited with {child.returncode}:\n{text}")
+        return seconds, peak, found[0]
+
+
+def main():
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("holdfast", type=os.path.abspath)
+    parser.add_argument("other", type=os.path.abspath, nargs="?")
+    parser.add_argument("--only", action="append", choices=[case.name for case in CASES])
+    options = parser.parse_args()
+
+    # Adopt orphaned driver processes, so that their CPU time is counted.
+    ctypes.CDLL(None).prctl(PR_SET_CHILD_SUBREAPER, 1, 0, 0, 0)
+    missed = False
+    for case in CASES:
+        if options.only and case.name not in options.only:
+            continue
+        seconds, peak, found = measure(options.holdfast, case)
+        print(f"{case.name:<11} {seconds:7.1f} CPU s {peak:6.0f} MB  {found}", flush=True)
+        if options.other:
+            other_seconds, peak, found = measure(options.other, case)
+            ratio = seconds / other_seconds
+            print(f"{'  other':<11} {other_seconds:7.1f} CPU s {peak:6.0f} MB  {found}")
+            print(f"{'  ratio':<11} {ratio:7.2f}" + (f" (goal: {case.goal})" if case.goal else ""), flush=True)
+            missed |= ratio > (case.goal or ratio)
+    return int(missed)
+
+
+sys.exit(main())
