@@ -16,8 +16,7 @@ std::vector<KeySpanIndex> find_stray_writes(CheckContext& context) {
     const bool prolongs = span.deadline < 0 || (before != kNoTtl && span.deadline > before);
     const Nanos sent = write.sent_at();
     if (prolongs && !context.is_in_use(write.actor, span.lock, sent, grace) &&
-        !context.is_disturbed(context.grant(span.grant),
-                              {sent - context.lock(span.lock).ttl, sent})) {
+        context.calm().is_settled(write.actor, context.lock(span.lock), {sent, sent})) {
       found.push_back(i);
     }
   }

@@ -72,8 +72,9 @@ std::vector<report::ViolationRun> witness_runs(
 
     report::ViolationRun run = record(example.seed);
     if (redundant) run.redundant_faults = redundant(run, example.focus);
-    run.explanation =
-        report::explain(run.history, run.check_result, example.focus, run.redundant_faults);
+    const auto replayed = run.redundant_faults.value_or(report::Redundancy()).diagnosis;
+    run.explanation = report::explain(run.history, run.check_result, example.focus,
+                                      run.redundant_faults, replayed);
     runs.push_back(std::move(run));
   }
   return runs;

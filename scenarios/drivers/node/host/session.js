@@ -23,18 +23,14 @@ function printError(error) {
   writeSync(2, `${lines.filter((line) => !line.includes(__dirname)).join("\n")}\n`);
 }
 
-let protectedCodeThrows = false; // Whether the release that has just been called says so.
-
 /** Turns a function like withLock(body) into a lock: its body lasts until the release. */
 function hold(withLock) {
   return new Promise((entered, failed) => {
     const body = () =>
-      new Promise((leave, fail) => {
+      new Promise((leave) => {
         const release = async () => {
-          // The lock may pass the exception on, wrap it or swallow it.
-          const throws = protectedCodeThrows;
-          throws ? fail(new Error("the protected code has failed")) : leave();
-          await (throws ? finished.catch(() => {}) : finished);
+          leave();
+          await finished;
         };
         entered({ release });
       });
@@ -125,7 +121,6 @@ class Session {
       }
       case "release":
         this.#locks.delete(message.lock);
-        protectedCodeThrows = Boolean(message.throws);
         return { ok: Boolean((await lock.release()) ?? true) };
       default:
         throw new DriverError(`unknown message type: ${message.type}`);

@@ -1,4 +1,4 @@
-#include "tests/system/random/reachability.h"
+#include "reports/check/reachability.h"
 
 #include <algorithm>
 #include <utility>
