@@ -2,7 +2,7 @@
 file(GLOB history_sources CONFIGURE_DEPENDS history/*.cc)
 holdfast_library(holdfast_history ${history_sources})
 target_link_libraries(holdfast_history PUBLIC holdfast_assert)
-file(GLOB check_sources CONFIGURE_DEPENDS check/*.cc check/invariants/*.cc)
+file(GLOB check_sources CONFIGURE_DEPENDS check/*.cc check/*/*.cc)
 holdfast_library(holdfast_check ${check_sources})
 target_link_libraries(holdfast_check PUBLIC holdfast_history)
 

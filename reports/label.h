@@ -1,4 +1,4 @@
-// Whose fault a violation is. reports/explain/diagnosis/causes.h has the rules.
+// Whose fault a violation is. reports/check/contract/ has the rules.
 #pragma once
 
 #include <array>
@@ -10,8 +10,8 @@ namespace holdfast::report {
 
 // In the order of decreasing severity.
 enum class Label : std::uint8_t {
-  bug,           // The lock breaks its own claim, or a rule that every usable lock obeys.
-  weakness,      // The violation is avoidable, but the lock does not promise to avoid it.
+  bug,           // A caller was harmed, and no fault excuses that.
+  weakness,      // It is avoidable, but it harmed nobody, or no lock promises to avoid it.
   design_limit,  // A correct lock of the same kind has it, too.
 };
 inline constexpr std::array<std::string_view, 3> kLabelNames = {"bug", "weakness", "design limit"};
@@ -20,11 +20,12 @@ inline std::string_view name(Label label) { return kLabelNames[static_cast<std::
 struct LabelledCause {
   Label label = Label::bug;
   std::string name;            // For example, "key-without-ttl".
-  std::string reason, remedy;  // Complete sentences.
+  std::string reason, remedy;  // Complete sentences. There may be no remedy.
 
   // Returns all of the above, as in "bug (key-without-ttl): A key has no TTL. Use SET NX PX."
   std::string text() const {
-    return std::string(report::name(label)) + " (" + name + "): " + reason + " " + remedy;
+    return std::string(report::name(label)) + " (" + name + "): " + reason +
+           (remedy.empty() ? "" : " ") + remedy;
   }
 };
 

@@ -36,8 +36,9 @@ struct Summary {
   std::string sentence() const;
 };
 
-// The Redis command that did the harm, or on which a client was stuck. All of it is empty if no
-// command is to blame, as after a pause, or if the history has no messages. The text is untrusted.
+// The Redis command that did the harm, or else the last one of the harmed client. All of it is
+// empty if no command is to blame, as after a pause, or if the history has no messages. The text is
+// untrusted.
 struct FaultyCommand {
   // The call and the command, as in "release DEL" or "renewal script". The calls are acquire,
   // renewal, release and background. It does not depend on clients, keys, tokens or times.
@@ -52,6 +53,9 @@ struct FaultyCommand {
   bool is_in_call = false;  // An acquire, extend or release sent it, and no watchdog.
   // If the mistake is that its caller stayed blocked, the last time at which it was.
   std::optional<history::Nanos> blocked_at = {};
+  // If no command shows a mistake, this is the last one of the other holder, with its message.
+  std::string rival = {};
+  std::optional<std::size_t> rival_message = {};
 
   // Returns `id` with its guard, as in "release DEL after GET".
   std::string guarded_id() const { return guard.empty() ? id : id + " after " + guard; }
@@ -86,19 +90,15 @@ struct Explanation {
 struct Redundancy {
   std::vector<std::uint32_t> faults = {};  // Fault numbers, from 1.
   std::vector<std::uint32_t> clocks = {};  // The event indices of initial clock offsets and drifts.
-  // The diagnosis of the violation in a replay without all of these. Saved reports omit it.
-  std::optional<Diagnosis> diagnosis = {};
 };
 // This is nullopt unless the run was replayed without each fault, which requires a simulation.
 using RedundantFaults = std::optional<Redundancy>;
 
 // Explains the violation of `focus`. If `focus` is unset or was not violated, explains the most
-// severe violation instead. If a replay has shown more than the history does, `replayed` is its
-// diagnosis.
+// severe violation instead.
 Explanation explain(const history::History& history, const check::CheckResult& check_result,
                     std::optional<check::Invariant> focus = std::nullopt,
-                    const RedundantFaults& redundant_faults = std::nullopt,
-                    const std::optional<Diagnosis>& replayed = std::nullopt);
+                    const RedundantFaults& redundant_faults = std::nullopt);
 
 // The full record of a run that violated an invariant or was traced.
 struct ViolationRun {

@@ -153,6 +153,10 @@ foreach(suite Excuses Renewals Findings Guesses)
   holdfast_command_test("verdicts: ${suite}" live
     ${python} tests/drivers/verdicts/verdicts_test.py $<TARGET_FILE:holdfast> ${suite})
 endforeach()
+foreach(suite Clauses Search)
+  holdfast_command_test("contract: ${suite}" unit
+    ${python} tests/drivers/verdicts/contract_test.py $<TARGET_FILE:holdfast> ${suite})
+endforeach()
 foreach(suite Protocols Drivers Workloads)
   holdfast_command_test("fixes: ${suite}" live
     ${python} tests/drivers/verdicts/fixes_test.py $<TARGET_FILE:holdfast> ${suite})

@@ -125,6 +125,7 @@ const CheckResult& Checker::check(const history::History& history,
 
   const Timeline& timeline = scratch_->builder.build(history);
   CheckContext context(history, timeline, result, scratch_->workspace, scratch_->spare);
+  context.apply_contract();
   result.ttl_margin = 0;
   count_grants(context);
   result.jobs = history.setup.is_application() ? count_jobs(history) : 0;

@@ -9,6 +9,7 @@
 #include <string_view>
 #include <vector>
 
+#include "reports/check/contract/clauses.h"
 #include "reports/check/interval.h"
 #include "reports/check/registry.h"
 #include "reports/history/history.h"
@@ -29,14 +30,9 @@ inline constexpr std::size_t kBlames = 4;
 // Tells apart the rules of an invariant that has several. The invariant's file defines them.
 enum class Rule : std::uint8_t {
   general,
-  long_ttl,        // leak
-  no_cleanup,      // leak: the owner did not try to remove a key that it may not know of.
-  failed_acquire,  // progress
-  own_key,         // handover
-  refused,         // handover
-  late_grant,      // validity
-  recreated_key,   // loss-notification
-  shrinking_ttl,   // effective-renewal
+  long_ttl,       // leak
+  late_grant,     // validity
+  recreated_key,  // loss-notification
 };
 
 // The evidence for one violation. The second actor and grant are 0 if only one client is involved.
@@ -50,12 +46,16 @@ struct Witness {
   std::vector<std::uint32_t> events;  // Sorted indices into History::events.
   Blame blame = Blame::none;          // Set only by mutual-exclusion and lease-exclusion.
   Rule rule = Rule::general;
+  // The clause of the contract that the violation breaks, if any, and what makes it only a
+  // weakness.
+  contract::Clause clause = contract::Clause::none;
+  contract::Excuse excuse = contract::Excuse::none;
 };
 
 struct Finding {
   State state = State::not_checked;
   std::string why = {};                 // Why the invariant was not checked, such as "no write".
-  std::vector<Witness> witnesses = {};  // The earliest 8, and the earliest of each rule.
+  std::vector<Witness> witnesses = {};  // The earliest 8, and the earliest of each kind.
   // The number of violations, without that limit. Those with the same first grant count once.
   std::uint64_t violations = 0;
   // False if the scenario has no use for the invariant, as for a workload invariant that no

@@ -4,6 +4,8 @@
 #include <utility>
 #include <vector>
 
+#include "reports/check/thresholds.h"
+
 namespace holdfast::check {
 namespace {
 
@@ -46,32 +48,9 @@ bool has_starved(const Timeline& timeline, const Grant& grant) {
   const bool was_stopped = grant.acquire_outcome == history::AcquireOutcome::cancelled ||
                            (!grant.returned.happened() && grant.crashed.happened());
   const Nanos waited = grant.time_of(grant.returned, timeline.end) - grant.called.at;
-  return !grant.acquired && !was_stopped && grant.lease > 0 && waited > longest_stall(*grant.setup);
-}
-
-std::optional<Interval> find_stall(CheckContext& context, const Grant& grant, Nanos length,
-                                   bool needs_calm) {
-  const Nanos limit = length + context.history.setup.slack;
-  const Nanos end = grant.time_of(grant.returned, context.timeline.end);
-  for (Nanos from = grant.called.at; end - from > limit;) {
-    Nanos restart = context.held_until(grant, from + limit);
-    if (needs_calm) restart = std::max(restart, context.calm().recovered_at(from + limit));
-    if (restart <= from) return Interval{from, from + limit};
-    from = restart;
-  }
-  return std::nullopt;
-}
-
-Witness& report_waiter(CheckContext& context, const Grant& grant, Interval in_vain, Rule rule) {
-  Witness& witness = context.add_violation();
-  witness.resource = grant.resource;
-  witness.first_actor = grant.actor;
-  witness.first_grant = grant.id;
-  witness.first = {grant.called.at, grant.time_of(grant.returned, context.timeline.end)};
-  witness.overlap = in_vain;
-  witness.rule = rule;
-  add_event(witness, grant.called.event);
-  return witness;
+  return !grant.acquired && !was_stopped && grant.lease > 0 &&
+         waited > longest_stall(grant.setup->ttl, grant.setup->poll) + grant.setup->min_hold +
+                      grant.setup->restart_delay;
 }
 
 // Counts the successful acquires, and those that overlapped with another client's use of the lock.

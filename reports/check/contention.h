@@ -14,15 +14,6 @@ Interval active_interval(const Timeline& timeline, const Grant& grant);
 // waiting when the run ended.
 bool has_starved(const Timeline& timeline, const Grant& grant);
 
-// Returns the first period of `length` plus Setup::slack within the grant's wait in which nobody
-// held the lock and, if `needs_calm`, nobody was disturbed.
-std::optional<Interval> find_stall(CheckContext& context, const Grant& grant, Nanos length,
-                                   bool needs_calm);
-
-// Reports that the grant's client waited in vain during `in_vain`.
-Witness& report_waiter(CheckContext& context, const Grant& grant, Interval in_vain,
-                       Rule rule = Rule::general);
-
 // Returns true if an owner other than `except` has an interval that overlaps `wanted` and excludes
 // `asking`. The keys of `index` are key_of(place, 1) for readers, and otherwise key_of(place, 0).
 inline bool has_rival(const OverlapIndex& index, std::uint16_t place, const Grant& asking,

@@ -6,6 +6,10 @@
 #include <tuple>
 #include <utility>
 
+#include "reports/check/contract/leases.h"
+#include "reports/check/contract_input.h"
+#include "reports/check/thresholds.h"
+
 namespace holdfast::check {
 namespace {
 
@@ -16,7 +20,91 @@ void clear(Witness& witness) {
   witness.events = std::move(events);
 }
 
+// Returns the invariant under which reports list a breach.
+Invariant invariant_of(const contract::Breach& breach) {
+  using enum contract::Clause;
+  switch (breach.clause) {
+    case two_holders:
+      return Invariant::mutual_exclusion;
+    case extended_after_loss:
+    case loss_not_reported:
+      return Invariant::loss_notification;
+    case granted_after_expiry:
+      return Invariant::validity;
+    case unordered_tokens:
+      return Invariant::token_order;
+    case lost_undisturbed:
+    case extend_failed:
+    case release_failed:
+      return Invariant::undisturbed_hold;
+    case refused:
+    case stalled_waiter:
+    case gives_up_early:
+      return breach.excuse == contract::Excuse::slow_handover ? Invariant::handover
+                                                              : Invariant::progress;
+    case unbounded_call:
+      return Invariant::bounded_calls;
+    case library_crash:
+      return Invariant::library_crash;
+    case none:
+      break;
+  }
+  HOLDFAST_UNREACHABLE();
+}
+
 }  // namespace
+
+void CheckContext::apply_contract() {
+  read_contract_input(history, timeline, workspace.calls);
+  if (history.setup.world != history::World::serve) breaches_ = judge(workspace.calls);
+}
+
+// Marks the invariant's own witness of the same two holders, or else adds one.
+void CheckContext::add_breach(const contract::Breach& breach) {
+  const Grant& harmed = grant(breach.turn == nullptr ? 0 : breach.turn->id);
+  const Grant& rival = grant(breach.rival == nullptr ? 0 : breach.rival->id);
+  std::vector<Witness>& witnesses = result[current_->id].witnesses;
+  const auto known = std::ranges::find_if(witnesses, [&](const Witness& one) {
+    return rival.id != 0 && one.clause == contract::Clause::none && one.second_grant == rival.id &&
+           (one.first_grant == harmed.id || rival.setup->permits > 1);
+  });
+  const bool is_new = known == witnesses.end();
+  Witness& witness = is_new ? add_violation(harmed.index, rival.index) : *known;
+  witness.clause = breach.clause;
+  witness.excuse = breach.excuse;
+  if (!is_new) return;
+
+  const contract::Call* const call = breach.call;
+  witness.first = call == nullptr
+                      ? harmed.section
+                      : Interval{call->begin, workspace.calls.end_of(*breach.turn, *call)};
+  witness.second = rival.section;
+  witness.overlap = breach.time;
+
+  if (breach.clause == contract::Clause::two_holders) {
+    if (harmed.window_known && rival.window_known) witness.blame = Blame::lock_unsafe;
+    for (const GrantIndex index : timeline.of_lock[rival.lock].acquired) {
+      const Grant& holder = grant(index);
+      if (witness.events.size() > rival.setup->permits || index == rival.index) break;
+      if (holder.section.end > breach.time.begin) add_event(witness, holder.returned.event);
+    }
+    return;
+  }
+
+  // Add the events of the call, or else those at the time of the harm.
+  if (harmed.returned.at > breach.time.end) witness.events.clear();
+  for (const Nanos at : {call == nullptr ? breach.time.begin : call->begin, breach.time.end}) {
+    for (const Event& one : std::ranges::equal_range(history.events, at, {}, &Event::at)) {
+      using enum Kind;
+      const bool is_crash = one.is(process_crashed) && one.uncaught_error();
+      const bool is_of_call = one.is(acquire_called, renewal_sent, renewed, renewal_failed,
+                                     release_called, release_returned, loss_notified);
+      if (!is_crash && !(is_of_call && one.grant == harmed.id)) continue;
+      add_event(witness, static_cast<EventIndex>(&one - history.events.data()));
+      if (breach.clause == contract::Clause::library_crash) witness.first_actor = one.actor;
+    }
+  }
+}
 
 // Runs the check, unless the scenario does not declare the invariant or the history lacks the
 // evidence that it needs. The first missing kind of evidence becomes the reason.
@@ -60,7 +148,10 @@ void CheckContext::keep_earliest(std::vector<Witness>& witnesses) {
   // A rule that is violated all the time must not crowd out the others.
   for (std::size_t i = witnesses.size(); i-- > kMaxWitnesses;) {
     const auto late = witnesses.begin() + static_cast<std::ptrdiff_t>(i);
-    if (std::ranges::find(witnesses, late->rule, &Witness::rule) == late) continue;
+    const auto kind = [](const Witness& one) {
+      return std::tuple(one.rule, one.clause, one.excuse);
+    };
+    if (std::ranges::find(witnesses, kind(*late), kind) == late) continue;
     spare_.push_back(std::move(*late));
     witnesses.erase(late);
   }
@@ -100,6 +191,10 @@ Witness& CheckContext::add_violation(GrantIndex first, GrantIndex second) {
 // Sets the state of the current finding: violated if it has a witness, and otherwise held or, given
 // a reason, not checked.
 void CheckContext::finish(std::string_view reason) {
+  for (const contract::Breach& breach : breaches_) {
+    if (invariant_of(breach) == current_->id) add_breach(breach);
+  }
+
   Finding& finding = result[std::exchange(current_, nullptr)->id];
   finding.applies = true;
   finding.why.clear();
@@ -125,36 +220,21 @@ void CheckContext::finish(std::string_view reason) {
 
 void CheckContext::skip() {
   Finding& finding = result[current_->id];
+  std::erase_if(breaches_, [this](const auto& one) { return invariant_of(one) == current_->id; });
   finish("not declared");
   finding.applies = finding.state == State::violated;
 }
 
-const Calm& CheckContext::calm() {
-  if (!calm_) calm_.emplace(history);
-  return *calm_;
-}
-
-Nanos CheckContext::held_until(const Grant& asking, Nanos at) {
-  if (!holds_) {
-    holds_.emplace();
-    std::map<LockIndex, std::multiset<Nanos>> longest;
-    for (const GrantIndex index : timeline.acquired) {
-      const Grant& holder = grant(index);
-      const Nanos end =
-          std::max(holder.time_of(holder.release_called, timeline.end), holder.section.end);
-
-      // The lock is full until the earliest end among the `permits` holds that last longest.
-      auto& ends = longest[holder.lock];
-      ends.insert(end);
-      if (ends.size() > holder.setup->permits) ends.erase(ends.begin());
-      const bool may_be_full = !ends.empty() && ends.size() == holder.setup->permits;
-      const Nanos at_start = holder.returned.at;
-      holds_->add(group_of(holder.lock),
-                  {at_start, may_be_full ? std::max(at_start, *ends.begin()) : at_start});
-    }
-    holds_->build();
-  }
-  return holds_->latest_end(group_of(asking.lock), at);
+bool CheckContext::is_disturbed(const Grant& of, Interval time) const {
+  const contract::Run& calls = workspace.calls;
+  const contract::Turn* const turn = find_turn(calls, of);
+  return turn == nullptr || std::ranges::any_of(calls.faults, [&](const contract::Fault& fault) {
+           // Without Sentinel or Cluster, a replica that lags keeps no client from its master.
+           const bool is_far =
+               fault.is(contract::Fault::Type::replication) && history.setup.low_latency;
+           return hinders(fault, *turn) && !is_far &&
+                  fault.touches({time.begin - calls.reconnect, time.end});
+         });
 }
 
 bool CheckContext::is_in_use(ActorId client, LockIndex index, Nanos at, Nanos grace) {

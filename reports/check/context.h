@@ -8,9 +8,9 @@
 #include <string_view>
 #include <vector>
 
-#include "reports/check/calm.h"
 #include "reports/check/checker.h"
-#include "reports/check/reachability.h"
+#include "reports/check/contract/contract.h"
+#include "reports/check/thresholds.h"
 #include "reports/check/timeline.h"
 
 namespace holdfast::check {
@@ -24,7 +24,7 @@ struct Workspace {
   std::vector<std::uint8_t> flags;
   std::vector<std::vector<std::uint32_t>> lists;
   OverlapIndex intervals;
-  Reachability reachability;
+  contract::Run calls;  // Only CheckContext::apply_contract() writes this.
 };
 
 class CheckContext {
@@ -40,6 +40,9 @@ class CheckContext {
         spare_(spare) {}
   CheckContext(const CheckContext&) = delete;
   CheckContext& operator=(const CheckContext&) = delete;
+
+  // Judges the history by the contract. Each later run() reports the breaches of its invariant.
+  void apply_contract();
 
   // Runs the invariant's check function if it applies to the history, and stores the finding.
   void run(const InvariantInfo& invariant);
@@ -58,8 +61,8 @@ class CheckContext {
   bool has_enough_witnesses() const {
     return result[current_->id].witnesses.size() >= kMaxWitnesses;
   }
-  bool has_violation(Rule rule = Rule::general) const {
-    return std::ranges::count(result[current_->id].witnesses, rule, &Witness::rule) > 0;
+  bool has_violation() const {
+    return std::ranges::count(result[current_->id].witnesses, Rule::general, &Witness::rule) > 0;
   }
   // Ends the check. Without a violation, the invariant held if `reason` is empty. Otherwise it
   // counts as not checked for that reason.
@@ -71,19 +74,12 @@ class CheckContext {
   const history::LockSetup& lock(LockIndex index) const { return history.setup.locks[index]; }
   const Grant& grant(GrantIndex index) const { return timeline.grants[index]; }
 
-  // These build their index on first use, because most runs need none.
-  const Calm& calm();
-  // Returns the latest end of the holds on the grant's lock that began before `at`, or INT64_MIN. A
-  // hold lasts from an acquire to the call of its release. The locks of a group count as one. A
-  // semaphore counts as held at each acquire, and while all of its permits are.
-  Nanos held_until(const Grant& grant, Nanos at);
+  // Returns true if a fault hit the grant's process or the lock's servers during `time`, or so
+  // shortly before it that the client may not have reconnected.
+  bool is_disturbed(const Grant& grant, Interval time) const;
   // Returns true if the client's process had a call in progress or a lease on the lock at `at`, or
   // less than `grace` before it.
   bool is_in_use(ActorId client, LockIndex lock, Nanos at, Nanos grace);
-  // Returns a key for an OverlapIndex that the locks of a group share.
-  std::uint32_t group_of(LockIndex index) const {
-    return lock(index).group != 0 ? lock(index).group : lock(index).resource;
-  }
 
   const history::History& history;
   const Timeline& timeline;
@@ -93,8 +89,10 @@ class CheckContext {
  private:
   void keep_earliest(std::vector<Witness>& witnesses);
 
-  std::optional<Calm> calm_;
-  std::optional<OverlapIndex> holds_, uses_;
+  void add_breach(const contract::Breach& breach);
+
+  std::vector<contract::Breach> breaches_;
+  std::optional<OverlapIndex> uses_;  // Built on first use, because most runs need none.
   const InvariantInfo* current_ = nullptr;
   std::vector<Witness>& spare_;     // Witnesses of earlier runs, kept to reuse their memory.
   std::vector<GrantId> violators_;  // The first grant of each completed witness.

@@ -37,6 +37,7 @@ enum class Invariant : std::uint8_t {
   request_rate,
   final_check,
   printed_overlap,
+  undisturbed_hold,
 };
 
 // A check function calls add_violation() for each violation that it finds, and then finish().
@@ -64,6 +65,7 @@ void check_effective_renewal(CheckContext& context);
 void check_request_rate(CheckContext& context);
 void check_final_check(CheckContext& context);
 void check_printed_overlap(CheckContext& context);
+void check_undisturbed_hold(CheckContext& context);
 
 // What a history must contain for an invariant to be checked. See history::Evidence.
 enum Requirement : std::uint8_t {
@@ -130,13 +132,15 @@ inline constexpr auto kRegistry = std::to_array<InvariantInfo>({
     {Invariant::library_crash, "library-crash", check_library_crash, kDriver,
      "the lock library never ends the application with an uncaught error", "a crash", true},
     {Invariant::effective_renewal, "effective-renewal", check_effective_renewal, kServerKeys,
-     "a renewal that succeeds extends the key, and by no less than the renewals before it",
-     "an ineffective renewal"},
+     "a renewal that succeeds extends the key", "an ineffective renewal"},
     {Invariant::loss_notification, "loss-notification", check_loss_notification, kClientEvents,
      "when a lease ends, the client is notified and held() returns false", "an unreported loss"},
     {Invariant::zombie_renewal, "zombie-renewal", check_zombie_renewal, kClientEvents,
      "a lease is not renewed after a release, a loss notification or a crash",
      "the renewal of an unused lock"},
+    {Invariant::undisturbed_hold, "undisturbed-hold", check_undisturbed_hold, kClientEvents,
+     "within its lease, an undisturbed holder keeps the lock, and can extend and release it",
+     "a failed hold"},
     {Invariant::leak, "leak", check_leak, kServerKeys,
      "a release or failed acquire leaves no key behind, and no key is set to outlast its lease",
      "a leftover key"},
@@ -145,9 +149,8 @@ inline constexpr auto kRegistry = std::to_array<InvariantInfo>({
      "a stuck lock", true},
     {Invariant::bounded_calls, "bounded-calls", check_bounded_calls, kClientEvents,
      "every acquire and release returns within its time bound", "a late return"},
-    {Invariant::handover, "handover", check_handover, kServerKeys,
-     "a waiter takes a released lock promptly, and its own key does not keep it out",
-     "a slow handover"},
+    {Invariant::handover, "handover", check_handover, kClientEvents,
+     "a waiter takes a released lock promptly", "a slow handover"},
     {Invariant::request_rate, "request-rate", check_request_rate, kDriver,
      "a client does not send hundreds of commands for a lock without a pause", "a busy loop"},
     {Invariant::printed_overlap, "printed-overlap", check_printed_overlap, kApplication,

@@ -16,7 +16,8 @@ std::vector<KeySpanIndex> find_stray_writes(CheckContext& context) {
     const bool prolongs = span.deadline < 0 || (before != kNoTtl && span.deadline > before);
     const Nanos sent = write.sent_at();
     if (prolongs && !context.is_in_use(write.actor, span.lock, sent, grace) &&
-        context.calm().is_settled(write.actor, context.lock(span.lock), {sent, sent})) {
+        !context.is_disturbed(context.grant(span.grant),
+                              {sent - context.lock(span.lock).ttl, sent})) {
       found.push_back(i);
     }
   }

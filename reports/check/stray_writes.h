@@ -8,8 +8,8 @@
 namespace holdfast::check {
 
 // Returns the spans that were opened by a stray write: one that creates or prolongs a key, and that
-// a settled client (see calm.h) sent more than 250 ms after its process's last call or lease on the
-// lock had ended. An unsettled client may send queued commands late. A write without a known
+// an undisturbed client sent more than 250 ms after its process's last call or lease on the
+// lock had ended. A disturbed client may send queued commands late. A write without a known
 // connection has no send time, and is never stray.
 std::vector<KeySpanIndex> find_stray_writes(CheckContext& context);
 

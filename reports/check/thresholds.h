@@ -23,6 +23,8 @@ inline constexpr Nanos kRounding = 2 * kExpiryResolution;
 // Returns by how much a key's TTL may exceed the lease. Libraries add a second or a share of the
 // lease on purpose, or round up to whole seconds. The wrong unit gives 1,000 times the lease.
 constexpr Nanos largest_ttl_margin(Nanos lease) { return std::max(kSecond, lease / 4) + kRounding; }
+constexpr Nanos longest_lease(Nanos ttl) { return ttl + largest_ttl_margin(ttl); }
+
 // Returns the shortfall of a TTL that is a mistake whether or not the key would have lasted long
 // enough without it. Rounding down to whole seconds takes less from a lease of 4 s or more.
 constexpr Nanos gross_shortfall(Nanos lease) { return lease / 4; }
@@ -68,12 +70,6 @@ inline Nanos slowest_request(const history::Setup& setup) {
 // 5 s. With replicas, a client may first have to notice a failover.
 constexpr Nanos reconnect_time(bool has_replicas) { return (has_replicas ? 15 : 5) * kSecond; }
 
-// Returns how long the after-effects of a fault last. The keys of lost requests need a TTL to
-// expire, and a reconnect may be followed by one more back-off of 5 s.
-inline Nanos settling_time(const history::LockSetup& lock, bool has_replicas) {
-  return lock.ttl + lock.restart_delay + reconnect_time(has_replicas) + 5 * kSecond;
-}
-
 // How long a stalled waiter gets to recover by itself. Circuit breakers stay open for up to a
 // minute by default, and TCP keepalive in Redis clients takes up to five.
 inline constexpr Nanos kLongestRecovery = 300 * kSecond;
@@ -83,41 +79,28 @@ inline constexpr Nanos kLongestRecovery = 300 * kSecond;
 // A waiter gets at least this many retry intervals, which vary by up to a factor of two.
 inline constexpr Nanos kPolls = 4;
 
-// Returns how long a lock may stay unheld while a client waits for it in calm. A key of a failed
+// Returns how long a lock may stay unheld while a client waits for it. A key of a failed
 // attempt may block the waiter for one TTL, and a waiter that expects a notification may sleep for
 // another. Correct locks were measured at up to 1.5 TTLs, so the limit is 2.5.
-inline Nanos longest_stall(const history::LockSetup& lock) {
-  return std::max(lock.ttl * 5 / 2, lock.ttl + kPolls * lock.poll) + lock.min_hold +
-         lock.restart_delay;
+constexpr Nanos longest_stall(Nanos ttl, Nanos retry) {
+  return std::max(ttl * 5 / 2, longest_lease(ttl) + kPolls * retry);
 }
-// Returns the part of a stall that is the lock's own doing: one TTL of those 2.5.
-constexpr Nanos unexplained_part(Nanos stall) { return stall * 2 / 5; }
 
 // Returns how long a released lock may stay unused. Half a TTL tells a waiter that was woken from
 // one that slept until the key would have expired.
-inline Nanos slowest_handover(const history::LockSetup& lock, Nanos lease) {
-  return std::max(lease / 2, kPolls * lock.poll) + lock.min_hold;
-}
-// Returns how long a waiter's own key may keep it out. A request timeout uses up part of the key's
-// TTL, so the limit is half as long as the previous one.
-inline Nanos longest_self_block(const history::LockSetup& lock, Nanos lease) {
-  return std::max(lease / 4, kPolls * lock.poll) + lock.min_hold;
-}
-// Returns how long a server may refuse a lock that has no key. A lost waiter should not block
-// others for longer than a lost holder does.
-inline Nanos longest_refusal(const history::LockSetup& lock, Nanos lease) {
-  return lease + kPolls * lock.poll + lock.min_hold;
+constexpr Nanos slowest_handover(Nanos ttl, Nanos retry) {
+  return std::max({ttl / 2, kPolls * retry, kBackgroundGrace});
 }
 
 // Returns true if an acquire that failed after `took` left much of its `wait` unused. A library may
 // count its attempts instead of the time, round its wait down to whole seconds at both ends, or
 // give up when its next attempt would come too late.
-inline bool left_wait_unused(const history::LockSetup& lock, Nanos wait, Nanos took) {
-  return took < wait / 2 && wait - took >= 2 * std::max(kSecond, lock.poll);
+constexpr bool left_wait_unused(Nanos wait, Nanos took, Nanos retry) {
+  return took < wait / 2 && wait - took >= 2 * std::max(kSecond, retry);
 }
 
 // Returns how long an attempt on several nodes may take: one request to lock, and one to undo it.
-inline Nanos longest_attempt(const history::LockSetup& lock) { return 2 * lock.request_timeout; }
+constexpr Nanos longest_attempt(Nanos request_timeout) { return 2 * request_timeout; }
 
 // Returns how long a call may take. A client's timer may run slow by the 1 % that Redlock allows.
 constexpr Nanos with_timer_drift(Nanos bound) { return bound + bound / 100; }
@@ -126,19 +109,16 @@ inline constexpr Nanos kNotificationDelay = kMillisecond;
 
 // -- Holding
 
-// Returns the time for which a new holder's key is certain to last. Its last attempt was sent at an
-// unknown time, but a usable lock does not take half of its lease to get a reply.
-constexpr Nanos certain_lease(Nanos lease) { return lease / 2; }
-// Returns the length of a critical section that may outlast its lease. A lock may deduct a tenth
-// for drift and for the time that the acquire took.
-constexpr Nanos usable_lease(Nanos lease) { return lease * 9 / 10; }
-// Returns the calm time in which a watchdog must have renewed. It renews every third of the TTL,
-// and the rest is for the request.
-constexpr Nanos last_chance_to_renew(Nanos lease) { return lease * 2 / 5; }
+// How long before an undisturbed call returns the servers may have granted it. That is the longest
+// timeout per server that the Redlock algorithm suggests.
+inline constexpr Nanos kTransit = 50 * kMillisecond;
 
-// A TTL shrinks if this many writes in a row each give the key less than the one before. Latency
-// can do that to two or three, but cannot make them lose more than kRounding by both clocks.
-inline constexpr std::size_t kShrinkingWrites = 4;
+// Returns the part of a TTL that a holder cannot count on. A lock may deduct a tenth for drift and
+// for the time that the acquire took.
+constexpr Nanos lease_margin(Nanos ttl) { return ttl / 10; }
+// Returns the length of an outage that a watchdog can outlast. Most renew every third of the TTL,
+// so it costs them at most one renewal.
+constexpr Nanos short_outage(Nanos ttl) { return ttl / 4; }
 
 // -- Busy loops
 

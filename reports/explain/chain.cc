@@ -91,7 +91,17 @@ Chain::Chain(const Record& record, RedundantFaults redundant_faults, EventIndex 
       since_(since) {
   mark_decisive(diagnosis.event);
   add(diagnosis.event, weight::kFiller);
-  for (const EventIndex fault : diagnosis.faults) add_effect(fault, weight::kFault);
+
+  // Add the clock changes that the excuse refers to, unless a replay has shown them to be needless.
+  const bool blames_clients = blames(Excuse::wall_clock, Excuse::client_clock);
+  for (const EventIndex index : record.disruptions) {
+    const history::Event& change = record.event(index);
+    const bool is_blamed = change.node != 0 ? blames(Excuse::server_clock) : blames_clients;
+    if (is_blamed && change.changes_clock() && change.clock_change() != 0 &&
+        index < diagnosis.event) {
+      add_effect(index, weight::kFault);
+    }
+  }
 }
 
 // Adds the step. An event has at most one step, so a second one competes with the first.

@@ -45,12 +45,12 @@ class Chain {
   static constexpr std::size_t kMaxSteps = 7;
 
   // Effects that ended before the event `since` are ignored. The diagnosis's event is the decisive
-  // step, and its faults are steps.
+  // step.
   explicit Chain(const Record& record, RedundantFaults redundant_faults = std::nullopt,
                  EventIndex since = 0, Diagnosis found = {});
 
   const Diagnosis diagnosis;
-  bool blames(auto... causes) const { return ((diagnosis.cause == causes) || ...); }
+  bool blames(auto... causes) const { return diagnosis.is(causes...); }
 
   // Adds a step. If the event already has one, keeps the text that names a fault or, failing that,
   // the text with the higher weight.
@@ -74,7 +74,7 @@ class Chain {
   void mark_decisive(EventIndex event);
   // Does so if the diagnosis blames a failover.
   void mark_failover(EventIndex event) {
-    if (blames(Cause::failover, Cause::wait_ignored)) mark_decisive(event);
+    if (blames(Excuse::failover, Cause::wait_ignored)) mark_decisive(event);
   }
   EventIndex decisive() const { return decisive_; }
 

@@ -267,17 +267,17 @@ std::optional<Suspect> suspect_of_diagnosis(const Record& record, const check::W
   const Suspect last_command{holder, std::max(step.at, holder->returned.at - 1), node};
 
   using enum Cause;
-  if (chain.blames(unchecked_validity, granted_after_expiry)) {
+  if (chain.blames(unchecked_validity)) {
     return chain.diagnosis.call == LockCall::acquire ? suspect_acquire(*holder) : last_command;
   }
   // If the acquire sent a WAIT, that was its last command.
-  if (chain.blames(granted_without_quorum, admitted_too_many, shared_token, failover,
+  if (chain.blames(granted_without_quorum, Clause::two_holders, shared_token, Excuse::failover,
                    wait_ignored)) {
     return suspect_acquire(*holder);
   }
   const bool shows_last_command =
-      chain.blames(short_ttl, wall_clock, client_clock, wrong_deadline, false_renewal, outage,
-                   watchdog_stopped, watchdog_gives_up);
+      chain.blames(short_ttl, wrong_deadline, false_renewal, not_renewed, Excuse::wall_clock,
+                   Excuse::client_clock, Excuse::outage, Excuse::watchdog_gives_up);
   return shows_last_command ? std::optional(last_command) : std::nullopt;
 }
 
@@ -344,6 +344,18 @@ FaultyCommand faulty_command(const Record& record, const check::Witness& witness
   if (stuck.message) stuck.blocked_at = chain.waiter->until;
   if (harmful.text.empty()) return stuck;
 
+  // A renewal that was never sent has no line.
+  if (chain.blames(Cause::not_renewed, Excuse::watchdog_gives_up) && harmful.is_in_call)
+    harmful.message.reset();
+  if (chain.diagnosis.cause == Cause::none && chain.diagnosis.clause != Clause::none &&
+      witness.second_grant != 0) {
+    const bool is_first = culprit->grant->id == witness.first_grant;
+    const Grant* const other = record.grant(is_first ? witness.second_grant : witness.first_grant);
+    const FaultyCommand last = describe_suspect(record, {other, witness.overlap.begin - 1});
+    harmful.rival = last.text;
+    harmful.rival_message = last.message;
+  }
+
   const bool is_other_client = !stuck.text.empty() && chain.waiter->grant != culprit->grant;
   if (is_other_client) harmful.after.push_back(std::move(stuck.text));
   return harmful;
@@ -386,6 +398,7 @@ std::vector<std::pair<std::string_view, std::string>> FaultyCommand::rows() cons
   if (!text.empty()) all.emplace_back("command", text);
   if (!script.empty()) all.emplace_back("script", script);
   for (const std::string& line : after) all.emplace_back("after", line);
+  if (!rival.empty()) all.emplace_back("other", rival);
   return all;
 }
 

@@ -207,8 +207,7 @@ std::string_view blame_label(Blame blame) {
 
 // Chooses one violation of the run, summarizes it, and traces its causes.
 Explanation explain(const history::History& history, const check::CheckResult& check_result,
-                    std::optional<Invariant> focus, const RedundantFaults& redundant_faults,
-                    const std::optional<Diagnosis>& replayed) {
+                    std::optional<Invariant> focus, const RedundantFaults& redundant_faults) {
   // Choose `focus` if it was violated, and otherwise the most severe violated invariant.
   Explanation explanation;
   const bool use_focus = focus && check_result[*focus].state == check::State::violated;
@@ -239,7 +238,6 @@ Explanation explain(const history::History& history, const check::CheckResult& c
 
   // Say why it happened. add_also() must precede build(), because it affects `other_faults`.
   explanation.diagnosis = diagnose(record, check_result, invariant, witness);
-  if (replayed) explanation.diagnosis.adopt(*replayed);
   Chain chain =
       trace_violation(record, invariant, witness, redundant_faults, explanation.diagnosis);
   chain.add_remaining_faults(index_after(record, witness.overlap.begin),

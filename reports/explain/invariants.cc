@@ -6,6 +6,7 @@
 #include <map>
 #include <set>
 
+#include "reports/check/contract/leases.h"
 #include "reports/explain/commands.h"
 #include "reports/explain/effects.h"
 #include "reports/explain/key_loss.h"
@@ -27,6 +28,13 @@ std::string lock_name(const Record& record, const Witness& witness) {
   const Grant* grant = record.grant(witness.first_grant);
   const bool known = grant != nullptr && grant->resource != 0;
   return record.resource(known ? grant->resource : witness.resource);
+}
+
+// Returns ": " and the error with which a call or a process ended at `index`, or "" if there is
+// none.
+std::string error_clause(const Record& record, EventIndex index) {
+  const std::size_t note = index == kNoEvent ? 0 : record.event(index).note;
+  return note != 0 && note < record.history.notes.size() ? ": " + record.history.notes[note] : "";
 }
 
 // Formats a holder as "A (token 7, since 2.103 s)".
@@ -193,7 +201,10 @@ void trace_lost_quorum(Chain& chain, const Record& record, const Witness& witnes
 
 // Blames the last command that the witness's first grant sent before the violation.
 void trace_last_command(Chain& chain, const Record& record, const Witness& witness) {
-  chain.culprit = {record.grant(witness.first_grant), witness.overlap.begin};
+  const bool follows_call =
+      witness.clause == Clause::extended_after_loss;  // The next may begin at once.
+  chain.culprit = {record.grant(witness.first_grant),
+                   witness.overlap.begin - (follows_call ? 1 : 0)};
 }
 
 // Blames the write that renewed a lease too late, or else the last command.
@@ -298,6 +309,10 @@ Summary summarize_validity(const Record& record, const Witness& witness) {
       witness_event(record, witness, Kind::validity_checked, Kind::valid_until);
   const std::string client = record.actor(witness.first_actor);
   const std::string lock = lock_name(record, witness);
+  if (witness.clause == Clause::granted_after_expiry) {
+    return {fmt::format("At {} {} was granted {} with a deadline that had already passed",
+                        seconds(witness.overlap.begin), client, lock)};
+  }
   if (computed == kNoEvent) {
     return {fmt::format(
         "At {} {} was granted a lease on {} that outlasts its key on a quorum of servers",
@@ -361,6 +376,13 @@ Summary summarize_loss_notification(const Record& record, const Witness& witness
   const std::string client = record.actor(witness.first_actor);
   const std::string lock = lock_name(record, witness);
 
+  if (witness.clause != Clause::none) {
+    return {fmt::format(
+        "At {} {} {} {}, although {} had acquired it at {}", seconds(witness.overlap.begin), client,
+        witness.clause == Clause::extended_after_loss ? "successfully extended"
+                                                      : "had still not been told that it had lost",
+        lock, record.actor(witness.second_actor), seconds(witness.second.begin))};
+  }
   if (witness.rule == check::Rule::recreated_key) {
     return {fmt::format(
         "At {} {}'s renewal created its key of {} again, and {} was not told that it had lost the "
@@ -385,12 +407,13 @@ Summary summarize_loss_notification(const Record& record, const Witness& witness
       seconds(witness.overlap.begin), client, lock, ended)};
 }
 
-// Adds the renewal that silently created the holder's key again, if the witness has one.
-void trace_recreated_key(Chain& chain, const Record& record, const Witness& witness) {
-  if (witness.rule != check::Rule::recreated_key) return;
-  const EventIndex write = witness.events.back();
+// Blames the write that hid the loss from the holder, if there is one.
+void trace_recreated_key(Chain& chain, const Record& record, const Witness&) {
+  const EventIndex write = chain.diagnosis.event;
+  if (write == kNoEvent || !record.event(write).is_command()) return;
   const Event& e = record.event(write);
   chain.culprit = suspect_write(record, write);
+  if (!chain.blames(Cause::renewal_recreates_key)) return;
   chain.add(write, weight::kViolation,
             fmt::format("{} stored a new key from a renewal that {} sent at {}",
                         record.node(e.node), record.actor(e.actor), seconds(e.sent_at())));
@@ -400,7 +423,7 @@ void trace_recreated_key(Chain& chain, const Record& record, const Witness& witn
 void trace_unreported_loss(Chain& chain, const Record& record, const Witness& witness) {
   Witness loss = witness;
   if (witness_event(record, witness, Kind::held_returned, Kind::valid_until_reached) == kNoEvent) {
-    loss.overlap.begin = witness.first.end;
+    loss.overlap.begin = witness.clause == Clause::none ? witness.first.end : witness.second.begin;
   }
   trace_lost_quorum(chain, record, loss);
 }
@@ -437,35 +460,43 @@ std::vector<std::string> failed_contenders(const Record& record, check::LockInde
 std::string missing_servers(const Record& record, const Grant& waiter, check::Interval time) {
   std::vector<history::NodeId> missing = waiter.setup->nodes;
   std::erase_if(missing, [&](history::NodeId node) {
-    return record.calm.path_disturbed_until(waiter.actor, node, time.end) <= time.begin;
+    return std::ranges::none_of(record.contract_input.faults, [&](const contract::Fault& fault) {
+      return fault.node == node && fault.touches(time) && !fault.is(contract::Fault::Type::drift);
+    });
   });
   if (missing.empty() || waiter.setup->nodes.size() == 1) return "";
-  return fmt::format("a fault affected only {}, and a quorum was free",
-                     listed_nodes(record.history, missing));
+  return fmt::format("a fault affected only {}", listed_nodes(record.history, missing));
 }
 
 // Describes an acquire that failed without a reason: long before its wait was over, or on a lock
 // that nobody was using.
-Summary summarize_failed_acquire(const Record& record, const Grant& grant) {
-  const history::Nanos took = grant.returned.at - grant.called.at;
-  Summary summary{fmt::format("At {} {}'s acquire of {} failed after {}",
-                              seconds(grant.returned.at), record.actor(grant.actor),
-                              record.resource(grant.resource), span(took))};
-  const std::string missing = missing_servers(record, grant, {grant.called.at, grant.returned.at});
-  if (!missing.empty()) return {summary.headline, {missing}};
+std::string failed_acquire_text(const Record& record, const Grant& grant, Clause clause) {
+  const char* const unused =
+      grant.setup->permits > 1 ? "a permit was free" : "nobody else held or wanted it";
+  return fmt::format(
+      "At {} {}'s acquire of {} failed after {}, although {}{}", seconds(grant.returned.at),
+      record.actor(grant.actor), record.resource(grant.resource),
+      span(grant.returned.at - grant.called.at),
+      clause == Clause::refused ? unused : "it could have waited for " + span(grant.wait),
+      error_clause(record, grant.returned.event));
+}
 
-  const auto is_in_the_way = [&](const StoredKey& key) {
-    return key.lock == grant.lock && key.set.at <= grant.returned.at &&
-           key.removed.at > grant.called.at;
-  };
-  if (record.history.setup.evidence.server_keys &&
-      std::ranges::none_of(record.keys, is_in_the_way)) {
-    summary.headline += ", although no server had a key of the lock";
-  } else {
-    summary.headline += fmt::format(", although it could have waited for {}", span(grant.wait));
-  }
-  summary.details = {"no fault disturbed the client during the call"};
-  return summary;
+// Describes the call of an undisturbed holder that failed, or the loss that it was told of.
+Summary summarize_undisturbed_hold(const Record& record, const Witness& witness) {
+  std::string_view failure = "was told that it had lost";
+  if (witness.clause == Clause::extend_failed) failure = "failed to extend";
+  if (witness.clause == Clause::release_failed) failure = "failed to release";
+  return {fmt::format(
+      "At {} {} {} {}, although no fault had disturbed it{}", seconds(witness.overlap.end),
+      record.actor(witness.first_actor), failure, lock_name(record, witness),
+      error_clause(record,
+                   witness_event(record, witness, Kind::renewal_failed, Kind::release_returned)))};
+}
+
+// Points to the last command of the failed call, unless an earlier one shows the mistake.
+void trace_failed_hold(Chain& chain, const Record& record, const Witness& witness) {
+  if (chain.diagnosis.cause != Cause::none) return trace_lost_quorum(chain, record, witness);
+  chain.culprit = {record.grant(witness.first_grant), witness.overlap.end - 1};
 }
 
 // Notes the command on which the first grant's call was stuck at the end of `witness.overlap`, and
@@ -480,7 +511,7 @@ void trace_stall(Chain& chain, const Record& record, const Witness& witness) {
 
   // The command that ends a stall may be sent in its last instant.
   chain.waiter = {grant, end - 1};
-  if (!is_acquire || returned == witness.overlap.begin) return;
+  if (!is_acquire || witness.clause == Clause::gives_up_early) return;
 
   const StoredKey* last = nullptr;
   for (const StoredKey& key : record.keys) {
@@ -511,8 +542,11 @@ Summary summarize_progress(const Record& record, const Witness& witness) {
                   span(wait.end - wait.begin), lock_name(record, witness),
                   is_semaphore ? "not all permits were held" : "no lease was valid")};
   if (grant == nullptr) return summary;
-  if (witness.rule == check::Rule::failed_acquire) return summarize_failed_acquire(record, *grant);
-  if (!record.history.setup.evidence.server_keys) return summary;
+  const bool has_failed = witness.clause != Clause::stalled_waiter && !grant->acquired &&
+                          grant->returned.at == wait.end;
+  if (has_failed) summary.headline = failed_acquire_text(record, *grant, witness.clause);
+  if (!record.history.setup.evidence.server_keys || witness.clause == Clause::gives_up_early)
+    return summary;
 
   // Find the masters that a key blocked, and those that were free but had just restarted.
   const history::LockSetup& lock = *grant->setup;
@@ -537,6 +571,9 @@ Summary summarize_progress(const Record& record, const Witness& witness) {
     }
   }
 
+  const auto is_in_wait = [&](const StoredKey& key) {
+    return key.lock == grant->lock && key.set.at < wait.end && key.removed.at > wait.begin;
+  };
   if (blocker != nullptr) {
     summary.details = {
         fmt::format("blocked by the key {}{} on {}, which {} wrote at {}",
@@ -546,7 +583,7 @@ Summary summarize_progress(const Record& record, const Witness& witness) {
   } else if (votes_split && lock.quorum != 1) {
     summary.details = {listed(contenders) +
                        " split the votes, so that no attempt reached a quorum"};
-  } else {
+  } else if (!record.keys.empty() && std::ranges::none_of(record.keys, is_in_wait)) {
     summary.details = {"no key was blocking it"};
   }
   if (const std::string missing = missing_servers(record, *grant, wait); !missing.empty()) {
@@ -570,7 +607,7 @@ Summary summarize_bounded_calls(const Record& record, const Witness& witness) {
   const std::string client = record.actor(witness.first_actor);
   const std::string lock = lock_name(record, witness);
 
-  if (called == kNoEvent) {
+  if (called == kNoEvent || record.event(called).at > witness.overlap.begin) {
     return {fmt::format("{}'s call on {}, made at {}, exceeded its time bound at {}", client, lock,
                         seconds(witness.first.begin), seconds(witness.overlap.begin))};
   }
@@ -584,25 +621,15 @@ Summary summarize_bounded_calls(const Record& record, const Witness& witness) {
 // Describes the crash, with the library's error message if the history has it.
 Summary summarize_library_crash(const Record& record, const Witness& witness) {
   const EventIndex crash = witness_event(record, witness, Kind::process_crashed);
-  const auto& notes = record.history.notes;
-  const std::size_t note = crash == kNoEvent ? 0 : record.event(crash).note;
   return {fmt::format("At {} {}'s lock library crashed the application{}",
                       seconds(witness.overlap.begin), record.actor(witness.first_actor),
-                      note != 0 && note < notes.size() ? ": " + notes[note] : "")};
+                      error_clause(record, crash))};
 }
 
-// Describes a renewal that reported success in vain, or renewals whose TTL shrinks.
+// Describes a renewal that reported success in vain.
 Summary summarize_effective_renewal(const Record& record, const Witness& witness) {
   const std::string client = record.actor(witness.first_actor);
   const std::string lock = lock_name(record, witness);
-  if (witness.rule == check::Rule::shrinking_ttl) {
-    return {
-        fmt::format("From {} to {} each of {}'s renewals of {} gave its key less time",
-                    seconds(witness.first.begin), seconds(witness.second.begin), client, lock),
-        {fmt::format("the TTL fell from {} to {}", span(witness.first.end - witness.first.begin),
-                     span(witness.second.end - witness.second.begin))}};
-  }
-
   Summary summary{
       fmt::format("At {} {}'s renewal of {} reported success, but had not extended its key",
                   seconds(witness.overlap.begin), client, lock)};
@@ -614,8 +641,7 @@ Summary summarize_effective_renewal(const Record& record, const Witness& witness
 
 // Adds how the key was lost, if it was, and the last command of the renewal.
 void trace_ineffective_renewal(Chain& chain, const Record& record, const Witness& witness) {
-  const bool is_shrinking = witness.rule == check::Rule::shrinking_ttl;
-  (is_shrinking ? trace_key_deadlines : trace_lost_quorum)(chain, record, witness);
+  trace_lost_quorum(chain, record, witness);
   // The next call may send its first command in the instant in which the renewal returns.
   if (chain.blames(Cause::false_renewal)) {
     chain.culprit = {record.grant(witness.first_grant), witness.overlap.begin - 1};
@@ -855,6 +881,8 @@ Explainer explainer(Invariant invariant) {
       return {summarize_library_crash, {trace_client, trace_last_command}};
     case Invariant::effective_renewal:
       return {summarize_effective_renewal, {trace_ineffective_renewal, trace_client}};
+    case Invariant::undisturbed_hold:
+      return {summarize_undisturbed_hold, {trace_failed_hold, trace_client}};
     case Invariant::request_rate:
       return {summarize_request_rate, {trace_client}};
     case Invariant::token_order:

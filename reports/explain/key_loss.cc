@@ -7,6 +7,7 @@
 #include <set>
 #include <string>
 
+#include "reports/check/contract/leases.h"
 #include "reports/explain/diagnosis/lost_locks.h"
 #include "reports/explain/effects.h"
 #include "reports/explain/failover.h"
@@ -134,6 +135,34 @@ Diagnosis why_expired(const Chain& chain, const Record& record, const Grant& gra
                          was_down ? last.deadline : record.event(loss.event).at);
 }
 
+// Returns how long before the end of its TTL the key expired, or 0 if ordinary clocks differ as
+// much.
+history::Nanos expired_early(const Record& record, const Grant& grant, const KeyLoss& loss) {
+  const KeySpan& last = record.key_spans[loss.keys.front()->last_span];
+  // A replica may only have missed the last renewal.
+  const bool is_copy = record.event(last.opened).actor == 0;
+  if (is_copy && wrong_clock(record.contract_input, last.to, check::kRounding) == Excuse::none)
+    return 0;
+
+  const history::Nanos early = shortfall_of(record, grant, last, record.event(loss.event).at);
+  return early > check::harmless_drift(grant.lease) / 2 + check::kRounding ? early : 0;
+}
+
+// Returns the last pause of the key's owner between its last write of the key and the key's expiry.
+EventIndex pause_before_expiry(const Record& record, const Grant& grant, const KeyLoss& loss) {
+  const history::Nanos written = record.key_spans[loss.keys.front()->last_span].from;
+  for (const EventIndex index : record.disruptions | std::views::reverse) {
+    const Event& event = record.event(index);
+    if (index > loss.event || !event.is(Kind::process_paused) || event.actor != grant.actor)
+      continue;
+    if (grant.watchdog && event.pause_scope() == history::PauseScope::caller) continue;
+    if (record.running_from(grant.actor, event.at, 0) >
+        std::max(written, event.at + check::kSchedulingDelay))
+      return index;
+  }
+  return kNoEvent;
+}
+
 // Returns true if the key lasted for its whole TTL and its owner did not try to renew it. Server
 // faults are then irrelevant.
 bool expired_normally(const Chain& chain, const Record& record, const Grant& grant,
@@ -141,19 +170,21 @@ bool expired_normally(const Chain& chain, const Record& record, const Grant& gra
   if (loss.kind != Kind::key_expired) return false;
   const Diagnosis why = why_expired(chain, record, grant, loss);
   const EventIndex written = record.key_spans[loss.keys.front()->last_span].opened;
-  return why.early == 0 && why.cause != Cause::failover && why.cause != Cause::wait_ignored &&
+  return expired_early(record, grant, loss) == 0 &&
+         !why.is(Excuse::failover, Cause::wait_ignored) &&
          !tried_to_renew(record, grant, written + 1, loss.event);
 }
 
 // Continues "A's key expired on n1" for a key that expired before the end of its TTL.
 std::string early_clause(const Record& record, const Grant& grant, const KeyLoss& loss,
                          const Diagnosis& why) {
-  const std::string when =
-      fmt::format("{} before the end of its TTL of {}", span(why.early), span(grant.lease));
-  if (!why.faults.empty() && record.event(why.faults.front()).node != 0) {
+  const std::string when = fmt::format("{} before the end of its TTL of {}",
+                                       span(expired_early(record, grant, loss)), span(grant.lease));
+  if (why.is(Excuse::server_clock)) {
     return fmt::format(" by the {}, {}",
                        loss.nodes.size() > 1 ? "servers' own clocks" : "server's own clock", when);
   }
+  if (!why.is(Cause::short_ttl, Excuse::wall_clock, Excuse::client_clock)) return ", " + when;
   return fmt::format(", {}: {} had set that deadline{}", when, record.actor(grant.actor),
                      why.cause == Cause::short_ttl ? "" : " using its own clock");
 }
@@ -166,7 +197,7 @@ std::string unrenewed_clause(const Record& record, const Grant& grant, const Key
   if (grant.acquired && loss.event < grant.returned.event) {
     return ", before the acquire had returned";
   }
-  if (why.cause == Cause::unchecked_validity || why.cause == Cause::granted_after_expiry) {
+  if (why.cause == Cause::unchecked_validity) {
     return ", before the renewal had returned success";
   }
   if (why.cause == Cause::false_renewal) return "; its successful renewal had not extended it";
@@ -180,14 +211,14 @@ std::string unrenewed_clause(const Record& record, const Grant& grant, const Key
     return fmt::format("; {} had crashed", client);
   }
 
-  const bool is_paused = why.cause == Cause::pause && !why.faults.empty();
+  const EventIndex pause = pause_before_expiry(record, grant, loss);
+  const bool is_paused = why.is(Excuse::pause) && pause != kNoEvent;
   if (!grant.watchdog) {
     return is_paused ? fmt::format("; no watchdog renewed it, and {} was paused", client)
                      : "; no watchdog renewed it";
   }
   if (is_paused) {
-    const bool only_watchdog =
-        record.event(why.faults.back()).pause_scope() == history::PauseScope::watchdog;
+    const bool only_watchdog = record.event(pause).pause_scope() == history::PauseScope::watchdog;
     return fmt::format("; {}{} was paused and could not renew it", client,
                        only_watchdog ? "'s watchdog" : "");
   }
@@ -216,19 +247,12 @@ void add_faults_before_expiry(Chain& chain, const Record& record, const Grant& g
 // Tells how a key expired, in the terms of its diagnosis.
 void add_expiry(Chain& chain, const Record& record, const Grant& grant, const KeyLoss& loss) {
   const Diagnosis why = why_expired(chain, record, grant, loss);
-  for (const EventIndex fault : why.faults) chain.add_effect(fault, weight::kFault);
-  if (why.cause == Cause::server_clock) {
-    // The diagnosis is about one of the servers, and the others lost their keys in the same way.
-    for (const StoredKey* key : loss.keys) {
-      const Diagnosis same =
-          diagnose_expiry(record, grant, record.key_spans[key->last_span], key->removed.at);
-      for (const EventIndex fault : same.faults) chain.add_effect(fault, weight::kFault);
-    }
-  }
+  if (why.is(Excuse::pause))
+    chain.add_effect(pause_before_expiry(record, grant, loss), weight::kFault);
 
   const std::string key = record.key_of(grant);
   const std::string where = listed_nodes(record.history, loss.nodes);
-  if (why.early > 0) {
+  if (expired_early(record, grant, loss) > 0) {
     return chain.add(
         loss.event, weight::kKeyLoss,
         fmt::format("{} expired on {}{}", key, where, early_clause(record, grant, loss, why)));
@@ -283,8 +307,8 @@ void add_foreign_removal(Chain& chain, const Record& record, const Grant& grant,
   std::string text = fmt::format("{} {} {} on {}", by, removal_verb(loss), record.key_of(grant),
                                  listed_nodes(record.history, loss.nodes));
 
-  const bool compared_clocks =
-      includes(loss, chain.diagnosis.event) && chain.blames(Cause::wall_clock, Cause::client_clock);
+  const bool compared_clocks = includes(loss, chain.diagnosis.event) &&
+                               chain.blames(Excuse::wall_clock, Excuse::client_clock);
   if (compared_clocks) text += fmt::format("; {}'s clock was ahead of {}'s", by, owner);
   chain.add(loss.event, weight::kViolation, text);
   if (intruder == nullptr) return;
@@ -345,7 +369,7 @@ void add_drop(Chain& chain, const Record& record, const Grant& grant, const KeyL
   // After a crash, the decisive step is the restart, because only then can another client acquire.
   const EventIndex restart = cause == DropCause::restart ? restart_without(record, loss) : kNoEvent;
   const bool is_blamed = includes(loss, chain.diagnosis.event) ||
-                         (chain.blames(Cause::restart) && cause == DropCause::restart);
+                         (chain.blames(Excuse::restart) && cause == DropCause::restart);
   if (is_blamed) chain.mark_decisive(restart != kNoEvent ? restart : loss.event);
   if (restart != kNoEvent) {
     return chain.add(restart, weight::kKeyLoss,

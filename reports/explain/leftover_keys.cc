@@ -63,6 +63,10 @@ void blame_command(Chain& chain, const Record& record, const StoredKey& key, his
   }
 
   if (key.grant != chain.diagnosis.grant) return;
+
+  // A later write may have removed the TTL.
+  const EventIndex blamed = chain.diagnosis.event;
+  if (blamed != kNoEvent && record.event(blamed).actor != 0) origin = blamed;
   if (chain.blames(Cause::key_without_ttl) && record.event(origin).is_command()) {
     chain.culprit = suspect_write(record, origin, until);
   } else if (chain.diagnosis.event == kNoEvent) {
@@ -145,7 +149,8 @@ Summary summarize_leak(const Record& record, const check::Witness& witness) {
   if (!record.has_ttl(*key)) {
     summary.headline =
         fmt::format("{} {} and no TTL, so Redis itself would not free the lock", head, held);
-  } else if (const KeySpan& last = record.deadline_before(*key, index); last.exceeds_lease) {
+  } else if (const KeySpan& last = record.deadline_before(*key, index);
+             witness.rule == check::Rule::long_ttl) {
     summary.headline = fmt::format("{} {} and {}", head, held, excess_text(record, last));
   }
 

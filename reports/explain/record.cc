@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "reports/check/contract_input.h"
 #include "reports/check/timeline_builder.h"
 
 namespace holdfast::report {
@@ -11,6 +12,7 @@ using history::Kind;
 
 Record::Record(const history::History& from)
     : Timeline(check::TimelineBuilder().build(from)), history(from) {
+  read_contract_input(history, *this, contract_input);
   for (std::size_t i = 0; i < keys.size(); ++i) {
     key_positions_[{keys[i].node, keys[i].lock, keys[i].entry, keys[i].set.event}] = i;
     last_entry_ = std::max<int>(last_entry_, keys[i].entry);

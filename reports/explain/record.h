@@ -10,8 +10,9 @@
 #include <utility>
 #include <vector>
 
-#include "reports/check/calm.h"
 #include "reports/check/checker.h"
+#include "reports/check/contract/run.h"
+#include "reports/check/thresholds.h"
 #include "reports/check/timeline.h"
 #include "reports/explain/text.h"
 #include "reports/history/history.h"
@@ -46,7 +47,7 @@ struct Record : check::Timeline {
   explicit Record(const history::History& history);
 
   const history::History& history;
-  const check::Calm calm{history};
+  contract::Run contract_input;
 
   const history::Event& event(EventIndex index) const { return history.events[index]; }
   // Return the names for these ids.

@@ -69,7 +69,7 @@ void add_aftermath(Chain& chain, const Record& record, const Grant& first, const
 
     // If the critical sections did not overlap, the access must have been delayed on its way.
     const bool had_left = first.section_end < second.returned.event;
-    if (had_left && chain.blames(Cause::late_access)) chain.mark_decisive(write.late);
+    if (had_left && chain.blames(Excuse::late_access)) chain.mark_decisive(write.late);
   }
 
   // Add the first holder's resumption, if it came before that access or else within its section.
@@ -207,7 +207,9 @@ void add_shared_holders(Chain& chain, const Record& record, const Witness& witne
   for (const Grant* holder : holders_of(record, witness)) {
     if (holder != &second) add_acquired(chain, record, *holder, weight::kAccess);
   }
-  if (!chain.blames(Cause::admitted_too_many) || voters(record, second).empty()) return;
+  if (!chain.blames(Clause::two_holders) || chain.diagnosis.grant != second.index ||
+      voters(record, second).empty())
+    return;
 
   const NodeId node = voters(record, second).front();
   const EventIndex stored = record.last_own_key(node, second, second.returned.event)->set.event;

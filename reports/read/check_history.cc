@@ -73,12 +73,10 @@ bool is_jepsen_history(LineReader& lines) {
 
 }  // namespace
 
-void check_and_explain(ViolationRun& run, std::optional<Invariant> focus,
-                       std::optional<Cause> cause) {
+void check_and_explain(ViolationRun& run, std::optional<Invariant> focus) {
   if (!run.history.setup.excerpt_of.empty()) return explain_excerpt(run);
   run.check_result = check::Checker().check(run.history, {});
-  const auto replayed = cause ? std::optional(Diagnosis{*cause}) : std::nullopt;
-  run.explanation = explain(run.history, run.check_result, focus, run.redundant_faults, replayed);
+  run.explanation = explain(run.history, run.check_result, focus, run.redundant_faults);
 }
 
 void add_excerpt(ScenarioResult& result, Invariant invariant, const std::string& lock,

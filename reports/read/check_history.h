@@ -30,9 +30,7 @@ std::variant<ScenarioResult, HistoryError> check_history(std::istream& in,
                                                          const LogOptions& options = {});
 
 // Computes the run's check result and explanation from its history. See explain() for `focus`.
-// If `cause` is set, it overrides the diagnosis.
-void check_and_explain(ViolationRun& run, std::optional<check::Invariant> focus = {},
-                       std::optional<Cause> cause = {});
+void check_and_explain(ViolationRun& run, std::optional<check::Invariant> focus = {});
 
 // Lock logs and Jepsen histories have uncertain times and any number of locks and clients, so they
 // do not fit into a History. Their checkers produce a History only for the excerpt that proves a

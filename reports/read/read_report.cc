@@ -131,10 +131,9 @@ ViolationRun read_violation(const Json& json, const fs::path& dir) {
   run.history = read_history_file(dir / history);
 
   // Explain the same invariant as the original report, which chose it based on the expectations.
-  std::string focus, cause;
+  std::string focus;
   if (json.contains("explanation")) {
     read_field(json["explanation"], "invariant", focus);
-    read_field(json["explanation"], "cause", cause);  // Replays may have decided it.
   }
   if (json.contains("redundant_faults")) {
     read_field(json, "redundant_faults", run.redundant_faults.emplace().faults);
@@ -156,7 +155,7 @@ ViolationRun read_violation(const Json& json, const fs::path& dir) {
   const std::size_t invariant = check::find_invariant(focus);
   std::optional<check::Invariant> about;
   if (invariant != check::kInvariants) about = static_cast<check::Invariant>(invariant);
-  check_and_explain(run, about, cause_named(cause));
+  check_and_explain(run, about);
   return run;
 }
 

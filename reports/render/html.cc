@@ -77,7 +77,7 @@ Html mistake_items(const ViolationRun& run) {
   if (const std::string& command = run.explanation.command.text; !command.empty()) {
     out += html("<dt>Command</dt><dd>{}</dd>\n", prose(command));
   }
-  out += html("<dt>Remedy</dt><dd>{}</dd>\n", cause.remedy);
+  if (!cause.remedy.empty()) out += html("<dt>Remedy</dt><dd>{}</dd>\n", cause.remedy);
   return out;
 }
 

@@ -109,7 +109,7 @@ OrderedJson explanation_json(const Explanation& why) {
   json["invariant"] = check::name(why.invariant);
   json["definition"] = check::definition(why.invariant);
   json["blame"] = valid_utf8(why.blame_text);
-  json["cause"] = info(why.diagnosis.cause).name;
+  json["cause"] = info(why.diagnosis.topic()).name;
   json["call"] = name(why.diagnosis.call);
   json["causes"] = OrderedJson::array();
   for (const CausalStep& cause : why.causes) json["causes"].push_back(cause_json(cause));

@@ -141,7 +141,8 @@ std::string render_violation(const ScenarioResult& scenario, const ViolationRun&
 
   heading = "remedy";
   for (const LabelledCause& cause : run.labels) {
-    append_labelled(lines, std::exchange(heading, ""), cause.remedy, columns);
+    if (!cause.remedy.empty())
+      append_labelled(lines, std::exchange(heading, ""), cause.remedy, columns);
   }
   for (const TestedFix& fix : by_usefulness(run.fixes)) {
     append_labelled(lines, std::exchange(heading, ""), fix.text(), columns);

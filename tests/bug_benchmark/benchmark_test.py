@@ -39,12 +39,19 @@ class SearchScore(unittest.TestCase):
         self.assertIs(score_search(subject, broken, fixed).outcome, outcome)
 
     def test_matching_finding_in_the_broken_version_only_is_right(self):
-        self.assertEqual(score_search(entry(), [REPORTED], []), Score(Outcome.RIGHT, first_run=7))
+        self.assertEqual(score_search(entry(), [REPORTED], []), Score(Outcome.RIGHT, first_run=7, label="bug"))
 
-    def test_other_call_or_cause_is_a_miss(self):
-        for finding in (Finding("bug", REPORTED.cause, "acquire"), Finding("bug", REPORTED.cause),
-                        Finding("bug", "long-ttl", "release")):
-            self.expect(Outcome.MISSED, entry(), [finding], [])
+    def test_other_cause_is_a_miss(self):
+        self.expect(Outcome.MISSED, entry(), [Finding("bug", "long-ttl", "release")], [])
+
+    def test_reported_harm_in_another_call_is_only_separated(self):
+        harm = Finding("bug", "short-ttl", "acquire", clause="two-holders")
+        self.expect(Outcome.SEPARATED, entry(cause="two-holders"), [harm], [])
+
+    def test_fixed_version_may_keep_a_harmless_lead(self):
+        lead = Finding("weakness", REPORTED.cause, REPORTED.call)
+        self.expect(Outcome.RIGHT, entry(), [REPORTED], [lead])
+        self.expect(Outcome.BOTH_VERSIONS, entry(), [lead], [lead])
 
     def test_same_finding_in_the_fixed_version_is_not_right_even_if_it_is_real(self):
         self.expect(Outcome.BOTH_VERSIONS, entry(decided(REPORTED, True)), [REPORTED], [REPORTED])

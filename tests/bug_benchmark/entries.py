@@ -101,8 +101,8 @@ def check_choice(file, key, value, choices):
 
 @functools.cache
 def known_causes():
-    header = (ROOT / "reports/explain/diagnosis/causes.h").read_text()
-    return re.findall(r'\{Cause::\w+, "([\w-]+)"', header)
+    header = (ROOT / "reports/explain/diagnosis/causes.cc").read_text()
+    return re.findall(r'\{\w+::\w+,\s+"([\w-]+)"', header)
 
 
 def read_library(folder):

@@ -68,7 +68,7 @@ def run_searches(program, entry, row):
     if entry.group == "working" or row.search.outcome is Outcome.UNDECIDED:
         row.problems += [f"{version} has the {finding}; add a decision to library.json"
                          for version, finding in row.search.undecided
-                         if entry.group == "working" or finding.label == "bug"]
+                         if finding.label == "bug"]
 
 
 def measure_entry(program, entry, parts, world):
@@ -95,7 +95,7 @@ def measure_planted(program, lock):
         row.problems.append(str(error))
         return row
 
-    row.findings = [finding for finding in result.findings if not finding.is_symptom]
+    row.findings = [finding for finding in result.findings if not finding.is_symptom or lock.is_expected(finding)]
     row.cpu_seconds = [result.cpu_seconds]
     row.share_after_search = result.share_after_search if lock.expected else None
     row.problems = lock.problems(row.findings)

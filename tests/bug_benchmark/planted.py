@@ -25,14 +25,15 @@ BROKEN_PROTOCOLS = {
     "bare-del": "bug deleted-by-non-owner",
     "constant-value": "bug shared-token",
     "get-then-del": "bug deleted-by-non-owner",
-    "get-then-expire": "bug extended-by-non-owner",
+    # To its callers, the late EXPIRE looks like a correct renewal with a late reply.
+    "get-then-expire": "weakness extended-by-non-owner",
     "one-token-for-retries": "bug deleted-by-owner",
     "pxat-client-clock": "weakness wall-clock",
-    "read-write-check-then-set": "bug admitted-too-many",
+    "read-write-check-then-set": "bug two-holders",
     "redlock-unchecked": "bug wrong-deadline",
     "redlock-wall-clock": "bug wrong-deadline",
     "release-wrong-token": "bug key-left-behind",
-    "semaphore-count-then-add": "bug admitted-too-many",
+    "semaphore-count-then-add": "bug two-holders",
     "setnx-expire": "bug key-without-ttl",
     "setnx-only": "bug key-without-ttl",
     "try-lock-wall-clock": "weakness wall-clock",
@@ -59,6 +60,9 @@ class Lock:
     expected: str = ""  # Empty for a correct lock.
     arguments: tuple = ()
     driver: pathlib.Path = None
+
+    def is_expected(self, finding):
+        return f"{finding.label} {finding.cause}" == self.expected
 
     def problems(self, findings):
         """Returns a sentence for a missed finding and for each unexpected bug."""

@@ -32,7 +32,8 @@ class Finding:
     cause: str
     call: str = ""  # The call that Holdfast blames.
     first_run: int = 0
-    is_symptom: bool = False  # The report lists it under another bug, as further harm.
+    is_symptom: bool = False  # The report lists it under another bug, with the same line.
+    clause: str = ""  # The clause of the contract that it breaks.
 
     def __str__(self):
         return f"{self.label} {self.cause}" + (f" in {self.call}" if self.call else "")
@@ -75,9 +76,9 @@ class Program:
         (search,) = searches
         if not search["tested"]:
             raise Error(f"the search tested nothing; see {folder}/output.txt")
-        findings = [Finding(part["label"], part["cause"], part["call"], one["first_run"], is_symptom=part is not one)
+        findings = [Finding(part["label"], part["cause"], part["call"], one["first_run"], part is not one, part["clause"])
                     for one in search["findings"] for part in [one, *one["also"]] if part["label"] != "design limit"]
-        return Result(findings, seconds, folder, is_complete=search["complete"] and search["runs"] >= (runs or 0),
+        return Result(findings, seconds, folder, is_complete=not search["interrupted"] and search["runs"] >= (runs or 0),
                       share_after_search=search["seconds_after_search"] / search["seconds"])
 
     def run(self, file, facts, world, identity, environment):

@@ -5,7 +5,8 @@ import enum
 
 
 class Outcome(enum.Enum):
-    RIGHT = "right"
+    RIGHT = "located"
+    SEPARATED = "separated"
     MISSED = "missed"
     BOTH_VERSIONS = "both versions accused"
     FALSE_BUG = "found, with a false bug"
@@ -17,14 +18,21 @@ class Outcome(enum.Enum):
 class Score:
     outcome: Outcome
     first_run: int = 0  # Of the matching finding, or 0.
+    label: str = ""  # Of that finding.
     # The other findings of a search, each as (version, finding).
     false: list = dataclasses.field(default_factory=list)
     undecided: list = dataclasses.field(default_factory=list)
 
 
 def matches(entry, finding):
-    """Returns true if a search's finding has the entry's cause and call."""
-    return finding.cause in entry.causes and entry.call == finding.call
+    """Returns true if a search's finding has the entry's cause, or is a bug with the entry's harm."""
+    return finding.cause in entry.causes or (finding.label == "bug" and finding.clause in entry.causes)
+
+
+def remains(finding, fixed):
+    """Returns true if the fixed version has the same finding, with a label that is no milder."""
+    return any((one.cause, one.call) == (finding.cause, finding.call) and one.label in ("bug", finding.label)
+               for one in fixed)
 
 
 def decision_about(library, version, finding):
@@ -35,12 +43,11 @@ def decision_about(library, version, finding):
 
 def score_search(entry, broken, fixed, are_complete=(True, True)):
     """Scores the findings of the searches in the broken and in the fixed version."""
-    in_fixed = {finding.cause for finding in fixed if matches(entry, finding)}
     score = Score(Outcome.RIGHT)
     for version, findings in ((entry.broken, broken), (entry.fixed, fixed)):
         for finding in findings:
             decision = decision_about(entry.library, version, finding)
-            is_reported_bug = matches(entry, finding) and finding.cause not in in_fixed
+            is_reported_bug = matches(entry, finding) and not remains(finding, fixed)
             if decision and not decision.real:
                 score.false.append((version, finding))
             elif not decision and not is_reported_bug:
@@ -48,8 +55,10 @@ def score_search(entry, broken, fixed, are_complete=(True, True)):
 
     # A finding that has the right words for a false reason has not found the bug.
     found = [one for one in broken if matches(entry, one) and (entry.broken, one) not in score.false]
-    distinct = [one for one in found if one.cause not in in_fixed]
-    score.first_run = min((one.first_run for one in distinct or found), default=0)
+    distinct = [one for one in found if not remains(one, fixed)]
+    best = min(distinct or found, key=lambda one: (one.call != entry.call, one.label, one.first_run), default=None)
+    if best:
+        score.first_run, score.label = best.first_run, best.label
 
     if not found:
         score.outcome = Outcome.MISSED if are_complete[0] else Outcome.TOO_SLOW
@@ -61,6 +70,8 @@ def score_search(entry, broken, fixed, are_complete=(True, True)):
         score.outcome = Outcome.TOO_SLOW
     elif any(finding.label == "bug" for _, finding in score.undecided):
         score.outcome = Outcome.UNDECIDED
+    elif best.call != entry.call:
+        score.outcome = Outcome.SEPARATED
     return score
 
 

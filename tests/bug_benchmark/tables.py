@@ -8,6 +8,7 @@ from score import Outcome
 
 PAGE = ROOT / "scenarios/docs/benchmark.md"
 LINE = "{:<50} {:<11} {:<24} {:>9} {:>9}  {}"
+SEPARATED = (Outcome.RIGHT, Outcome.SEPARATED)
 MAX_EVENTS = 50  # One screen. The timeline has the others.
 MINOR_EVENTS = ("node_started", "process_started", "held_called", "held_returned", "command_executed",
                 "read_sent", "write_sent", "access_returned", "client_done")
@@ -18,7 +19,7 @@ def outcome_text(row, outcome):
     """Returns the outcome. For a validation entry, it does not say why Holdfast was wrong."""
     if outcome is None:
         return "-"
-    is_sealed = row.group == "validation" and outcome not in (Outcome.RIGHT, Outcome.UNDECIDED)
+    is_sealed = row.group == "validation" and outcome not in (*SEPARATED, Outcome.UNDECIDED)
     return "not right" if is_sealed else outcome.value
 
 
@@ -32,6 +33,8 @@ def search_cells(row):
     if row.search is None:
         return "-", "-", seconds
     result = outcome_text(row, row.search.outcome)
+    if row.search.outcome in SEPARATED and row.search.label == "weakness":
+        result += " (weakness)"
     return result, (result != "not right" and row.search.first_run) or "-", seconds
 
 
@@ -57,10 +60,10 @@ def live_account(row):
                       f"scenario  {scenario}", f"timeline  {run.folder / run.trace['page']}"])
 
 
-def right_of(outcomes):
+def right_of(outcomes, right=(Outcome.RIGHT,)):
     """Returns a text such as "3 of 10", for the outcomes that were measured."""
     measured = [outcome for outcome in outcomes if outcome is not None]
-    return f"{measured.count(Outcome.RIGHT)} of {len(measured)}" if measured else "-"
+    return f"{sum(map(measured.count, right))} of {len(measured)}" if measured else "-"
 
 
 def table(header, rows):
@@ -73,15 +76,15 @@ def scores(rows):
     lines = []
     for group in ("working", "validation"):
         if members := [row for row in rows if row.group == group]:
-            lines.append([f"Real bugs, {group} set",
-                          right_of(row.search and row.search.outcome for row in members),
+            searches = [row.search and row.search.outcome for row in members]
+            lines.append([f"Real bugs, {group} set", right_of(searches, SEPARATED), right_of(searches),
                           right_of(row.scenario for row in members)])
     for title, is_broken in (("Planted mistakes", True), ("Correct locks", False)):
         outcomes = [Outcome.MISSED if row.problems else Outcome.RIGHT for row in rows
                     if row.group == "planted" and bool(row.subject.expected) == is_broken]
         if outcomes:
-            lines.append([title, right_of(outcomes), "-"])
-    return table(["Locks", "Right in the search", "Right in the scenario"], lines) if lines else ""
+            lines.append([title, right_of(outcomes), "-", "-"])
+    return table(["Locks", "Separated", "Located", "Right in the scenario"], lines) if lines else ""
 
 
 def costs(rows):

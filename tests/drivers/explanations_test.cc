@@ -10,17 +10,17 @@
 namespace holdfast::analysis {
 namespace {
 
-report::Cause cause_under(const std::string& fault) {
+contract::Excuse cause_under(const std::string& fault) {
   const auto scenario = std::get<model::Scenario>(model::parse_file(
       HOLDFAST_SOURCE_DIR "/scenarios/comparisons/libraries/redlock5-partitioned-holder.json",
       {{"/faults", "[" + fault + "]"}}));
   const report::ViolationRun run = record_violation(scenario, 1, "");
-  return report::explain(run.history, run.check_result).diagnosis.cause;
+  return report::explain(run.history, run.check_result).diagnosis.excuse;
 }
 
 TEST(LibraryWatchdog, ExpiryIsAttributedToWhatStoppedTheRenewals) {
-  EXPECT_EQ(cause_under(R"({ "partition": ["A", "n1"], "at": "2s" })"), report::Cause::outage);
-  EXPECT_EQ(cause_under(R"({ "pause": "A", "at": "2s", "for": "15s" })"), report::Cause::pause);
+  EXPECT_EQ(cause_under(R"({ "partition": ["A", "n1"], "at": "2s" })"), contract::Excuse::outage);
+  EXPECT_EQ(cause_under(R"({ "pause": "A", "at": "2s", "for": "15s" })"), contract::Excuse::pause);
 }
 
 report::FaultyCommand command_of(const std::string& name, check::Invariant invariant) {

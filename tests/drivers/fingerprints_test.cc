@@ -49,7 +49,7 @@ std::vector<explore::Subject> supported_subjects(const std::string& name) {
       try {
         auto subject = std::get<explore::Subject>(explore::parse_subject(file.dump(), "test.json"));
         check_drivers(subject.scenario);
-        simulated::check_watchdog(subject.scenario);
+        external::check_drivers(subject.scenario);
         subjects.push_back(std::move(subject));
       } catch (const Failure& failure) {
         if (failure.exit_code != Failure::kRejected) throw;

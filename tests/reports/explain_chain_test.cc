@@ -182,7 +182,7 @@ TEST(Chain, DatesKeyLossAtRestartInBothWorlds) {
     const check::CheckResult check_result = h.check();
     const Explanation why = explain(h.history, check_result);
     ASSERT_EQ(why.causes.size(), 4U) << why.sentence << live;
-    EXPECT_EQ(why.diagnosis.cause, Cause::restart);
+    EXPECT_EQ(why.diagnosis.excuse, contract::Excuse::restart);
     EXPECT_EQ(fault_at(h, why, Kind::node_crashed, "n1"), 1);
     EXPECT_EQ(why.causes[2].text, "n1 restarted without A's key");
     EXPECT_EQ(why.causes[2].at, 3'000 * kMs) << live;
@@ -267,7 +267,8 @@ TEST(Chain, MentionsPauseOnlyIfItLastedUntilExpiry) {
     h.at(6'002).key(Kind::key_expired, "n1", "", "A1");
     acquires(h.calls("B"), "B", "B1", 6'100);
     const Explanation why = explained(std::move(h.ends(20'000)));
-    EXPECT_EQ(why.diagnosis.cause, goes_on ? Cause::long_work : Cause::pause);
+    EXPECT_EQ(why.diagnosis.excuse,
+              goes_on ? contract::Excuse::long_work : contract::Excuse::pause);
     EXPECT_NE(text_of(why.causes).find("TTL of 5 s"), std::string::npos) << text_of(why.causes);
   }
 }

@@ -117,7 +117,7 @@ TEST(Explain, TracesNonOwnerDeleteToPause) {
 TEST(Explain, TracesFailoverToStalledReplicationAndCrash) {
   const HistoryBuilder h = failover();
   const Explanation why = explained(h);
-  EXPECT_EQ(why.diagnosis.cause, Cause::failover);
+  EXPECT_EQ(why.diagnosis.excuse, contract::Excuse::failover);
   EXPECT_EQ(fault_at(h, why, Kind::replication_held, "n1r"), 1);
   EXPECT_EQ(fault_at(h, why, Kind::node_crashed, "n1"), 2);
   const std::string chain = text_of(why.causes);
@@ -151,7 +151,7 @@ TEST(Explain, TracesKeyOnFormerMasterToFailover) {
   h.at(3'500).releases("B").at(3'501).released("B");
   h.ends(3'501);
   const Explanation why = explained(h);
-  EXPECT_EQ(why.diagnosis.cause, Cause::failover);
+  EXPECT_EQ(why.diagnosis.excuse, contract::Excuse::failover);
   EXPECT_EQ(fault_at(h, why, Kind::node_paused, "n1"), 1);
   EXPECT_EQ(fault_at(h, why, Kind::node_promoted, "n1r"), 0);
   const std::string chain = text_of(why.causes);
@@ -162,7 +162,7 @@ TEST(Explain, TracesKeyOnFormerMasterToFailover) {
       0U)
       << chain;
   // A run without a failover must not mention one.
-  EXPECT_EQ(explained(gc_pause()).diagnosis.cause, Cause::pause);
+  EXPECT_EQ(explained(gc_pause()).diagnosis.excuse, contract::Excuse::pause);
 }
 
 // A live run observes a replica's keys only after its promotion.
@@ -182,7 +182,7 @@ TEST(Explain, KeyFirstObservedAfterPromotionExpiresOnTime) {
   access(h, "A", 3, 0, kAcceptedWrite, 17'202);
   h.ends(18'901);
   const Explanation why = explained(h);
-  EXPECT_EQ(why.diagnosis.cause, Cause::long_work);
+  EXPECT_EQ(why.diagnosis.excuse, contract::Excuse::long_work);
   EXPECT_EQ(fault_at(h, why, Kind::key_expired, "n1r"), 0);
 }
 
@@ -404,8 +404,8 @@ TEST(ExplainSentence, ProgressNamesWaiterAndBlockingKey) {
             "although no lease was valid; blocked by the key jobs/42 without TTL on n1, which A "
             "wrote at 0.100 s");
   std::erase_if(h.history.events, [](const history::Event& e) { return e.kind == Kind::key_set; });
-  EXPECT_NE(explained_as(h, Invariant::progress, witness).sentence.find("no key was blocking it"),
-            std::string::npos);
+  // That no key was recognized does not mean that there was none.
+  EXPECT_EQ(explained_as(h, Invariant::progress, witness).sentence.find("key"), std::string::npos);
 }
 
 // n2 and n3 lose A's key in a restart and are then excluded from the quorum for `delay`.
@@ -544,7 +544,7 @@ TEST(Explain, ALostKeyNamesItsFaultAndNoLaterRelease) {
     acquires(h.at(1'000).calls("B"), "B", "b1", 1'000);
     h.at(5'000).releases("A").released("A").ends(8'000);
     const Explanation why = explained(h);
-    EXPECT_EQ(why.diagnosis.cause, flushed ? Cause::eviction : Cause::deleted_by_owner);
+    EXPECT_EQ(why.diagnosis.cause, flushed ? Cause::none : Cause::deleted_by_owner);
     EXPECT_EQ(fault_at(h, why, Kind::key_dropped, "n1"), flushed ? 1 : kNoStep);
     EXPECT_EQ(fault_at(h, why, Kind::fault_fired, "n1"), kNoStep);
     EXPECT_EQ(fault_at(h, why, Kind::release_called, "A"), kNoStep);

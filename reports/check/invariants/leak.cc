@@ -2,24 +2,16 @@
 //
 // 1. No key outlives a release or a failed acquire by 250 ms, unless its owner has sent the command
 //    that removes it. A released key may stay until LockSetup::min_hold has passed. A lost request
-//    may leave a key until it expires, so this rule applies only if (see calm.h):
-//    - the client was settled from the start of the acquire on; or
+//    may leave a key until it expires, so this rule applies only if:
+//    - the client was undisturbed from the start of the acquire on; or
 //    - a successful release reached a quorum of the keys, which all remained. In a shared lock, a
 //      member that an unanswered attempt added does not count; or
-//    - the client saw its write succeed and never tried to remove the key (see neglect.h). If it
-//      may have missed the reply, the rule applies only if Setup::checks_handover is set; or
 //    - a stray write (see stray_writes.h) created or prolonged the key.
 // 2. No lock key lacks a TTL for longer than one request timeout while its owner has no call in
 //    progress. This also applies if the owner has crashed or cannot reach the node, because nothing
 //    else would free the lock. Time does not count while the node is down.
 // 3. No client gives its key a TTL that exceeds the declared lease by more than a margin (see
 //    thresholds.h), unless it corrects the TTL before the acquire returns.
-//
-// The lock core must clean up under every fault. Its key disappears from each node within one
-// request timeout. The timeout starts when the release has been sent, the node is reachable and the
-// grant's last command has executed there. A release that is not sent at once may use the call's
-// whole time bound. If the client could not clean up (see cleanup.h), the key may stay until it
-// expires.
 //
 // Keys on replicas, keys with an unknown owner and bookkeeping such as fencing counters are
 // ignored.
@@ -32,9 +24,7 @@
 #include <set>
 #include <utility>
 
-#include "reports/check/cleanup.h"
 #include "reports/check/context.h"
-#include "reports/check/neglect.h"
 #include "reports/check/stray_writes.h"
 
 namespace holdfast::check {
@@ -87,55 +77,6 @@ struct Leftovers {
   }
 };
 
-// Checks the lock core's cleanup: finds the time `from` by which the owner should have removed the
-// key, and reports the key if it lasted longer.
-void check_leftover(CheckContext& context, Cleanup& cleanup, const KeySpan& span,
-                    Leftovers& leftovers) {
-  const Grant& grant = context.grant(span.grant);
-  if (!grant.tracks_lease()) {
-    return leftovers.add(context, span,
-                         grant.finished().happened() ? grant.finished() : grant.crashed);
-  }
-
-  // The owner is done with the key when its acquire fails or it calls release.
-  const bool failed = grant.returned.happened() && !grant.acquired;
-  const Moment end = failed ? grant.returned : grant.release_called;
-  const Nanos grace = grace_period(context, span.lock);
-  leftovers.add(context, span, end.happened() ? end : grant.crashed);
-  if (!end.happened() || span.to <= end.at + grace) return;
-  const bool removed = span.closed != kNoEvent &&
-                       context.event(span.closed).kind == Kind::key_deleted &&
-                       context.event(span.closed).actor == span.setter;
-  if (removed) return;  // The owner deleted the key, although late.
-
-  // The timeout starts when the cleanup was sent or, if it never was, when the release was due to
-  // end.
-  const Nanos kept_until = failed ? 0 : grant.returned.at + context.lock(span.lock).min_hold;
-  Nanos from = std::max({span.from, end.at, kept_until});
-  // A release_sent event before the release call is the cleanup of an earlier attempt.
-  const bool sent = failed ? grant.release_sent.happened() : end.before(grant.release_sent);
-  if (sent) {
-    from = std::max(from, grant.release_sent.at);
-  } else if (!failed) {
-    from =
-        std::max(from, context.timeline.client_deadline(grant.actor, end.at, grant.release_bound));
-  }
-  if (from >= span.to) return;
-  from = std::max(from, cleanup.last_command(span).at);
-
-  // Add the timeout. Once the only node has executed the release and replied, its reachability no
-  // longer matters.
-  const bool confirmed = grant.release_outcome == history::ReleaseOutcome::released &&
-                         context.lock(span.lock).nodes.size() == 1 &&
-                         span.opened < grant.release_returned.event &&
-                         grant.release_sent.before(cleanup.last_command(span));
-  from = confirmed ? std::max(from, grant.release_returned.at) + grace
-                   : cleanup.execution_deadline(grant, span.node, {from, span.to});
-
-  if (from >= span.to || cleanup.is_excused(span, from)) return;
-  report_leak(context, span, {from, span.to}, end.event);
-}
-
 // Returns the span in which the key outlived its grant by the grace period, and the end of that
 // period. Returns nothing if the key was removed in time, or its process still uses it.
 std::optional<std::pair<const KeySpan*, Nanos>> overstay(CheckContext& context,
@@ -166,22 +107,23 @@ std::optional<std::pair<const KeySpan*, Nanos>> overstay(CheckContext& context,
   return std::pair(&spans[index], due);
 }
 
-// Returns true if the grant's release succeeded, and `last_command` shows that it was complete on
-// the key's node. A driver's library may hide the failure of a later command, so its release must
-// have changed the key, or have been calm until `due`.
-bool survived_release(CheckContext& context, Moment last_command, const Grant& grant, Nanos due) {
+// Returns true if the grant's release succeeded, and a command of it ran on the node. A driver's
+// library may hide the failure of a later command, so its release must have changed the key.
+bool survived_release(const CheckContext& context, const Grant& grant, NodeId node) {
   if (grant.release_outcome != history::ReleaseOutcome::released) return false;
-  if (!grant.release_called.before(last_command)) return false;
-  if (last_command.at > due) return false;  // The success came from other nodes.
-
-  const Event& command = context.event(last_command.event);
-  const bool is_certain =
-      command.call() == history::Call::release && (grant.records_requests || command.changed_key());
-  return is_certain || context.calm().is_calm(grant.actor, {grant.release_called.at, due});
+  for (EventIndex i = grant.release_called.event; i < grant.release_returned.event; ++i) {
+    const Event& command = context.event(i);
+    if (!command.is(Kind::command_executed) || command.node != node || command.grant != grant.id)
+      continue;
+    if (command.call() == history::Call::release &&
+        (grant.records_requests || command.changed_key()))
+      return true;
+  }
+  return false;
 }
 
-// Checks the first three cases of rule 1. Returns true if a fault excused some key.
-bool check_outlived_grants(CheckContext& context, Cleanup& cleanup) {
+// Checks the first two cases of rule 1. Returns true if a fault excused some key.
+bool check_outlived_grants(CheckContext& context) {
   bool excused = false;
   OverlapIndex adopted;  // By token: when a later grant relied on a key with that token.
   std::map<GrantIndex, std::set<NodeId>> spared;  // The nodes on which a release left the key.
@@ -201,24 +143,16 @@ bool check_outlived_grants(CheckContext& context, Cleanup& cleanup) {
     }
     const bool is_adopted = context.is_in_use(grant.actor, key.lock, due, 0) &&
                             adopted.overlaps(key.token, {due, due + 1}, OverlapIndex::kNoOwner);
-    const Moment last_command = cleanup.last_command(*span);
     if (is_adopted) continue;
 
     const bool was_spared = key.set.before(grant.returned) &&
                             (!grant.setup->is_shared() || key.token == grant.token) &&
-                            survived_release(context, last_command, grant, due);
+                            survived_release(context, grant, key.node);
     if (was_spared) spared[key.grant].insert(key.node);
-    const bool has_no_excuse =
-        (was_spared && spared[key.grant].size() >= grant.setup->quorum) ||
-        context.calm().is_settled(grant.actor, *grant.setup, {grant.called.at, due});
-    const Neglect neglect = has_no_excuse ? Neglect::known_key : find_neglect(context, key, due);
-
-    const bool is_reported =
-        neglect == Neglect::known_key ||
-        (neglect == Neglect::possible_key && context.history.setup.checks_handover);
-    if (is_reported) {
-      Witness& witness = report_leak(context, *span, {due, key.removed.at}, grant.finished().event);
-      if (neglect == Neglect::possible_key) witness.rule = Rule::no_cleanup;
+    const bool has_no_excuse = (was_spared && spared[key.grant].size() >= grant.setup->quorum) ||
+                               !context.is_disturbed(grant, {grant.called.at, due});
+    if (has_no_excuse) {
+      report_leak(context, *span, {due, key.removed.at}, grant.finished().event);
     } else if (!grant.tracks_lease()) {
       excused = true;
     }
@@ -307,7 +241,6 @@ void check_missing_ttl(CheckContext& context, const KeySpan& span, Leftovers& le
 // Applies the rules to each span of a key that clients could see and whose owner is known.
 void check_leak(CheckContext& context) {
   const auto& key_spans = context.timeline.key_spans;
-  Cleanup cleanup(context);
   Leftovers leftovers;
 
   for (std::size_t i = 1; i < key_spans.size(); ++i) {
@@ -315,10 +248,12 @@ void check_leak(CheckContext& context) {
     if (key_spans[i].deadline == kNoTtl) {
       check_missing_ttl(context, key_spans[i], leftovers);
     } else if (!check_long_ttl(context, key_spans[i])) {
-      check_leftover(context, cleanup, key_spans[i], leftovers);
+      const Grant& owner = context.grant(key_spans[i].grant);
+      const Moment& done = owner.acquired ? owner.release_called : owner.returned;
+      leftovers.add(context, key_spans[i], done.happened() ? done : owner.crashed);
     }
   }
-  const bool excused = !context.has_violation() && check_outlived_grants(context, cleanup);
+  const bool excused = !context.has_violation() && check_outlived_grants(context);
   if (!context.has_violation()) check_stray_keys(context);
   if (excused) return context.finish("a key outlived its call, but a fault may be the cause");
   context.finish(key_spans.size() > 1 ? leftovers.reason() : "no lock key");

@@ -1,14 +1,13 @@
 // loss-notification: a holder learns that it has lost the lock. backing.h defines "backed".
 //
 // 1. A holder that has lost its key on every node does not silently get it back from a write that
-//    it sent during its lease. It has 250 ms of calm (see calm.h) to report the loss, but none
+//    it sent during its lease. It has 250 undisturbed ms to report the loss, but none
 //    once the renewal has returned success. A nested acquire may create the key, because it cannot
 //    tell that from a first acquire.
 // 2. If the lock can signal a loss, a validity window ends before the holder has run unbacked for
 //    one TTL plus 250 ms. Pauses do not count, and time follows the holder's clock if that is slow.
 //    With replicas, the time starts when no node has the key, because a deposed master still
-//    accepts renewals. Without a record of the keys, a disturbed holder on a single server counts
-//    as unbacked from when another client acquires the lock.
+//    accepts renewals.
 // 3. A held() call that starts after the validity window has ended returns false. A lock that
 //    assumes ownership until release claims nothing unless the application asks. If it does ask,
 //    held() must not return true once all of the grant's keys are gone and a TTL has passed since
@@ -16,6 +15,8 @@
 // 4. If the window of the lock core ends by timeout, the owner is notified 1 ms plus Setup::slack
 //    after all threads of its process are running. That is not required if the owner releases the
 //    lock or crashes, or the run ends, before then.
+//
+// The contract adds what needs no keys: see extended_after_loss and loss_not_reported.
 //
 // Not checked if no lease was lost and no held() call came after a window.
 #include <algorithm>
@@ -135,7 +136,7 @@ bool is_silently_recreated(CheckContext& context, const Unbacked& gap) {
   // A command that was sent as the acquire returned is one of its attempts.
   if (write.sent_at() <= grant.returned.at) return false;
   const Nanos due = write.at + kBackgroundGrace + context.history.setup.slack;
-  return due < unaware_period(grant).end && context.calm().is_calm(grant.actor, {write.at, due});
+  return due < unaware_period(grant).end && !context.is_disturbed(grant, {write.at, due});
 }
 
 // Returns the time by which rule 2 requires the holder's validity window to end.
@@ -172,25 +173,6 @@ bool check_gap(CheckContext& context, const Unbacked& gap) {
   return must_report;
 }
 
-// Returns the gaps that overlapping leases prove, for a run without a record of the keys. If
-// nothing disturbed the first holder, it may be the second one that never had the lock.
-std::vector<Unbacked> gaps_from_overlaps(CheckContext& context) {
-  const auto& nodes = context.history.setup.nodes;
-  if (std::ranges::count(nodes, false, &history::NodeSetup::guarded) != 1) return {};
-
-  std::vector<Unbacked> gaps;
-  for (const Witness& overlap : context.result[Invariant::lease_exclusion].witnesses) {
-    const Grant& first =
-        context.grant(context.timeline.find(overlap.first_actor, overlap.first_grant));
-    const Grant& second =
-        context.grant(context.timeline.find(overlap.second_actor, overlap.second_grant));
-    const Interval before{first.returned.at, second.returned.at};
-    if (first.setup->permits > 1 || context.calm().is_calm(first.actor, before)) continue;
-    gaps.push_back({first.index, second.returned, {unaware_period(first).end}});
-  }
-  return gaps;
-}
-
 }  // namespace
 
 void check_loss_notification(CheckContext& context) {
@@ -202,8 +184,6 @@ void check_loss_notification(CheckContext& context) {
   const auto check = [&](const Unbacked& gap) { any = check_gap(context, gap) || any; };
   if (context.history.setup.evidence.server_keys) {
     find_unbacked(context, unaware_period, check);
-  } else {
-    std::ranges::for_each(gaps_from_overlaps(context), check);
   }
   context.finish(any ? "" : "no lease was lost");
 }

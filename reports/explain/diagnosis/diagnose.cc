@@ -5,15 +5,14 @@
 #include <algorithm>
 #include <utility>
 
+#include "reports/check/contract/leases.h"
 #include "reports/explain/diagnosis/applications.h"
-#include "reports/explain/diagnosis/clocks.h"
+#include "reports/explain/diagnosis/blocking_keys.h"
 #include "reports/explain/diagnosis/lost_locks.h"
-#include "reports/explain/diagnosis/stalls.h"
 
 namespace holdfast::report {
 namespace {
 
-using check::Interval;
 using check::Invariant;
 using check::Rule;
 using check::Witness;
@@ -21,185 +20,171 @@ using history::Event;
 using history::Kind;
 using history::Nanos;
 
-// Returns true if an acquire that stored no key of its own relied on another holder's with the same
-// token. One that was disturbed and changed nothing may instead have taken an error for success.
-bool took_key_for_own(const Record& record, const Grant& holder) {
-  const Interval call{holder.called.at, holder.returned.at};
-  const auto is_twin = [&](const Grant& other) {
-    return other.acquired && other.outer != holder.outer && other.token == holder.token &&
-           other.called.at <= call.end && other.section.end >= call.begin;
-  };
-  const auto is_its_write = [&](const Event& event) {
-    return event.is(Kind::command_executed) && event.changed_key() && event.at >= call.begin &&
-           event.at <= call.end && record.same_process(event.actor, holder.actor);
-  };
-  return holder.token != 0 && std::ranges::any_of(record.all_grants(), is_twin) &&
-         (record.calm.is_calm(holder.actor, call) ||
-          std::ranges::any_of(record.history.events, is_its_write));
-}
+// Returns the write by which an acquire took over a key, because this holder and another had the
+// same token at the same time. Returns kNoEvent if there was none by `at`.
+EventIndex find_takeover(const Record& record, const Grant& holder, Nanos at) {
+  const auto twin = std::ranges::find_if(record.all_grants(), [&](const Grant& other) {
+    return other.acquired && other.actor != holder.actor && other.token == holder.token &&
+           other.returned.at <= at &&
+           other.time_of(other.finished(), record.end) >= holder.called.at;
+  });
+  if (twin == record.all_grants().end() || holder.setup->is_shared()) return kNoEvent;
 
-// Returns the worst of the reasons why the holders, earliest first, were not backed at `at`, when
-// the last of them entered.
-Diagnosis diagnose_overlap(const Record& record, const std::vector<const Grant*>& holders,
-                           Nanos at) {
-  if (holders.size() < 2 || holders.front()->lock != holders.back()->lock) {
-    return {Cause::late_access};
-  }
-  const Grant& first = *holders.front();
-  const Grant& last = *holders.back();
-
-  // Without the keys, every holder is a suspect, so one excuse is enough.
-  const bool has_keys = record.history.setup.evidence.server_keys;
-  std::optional<Diagnosis> chosen;
-  for (const Grant* const holder : holders) {
-    std::optional<Diagnosis> loss = diagnose_lost_lock(record, *holder, at);
-    if (!loss) continue;
-    const bool is_worse = !chosen || loss->label() < chosen->label();
-    const bool is_milder = !chosen || loss->label() > chosen->label();
-    if (has_keys ? is_worse : is_milder) chosen = std::move(loss);
-  }
-
-  // If no key was lost, a contender may have taken what was left of a lease for over.
-  if (!chosen) {
-    const Nanos left = first.called.at + first.lease - at;
-    return blame_timestamps(record, Clocks::of_clients_and_servers, at, left)
-        .value_or(Diagnosis{Cause::admitted_too_many, last.returned.event, last.index});
-  }
-
-  if (chosen->cause == Cause::granted_without_quorum &&
-      took_key_for_own(record, record.grants[chosen->grant])) {
-    chosen->cause = Cause::shared_token;
-  }
-  return *chosen;
-}
-
-// Diagnoses two fencing tokens that are equal or in the wrong order.
-Diagnosis diagnose_token_order(const Record& record, const Witness& witness) {
-  const Grant& one = record.grants[record.find(witness.first_actor, witness.first_grant)];
-  const Grant& other = record.grants[record.find(witness.second_actor, witness.second_grant)];
-  const Nanos end = std::max(one.returned.at, other.returned.at);
-
-  // Each of several servers has its own counter, and a deposed master can keep counting.
-  const bool has_copies =
-      std::ranges::count(record.history.setup.nodes, false, &history::NodeSetup::guarded) > 1;
-  const Nanos begin = has_copies ? 0 : std::min(one.called.at, other.called.at);
-  if (const auto lost = blame_data_loss(record, {begin, end})) return *lost;
-
-  // A token may be a timestamp from anywhere within its call.
-  const Nanos apart =
-      std::max(one.called.at, other.called.at) - std::min(one.returned.at, other.returned.at);
-  return blame_timestamps(record, Clocks::of_clients_and_servers, end, apart)
-      .value_or(Diagnosis{Cause::unordered_tokens});
-}
-
-// Diagnoses wrong data. The lock is involved only if its earlier holder had lost it.
-Diagnosis diagnose_access(const Record& record, const check::CheckResult& result,
-                          Invariant invariant, const Witness& witness) {
-  // Fencing would have stopped a stale write if the tokens had been in order.
-  const Grant* earlier = record.grant(witness.first_grant);
-  const Grant* later = record.grant(witness.second_grant);
-  for (const Witness& disorder : result[Invariant::token_order].witnesses) {
-    const bool is_same_pair = std::minmax(disorder.first_grant, disorder.second_grant) ==
-                              std::minmax(witness.first_grant, witness.second_grant);
-    if (invariant == Invariant::stale_write && is_same_pair) {
-      return diagnose_token_order(record, disorder);
-    }
-  }
-
-  // A store has no lock, and must reject an outdated write by itself.
-  const history::Setup& setup = record.history.setup;
-  if (!setup.evidence.resource && setup.locks.empty()) {
-    return blame_data_loss(record, {0, witness.overlap.end})
-        .value_or(Diagnosis{Cause::unchecked_write});
-  }
-
-  if (earlier == nullptr || later == nullptr) return {Cause::late_access};
-  earlier = &record.grants[earlier->outer];
-  later = &record.grants[later->outer];
-  if (later->returned.before(earlier->returned)) std::swap(earlier, later);
-  const bool overlapped = earlier->acquired && earlier->section.end > later->returned.at;
-  const bool may_share = earlier->setup->permits > 1 || (earlier->reads && later->reads);
-  if (!overlapped || may_share) return {Cause::late_access};
-  return diagnose_overlap(record, {earlier, later}, later->returned.at);
-}
-
-// Diagnoses a holder that did not learn of its loss in time. The loss was at `witness.first.end`.
-Diagnosis diagnose_unreported_loss(const Record& record, const Grant& holder,
-                                   const Witness& witness) {
-  if (witness.rule == Rule::recreated_key) {
-    const EventIndex write = witness.events.back();
-    const auto is_replaced = [&](const StoredKey& key) {
-      return key.removed.event == write && key.grant != 0 && key.grant != holder.index;
-    };
-    if (std::ranges::any_of(record.keys, is_replaced)) return diagnose_foreign_write(record, write);
-    return {Cause::renewal_recreates_key, write, holder.index};
-  }
-
-  // A lock without a deadline learns of a loss from its next renewal, so it has one TTL.
-  const Nanos due = record.client_deadline(holder.actor, witness.first.end, holder.lease);
-  const bool is_excused = holder.claim == history::Claim::until_lost &&
-                          (!states_validity(record, holder) || witness.overlap.begin < due);
-  if (is_excused) {
-    return diagnose_lost_lock(record, holder, witness.overlap.begin)
-        .value_or(Diagnosis{Cause::long_work});
-  }
-
-  // The holder was unaware for at least this long after it should have known.
-  const Nanos late = std::min(witness.overlap.end - witness.overlap.begin,
-                              witness.overlap.begin - witness.first.end);
-  const auto clock =
-      blame_elapsed_time(record, {{holder.called.at, witness.overlap.end}, holder.actor}, late);
-  if (clock && !holder.tracks_lease()) return *clock;
-  return {Cause::loss_not_reported, kNoEvent, holder.index};
-}
-
-// Diagnoses a renewal that did not extend the key, or extended it by less and less.
-Diagnosis diagnose_renewal(const Record& record, const Grant& holder, const Witness& witness) {
-  if (witness.rule == Rule::shrinking_ttl) {
-    return {.cause = Cause::short_ttl,
-            .event = witness.events.back(),
-            .grant = holder.index,
-            .call = LockCall::renewal,
-            .detail = "The TTL shrinks with each renewal.",
-            .remedy = "Compute each expiry time from the current time, not from the previous one."};
-  }
-
-  // The renewal may have removed the key, or found another holder's key with the same token.
-  const auto loss = diagnose_lost_lock(record, holder, witness.overlap.begin);
-  if (loss && loss->cause == Cause::deleted_by_owner && loss->call == LockCall::renewal)
-    return *loss;
   for (const check::KeyWrite& write : record.key_writes) {
     const Event& command = record.event(write.event);
-    const bool is_of_call = command.grant == holder.id &&
-                            command.sent_at() >= witness.first.begin &&
-                            command.at <= witness.first.end;
-    if (is_of_call && !record.backs(record.key_spans[write.previous], holder.index)) {
+    const KeySpan& before = record.key_spans[write.previous];
+    const bool is_in_time =
+        command.at >= std::max(holder.called.at, twin->called.at) && command.at <= at;
+    if (is_in_time && command.call() == history::Call::acquire && write.next != 0 &&
+        before.token == holder.token && before.deadline != history::kNoTtl) {
+      return write.event;
+    }
+  }
+  return kNoEvent;
+}
+
+// Returns why the holder was not backed at `at`, or else why it had no lease then.
+Diagnosis diagnose_holder(const Record& record, const Grant& holder, Nanos at) {
+  Diagnosis found =
+      diagnose_lost_lock(record, holder, at).value_or(Diagnosis{.grant = holder.index});
+  const Excuse excuse = excuse_of(record, holder, at);
+  const EventIndex takeover = excuse == Excuse::none ? find_takeover(record, holder, at) : kNoEvent;
+  if (takeover != kNoEvent) return {Cause::shared_token, takeover, holder.index};
+  if (found.cause != Cause::none) return found;
+  if (found.excuse == Excuse::none) found.excuse = excuse;
+  if (excuse != Excuse::none || !record.history.setup.evidence.server_keys) return found;
+
+  // The lease was running, so a renewal has hidden the loss, or one of several keys was the lock.
+  const auto renewal = record.renewal_at(holder, at - 1);
+  if (renewal && renewal->succeeded && found.event < renewal->called.event) {
+    return {Cause::false_renewal, renewal->returned.event, holder.index};
+  }
+  for (const check::KeyWrite& write : record.key_writes) {
+    const Event& removal = record.event(write.event);
+    const bool is_foreign = write.next == 0 && !record.same_process(removal.actor, holder.actor);
+    if (is_foreign && removal.at <= at && record.key_spans[write.previous].grant == holder.index) {
       return diagnose_foreign_write(record, write.event);
     }
   }
-
-  // A server that is ahead by a whole lease does not keep a key with an absolute expiry time.
-  const auto skew = blame_timestamps(record, Clocks::of_clients_and_servers, witness.overlap.begin,
-                                     check::gross_shortfall(holder.lease));
-  if (skew) return *skew;
-  const bool has_wrong_unit = loss && loss->cause == Cause::short_ttl;
-  return has_wrong_unit ? *loss
-                        : Diagnosis{Cause::false_renewal, witness.events.back(), holder.index};
+  return found;
 }
 
-// Tells the usual reaction to a lost lock from a crash that has no such reason.
-Diagnosis diagnose_crash(const Record& record, const Witness& witness) {
+// Returns the earliest mistake, or else the best excuse, of the holders that overlapped at `at`.
+Diagnosis diagnose_overlap(const Record& record, const std::vector<const Grant*>& holders,
+                           Nanos at) {
+  if (holders.size() < 2 || holders.front()->lock != holders.back()->lock) {
+    return {.excuse = Excuse::late_access};
+  }
+  std::vector<Diagnosis> all;
+  all.reserve(holders.size());
+  for (const Grant* const holder : holders) all.push_back(diagnose_holder(record, *holder, at));
+  const Diagnosis best = std::ranges::min(all, {}, [](const Diagnosis& one) {
+    return std::tuple(one.cause == Cause::none, !is_design_limit(one.excuse), one.is(Cause::none),
+                      one.event);
+  });
+  const bool lost_no_key = best.is(Cause::none) && best.event == kNoEvent;
+  return lost_no_key ? Diagnosis{Cause::none, holders.back()->returned.event, holders.back()->index}
+                     : best;
+}
+
+// Returns the lost data or the wrong clock that can have misled a correct lock by the time `at`.
+Diagnosis misleading_fault(const Record& record, Nanos at) {
+  const Excuse loss = data_loss(record.contract_input, {0, at});
+  return {.excuse = loss != Excuse::none ? loss : wrong_clock(record.contract_input, at, 0)};
+}
+
+// Diagnoses wrong data. The lock is involved only if its earlier holder had lost it.
+Diagnosis diagnose_access(const Record& record, const Witness& witness) {
+  const Grant* earlier = record.grant(witness.first_grant);
+  const Grant* later = record.grant(witness.second_grant);
+  if (earlier == nullptr || later == nullptr) return {.excuse = Excuse::late_access};
+  earlier = &record.grants[earlier->outer];
+  later = &record.grants[later->outer];
+  if (later->returned.before(earlier->returned)) std::swap(earlier, later);
+
+  const bool overlapped = earlier->acquired && earlier->section.end > later->returned.at;
+  const bool may_share = earlier->setup->permits > 1 || (earlier->reads && later->reads);
+  if (!overlapped || may_share) return {.excuse = Excuse::late_access};
+  return diagnose_overlap(record, {earlier, later}, later->returned.at);
+}
+
+// Returns the holder's first renewal during `time` that changed another's key, or created one.
+std::optional<Diagnosis> find_blind_renewal(const Record& record, const Grant& holder,
+                                            check::Interval time) {
+  if (!record.history.setup.evidence.server_keys) return std::nullopt;
+  for (EventIndex i = index_after(record, time.begin); i < index_after(record, time.end); ++i) {
+    const Event& write = record.event(i);
+    if (!write.is(Kind::key_set, Kind::key_ttl_changed) ||
+        !record.same_process(write.actor, holder.actor))
+      continue;
+
+    // A new key may be credited to a waiter in the holder's process.
+    const bool is_of_lease = write.grant == holder.id && write.call() == history::Call::lease;
+    if (!is_of_lease && (write.token != holder.token || write.sent_at() <= holder.returned.at))
+      continue;
+    const StoredKey* const key = record.changed_by(i);
+    if (key == nullptr) return Diagnosis{Cause::renewal_recreates_key, i, holder.index};
+    if (is_of_lease && key->grant != holder.index) return diagnose_foreign_write(record, i);
+  }
+  return std::nullopt;
+}
+
+// Diagnoses a holder that did not learn of its loss in time.
+Diagnosis diagnose_unreported_loss(const Record& record, const Grant& holder,
+                                   const Witness& witness) {
+  const Nanos lost = witness.clause == Clause::none ? witness.first.end : witness.second.begin;
+  if (auto blind = find_blind_renewal(record, holder, {lost - 1, witness.overlap.end}))
+    return *blind;
+  const bool is_unbacked = diagnose_lost_lock(record, holder, witness.overlap.begin).has_value();
+  if (witness.clause == Clause::extended_after_loss && is_unbacked)
+    return {Cause::false_renewal, kNoEvent, holder.index};
+  if (witness.clause != Clause::none || holder.tracks_lease()) return {.grant = holder.index};
+  return diagnose_holder(record, holder, witness.overlap.begin);
+}
+
+// Diagnoses a renewal that reported success, but did not extend the holder's key.
+Diagnosis diagnose_renewal(const Record& record, const Grant& holder, const Witness& witness) {
+  if (auto blind = find_blind_renewal(record, holder, witness.first)) return *blind;
+  const auto loss = diagnose_lost_lock(record, holder, witness.overlap.begin);
+  if (loss && loss->is(Cause::deleted_by_owner, Cause::short_ttl)) return *loss;
+
+  // A server that is ahead by a whole lease does not keep a key with an absolute expiry time.
+  const Excuse clock = wrong_clock(record.contract_input, witness.overlap.begin,
+                                   check::gross_shortfall(holder.lease));
+  return {.cause = clock == Excuse::none ? Cause::false_renewal : Cause::none,
+          .event = witness.events.back(),
+          .grant = holder.index,
+          .excuse = clock};
+}
+
+// Diagnoses a deadline that had passed at the grant, or that is later than the expiry of the keys.
+Diagnosis diagnose_deadline(const Record& record, const Grant& holder, const Witness& witness) {
   const Nanos at = witness.overlap.begin;
-  const auto had_lost_lock = [&](const Grant& holder) {
-    const bool was_holding = holder.acquired && holder.outer == holder.index &&
-                             record.same_process(holder.actor, witness.first_actor) &&
-                             holder.crashed.at == at && holder.section.end == at;
-    if (!was_holding) return false;
-    return holder.lost.happened() ||
-           (record.history.setup.evidence.server_keys && diagnose_lost_lock(record, holder, at));
-  };
-  const bool follows_loss = std::ranges::any_of(record.all_grants(), had_lost_lock);
-  return {follows_loss ? Cause::throws_on_loss : Cause::library_crash, witness.events.back()};
+  if (witness.clause != Clause::none) return {Cause::unchecked_validity, kNoEvent, holder.index};
+  if (witness.rule == Rule::late_grant) return diagnose_holder(record, holder, at);
+  if (auto loss = diagnose_lost_lock(record, holder, at); loss && !loss->is(Cause::none))
+    return *loss;
+
+  // Ask what would have taken the lock from the holder if it had stayed.
+  const KeySpan* first_to_expire = nullptr;
+  for (const StoredKey& key : record.keys) {
+    if (key.grant != holder.index || key.set.at > at || key.removed.at < at) continue;
+    const KeySpan& span = record.deadline_before(key, index_after(record, at));
+    if (span.deadline < 0) continue;
+    if (first_to_expire == nullptr || span.deadline < first_to_expire->deadline)
+      first_to_expire = &span;
+  }
+  if (first_to_expire == nullptr) return misleading_fault(record, at);
+
+  const Nanos gap = witness.first.end - first_to_expire->deadline;
+  const Excuse excuse =
+      std::max(data_loss(record.contract_input, {holder.called.at, at}),
+               wrong_clock(record.contract_input, witness.first.end,
+                           std::min(gap / 2, check::harmless_drift(holder.lease))));
+  if (excuse != Excuse::none) return {.grant = holder.index, .excuse = excuse};
+  const bool is_short = shortfall_of(record, holder, *first_to_expire, first_to_expire->deadline) >
+                        check::gross_shortfall(holder.lease);
+  return {is_short ? Cause::short_ttl : Cause::wrong_deadline, kNoEvent, holder.index};
 }
 
 Diagnosis diagnose_busy_loop(const Record& record, const Witness& witness) {
@@ -213,73 +198,9 @@ Diagnosis diagnose_busy_loop(const Record& record, const Witness& witness) {
           .detail = fmt::format("That is {} commands per second.", grouped(rate))};
 }
 
-// Diagnoses an untrue result of the lock core. It cannot know of a lost key or a wrong clock.
-Diagnosis diagnose_false_result(const Record& record, const Grant& caller, const Witness& witness) {
-  const Interval so_far{0, witness.overlap.end};
-  if (const auto lost = blame_data_loss(record, so_far)) return *lost;
-  for (const history::NodeSetup& server : record.history.setup.nodes) {
-    const auto clock = blame_elapsed_time(record, {so_far, caller.actor, server.node}, 0);
-    if (clock) return *clock;
-  }
-  const bool is_release = witness.first.begin != caller.called.at;
-  return {Cause::false_result, kNoEvent, caller.index,
-          is_release ? LockCall::release : LockCall::acquire};
-}
-
-// Passes the witness to the function for its invariant. `first` is its first grant.
-Diagnosis diagnose_grant(const Record& record, const check::CheckResult& result,
-                         Invariant invariant, const Witness& witness, const Grant& first) {
-  const Nanos at = witness.overlap.begin;
-  switch (invariant) {
-    case Invariant::mutual_exclusion:
-    case Invariant::lease_exclusion:
-      return diagnose_overlap(record, holders_of(record, witness), at);
-    case Invariant::quorum_backed:
-      return diagnose_lost_lock(record, first, at).value_or(Diagnosis{Cause::shared_token});
-    case Invariant::validity:
-      if (witness.rule != Rule::late_grant) {
-        return diagnose_late_deadline(
-            record, first,
-            witness_event(record, witness, Kind::validity_checked, Kind::valid_until));
-      }
-      // The lock core records its own look at the clock, so it knew that the lease had ended.
-      if (first.tracks_lease()) return {Cause::granted_after_expiry, kNoEvent, first.index};
-      return diagnose_late_grant(record, first, {first.called.at, first.returned.at},
-                                 first.acquired_until);
-    case Invariant::effective_renewal:
-      return diagnose_renewal(record, first, witness);
-    case Invariant::loss_notification:
-      return diagnose_unreported_loss(record, first, witness);
-    case Invariant::token_order:
-      return diagnose_token_order(record, witness);
-    case Invariant::zombie_renewal:
-      return {Cause::zombie_renewal, kNoEvent, first.index};
-    case Invariant::leak:
-      return diagnose_leak(record, result, witness);
-    case Invariant::progress:
-      return diagnose_progress(record, result, witness);
-    case Invariant::handover:
-      return diagnose_handover(record, witness);
-    case Invariant::bounded_calls:
-      return diagnose_bounded_calls(record, witness);
-    case Invariant::truthful_outcome:
-      return diagnose_false_result(record, first, witness);
-    default:
-      return diagnose_access(record, result, invariant, witness);
-  }
-}
-
-}  // namespace
-
-Diagnosis diagnose(const Record& record, const check::CheckResult& result, Invariant invariant,
-                   const Witness& witness) {
-  // These witnesses need no grant, but an event. Those of an external history may lack either.
-  const bool has_event =
-      !witness.events.empty() && witness.events.back() < record.history.events.size();
-  if (!has_event || !record.history.setup.excerpt_of.empty()) return {};
-  if (record.history.setup.is_application())
-    return diagnose_application(record, invariant, witness);
-  if (invariant == Invariant::library_crash) return diagnose_crash(record, witness);
+// Returns what the keys and commands show about a witness, with an excuse if they show no mistake.
+Diagnosis find_cause(const Record& record, Invariant invariant, const Witness& witness) {
+  if (invariant == Invariant::library_crash) return {Cause::none, witness.events.back()};
   if (invariant == Invariant::request_rate) return diagnose_busy_loop(record, witness);
   if (invariant == Invariant::non_owner_write) {
     return diagnose_foreign_write(record, witness_event(record, witness, Kind::key_set,
@@ -287,22 +208,93 @@ Diagnosis diagnose(const Record& record, const check::CheckResult& result, Invar
   }
 
   const Grant* const first = record.grant(witness.first_grant);
-  if (first == nullptr) return diagnose_access(record, result, invariant, witness);
-  Diagnosis diagnosis = diagnose_grant(record, result, invariant, witness, *first);
+  if (first == nullptr) return diagnose_access(record, witness);
+  const Nanos at = witness.overlap.begin;
+  switch (invariant) {
+    case Invariant::mutual_exclusion:
+    case Invariant::lease_exclusion:
+      return diagnose_overlap(record, holders_of(record, witness), at);
+    case Invariant::quorum_backed:
+    case Invariant::undisturbed_hold:
+      return diagnose_holder(record, *first, at);
+    case Invariant::validity:
+      return diagnose_deadline(record, *first, witness);
+    case Invariant::effective_renewal:
+      return diagnose_renewal(record, *first, witness);
+    case Invariant::loss_notification:
+      return diagnose_unreported_loss(record, *first, witness);
+    case Invariant::zombie_renewal:
+      return {Cause::zombie_renewal, kNoEvent, first->index};
+    case Invariant::leak:
+      return diagnose_leak(record, *first, witness);
+    case Invariant::progress:
+    case Invariant::handover:
+      if (witness.clause == Clause::gives_up_early) return {.grant = first->index};
+      return diagnose_blocked_waiter(record, *first, witness.overlap);
+    case Invariant::bounded_calls:
+      return {.grant = first->index};
+    case Invariant::token_order:
+    case Invariant::truthful_outcome:
+      return misleading_fault(record, witness.overlap.end);
+    default:
+      return diagnose_access(record, witness);
+  }
+}
 
-  // Work that outlasts the lease explains an overlap of critical sections, but not of leases.
-  const Cause cause = diagnosis.cause;
-  const bool has_overrun =
-      first->acquired && !first->watchdog &&
-      first->section.end - first->confirmed_at() > check::usable_lease(first->lease);
-  const bool is_the_overrun =
-      cause == Cause::pause || cause == Cause::long_work || cause == Cause::client_clock;
-  const bool concerns_deadline = cause == Cause::wall_clock || cause == Cause::wrong_deadline;
-  diagnosis.is_overdetermined =
-      has_overrun &&
-      (concerns_deadline ? invariant == Invariant::mutual_exclusion
-                         : diagnosis.label() == Label::design_limit && !is_the_overrun);
-  return diagnosis;
+// Returns the witness with the contract's verdict. Wrong data and overlapping leases share that of
+// the same two holders.
+const Witness& judged(const check::CheckResult& result, Invariant invariant,
+                      const Witness& witness) {
+  if (witness.clause != Clause::none || invariant == Invariant::non_owner_write) return witness;
+  for (const Witness& overlap : result[Invariant::mutual_exclusion].witnesses) {
+    const bool is_same_pair = std::minmax(overlap.first_grant, overlap.second_grant) ==
+                              std::minmax(witness.first_grant, witness.second_grant);
+    if (is_same_pair) return overlap;
+  }
+  return witness;
+}
+
+}  // namespace
+
+Diagnosis diagnose(const Record& record, const check::CheckResult& result, Invariant invariant,
+                   const Witness& witness) {
+  // The witnesses of an external history may lack events.
+  const history::Setup& setup = record.history.setup;
+  const bool has_event =
+      !witness.events.empty() && witness.events.back() < record.history.events.size();
+  if (!has_event || !setup.excerpt_of.empty()) return {};
+  if (setup.is_application()) return diagnose_application(record, invariant, witness);
+
+  // A store has no lock, and must reject an outdated write by itself.
+  const bool is_store =
+      !setup.evidence.resource && setup.locks.empty() && witness.clause == Clause::none;
+  Diagnosis found = is_store ? misleading_fault(record, witness.overlap.end)
+                             : find_cause(record, invariant, witness);
+  if (is_store && found.is(Cause::none))
+    return {.cause = Cause::unchecked_write, .label = Label::bug};
+
+  const Witness& verdict = judged(result, invariant, witness);
+  found.clause = verdict.clause;
+  if (found.clause != Clause::none || found.cause != Cause::none) found.excuse = verdict.excuse;
+  found.label = label_of(found.clause, found.excuse);
+  HOLDFAST_CHECK(found.label != Label::bug || verdict.excuse == Excuse::none);
+  if (found.cause != Cause::none) return found;
+
+  found.detail = found.remedy = "";
+  found.call = info(found.topic()).usual_call;
+  const Grant* const first = record.grant(witness.first_grant);
+  if (first == nullptr || !first->acquired) return found;
+  if (invariant == Invariant::bounded_calls && witness.first.begin > first->called.at) {
+    found.call =
+        witness.first.begin == first->release_called.at ? LockCall::release : LockCall::renewal;
+  }
+
+  const Nanos usable = first->lease - check::lease_margin(first->lease);
+  found.is_overdetermined = !first->watchdog &&
+                            first->section.end - first->confirmed_at() > usable &&
+                            found.label == Label::design_limit &&
+                            !found.is(Excuse::pause, Excuse::long_work, Excuse::client_clock);
+  return found;
 }
 
 }  // namespace holdfast::report

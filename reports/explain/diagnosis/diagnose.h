@@ -1,7 +1,7 @@
-// Finds the cause of a violation from the history alone, without a reference lock.
+// Explains a violation from the history alone, without a reference lock.
 //
-// Each witness gets its own diagnosis, so a fault excuses only the violation that it caused. An
-// excuse needs evidence, and must be large enough to explain the harm.
+// The contract has already decided whether the violation is a bug, and nothing here can change
+// that. A mistake that harmed nobody in this run is a weakness.
 #pragma once
 
 #include "reports/check/checker.h"

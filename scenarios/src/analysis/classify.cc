@@ -10,7 +10,6 @@
 #include "reports/explain/diagnosis/applications.h"
 #include "reports/explain/diagnosis/diagnose.h"
 #include "reports/explain/explain.h"
-#include "scenarios/src/analysis/replays.h"
 #include "scenarios/src/model/fault_kinds.h"
 
 namespace holdfast::analysis {
@@ -48,7 +47,7 @@ std::string error_words(const model::Scenario& scenario, const history::History&
 
 // Returns the kinds of the unusual faults before a violation, as in "-crash-pause".
 std::string fault_words(const model::Scenario& scenario, const report::Record& record,
-                        const Witness& witness, const report::RedundantFaults& redundant = {}) {
+                        const Witness& witness, const report::RedundantFaults& redundant) {
   std::set<std::string> kinds;
   for (const check::EventIndex index : unusual_faults(record, witness.overlap.begin)) {
     const history::Event& event = record.event(index);
@@ -65,55 +64,65 @@ std::string fault_words(const model::Scenario& scenario, const report::Record& r
   return words;
 }
 
-// Sorts the violations by cause, and keeps the best example of each group.
-void keep_best_of_each_group(std::vector<Violation>& all) {
+// Keeps the best example of each title, and sorts those by label.
+void keep_best_of_each_title(std::vector<Violation>& all) {
   std::ranges::sort(all, {}, [](const Violation& one) {
-    return std::tuple(one.cause(), one.title(), one.diagnosis.is_guess,
-                      one.diagnosis.is_overdetermined, one.severity_rank(), one.witness);
+    return std::tuple(one.topic(), one.title(), one.label(), one.diagnosis.is_overdetermined,
+                      one.severity_rank(), one.witness);
   });
   all.erase(std::ranges::unique(all, {}, &Violation::title).begin(), all.end());
+  std::ranges::stable_sort(all, {}, &Violation::label);
 }
 
-// Marks what may follow from the run's first bug. `all` must be sorted by cause.
-void mark_symptoms(std::vector<Violation>& all) {
-  for (Violation& one : all) {
-    const Cause first = all.front().cause();
-    const bool follows =
-        all.front().is_bug() && first != one.cause() && can_be_symptom(one.cause());
-    one.symptom_of = follows ? std::optional(first) : std::nullopt;
+Violation violation_of(const model::Scenario& scenario, const report::Record& record,
+                       const check::CheckResult& result, Invariant invariant,
+                       const Witness& witness, const report::RedundantFaults& redundant = {}) {
+  const auto index = static_cast<std::size_t>(&witness - result[invariant].witnesses.data());
+  Violation one{invariant, index, diagnose(record, result, invariant, witness)};
+  if (one.diagnosis.is(report::Clause::library_crash, report::Excuse::throws_on_loss)) {
+    one.error = error_words(scenario, record.history, witness);
   }
+  if (one.diagnosis.is(Cause::breaks_after))
+    one.error = fault_words(scenario, record, witness, redundant);
+  return one;
 }
 
 }  // namespace
 
 std::string Violation::title() const {
-  std::string text = std::string(info(cause()).name) + error;
-  if (is_shown_by_command(cause()) && diagnosis.call != info(cause()).usual_call) {
+  const report::TopicInfo& usual = report::info(topic());
+  std::string text = std::string(usual.name) + error;
+  const bool names_call = diagnosis.cause != Cause::none && diagnosis.cause < Cause::wrong_deadline;
+  if (names_call && diagnosis.call != usual.usual_call)
     text.append("-in-").append(name(diagnosis.call));
-  }
   return text;
 }
 
-std::optional<Cause> cause_of_title(std::string_view title) {
-  for (const Cause cause : {Cause::library_crash, Cause::throws_on_loss, Cause::breaks_after}) {
-    if (title.starts_with(info(cause).name)) return cause;
+std::optional<report::Topic> topic_of_title(std::string_view title) {
+  constexpr std::array<report::Topic, 3> kWithError{
+      report::Clause::library_crash, report::Excuse::throws_on_loss, Cause::breaks_after};
+  for (const report::TopicInfo& row : report::all_topics()) {
+    const bool has_error = std::ranges::count(kWithError, row.topic) > 0;
+    if (title.substr(0, has_error ? row.name.size() : title.find("-in-")) == row.name)
+      return row.topic;
   }
-  return report::cause_named(title.substr(0, title.find("-in-")));
+  return std::nullopt;
 }
 
 std::optional<Violation> violation_of_group(std::string_view group, Invariant invariant) {
   const std::string_view title = group.substr(group.find('-') + 1);
-  const std::optional<Cause> cause = cause_of_title(title);
-  if (!cause) return std::nullopt;
+  const std::optional<report::Topic> topic = topic_of_title(title);
+  if (!topic) return std::nullopt;
 
-  Violation violation{.invariant = invariant, .diagnosis = {.cause = *cause}};
-  if (!is_shown_by_command(*cause)) violation.error = title.substr(info(*cause).name.size());
-  using enum report::LockCall;
-  for (const report::LockCall call : {violation.diagnosis.call, acquire, renewal, release}) {
-    violation.diagnosis.call = call;
-    if (violation.group() == group) return violation;
-  }
-  return std::nullopt;
+  Violation violation{.invariant = invariant,
+                      .error = std::string(title.substr(report::info(*topic).name.size()))};
+  report::Diagnosis& known = violation.diagnosis;
+  auto fields = std::tie(known.cause, known.clause, known.excuse);
+  std::visit([&](auto value) { std::get<decltype(value)&>(fields) = value; }, *topic);
+  known.call = report::info(*topic).usual_call;
+  if (group.starts_with("bug-")) known.label = report::Label::bug;
+  if (group.starts_with("limit-")) known.label = report::Label::design_limit;
+  return violation.group() == group ? std::optional(violation) : std::nullopt;
 }
 
 std::string Violation::group() const {
@@ -123,12 +132,12 @@ std::string Violation::group() const {
 
 std::size_t Violation::severity_rank() const {
   // Nothing prevents an overlap after a pause, but the stale write that follows has a fix.
-  if (invariant == Invariant::stale_write && cause() == Cause::pause) return 0;
+  if (invariant == Invariant::stale_write && diagnosis.is(report::Excuse::pause)) return 0;
   return 1 + static_cast<std::size_t>(&check::info(invariant) - check::kRegistry.data());
 }
 
 report::LabelledCause Violation::labelled() const {
-  const report::CauseInfo& usual = info(cause());
+  const report::TopicInfo& usual = report::info(topic());
   const std::string detail = diagnosis.detail.empty() ? "" : " " + diagnosis.detail;
   return {label(), title(), std::string(usual.reason) + detail,
           std::string(diagnosis.remedy.empty() ? usual.remedy : diagnosis.remedy)};
@@ -142,57 +151,31 @@ std::vector<Violation> classify(const model::Scenario& scenario, const history::
   const report::Record record(history);
   for (const Invariant invariant : check::kBySeverity) {
     if (only && invariant != only) continue;
-    for (std::size_t i = 0; i < result[invariant].witnesses.size(); ++i) {
-      const Witness& witness = result[invariant].witnesses[i];
-      Violation& one =
-          all.emplace_back(Violation{invariant, i, diagnose(record, result, invariant, witness)});
-      if (is_crash(one.cause())) one.error = error_words(scenario, history, witness);
-      if (one.cause() == Cause::breaks_after) one.error = fault_words(scenario, record, witness);
+    for (const Witness& witness : result[invariant].witnesses) {
+      all.push_back(violation_of(scenario, record, result, invariant, witness));
     }
   }
-
-  // A replay costs as much as the run, so each group gets only one.
-  keep_best_of_each_group(all);
-  for (Violation& one : all) {
-    const Witness& witness = result[one.invariant].witnesses[one.witness];
-    test_guess({scenario, record, one.invariant, witness}, one.diagnosis);
-  }
-  keep_best_of_each_group(all);
-  mark_symptoms(all);
+  keep_best_of_each_title(all);
   return all;
 }
 
 void add_labels(const model::Scenario& scenario, report::ViolationRun& run) {
   const Invariant invariant = run.explanation.invariant;
-  const std::vector<Witness>& witnesses = run.check_result[invariant].witnesses;
-  if (witnesses.empty()) return;
+  const check::CheckResult& result = run.check_result;
+  if (result[invariant].witnesses.empty()) return;
 
-  // The explanation's diagnosis may come from a replay without the redundant faults. It replaces
-  // the one that the history alone gives.
-  const report::Record record(run.history);
-  const Witness& witness = report::primary_witness(run.check_result, invariant);
-  const Cause unreplayed = diagnose(record, run.check_result, invariant, witness).cause;
-  Violation explained{invariant, static_cast<std::size_t>(&witness - witnesses.data()),
-                      run.explanation.diagnosis};
-  if (is_crash(explained.cause())) explained.error = error_words(scenario, run.history, witness);
-  if (explained.cause() == Cause::breaks_after) {
-    explained.error = fault_words(scenario, record, witness, run.redundant_faults);
-  }
-  await_recovery({scenario, record, invariant, witness}, explained.diagnosis);
-  run.explanation.diagnosis = explained.diagnosis;
+  const Violation explained =
+      violation_of(scenario, report::Record(run.history), result, invariant,
+                   report::primary_witness(result, invariant), run.redundant_faults);
   run.labels = {explained.labelled()};
-
-  for (Violation& other : classify(scenario, run.history, run.check_result)) {
-    const bool is_replaced = other.cause() == unreplayed && unreplayed != explained.cause();
-    const bool is_symptom =
-        other.symptom_of ||
-        (explained.is_bug() && explained.cause() < other.cause() && can_be_symptom(other.cause()));
-    if (other.is_limit() || is_replaced || is_symptom || other.title() == explained.title())
-      continue;
-
-    const Witness& its_witness = run.check_result[other.invariant].witnesses[other.witness];
-    await_recovery({scenario, record, other.invariant, its_witness}, other.diagnosis);
-    run.labels.push_back(other.labelled());
+  for (const Violation& other : classify(scenario, run.history, result)) {
+    if (other.title() == explained.title()) {
+      run.labels.front().label =
+          other.label();  // The same mistake may do harm elsewhere in the run.
+    } else if (!other.is_limit() &&
+               !(other.diagnosis.is(Cause::breaks_after) && other.topic() == explained.topic())) {
+      run.labels.push_back(other.labelled());
+    }
   }
 }
 
@@ -201,18 +184,14 @@ void explain_violation(const Violation& violation, report::ViolationRun& run) {
   std::vector<Witness>& witnesses = run.check_result[violation.invariant].witnesses;
   const auto chosen = witnesses.begin() + static_cast<std::ptrdiff_t>(violation.witness);
   std::rotate(witnesses.begin(), chosen, chosen + 1);
-  if (witnesses.front().blame != check::Blame::none) {
+  if (violation.invariant <= Invariant::lease_exclusion) {
     run.check_result.blame = witnesses.front().blame;
   }
 
   run.redundant_faults.reset();
-  run.explanation = report::explain(run.history, run.check_result, violation.invariant,
-                                    std::nullopt, violation.diagnosis);
+  run.explanation = report::explain(run.history, run.check_result, violation.invariant);
 
-  // The recorded run has its messages, from which a more exact remedy may follow.
-  Violation explained = violation;
-  explained.diagnosis = run.explanation.diagnosis;
-  run.labels = {explained.labelled()};
+  run.labels = {violation.labelled()};
 }
 
 }  // namespace holdfast::analysis

@@ -63,6 +63,9 @@ std::string use_fencing(Scenario& scenario) {
 
 std::string use_watchdog(Scenario& scenario) {
   if (scenario.lock.protocol() && scenario.lock.protocol()->renew.empty()) return "";
+  // The setting only says what a user's lock does, unless its driver offers to act on it.
+  const model::DriverSpec* const driver = scenario.lock.driver();
+  if (driver != nullptr && !external::describe(scenario, *driver).watchdog) return "";
   return std::exchange(scenario.lock.options.watchdog, true) ? "" : "watchdog: true";
 }
 
@@ -208,7 +211,6 @@ void add_driver_fixes(const Scenario& scenario, std::vector<Fix>& fixes) {
 bool drivers_reject(const Fix& fix) {
   try {
     external::check_drivers(fix.scenario);
-    simulated::check_watchdog(fix.scenario);
     return false;
   } catch (const external::Failure& failure) {
     if (failure.exit_code != external::Failure::kRejected) throw;
@@ -356,8 +358,8 @@ class FixTrial {
     Verdict when_slower{
         FixOutcome::moves_window,
         fmt::format("it returns if faults and work take {} times as long", kTtlFactor)};
-    const bool tries_slower_first = fix.scope == report::FixScope::ttl && uses_drivers(fixed) &&
-                                    is_end_of_ttl(diagnosis_.cause);
+    const bool tries_slower_first =
+        fix.scope == report::FixScope::ttl && uses_drivers(fixed) && diagnosis_.is_end_of_ttl();
     if (tries_slower_first && recurs_when_slower(fixed)) return when_slower;
 
     run_seeds_without_fix();
@@ -407,15 +409,14 @@ class FixTrial {
     return std::ranges::any_of(result[invariant_].witnesses, [&](const check::Witness& one) {
       const auto found = diagnose(report::Record(run.history()), result, invariant_, one);
       // A fix must not get the credit if the TTL merely runs out for another reason.
-      return diagnosis_.persists_as(found) ||
-             (is_end_of_ttl(diagnosis_.cause) && is_end_of_ttl(found.cause));
+      return diagnosis_.persists_as(found) || (diagnosis_.is_end_of_ttl() && found.is_end_of_ttl());
     });
   }
 
   // Returns true if the violation returns when everything but the lease and its renewal is slower.
   bool recurs_when_slower(const Scenario& fixed) const {
     // Slower work outlives the lease, which says nothing about a fix for a lost key.
-    const bool concerns_ttl = fixed.lock.options.ttl != ttl_ || is_end_of_ttl(diagnosis_.cause);
+    const bool concerns_ttl = fixed.lock.options.ttl != ttl_ || diagnosis_.is_end_of_ttl();
     if (!concerns_ttl) return false;
 
     Scenario slower = scaled(fixed, kTtlFactor);

@@ -74,41 +74,6 @@ void correct_clock(Scenario& scenario, const history::Event& clock) {
   correct(server.clock_offset, server.clock_ppm);
 }
 
-// Simulates `variant` with the observed seed, without the faults at the indices `omitted`. Returns
-// the diagnoses of the witnesses that are the observed violation.
-std::vector<Diagnosis> replay(const Observed& observed, const Scenario& variant,
-                              const std::vector<std::size_t>& omitted = {}) {
-  simulated::SimRun run(variant);
-  const check::CheckResult& result = run.run(observed.record.history.setup.seed, omitted);
-
-  std::vector<Diagnosis> found;
-  for (const Witness& one : result[observed.invariant].witnesses) {
-    if (!is_same_violation(observed.scenario, one, observed.witness)) continue;
-    found.push_back(diagnose(report::Record(run.history()), result, observed.invariant, one));
-  }
-  return found;
-}
-
-// Does the same without these faults and clock errors, and without the faults `later`.
-std::vector<Diagnosis> replay_without(const Observed& observed, const Redundancy& removed,
-                                      std::vector<std::size_t> later = {}) {
-  Scenario variant = observed.scenario;
-  for (const std::uint32_t clock : removed.clocks)
-    correct_clock(variant, observed.record.event(clock));
-  for (const std::uint32_t number : removed.faults) later.push_back(number - 1);
-  return replay(observed, variant, later);
-}
-
-// Adds `more` to each acquire step that waits for as long as `wait`.
-void lengthen_waits(std::vector<model::Step>& steps, Duration usual, Duration wait, Duration more) {
-  for (model::Step& step : steps) {
-    const bool acquires =
-        step.kind == model::Step::Kind::acquire || step.kind == model::Step::Kind::acquire_all;
-    if (acquires && step.wait.value_or(usual) == wait) step.wait = wait + more;
-    lengthen_waits(step.steps, usual, wait, more);
-  }
-}
-
 // Removes ranges of suspects, latest first, and bisects a range if the violation depends on it.
 // Finding k causes among n suspects takes O(k log n) replays.
 class CauseSearch {
@@ -117,7 +82,7 @@ class CauseSearch {
       : scenario_(scenario),
         run_(run),
         violation_(report::primary_witness(run.check_result, invariant)),
-        observed_{scenario, record_, invariant, violation_},
+        invariant_(invariant),
         diagnosis_(diagnose(record_, run.check_result, invariant, violation_)),
         replays_left_(
             std::clamp<std::uint64_t>(kReplayEvents / (run.history.kernel_events + 1), 4, 200)) {
@@ -179,18 +144,30 @@ class CauseSearch {
     }
     std::ranges::sort(without.faults);
     std::ranges::sort(without.clocks);
-    if (!removes_reason_for_promotion(without.faults)) {
-      for (const Diagnosis& replayed : replay_without(observed_, without, later_)) {
-        if (!redundant_.diagnosis.value_or(diagnosis_).persists_as(replayed)) continue;
-        without.diagnosis = replayed;
-        redundant_ = std::move(without);
-        return true;
-      }
+    if (!removes_reason_for_promotion(without.faults) && persists_without(without)) {
+      redundant_ = std::move(without);
+      return true;
     }
 
     // The violation needs something in the range. A single suspect is then a cause.
     const std::size_t half = range.size() / 2;
     return half == 0 || (remove(range.subspan(half)) && remove(range.first(half)));
+  }
+
+  // Returns true if a replay without these faults and clock errors has the same violation.
+  bool persists_without(const Redundancy& removed) const {
+    Scenario variant = scenario_;
+    for (const std::uint32_t clock : removed.clocks) correct_clock(variant, record_.event(clock));
+    std::vector<std::size_t> omitted = later_;
+    for (const std::uint32_t number : removed.faults) omitted.push_back(number - 1);
+
+    simulated::SimRun run(variant);
+    const check::CheckResult& result = run.run(run_.history.setup.seed, omitted);
+    return std::ranges::any_of(result[invariant_].witnesses, [&](const Witness& one) {
+      return is_same_violation(scenario_, one, violation_) &&
+             diagnosis_.persists_as(
+                 diagnose(report::Record(run.history()), result, invariant_, one));
+    });
   }
 
   // Returns true if a removed fault stops a master whose replica is still promoted.
@@ -212,7 +189,7 @@ class CauseSearch {
   const report::ViolationRun& run_;
   const report::Record record_{run_.history};
   const Witness& violation_;
-  const Observed observed_;
+  const check::Invariant invariant_;
   const Diagnosis diagnosis_;
   std::uint64_t replays_left_;
   std::vector<Redundancy> suspects_;  // In chronological order. Each is removed as a whole.
@@ -227,40 +204,6 @@ report::RedundantFaults redundant_faults(const Scenario& scenario, const report:
                                          check::Invariant invariant) {
   if (run.check_result[invariant].witnesses.empty()) return std::nullopt;
   return CauseSearch(scenario, run, invariant).result();
-}
-
-void test_guess(const Observed& observed, Diagnosis& diagnosis) {
-  if (!diagnosis.is_guess || observed.record.history.setup.world != history::World::sim) return;
-
-  Redundancy blamed;
-  for (const check::EventIndex effect : diagnosis.faults) {
-    const std::uint32_t fault = report::fault_behind(observed.record, effect);
-    if (fault != 0) blamed.faults.push_back(fault);
-    if (fault == 0 && observed.record.event(effect).changes_clock())
-      blamed.clocks.push_back(effect);
-  }
-  const std::vector<Diagnosis> replayed = replay_without(observed, blamed);
-  if (!replayed.empty()) diagnosis.adopt(replayed.front());
-}
-
-void await_recovery(const Observed& observed, Diagnosis& diagnosis) {
-  const report::Record& record = observed.record;
-  const report::Grant* const waiter = record.grant(observed.witness.first_grant);
-  if (diagnosis.cause != report::Cause::stalled_waiter || waiter == nullptr || waiter->acquired)
-    return;
-
-  // Only the aftermath of a fault can wear off.
-  const bool follows_fault = record.calm.recovered_at(observed.witness.overlap.begin) != INT64_MIN;
-  if (!follows_fault || record.history.setup.world != history::World::sim) return;
-
-  Scenario patient = observed.scenario;
-  const Duration more(check::kLongestRecovery);
-  patient.until += more;
-  lengthen_waits(patient.clients[waiter->actor - 1U].steps, patient.lock.options.wait,
-                 Duration(waiter->wait), more);
-  for (const Diagnosis& replayed : replay(observed, patient)) {
-    if (replayed.cause == report::Cause::slow_recovery) diagnosis.adopt(replayed);
-  }
 }
 
 }  // namespace holdfast::analysis

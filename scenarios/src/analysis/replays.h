@@ -1,4 +1,4 @@
-// Answers questions about a violation that its history cannot, by simulating a variant of the run.
+// Finds the faults that a violation does not need, by simulating variants of its run.
 #pragma once
 
 #include "reports/explain/record.h"
@@ -17,21 +17,5 @@ namespace holdfast::analysis {
 report::RedundantFaults redundant_faults(const model::Scenario& scenario,
                                          const report::ViolationRun& run,
                                          check::Invariant invariant);
-
-// One violation in a run of a scenario. The functions below do nothing unless it was simulated.
-struct Observed {
-  const model::Scenario& scenario;
-  const report::Record& record;
-  check::Invariant invariant;
-  const check::Witness& witness;
-};
-
-// If `diagnosis` is a guess, replays the run without the faults that it blames. If the violation
-// remains, takes over the replay's diagnosis.
-void test_guess(const Observed& observed, report::Diagnosis& diagnosis);
-
-// If `diagnosis` is about a waiter that was still stalled when its wait ended, lets it wait for
-// check::kLongestRecovery more. Changes the diagnosis if the waiter then recovers by itself.
-void await_recovery(const Observed& observed, report::Diagnosis& diagnosis);
 
 }  // namespace holdfast::analysis

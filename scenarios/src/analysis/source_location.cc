@@ -143,17 +143,16 @@ report::SourceLocation describe_location(Frames frames, const model::DriverSpec&
   return location;
 }
 
-}  // namespace
-
-void locate_source(const model::Scenario& scenario, report::ViolationRun& run) {
-  const report::FaultyCommand& command = run.explanation.command;
-  if (!command.message || run.labels.empty() ||
-      run.labels.front().label == report::Label::design_limit)
-    return;
+// Replays the run up to the command, and returns its sender's place, or where its caller was
+// blocked.
+report::SourceLocation locate_command(const model::Scenario& scenario,
+                                      const report::ViolationRun& run,
+                                      const report::FaultyCommand& command) {
+  if (!command.message) return {};
   const history::Message& message = run.history.messages[*command.message];
   const model::DriverSpec* const driver =
       driver_of(scenario, scenario.clients[message.client - 1U]);
-  if (driver == nullptr || !external::describe(scenario, *driver).stacks) return;
+  if (driver == nullptr || !external::describe(scenario, *driver).stacks) return {};
 
   const auto probed = [&](history::Nanos at, std::string name) {
     external::StackProbe probe{message.client, at, std::move(name)};
@@ -172,8 +171,22 @@ void locate_source(const model::Scenario& scenario, report::ViolationRun& run) {
     const std::string name = message.text.substr(0, message.text.find(' '));
     frames = frames_of_sender(probed(message.sent, name), command.is_in_call);
   }
-  run.location = describe_location(std::move(frames), *driver);
-  run.location.is_wait = is_wait;
+  report::SourceLocation location = describe_location(std::move(frames), *driver);
+  location.is_wait = is_wait;
+  return location;
+}
+
+}  // namespace
+
+void locate_source(const model::Scenario& scenario, report::ViolationRun& run) {
+  report::FaultyCommand& command = run.explanation.command;
+  if (run.labels.empty() || run.labels.front().label == report::Label::design_limit) return;
+  run.location = locate_command(scenario, run, command);
+
+  report::FaultyCommand rival;
+  rival.message = command.rival_message;
+  const report::SourceLocation other = locate_command(scenario, run, rival);
+  if (!other.stack.empty()) command.rival += " (" + other.stack[other.chosen].text() + ")";
 }
 
 }  // namespace holdfast::analysis

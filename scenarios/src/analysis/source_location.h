@@ -12,7 +12,7 @@
 namespace holdfast::analysis {
 
 // Sets run.location if the run's first label is a bug or weakness of a driver that reports stacks.
-// The run must be a simulation of `scenario`. Costs up to two partial replays.
+// The run must be a simulation of `scenario`. Costs up to three partial replays.
 void locate_source(const model::Scenario& scenario, report::ViolationRun& run);
 
 }  // namespace holdfast::analysis

@@ -72,9 +72,8 @@ std::vector<report::ViolationRun> witness_runs(
 
     report::ViolationRun run = record(example.seed);
     if (redundant) run.redundant_faults = redundant(run, example.focus);
-    const auto replayed = run.redundant_faults.value_or(report::Redundancy()).diagnosis;
-    run.explanation = report::explain(run.history, run.check_result, example.focus,
-                                      run.redundant_faults, replayed);
+    run.explanation =
+        report::explain(run.history, run.check_result, example.focus, run.redundant_faults);
     runs.push_back(std::move(run));
   }
   return runs;

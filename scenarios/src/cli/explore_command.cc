@@ -19,6 +19,7 @@
 #include "scenarios/src/cli/sharding.h"
 #include "scenarios/src/clients/external/description.h"
 #include "scenarios/src/clients/observer_bridge.h"
+#include "scenarios/src/commands/explore/first_calls.h"
 #include "scenarios/src/commands/explore/saved_findings.h"
 #include "scenarios/src/commands/explore/summary.h"
 #include "scenarios/src/model/overrides.h"
@@ -30,7 +31,7 @@ namespace holdfast::explore {
 HOLDFAST_SHARD_MEMBERS(Example, trial, invariant, rank, first_run, seed)
 HOLDFAST_SHARD_MEMBERS(PlannedRun, site, command, fault, state, worst)
 HOLDFAST_SHARD_MEMBERS(SearchResult, runs, unfinished, grants, contended_grants, jobs, faults,
-                       checked, examples, planned, ttl_margin, key_gap, was_planned, needs_keys,
+                       checked, examples, planned, ttl_margin, key_gap, was_planned, lacks_sites,
                        stopped_at_bug)
 }  // namespace holdfast::explore
 
@@ -52,7 +53,8 @@ class SearchProgress {
       if (!violation.is_bug() || subject_.accepted.contains(violation.title())) continue;
       if (!bugs_.insert(violation.title()).second) continue;
       show_status("");
-      print_note(fmt::format("Found {}: {}", violation.title(), info(violation.cause()).reason));
+      print_note(fmt::format("Found {}: {}", violation.title(), violation.reason()));
+      break;  // The run's other bugs may be the same mistake.
     }
     progress_.show([&] {
       const std::string rest = runs_ <= planned ? " of " + report::grouped(planned) : ", at random";
@@ -164,8 +166,6 @@ struct Explorer {
   // For a test: the saved findings of the current file, and whether a replay has failed.
   const explore::SavedFindings* saved = nullptr;
   bool is_replay = false;
-  // The groups that had looked like bugs of the current file, but did not fail it in the end.
-  std::set<std::string> false_alarms = {};
 
   // Returns the end of the subject's time budget, counted from `start`.
   steady_clock::time_point deadline_of(const explore::Subject& subject,
@@ -195,13 +195,11 @@ struct Explorer {
     search.should_stop = [&] { return interrupted || (!options.finishes_plan && is_late()); };
     if (options.finishes_plan) search.should_stop_random = is_late;
     search.ends_search = [&](const analysis::Violation& one) {
-      return !options.keeps_going && one.is_bug() && !subject.accepted.contains(one.title()) &&
-             !false_alarms.contains(one.group());
+      return !options.keeps_going && one.is_bug() && !subject.accepted.contains(one.title());
     };
     search.on_plan = [&](std::size_t runs) { progress.planned = runs; };
     search.on_run = [&](const auto& violations) { progress.add(violations); };
     explore::SearchResult result = explore::search(subject, search);
-    result.needs_keys = saved != nullptr && saved->needs_keys;
     show_status("");
     return result;
   }
@@ -275,26 +273,8 @@ struct Explorer {
   // Shrinks and saves the findings, and adds the search to `done`.
   void conclude(const explore::Subject& subject, explore::SearchResult result,
                 steady_clock::time_point start) {
-    auto search_end = steady_clock::now();
+    const auto search_end = steady_clock::now();
     std::vector<explore::Finding> findings = findings_of(subject, result, start);
-
-    // A replay can show that a bug is only a weakness. The search must then go on.
-    const auto fails = [&](const explore::Finding& one) {
-      return one.violation.is_bug() && !subject.accepted.contains(one.violation.title());
-    };
-    while (result.stopped_at_bug && std::ranges::none_of(findings, fails)) {
-      for (const auto& [group, example] : result.examples) {
-        if (!example.is_symptom()) false_alarms.insert(group);
-      }
-      if (interrupted) {
-        result.stopped_at_bug = false;
-        break;
-      }
-      result = search(subject, deadline_of(subject, start));
-      search_end = steady_clock::now();
-      findings = findings_of(subject, result, start);
-    }
-    false_alarms.clear();
 
     archive_findings(subject, folder);
     for (explore::Finding& finding : findings) judge_and_save(subject, finding);
@@ -310,6 +290,8 @@ struct Explorer {
     done.push_back({subject.scenario.name, result, std::move(findings),
                     render_coverage(result, options.search), was_interrupted,
                     subject.scenario.file});
+    const model::LockSpec& lock = subject.scenario.lock;
+    done.back().lacks_watchdog = lock.driver() != nullptr && !lock.options.watchdog;
     done.back().seconds_after_search = analysis::seconds_since(search_end);
   }
 };
@@ -324,7 +306,8 @@ std::string environment_text(const model::Scenario& scenario) {
   return text;
 }
 
-// Says what the search will do, and warns about settings that make it slow.
+// Says what the search will do, and warns about settings that are wrong or make it slow. Throws if
+// a call of the lock does not work at all.
 void print_search_plan(const ExploreOptions& options, const explore::Subject& subject) {
   if (&subject != &options.subjects.front()) print("\n");
   print(report::escape_terminal(fmt::format(
@@ -332,8 +315,12 @@ void print_search_plan(const ExploreOptions& options, const explore::Subject& su
             subject.workload && !subject.scenario.application ? " with its own clients" : "",
             environment_text(subject.scenario))) +
         "\n");
-  for (const std::string& sentence : subject.corrections)
-    print(report::escape_terminal(sentence) + "\n");
+  if (subject.scenario.lock.driver() != nullptr) {
+    explore::require_working_calls(subject.scenario);
+    for (const std::string& sentence : explore::find_contradictions(subject.scenario)) {
+      print(report::escape_terminal(sentence) + "\n");
+    }
+  }
   if (!subject.ignored.empty()) {
     print("The search replaces the file's " + report::listed(subject.ignored) + ".\n");
   }

@@ -305,6 +305,7 @@ class ClientProgram::Interpreter {
       leave_section(*held);
       held_.erase(held);
     }
+    if (step.throws) driver_->throw_in_section();
     co_await driver_->release(*lease);  // The observer records the outcome.
     co_return Flow::next;
   }

@@ -36,6 +36,8 @@ class LockDriver {
   // These operate on a lease from this driver, which the caller keeps alive during the call.
   virtual Task<bool> extend(Lease& lease) { return lease.extend(); }
   virtual Task<ReleaseOutcome> release(Lease& lease) { return lease.release(); }
+  // Makes the next release follow an exception in the protected code.
+  virtual void throw_in_section() {}
   virtual bool held(Lease& lease) { return lease.held(); }
   // Like held(), for a check_held step. A library may ask its server.
   virtual Task<bool> ask_held(Lease& lease) { co_return held(lease); }

@@ -205,6 +205,11 @@ void check_lock_options(Fields& lock, const Scenario& scenario) { LockCheck{lock
 
 void check_modes(const Scenario& scenario, Errors& errors) {
   for (const ClientSpec& client : scenario.clients) {
+    for (const Step* step : all_steps(client.steps)) {
+      if (!step->throws || driver_of(scenario, client) != nullptr) continue;
+      errors.add(step->origin, R"("throws" needs a lock with a "driver"; remove it)");
+    }
+
     std::vector<std::string> held;
     std::map<std::string, bool> reads;  // The mode in which the client last acquired each key.
     follow_held_keys(client.steps, scenario.lock.reentrant, held, [&](const Step& step) {

@@ -108,7 +108,7 @@ const std::vector<ObjectKeys> steps{
      "an acquire step",
      {"acquire", "wait", "ttl", "on_failure", "mode"},
      {"acquire"}},
-    {"step_release", "a release step", {"release"}, {"release"}},
+    {"step_release", "a release step", {"release", "throws"}, {"release"}},
     {"step_acquire_all",
      "an acquire_all step",
      {"acquire_all", "wait", "on_failure"},

@@ -224,6 +224,7 @@ struct Step {
   std::vector<Step> steps = {};         // Used by repeat steps.
   RandomDuration random_duration = {};  // If set, replaces `duration`, which holds its median.
   bool reads = false;                   // An acquire asks for a read lock, which readers can share.
+  bool throws = false;  // The protected code before this release ends with an exception.
   Origin origin = {};
 };
 

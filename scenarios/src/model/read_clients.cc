@@ -96,6 +96,7 @@ class StepReader {
       case Step::Kind::check_held:
         fields.read(word, step.target);
         check_acquired(step.target, word, fields);
+        if (step.kind == Step::Kind::release) fields.read("throws", step.throws);
         return;
       case Step::Kind::write:
         read_value(step, fields);

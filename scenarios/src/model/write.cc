@@ -148,6 +148,7 @@ struct StepWriter {
           {"ttl", written_time(step.ttl)},
           {"on_failure", written_name(kOnFailureNames, step.on_failure, usual_on_failure)}};
       if (step.reads) one["mode"] = "read";
+      if (step.throws) one["throws"] = true;
       if (step.value) one["value"] = Written::parse(*step.value);
       if (step.add) one["add"] = *step.add;
       if (step.if_above) one["if_above"] = *step.if_above;

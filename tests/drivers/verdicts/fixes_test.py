@@ -76,9 +76,11 @@ class Protocols(Fixes):
 
 
 class Drivers(Fixes):
-    def test_renewal_that_compares_in_a_second_command(self):
-        self.check("extended-by-non-owner", flawed(True, mistake="pexpire"), flawed(True, mistake="get-then-pexpire"),
-                   flawed(True))
+    def test_renewal_that_compares_in_a_second_command_is_only_a_weakness(self):
+        for mistake, bugs in (("pexpire", {"extended-by-non-owner"}), ("get-then-pexpire", set())):
+            result = Result("explore --budget sites --faults pause,crash", flawed(True, mistake=mistake))
+            self.assertEqual(result.bugs, bugs, result.text)
+            self.assertIn("extended-by-non-owner", result.labels)
 
 
 class Workloads(unittest.TestCase):
@@ -89,7 +91,7 @@ class Workloads(unittest.TestCase):
             self.assertIn("correct lock shares: pause", result.text)
 
     def test_failures_add_up_in_a_long_outage(self):  # redlock-universal 0.8.2
-        for options, bugs in (({"mistake": "failure-leaks-connection"}, {"gives-up-early"}), ({}, set())):
+        for options, bugs in (({"mistake": "failure-leaks-connection"}, {"stalled-waiter"}), ({}, set())):
             result = Result("explore --budget sites --faults error", flawed(**options))
             self.assertEqual(result.bugs, bugs, result.text)
 

@@ -56,7 +56,9 @@ class Lock:
             return True
         if is_majority(votes) and not (self.makes("error-fails-attempt") and None in votes):
             return True
-        if not self.makes("no-cleanup") and not self.options.get("constant_token"):
+        if self.makes("cleans-up-by-get-then-del") and None in votes:
+            self.ask_all(lambda server, key: self.is_owner(server, key) and server.delete(key))
+        elif not self.makes("no-cleanup") and not self.options.get("constant_token"):
             self.delete()
         return False
 

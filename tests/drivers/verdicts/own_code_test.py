@@ -90,11 +90,11 @@ class Python(Project):
 
     def test_line_of_a_watchdog_that_nobody_declared(self):
         self.edit("\n        return Lease(token=token, release=lambda: unlock(", self.HEARTBEAT)
-        self.assertIn("The lock renews itself", self.holdfast("test --budget 1runs", 1))
+        self.assertIn('If that is a renewal, set "watchdog": true', self.holdfast("test --budget 1runs", 1))
         self.assert_line("client.pexpire", PAUSE_IN_HOLD, lock={"watchdog": True})
 
-    def test_watchdog_that_is_neither_declared_nor_seen_is_refused(self):
-        self.assertIn('does not implement "watchdog"', self.holdfast("test", 2, {"watchdog": True}))
+    def test_watchdog_that_is_not_seen_is_a_bug(self):
+        self.assertIn("BUG: not-renewed", self.holdfast("test", 1, {"watchdog": True}))
 
     def test_stall_shows_where_the_waiter_is_blocked(self):
         self.edit("time.sleep(config.retry)", "threading.Event().wait(request.wait)")
@@ -168,10 +168,10 @@ class Python(Project):
         text = self.holdfast("run --seeds 1 --trace", 0, clients=clients)
         self.assertRegex(text, r'(?s)A: Traceback.*in unlock.*A: AttributeError')
 
-    def test_constant_ttl_is_used_but_a_wrong_unit_is_a_bug(self):
+    def test_constant_ttl_is_named_and_a_wrong_unit_is_a_bug(self):
         self.edit("px=round(ttl * 1000)", "ex=6")
         text = self.holdfast("test --budget 2runs", 1)
-        self.assertRegex(text, '(?s)always uses a TTL of 6s.*Found 0 bugs')
+        self.assertRegex(text, 'a TTL of 6 s, but mylock.json says 1 s')
         self.edit("ex=6", "ex=round(ttl * 1000)")
         self.assertIn("BUG: long-ttl", self.holdfast("test --budget 2runs", 1, {"ttl": "100ms"}))
 

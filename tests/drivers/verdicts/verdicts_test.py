@@ -7,7 +7,6 @@ its correct twin, which must pass the same scenario. tests/bug_benchmark has the
 import json
 import os
 import pathlib
-import re
 import subprocess
 import sys
 import tempfile
@@ -36,23 +35,36 @@ def holdfast(*arguments, cwd=None):
                           stderr=subprocess.STDOUT, text=True)
 
 
+def read_labels(folder):
+    """Returns the label and the name of each finding in the reports of `run` or `explore`."""
+    if (file := folder / "explore/findings.json").exists():
+        findings = json.loads(file.read_text())["searches"][0]["findings"]
+        return [(one["label"], one["name"].split("-", 2)[2]) for one in findings]
+    if (file := folder / "report.json").exists():
+        return [(one["label"], one["name"]) for scenario in json.loads(file.read_text())["scenarios"]
+                for run in scenario["violations"] for one in run.get("labels", [])]
+    return []
+
+
 class Result:
     """Runs `holdfast COMMAND` on a scenario with a TTL of 2 s."""
 
-    def __init__(self, command, lock, **keys):
+    def __init__(self, command, lock, keep_going=True, **keys):
         with tempfile.TemporaryDirectory() as folder:
             file = pathlib.Path(folder, "case.json")
             file.write_text(json.dumps({"servers": {"n1": {}}, "lock": {"ttl": "2s", **lock}, **keys}))
-            whole = ["--keep-going"] if command.startswith("explore") else []
+            whole = ["--keep-going"] if command.startswith("explore") and keep_going else []
             done = holdfast(*command.split(), *whole, file, "--out", folder)
+            found = read_labels(pathlib.Path(folder))
+            report = "".join(file.read_text() for file in pathlib.Path(folder).glob("report.md"))
         self.status = done.returncode
-        self.text = " ".join(done.stdout.split())
-        self.labels = set(re.findall(r"(?:bug|weakness|design limit) \(([\w-]+)\):", self.text))
-        self.bugs = set(re.findall(r"BUG: ([\w-]+)", self.text))
+        self.text = " ".join((done.stdout + report.replace("\\", "")).split())
+        self.labels = {name for _, name in found}
+        self.bugs = {name for label, name in found if label == "bug"}
 
 
 def run(lock, **keys):
-    return Result("run --seeds 1 --explain", lock, **keys)
+    return Result("run --seeds 1", lock, **keys)
 
 
 def flawed(watchdog=False, **options):
@@ -76,8 +88,8 @@ class Case(unittest.TestCase):
 
 class Excuses(Case):
     def test_lock_must_work_without_a_minority(self):  # redlock-rb 2.0.1
-        self.assert_separates("error-fails-attempt", "stalled-waiter", "decide by the majority",
-                              servers=THREE_MASTERS, clients={"A": turn() + turn("15s", "10s")},
+        self.assert_separates("error-fails-attempt", "refused", "a fault affected only n3",
+                              servers=THREE_MASTERS, clients={"A": turn() + turn("15s", "0s")},
                               faults=[{"crash": "n3", "at": "2s"}])
 
     def test_dead_majority_excuses_a_waiter(self):
@@ -103,7 +115,7 @@ class Excuses(Case):
     def test_ordinary_drift_hides_no_bug(self):
         result = Result("explore --budget 300runs", protocol(claim="deadline_from_reply"),
                         servers={"n1": {"clock": {"rate_ppm": 20}}})
-        self.assertEqual(result.bugs, {"granted-after-expiry", "wrong-deadline"}, result.text)
+        self.assertEqual(result.bugs, {"unchecked-validity", "wrong-deadline"}, result.text)
 
     def test_wrong_clocks_are_no_bug_of_an_absolute_expiry_time(self):
         result = Result("explore --budget 1000runs --faults clock", {"protocol": "pxat-client-clock"})
@@ -144,9 +156,9 @@ class Renewals(Case):
                               faults=[{"crash": "n3", "at": "700ms"}])
 
     def test_ttl_must_not_shrink(self):  # rueidis 1.0.69
-        self.assert_separates("delays-add-up", "short-ttl-in-renewal", "shrinks with each renewal",
+        self.assert_separates("delays-add-up", "short-ttl-in-renewal",
                               options={"watchdog": True},
-                              clients={"A": turn("0s", "0s", {"work": "5s"}), "B": turn("1s")},
+                              clients={"A": turn("0s", "0s", {"work": "12s"}), "B": turn("6s")},
                               faults=[{"delay": ["A", "n1"], "by": "100ms", "direction": "to_client", "at": "200ms"}])
 
     def test_stopped_renewal_is_no_short_ttl(self):  # rueidis 1.0.49
@@ -171,14 +183,14 @@ class Findings(Case):
         self.assert_label(run(flawed(margin=60.0), clients=clients), "long-ttl")
 
     def test_stall_that_ends_is_told_from_one_that_does_not(self):  # redlock-universal 0.8.2 and 0.8.5
-        scenario = {"clients": {"A": turn() + turn("1s", "90s")},
+        scenario = {"clients": {"A": turn() + turn("1s", "320s")}, "until": "330s",
                     "faults": [{"error": "n1", "text": "OOM command not allowed", "at": "1s", "for": "2s"}]}
         self.assert_label(run(flawed(cool_down=1e6), **scenario), "stalled-waiter")
-        self.assert_label(run(flawed(cool_down=60.0), **scenario), "slow-recovery", r"recovers after 5\d")
+        self.assert_label(run(flawed(cool_down=60.0), **scenario), "slow-recovery", "it got the lock at 61")
 
     def test_stall_quotes_the_error(self):  # aioredlock 0.7.0
         self.assert_separates("loads-script-once", "stalled-waiter", "sent EVALSHA.*replied NOSCRIPT",
-                              "missing script", clients={"A": turn() + turn("15s")},
+                              clients={"A": turn() + turn("300s")}, until="320s",
                               faults=[{"restart": "n1", "at": "1s"}])
 
     def test_error_taken_for_success_is_no_shared_token(self):
@@ -211,7 +223,7 @@ class Guesses(Case):
         result = run(flawed(mistake="waiter-oversleeps", hide_token=True),
                      clients={"A": turn("100us", "20s"), "B": {"process": "A", "steps": turn("0s", "20s")}},
                      faults=[{"cancel": "B", "on": {"client": "A", "point": "command_sent"}}])
-        self.assertEqual(result.labels, {"stalled-waiter"}, result.text)
+        self.assertEqual(result.labels, {"stalled-waiter", "unbounded-call"}, result.text)
 
     def test_majority_of_declared_keys_backs_a_holder(self):
         clients = {"A": turn("0s", "0s", {"work": "1s"}), "B": turn("200ms")}

@@ -1,6 +1,6 @@
 """Usage: causes_test.py HOLDFAST [--drivers]
 
-Checks that each cause of reports/explain/diagnosis/causes.h has an example, and that `holdfast run`
+Checks that each cause of reports/explain/diagnosis/causes.cc has an example, and that `holdfast run`
 gives the example that cause, also after a negligible drift, pause or eviction has been added. With
 --drivers, runs the examples that need a driver instead.
 """
@@ -64,12 +64,11 @@ EXAMPLES = {
     "acquire-ran-twice": "acquire-runs-twice",
     "deleted-by-owner": "release-races-retry-one-token",
     "granted-without-quorum": scenario({"acquire": [{"send": SET}]}, "1s", [OTHER_CLOCK]),
-    "granted-after-expiry": scenario({"claim": "deadline"}, "1s", [LATE_REPLY, SHORT_PAUSE]),
-    "admitted-too-many": "semaphore-count-then-add",
+    "two-holders": "semaphore-count-then-add",
     "renewal-recreates-key": "renewal-recreates-evicted-key",
     "wrong-deadline": scenario({"claim": "deadline_from_reply"}, "3s", [{**LATE_REPLY, "for": "400ms"}, OTHER_KEY]),
     "false-renewal": scenario({**RENEWS, "renew": [{"send": ["GET", "$key"]}]}, network=SLOW_NETWORK),
-    "watchdog-stopped": scenario({**RENEWS, "every": "3s"}),
+    "not-renewed": scenario({**RENEWS, "every": "3s"}),
     "key-left-behind": "transfer-wrong-release-token",
     "stalled-waiter": "split-vote-livelock",
     "wait-ignored": scenario(
@@ -80,10 +79,6 @@ EXAMPLES = {
     "unchecked-validity": scenario({}, "1s", [LATE_REPLY]),
     "watchdog-gives-up": scenario({**RENEWS, "renew_after_error": False},
                                   faults=[{"error": "n1", "text": "OOM", "client": "A", "at": "500ms", "for": "200ms"}]),
-    "blocked-by-own-key": scenario({}, "1s", [{"drop_reply": ["A", "n1"], "reset": True, "at": "0s"}],
-                                   expect={"handover": "violated"}),
-    "no-cleanup": scenario({}, faults=[{"drop_reply": ["A", "n1"], "reset": True, "at": "0s"}],
-                           clients={"A": section("1s", wait="0s") + [{"sleep": "3s"}]}, expect={"handover": "holds"}),
     "pause": "gc-pause",
     "long-work": "expiry-during-outage",
     "outage": scenario(RENEWS, faults=[{"partition": ["A", "n1"], "at": "100ms", "for": "5s"}]),
@@ -93,13 +88,11 @@ EXAMPLES = {
     "eviction": "flushed-twice",
     "server-clock": "fast-server-clock",
     "client-clock": scenario({"claim": "deadline"}, "1s", [{"clock": "A", "freeze": True, "at": "100ms", "for": "3s"}]),
-    "slow-network": scenario({"claim": "deadline", "check_elapsed": True}, ttl="10ms",
-                             network={"latency": {"median": "9ms", "p99": "10ms"}},
-                             clients={"A": section("1ms", wait="3s")}),
     "split-vote": "split-vote-livelock --set lock.retry=400ms",
 }
 # Further examples, which once got another cause.
 REGRESSIONS = [
+    ("unchecked-validity", scenario({"claim": "deadline"}, "1s", [LATE_REPLY, SHORT_PAUSE])),
     # The sender's own token is not a value that means "free", even if its release writes it.
     ("overwritten-by-non-owner", scenario(
         {"release": [{"send": ["SET", "$key", "$token", "XX", "PX", "$lease_ms"]}, {"script": IF_OWNER % "'DEL', KEYS[1]"}]},
@@ -131,7 +124,7 @@ DRIVER_EXAMPLES = {
     "unbounded-call": driver("regressions/clock-as-fencing-token.js", clients={"A": section("1s"), "B": section("1s", "500ms", "0s")}),
     "library-crash": "redis-semaphore-read-only",
     "slow-handover": driver("locks/bug-js-missed-wakeup.js", work="550ms", expect={"handover": "violated"},
-                            faults=[{"pause": "B", "on": {"client": "B", "point": "command_sent"}, "for": "200ms"}]),
+                            faults=[{"pause": "B", "on": {"client": "B", "point": "command_sent"}, "for": "90ms"}]),
     "no-timeout": "redlock4-dead-node",
     "slow-recovery": flawed({"cool_down": 30.0}, clients={"A": section("1ms") + section("1ms", "1s", "60s")},
                             faults=[{"error": "n1", "text": "OOM", "at": "500ms", "for": "2s"}]),
@@ -140,8 +133,9 @@ DRIVER_EXAMPLES = {
                                faults=[{"flush": "n1", "at": "100ms"}]),
     "abandoned-key": "redis-py-interrupted-acquire",
 }
-# Only a mutant of the lock library has this cause. tests/system/mutants checks it.
-MUTANT_CAUSES = {"false-result"}
+# A finding has these names only if no command shows a cause. The two contract tests check the clauses.
+CLAUSES = {"unconfirmed", "extended-after-loss", "granted-after-expiry", "lost-undisturbed", "extend-failed",
+           "release-failed", "refused"}
 # tests/applications checks these.
 APPLICATION_CAUSES = {"race", "breaks-after", "printed-overlap"}
 
@@ -197,9 +191,9 @@ def check(name, example, folder):
 
 
 def main():
-    table = re.findall(r'\{Cause::\w+,\s+"([\w-]+)"', (ROOT / "reports/explain/diagnosis/causes.h").read_text())
+    table = re.findall(r'\{\w+::\w+,\s+"([\w-]+)"', (ROOT / "reports/explain/diagnosis/causes.cc").read_text())
     problems = [f"{name} needs both a row and an example"
-                for name in set(table) ^ {*EXAMPLES, *DRIVER_EXAMPLES, *MUTANT_CAUSES, *APPLICATION_CAUSES}]
+                for name in set(table) ^ {*EXAMPLES, *DRIVER_EXAMPLES, *CLAUSES, *APPLICATION_CAUSES}]
 
     for name, example in DRIVER_EXAMPLES.items() if "--drivers" in sys.argv else [*EXAMPLES.items(), *REGRESSIONS]:
         with tempfile.TemporaryDirectory() as folder:

@@ -37,13 +37,14 @@ struct Overlap {
   }
 
   // Returns the cause of the two holders. Expects the explanation to have the same one.
-  Cause cause() const {
+  std::string_view cause() const {
     constexpr auto kOverlap = check::Invariant::mutual_exclusion;
     const model::Scenario parsed = scenario();
     const report::ViolationRun run = record_violation(parsed, 1, "");
-    const Cause labelled = classify(parsed, run.history, run.check_result, kOverlap).at(0).cause();
-    EXPECT_EQ(report::explain(run.history, run.check_result, kOverlap).diagnosis.cause, labelled);
-    return labelled;
+    const report::Topic labelled =
+        classify(parsed, run.history, run.check_result, kOverlap).at(0).topic();
+    EXPECT_EQ(report::explain(run.history, run.check_result, kOverlap).diagnosis.topic(), labelled);
+    return report::info(labelled).name;
   }
 };
 
@@ -58,19 +59,19 @@ TEST(Diagnosis, DriftExcusesOnlyWhatItsErrorCovers) {
   const auto with = [](int ppm) {
     return Overlap{.claim = "deadline_from_reply", .faults = kLateReply + "," + server_drift(ppm)};
   };
-  EXPECT_EQ(with(1).cause(), Cause::wrong_deadline);
-  EXPECT_EQ(with(15'000).cause(), Cause::wrong_deadline);
+  EXPECT_EQ(with(1).cause(), "wrong-deadline");
+  EXPECT_EQ(with(15'000).cause(), "wrong-deadline");
   EXPECT_EQ(Overlap({.claim = "deadline", .faults = server_drift(900'000)}).cause(),
-            Cause::server_clock);
+            "server-clock");
 }
 
 TEST(Diagnosis, ClockThatErrsInTheSafeDirectionExcusesNothing) {
-  EXPECT_EQ(Overlap({.ttl = "1000", .faults = server_drift(-100'000)}).cause(), Cause::short_ttl);
+  EXPECT_EQ(Overlap({.ttl = "1000", .faults = server_drift(-100'000)}).cause(), "short-ttl");
 }
 
 TEST(Diagnosis, ShortTtlIsTheCauseOnlyIfTheWholeLeaseWouldHaveSufficed) {
-  EXPECT_EQ(Overlap({.ttl = "1800", .work = "1900ms"}).cause(), Cause::short_ttl);
-  EXPECT_EQ(Overlap({.ttl = "1983", .work = "3s"}).cause(), Cause::long_work);
+  EXPECT_EQ(Overlap({.ttl = "1800", .work = "1900ms"}).cause(), "short-ttl");
+  EXPECT_EQ(Overlap({.ttl = "1983", .work = "3s"}).cause(), "long-work");
 }
 
 TEST(Diagnosis, ShortTtlIsHarmlessIfTheKeyOutlastsTheDeadline) {
@@ -83,22 +84,22 @@ TEST(Diagnosis, ShortTtlIsHarmlessIfTheKeyOutlastsTheDeadline) {
                                                                     "reconnect.json"));
   for (std::uint64_t seed = 1; seed <= 20; ++seed) {
     const report::ViolationRun run = record_violation(scenario, seed, "");
-    EXPECT_EQ(classify(scenario, run.history, run.check_result).at(0).cause(), Cause::long_work);
+    EXPECT_EQ(classify(scenario, run.history, run.check_result).at(0).title(), "long-work");
   }
 }
 
 TEST(Diagnosis, PauseIsTheCauseOnlyIfTheWorkWouldHaveFitted) {
   const std::string pause = R"({ "pause": "A", "at": "500ms", "for": "2s" })";
-  EXPECT_EQ(Overlap({.faults = pause}).cause(), Cause::pause);
-  EXPECT_EQ(Overlap({.work = "9s", .faults = pause}).cause(), Cause::long_work);
+  EXPECT_EQ(Overlap({.faults = pause}).cause(), "pause");
+  EXPECT_EQ(Overlap({.work = "9s", .faults = pause}).cause(), "long-work");
 }
 
 TEST(Diagnosis, EvictionIsTheCauseOnlyIfItRemovedTheKey) {
   const auto evict = [](const char* key) {
     return fmt::format(R"({{ "evict": "n1", "key": "{}", "at": "100ms" }})", key);
   };
-  EXPECT_EQ(Overlap({.faults = evict("job")}).cause(), Cause::eviction);
-  EXPECT_EQ(Overlap({.ttl = "1000", .faults = evict("other")}).cause(), Cause::short_ttl);
+  EXPECT_EQ(Overlap({.faults = evict("job")}).cause(), "eviction");
+  EXPECT_EQ(Overlap({.ttl = "1000", .faults = evict("other")}).cause(), "short-ttl");
 }
 
 TEST(Diagnosis, MistakeInAnUnusualCallIsAnotherFinding) {
@@ -106,7 +107,7 @@ TEST(Diagnosis, MistakeInAnUnusualCallIsAnotherFinding) {
   EXPECT_EQ(deleted.group(), "bug-deleted-by-owner");
   deleted.diagnosis.call = report::LockCall::renewal;
   EXPECT_EQ(deleted.group(), "bug-deleted-by-owner-in-renewal");
-  EXPECT_EQ(cause_of_title(deleted.title()), Cause::deleted_by_owner);
+  EXPECT_EQ(topic_of_title(deleted.title()), report::Topic(Cause::deleted_by_owner));
 }
 
 }  // namespace

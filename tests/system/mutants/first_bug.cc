@@ -55,12 +55,12 @@ std::string describe(const Search& search, const model::Scenario& scenario,
   const auto shrunk = explore::shrink(search.subject, bug.group(), example, [] { return false; });
   const auto found = search.subject.parse(shrunk.trial).value_or(model::Scenario());
   return fmt::format("{:6} {:7}  {}: {} ({})", found.faults.size(), found.clients.size(),
-                     found.name, shrunk.violation.title(), name(bug.invariant));
+                     found.name, shrunk.violation.group(), name(bug.invariant));
 }
 
-// A step of the wall clock is a bug only for the lock library, which claims to survive it.
+// The search would follow a lead up, and a protocol's reliance on the wall clock is never a bug.
 bool is_mistake(const analysis::Violation& one) {
-  return one.is_bug() || one.cause() == report::Cause::wall_clock;
+  return one.is_bug() || random::is_lead(one) || one.diagnosis.is(contract::Excuse::wall_clock);
 }
 
 }  // namespace

@@ -60,7 +60,7 @@ bool check_control(const NegativeControl& control, Scenario scenario, bool mutat
   simulated::SimRun run(scenario);
   for (std::uint64_t seed = 1; seed <= kSeeds; ++seed) {
     const check::CheckResult& result = run.run(seed);
-    batch.add(run.history(), check::with_retry_progress(run.history(), result));
+    batch.add(run.history(), check::with_lock_core_rules(run.history(), result));
   }
 
   bool good = true;

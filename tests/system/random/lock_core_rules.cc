@@ -30,16 +30,21 @@ class LockCoreRules {
                  const Witness& witness) const {
     if (invariant == Invariant::mutual_exclusion && granted_lost_lease(witness)) return true;
 
-    const Cause cause = diagnose(record_, result, invariant, witness).cause;
+    const report::Diagnosis found = diagnose(record_, result, invariant, witness);
+    const contract::Excuse cause = found.excuse;
+    if (is_lead({.diagnosis = found}) || invariant == Invariant::bounded_calls ||
+        witness.rule == check::Rule::late_grant)
+      return true;
+    if (invariant == Invariant::loss_notification && found.is(Cause::none)) return true;
     const auto guarantee = guarantee_of(invariant, witness);
-    if (guarantee == nullptr || cause == Cause::split_vote || cause == Cause::slow_network) {
+    if (guarantee == nullptr || cause == contract::Excuse::split_vote) {
       return false;
     }
 
     const bool had_time_to_notice =
-        (cause == Cause::eviction && invariant == Invariant::lease_exclusion &&
+        (cause == contract::Excuse::eviction && invariant == Invariant::lease_exclusion &&
          ignored_key_loss(witness)) ||
-        (cause == Cause::failover && invariant == Invariant::quorum_backed &&
+        (cause == contract::Excuse::failover && invariant == Invariant::quorum_backed &&
          ignored_failover(witness));
     return had_time_to_notice || !is_voided(guarantee);
   }
@@ -118,13 +123,18 @@ class LockCoreRules {
 
 }  // namespace
 
+bool is_lead(const analysis::Violation& violation) {
+  const report::Diagnosis& found = violation.diagnosis;
+  return found.cause != Cause::none && !found.is(Cause::unchecked_validity);
+}
+
 std::optional<Invariant> find_bug(const model::Scenario& scenario, const history::History& history,
                                   const check::CheckResult& result) {
   const auto found = analysis::classify(scenario, history, result);
   if (!found.empty() && found.front().is_bug()) return found.front().invariant;
   if (!history.setup.all_claim(&history::LockClaims::tracks_leases)) return std::nullopt;
 
-  const check::CheckResult strict = check::with_retry_progress(history, result);
+  const check::CheckResult strict = check::with_lock_core_rules(history, result);
   if (strict.verdict != check::RunVerdict::violated) return std::nullopt;
   const LockCoreRules rules(scenario, history);
   for (const Invariant invariant : check::kBySeverity) {

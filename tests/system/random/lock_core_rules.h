@@ -5,6 +5,7 @@
 #include <optional>
 
 #include "reports/check/checker.h"
+#include "scenarios/src/analysis/classify.h"
 #include "scenarios/src/model/model.h"
 
 namespace holdfast::random {
@@ -14,5 +15,9 @@ namespace holdfast::random {
 std::optional<check::Invariant> find_bug(const model::Scenario& scenario,
                                          const history::History& history,
                                          const check::CheckResult& result);
+
+// Returns true if a command shows a mistake that a correct lock never makes, even if it was
+// harmless.
+bool is_lead(const analysis::Violation& violation);
 
 }  // namespace holdfast::random

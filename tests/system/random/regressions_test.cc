@@ -75,7 +75,7 @@ TEST(RandomRegressions, InvariantsHold) {
     simulated::SimRun run(scenario);
     const check::CheckResult& result = run.run(found.seed);
     const check::Finding finding =
-        check::with_retry_progress(run.history(), result)[found.invariant];
+        check::with_lock_core_rules(run.history(), result)[found.invariant];
     EXPECT_EQ(finding.state, check::State::held) << name << ": " << finding.why;
   }
 }

@@ -9,6 +9,8 @@
 
 #include "reports/check/context.h"
 #include "reports/check/timeline_builder.h"
+#include "tests/system/random/cleanup_rules.h"
+#include "tests/system/random/reachability.h"
 
 namespace holdfast::check {
 namespace {
@@ -47,7 +49,6 @@ class Progress {
         setup_(context.lock(lock)),
         lock_(lock),
         first_cell_(context.timeline.first_cell(lock)),
-        reach_(context.workspace.reachability),
         cells_(context.workspace.cells) {
     round_ = setup_.poll + 2 * setup_.request_timeout;
     const Nanos rounds = std::max(kRounds * round_, kReconnect + round_);
@@ -97,7 +98,7 @@ class Progress {
   const history::LockSetup& setup_;
   LockIndex lock_;
   std::uint32_t first_cell_;
-  Reachability& reach_;
+  Reachability reach_;
   CellKeys& cells_;
   std::vector<LockIndex> group_;  // This lock and those that are acquired together with it.
   std::multimap<ActorId, Waiter> waiters_;
@@ -531,7 +532,7 @@ std::string check_retry_progress(CheckContext& context) {
 
 }  // namespace
 
-CheckResult with_retry_progress(const history::History& history, CheckResult result) {
+CheckResult with_lock_core_rules(const history::History& history, CheckResult result) {
   const history::Setup& setup = history.setup;
   if (!setup.all_claim(&history::LockClaims::tracks_leases) || !setup.evidence.server_keys) {
     return result;
@@ -545,7 +546,19 @@ CheckResult with_retry_progress(const history::History& history, CheckResult res
   progress.check = [](CheckContext& one) { one.finish(check_retry_progress(one)); };
   if (result[progress.id].state != State::violated) context.run(progress);
 
-  if (result[progress.id].state == State::violated) result.verdict = RunVerdict::violated;
+  // These rules can only add violations.
+  for (const auto& [id, rule] : {std::pair(Invariant::leak, &check_prompt_cleanup),
+                                 std::pair(Invariant::zombie_renewal, &check_late_renewals)}) {
+    const Finding before = result[id];
+    InvariantInfo stricter = info(id);
+    stricter.check = rule;
+    result[id].witnesses.clear();
+    context.run(stricter);
+    if (result[id].state != State::violated) result[id] = before;
+  }
+
+  if (std::ranges::count(result.findings, State::violated, &Finding::state) > 0)
+    result.verdict = RunVerdict::violated;
   return result;
 }
 

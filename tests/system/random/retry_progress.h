@@ -32,8 +32,8 @@
 
 namespace holdfast::check {
 
-// Returns `result` with this rule applied to `progress`, in addition to the checker's own rules.
+// Returns `result` with this rule applied to `progress`, and with those of cleanup_rules.h.
 // Changes nothing unless all clients use the lock core, and the history has the servers' keys.
-CheckResult with_retry_progress(const history::History& history, CheckResult result);
+CheckResult with_lock_core_rules(const history::History& history, CheckResult result);
 
 }  // namespace holdfast::check

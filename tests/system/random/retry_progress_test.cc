@@ -7,7 +7,7 @@
 namespace holdfast::check {
 namespace {
 
-CheckResult strict(HistoryBuilder h) { return with_retry_progress(h.history, h.check()); }
+CheckResult strict(HistoryBuilder h) { return with_lock_core_rules(h.history, h.check()); }
 
 constexpr auto kProgress = Invariant::progress;
 const std::string kNone = "not checked: a waiter could not reach a quorum";
@@ -208,7 +208,7 @@ TEST(RetryProgress, NotCheckedIfQuorumIsUnreachable) {
   // Missing replicas remain the reason even if an attempt has left a key.
   EXPECT_EQ(blocked([](H& h) {
               h.lock().replicas = 1;
-              h.calls("A").sends("A", "a1").sets("A", "a1", 60'000).returns("A", 1);
+              h.calls("A").sends("A", "a1").sets("A", "a1", 60'000).returns("A", /*cancelled*/ 6);
             }),
             few);
   // No server executed the attempts, although no fault explains it.
@@ -313,7 +313,7 @@ TEST(RetryProgress, TimerFollowsWaitersClock) {
 
 TEST(RetryProgress, NotCheckedWithoutGrantOrExpiredTimer) {
   HistoryBuilder h;
-  h.at(0).calls("A").at(3'000).returns("A", 4).ends(5'000);
+  h.at(0).calls("A").at(3'000).returns("A", /*cancelled*/ 6).ends(5'000);
   EXPECT_EQ(state(strict(h), kProgress), kNoGrant);
 }
 

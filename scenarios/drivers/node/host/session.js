@@ -23,14 +23,18 @@ function printError(error) {
   writeSync(2, `${lines.filter((line) => !line.includes(__dirname)).join("\n")}\n`);
 }
 
+let protectedCodeThrows = false; // Whether the release that has just been called says so.
+
 /** Turns a function like withLock(body) into a lock: its body lasts until the release. */
 function hold(withLock) {
   return new Promise((entered, failed) => {
     const body = () =>
-      new Promise((leave) => {
+      new Promise((leave, fail) => {
         const release = async () => {
-          leave();
-          await finished;
+          // The lock may pass the exception on, wrap it or swallow it.
+          const throws = protectedCodeThrows;
+          throws ? fail(new Error("the protected code has failed")) : leave();
+          await (throws ? finished.catch(() => {}) : finished);
         };
         entered({ release });
       });
@@ -121,6 +125,7 @@ class Session {
       }
       case "release":
         this.#locks.delete(message.lock);
+        protectedCodeThrows = Boolean(message.throws);
         return { ok: Boolean((await lock.release()) ?? true) };
       default:
         throw new DriverError(`unknown message type: ${message.type}`);

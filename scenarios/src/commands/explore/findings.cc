@@ -50,11 +50,6 @@ Json observed_expectations(const Scenario& scenario, std::uint64_t seeds) {
     if (statistics.checked < seeds || count.not_checked > 0) keys["min_checked"] = 0;
   }
 
-  // A key that is only a weakness counts as a leak if the file mentions `handover`.
-  if (keys["expect"].contains("leak") && !keys["expect"].contains("handover")) {
-    keys["expect"]["handover"] = "holds";
-    keys["min_checked"] = 0;
-  }
   return keys;
 }
 
@@ -91,24 +86,24 @@ void search_again(const Subject& fixed, const Scenario& found, const analysis::V
 void search_for_side_effects(const Subject& subject, const Subject& fixed,
                              const SearchOptions& options, report::TestedFix& fix) {
   const auto bugs_of = [&](const Subject& lock, std::uint64_t runs) {
-    std::set<report::Cause> bugs;
+    std::set<report::Topic> bugs;
     SearchOptions brief{.filter = options.filter, .seed = options.seed, .runs = runs};
     brief.should_stop = options.should_stop;
     brief.on_run = [&](const std::vector<analysis::Violation>& found) {
       for (const analysis::Violation& one : found) {
-        if (one.is_bug()) bugs.insert(one.cause());
+        if (one.is_bug()) bugs.insert(one.topic());
       }
     };
     search(lock, brief);
     return bugs;
   };
 
-  std::set<report::Cause> added = bugs_of(fixed, options.runs / 4);
+  std::set<report::Topic> added = bugs_of(fixed, options.runs / 4);
   if (added.empty()) return;
-  for (const report::Cause known : bugs_of(subject, options.runs)) added.erase(known);
+  for (const report::Topic known : bugs_of(subject, options.runs)) added.erase(known);
   if (added.empty() || options.should_stop()) return;
   fix.violates_another = true;
-  fix.detail += fmt::format("; but it brings the bug {}", info(*added.begin()).name);
+  fix.detail += fmt::format("; but it brings the bug {}", report::info(*added.begin()).name);
 }
 
 // Repeats the faults that took the key from the lock's server on the masters that a fix adds.
@@ -117,7 +112,7 @@ void search_for_side_effects(const Subject& subject, const Subject& fixed,
 void repeat_on_added_masters(const Scenario& found, const Finding& finding,
                              report::TestedFix& fix) {
   // Independent masters have no failover to repeat.
-  if (finding.violation.cause() == report::Cause::failover) return;
+  if (finding.violation.diagnosis.is(report::Excuse::failover)) return;
 
   for (analysis::Fix& changed : analysis::applicable_fixes(found)) {
     const std::vector<std::string>& nodes = changed.scenario.lock.nodes;
@@ -174,8 +169,7 @@ void add_tested_fixes(const Subject& subject, const Scenario& found, const Searc
 
 // Returns true if the finding is worth replays that take a driver seconds.
 bool deserves_replays(const Subject& subject, const Finding& finding) {
-  return (finding.violation.is_bug() && !finding.violation.symptom_of) ||
-         !uses_drivers(subject.scenario);
+  return finding.violation.is_bug() || !uses_drivers(subject.scenario);
 }
 
 // Returns how many runs may go into shrinking an example. Only those of drivers are limited.
@@ -188,7 +182,7 @@ std::uint64_t shrinking_runs(const Subject& subject, const SearchResult& result,
 
   // A random trial is larger, and may have any number of faults that it does not need.
   const bool is_random = example.rank.back() >= result.planned.size();
-  if (example.is_symptom() || violation.is_limit()) return is_random ? kFewRuns : 0;
+  if (violation.is_limit()) return is_random ? kFewRuns : 0;
   const std::uint64_t runs = violation.is_bug() ? kManyRuns : kFewRuns;
   return is_random ? 3 * runs : runs;
 }
@@ -232,67 +226,94 @@ void explain_finding(const Subject& subject, Finding& finding) {
   for (const check::Invariant invariant : check::kBySeverity) {
     const auto all =
         analysis::classify(*found, finding.run.history, finding.run.check_result, invariant);
-    if (std::ranges::count(all, finding.violation.cause(), &analysis::Violation::cause) > 0) {
+    if (std::ranges::count(all, finding.violation.topic(), &analysis::Violation::topic) > 0) {
       caused.push_back(invariant);
     }
   }
-  if (caused.empty()) caused = {finding.violation.invariant};  // A replay decided its cause.
   finding.harm = report::what_happened(caused, found->lock.permits > 1);
 
   analysis::explain_violation(finding.violation, finding.run);
   finding.explanation = finding.run.explanation;
+  HOLDFAST_CHECK(finding.violation.label() == finding.explanation.diagnosis.label);
   finding.violation.diagnosis = finding.explanation.diagnosis;
   finding.is_explained = true;
-  if (!finding.violation.symptom_of) analysis::locate_source(*found, finding.run);
+  analysis::locate_source(*found, finding.run);
 }
 
-// Returns true if `later` is the mistake of `earlier` again: it occurred only together with that
-// bug, or the same call sent the same faulty command in both.
-bool is_symptom_of(const Finding& later, const Finding& earlier) {
-  if (later.violation.symptom_of) return later.violation.symptom_of == earlier.violation.cause();
-
-  const auto mistake_of = [](const Finding& finding) {
+// Returns true if both findings blame the same command from the same place. Without a source line,
+// the call stands for the place.
+bool has_same_line(const Finding& one, const Finding& other) {
+  const auto line_of = [](const Finding& finding) {
     const report::FaultyCommand& command = finding.explanation.command;
-    return std::tuple(finding.violation.diagnosis.call, command.id.substr(command.id.find(' ') + 1),
-                      command.script);
+    const std::vector<report::Frame>& stack = finding.run.location.stack;
+    const std::string call(stack.empty() ? name(finding.violation.diagnosis.call) : "");
+    return std::tuple(stack, call, command.id.substr(command.id.find(' ') + 1), command.script);
   };
-  // A late grant is a mistake in handling the reply, whatever the command was.
-  const report::Cause cause = later.violation.cause();
-  return is_shown_by_command(cause) && cause != report::Cause::granted_after_expiry &&
-         !later.explanation.command.id.empty() && mistake_of(later) == mistake_of(earlier);
+  // These mistakes are in what the client does with a reply, or does not send.
+  const auto blames_command = [](const Finding& finding) {
+    using enum report::Cause;
+    const report::Diagnosis& found = finding.violation.diagnosis;
+    return found.cause != none && !finding.explanation.command.id.empty() &&
+           !found.is(unchecked_validity, wrong_deadline, not_renewed, wait_ignored, busy_loop);
+  };
+  return blames_command(one) && blames_command(other) && line_of(one) == line_of(other);
 }
 
-// Lists each symptom below the earlier finding that it belongs to, and removes it.
-void merge_symptoms(std::vector<Finding>& findings) {
+// Lists each finding below the first one with the same faulty line, and removes it.
+void merge_same_lines(const Subject& subject, std::vector<Finding>& findings) {
   for (auto next = findings.begin(); next != findings.end();) {
     const auto first = std::find_if(findings.begin(), next, [&](const Finding& earlier) {
-      const auto is_its_cause = [&](const analysis::Violation& listed) {
-        return next->violation.symptom_of == listed.cause();
-      };
-      return is_symptom_of(*next, earlier) || std::ranges::any_of(earlier.symptoms, is_its_cause);
+      // The search may have stopped at this bug, so it must not pass as an accepted one.
+      const bool would_hide =
+          next->violation.is_bug() && subject.accepted.contains(earlier.violation.title());
+      return !would_hide && has_same_line(*next, earlier);
     });
     if (first == next) {
       ++next;
       continue;
     }
-    first->symptoms.push_back(next->violation);
+    first->same_line.push_back(next->violation);
     next = findings.erase(next);
   }
 }
 
-// Finds out whether the stalled waiter of a finding recovers if it waits for longer.
-void await_recovery(const Subject& subject, Finding& finding) {
-  analysis::Violation& violation = finding.violation;
-  if (violation.cause() != report::Cause::stalled_waiter || violation.symptom_of) return;
+// Returns true if the bug `known` says all that another finding, `repeated`, can be trusted to say.
+bool supersedes(const Subject& subject, const SearchResult& result,
+                const analysis::Violation& known, const analysis::Violation& repeated) {
+  if (!known.is_bug() || repeated.is_limit()) return false;
 
-  const auto found = subject.parse(finding.trial);
-  HOLDFAST_CHECK(found.has_value());
-  simulated::SimRun run(*found);
-  const auto& witnesses = run.run(finding.seed)[violation.invariant].witnesses;
-  if (violation.witness >= witnesses.size()) throw NotReproducible();
-  analysis::await_recovery(
-      {*found, report::Record(run.history()), violation.invariant, witnesses[violation.witness]},
-      violation.diagnosis);
+  // If an application needs no fault to go wrong, the faults of other runs prove nothing. Neither
+  // does a clock that jumps in the run of a broken lock.
+  const bool is_of_clock =
+      repeated.diagnosis.is(report::Excuse::wall_clock) && known.invariant == repeated.invariant;
+  const bool is_milder_form =
+      known.title() == repeated.title() || known.diagnosis.is(report::Cause::race) || is_of_clock;
+  if (!repeated.is_bug() && is_milder_form) return true;
+
+  // Harm without a known cause may come from a bug that fails the test anyway: from one of the same
+  // run, or from any if the keys could not be followed.
+  if (repeated.diagnosis.cause != report::Cause::none || subject.accepted.contains(known.title()))
+    return false;
+  if (result.stopped_at_bug && repeated.is_bug()) return known.topic() < repeated.topic();
+  const bool needs_keys = repeated.invariant != check::Invariant::bounded_calls &&
+                          repeated.invariant != check::Invariant::library_crash;
+  return needs_keys && known.diagnosis.cause != report::Cause::none &&
+         result.examples.at(repeated.group()).lacks_keys();
+}
+
+// Returns the examples that no other one supersedes.
+std::vector<std::pair<std::string, Example>> distinct_examples(const Subject& subject,
+                                                               const SearchResult& result) {
+  std::vector<std::pair<std::string, Example>> distinct;
+  for (const auto& one : result.examples) {
+    const analysis::Violation own = plain_finding(subject, one.first, one.second).violation;
+    const auto is_better = [&](const auto& other) {
+      const auto known = analysis::violation_of_group(other.first, other.second.invariant);
+      return known && supersedes(subject, result, *known, own);
+    };
+    if (std::ranges::none_of(result.examples, is_better)) distinct.emplace_back(one);
+  }
+  return distinct;
 }
 
 // Returns the value of the key "finding". If the subject is itself a finding, names its source.
@@ -343,7 +364,7 @@ void complete_finding(const Subject& subject, const SearchOptions& options, bool
   const std::uint64_t seeds = uses_drivers(*found) ? kSeedsWithDrivers : kSeedsPerFinding;
   Json keys = observed_expectations(*found, std::max(has_time ? seeds : 0, finding.seed));
   keys["name"] = finding.name;
-  std::string_view reason = info(finding.violation.cause()).reason;
+  std::string_view reason = finding.violation.reason();
   reason.remove_suffix(1);  // A description has no full stop.
   keys["description"] = reason;
   keys["finding"] =
@@ -358,7 +379,7 @@ void complete_finding(const Subject& subject, const SearchOptions& options, bool
     for (const std::string& line : report::wrap(text, 97)) finding.text += "// " + line + "\n";
   };
   const std::string& sentence = finding.explanation.sentence;
-  const bool has_paths = is_crash(finding.violation.cause());
+  const bool has_paths = finding.violation.invariant == check::Invariant::library_crash;
   const std::string summary = has_paths ? without_folders(sentence) : sentence;
   comment(fmt::format("Found by Holdfast. {}.",
                       finding.is_explained ? summary : "`holdfast run --explain` explains it"));
@@ -370,33 +391,11 @@ void complete_finding(const Subject& subject, const SearchOptions& options, bool
   finding.text += subject.file_text(finding.trial, keys.dump());
 }
 
-// A run whose keys could not be followed shows the harm of a bug, but not its cause. Removes that
-// harm while there are bugs with a known cause. No key can explain a call that outlasts its bound.
-void remove_unexplained_harm(std::vector<Finding>& findings) {
-  const auto has_keys = [](const Finding& one) {
-    return one.run.history.setup.evidence.server_keys;
-  };
-  const auto has_known_cause = [&](const Finding& one) {
-    return one.is_explained && one.violation.is_bug() && has_keys(one) && !one.violation.symptom_of;
-  };
-  if (std::ranges::none_of(findings, has_known_cause)) return;
-  std::erase_if(findings, [&](const Finding& one) {
-    return one.is_explained && one.violation.is_bug() && !has_keys(one) &&
-           can_be_symptom(one.violation.cause()) &&
-           one.violation.invariant != check::Invariant::bounded_calls;
-  });
-}
-
 }  // namespace
 
 std::vector<Finding> make_findings(const Subject& subject, const SearchResult& result,
                                    const SearchOptions& options, Depth depth) {
-  // If an application needs no fault to go wrong, the faults of other runs prove nothing.
-  std::vector<std::pair<std::string, Example>> examples(result.examples.begin(),
-                                                        result.examples.end());
-  if (result.examples.contains("bug-race")) {
-    std::erase_if(examples, [](const auto& one) { return one.first.starts_with("weakness-"); });
-  }
+  const auto examples = distinct_examples(subject, result);
   const auto is_wanted = [depth](const Finding& finding) {
     return !finding.violation.is_limit() || depth >= Depth::design_limits;
   };
@@ -413,18 +412,14 @@ std::vector<Finding> make_findings(const Subject& subject, const SearchResult& r
       static_cast<Shrunk&>(finding) =
           shrink(subject, group, example, shrinking.should_stop,
                  shrinking_runs(subject, result, example, finding.violation));
-      await_recovery(subject, finding);
     });
     if (!was_shrunk) finding.complete = false;
-    if (!was_shrunk && example.is_symptom()) finding.trial.clear();
   });
-  // It is unknown under which bug these symptoms belong.
-  std::erase_if(findings, [](const Finding& finding) { return finding.trial.empty(); });
 
   // Shrinking can move an example to another group. Keep the most severe and smallest of each.
   std::ranges::sort(findings, {}, [](const Finding& finding) {
     const analysis::Violation& violation = finding.violation;
-    return std::tuple(violation.cause(), violation.title(), violation.symptom_of.has_value(),
+    return std::tuple(violation.label(), violation.topic(), violation.title(),
                       violation.severity_rank(), finding.trial.size(), finding.trial);
   });
   const auto group_of = [](const Finding& finding) { return finding.violation.group(); };
@@ -435,8 +430,7 @@ std::vector<Finding> make_findings(const Subject& subject, const SearchResult& r
     options.on_progress("explaining " + group_of(findings[i]));
     if_time_remains([&] { explain_finding(subject, findings[i]); });
   });
-  remove_unexplained_harm(findings);
-  merge_symptoms(findings);
+  merge_same_lines(subject, findings);
 
   // A finding has several fixes, so each new search gets only a small share of the runs.
   SearchOptions per_fix = options;
@@ -466,7 +460,7 @@ void archive_findings(const Subject& subject, const std::string& folder) {
     // The prefix of rate.json also starts the findings of rate-limit.json.
     const auto is_own = [&, stem = model::stem(file)](const char* label) {
       const std::string start = prefix + label;
-      return stem.starts_with(start) && analysis::cause_of_title(stem.substr(start.size()));
+      return stem.starts_with(start) && analysis::topic_of_title(stem.substr(start.size()));
     };
     if (std::ranges::none_of(std::array{"bug-", "weakness-", "limit-"}, is_own)) continue;
     if (const auto problem = report::create_folder(folder, archive.filename())) {

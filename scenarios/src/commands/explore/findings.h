@@ -21,9 +21,9 @@ struct Finding : Shrunk {
   std::string harm = {};        // What the cause did to the user, such as "two holders".
   std::uint64_t first_run = 0;  // As in Example.
   std::vector<report::TestedFix> fixes = {};
-  std::vector<analysis::Violation> symptoms = {};  // Further harm from the same mistake.
-  std::string text = {};                           // A scenario file that meets its expectations.
-  report::ViolationRun run = {};                   // The history and its check result.
+  std::vector<analysis::Violation> same_line = {};  // Further findings with its faulty line.
+  std::string text = {};                            // A scenario file that meets its expectations.
+  report::ViolationRun run = {};                    // The history and its check result.
 
   // The caller sets these.
   std::string live = {};                      // The result on real Redis.

@@ -6,6 +6,7 @@
 #include "reports/check/thresholds.h"
 #include "scenarios/src/commands/explore/application_trials.h"
 #include "scenarios/src/commands/explore/site_trials.h"
+#include "scenarios/src/model/parse.h"
 #include "scenarios/src/worlds/common/lock_claims.h"
 #include "scenarios/src/worlds/simulated/sim_run.h"
 
@@ -37,6 +38,8 @@ class OtherTrials : TrialParts {
   std::vector<PlannedTrial> situations() {
     add_failover();
     add_faults_on_holder();
+    add_former_holders();
+    add_evictions();
     add_faults_on_waiter();
     add_long_outages();
     add_wrong_clocks();
@@ -61,6 +64,14 @@ class OtherTrials : TrialParts {
     // The second holder has waited for long, and holds the lock when the first one releases it.
     add("work beyond the TTL",
         workload({holder(has_watchdog ? 350 : 150), waiter(has_watchdog ? 150 : 90)}));
+
+    // A newcomer tries once, as soon as the release must have taken effect.
+    const Ms later =
+        percent(10) + std::chrono::ceil<Ms>(Duration(check::kBackgroundGrace + check::kTransit));
+    Workload turns = workload({holder(10), poller("N", later, percent(10), 1)});
+    add("single try after a release", turns);
+    turns.clients.front().steps.back().throws = true;
+    if (scenario.lock.driver()) add("protected code throws", turns);
   }
 
   // Callers in one process take the lock without working, and some give up within a round trip or
@@ -80,8 +91,6 @@ class OtherTrials : TrialParts {
     Workload load = workload({rapid("A", Ms(2)), in_process_of_a(rapid("B", long_wait)),
                               in_process_of_a(rapid("C", {})), rapid("D", long_wait)});
     add("rapid callers", load);
-    add("rapid callers on a slow link", load,
-        on_masters(model::Delay{.by = Ms(2)}, "A", {.at = Ms()}));
   }
 
   void add_lasting_conditions() {
@@ -92,14 +101,52 @@ class OtherTrials : TrialParts {
           on_masters(slow, "A", held_));
     }
 
+    // A deadline that counts from the reply is late by the delay. Timeouts must not be reached.
+    const model::Delay late{.by = std::min(percent(3), Ms(100)), .direction = Direction::to_client};
+    add("slow grant", workload({holder(120), waiter(25, percent(60))}),
+        on_masters(late, "A", {.at = Ms()}));
+
     // A minority fails for good while A holds the lock.
-    for (const bool is_dead : {true, false}) {
-      Faults faults =
-          is_dead ? on_masters(model::Crash{}, "", held_) : on_masters(model::Pause{}, "", held_);
-      faults.erase(faults.begin(), faults.end() - (std::ssize(faults) - 1) / 2);
-      if (faults.empty()) return;
-      add(is_dead ? "dead minority" : "silent minority",
-          with_epilogue({extending(holder(has_watchdog ? 150 : 90), 1), waiter(50)}), faults);
+    const std::array<std::pair<const char*, model::Fault>, 3> failures{
+        {{"dead minority", model::Crash{}},
+         {"silent minority", model::Pause{}},
+         {"erroring minority", rejected_writes()}}};
+    for (const auto& [name, failure] : failures) {
+      const Faults faults = on_minority(on_masters(failure, "", held_));
+      Workload load = with_epilogue({extending(holder(has_watchdog ? 150 : 90), 1), waiter(50)});
+      load.clients.push_back(poller("N", 4 * long_wait, percent(10), 1));
+      if (!faults.empty()) add(name, load, faults);
+    }
+  }
+
+  // A loses the lock or dies, and what it leaves behind must harm nobody.
+  void add_former_holders() {
+    add("crash after a long hold", workload({extending(holder(900), 26), waiter(25, percent(800))}),
+        {on_process(model::Crash{}, "A", at_hit("A", Failpoint::acquired, 1, percent(800)))});
+
+    const FaultSpec pause = on_process(model::Pause{}, "A", held_, percent(200));
+    const ClientSpec unaware = extending(holder(500), 9);
+    add("rival comes and goes in a pause", workload({unaware, waiter(10, percent(150))}), {pause});
+    add("successor crashes",
+        workload(
+            {unaware, waiter(90, percent(150)), client("C", percent(220), long_wait, percent(10))}),
+        {pause, on_process(model::Crash{}, "B", {.at = percent(215)})});
+  }
+
+  // A server evicts one of the lock's keys and keeps the others. C comes after A's release.
+  void add_evictions() {
+    constexpr std::size_t kMostKeys = 4;  // A fair lock has three.
+    const auto probe = with_workload(scenario, {holder(50)}, {}, percent(25));
+    if (!probe) return;
+    simulated::SimRun run(*probe);
+    run.run(kTrialSeed);
+
+    const std::vector<std::string> keys = run.used_keys();
+    for (const std::string& evicted : keys | std::views::take(kMostKeys)) {
+      if (history::token_text(evicted) != evicted) continue;  // A file cannot name a binary key.
+      add("one key evicted",
+          workload({holder(50), waiter(75), client("C", percent(60), {}, percent(10))}),
+          on_masters(model::Evict{evicted}, "", held_));
     }
   }
 
@@ -145,28 +192,20 @@ class OtherTrials : TrialParts {
   }
 
   void add_faults_on_holder() {
-    add("pause in a hold", workload({holder(75), waiter(25)}),
-        {on_process(model::Pause{}, "A", held_, percent(150))});
-    add("silent server for a single attempt",
-        with_epilogue({warmed_up(client("A", {}, {}, percent(50))), waiter(90, kAfterWarmUp)}),
-        on_masters(model::Partition{.direction = Direction::to_client}, "A", after_warm_up_,
-                   kAfterWarmUp / 2 + percent(130)));
     if (!has_watchdog) return;
 
     // The watchdog must notice that its key is another's, or is out of reach.
     add("long partition of a holder", workload({holder(350), waiter(90)}),
         on_masters(model::Partition{}, "A", held_, percent(300)));
-    add("outage of a holder", workload({holder(300), waiter(250)}),
-        on_masters(model::Partition{PartitionMode::refuse}, "A", held_, percent(45)));
   }
 
   void add_faults_on_waiter() {
     // B is paused between one of its first commands and A's release.
-    const ClientSpec late =
-        client("B", percent(25) - std::min(percent(25), Ms(50)), long_wait, percent(25));
+    const Ms half = std::min(percent(2), Ms(100));  // The whole is less than a request timeout.
+    const ClientSpec late = client("B", percent(25) - half, long_wait, percent(25));
     for (const std::size_t nth : {1U, 2U}) {
       add("pause around a release", workload({holder(25), late}),
-          {on_process(model::Pause{}, "B", at_command("B", nth), Ms(200))});
+          {on_process(model::Pause{}, "B", at_command("B", nth), 2 * half + Ms(1))});
     }
 
     // B's first attempt, or the command that follows it, is stuck on an old connection.
@@ -189,8 +228,16 @@ class OtherTrials : TrialParts {
     steps.insert(steps.end(),
                  {{.kind = sleep, .duration = kAfterWarmUp},
                   {.kind = repeat, .times = kFailures, .steps = turn.steps},
-                  {.kind = sleep, .duration = outage + Duration(check::kLongestRecovery)},
-                  {.kind = repeat, .times = 2, .steps = turn.steps}});
+                  {.kind = sleep, .duration = outage + Duration(check::kLongestRecovery)}});
+
+    // The last calls follow each other for longer than a stall may last.
+    const Duration retry = scenario.lock.options.retry;
+    const std::vector<Step> again{
+        turn.steps.front(), {release, key}, {.kind = sleep, .duration = retry}};
+    const auto tries = 2 + check::longest_stall(ttl.count(), 2 * retry.count()) / retry.count();
+    steps.push_back({.kind = repeat,
+                     .times = static_cast<int>(std::min<std::int64_t>(tries, 10'000)),
+                     .steps = again});
     Workload load = workload({{.name = "A", .steps = steps}});
     load.until_ms += to_ms(2 * outage + Duration(check::kLongestRecovery));
 
@@ -207,6 +254,10 @@ class OtherTrials : TrialParts {
         {on_process(ClockChange{ClockChange::Mode::freeze}, "A", held_, percent(150))});
     add("holder's clock jumps back", workload({holder(150), waiter(25)}),
         {on_process(ClockChange{.step = -ttl}, "A", at_command("A", 1))});
+    add("holder's clock is behind", pair,
+        {on_process(ClockChange{.step = -ttl / 2}, "A", {.at = Ms()})});
+    add("clock jumps during a wait", pair,
+        {on_process(ClockChange{.step = 2 * long_wait}, "B", {.at = percent(40)})});
     add("waiter's clock jumps ahead", pair,
         {on_process(ClockChange{.step = 2 * ttl}, "B", {.at = percent(10)})});
   }
@@ -247,11 +298,8 @@ static std::vector<PlannedTrial> lock_trials(const Subject& subject) {
 
 std::vector<PlannedTrial> plan_trials(const Subject& subject, const FaultFilter& filter) {
   auto plan = subject.scenario.application ? application_trials(subject) : lock_trials(subject);
-  std::erase_if(plan, [&](const PlannedTrial& one) {
-    const auto is_allowed = [&](const FaultSpec& fault) { return filter.allows(fault); };
-    const Faults& faults = one.trial.faults;
-    return (filter.max_faults == 0 && !faults.empty()) || !std::ranges::all_of(faults, is_allowed);
-  });
+  std::erase_if(plan,
+                [&](const PlannedTrial& one) { return !filter.allows_all(one.trial.faults); });
   return plan;
 }
 

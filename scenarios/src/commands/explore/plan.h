@@ -18,7 +18,7 @@ bool can_generate_clients(const model::Scenario& scenario);
 
 // Returns the trials that the lock supports and the filter allows, the most useful first. Each
 // counts as one fault, even if that hits several servers. Simulates
-// up to seven runs to find the sites, and throws like SimRun::run().
+// up to ten runs to find the sites, and throws like SimRun::run().
 std::vector<PlannedTrial> plan_trials(const Subject& subject, const FaultFilter& filter);
 
 // Returns the trial to run. If Trial::heals_during_hold is set, simulates the trial once to find

@@ -2,6 +2,7 @@
 // widely varying numbers. This reaches combinations that a uniform mix would mask.
 #pragma once
 
+#include <algorithm>
 #include <cstddef>
 #include <cstdint>
 #include <functional>
@@ -20,6 +21,11 @@ struct FaultFilter {
 
   bool allows(const model::FaultSpec& fault) const {
     return kinds.empty() || kinds.contains(kind_of(fault).name());
+  }
+  // A planned trial counts as one fault, even if that hits several servers.
+  bool allows_all(const std::vector<model::FaultSpec>& faults) const {
+    return std::ranges::all_of(faults,
+                               [this](const auto& one) { return max_faults > 0 && allows(one); });
   }
 };
 

@@ -48,8 +48,6 @@ SavedFindings::SavedFindings(const Subject& lock)
       continue;
     }
 
-    const auto known = analysis::cause_of_title(cause->text);
-    needs_keys |= known && is_shown_by_command(*known);
     if (auto scenario = with_current_lock(subject, *document)) {
       scenario->name = model::stem(file);
       scenario->finding = {.file = file, .cause = cause->text};
@@ -72,8 +70,7 @@ SearchResult SavedFindings::failing_replays(const SearchOptions& options) const 
   std::erase_if(result.examples, [&](const auto& entry) {
     constexpr std::string_view kBug = "bug-";
     const auto& [group, example] = entry;
-    return !group.starts_with(kBug) || example.is_symptom() ||
-           subject.accepted.contains(group.substr(kBug.size()));
+    return !group.starts_with(kBug) || subject.accepted.contains(group.substr(kBug.size()));
   });
   return result;
 }

@@ -27,7 +27,6 @@ struct SavedFindings {
   std::vector<model::Scenario> scenarios;  // Each `finding` has the saved file and its cause.
   // The files that need something that the lock no longer has, such as a second release command.
   std::vector<std::string> outdated;
-  bool needs_keys = false;  // Only the commands on the lock's keys can show one of their causes.
   std::vector<model::ParseError> errors;  // Of files that are no findings.
 };
 

@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "scenarios/src/commands/explore/application_trials.h"
+#include "scenarios/src/commands/explore/leads.h"
 #include "scenarios/src/commands/explore/plan.h"
 #include "scenarios/src/model/fault_kinds.h"
 #include "scenarios/src/util/stop.h"
@@ -59,14 +60,28 @@ struct TrialResult {
   PlannedRun::State state = PlannedRun::State::unfinished;
   std::vector<analysis::Violation> violations = {};
   std::exception_ptr failure = nullptr;
+
+  bool ends(const SearchOptions& search) const {
+    return std::ranges::any_of(violations, search.ends_search);
+  }
+
+  // Takes over the bugs of a run that was derived from this one.
+  void add_bugs_of(const TrialResult& derived) {
+    for (const analysis::Violation& one : derived.violations | std::views::reverse) {
+      if (!one.is_bug()) continue;
+      keep_best(sum, one.group(), derived.sum.examples.at(one.group()));
+      violations.insert(violations.begin(), one);
+    }
+  }
 };
 
-// How to simulate a trial. PlannedTrial explains the last two.
+// How to simulate a trial. PlannedTrial explains `has_sites` and `exact_timers_until`.
 struct TrialSettings {
   std::uint64_t index = 0;
   std::uint64_t seed = kTrialSeed;
   bool has_sites = false;
   Duration exact_timers_until = Duration::max();
+  bool follows_leads = true;
 };
 
 Example example_of(const analysis::Violation& violation, const model::Scenario& scenario,
@@ -75,8 +90,8 @@ Example example_of(const analysis::Violation& violation, const model::Scenario& 
   return {
       .trial = trial_text(scenario),
       .invariant = violation.invariant,
-      .rank = {violation.symptom_of.has_value(), run.has_late_timers(),
-               !history.setup.evidence.server_keys, violation.diagnosis.is_overdetermined,
+      .rank = {run.has_late_timers(), !history.setup.evidence.server_keys,
+               violation.diagnosis.is_overdetermined,
                violation.is_limit() ? 0 : unusualness(scenario.faults), violation.severity_rank(),
                scenario.faults.size(), history.events.size(), trial.index},
       .first_run = trial.index + 1,
@@ -106,6 +121,16 @@ TrialResult run_trial(const std::optional<model::Scenario>& scenario, const Sear
     keep_best(result.sum, violation.group(), example_of(violation, *scenario, run, trial));
   }
 
+  // Follow the leads, until one of them ends the search.
+  for (const analysis::Violation& lead : std::vector(result.violations)) {
+    if (result.ends(options) || !trial.follows_leads || was_cut) break;
+    if (lead.is_bug()) continue;
+    const auto next = follow_lead(*scenario, run.history(), checked, lead);
+    if (!next || !options.filter.allows_all(next->faults)) continue;
+    result.add_bugs_of(run_trial(
+        next, options, {.index = trial.index, .seed = trial.seed, .follows_leads = false}));
+  }
+
   // A run that a busy loop ends has shown what its trial does, but it hides its later sites.
   if (was_cut && (result.violations.empty() || trial.has_sites)) return result;
   const bool had_effect = scenario->faults.empty() ||
@@ -122,8 +147,15 @@ TrialResult run_numbered(const Subject& subject, const SearchOptions& options,
   if (index < plan.size()) {
     const PlannedTrial& planned = plan[index];
     const Trial trial = with_final_durations(subject, planned.trial);
-    return run_trial(subject.scenario_of(trial), options,
-                     {index, trial.seed, planned.has_sites, planned.exact_timers_until});
+    TrialResult result =
+        run_trial(subject.scenario_of(trial), options,
+                  {index, trial.seed, planned.has_sites, planned.exact_timers_until});
+    if (!planned.error_path || result.ends(options)) return result;
+    for (const Trial& deeper : planned.error_path()) {
+      if (!options.filter.allows_all(deeper.faults) || options.filter.max_faults < 2) continue;
+      result.add_bugs_of(run_trial(subject.scenario_of(deeper), options, {index}));
+    }
+    return result;
   }
 
   const auto draw = subject.scenario.application ? random_application_trial : random_trial;
@@ -142,9 +174,8 @@ void add_trial(const SearchOptions& options, std::uint64_t index, TrialResult tr
     if (!trial.violations.empty()) result.planned[index].worst = trial.violations.front().group();
   }
 
-  std::erase_if(trial.violations, [](const analysis::Violation& one) { return one.symptom_of; });
   options.on_run(trial.violations);
-  result.stopped_at_bug = std::ranges::any_of(trial.violations, options.ends_search);
+  result.stopped_at_bug = trial.ends(options);
 }
 
 // Runs the trials of a search on several threads, and adds them up in the order of their numbers.
@@ -218,6 +249,7 @@ void SearchResult::add(const SearchResult& other) {
   contended_grants += other.contended_grants;
   ttl_margin = std::max(ttl_margin, other.ttl_margin);
   key_gap = std::max(key_gap, other.key_gap);
+  lacks_sites |= other.lacks_sites;
   for (const auto& [kind, count] : other.faults) faults[kind] += count;
   for (const auto& [invariant, count] : other.checked) checked[invariant] += count;
   for (const auto& [group, example] : other.examples) keep_best(*this, group, example);
@@ -250,9 +282,6 @@ std::string SearchResult::why_incomplete() const {
   for (const auto& [invariant, count] : checked) {
     if (count == 0) return fmt::format(R"(no run had evidence for {}; correct "app")", invariant);
   }
-  if (needs_keys && !checked.contains("leak") && !key_gap.empty()) {
-    return "a saved finding needs the lock's keys, which could not be followed: " + key_gap;
-  }
   return all == 0 ? "no runs can be planned for this lock; give the file \"clients\"" : "";
 }
 
@@ -272,7 +301,11 @@ SearchResult search(const Subject& subject, const SearchOptions& options) {
   const auto make_plan = [&] { plan = plan_trials(subject, options.filter); };
   if (!util::run_unless(options.should_stop, make_plan)) return {.was_planned = false};
   options.on_plan(plan.size());
-  return OrderedTrials(subject, options, plan).run();
+  SearchResult result = OrderedTrials(subject, options, plan).run();
+  const bool is_filtered = !options.filter.kinds.empty() || options.filter.max_faults == 0;
+  result.lacks_sites = !is_filtered && !plan.empty() &&
+                       std::ranges::count(plan, "", &PlannedTrial::site) == std::ssize(plan);
+  return result;
 }
 
 void confirm_design_limits(const Subject& subject, const SearchOptions& options,

@@ -2,6 +2,8 @@
 // each group of violations. Trials are numbered and independent, so the result does not depend on
 // how they are divided among threads or shards.
 //
+// A trial includes the runs that follow its leads (see leads.h) and its error path.
+//
 // The search wakes idle drivers late; see SimRun::skip_idle_ticks_after(). It repeats a run with
 // exact timers if that has a bug or a weakness. Design limits are far more common, so only the best
 // example of each is repeated, by confirm_design_limits().
@@ -36,7 +38,7 @@ struct SearchOptions {
   unsigned jobs = 1;
   ShouldStop should_stop = [] { return false; };
   ShouldStop should_stop_random = [] { return false; };  // Applies only to the random trials.
-  // The search ends with the first trial that has such a violation, unless that is a symptom.
+  // The search ends with the first trial that has such a violation.
   std::function<bool(const analysis::Violation&)> ends_search = [](const auto&) { return false; };
   std::function<void(std::size_t planned_runs)> on_plan = [](std::size_t) {};
   // Called for each run in order, by one thread at a time, with the violations that count as
@@ -50,15 +52,15 @@ struct SearchOptions {
 struct Example {
   std::string trial;  // See trial_text(). It may come from a shard.
   check::Invariant invariant = check::Invariant::mutual_exclusion;
-  // Lower is better: another bug that may have caused it, late timers, no evidence about the keys,
+  // Lower is better:  late timers, no evidence about the keys,
   // a second cause, unusual faults (except for a design limit), severity, faults, events, and the
   // trial's number.
-  std::array<std::uint64_t, 9> rank = {};
+  std::array<std::uint64_t, 8> rank = {};
   std::uint64_t first_run = 0;  // The first trial of the whole group, counted from 1.
   std::uint64_t seed = kTrialSeed;
 
-  bool is_symptom() const { return rank[0] != 0; }
-  bool has_late_timers() const { return rank[1] != 0; }
+  bool has_late_timers() const { return rank[0] != 0; }
+  bool lacks_keys() const { return rank[1] != 0; }
 };
 
 // What became of a planned trial.
@@ -80,7 +82,7 @@ struct SearchResult {
   history::Nanos ttl_margin = 0;  // The largest CheckResult::ttl_margin.
   std::string key_gap = {};       // Why some run had no evidence about the keys, if one had none.
   bool was_planned = true;        // False if the search was stopped before that.
-  bool needs_keys = false;        // It is incomplete if no run had evidence about the keys.
+  bool lacks_sites = false;       // The lock sent no command at which a fault could be tried.
   bool stopped_at_bug = false;    // See SearchOptions::ends_search.
 
   void add(const SearchResult& other);

@@ -64,17 +64,6 @@ void remove_last_turns(Json& clients) {
   }
 }
 
-// Returns the bug, in any invariant, of which `violation` may be a symptom.
-std::optional<report::Cause> first_bug_before(const analysis::Violation& violation,
-                                              const model::Scenario& scenario,
-                                              const history::History& history,
-                                              const check::CheckResult& result) {
-  if (!can_be_symptom(violation.cause())) return std::nullopt;
-  const std::vector<analysis::Violation> all = analysis::classify(scenario, history, result);
-  const bool precedes = all.front().is_bug() && all.front().cause() < violation.cause();
-  return precedes ? std::optional(all.front().cause()) : std::nullopt;
-}
-
 // Edits the JSON form of a trial, so that the parser rejects each edit that makes it invalid.
 class Shrinker {
  public:
@@ -93,9 +82,6 @@ class Shrinker {
     if (!subject.parse(example.trial) || !accept(Json::parse(example.trial))) {
       throw NotReproducible();
     }
-
-    // A symptom is only listed under the bug that it came with.
-    if (violation_.symptom_of) max_runs_ = 0;
   }
 
   // Repeats all simplifications until none succeeds.
@@ -126,19 +112,16 @@ class Shrinker {
     const auto same = std::ranges::find(all, group_, &analysis::Violation::group);
     if (same != all.end()) {
       last_was_instant_ = result[same->invariant].witnesses[same->witness].overlap.empty();
-      same->symptom_of = first_bug_before(*same, scenario, run.history(), result);
       const bool gained_cause =
-          (same->diagnosis.is_overdetermined && !violation_.diagnosis.is_overdetermined) ||
-          (same->symptom_of && !best_.is_null() && !violation_.symptom_of);
+          same->diagnosis.is_overdetermined && !violation_.diagnosis.is_overdetermined;
       return gained_cause ? std::nullopt : std::optional(*same);
     }
     if (all.empty() || best_.is_null()) return std::nullopt;
 
     // The lock may have a bug elsewhere, too, so only one that replaces the violation counts.
     const analysis::Violation& other = all.front();
-    const bool is_worse = other.label() < violation_.label() &&
-                          result[other.invariant].witnesses.size() == 1 &&
-                          !first_bug_before(other, scenario, run.history(), result);
+    const bool is_worse =
+        other.label() < violation_.label() && result[other.invariant].witnesses.size() == 1;
     return is_worse ? std::optional(other) : std::nullopt;
   }
 
@@ -317,7 +300,7 @@ class Shrinker {
       const bool optional =
           is_one_of(key, {"abort_on_loss", "until", "on_failure", "ttl", "after", "nth", "count",
                           "thread", "power_loss", "restart_after", "direction", "mode", "reset",
-                          "writes_only", "old_master_returns_after"});
+                          "writes_only", "throws", "old_master_returns_after"});
       const bool is_lock_mode = key == "mode" && parent.contains("acquire");
       if (optional && !is_lock_mode && attempt(path, [&](Json& object) { object.erase(key); })) {
         continue;

@@ -43,6 +43,8 @@ struct Base {
   Workload workload;
   SiteDetail detail = SiteDetail::full;
   std::vector<Entry> menu = {};  // Empty means all of it.
+  bool has_error_paths = false;  // Also attack the commands that only its faults provoke.
+  bool is_warmed_up = false;     // A takes the lock once before its real turn.
   Sites sites = {};
 };
 
@@ -75,16 +77,18 @@ Clients crowd(const TrialParts& parts, const ClientSpec& turn) {
           quitter(parts, "C", kAfterWarmUp, kContendersWork)};
 }
 
+ClientSpec reading(ClientSpec client) {
+  for (Step& step : client.steps) {
+    step.reads = step.kind == Step::Kind::acquire;
+    if (step.kind == Step::Kind::write) step.kind = Step::Kind::read;
+  }
+  return client;
+}
+
 // A and C read, and B writes.
 Clients readers(const TrialParts& parts) {
-  Clients clients = crowd(parts, long_turn(parts));
-  for (ClientSpec* const reader : {&clients.front(), &clients.back()}) {
-    for (Step& step : reader->steps) {
-      step.reads = step.kind == Step::Kind::acquire;
-      if (step.kind == Step::Kind::write) step.kind = Step::Kind::read;
-    }
-  }
-  return clients;
+  const Clients all = crowd(parts, long_turn(parts));
+  return {reading(all[0]), all[1], reading(all[2])};
 }
 
 // B and C share A's process. B asks in the same instant as A, and C tries once.
@@ -98,14 +102,31 @@ Clients callers(const TrialParts& parts) {
 std::vector<Base> generated_bases(const TrialParts& parts) {
   using enum Entry;
   std::vector<Base> bases{{"three clients", parts.with_epilogue(crowd(parts, long_turn(parts)))}};
-  if (has_read_mode(parts.scenario))
+  if (has_read_mode(parts.scenario)) {
     bases.push_back({"readers", parts.with_epilogue(readers(parts)), SiteDetail::command});
+    const ClientSpec reader = reading(parts.waiter(60));
+    bases.push_back({"writer first",
+                     parts.workload({parts.holder(30), reader}),
+                     SiteDetail::command,
+                     {short_pause}});
+  }
+
+  // Nobody waits when A releases, so a newcomer must get the lock at its first try.
+  const ClientSpec newcomer =
+      parts.poller("N", kAfterWarmUp + parts.percent(20), parts.percent(40), 8);
+  bases.push_back(
+      {"newcomer",
+       parts.workload({parts.warmed_up(parts.extending(parts.holder(10), 1)), newcomer}),
+       SiteDetail::command,
+       {lost_reply}});
+  bases.back().is_warmed_up = true;
 
   // A third client can hide a stall, and it keeps the lock from being free when A comes back.
   bases.push_back({"two clients",
                    parts.with_epilogue({long_turn(parts), quitter(parts, "B", {}, 10)}),
                    SiteDetail::command,
-                   {long_pause, crash, lost_key}});
+                   {long_pause, crash, lost_reply, lost_key},
+                   /*has_error_paths=*/true});
   if (!worlds::can_share_process(parts.scenario)) return bases;
 
   const Clients all = callers(parts);
@@ -181,7 +202,28 @@ void add_punctual_contender(const TrialParts& parts, const Site& site, Entry ent
   if (entry != Entry::long_pause && entry != Entry::late_reply && entry != Entry::late_request)
     return;
   const Ms start = std::chrono::ceil<Ms>(site.at) + parts.percent(110);
-  workload.clients.push_back(parts.client("N", start, {}, parts.percent(kContendersWork)));
+  workload.clients.push_back(
+      parts.client("N", start, parts.percent(15), parts.percent(kContendersWork)));
+}
+
+// Simulates a trial, and adds a pause or a crash at each command that is not among `known`.
+std::vector<Trial> error_path_trials(const Subject& subject, const TrialParts& parts,
+                                     const Trial& trial, const std::vector<Site>& known) {
+  const auto scenario = subject.scenario_of(trial);
+  if (!scenario) return {};
+  std::vector<Trial> trials;
+  for (const Site& site : find_sites(*scenario, SiteDetail::command).all) {
+    const auto is_same = [&](const Site& one) {
+      return one.command == site.command && one.script == site.script;
+    };
+    if (std::ranges::any_of(known, is_same)) continue;
+    for (const Entry entry : {Entry::long_pause, Entry::crash}) {
+      Trial& next = trials.emplace_back(trial);
+      next.faults.push_back(faults_at(parts, site, entry).front());
+      add_punctual_contender(parts, site, entry, next.workload);
+    }
+  }
+  return trials;
 }
 
 }  // namespace
@@ -195,7 +237,7 @@ std::vector<PlannedTrial> site_trials(const Subject& subject, const TrialParts& 
   for (Base& base : bases) {
     trials.push_back({"", "", base.name, {base.workload}, /*has_sites=*/true, Duration::max()});
     const auto scenario = subject.scenario_of({base.workload});
-    const bool has_warm_up = generates && base.menu.empty();
+    const bool has_warm_up = generates && (base.menu.empty() || base.is_warmed_up);
     if (scenario)
       base.sites = find_sites(*scenario, base.detail, has_warm_up ? kAfterWarmUp : Ms());
   }
@@ -215,7 +257,18 @@ std::vector<PlannedTrial> site_trials(const Subject& subject, const TrialParts& 
           add_punctual_contender(parts, site, entry, trial.workload);
         }
         trials.push_back({fmt::format("{} {}. {}", base.name, i + 1, site.name), site.command,
-                          kEntryNames[index], std::move(trial), /*has_sites=*/false, site.at});
+                          kEntryNames[index], trial, /*has_sites=*/false, site.at});
+        if (base.has_error_paths && entry != Entry::crash) {
+          trials.back().error_path = [&subject, parts, trial, known = base.sites.all] {
+            return error_path_trials(subject, parts, trial, known);
+          };
+        }
+
+        // Only a fault on the servers has one element for each master.
+        if (&base != &bases.front() || on_minority(trial.faults).empty()) continue;
+        PlannedTrial& milder = trials.emplace_back(PlannedTrial(trials.back()));
+        milder.fault += " on a minority";
+        milder.trial.faults = on_minority(trial.faults);
       }
     }
   }

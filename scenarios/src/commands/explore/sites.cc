@@ -143,6 +143,7 @@ Sites find_sites(const model::Scenario& scenario, SiteDetail detail, Duration pr
     Site& site = sites.all.emplace_back(
         Site{.name = name_of(record, one),
              .command = fmt::format("{} {}", command.call_name(), command.name()),
+             .script = command.message->script,
              .client = record.actor(command.actor),
              .process = record.actor(command.message->client),
              .call = command.call,

@@ -18,6 +18,7 @@ namespace holdfast::explore {
 struct Site {
   std::string name;             // Such as "A's release: DEL after GET". It need not be unique.
   std::string command;          // Such as "release DEL".
+  std::string script;           // Its source, if it is one.
   std::string client, process;  // The caller, and the first client of its process.
   history::Call call = history::Call::acquire;
 

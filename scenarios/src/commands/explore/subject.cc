@@ -66,50 +66,14 @@ void keep_shared_keys(Subject& subject, Json document) {
 }
 
 void read_accepted(const model::Value& accept, Subject& subject, model::Errors& errors) {
-  std::vector<std::string> causes(report::kCauses.size());
-  std::ranges::transform(report::kCauses, causes.begin(), &report::CauseInfo::name);
+  std::vector<std::string> causes(report::all_topics().size());
+  std::ranges::transform(report::all_topics(), causes.begin(), &report::TopicInfo::name);
   for (const model::Member& member : accept.members) {
     subject.accepted[member.key] = member.value.text;
-    if (analysis::cause_of_title(member.key)) continue;
+    if (analysis::topic_of_title(member.key)) continue;
     errors.add(member.origin, R"(unknown finding "{}"{})", member.key,
                model::suggestion(member.key, causes));
   }
-}
-
-// A setting in which the lock's commands contradict its file.
-struct Correction {
-  std::string pointer, json, sentence;
-};
-
-std::optional<Correction> find_correction(const model::Scenario& scenario) {
-  const model::DriverSpec* const driver = scenario.lock.driver();
-  if (driver == nullptr || driver->file.empty()) return std::nullopt;
-  external::check_drivers(scenario);
-  if (!simulated::probe_keys(scenario).empty()) return std::nullopt;
-
-  // A TTL that follows the requested one is a margin or a bug, and the search will tell.
-  const Duration asked = scenario.lock.options.ttl;
-  const worlds::ObservedLock seen = simulated::observe_lock(scenario);
-  constexpr Duration kResolution = std::chrono::milliseconds(10);  // Of ObservedLock::ttl.
-  if (seen.ttl > Duration() && std::chrono::abs(seen.ttl - asked) > kResolution) {
-    model::Scenario longer = scenario;
-    longer.lock.options.ttl = 2 * asked + std::chrono::seconds(1);  // Also after rounding.
-    if (simulated::observe_lock(longer).ttl == seen.ttl) {
-      const std::string ttl = model::duration_literal(seen.ttl);
-      return {
-          {"/lock/ttl", fmt::format(R"("{}")", ttl),
-           fmt::format(
-               R"(The lock always uses a TTL of {0}, so that is tested. Set "ttl": "{0}" in {1}.)",
-               ttl, scenario.file)}};
-    }
-  }
-
-  if (!seen.renews || scenario.lock.options.watchdog) return std::nullopt;
-  return {
-      {"/lock/watchdog", "true",
-       fmt::format(
-           R"(The lock renews itself, so that is tested. Add "watchdog": true to "lock" in {}.)",
-           scenario.file)}};
 }
 
 }  // namespace
@@ -193,16 +157,8 @@ std::variant<Subject, std::vector<model::ParseError>> parse_subject(
   if (const model::Value* accept = located->find("accept")) read_accepted(*accept, subject, errors);
   if (!errors.empty()) return errors.sorted();
 
-  const auto correction = find_correction(subject.scenario);
-  if (auto corrected = set; correction && std::exchange(corrected[correction->pointer],
-                                                        correction->json) != correction->json) {
-    auto again = parse_subject(text, file, corrected);
-    if (auto* valid = std::get_if<Subject>(&again))
-      valid->corrections.push_back(correction->sentence);
-    return again;
-  }
-
   const model::Scenario& scenario = subject.scenario;
+  external::check_drivers(scenario);
   if (scenario.application) {
     subject.workload = {.clients = scenario.clients,
                         .until_ms = std::max<std::int64_t>(1, to_ms(scenario.until))};

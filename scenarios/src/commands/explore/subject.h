@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <optional>
 #include <string>
@@ -33,6 +34,8 @@ struct PlannedTrial {
   bool has_sites = false;  // Further trials are derived from the commands of this one.
   // Up to this time, the run must be exactly the one in which its site was found.
   Duration exact_timers_until = {};
+  // If set, simulates the trial, and returns trials for the commands that only its fault provokes.
+  std::function<std::vector<Trial>()> error_path = {};
 };
 
 // Returns the clients, faults and time limit as a JSON object. Shards store a trial in this form,
@@ -49,8 +52,6 @@ struct Subject {
   std::vector<std::string> ignored = {};  // The keys of the file that the search replaces.
   // The file's "accept": a reason for each Violation::title().
   std::map<std::string, std::string> accepted = {};
-  // Sentences about the settings that were taken from the lock's commands, and not from the file.
-  std::vector<std::string> corrections = {};
 
   // Returns the scenario of a generated trial, or nullopt if it exceeds a limit of the file format.
   std::optional<model::Scenario> scenario_of(const Trial& trial) const;
@@ -63,8 +64,7 @@ struct Subject {
   std::string file_text(const std::string& trial, const std::string& keys = "{}") const;
 };
 
-// Parses a scenario file. See overrides.h for `set`. If a driver's lock has a TTL of its own, or a
-// watchdog that the file does not mention, the subject has those. May throw external::Failure.
+// Parses a scenario file. See overrides.h for `set`.  May throw external::Failure.
 std::variant<Subject, std::vector<model::ParseError>> parse_subject(
     const std::string& text, const std::string& file,
     const std::map<std::string, std::string>& set = {});

@@ -70,7 +70,7 @@ report::ScenarioResult finding_result(const Finding& finding) {
   result.name = finding.name;
   result.world = history::World::sim;
   result.met = true;
-  result.description = info(finding.violation.cause()).reason;
+  result.description = finding.violation.reason();
   if (finding.is_explained) result.violations.emplace_back(finding.run).fixes = finding.fixes;
   return result;
 }
@@ -214,23 +214,34 @@ std::string needs_text(const Finding& finding) {
   return faults.empty() ? "no fault" : fmt::to_string(fmt::join(faults, "; "));
 }
 
+// A clause is the name of a harm, and causes nothing.
+std::string heading(const Finding& finding) {
+  const bool is_harm = std::holds_alternative<report::Clause>(finding.violation.topic());
+  return finding.violation.title() + (is_harm ? "" : " causes " + finding.harm);
+}
+
 // Describes a finding for a terminal: its harm, the code, the faults that it needs, and the remedy.
 std::string render_finding(const Finding& finding) {
   constexpr std::array kTitles{"BUG", "WEAKNESS", "DESIGN LIMIT"};
   const report::LabelledCause cause = finding.violation.labelled();
   std::string text =
-      fmt::format("\n{}: {} causes {}\n", kTitles[static_cast<std::size_t>(cause.label)],
-                  cause.name, finding.harm);
+      fmt::format("\n{}: {}\n", kTitles[static_cast<std::size_t>(cause.label)], heading(finding));
   text += row("result", finding.explanation.summary.headline) + row("reason", cause.reason);
-  std::vector<std::string> symptoms(finding.symptoms.size());
-  std::ranges::transform(finding.symptoms, symptoms.begin(), &analysis::Violation::title);
-  if (!symptoms.empty()) text += row("", "That also leads to " + report::listed(symptoms) + ".");
+  std::vector<std::string> others(finding.same_line.size());
+  std::ranges::transform(finding.same_line, others.begin(), &analysis::Violation::title);
+  if (!others.empty())
+    text += row("", "The same command also shows " + report::listed(others) + ".");
+  if (finding.violation.diagnosis.cause == report::Cause::none && finding.violation.is_bug() &&
+      !finding.explanation.command.text.empty()) {
+    text += row("", "The cause is not known. These commands came last before the harm.");
+  }
 
   for (const auto& [part, line] : report::location_rows(finding.run.location))
     text += row(part, line);
   if (!finding.violation.is_limit()) {
     text += row("command", finding.explanation.command.text) +
-            row("script", finding.explanation.command.script);
+            row("script", finding.explanation.command.script) +
+            row("other", finding.explanation.command.rival);
   }
 
   text += row("needs", needs_text(finding));
@@ -244,6 +255,12 @@ std::string render_caveats(const SearchResult& result) {
   std::string text;
   if (!result.checked.contains("leak") && !result.key_gap.empty()) {
     text += row("keys", "not checked: " + result.key_gap);
+  }
+  if (result.checked.contains("mutual-exclusion") && result.checked.size() > 1 &&
+      !result.checked.contains("progress")) {
+    text += row(
+        "stuck lock",
+        "not checked, because the file's latency or replication lag can make any request time out");
   }
   if (const auto check = result.checked.find("final-check");
       check != result.checked.end() && check->second < result.runs) {
@@ -275,7 +292,7 @@ std::string render_annotations(const std::vector<Exploration>& explorations) {
           location.is_users ? location.stack[location.chosen] : report::Frame{one.file, 1, ""};
       const report::LabelledCause cause = finding.violation.labelled();
       text += fmt::format("::error file={},line={},title={}::{}\n", encoded(place.file, "%:,"),
-                          place.line, encoded(cause.name + " causes " + finding.harm, "%:,"),
+                          place.line, encoded(heading(finding), "%:,"),
                           encoded(cause.reason + " " + cause.remedy, "%"));
     }
   }
@@ -286,7 +303,10 @@ std::string render_annotations(const std::vector<Exploration>& explorations) {
 std::string render_findings_json(const std::vector<Exploration>& explorations) {
   const auto describe = [](const analysis::Violation& one) {
     return Json{{"label", name(one.label())},
-                {"cause", info(one.cause()).name},
+                {"cause", report::info(one.topic()).name},
+                {"clause", one.diagnosis.clause == report::Clause::none
+                               ? ""
+                               : report::info(one.diagnosis.clause).name},
                 {"call", one.is_limit() ? "" : name(one.diagnosis.call)}};
   };
 
@@ -300,7 +320,7 @@ std::string render_findings_json(const std::vector<Exploration>& explorations) {
         entry["stack"].push_back(report::valid_utf8(frame.text()));
       }
       entry["also"] = Json::array();
-      for (const auto& symptom : finding.symptoms) entry["also"].push_back(describe(symptom));
+      for (const auto& other : finding.same_line) entry["also"].push_back(describe(other));
       findings.push_back(std::move(entry));
     }
     searches.push_back(
@@ -329,6 +349,12 @@ std::string render_overview(const Exploration& search, bool is_verbose) {
            render_caveats(search.result);
   }
 
+  if (search.lacks_watchdog) {
+    text +=
+        "Tested without a watchdog. If the lock renews itself, set \"watchdog\": true in its "
+        "file.\n";
+  }
+
   std::vector<std::string> limits;
   for (const Finding& finding : search.findings) {
     const analysis::Violation& violation = finding.violation;
@@ -337,12 +363,12 @@ std::string render_overview(const Exploration& search, bool is_verbose) {
       text += paragraph(fmt::format("Accepted {}: {}", violation.title(), finding.accepted));
     } else if (violation.is_limit()) {
       limits.push_back(violation.title());
-    } else if (violation.cause() >= report::Cause::breaks_after) {
+    } else if (violation.diagnosis.cause >= report::Cause::breaks_after) {
       text += paragraph(fmt::format("Weakness {}: {}. It needs: {}.", violation.title(),
                                     finding.explanation.summary.headline, needs_text(finding)));
     } else {
       text += paragraph(fmt::format("{} {}: {}", report::capitalized(name(violation.label())),
-                                    violation.title(), info(violation.cause()).reason));
+                                    violation.title(), violation.reason()));
     }
   }
   if (!limits.empty()) {
@@ -369,11 +395,14 @@ std::string render_findings(const std::vector<Finding>& findings, bool is_verbos
 }
 
 std::string Exploration::why_untested() const {
-  if (!result.examples.empty()) return "";
+  if (std::ranges::any_of(findings, &Finding::fails)) return "";
   if (!result.was_planned) return result.why_incomplete();
   if (result.unfinished == result.runs) return "no run finished";
   if (result.grants + result.jobs == 0)
     return "no client acquired the lock or ran a job. `run --trace` shows why";
+  if (result.contended_grants + result.jobs == 0) return "no two clients wanted the lock at once";
+  if (result.lacks_sites && result.unfinished == 0)
+    return "no command for the lock reached a server";
   return result.checked.empty() ? "no run could check the invariant" : "";
 }
 
@@ -388,7 +417,7 @@ std::string Exploration::headline() const {
 }
 
 bool Exploration::fails() const {
-  return !why_untested().empty() || !result.why_incomplete().empty() ||
+  return result.stopped_at_bug || !why_untested().empty() || !result.why_incomplete().empty() ||
          std::ranges::any_of(findings, &Finding::fails);
 }
 

@@ -17,6 +17,7 @@ struct Exploration {
   std::string coverage;  // From render_coverage().
   bool was_interrupted = false;
   std::string file = {};
+  bool lacks_watchdog = false;  // The lock has a driver, and its file declares no watchdog.
   // Wall-clock time, in all and for shrinking, explaining and fixes.
   double seconds = 0, seconds_after_search = 0;
 

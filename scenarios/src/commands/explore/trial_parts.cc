@@ -30,6 +30,16 @@ ClientSpec TrialParts::client(const char* name, Ms start, Ms wait, Duration leng
   return {.name = name, .steps = steps};
 }
 
+ClientSpec TrialParts::poller(const char* name, Ms start, Ms interval, int count) const {
+  using enum Step::Kind;
+  const std::vector<Step> attempt{client(name, {}, {}, {}).steps.front(),
+                                  {release, key},
+                                  {.kind = sleep, .duration = interval}};
+  return {.name = name,
+          .steps = {{.kind = sleep, .duration = start},
+                    {.kind = repeat, .times = count, .steps = attempt}}};
+}
+
 ClientSpec TrialParts::warmed_up(ClientSpec client) const {
   using enum Step::Kind;
   const Ms wait = 10 * kAfterWarmUp;

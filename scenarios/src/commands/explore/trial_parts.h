@@ -42,6 +42,9 @@ struct TrialParts {
   Faults on_masters(const model::Fault& effect, const std::string& client,
                     const model::Trigger& when, std::optional<Duration> duration = {}) const;
 
+  // Returns a client that tries `count` times, and at once releases what it gets.
+  model::ClientSpec poller(const char* name, Ms start, Ms interval, int count) const;
+
   const model::Scenario& scenario;
   const history::LockClaims claims;
   const std::string key;
@@ -62,6 +65,12 @@ inline model::FaultSpec on_process(model::Fault effect, const std::string& name,
                                    model::Trigger when, std::optional<Duration> duration = {}) {
   return {
       .effect = std::move(effect), .target = name, .when = std::move(when), .duration = duration};
+}
+
+// Returns the faults of TrialParts::on_masters() for the largest minority, which may be empty.
+inline Faults on_minority(Faults faults) {
+  faults.erase(faults.begin(), faults.end() - (std::ssize(faults) - 1) / 2);
+  return faults;
 }
 
 inline model::ErrorReply rejected_writes() {

@@ -201,8 +201,8 @@ Workload random_workload(const Scenario& scenario, Draw& draw) {
 
 void add_epilogue(Workload& workload, const Scenario& scenario) {
   const std::int64_t ttl = to_ms(scenario.lock.options.ttl);
-  // Most faults end within the active time, and check::Calm then needs up to a TTL plus 10 s,
-  // or 20 s with replicas.
+  // Most faults end within the active time, and their keys a TTL later. Clients then get 10 s to
+  // reconnect, or 20 s with replicas.
   const bool has_replicas = std::ranges::any_of(
       scenario.servers, [](const auto& one) { return !one.replica_of.empty(); });
   const std::int64_t settle_ms = workload.active_ms + ttl + (has_replicas ? 20'000 : 10'000);
@@ -216,7 +216,7 @@ void add_epilogue(Workload& workload, const Scenario& scenario) {
                                              {.kind = StepKind::acquire,
                                               .target = key,
                                               .wait = Ms(wait_ms),
-                                              .on_failure = on_failure_of(scenario, Ms(wait_ms))},
+                                              .on_failure = Step::OnFailure::retry},
                                              timed_step(StepKind::work, work_ms),
                                              {StepKind::release, key}});
   }

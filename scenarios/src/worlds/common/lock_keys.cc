@@ -94,4 +94,12 @@ void LockKeys::resolve() {
   }
 }
 
+std::vector<std::string> LockKeys::names() const {
+  std::vector<std::string> all;
+  for (std::uint32_t id = 1; id < raw_.keys.size(); ++id) {
+    all.push_back(raw_.keys[id].substr(raw_.keys[id].find(' ') + 1));
+  }
+  return all;
+}
+
 }  // namespace holdfast::worlds

@@ -34,6 +34,8 @@ class LockKeys {
   // Translates the finished history and removes the events of keys that store no lock. Records a
   // gap in the evidence if a lock's key or its owner is unclear.
   void resolve();
+  // Returns the keys of the run that may store a lock. Returns none for the lock core.
+  std::vector<std::string> names() const;
 
  private:
   history::History& history_;

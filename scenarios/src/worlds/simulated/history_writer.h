@@ -24,6 +24,7 @@ class HistoryWriter final : public sim::ServerObserver {
   // Starts a new run. Each event that follows is also mixed into the kernel's fingerprint.
   void begin(sim::Kernel& kernel, std::size_t busy_limit = check::kBusyCommandsToEndRun);
   void finish() { keys_.resolve(); }  // Call it after the last event.
+  const worlds::LockKeys& keys() const { return keys_; }
   void write(history::Event event);
   history::TokenId token(std::string_view value) { return history_.tokens.intern(value); }
   history::ResourceId resource(std::string_view name) const {

@@ -38,7 +38,6 @@ namespace holdfast::simulated {
 using history::Event;
 using history::Kind;
 using model::Scenario;
-using worlds::ObservedLock;
 
 namespace {
 
@@ -459,31 +458,11 @@ std::string probe_keys(const Scenario& scenario) {
   });
 }
 
-ObservedLock observe_lock(const Scenario& scenario) {
-  // There is one description for each configuration of a driver.
-  static util::Memo<const external::Description*, ObservedLock> known;
-  return known.get(&external::describe(scenario, *scenario.lock.driver()), [&]() -> ObservedLock {
-    const std::optional<Scenario> probe = worlds::hold_probe(scenario);
-    if (!probe) return {};
-    const auto run = std::make_unique<SimRun::Impl>(*probe, "");
-    run->run(1, {});
-    return worlds::observed_lock(run->history);
-  });
-}
-
-void check_watchdog(const Scenario& scenario) {
-  const model::DriverSpec* const driver = scenario.lock.driver();
-  if (driver == nullptr || !scenario.lock.options.watchdog) return;
-  if (external::describe(scenario, *driver).watchdog || observe_lock(scenario).renews) return;
-  throw external::Failure(*driver, external::Failure::kRejected,
-                          R"(does not implement "watchdog"; remove it from "lock")");
-}
-
 SimRun::SimRun(const Scenario& scenario) {
-  check_watchdog(scenario);
   impl_ = std::make_unique<Impl>(scenario, probe_keys(scenario));
 }
 SimRun::~SimRun() = default;
+std::vector<std::string> SimRun::used_keys() const { return impl_->writer.keys().names(); }
 const check::CheckResult& SimRun::run(std::uint64_t seed, const std::vector<std::size_t>& without) {
   const check::CheckResult& result = impl_->run(seed, without);
   const bool is_suspect =

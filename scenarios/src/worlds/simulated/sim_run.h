@@ -14,7 +14,6 @@
 #include "scenarios/src/clients/external/program_hit.h"
 #include "scenarios/src/clients/external/stack_probe.h"
 #include "scenarios/src/model/model.h"
-#include "scenarios/src/worlds/common/hold_probe.h"
 
 namespace holdfast::simulated {
 
@@ -27,14 +26,6 @@ struct NotSimulated : std::runtime_error {
 // Returns why the keys that would be inferred for the scenario's lock are not to be trusted, or "".
 // Simulates each lock only once; see common/key_probe.h. Thread-safe.
 std::string probe_keys(const model::Scenario& scenario);
-
-// Returns what the scenario's driver does in worlds::hold_probe().
-// Simulates each configuration only once. Thread-safe. Throws like SimRun::run().
-worlds::ObservedLock observe_lock(const model::Scenario& scenario);
-
-// Throws external::Failure if the lock is asked for a watchdog, but its driver neither declares one
-// nor renews the key. The constructor of SimRun calls this.
-void check_watchdog(const model::Scenario& scenario);
 
 class SimRun {
  public:
@@ -73,10 +64,10 @@ class SimRun {
   void observe_failpoints(FailpointObserver observer);
   // Returns how many commands from clients reached the scenario's servers in the last run.
   std::uint64_t client_commands() const;
+  std::vector<std::string> used_keys() const;  // See LockKeys::names().
 
  private:
   friend std::string probe_keys(const model::Scenario& scenario);
-  friend worlds::ObservedLock observe_lock(const model::Scenario& scenario);
   struct Impl;
   std::unique_ptr<Impl> impl_;
 };

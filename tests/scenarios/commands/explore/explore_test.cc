@@ -370,8 +370,9 @@ TEST(Findings, ANewSearchExposesAFixThatOnlyPreventsOneRun) {
 
 TEST(Findings, ExampleOfARestartNeedsTheRestart) {
   const auto findings = findings_of(with_protocol("set-nx-px"), {.runs = 150});
-  const auto restart = std::ranges::find(findings, report::Cause::restart,
-                                         [](const Finding& one) { return one.violation.cause(); });
+  const auto restart =
+      std::ranges::find(findings, contract::Excuse::restart,
+                        [](const Finding& one) { return one.violation.diagnosis.excuse; });
   ASSERT_NE(restart, findings.end());
   const auto fix = std::ranges::find(restart->fixes, "AOF always", &report::TestedFix::name);
   ASSERT_NE(fix, restart->fixes.end());

@@ -1,5 +1,6 @@
 """Maps the calls of one process to a driver."""
 
+import contextlib
 import functools
 import inspect
 import threading
@@ -45,6 +46,17 @@ def _takes_one_argument(function):
 
 def _succeeded(result):
     return result is None or bool(result)
+
+
+def _throw_into(caller, stack):
+    """Ends the `with` blocks of an exit stack by an exception. Returns False for any other object."""
+    if not isinstance(stack, (contextlib.ExitStack, contextlib.AsyncExitStack)):
+        return False
+    leave = getattr(stack, "__exit__", None) or stack.__aexit__
+    error = RuntimeError("the protected code has failed")
+    with contextlib.suppress(Exception):  # The lock may wrap the exception.
+        _invoke(caller, "release", leave, RuntimeError, error, None)
+    return True
 
 
 def _valid_ms(caller, lease):
@@ -206,6 +218,8 @@ class Session:
     def _release(self, caller, call):
         with self._notifying:
             lease = self._leases.pop(call["lock"])
+        if call.get("throws") and _throw_into(caller, getattr(lease.release, "__self__", None)):
+            return {"ok": True}
         return {"ok": _succeeded(_invoke(caller, "release", lease.release))}
 
     def _on_lost(self, lock):

@@ -1,4 +1,4 @@
-#include "reports/check/reachability.h"
+#include "tests/system/random/reachability.h"
 
 #include <algorithm>
 #include <utility>

@@ -1,7 +1,9 @@
-#include "reports/check/cleanup.h"
+#include "tests/system/random/cleanup.h"
 
 #include <algorithm>
 #include <map>
+
+#include "tests/system/random/reachability.h"
 
 namespace holdfast::check {
 
@@ -44,7 +46,7 @@ void Cleanup::build() {
 // Records the periods in which a link, or a node as a whole (actor 0), could not execute commands.
 // A lost connection counts as an outage of zero length.
 void Cleanup::index_outages() {
-  Reachability& reach = context_.workspace.reachability;
+  Reachability reach;
   reach.reset(context_.history);
   std::map<std::uint32_t, Nanos> began;
 

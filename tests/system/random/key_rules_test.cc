@@ -1,7 +1,9 @@
 // Tests the invariants that inspect lock keys: non-owner-write, zombie-renewal, leak and validity.
+// The clients use the lock core, so its stricter rules apply.
 #include <gtest/gtest.h>
 
 #include "tests/reports/history_builder.h"
+#include "tests/system/random/retry_progress.h"
 
 namespace holdfast::check {
 namespace {
@@ -11,6 +13,8 @@ constexpr auto kZombie = Invariant::zombie_renewal;
 constexpr auto kLeak = Invariant::leak;
 constexpr auto kValidity = Invariant::validity;
 const std::string kNoKeys = "not checked: no record of the servers' keys";
+
+CheckResult by_all_rules(HistoryBuilder h) { return with_lock_core_rules(h.history, h.check()); }
 
 // A's key expires at 10 s. B starts waiting for the lock at 1 s.
 HistoryBuilder a_holds() {
@@ -25,7 +29,7 @@ TEST(NonOwnerWrite, DetectsDeleteOverwriteAndExtend) {
     HistoryBuilder h = a_holds();
     const bool set = kind == Kind::key_set;
     h.at(2'000).key(kind, "n1", "B", set ? "b1" : "a1", 12'000 * kMs).ends(3'000);
-    const CheckResult check_result = h.check();
+    const CheckResult check_result = by_all_rules(h);
     ASSERT_EQ(state(check_result, kNonOwner), "violated");
     const auto& witness = check_result[kNonOwner].witnesses.at(0);
     EXPECT_EQ(h.history.actors[witness.first_actor], "B");
@@ -88,7 +92,7 @@ TEST(ZombieRenewal, DetectsRenewalSentAfterReleaseLossOrCrash) {
       if (after) h.at(1'000).does(end, "A");
       h.at(1'000).does(Kind::renewal_sent, "A", 0, 0, "a1");
       if (!after) h.at(1'000).does(end, "A");
-      EXPECT_EQ(state(h.ends(2'000).check(), kZombie), after ? "violated" : "held");
+      EXPECT_EQ(state(by_all_rules(h.ends(2'000)), kZombie), after ? "violated" : "held");
     }
   }
 }
@@ -110,7 +114,7 @@ TEST(ZombieRenewal, LateRenewalMustBeFollowedByRelease) {
   for (const bool behind : {true, false}) {
     HistoryBuilder h = late_renewal();
     if (behind) h.at(5'001).key(Kind::key_deleted, "n3", "A", "a1");
-    EXPECT_EQ(state(h.ends(8'000).check(), kZombie), behind ? "held" : "violated");
+    EXPECT_EQ(state(by_all_rules(h.ends(8'000)), kZombie), behind ? "held" : "violated");
   }
 }
 
@@ -118,7 +122,8 @@ TEST(ZombieRenewal, LateRenewalMustBeFollowedByRelease) {
 TEST(ZombieRenewal, HoldsIfRunEndsWithReleaseInFlight) {
   for (const bool early : {true, false}) {
     HistoryBuilder h = late_renewal();
-    EXPECT_EQ(state(h.ends(early ? 5'900 : 6'900).check(), kZombie), early ? "held" : "violated");
+    EXPECT_EQ(state(by_all_rules(h.ends(early ? 5'900 : 6'900)), kZombie),
+              early ? "held" : "violated");
   }
 }
 
@@ -133,14 +138,15 @@ TEST(ZombieRenewal, AttributesFirstTtlChangeToFirstRenewal) {
     h.key(Kind::key_deleted, "n1", "A", "a1").key(Kind::key_deleted, "n2", "A", "a1");
     h.released("A");
     h.at(5'000).key(Kind::key_ttl_changed, "n3", "A", "a1", 15'000 * kMs);
-    EXPECT_EQ(state(h.ends(early ? 7'900 : 8'900).check(), kZombie), early ? "held" : "violated");
+    EXPECT_EQ(state(by_all_rules(h.ends(early ? 7'900 : 8'900)), kZombie),
+              early ? "held" : "violated");
   }
 }
 
 // A command on a lost connection may still execute, and the release cannot be ordered after it.
 TEST(ZombieRenewal, LostConnectionExcusesLateRenewal) {
   HistoryBuilder h = late_renewal(true);
-  EXPECT_EQ(state(h.ends(9'000).check(), kZombie), "held");
+  EXPECT_EQ(state(by_all_rules(h.ends(9'000)), kZombie), "held");
 }
 
 // A partition delays the release until after the key has expired.
@@ -150,7 +156,7 @@ TEST(ZombieRenewal, HoldsIfKeyExpiresWhileReleaseIsDelayed) {
     if (held_back) h.at(5'500).link(Kind::link_down, "A", "n3");
     h.at(15'000).key(Kind::key_expired, "n3", "", "a1");
     if (held_back) h.at(16'000).link(Kind::link_up, "A", "n3");
-    EXPECT_EQ(state(h.ends(20'000).check(), kZombie), held_back ? "held" : "violated");
+    EXPECT_EQ(state(by_all_rules(h.ends(20'000)), kZombie), held_back ? "held" : "violated");
   }
 }
 
@@ -162,7 +168,7 @@ TEST(ZombieRenewal, HoldsIfCrashDiscardsQueuedRelease) {
     h.at(8'000).at_node(Kind::node_crashed, "n3").at(9'000).at_node(Kind::node_started, "n3", 0, 2);
     if (slow) h.at_node(Kind::node_impaired, "n3", 0, history::kUnknownDelay);
     h.at(15'000).key(Kind::key_expired, "n3", "", "a1");
-    EXPECT_EQ(state(h.ends(20'000).check(), kZombie), slow ? "held" : "violated");
+    EXPECT_EQ(state(by_all_rules(h.ends(20'000)), kZombie), slow ? "held" : "violated");
   }
 }
 
@@ -180,19 +186,20 @@ TEST(ZombieRenewal, AllowsSeveralLateRenewalsBeforeRelease) {
     h.at(5'300).key(Kind::key_ttl_changed, "n3", "A", "a1", 15'300 * kMs);
     const Kind end = released ? Kind::key_deleted : Kind::key_expired;
     h.at(released ? 6'000 : 15'300).key(end, "n3", released ? "A" : "", "a1");
-    EXPECT_EQ(state(h.ends(20'000).check(), kZombie), released ? "held" : "violated");
+    EXPECT_EQ(state(by_all_rules(h.ends(20'000)), kZombie), released ? "held" : "violated");
   }
 }
 
 TEST(ZombieRenewal, NotCheckedWithoutRenewalsOrKeyEvents) {
   HistoryBuilder h;
   h.at(0).acquires("A", "a1", 10'000);
-  EXPECT_EQ(state(h.check(), kZombie), "not checked: no renewal");
+  EXPECT_EQ(state(by_all_rules(h), kZombie), "not checked: no renewal");
   h.at(1'000).does(Kind::renewal_sent, "A", 0, 0, "a1");
   h.setup().evidence.server_keys = false;
-  EXPECT_EQ(state(h.check(), kZombie), kNoKeys);
+  EXPECT_EQ(state(by_all_rules(h), kZombie), kNoKeys);
   h.at(2'000).releases("A").does(Kind::renewal_sent, "A", 0, 0, "a1");
-  EXPECT_EQ(state(h.check(), kZombie), "violated");  // Client events are enough to detect this.
+  EXPECT_EQ(state(by_all_rules(h), kZombie),
+            "violated");  // Client events are enough to detect this.
 }
 
 // A failed acquire whose SET executed on n1. The client sends a release.
@@ -206,7 +213,7 @@ HistoryBuilder failed() {
 TEST(Leak, DetectsKeyLeftAfterFailedAcquireOrRelease) {
   HistoryBuilder h = failed();
   h.at(10'000).key(Kind::key_expired, "n1", "", "a1").ends(11'000);
-  const CheckResult check_result = h.check();
+  const CheckResult check_result = by_all_rules(h);
   ASSERT_EQ(state(check_result, kLeak), "violated");
   const auto& witness = check_result[kLeak].witnesses.at(0);
   EXPECT_EQ(witness.overlap.begin, 550 * kMs);
@@ -214,25 +221,25 @@ TEST(Leak, DetectsKeyLeftAfterFailedAcquireOrRelease) {
   EXPECT_EQ(h.history.nodes[witness.node], "n1");
   HistoryBuilder released;
   released.at(0).acquires("A", "a1", 10'000).at(500).releases("A").released("A", 3).ends(5'000);
-  EXPECT_EQ(state(released.check(), kLeak), "violated");
+  EXPECT_EQ(state(by_all_rules(released), kLeak), "violated");
 }
 
 TEST(Leak, HoldsIfCleanupIsLateImpossibleOrUnnecessary) {
   HistoryBuilder late = failed();
   late.at(5'000).key(Kind::key_deleted, "n1", "A", "a1").ends(11'000);
-  EXPECT_EQ(state(late.check(), kLeak), "held");
+  EXPECT_EQ(state(by_all_rules(late), kLeak), "held");
   HistoryBuilder lost = failed();
   lost.link(Kind::connection_lost, "A", "n1").ends(11'000);
-  EXPECT_EQ(state(lost.check(), kLeak), "held");
+  EXPECT_EQ(state(by_all_rules(lost), kLeak), "held");
   HistoryBuilder crash = failed();
   crash.does(Kind::process_crashed, "A").ends(11'000);
-  EXPECT_EQ(state(crash.check(), kLeak), "held");
+  EXPECT_EQ(state(by_all_rules(crash), kLeak), "held");
   HistoryBuilder rest = failed();
   rest.at(540).key(Kind::key_expired, "n1", "", "a1").ends(11'000);
-  EXPECT_EQ(state(rest.check(), kLeak), "held");
+  EXPECT_EQ(state(by_all_rules(rest), kLeak), "held");
   HistoryBuilder promoted = failed();
   promoted.at_node(Kind::node_promoted, "n1").ends(11'000);
-  EXPECT_EQ(state(promoted.check(), kLeak), "held");
+  EXPECT_EQ(state(by_all_rules(promoted), kLeak), "held");
 }
 
 // min_hold or a pause can delay the release command for up to the call's time bound.
@@ -242,7 +249,7 @@ TEST(Leak, UnsentReleaseMayUseCallBound) {
     h.at(0).acquires("A", "a1", 10'000);
     h.at(1'000).does(Kind::release_called, "A", 2'000 * kMs);
     h.ends(long_ago ? 4'000 : 2'900);
-    EXPECT_EQ(state(h.check(), kLeak),
+    EXPECT_EQ(state(by_all_rules(h), kLeak),
               long_ago ? "violated"
                        : "not checked: the time bound of 9 s extends past the end of the run");
   }
@@ -256,7 +263,7 @@ TEST(Leak, ReleaseDeadlineFollowsClientClock) {
     h.at(1'000).does(Kind::release_called, "A", 2'000 * kMs);
     h.at(4'000).does(Kind::process_crashed, "A");
     h.at(10'000).key(Kind::key_expired, "n1", "", "a1").ends(11'000);
-    EXPECT_EQ(state(h.check(), kLeak), ppm == 0 ? "violated" : "held") << ppm;
+    EXPECT_EQ(state(by_all_rules(h), kLeak), ppm == 0 ? "violated" : "held") << ppm;
   }
 }
 
@@ -268,7 +275,8 @@ TEST(Leak, ReleaseBehindWaitFollowsNodeClock) {
       h.lock().replicas = replicas;
       h.at_node(Kind::clock_rate, "n1", -1'000'000).at(5'000).at_node(Kind::clock_rate, "n1");
       h.at(gone).key(Kind::key_expired, "n1", "", "a1").ends(11'000);
-      EXPECT_EQ(state(h.check(), kLeak), replicas == 1 && gone == 5'200 ? "held" : "violated");
+      EXPECT_EQ(state(by_all_rules(h), kLeak),
+                replicas == 1 && gone == 5'200 ? "held" : "violated");
     }
   }
 }
@@ -285,7 +293,7 @@ TEST(Leak, CleanupOfEarlierAttemptIsNotTheRelease) {
     if (sent) h.does(Kind::release_sent, "A", 0, 0, "a:2");
     h.at(1'500).does(Kind::process_crashed, "A");
     h.at(10'040).key(Kind::key_expired, "n1", "", "a:2").ends(11'000);
-    EXPECT_EQ(state(h.check(), kLeak), sent ? "violated" : "held");
+    EXPECT_EQ(state(by_all_rules(h), kLeak), sent ? "violated" : "held");
   }
 }
 
@@ -293,10 +301,10 @@ TEST(Leak, FaultAfterCleanupDeadlineIsNoExcuse) {
   for (const std::int64_t when : {400, 5'000}) {
     HistoryBuilder lost = failed();
     lost.at(when).link(Kind::connection_lost, "A", "n1").ends(11'000);
-    EXPECT_EQ(state(lost.check(), kLeak), when < 550 ? "held" : "violated");
+    EXPECT_EQ(state(by_all_rules(lost), kLeak), when < 550 ? "held" : "violated");
     HistoryBuilder crash = failed();
     crash.at(when).does(Kind::process_crashed, "A").ends(11'000);
-    EXPECT_EQ(state(crash.check(), kLeak), when < 550 ? "held" : "violated");
+    EXPECT_EQ(state(by_all_rules(crash), kLeak), when < 550 ? "held" : "violated");
   }
 }
 
@@ -304,7 +312,7 @@ TEST(Leak, LostConnectionDoesNotExcuseMissingCleanup) {
   HistoryBuilder h;
   h.at(0).calls("A").sends("A", "a1").sets("A", "a1", 10'000);
   h.at(1).link(Kind::connection_lost, "A", "n1").returns("A", 4).ends(11'000);
-  EXPECT_EQ(state(h.check(), kLeak), "violated");
+  EXPECT_EQ(state(by_all_rules(h), kLeak), "violated");
 }
 
 // The key stays on n3, whose connection broke long before the release.
@@ -315,7 +323,8 @@ TEST(Leak, EarlierLostConnectionDoesNotExcuseReleaseThatExecuted) {
     h.at(1'000).releases("A");
     h.key(Kind::key_deleted, "n1", "A", "a1").key(Kind::key_deleted, "n2", "A", "a1");
     if (executed) h.key(Kind::command_executed, "n3", "A", "a1");
-    EXPECT_EQ(state(h.released("A").ends(11'000).check(), kLeak), executed ? "violated" : "held");
+    EXPECT_EQ(state(by_all_rules(h.released("A").ends(11'000)), kLeak),
+              executed ? "violated" : "held");
   }
 }
 
@@ -327,7 +336,7 @@ TEST(Leak, DelayedRenewalIsNotMistakenForTheRelease) {
     h.at(950).link(Kind::connection_lost, "A", "n1");
     h.at(1'000).releases("A").at(1'100).released("A", 3);
     h.at(2'000).key(Kind::command_executed, "n1", "A", "a1", 1).ends(11'000);
-    EXPECT_EQ(state(h.check(), kLeak), renewed ? "held" : "violated");
+    EXPECT_EQ(state(by_all_rules(h), kLeak), renewed ? "held" : "violated");
   }
 }
 
@@ -338,7 +347,7 @@ TEST(Leak, TtlMustNotExceedDeclaredLease) {
     h.history.events.back().set_ttl_override(lease_ms * kMs);
     h.sends("A", "a1").sets("A", "a1", ttl_ms).returns("A");
     h.at(10).releases("A").key(Kind::key_deleted, "n1", "A", "a1").released("A");
-    return state(h.ends(1'000).check(), kLeak);
+    return state(by_all_rules(h.ends(1'000)), kLeak);
   };
   EXPECT_EQ(leak(0, 10'001, 0), "held");
   EXPECT_EQ(leak(0, 20'000, 0), "violated");
@@ -352,7 +361,7 @@ TEST(Leak, AcquireMayCorrectLongTtl) {
   h.at(0).calls("A").sends("A", "a1").sets("A", "a1", 300'000);
   h.at(1).key(Kind::key_ttl_changed, "n1", "A", "a1", 10'001 * kMs).at(2).returns("A");
   h.at(10).releases("A").key(Kind::key_deleted, "n1", "A", "a1").released("A");
-  EXPECT_EQ(state(h.ends(1'000).check(), kLeak), "held");
+  EXPECT_EQ(state(by_all_rules(h.ends(1'000)), kLeak), "held");
 }
 
 TEST(Leak, SlowLinkOnlyPostponesCleanup) {
@@ -366,7 +375,7 @@ TEST(Leak, SlowLinkOnlyPostponesCleanup) {
     h.at(310).add(impaired);
     impaired.set_impaired(false);
     h.at(2'000).add(impaired).ends(11'000);
-    EXPECT_EQ(state(h.check(), kLeak), slow ? "violated" : "held");
+    EXPECT_EQ(state(by_all_rules(h), kLeak), slow ? "violated" : "held");
   }
 }
 
@@ -376,7 +385,7 @@ TEST(Leak, NotCheckedIfKeyMayOutlastRun) {
     HistoryBuilder h;
     h.at(0).acquires("A", "a1", 10'000).at(2'000).does(Kind::process_crashed, "A");
     h.ends(ends);
-    EXPECT_EQ(state(h.check(), kLeak),
+    EXPECT_EQ(state(by_all_rules(h), kLeak),
               ends == 11'000
                   ? "held"
                   : "not checked: the time bound of 8 s extends past the end of the run");
@@ -386,24 +395,25 @@ TEST(Leak, NotCheckedIfKeyMayOutlastRun) {
   stepped.at(1'000).at_node(Kind::clock_stepped, "n1", -3'600'000 * kMs);
   stepped.key(Kind::key_ttl_changed, "n1", "", "a1", 3'610'000 * kMs);
   stepped.at(2'000).does(Kind::process_crashed, "A").ends(150'000);
-  EXPECT_EQ(state(stepped.check(), kLeak),
+  EXPECT_EQ(state(by_all_rules(stepped), kLeak),
             "not checked: the time bound of 3,608 s extends past the end of the run");
   HistoryBuilder unknown;
   unknown.at(0).acquires("A", "a1", 10'000);
   unknown.at(1'000).at_node(Kind::clock_stepped, "n1", -3'600'000 * kMs);
   unknown.at(2'000).does(Kind::process_crashed, "A").ends(150'000);
-  EXPECT_EQ(state(unknown.check(), kLeak),
+  EXPECT_EQ(state(by_all_rules(unknown), kLeak),
             "not checked: a key with an unknown expiry time outlasted the run");
 }
 
 TEST(Leak, NotCheckedWhileKeyIsInUse) {
   HistoryBuilder h;
   h.at(0).acquires("A", "a1", 10'000).ends(5'000);
-  EXPECT_EQ(state(h.check(), kLeak), "not checked: every lock key was still in use at the end");
+  EXPECT_EQ(state(by_all_rules(h), kLeak),
+            "not checked: every lock key was still in use at the end");
   HistoryBuilder over;
   over.at(0).acquires("A", "a1", 10'000).at(1'000).releases("A");
   over.key(Kind::key_deleted, "n1", "A", "a1").released("A").ends(5'000);
-  EXPECT_EQ(state(over.check(), kLeak), "held");
+  EXPECT_EQ(state(by_all_rules(over), kLeak), "held");
 }
 
 // n1r is the master during the release. A second failover may then direct clients to n1s.
@@ -417,7 +427,7 @@ TEST(Leak, IgnoresKeyOnFormerMaster) {
     h.at(1'000).releases("A").key(Kind::key_deleted, "n1", "A", "a1").released("A");
     if (moved) h.at(1'010).at_node(Kind::master_changed, "n1s", h.node("n1"));
     h.at(10'100).key(Kind::key_expired, "n1r", "", "a1").ends(11'000);
-    EXPECT_EQ(state(h.check(), kLeak), moved ? "held" : "violated");
+    EXPECT_EQ(state(by_all_rules(h), kLeak), moved ? "held" : "violated");
   }
 }
 
@@ -427,11 +437,11 @@ TEST(Leak, ExcludesTimeWhileUnreachable) {
     h.at(310).link(Kind::link_down, "A", "n1", 1);
     h.at(6'000).link(Kind::link_up, "A", "n1");
     h.at(leaves ? 8'000 : 6'200).key(Kind::key_expired, "n1", "", "a1").ends(11'000);
-    EXPECT_EQ(state(h.check(), kLeak), leaves ? "violated" : "held");
+    EXPECT_EQ(state(by_all_rules(h), kLeak), leaves ? "violated" : "held");
     HistoryBuilder p = failed();
     p.at(310).does(Kind::process_paused, "A").at(6'000).does(Kind::process_resumed, "A");
     p.at(leaves ? 8'000 : 6'200).key(Kind::key_expired, "n1", "", "a1").ends(11'000);
-    EXPECT_EQ(state(p.check(), kLeak), leaves ? "violated" : "held");
+    EXPECT_EQ(state(by_all_rules(p), kLeak), leaves ? "violated" : "held");
   }
 }
 
@@ -441,7 +451,7 @@ TEST(Leak, GrantsLastCommandRestartsTimeout) {
     h.at(1'000).calls("B").sends("B", "b1");
     h.at(2'000).key(Kind::command_executed, "n1", "A", token);
     h.at(2'200).key(Kind::key_expired, "n1", "", "a1").ends(3'000);
-    EXPECT_EQ(state(h.check(), kLeak), std::string(token) == "b1" ? "violated" : "held");
+    EXPECT_EQ(state(by_all_rules(h), kLeak), std::string(token) == "b1" ? "violated" : "held");
   }
 }
 
@@ -451,12 +461,12 @@ TEST(Leak, DetectsKeyWithoutTtlEvenAfterCrash) {
     h.at(0).calls("A").sends("A", "a1").sets("A", "a1", -1);
     h.at(1);
     crash ? h.does(Kind::process_crashed, "A") : h.returns("A");
-    EXPECT_EQ(state(h.ends(1'000).check(), kLeak), "violated");
+    EXPECT_EQ(state(by_all_rules(h.ends(1'000)), kLeak), "violated");
   }
   HistoryBuilder busy;
   busy.at(0).calls("A").sends("A", "a1").sets("A", "a1", -1);
   busy.at(5'000).key(Kind::key_ttl_changed, "n1", "A", "a1", 15'000 * kMs).returns("A");
-  EXPECT_EQ(state(busy.ends(6'000).check(), kLeak), "held");
+  EXPECT_EQ(state(by_all_rules(busy.ends(6'000)), kLeak), "held");
 }
 
 // An unreachable owner cannot delete the key, so the lock would stay taken forever.
@@ -466,7 +476,7 @@ TEST(Leak, PartitionDoesNotExcuseKeyWithoutTtl) {
     h.at(0).calls("A").sends("A", "a1").sets("A", "a1", -1);
     h.at(1).link(loss, "A", "n1", 1);
     h.at(300).returns("A", 4);
-    const CheckResult check_result = h.ends(20'000).check();
+    const CheckResult check_result = by_all_rules(h.ends(20'000));
     ASSERT_EQ(state(check_result, kLeak), "violated");
     EXPECT_EQ(check_result[kLeak].witnesses.at(0).overlap.begin, 550 * kMs);
   }
@@ -482,7 +492,7 @@ TEST(Leak, IgnoresKeyWithoutTtlWhileServerIsDown) {
     h.at(300).returns("A", 4);
     h.at(3'000).at_node(Kind::node_started, "n1", 0, 2);
     if (read_back) h.key(Kind::key_set, "n1", "", "a1", -1);
-    const CheckResult check_result = h.ends(20'000).check();
+    const CheckResult check_result = by_all_rules(h.ends(20'000));
     ASSERT_EQ(state(check_result, kLeak), read_back ? "violated" : "held");
     if (!read_back) continue;
     EXPECT_EQ(check_result[kLeak].witnesses.at(0).overlap.begin, 3'250 * kMs);
@@ -492,10 +502,10 @@ TEST(Leak, IgnoresKeyWithoutTtlWhileServerIsDown) {
 TEST(Leak, NotCheckedWithoutKeys) {
   HistoryBuilder h = failed();
   h.ends(11'000).setup().evidence.server_keys = false;
-  EXPECT_EQ(state(h.check(), kLeak), kNoKeys);
+  EXPECT_EQ(state(by_all_rules(h), kLeak), kNoKeys);
   HistoryBuilder none;
   none.at(0).calls("A").at(1).returns("A", 1).ends(5'000);
-  EXPECT_EQ(state(none.check(), kLeak), "not checked: no lock key");
+  EXPECT_EQ(state(by_all_rules(none), kLeak), "not checked: no lock key");
 }
 
 TEST(Validity, QuorumMustKeepKeyUntilValidUntil) {

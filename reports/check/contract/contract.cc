@@ -1,0 +1,213 @@
+// The clauses about holders.
+#include "reports/check/contract/contract.h"
+
+#include <span>
+
+#include "reports/check/contract/leases.h"
+#include "reports/check/thresholds.h"
+
+namespace holdfast::contract {
+namespace {
+
+// Forgetting the oldest of this many overlapping holders keeps the time linear.
+constexpr std::size_t kMostOverlaps = 8;
+
+class HolderClauses {
+ public:
+  HolderClauses(const Run& run, std::vector<Breach>& found) : run_(run), found_(found) {}
+
+  // Judges the holds of one lock, which must be in the order of their grants. Sets their
+  // successors.
+  void judge(std::span<Hold> holds) {
+    inside_.clear();
+    highest_ = nullptr;
+    for (Hold& hold : holds) {
+      enter(hold);
+      check_fencing_token(*hold.turn);
+    }
+    for (const Hold& hold : holds) {
+      check_deadline(*hold.turn);
+      if (hold.successor == nullptr) check_undisturbed_hold(*hold.turn);
+      if (hold.successor != nullptr) check_honesty(*hold.turn, *hold.successor);
+    }
+  }
+
+  // Ending the process is a common reaction to a lost lock, and only a weakness.
+  void judge_crash(ActorId process, Nanos at) {
+    Breach crash{Clause::library_crash, nullptr, {at, at}};
+    for (const Turn& turn : run_.turns) {
+      if (turn.process != process || turn.acquire.begin > at) continue;
+      crash.turn = &turn;
+      const bool was_holding = turn.acquire.ok && turn.left == at;
+      if (was_holding && why_unprotected(run_, turn, at) != Excuse::none) {
+        crash.excuse = Excuse::throws_on_loss;
+      }
+    }
+    found_.push_back(crash);
+  }
+
+ private:
+  // Compares a new holder with those that are still in their critical sections.
+  void enter(Hold& hold) {
+    const Turn& turn = *hold.turn;
+    const Nanos at = turn.acquire.end;
+    const std::uint32_t permits = run_.locks[turn.lock].permits;
+    std::erase_if(inside_, [at](const Hold* earlier) { return earlier->turn->left <= at; });
+
+    std::vector<std::pair<Excuse, const Turn*>> leases;
+    for (Hold* const earlier : inside_) {
+      if (inside_.size() < permits || !earlier->turn->excludes(turn)) continue;
+      leases.emplace_back(why_unprotected(run_, *earlier->turn, at), earlier->turn);
+      if (permits == 1 && earlier->successor == nullptr && proves_loss(turn, *earlier->turn)) {
+        earlier->successor = &turn;
+      }
+    }
+    inside_.push_back(&hold);
+    if (leases.size() > permits + kMostOverlaps) inside_.erase(inside_.begin());
+    const bool has_entered = turn.left > at || turn.release.begin == at;
+    if (leases.size() < permits || !has_entered) return;
+
+    // The overlap is only as bad as the best excuse among the leases that it needs.
+    std::ranges::sort(leases);
+    const auto [excuse, holder] = leases[permits - 1];
+    const Interval overlap{at, std::min({holder->left, turn.left, run_.end})};
+    found_.push_back({Clause::two_holders, holder, overlap,
+                      std::max(excuse, why_unprotected(run_, turn, at)), &turn});
+  }
+
+  // Returns true if the servers granted `later` after `holder`, and nothing can give the lock back
+  // to `holder`. A late copy of its acquire, an old copy of the data or a second master can. So can
+  // an expired key, if its server's clock jumps back.
+  bool proves_loss(const Turn& later, const Turn& holder) const {
+    const Interval call{holder.acquire.begin, holder.acquire.end};
+    const auto can_restore = [&](const Fault& fault) {
+      using enum Fault::Type;
+      if (fault.is(silence, cut)) return fault.hits(holder) && fault.touches(call);
+      return fault.node != 0 && fault.is(failover, restart, step) &&
+             fault.touches({call.begin, holder.left});
+    };
+    return decided_at(run_, later, later.acquire) > call.end &&
+           std::ranges::none_of(run_.faults, can_restore);
+  }
+
+  // Checks what the lock says to a holder that has lost it.
+  void check_honesty(const Turn& holder, const Turn& successor) {
+    const Nanos lost = successor.acquire.end;
+    const auto untrue = std::ranges::find_if(
+        holder.extends, [lost](const Call& extend) { return extend.ok && extend.begin > lost; });
+    if (untrue != holder.extends.end() && untrue->end < holder.left) {
+      found_.push_back({Clause::extended_after_loss,
+                        &holder,
+                        {untrue->end, untrue->end},
+                        Excuse::none,
+                        &successor,
+                        &*untrue});
+    }
+
+    const Interval unaware{lost, std::min({holder.told, holder.left, run_.end})};
+    const Nanos due =
+        lost + missed_time(run_, holder, unaware) + check::longest_lease(holder.ttl) + run_.slack;
+    if (holder.reports_loss && unaware.end > due) {
+      found_.push_back(
+          {Clause::loss_not_reported, &holder, {due, unaware.end}, Excuse::none, &successor});
+    }
+    if (holder.told <= lost) check_undisturbed_hold(holder);
+  }
+
+  // A lock cannot notice a pause that follows its last look at the clock.
+  void check_deadline(const Turn& holder) {
+    const Nanos at = holder.acquire.end;
+    if (holder.first_deadline > at) return;
+    if (missed_time(run_, holder, {holder.acquire.begin, at}) > check::kRounding) return;
+    found_.push_back({Clause::granted_after_expiry, &holder, {at, at}});
+  }
+
+  // Readers may share a token, and concurrent acquires may get theirs in either order.
+  void check_fencing_token(const Turn& later) {
+    if (later.fencing_token <= 0 || later.reads) return;
+    if (highest_ == nullptr || later.fencing_token > highest_->fencing_token) {
+      highest_ = &later;
+      return;
+    }
+
+    const bool is_concurrent = decided_at(run_, later, later.acquire) <= highest_->acquire.end;
+    if (is_concurrent && later.fencing_token != highest_->fencing_token) return;
+    const Nanos at = later.acquire.end;
+    const Excuse excuse =
+        std::max(data_loss(run_, {0, at}), wrong_clock(run_, at, check::kRounding));
+    found_.push_back({Clause::unordered_tokens, highest_, {at, at}, excuse, &later});
+  }
+
+  // Reports the first failure of a hold, if nothing had hindered the holder until then.
+  void check_undisturbed_hold(const Turn& holder) {
+    Breach first{Clause::lost_undisturbed, &holder, {holder.told, holder.told}};
+    const auto consider = [&](const Call& call, Clause clause) {
+      if (call.ok || call.end == kNever || call.begin > first.time.begin) return;
+      first.clause = has_failed(run_, holder, call) ? clause : Clause::none;
+      first.time = {call.begin, call.end};
+      first.call = &call;
+    };
+    consider(holder.release, Clause::release_failed);
+    for (const Call& extend : holder.extends) {
+      // A library may limit the number of extends.
+      consider(extend, &extend == holder.extends.data() ? Clause::extend_failed : Clause::none);
+    }
+    if (first.time.begin > std::min(holder.left, run_.end) || holder.was_cancelled) return;
+
+    // A broken connection may wait in a pool, and a cancellation may close a shared one.
+    const Interval hold{holder.acquire.begin - run_.reconnect, first.time.end};
+    const auto disturbs = [&](const Fault& fault) {
+      using enum Fault::Type;
+      if (fault.is(cut, failover)) return fault.hits(holder) && fault.begin <= hold.end;
+      return (hinders(fault, holder) || (fault.is(cancel) && fault.hits(holder))) &&
+             fault.touches(hold);
+    };
+    if (first.clause == Clause::none || std::ranges::any_of(run_.faults, disturbs)) return;
+
+    Turn untold = holder;
+    untold.told = kNever;
+    first.excuse = std::max({why_unprotected(run_, untold, hold.end),
+                             data_loss(run_, {decided_at(run_, holder, holder.acquire), hold.end}),
+                             wrong_clock(run_, hold.end, check::kSchedulingDelay)});
+    found_.push_back(first);
+  }
+
+  const Run& run_;
+  std::vector<Breach>& found_;
+  std::vector<Hold*> inside_;      // The holders that may still have the lock.
+  const Turn* highest_ = nullptr;  // The holder with the highest fencing token so far.
+};
+
+}  // namespace
+
+std::vector<Breach> judge(const Run& run) {
+  std::vector<Hold> holds;
+  for (const Turn& turn : run.turns) {
+    if (turn.acquire.ok) holds.push_back({&turn});
+  }
+  std::ranges::sort(holds, {}, [](const Hold& hold) {
+    return std::tie(hold.turn->lock, hold.turn->acquire.end, hold.turn->left, hold.turn->id);
+  });
+
+  std::vector<Breach> found;
+  HolderClauses clauses(run, found);
+  for (std::size_t lock = 0; lock < run.locks.size(); ++lock) {
+    clauses.judge(
+        std::ranges::equal_range(holds, lock, {}, [](Hold hold) { return hold.turn->lock; }));
+  }
+  for (const auto& [process, at] : run.library_crashes) clauses.judge_crash(process, at);
+  judge_waiters(run, holds, found);
+
+  // A lock that reads the wall clock can go wrong in any way once that has jumped.
+  std::erase_if(found, [](const Breach& breach) { return is_design_limit(breach.excuse); });
+  const auto jump = std::ranges::find_if(run.faults, [](const Fault& fault) {
+    return fault.is(Fault::Type::step) && fault.node == 0;
+  });
+  for (Breach& breach : found) {
+    const bool follows_jump = jump != run.faults.end() && jump->begin <= breach.time.end;
+    if (follows_jump && breach.excuse == Excuse::none) breach.excuse = Excuse::wall_clock;
+  }
+  return found;
+}
+
+}  // namespace holdfast::contract

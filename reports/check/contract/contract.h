@@ -1,0 +1,45 @@
+// The contract decides whether a lock has a bug. It is a pure function of what the callers saw and
+// of the faults, so no guess about the lock's keys or commands can change an exit code.
+#pragma once
+
+#include <vector>
+
+#include "reports/check/contract/clauses.h"
+#include "reports/check/contract/run.h"
+
+namespace holdfast::contract {
+
+// A broken clause. Its pointers are into the Run.
+struct Breach {
+  Clause clause = Clause::none;
+  const Turn* turn = nullptr;    // The harmed caller. It is null for a crash before any call.
+  Interval time;                 // When the harm occurred. It may be an instant.
+  Excuse excuse = Excuse::none;  // Never a design limit, which breaks no clause.
+  const Turn* rival = nullptr;   // The later holder, if the clause is about two.
+  const Call* call = nullptr;    // The call of `turn` that failed or was late, if one was.
+};
+
+// Returns the breaches of all clauses.
+std::vector<Breach> judge(const Run& run);
+
+// -- What the two halves of the contract share
+
+// A successful turn.
+struct Hold {
+  const Turn* turn = nullptr;
+  // The first rival whose grant proves that this holder has lost the lock, or null.
+  const Turn* successor = nullptr;
+};
+
+// Appends the breaches of the clauses about waiting, which are in waiters.cc. `holds` has those of
+// all locks.
+void judge_waiters(const Run& run, const std::vector<Hold>& holds, std::vector<Breach>& found);
+
+// Returns true if the call failed, and no busy host can have made it time out.
+inline bool has_failed(const Run& run, const Turn& turn, const Call& call) {
+  const bool may_have_timed_out =
+      run.slack > 0 && call.end - call.begin >= run.locks[turn.lock].request_timeout;
+  return call.end != kNever && !call.ok && !turn.was_cancelled && !may_have_timed_out;
+}
+
+}  // namespace holdfast::contract

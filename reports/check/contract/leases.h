@@ -1,0 +1,38 @@
+// Decides for how long a holder may rely on its lock, and which fault ends that.
+//
+// A successful acquire or extend gives a *lease*. It lasts until the deadline that the lock states,
+// or else for nine tenths of the TTL from when the servers can have granted it. With a watchdog, it
+// goes on until a fault hinders the holder. A wrong clock shortens it by its error. It ends at once
+// if a server may have lost keys, or if the lock reports a loss.
+//
+// Each function takes time in proportion to the number of faults.
+#pragma once
+
+#include "reports/check/contract/clauses.h"
+#include "reports/check/contract/run.h"
+
+namespace holdfast::contract {
+
+// Returns the earliest time at which the servers can have granted a successful call.
+Nanos decided_at(const Run& run, const Turn& turn, const Call& call);
+
+// Returns why the holder has no lease at the time `at`, or Excuse::none if it has one.
+Excuse why_unprotected(const Run& run, const Turn& holder, Nanos at);
+
+// Returns true if the fault can delay the turn's requests, or make them fail.
+bool hinders(const Fault& fault, const Turn& turn);
+
+// Returns true if such a fault lasts for some of `time`, which includes both ends.
+bool is_hindered(const Run& run, const Turn& turn, Interval time);
+
+// Returns how much of `time` the turn's process has missed, in pauses or because its clock is slow.
+Nanos missed_time(const Run& run, const Turn& turn, Interval time);
+
+// Returns the last failover, restart or eviction during `time`, or Excuse::none.
+Excuse data_loss(const Run& run, Interval time);
+
+// Returns whose clock is to blame if the errors of all clocks up to `at` exceed `tolerance`, or
+// Excuse::none. The steps of clients' wall clocks count last, because a lock can avoid those.
+Excuse wrong_clock(const Run& run, Nanos at, Nanos tolerance);
+
+}  // namespace holdfast::contract

@@ -1,0 +1,123 @@
+// All that the contract knows about a run: the declared locks, the calls with their results, and
+// the faults. It has no keys and no commands. Times are true times in nanoseconds.
+#pragma once
+
+#include <algorithm>
+#include <cstdint>
+#include <vector>
+
+#include "reports/check/interval.h"
+#include "reports/history/history.h"
+
+namespace holdfast::contract {
+
+using check::Interval;
+using history::ActorId;
+using history::Nanos;
+
+// The time of something that did not happen. No time or duration of a Run is larger, so that sums
+// of a few cannot overflow.
+inline constexpr Nanos kNever = INT64_MAX / 32;
+
+struct Lock {
+  Nanos ttl = 0;
+  Nanos retry = 0;  // The longest delay between two attempts of a waiter.
+  Nanos request_timeout = 0;
+  Nanos min_hold = 0;       // A released lock may stay taken until this long after its grant.
+  Nanos restart_delay = 0;  // How long a restarted server may not vote.
+  std::uint32_t permits = 1;
+  std::size_t masters = 1;  // A holder needs a majority of them.
+  std::uint32_t group = 0;  // Is equal for the locks that some call acquires together.
+  bool is_grouped = false;  // There is such a call. Its turns have no `wait`.
+};
+
+struct Call {
+  Nanos begin = kNever, end = kNever;
+  bool ok = false;
+  Nanos bound = 0;  // How long it may take. 0 means any time.
+};
+
+// One acquire call for one lock, and the hold that may follow.
+struct Turn {
+  std::uint32_t id = 0;  // Positive. It identifies the turn in a Breach.
+  ActorId client = 0, process = 0;
+  std::size_t lock = 0;  // An index into Run::locks.
+
+  // What the caller asked for, and what its lock declares.
+  bool reads = false;
+  Nanos ttl = 0, wait = 0;
+  history::Waiting waiting = history::Waiting::limited;
+  bool watchdog = false;
+  bool reports_loss = false;  // The lock says when it is lost, and states no deadline.
+
+  Call acquire = {}, release = {};
+  std::vector<Call> extends = {};  // In order.
+  bool was_cancelled = false;      // The caller itself ended the acquire, or limited the hold.
+  std::int64_t fencing_token = 0;
+  Nanos first_deadline = kNever, deadline = kNever;  // The first and the last that the lock stated.
+  Nanos told = kNever;  // The lock said that it was lost, or its deadline passed.
+  Nanos left = kNever;  // The caller left its critical section, or crashed.
+  Nanos crashed = kNever;
+
+  bool excludes(const Turn& other) const {
+    return client != other.client && !(reads && other.reads);
+  }
+};
+
+struct Fault {
+  enum class Type : std::uint8_t {
+    // In a client's process.
+    pause,
+    crash,
+    cancel,
+
+    // On a server, or on the link to it.
+    silence,      // Messages are late.
+    cut,          // Connections break, or replies are lost.
+    errors,       // The server promptly replies with errors.
+    replication,  // Servers cannot reach each other in time.
+
+    // A server may lose keys.
+    eviction,
+    restart,
+    failover,  // It never ends, because two masters may remain.
+
+    // On the clock of a process or server.
+    step,
+    drift,
+  };
+
+  Type type = Type::pause;
+  Nanos begin = 0, end = kNever;
+  ActorId process = 0;       // 0 means all of them.
+  history::NodeId node = 0;  // 0 means no server in particular.
+  std::int64_t size = 0;     // A step in nanoseconds, or a drift in ppm. Positive means ahead.
+
+  bool is(auto... types) const { return ((type == types) || ...); }
+  bool hits(const Turn& turn) const { return process == 0 || process == turn.process; }
+  bool touches(Interval time) const { return begin <= time.end && end >= time.begin; }
+  Nanos length_in(Interval time) const {
+    return std::max<Nanos>(0, std::min(end, time.end) - std::max(begin, time.begin));
+  }
+};
+
+struct Run {
+  std::vector<Lock> locks;
+  std::vector<Turn> turns;    // In the order of their calls, which is also that of their ids.
+  std::vector<Fault> faults;  // In the order of their beginnings, without the negligible ones.
+  std::vector<std::pair<ActorId, Nanos>> library_crashes;  // The process and the time.
+  Nanos end = 0;
+
+  Nanos transit = 0;    // From the servers' decision to the return of an undisturbed call.
+  Nanos reconnect = 0;  // How long clients get to reconnect after a fault on a link or a server.
+  Nanos slack = 0;      // By how much a busy host may delay anything. It is 0 in a simulation.
+  bool compares_clocks = true;    // The lock may store timestamps or absolute expiry times.
+  bool needs_connection = false;  // The lock is no key, so it may end with its connection.
+
+  // Returns when the call returned, its process crashed, or the run ended.
+  Nanos end_of(const Turn& turn, const Call& call) const {
+    return std::min({call.end, turn.crashed, end});
+  }
+};
+
+}  // namespace holdfast::contract

@@ -1,0 +1,325 @@
+// The clauses about waiting.
+//
+// A lock is *unheld* while one of its permits has no holder. It is *free* if, in addition, no fault
+// and no failed release can have left a key or a place in a queue behind. Locks that are acquired
+// together count as one.
+#include <map>
+#include <optional>
+#include <set>
+
+#include "reports/check/contract/contract.h"
+#include "reports/check/contract/leases.h"
+#include "reports/check/overlap_index.h"
+#include "reports/check/thresholds.h"
+
+namespace holdfast::contract {
+namespace {
+
+using check::kBackgroundGrace;
+
+// A period in which a group of locks is unheld, and no hold begins or ends.
+struct Vacancy {
+  std::uint32_t group = 0;
+  Interval time;
+  const Turn* last = nullptr;  // The hold with whose end it begins, if any.
+  Nanos abandoned = -kNever;   // When a hold last ended without a successful release.
+};
+
+// Returns the vacancies by group and time.
+std::vector<Vacancy> find_vacancies(const Run& run, const std::vector<Hold>& holds) {
+  // The group, the time, whether a hold ends, and its turn. Two without a turn enclose each group.
+  std::vector<std::tuple<std::uint32_t, Nanos, bool, const Turn*>> changes;
+  changes.reserve(2 * (holds.size() + run.locks.size()));
+  for (const Lock& lock : run.locks) {
+    for (const Nanos at : {Nanos{-1}, run.end + 1})
+      changes.emplace_back(lock.group, at, true, nullptr);
+  }
+  for (const auto& [turn, successor] : holds) {
+    // A holder that has lost the lock keeps nobody out, unless an extend has taken it again.
+    const auto follows_loss = [lost = successor](const Call& extend) {
+      return extend.ok && extend.end > lost->acquire.end;
+    };
+    const bool is_replaced =
+        successor != nullptr && std::ranges::none_of(turn->extends, follows_loss);
+    const Nanos end = is_replaced ? successor->acquire.end : run.end_of(*turn, turn->release);
+    changes.emplace_back(run.locks[turn->lock].group, turn->acquire.end, false, turn);
+    changes.emplace_back(run.locks[turn->lock].group, end, true, turn);
+  }
+  std::ranges::sort(changes);
+
+  std::vector<Vacancy> all;
+  std::int64_t holders = 0;
+  Nanos abandoned = -kNever;
+  for (std::size_t i = 0; i + 1 < changes.size(); ++i) {
+    const auto [group, at, ends, turn] = changes[i];
+    if (turn == nullptr) {
+      abandoned = -kNever;
+    } else {
+      holders += ends ? -1 : 1;
+      const bool was_released = turn->release.ok && turn->release.end == at && turn->told > at;
+      if (ends && !was_released) abandoned = at;
+    }
+
+    const Interval time{at, std::get<Nanos>(changes[i + 1])};
+    const bool is_unheld = turn == nullptr || holders < run.locks[turn->lock].permits;
+    if (is_unheld && !time.empty()) all.push_back({group, time, ends ? turn : nullptr, abandoned});
+  }
+  return all;
+}
+
+// Judges one acquire call against one vacancy that it overlaps.
+class Waiter {
+ public:
+  Waiter(const Run& run, const Turn& turn, const Vacancy& vacancy)
+      : run_(run), turn_(turn), vacancy_(vacancy) {}
+
+  // Looks for a stall since the time at which the caller began to try.
+  std::optional<Breach> find_stall(Nanos since, bool has_rivals) const {
+    const Interval idle{std::max(since, vacancy_.time.begin), end_};
+    const auto first = find_calm(idle);
+    if (!first) return std::nullopt;
+
+    // After a fault of its own, a client may back off for minutes.
+    Nanos recovered = -kNever;
+    for (const Fault& fault : run_.faults) {
+      const bool is_own = hinders(fault, turn_) && fault.begin <= first->end && !is_minority(fault);
+      if (is_own) recovered = std::max(recovered, fault.end + check::kLongestRecovery);
+    }
+    const auto lasting = find_calm({std::max(idle.begin, recovered - stall_), idle.end});
+
+    // No lock can resolve split votes if an attempt may take longer than the delay between two.
+    Excuse excuse = lasting ? Excuse::none : Excuse::slow_recovery;
+    const bool retries_fast = lock_.retry < check::longest_attempt(lock_.request_timeout);
+    if (lock_.masters > 1 && has_rivals && retries_fast) excuse = Excuse::split_vote;
+    if (lacks_a_server(*first)) excuse = Excuse::no_timeout;
+    return breach(Clause::stalled_waiter, lasting.value_or(*first), excuse);
+  }
+
+  // Checks a call that no other waiter can have been in the way of. A successful one may take as
+  // long as `usual`, and the time for a handover.
+  std::optional<Breach> find_refusal(Nanos usual) const {
+    const Call& call = turn_.acquire;
+    const bool failed = has_failed(run_, turn_, call) && call.end <= end_;
+    const Interval time{call.begin, std::min(end_, call.begin + usual + handover_)};
+    const bool is_slow = time.end < end_;
+    if (!(failed || is_slow) || call.begin < free_from(time.end)) return std::nullopt;
+
+    // A pool can keep a broken connection for any length of time.
+    const auto has_hit = [&](const Fault& fault) {
+      return hinders(fault, turn_) && fault.begin <= time.end && !is_minority(fault);
+    };
+    if (std::ranges::any_of(run_.faults, has_hit)) return std::nullopt;
+
+    const bool has_waited = time.end - time.begin >= std::min(run_.transit, lock_.request_timeout);
+    return breach(Clause::refused, time,
+                  has_waited && lacks_a_server(time) ? Excuse::no_timeout : Excuse::none);
+  }
+
+  // Checks that a released lock does not stay unused. A pause in which no request times out is no
+  // excuse, although it is enough to miss a wake-up message.
+  std::optional<Breach> find_slow_handover(Nanos since) const {
+    const Interval time{vacancy_.time.begin, vacancy_.time.begin + handover_};
+    const auto excuses = [&](const Fault& fault) {
+      const bool is_short =
+          fault.is(Fault::Type::pause) &&
+          fault.end - fault.begin < std::min(lock_.request_timeout, kBackgroundGrace);
+      return fault.begin <= time.end && !is_short && !fault.is(Fault::Type::drift);
+    };
+    if (since > time.begin || time.end >= end_ || vacancy_.abandoned + stall_ > time.begin)
+      return {};
+    if (std::ranges::any_of(run_.faults, excuses)) return std::nullopt;
+    return breach(Clause::stalled_waiter, time, Excuse::slow_handover);
+  }
+
+ private:
+  Breach breach(Clause clause, Interval time, Excuse excuse) const {
+    const Excuse clock = wrong_clock(run_, time.end, check::lease_margin(turn_.ttl));
+    return {clause, &turn_, time, std::max(excuse, clock), nullptr, &turn_.acquire};
+  }
+
+  // Returns true if the fault is on a server, and a majority of the masters has had no fault yet.
+  bool is_minority(const Fault& fault) const {
+    if (fault.node == 0 || lock_.masters < 3) return false;
+    std::set<history::NodeId> nodes;
+    for (const Fault& other : run_.faults) {
+      const bool counts = other.node != 0 && other.begin <= end_ && !other.is(Fault::Type::drift);
+      if (counts) nodes.insert(other.node);
+    }
+    return 2 * nodes.size() < lock_.masters;
+  }
+
+  // Returns true if a library that waits for all masters may be waiting for a timeout.
+  bool lacks_a_server(Interval time) const {
+    return std::ranges::any_of(run_.faults, [&](const Fault& fault) {
+      return fault.node != 0 &&
+             !fault.is(Fault::Type::errors, Fault::Type::eviction, Fault::Type::drift) &&
+             fault.begin <= time.end && is_minority(fault);
+    });
+  }
+
+  // Returns when the clients have got over the fault. A lock must work without a minority of its
+  // masters, so only the beginning of such a fault counts.
+  Nanos healed_at(const Fault& fault) const {
+    if (fault.is(Fault::Type::drift)) return -kNever;
+    return (is_minority(fault) ? fault.begin : fault.end) + (fault.node != 0 ? run_.reconnect : 0);
+  }
+
+  // Returns the first part of `time` that is long enough for a stall, and in which all faults have
+  // healed.
+  std::optional<Interval> find_calm(Interval time) const {
+    for (const Fault& fault : run_.faults) {
+      if (time.end - time.begin <= stall_ || fault.begin > time.begin + stall_) break;
+      time.begin = std::max(time.begin, healed_at(fault));
+    }
+    if (time.end - time.begin <= stall_) return std::nullopt;
+    return Interval{time.begin, time.begin + stall_};
+  }
+
+  // Returns from when the lock is free, given the faults up to `at`. A release may finish in the
+  // background. One that succeeds within its lease makes up for the replies that the acquire lost.
+  Nanos free_from(Nanos at) const {
+    const Turn* const last = vacancy_.last;
+    Nanos from = vacancy_.time.begin;
+    if (last != nullptr) {
+      const bool had_lease = why_unprotected(run_, *last, last->left) == Excuse::none;
+      from += had_lease ? lock_.min_hold + kBackgroundGrace + run_.slack : stall_;
+    }
+    from = std::max({from, vacancy_.abandoned + stall_, lock_.restart_delay > 0 ? stall_ : 0});
+
+    const bool was_sole_holder = last != nullptr && !last->reads && lock_.permits == 1;
+    for (const Fault& fault : run_.faults) {
+      const bool is_made_up = was_sole_holder && fault.is(Fault::Type::cut) &&
+                              fault.process == last->process && fault.end < last->acquire.end;
+      if (fault.begin <= at && !is_made_up) from = std::max(from, healed_at(fault) + stall_);
+    }
+    return from;
+  }
+
+  const Run& run_;
+  const Turn& turn_;
+  const Vacancy& vacancy_;
+  const Lock& lock_ = run_.locks[turn_.lock];
+  const Nanos end_ = std::min(run_.end_of(turn_, turn_.acquire), vacancy_.time.end);
+  const Nanos stall_ = check::longest_stall(lock_.ttl, lock_.retry) + lock_.min_hold +
+                       lock_.restart_delay + run_.slack;
+  const Nanos handover_ =
+      check::slowest_handover(lock_.ttl, lock_.retry) + lock_.min_hold + run_.slack;
+};
+
+// Checks that a call returns within its bound, by its process's own time.
+void check_bound(const Run& run, const Turn& turn, const Call& call, std::vector<Breach>& found) {
+  const Interval time{call.begin, run.end_of(turn, call)};
+  Nanos due =
+      call.begin + check::with_timer_drift(call.bound) + check::kSchedulingDelay + run.slack;
+  if (call.bound <= 0 || time.end <= due) return;
+  due += missed_time(run, turn, time);
+  if (time.end <= due) return;
+
+  // A library may count its attempts instead of the time, and a request may have no timeout.
+  const bool was_slowed = is_hindered(run, turn, {call.begin - check::kLongestRecovery, due});
+  found.push_back({Clause::unbounded_call,
+                   &turn,
+                   {due, time.end},
+                   was_slowed ? Excuse::no_timeout : Excuse::none,
+                   nullptr,
+                   &call});
+}
+
+// Checks that no call takes too long, and that the acquire uses its wait.
+void check_durations(const Run& run, const Turn& turn, std::vector<Breach>& found) {
+  using history::Waiting;
+  if (turn.waiting == Waiting::limited) check_bound(run, turn, turn.acquire, found);
+  for (const Call& extend : turn.extends) check_bound(run, turn, extend, found);
+  check_bound(run, turn, turn.release, found);
+
+  // If a driver does not say how it waits, a short call counts as a single try.
+  const Interval call{turn.acquire.begin, turn.acquire.end};
+  const Nanos took = call.end - call.begin;
+  const bool tries_once =
+      turn.waiting == Waiting::once || (turn.waiting == Waiting::undeclared && took < turn.ttl / 2);
+  if (turn.acquire.ok || turn.was_cancelled || tries_once) return;
+  if (!check::left_wait_unused(turn.wait, took, run.locks[turn.lock].retry)) return;
+
+  const auto disturbs = [&](const Fault& fault) {
+    return fault.hits(turn) && fault.begin <= call.end &&
+           !fault.is(Fault::Type::step, Fault::Type::drift);
+  };
+  if (std::ranges::any_of(run.faults, disturbs)) return;
+  found.push_back({Clause::gives_up_early, &turn, call,
+                   wrong_clock(run, call.end, check::lease_margin(turn.ttl)), nullptr,
+                   &turn.acquire});
+}
+
+// Returns true if another caller in the waiter's process had not released the lock that it had
+// lost. A library may put a local mutex in front of Redis.
+bool waits_for_own_process(const Run& run, const std::vector<const Turn*>& replaced,
+                           const Breach& wait) {
+  return std::ranges::any_of(replaced, [&](const Turn* holder) {
+    return holder->process == wait.turn->process && holder->acquire.end <= wait.time.end &&
+           run.end_of(*holder, holder->release) > wait.time.begin;
+  });
+}
+
+// Returns a number that only the turns of one call for several locks share.
+std::uint64_t call_id(const Turn& turn) {
+  return static_cast<std::uint64_t>(turn.acquire.begin) << 16 | turn.client;
+}
+
+// Indexes when each turn may be in the way of other waiters. A failed acquire may leave a key, or a
+// place in a queue.
+check::OverlapIndex index_waits(const Run& run) {
+  check::OverlapIndex waits;
+  for (const Turn& turn : run.turns) {
+    const Lock& lock = run.locks[turn.lock];
+    const Nanos after =
+        turn.acquire.ok ? kBackgroundGrace : check::longest_stall(lock.ttl, lock.retry);
+    const Interval time{turn.acquire.begin, run.end_of(turn, turn.acquire) + after + run.slack};
+    waits.add(lock.group, time, call_id(turn));
+  }
+  waits.build();
+  return waits;
+}
+
+}  // namespace
+
+void judge_waiters(const Run& run, const std::vector<Hold>& holds, std::vector<Breach>& found) {
+  const std::vector<Vacancy> vacancies = find_vacancies(run, holds);
+  const check::OverlapIndex waits = index_waits(run);
+  Nanos fastest = kNever;
+  std::vector<const Turn*> replaced;
+  for (const Hold& hold : holds) {
+    if (hold.successor != nullptr) replaced.push_back(hold.turn);
+    fastest = std::min(fastest, hold.turn->acquire.end - hold.turn->acquire.begin);
+  }
+
+  // A caller that tries again at once is still waiting. These are its failed calls in a row.
+  std::map<std::pair<ActorId, std::uint32_t>, Interval> tries;
+  for (const Turn& turn : run.turns) {
+    check_durations(run, turn, found);
+    const Lock& lock = run.locks[turn.lock];
+    const Interval call{turn.acquire.begin, run.end_of(turn, turn.acquire)};
+    if (lock.ttl == 0 || lock.masters == 0) continue;
+
+    Interval& wait = tries.try_emplace({turn.client, lock.group}, call).first->second;
+    if (call.begin > wait.end + lock.retry + run.transit) wait.begin = call.begin;
+    wait.end = turn.acquire.ok ? -kNever : call.end;
+
+    const auto is_earlier = [&](const Vacancy& one) {
+      return std::tie(one.group, one.time.end) <= std::tie(lock.group, call.begin);
+    };
+    for (auto next = std::ranges::partition_point(vacancies, is_earlier);
+         next != vacancies.end() && next->group == lock.group && next->time.begin <= call.end;
+         ++next) {
+      const Interval idle{std::max(call.begin, next->time.begin),
+                          std::min(call.end, next->time.end) + 1};
+      const bool has_rivals = waits.overlaps(lock.group, idle, call_id(turn));
+      const Waiter waiter(run, turn, *next);
+      std::optional<Breach> breach = waiter.find_stall(wait.begin, has_rivals);
+      if (!breach && !has_rivals) breach = waiter.find_refusal(fastest);
+      if (!breach) breach = waiter.find_slow_handover(wait.begin);
+      if (breach && !waits_for_own_process(run, replaced, *breach)) found.push_back(*breach);
+    }
+  }
+}
+
+}  // namespace holdfast::contract

@@ -1,0 +1,285 @@
+#include "reports/check/contract_input.h"
+
+#include <map>
+
+#include "reports/check/thresholds.h"
+
+namespace holdfast::check {
+namespace {
+
+using contract::Fault;
+using contract::kNever;
+using contract::Turn;
+
+// A history file may contain any number.
+Nanos limited(Nanos value) { return std::clamp(value, -kNever, kNever); }
+Nanos time_or_never(const Moment& moment) {
+  return moment.happened() ? limited(moment.at) : kNever;
+}
+
+// Pairs the events with which faults begin and end.
+class FaultReader {
+ public:
+  FaultReader(const history::Setup& setup, const Timeline& timeline, std::vector<Fault>& faults)
+      : setup_(setup), timeline_(timeline), faults_(faults) {}
+
+  void read(const Event& event) {
+    // The guarded server delays only the application, and callers repeat their process's events.
+    const auto node = std::ranges::find(setup_.nodes, event.node, &history::NodeSetup::node);
+    if (node != setup_.nodes.end() && node->guarded) return;
+    if (event.is(Kind::call_cancelled)) add(Type::cancel, event);
+    if (event.actor != setup_.process_of(event.actor)) return;
+
+    using enum Kind;
+    if (event.is(process_crashed)) add(Type::crash, event);
+    if (event.is(connection_lost, slot_moved)) add(Type::cut, event);
+    if (event.is(node_started) && event.incarnation() > 1) add(Type::restart, event);
+    if (event.is(fault_fired, fault_ended)) read_server_fault(event);
+    if (event.is(node_promoted, node_demoted, master_changed)) read_role(event);
+    if (event.changes_clock()) read_clock(event);
+    read_state(event);
+  }
+
+ private:
+  using Type = Fault::Type;
+  // The kind of the event that begins a fault, its client, its node, and a further detail.
+  using State = std::tuple<Kind, ActorId, NodeId, std::int64_t>;
+
+  Fault& add(Type type, const Event& event) {
+    const Nanos at = limited(event.at);
+    return faults_.emplace_back(Fault{type, at, at, setup_.process_of(event.actor), event.node});
+  }
+
+  void begin(Type type, const Event& event, std::int64_t detail = 0) {
+    open_.emplace(State{event.kind, event.actor, event.node, detail}, faults_.size());
+    add(type, event).end = kNever;
+  }
+
+  // Ends the faults that events of the kind `began` have begun. Impairments end one by one.
+  void end(Kind began, const Event& event, std::int64_t detail = 0) {
+    while (const auto fault = open_.extract({began, event.actor, event.node, detail})) {
+      faults_[fault.mapped()].end = limited(event.at);
+      if (began == Kind::node_impaired) return;
+    }
+  }
+
+  void read_state(const Event& event) {
+    using enum Kind;
+    const auto scope = [&] { return static_cast<std::int64_t>(scope_index(event)); };
+    if (event.is(process_paused)) begin(Type::pause, event, scope());
+    if (event.is(process_resumed)) end(process_paused, event, scope());
+    for (std::size_t i = 0; event.is(process_crashed) && i < kPauseScopes; ++i) {
+      end(process_paused, event, static_cast<std::int64_t>(i));
+    }
+
+    if (event.is(node_paused)) begin(Type::silence, event);
+    if (event.is(node_resumed, node_started)) end(node_paused, event);
+    if (event.is(node_crashed)) begin(Type::cut, event);
+    if (event.is(node_started)) end(node_crashed, event);
+    if (event.is(link_up)) end(link_down, event);
+    if (event.is(link_down)) {
+      begin(event.link_failure() == history::LinkFailure::hold ? Type::silence : Type::cut, event);
+    }
+
+    if (!event.is(node_impaired)) return;
+    if (!event.impaired()) return end(node_impaired, event, event.delay());
+    if (event.delay() > 0 && event.delay() <= negligible_delay(setup_)) return;
+    const Type failure = event.actor == 0 ? Type::errors : Type::cut;
+    begin(event.delay_only() ? Type::silence : failure, event, event.delay());
+  }
+
+  // Reads the faults that have no events of their own, such as a partition between Sentinels.
+  void read_server_fault(const Event& event) {
+    using history::Symptom;
+    if (event.actor != 0 || event.node == 0) return;
+    if (event.is(Kind::fault_ended)) return end(Kind::fault_fired, event, event.fault_number());
+
+    const auto number = static_cast<std::size_t>(event.fault_number());
+    const bool took_effect =
+        number < timeline_.first_verified.size() && timeline_.first_verified[number].happened();
+    const Symptom symptom = event.symptom();
+    if (symptom == Symptom::none && took_effect) add(Type::eviction, event);
+    if (symptom == Symptom::promoted || symptom == Symptom::failed_replies)
+      add(Type::errors, event);
+    if (symptom == Symptom::partitioned ||
+        (symptom == Symptom::slow_replies && event.peer() != 0)) {
+      begin(Type::replication, event, event.fault_number());
+    }
+  }
+
+  // Two masters, a client that uses the old one, or too few replicas may remain for good.
+  void read_role(const Event& event) {
+    if (std::ranges::count(faults_, Type::failover, &Fault::type) == 0)
+      begin(Type::failover, event);
+  }
+
+  void read_clock(const Event& event) {
+    const bool is_step = event.is(Kind::clock_stepped);
+    if (is_step && event.actor != 0 && setup_.claims_of(event.actor).survives_clock_steps) return;
+    if (!is_step) end(Kind::clock_rate, event);
+    if (event.clock_change() == 0) return;
+
+    if (is_step) add(Type::step, event);
+    if (!is_step) begin(Type::drift, event);
+    faults_.back().size = limited(event.clock_change());
+  }
+
+  const history::Setup& setup_;
+  const Timeline& timeline_;
+  std::vector<Fault>& faults_;
+  std::multimap<State, std::size_t> open_;  // With the index in `faults_`.
+};
+
+// Removes the pauses and clock steps of clients that every lock must cope with. Many small ones on
+// the same client can do harm, so their sum counts.
+void remove_negligible(std::vector<Fault>& faults, Nanos limit) {
+  using enum Fault::Type;
+  std::map<std::tuple<Fault::Type, ActorId, NodeId>, Nanos> totals;
+  for (const Fault& fault : faults) {
+    Nanos& total = totals[{fault.type, fault.process, fault.node}];
+    total = limited(total + std::abs(fault.size) + fault.end - fault.begin);
+  }
+  std::erase_if(faults, [&](const Fault& fault) {
+    const bool is_of_client = fault.is(pause, step) && fault.node == 0;
+    return is_of_client && totals[{fault.type, fault.process, fault.node}] <= limit;
+  });
+}
+
+Turn turn_of_grant(const history::Setup& setup, const Grant& grant) {
+  using history::AcquireOutcome;
+  const bool is_released = grant.release_outcome == history::ReleaseOutcome::released;
+  const bool has_left = grant.section_end != kNoEvent;
+  return {.id = grant.index,
+          .client = grant.actor,
+          .process = setup.process_of(grant.actor),
+          .lock = grant.lock,
+          .reads = grant.reads,
+          .ttl = limited(grant.lease),
+          .wait = grant.wait,
+          .waiting = grant.waiting,
+          .watchdog = grant.watchdog,
+          .reports_loss = grant.claim == history::Claim::until_lost &&
+                          setup.claims_of(grant.actor).signals_loss,
+          .acquire = {limited(grant.called.at), time_or_never(grant.returned), grant.acquired,
+                      limited(grant.acquire_bound)},
+          .release = {time_or_never(grant.release_called), time_or_never(grant.release_returned),
+                      is_released, limited(grant.release_bound)},
+          .was_cancelled = grant.acquire_outcome == AcquireOutcome::cancelled ||
+                           grant.acquire_outcome == AcquireOutcome::invalid,
+          .fencing_token = grant.fencing_token,
+          .left = std::min(has_left ? limited(grant.section.end) : kNever,
+                           time_or_never(grant.release_called)),
+          .crashed = time_or_never(grant.crashed)};
+}
+
+// Adds what the lock said to a holder.
+void read_lease_event(const Event& event, const Grant& grant, Turn& turn) {
+  using enum Kind;
+  const Nanos at = limited(event.at);
+  const bool is_extending = !turn.extends.empty() && turn.extends.back().end == kNever;
+  if (event.is(renewal_sent) && !is_extending) {
+    // Only a driver's extend has a bound. A library may retry it like an acquire.
+    turn.extends.push_back({.begin = at, .bound = grant.records_requests ? 0 : turn.acquire.bound});
+  } else if (event.is(renewed, renewal_failed) && is_extending) {
+    turn.extends.back().end = at;
+    turn.extends.back().ok = event.is(renewed);
+  }
+
+  // A frozen clock never reaches its deadline.
+  if (event.is(valid_until) && grant.claim != history::Claim::until_lost) {
+    turn.deadline = event.validity_end() < 0 ? at + turn.ttl : limited(event.validity_end());
+    if (at <= turn.acquire.end) turn.first_deadline = turn.deadline;
+  }
+
+  if (event.is(held_returned) && !event.held())
+    turn.told = std::min(turn.told, limited(event.called_at()));
+  if (event.is(valid_until_reached)) turn.told = std::min(turn.told, at);
+  if (event.is(loss_notified) && event.loss_reason() != history::LossReason::released) {
+    turn.told = std::min(turn.told, at);
+    turn.was_cancelled |= event.loss_reason() == history::LossReason::max_hold;
+  }
+}
+
+// Adds the declared locks, and as faults the conditions under which any request may time out.
+void read_setup(const history::Setup& setup, contract::Run& run) {
+  const bool has_replicas =
+      std::ranges::any_of(setup.nodes, [](const auto& node) { return node.replica_of != 0; });
+  run.slack = limited(setup.slack);
+  run.transit = std::max(kTransit, limited(slowest_request(setup))) + run.slack;
+  run.reconnect = reconnect_time(has_replicas);
+  run.compares_clocks = !setup.all_claim(&history::LockClaims::survives_clock_steps);
+  run.needs_connection = !setup.all_claim(std::not_fn(&history::LockClaims::keyless));
+
+  const bool has_fault_record = setup.excerpt_of.empty() && setup.world != history::World::log &&
+                                setup.world != history::World::jepsen;
+
+  // A driver's timeouts are its own, and a second is a common default. It may or may not WAIT for
+  // replicas.
+  const bool has_driver = !setup.all_claim(&history::LockClaims::records_requests);
+  bool may_await_replicas = has_driver;
+  Nanos timeout = kNever;
+  for (const history::LockSetup& lock : setup.locks) {
+    run.locks.push_back({limited(lock.ttl), limited(lock.poll), limited(lock.request_timeout),
+                         limited(lock.min_hold), limited(lock.restart_delay),
+                         std::max(lock.permits, 1U), lock.nodes.size(),
+                         lock.group != 0 ? lock.group : lock.resource, lock.group != 0});
+    timeout = std::min({timeout, has_driver ? kSecond : lock.request_timeout, lock.ttl / 2});
+    may_await_replicas |= lock.replicas > 0;
+  }
+
+  // If only a request that must first connect can time out, that is like a connection that broke
+  // long ago: a single call may fail, but nobody may stall.
+  if (!has_fault_record || (setup.replicas_lag && may_await_replicas) ||
+      setup.slowest_round_trip > timeout) {
+    run.faults.push_back({Fault::Type::silence});
+  } else if (slowest_request(setup) > timeout) {
+    run.faults.push_back({Fault::Type::cut, -kLongestRecovery, -kLongestRecovery});
+  }
+}
+
+}  // namespace
+
+void read_contract_input(const history::History& history, const Timeline& timeline,
+                         contract::Run& run) {
+  run.locks.clear();
+  run.turns.clear();
+  run.faults.clear();
+  run.library_crashes.clear();
+  run.end = std::min(timeline.end, kNever - 1);
+  read_setup(history.setup, run);
+
+  for (const Grant& grant : timeline.grants) {
+    if (grant.index != grant.outer || grant.lock == kNoLock || !grant.called.happened()) continue;
+    const Turn& turn = run.turns.emplace_back(turn_of_grant(history.setup, grant));
+    run.locks[turn.lock].ttl = std::max(run.locks[turn.lock].ttl, turn.ttl);
+
+    // A driver may turn its wait into a timeout. That cancels the first attempt of a very short
+    // wait, or a grant that comes just as the wait ends.
+    const Nanos timeout = turn.acquire.begin + turn.wait;
+    const bool has_fired = !grant.records_requests && turn.wait > 0 && timeout <= turn.acquire.end;
+    if (has_fired && (grant.acquired || turn.wait <= run.transit)) {
+      run.faults.push_back({Fault::Type::cancel, timeout, timeout, turn.process});
+    }
+  }
+
+  FaultReader faults(history.setup, timeline, run.faults);
+  for (const Event& event : history.events) {
+    using enum Kind;
+    if (event.is(renewal_sent, renewed, renewal_failed, valid_until, valid_until_reached,
+                 loss_notified, held_returned)) {
+      const Grant& grant = timeline.grants[timeline.find(event.actor, event.grant)];
+      if (Turn* const turn = find_turn(run, grant)) read_lease_event(event, grant, *turn);
+    } else if (event.disrupts_process() || event.changes_topology() || event.changes_clock() ||
+               event.is(call_cancelled, fault_fired, fault_ended)) {
+      faults.read(event);
+    }
+    if (event.is(process_crashed) && event.uncaught_error()) {
+      run.library_crashes.emplace_back(event.actor, limited(event.at));
+    }
+  }
+
+  remove_negligible(run.faults, negligible_delay(history.setup));
+  std::ranges::stable_sort(run.faults, {}, &Fault::begin);
+}
+
+}  // namespace holdfast::check

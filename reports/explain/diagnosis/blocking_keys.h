@@ -1,0 +1,16 @@
+// Finds out why a key stayed too long.
+#pragma once
+
+#include "reports/check/checker.h"
+#include "reports/explain/diagnosis/diagnosis.h"
+#include "reports/explain/record.h"
+
+namespace holdfast::report {
+
+// Diagnoses a witness of `leak`, whose first grant is `owner`.
+Diagnosis diagnose_leak(const Record& record, const Grant& owner, const check::Witness& witness);
+
+// Diagnoses the keys that kept `waiter` out during `time`. Names no cause unless there were enough.
+Diagnosis diagnose_blocked_waiter(const Record& record, const Grant& waiter, check::Interval time);
+
+}  // namespace holdfast::report

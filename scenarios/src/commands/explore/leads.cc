@@ -1,0 +1,97 @@
+#include "scenarios/src/commands/explore/leads.h"
+
+#include "reports/explain/record.h"
+#include "scenarios/src/commands/explore/trial_parts.h"
+#include "scenarios/src/model/parse.h"
+
+namespace holdfast::explore {
+namespace {
+
+// Adds `more` to each wait of at least `least`.
+void lengthen_waits(std::vector<model::Step>& steps, Duration least, Duration more) {
+  for (model::Step& step : steps) {
+    if (step.wait >= least) *step.wait += more;
+    lengthen_waits(step.steps, least, more);
+  }
+}
+
+std::optional<model::Scenario> with_patient_waiter(const model::Scenario& scenario,
+                                                   const check::Witness& stall) {
+  const Duration more(check::kLongestRecovery);
+  Clients clients = scenario.clients;
+  model::ClientSpec& waiter = clients[stall.first_actor - 1U];
+  lengthen_waits(waiter.steps, Duration(stall.overlap.end - stall.overlap.begin), more);
+
+  Faults faults = scenario.faults;
+  for (const model::ClientSpec& other : clients) {
+    if (!other.process.empty() || other.name == process_of(scenario, waiter.name)) continue;
+    faults.push_back(on_process(model::Crash{}, other.name,
+                                {.at = std::chrono::floor<Ms>(Duration(stall.overlap.end))}));
+  }
+  const Duration end = Duration(stall.overlap.end) + more;
+  return with_workload(scenario, clients, faults, std::chrono::ceil<Ms>(end));
+}
+
+// Adds rivals for all permits of the owner's lock. They wait for longer than any stall may last.
+std::optional<model::Scenario> with_rivals(const model::Scenario& scenario,
+                                           const report::Record& record, const report::Grant& owner,
+                                           Duration from, Faults faults) {
+  using enum model::Step::Kind;
+  const Duration stall(check::longest_stall(owner.lease, owner.setup->poll) +
+                       record.contract_input.reconnect);
+  const Ms wait = std::chrono::ceil<Ms>(2 * stall);
+  const std::string key = record.resource(owner.resource);
+
+  Clients clients = scenario.clients;
+  for (int permit = 1; permit <= scenario.lock.permits; ++permit) {
+    const std::string name = permit == 1 ? "R" : "R" + std::to_string(permit);
+    if (record.history.actors.find(name) != 0 || record.history.nodes.find(name) != 0)
+      return std::nullopt;
+    clients.push_back(
+        {.name = name,
+         .steps = {{.kind = sleep, .duration = std::chrono::ceil<Ms>(from)},
+                   {.kind = acquire,
+                    .target = key,
+                    .wait = wait,
+                    .on_failure = on_failure_of(scenario, wait)},
+                   {.kind = work, .duration = Duration(check::lease_margin(owner.lease))},
+                   {release, key}}});
+  }
+  return with_workload(scenario, clients, std::move(faults), std::chrono::ceil<Ms>(from + wait));
+}
+
+}  // namespace
+
+std::optional<model::Scenario> follow_lead(const model::Scenario& scenario,
+                                           const history::History& history,
+                                           const check::CheckResult& result,
+                                           const analysis::Violation& lead) {
+  using enum report::Cause;
+  const report::Diagnosis& found = lead.diagnosis;
+  const check::Witness& witness = result[lead.invariant].witnesses[lead.witness];
+  if (found.is(report::Excuse::slow_recovery)) return with_patient_waiter(scenario, witness);
+
+  // No rival can harm a holder whose lease is over.
+  const bool is_lead =
+      found.cause != none && !found.is(unchecked_validity, wait_ignored, busy_loop);
+  if (!is_lead || found.grant == 0 || scenario.application) return std::nullopt;
+
+  const report::Record record(history);
+  const report::Grant& owner = record.grants[found.grant];
+  history::Nanos at =
+      found.event == check::kNoEvent ? witness.overlap.begin : record.event(found.event).at;
+  if (found.is(acquire_ran_twice)) at = witness.overlap.begin;
+  if (found.is(short_ttl, wrong_deadline, false_renewal)) {
+    at = record.key_spans[owner.last_key].to;
+    if (at >= owner.section.end) return std::nullopt;
+  }
+
+  Faults faults = scenario.faults;
+  if (found.is(key_without_ttl, long_ttl, extended_by_non_owner)) {
+    const std::string process = process_of(scenario, record.actor(owner.actor));
+    faults.push_back(on_process(model::Crash{}, process, {.at = Duration(at + 1)}));
+  }
+  return with_rivals(scenario, record, owner, Duration(at), std::move(faults));
+}
+
+}  // namespace holdfast::explore

@@ -1,0 +1,162 @@
+"""Usage: contract_test.py HOLDFAST [TEST...]
+
+Checks the contract with real locks: each clause, the trials that lead to harm, and what is printed.
+"""
+
+import json
+import unittest
+
+from verdicts_test import HERE, SET, THREE_MASTERS, Result, flawed, protocol, run, turn
+
+EXTEND = {"extend": "job"}
+LONG_PAUSE = {"pause": "A", "at": "100ms", "for": "3s"}
+
+
+def lock(file="one_mistake", watchdog=False, **options):
+    return {"driver": str(HERE / f"locks/{file}.py"), "watchdog": watchdog, "options": options}
+
+
+def saved(name):
+    return json.loads((HERE / f"locks/{name}.json").read_text())
+
+
+def works(length, *steps):
+    return turn("0s", "8s", {"work": length}, *steps)
+
+
+def search(subject, options="--max-faults 0", **keys):
+    return Result(f"explore --budget sites {options}", subject, keep_going=False, **keys)
+
+
+class Clauses(unittest.TestCase):
+    def check(self, mistake, bug, harm, faults=(), watchdog=False, with_block=False, **clients):
+        """Expects the bug with the mistake, and none in the same scenario without it."""
+        broken, correct = (run(lock(watchdog=watchdog, mistake=one, with_block=with_block), clients=clients, faults=faults)
+                           for one in (mistake, ""))
+        self.assertIn(bug, broken.bugs, broken.text)
+        self.assertIn(harm, broken.text)
+        self.assertEqual(correct.bugs, set(), correct.text)
+        self.assertIn(correct.status, (0, 1), correct.text)
+
+    def test_two_holders(self):
+        self.check("seconds-as-milliseconds", "short-ttl", "two clients held", A=works("3s"), B=turn("1s"))
+
+    def test_extended_after_loss(self):
+        self.check("ignores-refusal", "false-renewal", "successfully extended job, although B", [LONG_PAUSE],
+                   A=works("500ms", EXTEND, {"work": "1ms"}), B=turn("1s"))
+
+    def test_granted_after_expiry(self):
+        late = {"partition": ["A", "n1"], "direction": "to_client", "at": "0s", "for": "3s"}
+        self.check("accepts-late-reply", "unchecked-validity", "was granted job", [late], A=turn())
+
+    def test_loss_not_reported(self):
+        self.check("ignores-refusal", "loss-not-reported", "loss-notification", [LONG_PAUSE], watchdog=True,
+                   A=works("4s"), B=turn("1s"))
+
+    def test_unordered_tokens(self):
+        self.check("constant-number", "unordered-tokens", "both got fencing token 1", A=turn(), B=turn("100ms"))
+
+    def test_lost_undisturbed(self):
+        self.check("swaps-arguments", "lost-undisturbed", "was told that it had lost", watchdog=True, A=works("3s"))
+
+    def test_extend_failed(self):
+        self.check("extend-throws", "extend-failed", "no such script", A=works("1.9s", EXTEND))
+
+    def test_release_failed(self):
+        self.check("releases-other-token", "release-failed", "failed to release", A=works("1.9s"))
+
+    def test_refused(self):
+        self.check("no-finally", "key-left-behind", "nobody else held or wanted it", with_block=True,
+                   A=turn()[:-1] + [{"release": "job", "throws": True}], B=turn("1s", "0s"))
+
+    def test_stalled_waiter(self):
+        self.check("oversleeps", "stalled-waiter", "B waited", [{"crash": "A", "at": "200ms"}], A=turn(), B=turn("100ms"))
+
+    def test_gives_up_early(self):
+        self.check("short-wait", "gives-up-early", "could have waited", watchdog=True, A=works("9s"), B=turn("100ms"))
+
+    def test_unbounded_call(self):
+        self.check("endless-wait", "unbounded-call", "within its bound", watchdog=True, A=works("5s"), B=turn("1s", "1s"))
+
+
+class Search(unittest.TestCase):
+    def assert_bug(self, result, bug, *phrases):
+        self.assertEqual((result.status, result.bugs), (1, {bug}), result.text)
+        for phrase in phrases:
+            self.assertIn(phrase, result.text)
+
+    def test_call_that_throws_without_a_fault_stops_the_search(self):
+        for mistake in ("acquire-throws", "extend-throws"):
+            result = search(lock(mistake=mistake))
+            self.assertEqual(result.status, 3, result.text)
+            self.assertRegex(result.text, f"its {mistake.replace('-', ' ')}: .*Traceback.*one_mistake.py")
+
+    def test_ttl_of_the_lock_file_is_believed(self):
+        self.assert_bug(search(lock(mistake="seconds-as-milliseconds")), "short-ttl", "a TTL of 2 ms, but", "without a watchdog")
+
+    def test_renewal_that_is_never_sent_has_no_line_and_no_remedy(self):
+        result = search(lock(mistake="never-renews", watchdog=True))
+        self.assert_bug(result, "not-renewed")
+        self.assertNotRegex(result.text, " line | remedy ")
+
+    def test_protected_code_throws(self):
+        self.assert_bug(search(lock(mistake="no-finally", with_block=True)), "key-left-behind")
+        self.assertEqual(search(lock(with_block=True)).status, 0)
+
+    def test_release_that_does_not_wait_for_the_protected_code(self):
+        self.assert_bug(search(lock(mistake="releases-at-once")), "deleted-by-owner", "Wait until the protected code")
+
+    def test_correct_release_is_not_blamed_for_an_overwritten_key(self):
+        result = search(lock(mistake="renews-by-set", watchdog=True), "--faults pause")
+        self.assert_bug(result, "renewal-recreates-key", "also shows overwritten-by-non-owner", "return self.client.set(")
+
+    def test_refused_caller_has_no_shared_token(self):
+        self.assert_bug(search(lock("ignores_refusal")), "granted-without-quorum")
+
+    def test_each_key_is_evicted_alone(self):
+        self.assert_bug(search(lock("receipt_key"), "--faults evict"), "deleted-by-non-owner")
+
+    def test_minority_replies_with_errors(self):
+        result = search(flawed(mistake="error-fails-attempt"), "--faults error", servers=THREE_MASTERS)
+        self.assert_bug(result, "refused", "n3")
+
+    def test_lead_is_a_bug_only_with_harm(self):
+        long_ttl = protocol(acquire=[{**SET, "send": SET["send"][:-2] + ["EX", "$lease_ms"]}])
+        harmless = search(long_ttl)
+        self.assertEqual((harmless.status, harmless.labels), (0, {"long-ttl"}), harmless.text)
+        self.assert_bug(search(long_ttl, "--faults crash"), "long-ttl", "Covered 1 run")
+
+    def test_command_on_an_error_path_is_a_site(self):
+        result = search(flawed(mistake="cleans-up-by-get-then-del"), "--faults drop_reply,pause")
+        self.assert_bug(result, "deleted-by-non-owner-in-acquire")
+
+    def test_bug_keeps_its_label_beside_an_excused_overlap(self):
+        result = search(saved("blind-semaphore"), "")
+        self.assertEqual((result.status, len(result.bugs)), (1, 1), result.text)
+
+    def test_eviction_excuses_a_failed_release_even_after_a_renewal(self):
+        self.assertEqual(search(saved("second-key"), "--faults evict").status, 0)
+
+    def test_short_request_timeout_excuses_no_stall(self):
+        self.assert_bug(search(saved("no-ttl-short-timeout"), ""), "key-without-ttl")
+
+    def test_write_that_removed_the_ttl_is_blamed(self):
+        self.assert_bug(search(saved("renewal-drops-ttl"), ""), "key-without-ttl-in-renewal", "renewal sent SET")
+
+    def test_contender_may_remove_an_expired_entry(self):
+        result = run(lock("two_sorted_sets"), clients={"A": works("3s"), "B": turn("1s")})
+        self.assertEqual((result.bugs, result.labels), (set(), {"long-work", "long-ttl"}), result.text)
+
+    def test_key_of_a_cancelled_call_may_keep_out_another_caller(self):
+        result = run(lock("receipt_key"), clients={"A": turn(), "C": {"process": "A", "steps": turn("500ms", "0s")}},
+                     faults=[{"cancel": "A", "on": {"client": "A", "point": "command_sent"}}])
+        self.assertEqual(result.bugs, set(), result.text)
+
+    def test_late_renewal_is_not_excused_by_a_short_fault(self):
+        result = run({**lock("renewal_chain", watchdog=True), "ttl": "16s"}, clients={"A": works("40s"), "B": turn("3s", "30s")},
+                     faults=[{"error": "n1", "client": "A", "text": "OOM", "at": "9s", "for": "3s"}])
+        self.assertEqual(result.labels, {"watchdog-gives-up"}, result.text)
+
+
+if __name__ == "__main__":
+    unittest.main()

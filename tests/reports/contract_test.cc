@@ -1,0 +1,191 @@
+// Tests the contract on hand-written calls and faults. Each test has a run that breaks a clause,
+// and runs that come close and do not. tests/drivers/verdicts/contract_test.py does so with real
+// locks.
+#include "reports/check/contract/contract.h"
+
+#include <gtest/gtest.h>
+
+#include "reports/check/contract/leases.h"
+#include "reports/explain/diagnosis/causes.h"
+
+namespace holdfast::contract {
+namespace {
+
+using FaultType = Fault::Type;
+constexpr ActorId kA = 1, kB = 2, kC = 3;
+constexpr Nanos in_ms(Nanos count) { return count * 1'000'000; }
+
+// A lock with a TTL of 10 s. The arguments are in milliseconds.
+struct Calls {
+  Calls() { run.turns.reserve(10); }
+
+  Turn& fails(ActorId client, Nanos begin, Nanos end) {
+    return run.turns.emplace_back(Turn{.id = static_cast<std::uint32_t>(run.turns.size() + 1),
+                                       .client = client,
+                                       .process = client,
+                                       .ttl = in_ms(10'000),
+                                       .acquire = {in_ms(begin), in_ms(end)}});
+  }
+  Turn& holds(ActorId client, Nanos begin, Nanos end) {
+    Turn& turn = fails(client, begin, begin + 1);
+    turn.acquire.ok = true;
+    turn.left = in_ms(end);
+    turn.release = {in_ms(end), in_ms(end + 1), true};
+    return turn;
+  }
+
+  // Returns a copy with one more fault.
+  Calls with(FaultType type, Nanos begin, Nanos end, ActorId process, history::NodeId node = 0,
+             std::int64_t size = 0) const {
+    Calls changed = *this;
+    changed.run.faults.push_back({type, in_ms(begin), in_ms(end), process, node, size});
+    return changed;
+  }
+
+  // Returns the clause of the first breach, or its excuse if it has one, or "".
+  std::string_view verdict() const {
+    const std::vector<Breach> found = judge(run);
+    if (found.empty()) return "";
+    return found[0].excuse == Excuse::none ? report::info(found[0].clause).name
+                                           : report::info(found[0].excuse).name;
+  }
+
+  Run run{.locks = {{.ttl = in_ms(10'000), .retry = in_ms(100), .request_timeout = in_ms(250)}},
+          .turns = {},
+          .faults = {},
+          .library_crashes = {},
+          .end = in_ms(1'000'000),
+          .transit = in_ms(50),
+          .reconnect = in_ms(5'000)};
+};
+
+Calls rival_at(Nanos at) {
+  Calls calls;
+  calls.holds(kA, 0, 60'000);
+  calls.holds(kB, at, at + 100);
+  return calls;
+}
+
+TEST(Contract, LeaseLastsForNineTenthsOfTheTtlOrUntilItsDeadline) {
+  EXPECT_EQ(rival_at(8'900).verdict(), "two-holders");
+  Calls late = rival_at(9'500);
+  EXPECT_EQ(late.verdict(), "");
+  late.run.turns[0].deadline = in_ms(9'600);
+  EXPECT_EQ(late.verdict(), "two-holders");
+}
+
+TEST(Contract, OnlyAFaultThatCanEndTheLeaseExcusesTwoHolders) {
+  const Calls calls = rival_at(5'000);
+  EXPECT_EQ(calls.with(FaultType::pause, 100, 20'000, kA).verdict(), "two-holders");
+  EXPECT_EQ(calls.with(FaultType::eviction, 6'000, 6'000, 0, 1).verdict(), "two-holders");
+  EXPECT_EQ(calls.with(FaultType::step, 100, 100, 0, 1, in_ms(3'000)).verdict(), "two-holders");
+  EXPECT_EQ(calls.with(FaultType::step, 100, 100, 0, 1, in_ms(5'000)).verdict(), "");
+  EXPECT_EQ(calls.with(FaultType::step, 100, 100, kB, 0, in_ms(5'000)).verdict(), "wall-clock");
+
+  const Calls evicted = calls.with(FaultType::eviction, 100, 100, 0, 1);
+  EXPECT_EQ(evicted.verdict(), "");
+  EXPECT_EQ(why_unprotected(evicted.run, evicted.run.turns[0], in_ms(5'000)), Excuse::eviction);
+}
+
+TEST(Contract, WatchdogKeepsTheLeaseUntilAFaultHindersItsHolder) {
+  Calls calls = rival_at(30'000);
+  calls.run.turns[0].watchdog = true;
+  EXPECT_EQ(calls.with(FaultType::pause, 100, 20'000, kC).verdict(), "two-holders");
+  EXPECT_EQ(calls.with(FaultType::cut, 100, 2'000, kA, 1).verdict(), "watchdog-gives-up");
+  EXPECT_EQ(calls.with(FaultType::cut, 100, 3'000, kA, 1).verdict(), "");
+}
+
+TEST(Contract, LockMayBeGivenUpWithinAnExtendThatNeverSucceeds) {
+  Calls calls = rival_at(5'000);
+  calls.run.turns[0].extends = {{in_ms(4'000)}};
+  EXPECT_EQ(calls.verdict(), "");
+  calls.run.turns[0].extends = {{in_ms(4'000), in_ms(6'000), true}};
+  EXPECT_EQ(calls.verdict(), "two-holders");
+}
+
+TEST(Contract, ReadersAndPermitsMayShare) {
+  Calls calls = rival_at(100);
+  calls.run.locks[0].permits = 2;
+  EXPECT_EQ(calls.verdict(), "");
+  calls.holds(kC, 150, 300);
+  EXPECT_EQ(calls.verdict(), "two-holders");
+
+  calls.run.locks[0].permits = 1;
+  for (Turn& turn : calls.run.turns) turn.reads = true;
+  EXPECT_EQ(calls.verdict(), "");
+}
+
+TEST(Contract, ExtendThatBeganBeforeTheRivalsGrantMayHaveALateReply) {
+  Calls calls = rival_at(20'000);
+  calls.run.turns[0].extends = {{in_ms(5'000), in_ms(21'000), true}};
+  EXPECT_EQ(calls.verdict(), "");
+  calls.run.turns[0].extends[0].begin = in_ms(20'999);
+  EXPECT_EQ(calls.verdict(), "extended-after-loss");
+  EXPECT_EQ(calls.with(FaultType::failover, 100, 100'000, 0, 2).verdict(), "");
+}
+
+TEST(Contract, PausedHolderHasMoreTimeToLearnOfItsLoss) {
+  Calls calls = rival_at(20'000);
+  calls.run.turns[0].reports_loss = true;
+  calls.run.turns[0].told = in_ms(33'000);
+  EXPECT_EQ(calls.verdict(), "loss-not-reported");
+  EXPECT_EQ(calls.with(FaultType::pause, 100, 21'000, kA).verdict(), "");
+}
+
+TEST(Contract, LockIsFreeOnlyLongAfterAFailedRelease) {
+  for (const Nanos at : {30'000, 50'000}) {
+    Calls calls;
+    calls.holds(kA, 0, 20'000).release.ok = false;
+    calls.fails(kB, at, at + 1);
+    EXPECT_EQ(calls.verdict(), at == 30'000 ? "" : "refused");
+  }
+}
+
+TEST(Contract, FailedTryMayKeepItsPlaceInAQueue) {
+  Calls calls;
+  calls.holds(kA, 0, 1'000);
+  calls.fails(kB, 500, 501);
+  calls.fails(kC, 5'000, 5'001);
+  EXPECT_EQ(calls.verdict(), "");
+}
+
+TEST(Contract, ReplacedHolderMayKeepOutOnlyItsOwnProcess) {
+  Calls calls = rival_at(20'000);
+  Turn& waiter = calls.fails(kC, 21'000, 59'000);
+  EXPECT_EQ(calls.verdict(), "stalled-waiter");
+  waiter.process = kA;
+  EXPECT_EQ(calls.verdict(), "");
+}
+
+TEST(Contract, LockMustWorkWithoutAMinorityOfItsMasters) {
+  Calls calls;
+  calls.run.locks[0].masters = 3;
+  calls.fails(kA, 60'000, 60'001);
+  const Calls one_down = calls.with(FaultType::cut, 0, 100'000, 0, 1);
+  EXPECT_EQ(one_down.verdict(), "refused");
+  EXPECT_EQ(one_down.with(FaultType::cut, 0, 100'000, 0, 2).verdict(), "");
+}
+
+TEST(Contract, WaiterHasFiveMinutesToRecoverFromItsOwnFault) {
+  Calls calls;
+  Turn& waiter = calls.fails(kA, 0, 290'000);
+  EXPECT_EQ(calls.with(FaultType::cut, 0, 100, kB, 1).verdict(), "stalled-waiter");
+  EXPECT_EQ(calls.with(FaultType::cut, 0, 100, kA, 1).verdict(), "slow-recovery");
+  waiter.acquire.end = in_ms(310'000);
+  EXPECT_EQ(calls.with(FaultType::cut, 0, 100, kA, 1).verdict(), "stalled-waiter");
+}
+
+TEST(Contract, CallForSeveralLocksMayWaitForAnyOfThem) {
+  for (const Nanos released : {1'000, 59'000}) {
+    Calls calls;
+    calls.run.locks[0].is_grouped = true;
+    calls.run.locks.push_back(calls.run.locks[0]);
+    calls.holds(kA, 0, released).lock = 1;
+    calls.fails(kB, 100, 60'000);
+    calls.fails(kB, 100, 60'000).lock = 1;
+    EXPECT_EQ(calls.verdict(), released == 1'000 ? "stalled-waiter" : "");
+  }
+}
+
+}  // namespace
+}  // namespace holdfast::contract
