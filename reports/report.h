@@ -10,10 +10,10 @@
 #include <vector>
 
 #include "reports/check/checker.h"
+#include "reports/check/label.h"
 #include "reports/driver_evidence.h"
 #include "reports/explain/diagnosis/diagnosis.h"
 #include "reports/history/history.h"
-#include "reports/label.h"
 #include "reports/tested_fix.h"
 
 namespace holdfast::report {
@@ -46,8 +46,6 @@ struct FaultyCommand {
   std::string text;    // When it was sent and by which call, and what the server did.
   std::string script;  // Its shortened source, if it is a script.
   std::vector<std::string> before, after;  // Related commands, in the same form as `text`.
-  // The read that a release or renewal sent just before it, such as "GET". May be empty.
-  std::string guard;
   // An index into History::messages, if there is a command.
   std::optional<std::size_t> message = {};
   bool is_in_call = false;  // An acquire, extend or release sent it, and no watchdog.
@@ -56,9 +54,6 @@ struct FaultyCommand {
   // If no command shows a mistake, this is the last one of the other holder, with its message.
   std::string rival = {};
   std::optional<std::size_t> rival_message = {};
-
-  // Returns `id` with its guard, as in "release DEL after GET".
-  std::string guarded_id() const { return guard.empty() ? id : id + " after " + guard; }
 
   // Returns the texts that are not empty, in order, each after a label such as "command".
   std::vector<std::pair<std::string_view, std::string>> rows() const;
@@ -155,8 +150,6 @@ struct ScenarioResult {
   std::string verdict_text;           // For example, "violated in 1,000 of 1,000".
   bool met = false;
   bool starved = false;  // No run had a violation, but a client starved in one.
-  // The scenario is a saved finding, and `violations` has only that. Saved reports omit this.
-  bool is_finding = false;
   // True if a signal ended the scenario early. It then counts as neither passed nor failed.
   bool interrupted = false;
   std::string not_met_reason = {};

@@ -119,7 +119,7 @@ holdfast_tests(scenarios/clients/external live holdfast_explore)
 holdfast_tests(scenarios/faults live holdfast_serve holdfast_live)
 holdfast_tests(scenarios/worlds/live live holdfast_live_analysis LONG LiveSentinels.* RoleWatcherTest.*)
 holdfast_tests(scenarios/worlds/serve live holdfast_serve holdfast_live Hiredis::Hiredis)
-holdfast_tests(scenarios/cli live holdfast_live LONG LiveRun.* ExploreCommand.Confirms* *.EndsTheCommandAfterAMinute)
+holdfast_tests(scenarios/cli live holdfast_live LONG LiveRun.* TestCommand.Confirms* *.EndsTheCommandAfterAMinute)
 foreach(name faults live serve cli)
   add_dependencies(holdfast_${name}_test holdfast)
 endforeach()
@@ -220,11 +220,11 @@ endif()
 
 holdfast_command_test("package: without apt, the set-up script lists what it needs" unit
   bash tests/system/package/without_apt_test.sh)
-holdfast_command_test("docs: the commands of the README print what is shown" live
+holdfast_command_test("docs: the commands of the README and the tutorial print what is shown" live
   ${python} tests/system/docs/commands_test.py $<TARGET_FILE:holdfast>)
-holdfast_command_test("docs: the tutorial, its test runners and the README's finding in redsync work as shown" drivers
+holdfast_command_test("docs: the tutorial's test runners and the README's finding in redsync work as shown" drivers
   ${python} tests/system/docs/commands_test.py $<TARGET_FILE:holdfast> --drivers)
-set_tests_properties("docs: the tutorial, its test runners and the README's finding in redsync work as shown"
+set_tests_properties("docs: the tutorial's test runners and the README's finding in redsync work as shown"
   PROPERTIES TIMEOUT 1800)
 
 # The source rules and the test script.

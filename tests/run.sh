@@ -31,7 +31,7 @@ usage: tests/run.sh [STAGE...] [--filter REGEX]
   --readme      the README's two commands in a clean Debian 12 root (needs root or sudo)
   --all         all of the above
 
-  --filter      runs only the tests whose name matches, as in --filter 'reports: CalmTest'
+  --filter      runs only the tests whose name matches, as in --filter 'reports: Contract'
 TEXT
 }
 

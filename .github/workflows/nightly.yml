@@ -74,7 +74,7 @@ jobs:
       - run: |
           tar -xf prefix.tar
           bash scenarios/package/install.sh --dependencies
-          prefix/bin/holdfast explore scenarios/examples/explore/${{ matrix.lock }}.json \
+          prefix/bin/holdfast test scenarios/examples/explore/${{ matrix.lock }}.json \
             --budget "$BUDGET" --seed "$GITHUB_RUN_NUMBER" --shard ${{ matrix.shard }}/4 --out shards
       - uses: actions/upload-artifact@v4
         with:
@@ -102,7 +102,7 @@ jobs:
       - run: |
           tar -xf prefix.tar
           bash scenarios/package/install.sh --dependencies
-          prefix/bin/holdfast merge shards --out reports-out
+          prefix/bin/holdfast merge shards --out reports-out --save-in reports-out
       - if: always()
         uses: actions/upload-artifact@v4
         with:

@@ -186,19 +186,6 @@ std::string silence_text(const Record& record, const SentCommand& last, history:
                      record.actor(last.actor), was_answered ? "" : "got no reply and ");
 }
 
-// Returns FaultyCommand::guard. What precedes a command of an acquire depends on its retries.
-std::string guard_of(const std::vector<SentCommand>& all, const SentCommand& faulty) {
-  if (faulty.call != Call::release && faulty.call != Call::lease) return "";
-  const SentCommand* previous = nullptr;
-  for (const SentCommand& one : all) {
-    if (one.message < faulty.message && one.message->node == faulty.message->node) previous = &one;
-  }
-  if (previous == nullptr || previous->message->writes || name_of(*previous->message) == "script") {
-    return "";
-  }
-  return previous->call == faulty.call ? name_of(*previous->message) : "";
-}
-
 // Describes the suspect's command. Adds the related command, and those of the same grant that
 // belong to the same call, changed the key or were its release. Of repetitions, the last counts.
 FaultyCommand describe_suspect(const Record& record, const Suspect& suspect) {
@@ -215,7 +202,6 @@ FaultyCommand describe_suspect(const Record& record, const Suspect& suspect) {
       command->script,
       {},
       {},
-      guard_of(all, faulty),
       static_cast<std::size_t>(command - record.history.messages.data()),
       faulty.call == Call::acquire || faulty.call == Call::release || faulty.in_extend};
   if (suspect.write == kNoEvent) result.text += silence_text(record, faulty, suspect.until);

@@ -6,6 +6,7 @@
 #include <cerrno>
 #include <cstdio>
 #include <cstdlib>
+#include <random>
 #include <system_error>
 
 namespace holdfast::report {
@@ -34,7 +35,7 @@ std::optional<std::string> check_no_links(const fs::path& out, const fs::path& b
     path /= part;
     std::error_code missing;
     if (fs::is_symlink(path, missing)) {
-      return path.string() + " is a symbolic link; remove it or choose another --out";
+      return path.string() + " is a symbolic link; replace it with a folder";
     }
   }
   return std::nullopt;
@@ -55,13 +56,19 @@ std::optional<std::string> create_folder(const fs::path& out, const fs::path& be
   return std::nullopt;
 }
 
-std::optional<std::string> write_file(const fs::path& path, std::string_view text) {
-  const fs::path part = path.parent_path() / ("." + path.filename().string() + ".part");
-  unlink(part.c_str());
+std::optional<std::string> write_file(const fs::path& path, std::string_view text,
+                                      IfExists if_exists) {
+  // Processes in different containers can have the same id.
+  const fs::path part =
+      path.parent_path() / fmt::format(".holdfast-{:x}.part", std::random_device()());
   int error = write_new_file(part, text);
-  if (error == 0 && std::rename(part.c_str(), path.c_str()) != 0) error = errno;
-  if (error == 0) return std::nullopt;
+
+  // link() never replaces a file, but some file systems lack it.
+  const bool is_done = error != 0 || (if_exists == IfExists::keep &&
+                                      (link(part.c_str(), path.c_str()) == 0 || errno == EEXIST));
+  if (!is_done && std::rename(part.c_str(), path.c_str()) != 0) error = errno;
   unlink(part.c_str());
+  if (error == 0) return std::nullopt;
   return cannot("write", path, error);
 }
 

@@ -19,8 +19,11 @@ std::optional<std::string> check_no_links(const std::filesystem::path& out,
 std::optional<std::string> create_folder(const std::filesystem::path& out,
                                          const std::filesystem::path& below = {});
 
-// Creates or replaces the file atomically. Replaces a symbolic link instead of following it.
-std::optional<std::string> write_file(const std::filesystem::path& path, std::string_view text);
+enum class IfExists : bool { replace, keep };
+
+// Writes the file atomically, even if another process does so too. Never follows a symbolic link.
+std::optional<std::string> write_file(const std::filesystem::path& path, std::string_view text,
+                                      IfExists if_exists = IfExists::replace);
 
 // Returns true for a regular file, and false for a symbolic link to one.
 bool is_plain_file(const std::filesystem::path& path);

@@ -11,6 +11,7 @@ endif()
 set(data share/holdfast/scenarios)
 install(DIRECTORY applications catalogue comparisons docs drivers examples protocols DESTINATION ${data}
   REGEX "/(node_modules|packages|target|classes|__pycache__|\\.gitignore|update_[a-z]+\\.sh)$" EXCLUDE
+  PATTERN architecture.md EXCLUDE  # It is a guide to the source.
   PATTERN "*.sh" PERMISSIONS OWNER_READ OWNER_WRITE OWNER_EXECUTE GROUP_READ GROUP_EXECUTE
     WORLD_READ WORLD_EXECUTE)
 install(FILES protocol.schema.json scenario.schema.json DESTINATION ${data})
@@ -27,7 +28,8 @@ endforeach()
 
 install(FILES ${CMAKE_BINARY_DIR}/holdfast.1 DESTINATION ${CMAKE_INSTALL_MANDIR}/man1 OPTIONAL)
 install(FILES package/completion.bash DESTINATION share/bash-completion/completions RENAME holdfast)
-install(FILES docs/changelog.md DESTINATION share/doc/holdfast)
+install(FILES ${PROJECT_SOURCE_DIR}/.github/SECURITY.md DESTINATION share/holdfast/.github)
+install(FILES ${PROJECT_SOURCE_DIR}/LICENSE DESTINATION share/holdfast)
 install(FILES ${PROJECT_SOURCE_DIR}/LICENSE DESTINATION share/doc/holdfast RENAME copyright)
 # These libraries are compiled into the program.
 install(FILES ${PROJECT_SOURCE_DIR}/reports/assets/d3-licence.txt DESTINATION share/doc/holdfast

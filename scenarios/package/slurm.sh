@@ -4,12 +4,12 @@ set -euo pipefail
 
 if [ $# -lt 4 ] || ! [[ $1 =~ ^[1-9][0-9]{0,3}$ ]]; then
   cat >&2 <<'TEXT'
-usage: scenarios/package/slurm.sh SHARDS DIR HOLDFAST run|explore|sweep ARGUMENT...
+usage: scenarios/package/slurm.sh SHARDS DIR HOLDFAST run|test|sweep ARGUMENT...
 
 Submits those of the SHARDS (1 to 9999) that are not yet in DIR, and a job that merges them.
 Omit --shard, --jobs and --out. All nodes must see the working directory, DIR and HOLDFAST.
 SBATCH_OPTIONS adds options to both jobs, such as "--cpus-per-task=8 --time=30".
-MERGE_OPTIONS adds options to `holdfast merge`, such as "--baseline findings".
+MERGE_OPTIONS adds options to `holdfast merge`, such as "--junit junit.xml".
 TEXT
   exit 2
 fi

@@ -56,7 +56,7 @@ class Applications(Case):
         self.assertIn("BUG: race causes a repeated task", self.holdfast(1, "test", "--budget=2runs"))
         code = self.folder / "myapp.py"
         code.write_text(code.read_text().replace('not client.get(f"sent:{second}")', "client.setnx(second, 1)"))
-        self.assertIn("Found 0 bugs, 0 weaknesses", self.holdfast(0, "test"))
+        self.assertNotIn("Weakness", self.holdfast(0, "test"))
 
     def test_documented_file_is_the_example(self):
         example = (ROOT / "scenarios/applications/stock-python/broken.json").read_text().split("\n", 1)[1]

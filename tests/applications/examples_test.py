@@ -47,8 +47,8 @@ class Case(unittest.TestCase):
         return {label["name"] for run in report["violations"] for label in run["labels"]}
 
     def bugs(self, file, budget):
-        out = self.holdfast("explore", file, f"--budget={budget}")
-        (search,) = json.loads((out / "explore/findings.json").read_text())["searches"]
+        out = self.holdfast("test", file, f"--budget={budget}")
+        (search,) = json.loads((out / "test/findings.json").read_text())["searches"]
         self.assertTrue(search["tested"])
         return [one["cause"] for one in search["findings"] if one["label"] == "bug"]
 

@@ -1,6 +1,6 @@
 """Usage: explore_scaling.py HOLDFAST [RUNS]
 
-Measures the speed-up of `holdfast explore` with two jobs, and its peak memory over RUNS runs
+Measures the speed-up of `holdfast test` with two jobs, and its peak memory over RUNS runs
 (default: a million). Exits with 1 if the speed-up is below 1.8 or the memory grows by half.
 """
 import os
@@ -15,7 +15,7 @@ EXAMPLE = os.path.join(os.path.dirname(__file__), "../../scenarios/examples/expl
 def measure(runs, jobs):
     """Returns the wall-clock seconds and the peak resident megabytes of one search."""
     with tempfile.TemporaryDirectory() as out:
-        command = [sys.argv[1], "explore", EXAMPLE, f"--budget={runs}runs", f"--jobs={jobs}"]
+        command = [sys.argv[1], "test", EXAMPLE, f"--budget={runs}runs", f"--jobs={jobs}"]
         start = time.monotonic()
         child = subprocess.Popen(command + ["--out", out], stdout=subprocess.DEVNULL)
         _, status, usage = os.wait4(child.pid, 0)

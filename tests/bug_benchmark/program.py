@@ -64,13 +64,13 @@ class Program:
         self.change_times = {file: file.stat().st_mtime_ns for file in files}
 
     def search(self, file, runs, identity="", environment=None, arguments=()):
-        """Returns the result of `holdfast explore`. If `runs` is None, it has no random phase.
+        """Returns the result of `holdfast test`. If `runs` is None, it has no random phase.
         `identity` stands for the file's driver."""
         options = ["--keep-going", *arguments,
-                   *([f"--budget={runs}runs", f"--seed={self.seed}"] if runs else ["--budget=sites"])]
-        folder, seconds = self.execute("explore", file, options, identity, environment)
+                   *([f"--budget={runs}runs", f"--seed={self.seed}"] if runs else [])]
+        folder, seconds = self.execute("test", file, options, identity, environment)
 
-        searches = json.loads((folder / "explore/findings.json").read_text())["searches"]
+        searches = json.loads((folder / "test/findings.json").read_text())["searches"]
         if not searches:  # CPU_LIMIT left no time to explain the findings.
             return Result([], seconds, folder, is_complete=False)
         (search,) = searches
@@ -109,7 +109,8 @@ class Program:
             if not (reuse and stamp.exists()):
                 shutil.rmtree(folder, ignore_errors=True)
                 folder.mkdir()
-                command = [self.path, verb, file, *options, "--jobs=1", "--allow-exec", "--out", folder]
+                of_verb = f"--save-in={folder}" if verb == "test" else "--allow-exec"
+                command = [self.path, verb, file, *options, "--jobs=1", of_verb, "--out", folder]
                 seconds = timed(command, environment or {}, folder / "output.txt")
                 for changed, known in self.change_times.items():
                     if changed.stat().st_mtime_ns != known:
@@ -151,7 +152,7 @@ def timed(command, environment, log):
     is_stopped = False
     while not os.waitid(os.P_PID, child.pid, os.WEXITED | os.WNOHANG | os.WNOWAIT):
         time.sleep(0.2)
-        if command[1] == "explore" and not is_stopped and cpu_seconds_so_far(child.pid) > CPU_LIMIT:
+        if command[1] == "test" and not is_stopped and cpu_seconds_so_far(child.pid) > CPU_LIMIT:
             os.kill(child.pid, signal.SIGINT)  # Holdfast then saves the findings so far.
             is_stopped = True
     _, status, usage = os.wait4(child.pid, 0)

@@ -412,7 +412,7 @@ class Program(unittest.TestCase):
             ([PROBE, "snapshot"], "hang", {}),
         ]:
             run = self.command(key, lock={"driver": driver}, **more)
-            commands = [run + ["--world=live"]] if more else [run, [HOLDFAST, "explore", *run[2:4]]]
+            commands = [run + ["--world=live"]] if more else [run, [HOLDFAST, "test", run[2]]]
             for command in commands:
                 (self.folder / "hanging").unlink(missing_ok=True)
                 with subprocess.Popen(command, cwd=self.folder, stdout=subprocess.DEVNULL) as child:
@@ -423,16 +423,16 @@ class Program(unittest.TestCase):
 
     def test_time_budget_ends_the_run_in_progress(self):
         self.command("hang")
-        result = self.run_program([HOLDFAST, "explore", "probe.json", "--allow-exec", "--budget=1s"])
+        result = self.run_program([HOLDFAST, "test", "probe.json", "--budget=1s"])
         self.assertEqual(result.returncode, 1, result.stderr)
-        self.assertIn("one run take longer than --budget 1s", result.stderr)
+        self.assertIn("one run take longer than --budget", result.stderr)
 
         (self.folder / "spins.py").write_text(PYTHON_DRIVER + "def Lease(*_):\n  while True: pass")
         lock = {"servers": {"n1": {}}, "lock": {"driver": "spins.py"}}
         (self.folder / "spins.json").write_text(json.dumps(lock))
-        result = self.run_program([HOLDFAST, "explore", "spins.json", "--allow-exec", "--budget=1s"])
+        result = self.run_program([HOLDFAST, "test", "spins.json", "--budget=1s"])
         self.assertEqual(result.returncode, 1, result.stderr)
-        self.assertIn("one run take longer than --budget 1s", result.stderr)
+        self.assertIn("one run take longer than --budget", result.stderr)
 
     def test_killed_holdfast_leaves_no_process(self):
         with subprocess.Popen(self.command("hang"), cwd=self.folder) as holdfast:

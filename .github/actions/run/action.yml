@@ -3,7 +3,7 @@ description: Tests a project's locks, annotates each faulty line, and publishes 
 
 inputs:
   command:
-    description: test, explore or run
+    description: test or run
     default: test
   scenarios:
     description: A lock file, a scenario or a folder
@@ -86,20 +86,21 @@ runs:
       run: |
         reports=$(mktemp -d "$RUNNER_TEMP/holdfast-reports.XXXXXX")
         summaries=$reports
-        [ "$COMMAND" = run ] || summaries=$reports/explore
+        [ "$COMMAND" = run ] || summaries=$reports/test
         printf '%s\n' "reports=$reports" "junit=$summaries/junit.xml" >>"$GITHUB_OUTPUT"
 
         read -ra arguments <<<"${ARGUMENTS//$'\n'/ }"
         case "$COMMAND/$WORLD" in
           run/*) arguments+=(--world "$WORLD") ;;
-          test/sim | explore/sim) ;;
-          *) echo "set the input command to run, or to test or explore without a world" >&2; exit 2 ;;
+          test/sim) ;;
+          *) echo "set the input command to run, or to test without a world" >&2; exit 2 ;;
         esac
         status=0
         holdfast "$COMMAND" "${SCENARIOS:?set the input scenarios}" --out "$reports" \
           "${arguments[@]}" || status=$?
         if [ -f "$summaries/report.md" ]; then cat "$summaries/report.md" >>"$GITHUB_STEP_SUMMARY"; fi
         if [ -f "$summaries/annotations.txt" ]; then cat "$summaries/annotations.txt"; fi
+        find . -type d -name '*.findings' -exec cp -r --parents {} "$reports" ';' -prune
         exit "$status"
 
     - if: always() && steps.run.outputs.reports != ''

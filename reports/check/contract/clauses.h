@@ -4,7 +4,7 @@
 
 #include <cstdint>
 
-#include "reports/label.h"
+#include "reports/check/label.h"
 
 namespace holdfast::contract {
 
@@ -14,7 +14,7 @@ enum class Clause : std::uint8_t {
   two_holders,           // A lease begins while conflicting leases take up all permits.
   extended_after_loss,   // An extend succeeds although another caller has had the lock since.
   granted_after_expiry,  // An acquire succeeds with a deadline that has passed.
-  loss_not_reported,     // A lock that reports losses is silent after another caller's grant.
+  loss_not_reported,     // A lock still says that it is held long after another caller's grant.
   unordered_tokens,      // A later holder's fencing token is not higher.
   lost_undisturbed,      // Within its lease, an undisturbed holder is told of a loss,
   extend_failed,         // or its first extend fails,

@@ -107,7 +107,9 @@ class HolderClauses {
     const Interval unaware{lost, std::min({holder.told, holder.left, run_.end})};
     const Nanos due =
         lost + missed_time(run_, holder, unaware) + check::longest_lease(holder.ttl) + run_.slack;
-    if (holder.reports_loss && unaware.end > due) {
+    const bool moves_deadline =
+        holder.watchdog && holder.deadline != kNever && holder.deadline > due;
+    if ((holder.reports_loss || moves_deadline) && unaware.end > due) {
       found_.push_back(
           {Clause::loss_not_reported, &holder, {due, unaware.end}, Excuse::none, &successor});
     }

@@ -3,6 +3,7 @@
 // any.
 #include "reports/check/contention.h"
 #include "reports/check/context.h"
+#include "reports/check/contract/leases.h"
 
 namespace holdfast::check {
 namespace {
@@ -26,8 +27,11 @@ std::string_view why_waits_are_unchecked(const CheckContext& context) {
 void check_progress(CheckContext& context) {
   const auto starved_after_fault = [&](GrantIndex index) {
     const Grant& grant = context.grant(index);
-    return has_starved(context.timeline, grant) &&
-           context.is_disturbed(grant, active_interval(context.timeline, grant));
+    if (!has_starved(context.timeline, grant)) return false;
+    const Interval wait = active_interval(context.timeline, grant);
+    return context.is_disturbed(grant, wait) ||
+           wrong_clock(context.workspace.calls, wait.end, lease_margin(grant.lease)) !=
+               contract::Excuse::none;
   };
   const bool is_unclear = std::ranges::any_of(context.timeline.calls, starved_after_fault);
   context.finish(is_unclear ? "a client starved, but faults may be the cause"

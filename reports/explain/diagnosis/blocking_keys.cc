@@ -136,6 +136,10 @@ Diagnosis diagnose_blocked_waiter(const Record& record, const Grant& waiter, che
                              owner.returned.at < time.end;
       if (key->grant == 0 || is_in_use || key->set.at > std::midpoint(time.begin, time.end))
         continue;
+
+      // Counters have no TTL either. One that appeared during the wait has not caused it.
+      if (key->set.at > time.begin && record.deadline_before(*key, end).deadline == history::kNoTtl)
+        continue;
       if (oldest == nullptr || key->set.before(oldest->set)) oldest = key;
     }
   }

@@ -1,4 +1,4 @@
-// Divides numbered, independent runs among machines and threads. `run`, `sweep` and `explore` all
+// Divides numbered, independent runs among machines and threads. `run`, `sweep` and `test` all
 // use it.
 #pragma once
 

@@ -28,24 +28,6 @@ bool is_fast_to_replay(const history::History& history) {
   return !history.setup.has_child_processes() && history.kernel_events <= 10'000;
 }
 
-// Returns the first run that has the cause which the finding names, explained as that.
-std::vector<report::ViolationRun> run_of_finding(const model::Scenario& scenario,
-                                                 const RunPlan& plan) {
-  simulated::SimRun simulation(scenario);
-  for (std::uint64_t i = 0; i < std::min(plan.seeds, scenario.seeds); ++i) {
-    const std::uint64_t seed = plan.first_seed + i;
-    const check::CheckResult& checked = simulation.run(seed);
-    const std::vector<Violation> all = classify(scenario, simulation.history(), checked);
-    const auto own = std::ranges::find(all, scenario.finding->cause, &Violation::title);
-    if (own == all.end()) continue;
-
-    report::ViolationRun run = record_violation(scenario, seed, plan.rerun_command(seed));
-    explain_violation(*own, run);
-    return {std::move(run)};
-  }
-  return {};
-}
-
 }  // namespace
 
 report::ScenarioResult simulated_result(const model::Scenario& scenario, const RunPlan& plan,
@@ -58,20 +40,13 @@ report::ScenarioResult simulated_result(const model::Scenario& scenario, const R
   const auto record = [&](std::uint64_t seed) {
     return record_violation(scenario, seed, plan.rerun_command(seed));
   };
-  // A finding that was saved after Ctrl-C may have no expectations.
-  if (scenario.finding && (result.met || scenario.expect.empty())) {
-    result.violations = run_of_finding(scenario, plan);
-  }
-  result.is_finding = !result.violations.empty();
-  if (!result.is_finding) {
-    result.violations =
-        witness_runs(result, record, [&](const auto& run, check::Invariant invariant) {
-          return redundant_faults(scenario, run, invariant);
-        });
-  }
+  result.violations =
+      witness_runs(result, record, [&](const auto& run, check::Invariant invariant) {
+        return redundant_faults(scenario, run, invariant);
+      });
 
   for (report::ViolationRun& run : result.violations) {
-    if (!result.is_finding) add_labels(scenario, run);
+    add_labels(scenario, run);
     locate_source(scenario, run);
 
     // A forged shard can name a seed that has no violation.

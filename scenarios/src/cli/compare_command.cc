@@ -83,7 +83,7 @@ void add_lock_row(compare::Matrix& matrix, const model::Scenario& lock) {
 
   if (lock.lock.permits > 1) {
     bad_input(fmt::format(R"(compare: {} has "permits": {}, but the standard faults need a lock )"
-                          R"(with one holder; remove "permits", or use holdfast explore)",
+                          R"(with one holder; remove "permits", or use holdfast test)",
                           lock.file, lock.lock.permits));
   }
 

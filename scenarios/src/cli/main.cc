@@ -16,6 +16,7 @@
 #include "scenarios/src/cli/sharding.h"
 #include "scenarios/src/clients/external/description.h"
 #include "scenarios/src/commands/explore/shrink.h"
+#include "scenarios/src/model/overrides.h"
 #include "scenarios/src/model/trust.h"
 #include "scenarios/src/util/memo.h"
 #include "scenarios/src/util/stop.h"
@@ -49,12 +50,11 @@ struct CommandRow {
 };
 
 // --help has two groups of commands. It only names the rest, which other commands lead to.
-constexpr std::size_t kEverydayCommands = 3, kListedCommands = 9;
+constexpr std::size_t kEverydayCommands = 3, kListedCommands = 8;
 constexpr std::array kCommands{
     CommandRow{"new", new_command, "write a starter for your own lock, or print a scenario"},
     CommandRow{"test", test_command, "try each fault at each command of a lock, and fail on a bug"},
-    CommandRow{"run", run_command, "run scenarios, or replay a finding"},
-    CommandRow{"explore", explore_command, "search further, with random faults and timing"},
+    CommandRow{"run", run_command, "run scenarios, and check their expectations"},
     CommandRow{"sweep", sweep_command, "measure violation rates and costs as one setting varies"},
     CommandRow{"compare", compare_command, "run several locks through the same faults"},
     CommandRow{"check", check_command, "check a production lock log or a Jepsen history"},
@@ -69,24 +69,25 @@ constexpr std::array kCommands{
 int merge_command(const Arguments& arguments) {
   po::options_description options(
       "usage: holdfast merge DIR... [options]\n"
-      "Combines the shards of run, explore or sweep in these folders. Reports and exit code are\n"
+      "Combines the shards of run, test or sweep in these folders. Reports and exit code are\n"
       "those of the unsharded command. Use the shards' working directory and "
       "executable.\n\noptions");
   auto add = options.add_options();
   add("out", po::value<std::string>(), "folder for the reports (default: the first DIR)");
   add("junit", po::value<std::string>(), "as for run");
   add("json", po::value<std::string>(), "as for run");
-  add("baseline", po::value<std::string>(), "as for explore");
-  add("confirm-live", "as for explore");
+  add("save-in", po::value<std::string>(), "as for test");
+  add("confirm-live", "as for test");
   add("allow-exec", "trust the shards and their scenarios, which may then run any program");
 
   ParsedArguments parsed = parse_arguments("merge", arguments, options);
   auto sharding = Sharding::from_folders(parsed.positional);
+  std::erase(parsed.options, "--allow-exec");  // It has taken effect.
   if (!parsed.values.contains("out")) parsed.options.push_back("--out=" + parsed.positional[0]);
 
   const auto* const row = std::ranges::find(kCommands, sharding.command_name(), &CommandRow::name);
   if (row == kCommands.end() || !std::holds_alternative<ShardedCommand>(row->run)) {
-    bad_input("merge: the shards are not from run, explore or sweep");
+    bad_input("merge: the shards are not from run, test or sweep");
   }
 
   // The command reads the saved results, so only it can find them malformed or false.
@@ -136,6 +137,29 @@ void note_compiling(const std::string& driver) {
   });
 }
 
+// Throws Exit with the new form of a command line that worked in 0.4.0.
+void reject_old_search(const std::string& command, const Arguments& rest) {
+  if (command != "explore" && command != "test") return;
+  std::string line, advice, removed = command == "explore" ? command : "";
+  for (std::size_t i = 0; i < rest.size(); ++i) {
+    std::string word = rest[i];
+    const bool has_value = word == "--budget" || word == "--baseline" || word == "--invariant";
+    if (has_value && i + 1 < rest.size()) word += "=" + rest[++i];
+
+    if (word.starts_with("--baseline")) {
+      advice = R"(list the known findings in the lock file's "accept", and )";
+    } else if (word.starts_with("--invariant")) {
+      line += " --strict";
+    } else if (word != "--budget=sites" && word != "--allow-exec") {
+      line += " " + model::shell_word(word);
+      continue;
+    }
+    if (removed.empty()) removed = "test " + word;
+  }
+  if (removed.empty()) return;
+  bad_input(fmt::format("there is no holdfast {}; {}run: holdfast test{}", removed, advice, line));
+}
+
 // Runs the named subcommand and returns its exit code.
 int dispatch(const std::string& command, const Arguments& rest) {
   if (command == "live-client") {  // Runs one client process of a live run.
@@ -143,6 +167,7 @@ int dispatch(const std::string& command, const Arguments& rest) {
     bad_input("live-client is an internal command; use holdfast run --world live");
   }
 
+  reject_old_search(command, rest);
   for (const auto& row : kCommands) {
     if (row.name != command) continue;
     if (const auto* plain = std::get_if<PlainCommand>(&row.run)) return (*plain)(rest);

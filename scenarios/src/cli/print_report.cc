@@ -43,9 +43,7 @@ void print_violations(const report::ScenarioResult& result) {
 }
 
 void print_report(const report::Report& report, bool explain) {
-  const bool has_only_findings =
-      std::ranges::all_of(report.scenarios, &report::ScenarioResult::is_finding);
-  if (!explain || !has_only_findings) print("\n" + render_details(report, use_colour()));
+  print("\n" + render_details(report, use_colour()));
   for (const auto& result : report.scenarios) {
     if (explain) print_violations(result);
     for (const report::ViolationRun& trace : result.traces) {

@@ -194,9 +194,7 @@ report::Report run_all(const std::vector<Scenario>& scenarios, const RunOptions&
     } catch (const util::Stopped&) {
       break;  // The earlier scenarios still get their reports.
     }
-    // The explanation of a finding replaces its line, which would call a bug "ok".
-    const bool is_explained = options.explain && report.scenarios.back().is_finding;
-    if (!is_explained) print_line(report.scenarios.back(), name_width);
+    print_line(report.scenarios.back(), name_width);
   }
 
   run_all_live(live, options, name_width, report.scenarios);

@@ -145,7 +145,8 @@ struct ShardSet {
 }  // namespace
 
 ParsedArguments Sharding::parse(const std::string& command, Arguments arguments,
-                                const po::options_description& options) {
+                                const po::options_description& options,
+                                Arguments (*expand)(const Arguments&)) {
   // A merge takes the options and the scenario files from the shards.
   if (is_merging()) {
     arguments.insert(arguments.end(), command_.begin() + 1, command_.end());
@@ -158,10 +159,10 @@ ParsedArguments Sharding::parse(const std::string& command, Arguments arguments,
   }
 
   ParsedArguments parsed = parse_arguments(command, arguments, options);
-  if (parsed.positional.empty() && command != "run") {  // Only `run` defaults to the catalogue.
+  if (parsed.positional.empty() && command == "sweep") {
     bad_input(fmt::format("{0} needs one scenario; see holdfast {0} --help", command));
   }
-  parsed.positional = scenario_files(parsed.positional);
+  parsed.positional = expand(parsed.positional);
   if (!parsed.values.contains("shard")) return parsed;
 
   // A shard records the options and files that the merge will need.

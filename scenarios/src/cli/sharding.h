@@ -1,4 +1,4 @@
-// Divides the runs of `run`, `explore` or `sweep` among machines.
+// Divides the runs of `run`, `test` or `sweep` among machines.
 //
 // A command first computes a partial result for its share of the runs, and then combines partial
 // results and reports them. With --shard, it saves its partial result and exits. `holdfast merge`
@@ -46,9 +46,10 @@ class Sharding {
   static Sharding from_folders(const std::vector<std::string>& folders);
 
   // Parses a command's arguments like parse_arguments(), reads --shard, and expands the positional
-  // arguments with scenario_files(). During a merge, adds the options and files of the shards.
+  // arguments with `expand`. During a merge, adds the options and files of the shards.
   ParsedArguments parse(const std::string& command, Arguments arguments,
-                        const po::options_description& options);
+                        const po::options_description& options,
+                        Arguments (*expand)(const Arguments&) = scenario_files);
 
   // Returns true with --shard and during a merge. The command must then reject options that make
   // its runs irreproducible, such as a time budget.
@@ -86,8 +87,9 @@ class Sharding {
 
   const std::string& command_name() const { return command_.front(); }
 
- private:
   bool is_merging() const { return !saved_results_.empty(); }
+
+ private:
   // Returns a hash of the scenarios and of the files that they include.
   static std::size_t inputs_hash(std::span<const model::Scenario> inputs);
   void require_same_inputs(std::size_t hash) const;

@@ -442,7 +442,7 @@ struct NegativeControl {
   Origin origin = {};
 };
 
-// Where a scenario that `holdfast explore` saved comes from.
+// Where a scenario that `holdfast test` saved comes from.
 struct FindingSource {
   std::string file;                             // The explored file. See checkout.h.
   std::map<std::string, std::string> set = {};  // The search's overrides of that file.

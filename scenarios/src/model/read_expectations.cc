@@ -1,8 +1,10 @@
 // Reads "requires", "expect", "negative_controls" and "finding".
 #include <algorithm>
+#include <filesystem>
 
 #include "scenarios/src/model/checkout.h"
 #include "scenarios/src/model/fields.h"
+#include "scenarios/src/model/file_text.h"
 #include "scenarios/src/model/read.h"
 #include "scenarios/src/model/requires.h"
 
@@ -96,11 +98,16 @@ void read_negative_controls(const Value& negative_controls, Scenario& scenario, 
 void read_finding(const Value& finding, Scenario& scenario, Errors& errors) {
   Fields fields(finding, keys::finding, errors);
   FindingSource source{.file = "", .set = read_set(fields), .origin = finding.origin};
-  std::string command;  // Only a baseline uses it.
+  std::string command;  // Only findings of 0.4.0 have it.
   fields.read("file", source.file);
   fields.read("cause", source.cause);
   fields.read("command", command);
-  source.file = find_in_checkout(source.file, scenario.file);
+
+  // A lock file and its folder of findings may have moved together.
+  const auto folder = std::filesystem::absolute(scenario.file).lexically_normal().parent_path();
+  const std::string beside = std::filesystem::path(folder).replace_extension(".json");
+  const bool is_beside = folder.extension() == ".findings" && is_file(beside);
+  source.file = is_beside ? beside : find_in_checkout(source.file, scenario.file);
   scenario.finding = std::move(source);
 }
 

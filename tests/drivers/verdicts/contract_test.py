@@ -25,7 +25,7 @@ def works(length, *steps):
 
 
 def search(subject, options="--max-faults 0", **keys):
-    return Result(f"explore --budget sites {options}", subject, keep_going=False, **keys)
+    return Result(f"test {options}", subject, keep_going=False, **keys)
 
 
 class Clauses(unittest.TestCase):
@@ -141,7 +141,7 @@ class Search(unittest.TestCase):
         self.assert_bug(search(saved("no-ttl-short-timeout"), ""), "key-without-ttl")
 
     def test_write_that_removed_the_ttl_is_blamed(self):
-        self.assert_bug(search(saved("renewal-drops-ttl"), ""), "key-without-ttl-in-renewal", "renewal sent SET")
+        self.assert_bug(search(saved("renewal-drops-ttl"), ""), "key-without-ttl-in-renewal", "renewal sent EVAL")
 
     def test_contender_may_remove_an_expired_entry(self):
         result = run(lock("two_sorted_sets"), clients={"A": works("3s"), "B": turn("1s")})

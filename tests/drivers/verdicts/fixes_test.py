@@ -78,7 +78,7 @@ class Protocols(Fixes):
 class Drivers(Fixes):
     def test_renewal_that_compares_in_a_second_command_is_only_a_weakness(self):
         for mistake, bugs in (("pexpire", {"extended-by-non-owner"}), ("get-then-pexpire", set())):
-            result = Result("explore --budget sites --faults pause,crash", flawed(True, mistake=mistake))
+            result = Result("test --faults pause,crash", flawed(True, mistake=mistake))
             self.assertEqual(result.bugs, bugs, result.text)
             self.assertIn("extended-by-non-owner", result.labels)
 
@@ -86,18 +86,18 @@ class Drivers(Fixes):
 class Workloads(unittest.TestCase):
     def test_callers_of_a_lock_that_tries_once_ask_again(self):
         for tries_once in (False, True):
-            result = Result("explore --budget sites --faults pause", flawed(mistake="get-then-del", once=tries_once))
+            result = Result("test --faults pause", flawed(mistake="get-then-del", once=tries_once))
             self.assertEqual(result.bugs, {"deleted-by-non-owner"}, result.text)
             self.assertIn("correct lock shares: pause", result.text)
 
     def test_failures_add_up_in_a_long_outage(self):  # redlock-universal 0.8.2
         for options, bugs in (({"mistake": "failure-leaks-connection"}, {"stalled-waiter"}), ({}, set())):
-            result = Result("explore --budget sites --faults error", flawed(**options))
+            result = Result("test --faults error", flawed(**options))
             self.assertEqual(result.bugs, bugs, result.text)
 
     def test_quitter_is_alone_with_the_holder_in_its_process(self):  # rueidis 1.0.11
         for options, is_found in (({"mistake": "quitter-drops-state"}, True), ({}, False)):
-            result = Result("explore --budget sites --max-faults 0", flawed(**options))
+            result = Result("test --max-faults 0", flawed(**options))
             self.assertEqual("unbounded-call" in result.bugs, is_found, result.text)
 
 

@@ -132,7 +132,7 @@ class Python(Project):
         self.assertEqual(*(re.sub(r"(?m)^run \d+ of .*\n|^(shrinking|explaining|replaying) .*\n", "", text) for text in texts))
         self.assertRegex(texts[0], r"(?s)Stopped at the first bug.*\n  line +mylock.py:\d+ in unlock")
 
-    def test_each_finding_replays_after_ctrl_c(self):
+    def test_bug_replays_after_ctrl_c(self):
         self.holdfast("run --seeds 1", 0)
         command = [HOLDFAST, "test", "--keep-going", "--budget=1h"]
         with subprocess.Popen(command, cwd=self.folder, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True) as test:
@@ -142,11 +142,10 @@ class Python(Project):
         self.assertEqual(test.returncode, 130, text)
         self.assertIn("BUG: deleted-by-non-owner", text)
 
-        replays = re.findall(r"replay +(.*?([\w-]+)\.json .*)", text)
-        self.assertGreater(len(replays), 1, text)
-        for replay, name in replays:
-            shown = subprocess.run(replay.split(), cwd=self.folder, capture_output=True, text=True).stdout
-            self.assertIn(f"({re.sub('^mylock-[a-z]+-', '', name)}):", shown)
+        (replay,) = re.findall(r"replay +(.*)", text)
+        again = subprocess.run(replay.split(), cwd=self.folder, capture_output=True, text=True)
+        self.assertEqual(again.returncode, 1, again.stdout)
+        self.assertIn("bug (deleted-by-non-owner):", again.stdout)
 
     def test_output_appears_once_with_its_time(self):
         self.edit("        deadline =", '        print("mine: print"); logging.warning("mine: log"); breakpoint()\n'

@@ -36,8 +36,8 @@ def holdfast(*arguments, cwd=None):
 
 
 def read_labels(folder):
-    """Returns the label and the name of each finding in the reports of `run` or `explore`."""
-    if (file := folder / "explore/findings.json").exists():
+    """Returns the label and the name of each finding in the reports of `run` or `test`."""
+    if (file := folder / "test/findings.json").exists():
         findings = json.loads(file.read_text())["searches"][0]["findings"]
         return [(one["label"], one["name"].split("-", 2)[2]) for one in findings]
     if (file := folder / "report.json").exists():
@@ -53,7 +53,7 @@ class Result:
         with tempfile.TemporaryDirectory() as folder:
             file = pathlib.Path(folder, "case.json")
             file.write_text(json.dumps({"servers": {"n1": {}}, "lock": {"ttl": "2s", **lock}, **keys}))
-            whole = ["--keep-going"] if command.startswith("explore") and keep_going else []
+            whole = ["--keep-going"] if command.startswith("test") and keep_going else []
             done = holdfast(*command.split(), *whole, file, "--out", folder)
             found = read_labels(pathlib.Path(folder))
             report = "".join(file.read_text() for file in pathlib.Path(folder).glob("report.md"))
@@ -113,12 +113,12 @@ class Excuses(Case):
             self.assertNotIn("bug (", result.text)
 
     def test_ordinary_drift_hides_no_bug(self):
-        result = Result("explore --budget 300runs", protocol(claim="deadline_from_reply"),
+        result = Result("test --budget 300runs", protocol(claim="deadline_from_reply"),
                         servers={"n1": {"clock": {"rate_ppm": 20}}})
         self.assertEqual(result.bugs, {"unchecked-validity", "wrong-deadline"}, result.text)
 
     def test_wrong_clocks_are_no_bug_of_an_absolute_expiry_time(self):
-        result = Result("explore --budget 1000runs --faults clock", {"protocol": "pxat-client-clock"})
+        result = Result("test --budget 1000runs --faults clock", {"protocol": "pxat-client-clock"})
         self.assertEqual((result.status, result.bugs), (0, set()), result.text)
 
     def test_tiny_fsync_hides_no_bug(self):
@@ -134,7 +134,7 @@ class Excuses(Case):
     def test_short_ttl_is_not_long_work(self):
         lock = protocol(acquire=[{**SET, "send": SET["send"][:-1] + ["1600"]}])
         self.assert_label(run(lock, clients={"A": turn("0s", "0s", {"work": "1.9s"}), "B": turn("1s")}), "short-ttl")
-        self.assertEqual(Result("explore --budget 300runs", lock).bugs, {"short-ttl"})
+        self.assertEqual(Result("test --budget 300runs", lock).bugs, {"short-ttl"})
 
 
 class Renewals(Case):
@@ -235,7 +235,7 @@ class Guesses(Case):
         for name, step in {"PFADD": {"script": "redis.call('PFADD', 'audit', 'a')"},
                            "SETBIT": {"send": ["SETBIT", "$key", "0", "1"]},
                            "IFDEQ": {"send": ["DELEX", "$key", "IFDEQ", "72e2030f8c76163f"]}}.items():
-            for command in ("run --seeds 1", "explore --budget 30runs"):
+            for command in ("run --seeds 1", "test --budget 30runs"):
                 result = Result(command, protocol(release=[step, DELETE]), clients=self.CLIENTS,
                                 servers={"n1": {"version": "8.4"}})
                 self.assertEqual(result.status, 3, result.text)

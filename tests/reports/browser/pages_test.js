@@ -48,7 +48,7 @@ function writeReports() {
   holdfast("run crowd.json --seeds 1 --explain --out crowd", 1);
   holdfast("run redlock sentinel --seeds 1 --out topologies");
   holdfast("run big.json --seeds 1 --trace --out big");
-  holdfast("explore bare-del --budget 20runs --out .", 1);
+  holdfast("test bare-del --budget 20runs --out . --save-in .", 1);
   holdfast("sweep gc-pause --vary lock.ttl=5s,10s --seeds 5 --out sweep");
   holdfast("compare holdfast --seeds 1 --out .");
 }
@@ -100,7 +100,7 @@ describe("HTML reports", () => {
   });
 
   for (const file of [PAUSE, TRACE, INDEX, "both/gc-pause-live-seed-1.trace.html", "big/big-sim-seed-1.trace.html",
-    "explore/index.html", "sweep/sweep.html", "compare/index.html"]) {
+    "test/index.html", "sweep/sweep.html", "compare/index.html"]) {
     it(`${file} is small, follows dark mode, has no dead link and fits 800 pixels`, () => visit(file, async (page) => {
       assert.ok(fs.statSync(file).size < 2e6);
       const isBright = () => page.$eval(".card:not(li)", (card) => ["backgroundColor", "color"]

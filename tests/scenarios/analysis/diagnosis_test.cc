@@ -70,7 +70,7 @@ TEST(Diagnosis, ClockThatErrsInTheSafeDirectionExcusesNothing) {
 }
 
 TEST(Diagnosis, ShortTtlIsTheCauseOnlyIfTheWholeLeaseWouldHaveSufficed) {
-  EXPECT_EQ(Overlap({.ttl = "1800", .work = "1900ms"}).cause(), "short-ttl");
+  EXPECT_EQ(Overlap({.ttl = "1700", .work = "1900ms"}).cause(), "short-ttl");
   EXPECT_EQ(Overlap({.ttl = "1983", .work = "3s"}).cause(), "long-work");
 }
 
@@ -103,7 +103,7 @@ TEST(Diagnosis, EvictionIsTheCauseOnlyIfItRemovedTheKey) {
 }
 
 TEST(Diagnosis, MistakeInAnUnusualCallIsAnotherFinding) {
-  Violation deleted{.diagnosis = {Cause::deleted_by_owner}};
+  Violation deleted{.diagnosis = {.cause = Cause::deleted_by_owner, .label = report::Label::bug}};
   EXPECT_EQ(deleted.group(), "bug-deleted-by-owner");
   deleted.diagnosis.call = report::LockCall::renewal;
   EXPECT_EQ(deleted.group(), "bug-deleted-by-owner-in-renewal");

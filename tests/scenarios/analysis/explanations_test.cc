@@ -123,7 +123,7 @@ TEST_F(Explanations, NamesAcquireThatRanTwice) {
 
 TEST_F(Explanations, NamesWaiterThatExtendsTheBlockingKey) {
   explain("explanations/waiter-extends-key", {});
-  EXPECT_TRUE(says("B extended A's key on n1"));
+  EXPECT_TRUE(says("B changed the TTL of A's key on n1"));
 }
 
 TEST_F(Explanations, NamesTtlAboveLease) {

@@ -447,7 +447,7 @@ TEST(Help, IncludesExampleForEveryCommand) {
 TEST(Help, HasAShortOption) {
   const Sandbox sandbox;
   for (const char* command :
-       {"run", "list", "new", "explore", "sweep", "compare", "check", "serve", "fault", "report"}) {
+       {"run", "list", "new", "test", "sweep", "compare", "check", "serve", "fault", "report"}) {
     const Outcome outcome = run_program(sandbox, {command, "-h"});
     EXPECT_EQ(outcome.code, 0) << command;
     EXPECT_EQ(outcome.out, run_program(sandbox, {command, "--help"}).out) << command;

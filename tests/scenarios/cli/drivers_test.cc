@@ -58,7 +58,6 @@ class FakeDriver : public testing::Test {
 
 TEST_F(FakeDriver, DoesNotStartWithoutPermission) {
   expect({"run", "s.json"}, 2, "pass --allow-exec");
-  expect({"explore", "s.json"}, 2, "pass --allow-exec");
   expect({"sweep", "s.json", "--vary", "lock.ttl=1s,2s"}, 2, "pass --allow-exec");
   scenario_["negative_controls"][0] = {{"name", "hidden"},
                                        {"set", {{"/lock/driver", scenario_["lock"]["driver"]}}},
@@ -190,28 +189,28 @@ TEST_F(FakeDriver, CallThatNeverReturnsIsAFinding) {
   }
 }
 
-TEST_F(FakeDriver, ExploreSavesAFindingThatRunsFromItsOwnFolder) {
+TEST_F(FakeDriver, SearchSavesAFindingThatRunsFromItsOwnFolder) {
   fs::copy_file(scenario_["lock"]["driver"][1].get<std::string>(), sandbox_.work() / "local.sh");
   scenario_["lock"]["driver"] = {"bash", "local.sh"};
-  expect({"explore", "s.json", "--allow-exec", "--budget=4runs", "--max-faults=0", "--jobs=1"}, 1,
-         "Found 1 bug");
-  expect({"run", "reports-out/findings", "--allow-exec"}, 0, ", as expected");
+  expect({"test", "s.json", "--budget=4runs", "--max-faults=0", "--jobs=1"}, 1, "BUG: ");
+  expect({"run", "s.findings", "--allow-exec"}, 1, "two holders");
 }
 
-TEST_F(FakeDriver, ExploreTestsFixesOnlyOnRequest) {
+TEST_F(FakeDriver, SearchTestsFixesOnlyOnRequest) {
   const auto has_fixes = [&] {
     return std::ranges::any_of(
-        fs::directory_iterator(sandbox_.work() / "reports-out/findings"), [](const fs::path& file) {
+        fs::directory_iterator(sandbox_.work() / "s.findings"), [](const fs::path& file) {
           return fs::is_regular_file(file) && has_text(contents(file), "Tested fixes");
         });
   };
-  std::vector<std::string> command{"explore",        "s.json",         "--allow-exec",
-                                   "--budget=4runs", "--max-faults=0", "--jobs=1"};
-  expect(command, 1, "Found 1 bug");
+  std::vector<std::string> command{"test", "s.json", "--budget=4runs", "--max-faults=0",
+                                   "--jobs=1"};
+  expect(command, 1, "BUG: ");
   EXPECT_FALSE(has_fixes());
 
+  fs::remove_all(sandbox_.work() / "s.findings");
   command.emplace_back("--explain");
-  expect(command, 1, "Found 1 bug");
+  expect(command, 1, "BUG: ");
   EXPECT_TRUE(has_fixes());
 }
 

@@ -36,7 +36,7 @@ TEST_F(ExpensiveScript, CountsTowardsTheBudgetOfARun) {
 
 TEST_F(ExpensiveScript, ObeysATimeBudget) {
   write_scenario("local s = string.rep('g', 1e6) while true do local copy = s .. 'x' end");
-  const Outcome outcome = run_program(sandbox, {"explore", "s.json", "--budget", "500ms"});
+  const Outcome outcome = run_program(sandbox, {"test", "s.json", "--budget", "500ms"});
   EXPECT_EQ(outcome.code, 1);
   EXPECT_TRUE(has_text(outcome.err, "longer than --budget")) << outcome.out << outcome.err;
 }

@@ -70,7 +70,6 @@ TEST_F(HostileFile, SamplesOutsideTheFolderNeedPermission) {
   for (const char* file : {"../times.txt", "link.txt", "up/times.txt", "/proc/self/environ"}) {
     use_samples(file);
     expect_refused({"run", "s.json"}, "outside the scenario's folder");
-    expect_refused({"explore", "s.json"}, "outside the scenario's folder");
   }
   use_samples("../times.txt");
   EXPECT_EQ(run({"run", "s.json", "--allow-exec"}).code, 0);
@@ -106,18 +105,6 @@ TEST_F(HostileFile, FolderSearchFollowsNoLinkOutOfTheFolder) {
   expect_refused({"run", "suite"}, "links to a file outside its folder");
 }
 
-TEST_F(HostileFile, BaselineIsOnlyData) {
-  const Words explore{"explore", "s.json", "--budget=sites", "--max-faults=0", "--baseline=known"};
-  std::ofstream(victim_) << '"' << kSecret;
-  link("known/a.json", victim_);
-  expect_refused(explore, "--allow-exec");
-
-  fs::remove(sandbox_.work() / "known/a.json");
-  const std::string deep = std::string(200'000, '[') + std::string(200'000, ']');
-  sandbox_.write("known/a.json", R"({"expect":)" + deep + R"(,"name":"a"})");
-  expect_refused(explore, "is not a finding");
-}
-
 TEST_F(HostileFile, SentinelNameCannotBeAPath) {
   scenario_["servers"] = Json::parse(
       R"({ "n1": { "sentinels": ["../../s1", "s2", "s3"] }, "r1": { "replica_of": "n1" } })");
@@ -141,15 +128,15 @@ TEST_F(HostileFile, SavedReportCannotIncludeAFile) {
 // -- The output folder
 
 TEST_F(HostileFile, LinksInTheOutputFolderAreReplaced) {
-  for (const char* name : {".report.md.part", "report.md", "index.html", "sweep.csv", "sweep.html",
-                           "shard-1-of-1.json", "explore/index.html", "compare/matrix.md"}) {
+  for (const char* name : {"report.md", "index.html", "sweep.csv", "sweep.html",
+                           "shard-1-of-1.json", "test/index.html", "compare/matrix.md"}) {
     link(fs::path("reports-out") / name, victim_);
   }
   ASSERT_EQ(mkfifo((sandbox_.work() / "reports-out/report.json").c_str(), 0600), 0);
   for (const Words& command :
        {Words{"run", "s.json"}, Words{"run", "s.json", "--shard=1/1"},
         Words{"sweep", "s.json", "--vary=lock.ttl=5s", "--seeds=2"},
-        Words{"explore", "s.json", "--budget=sites", "--max-faults=0"},
+        Words{"test", "s.json", "--max-faults=0"},
         Words{"compare", "set-nx-px", "--fault=holder-pause", "--seeds=1"}}) {
     const Outcome outcome = run(command);
     EXPECT_EQ(outcome.code, 0) << outcome.err;
@@ -160,14 +147,14 @@ TEST_F(HostileFile, LinksInTheOutputFolderAreReplaced) {
 TEST_F(HostileFile, LinksToOtherFoldersAreRefused) {
   const fs::path elsewhere = sandbox_.path("elsewhere");
   fs::create_directory(elsewhere);
-  const Words explore{"explore", "s.json", "--budget=1runs"};
+  const Words search{"test", "s.json", "--budget=1runs"};
   const Words compare{"compare", "set-nx-px", "--fault=holder-pause", "--seeds=1"};
   const std::vector<std::pair<std::string, Words>> cases = {
       {"reports-out", {"run", "s.json"}},
       {"reports-out/check", {"check", "s.json"}},
       {"reports-out/x", {"run", "s.json", "--junit=reports-out/x/junit.xml"}},
-      {"reports-out/findings", explore},
-      {"reports-out/explore", explore},
+      {"s.findings", search},
+      {"reports-out/test", search},
       {"reports-out/compare", compare},
       {"reports-out/compare/set-nx-px.holder-pause", compare}};
   for (const auto& [name, command] : cases) {
@@ -218,13 +205,13 @@ TEST_F(HostileFile, EveryCommandEscapesNamesAndKeys) {
   for (const Words& command : {Words{"list", "s.json"}, Words{"run", "s.json", "--explain"},
                                Words{"report", "reports-out", "--explain"},
                                Words{"sweep", "s.json", "--vary=lock.ttl=2s", "--seeds=2"},
-                               Words{"explore", "s.json", "--budget=sites", "--max-faults=0"}}) {
+                               Words{"test", "s.json", "--max-faults=0", "--strict"}}) {
     const Outcome outcome = run(command);
     EXPECT_LE(outcome.code, 1) << outcome.err;
     expect_inert(outcome.out + outcome.err);
   }
   // A line break in a key must not end the comment at the top of a finding.
-  EXPECT_EQ(run({"run", "reports-out/findings"}).code, 0);
+  EXPECT_EQ(run({"run", "s.findings"}).code, 1);
 }
 
 TEST_F(HostileFile, DriversOutputIsEscaped) {

@@ -113,7 +113,7 @@ TEST_F(Shards, ForgedShardCannotNameAProgramOrAPath) {
   });
   expect_rejected({"merge", "a"}, "--allow-exec");
   forge([](nlohmann::json& file) { file["command"] = {"serve"}; });
-  expect_rejected({"merge", "a"}, "not from run, explore or sweep");
+  expect_rejected({"merge", "a"}, "not from run, test or sweep");
   EXPECT_FALSE(fs::exists(sandbox_.work() / "canary"));
 }
 
@@ -152,7 +152,7 @@ TEST_F(Shards, ForgedResultsAreRejected) {
                                             std::string(200'000, ']') + "}");
   expect_rejected({"merge", "a"}, "damaged");
 
-  ASSERT_EQ(run({"explore", "s.json", "--budget=2runs", "--shard=1/1", "--out=a"}).code, 0);
+  ASSERT_EQ(run({"test", "s.json", "--budget=2runs", "--shard=1/1", "--out=a"}).code, 0);
   const std::string deep = std::string(200'000, '[') + std::string(200'000, ']');
   for (const auto& example :
        std::vector<std::pair<std::string, int>>{{"{}", 0}, {"{}", 200}, {deep, 0}}) {

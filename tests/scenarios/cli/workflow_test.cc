@@ -2,7 +2,6 @@
 #include <gtest/gtest.h>
 
 #include <algorithm>
-#include <nlohmann/json.hpp>
 #include <sstream>
 
 #include "tests/scenarios/cli/started_program.h"
@@ -12,7 +11,6 @@ namespace {
 
 class Workflow : public testing::Test {
  protected:
-  static constexpr const char* kBug = "my-lock-bug-deleted-by-non-owner.json";
   static constexpr const char* kSaved = "my-lock.findings/deleted-by-non-owner.json";
 
   void write_lock(const std::string& protocol, const std::string& file = "my-lock.json") const {
@@ -29,20 +27,6 @@ class Workflow : public testing::Test {
     EXPECT_EQ(outcome.code, code) << command << "\n" << outcome.out << outcome.err;
     EXPECT_TRUE(has_text(outcome.out + outcome.err, text)) << outcome.out << outcome.err;
     return outcome;
-  }
-
-  // Copies a finding of the last search to the folder `known`.
-  void keep(const std::string& finding) const {
-    fs::create_directories(sandbox.work() / "known");
-    fs::copy_file(sandbox.work() / "reports-out/findings" / finding,
-                  sandbox.work() / "known" / finding);
-  }
-
-  void edit_known(const std::string& finding, const std::string& patch) const {
-    auto json =
-        nlohmann::json::parse(contents(sandbox.work() / "known" / finding), nullptr, true, true);
-    json.merge_patch(nlohmann::json::parse(patch));
-    sandbox.write("known/" + finding, json.dump());
   }
 
   Sandbox sandbox;
@@ -88,16 +72,20 @@ TEST_F(Workflow, TestIsRedUntilTheBugIsGone) {
   write_lock("get-then-del");
   const Outcome found = expect("test", 1, "BUG: deleted-by-non-owner causes two holders");
   EXPECT_LE(std::ranges::count(found.out + found.err, '\n'), 30) << found.out;
-  EXPECT_TRUE(found.out.ends_with("delete only its key, in one script.\n")) << found.out;
-  EXPECT_TRUE(has_text(contents(sandbox.work() / "reports-out/explore/annotations.txt"),
+  EXPECT_TRUE(found.out.ends_with("\nfailed: my-lock.json: deleted-by-non-owner\n")) << found.out;
+  EXPECT_TRUE(has_text(contents(sandbox.work() / "reports-out/test/annotations.txt"),
                        "::error file=my-lock.json,line=1,title=deleted-by-non-owner"));
 
   // The saved finding fails at once, and is not written again.
   const std::string saved = contents(sandbox.work() / kSaved);
   EXPECT_FALSE(has_text(expect("test", 1, "Replayed 1 saved finding").out, "Covered"));
   EXPECT_EQ(contents(sandbox.work() / kSaved), saved);
-  EXPECT_TRUE(expect(std::string("run --explain ") + kSaved, 0)
-                  .out.starts_with("VIOLATED  my-lock-bug-deleted"));
+  const std::string replay = std::string("test ") + kSaved;
+  EXPECT_TRUE(has_text(found.out, replay + "\n"));
+  expect(replay, 1, "VIOLATED  deleted-by-non-owner");
+  expect(replay + " --set accept.deleted-by-non-owner=known", 1);
+  expect(replay + " --keep-going", 2, "--keep-going has no effect");
+  expect("test --keep-going", 1, "Covered");
 
   // Neither a longer TTL nor another bug is a fix.
   expect("test --set lock.ttl=20s", 1, "BUG: deleted-by-non-owner");
@@ -105,9 +93,10 @@ TEST_F(Workflow, TestIsRedUntilTheBugIsGone) {
   expect("test --set lock.protocol=setnx-only", 1, "BUG: key-without-ttl");
 
   write_lock("set-nx-px");
-  expect("test my-lock.json --junit junit.xml", 0, "Found 0 bugs");
+  expect("test my-lock.json --junit junit.xml", 0, "\npassed: no bug found in my-lock.json\n");
+  expect(replay, 0, "passed: the finding no longer reproduces");
   EXPECT_TRUE(has_text(contents(sandbox.work() / "junit.xml"), R"(file="my-lock.json" time=")"));
-  expect("test --budget 20runs", 1, "Incomplete");
+  expect("test --budget 20runs", 1, "planned runs; raise or remove --budget");
 }
 
 TEST_F(Workflow, AcceptedFindingNeedsAReasonAndHidesNoOther) {
@@ -124,10 +113,12 @@ TEST_F(Workflow, AcceptedFindingNeedsAReasonAndHidesNoOther) {
 
 TEST_F(Workflow, TestFindsOnlyTheProjectsLockFiles) {
   expect("test", 2, "has no lock file");
-  for (const char* folder : {"src", "node_modules", "vendor", "env/site-packages"}) {
+  for (const char* folder : {"src", "node_modules", "vendor", "third_party", "env/site-packages"}) {
     fs::create_directories(sandbox.work() / folder);
     write_lock(folder[0] == 's' ? "set-nx-px" : "bare-del", folder + std::string("/lock.json"));
   }
+  sandbox.write("config.json",
+                R"({ "servers": { "a": { "url": "x" } }, "app": { "name": "web" } })");
   sandbox.write("tsconfig.json", R"({ "strict": true, })");
   sandbox.write("pause.json", contents(catalogue("gc-pause")));
   EXPECT_TRUE(expect("test", 0, "Skipped 1 scenario").out.starts_with("Testing src/lock.json\n"));
@@ -147,58 +138,55 @@ TEST_F(Workflow, ClusterNeedsNoSeedNode) {
   expect("run cluster.json --seeds 2", 0, "no violation");
 }
 
-TEST_F(Workflow, SearchKeepsTheFindingsOfAFileWithALongerName) {
-  write_lock("bare-del", "rate.json");
-  write_lock("bare-del", "rate-limit.json");
-  expect("explore . --budget sites --max-faults 0", 1);
-  EXPECT_FALSE(fs::exists(sandbox.work() / "reports-out/findings/.previous"));
+TEST_F(Workflow, TypoInAnyKeyOfALockFileIsAnError) {
+  write_lock("set-nx-px");
+  for (const std::string key : {"servers", "lock", "protocol", "ttl"}) {
+    std::string text = contents(sandbox.work() / "my-lock.json");
+    sandbox.write("typo.json", text.insert(text.find(key), "x"));
+    expect("test", 2, "did you mean \"" + key);
+  }
 }
 
-TEST_F(Workflow, BaselineRejectsABugThatLostItsGuard) {
+TEST_F(Workflow, TestsAtTheSameTimeSaveOneFinding) {
   write_lock("get-then-del");
-  const std::string search =
-      "explore my-lock.json --keep-going --budget 400runs --invariant mutual-exclusion";
-  expect(search, 1);
-  fs::copy(sandbox.work() / "reports-out/findings", sandbox.work() / "known");
-  expect(search + " --baseline known", 0, "known  my-lock-bug-deleted-by-non-owner");
-  write_lock("bare-del");
-  expect(search + " --baseline known", 1, "NEW    my-lock-bug-deleted-by-non-owner now ");
+  StartedProgram first(sandbox, {"test"}), second(sandbox, {"test"}), third(sandbox, {"test"});
+  for (StartedProgram* const one : {&first, &second, &third}) EXPECT_EQ(one->wait().code, 1);
+  EXPECT_EQ(std::ranges::distance(fs::directory_iterator(sandbox.work() / "my-lock.findings")), 1);
 }
 
-TEST_F(Workflow, BaselineRejectsFewerFaultsAndAnotherCommand) {
-  write_lock("bare-del");
-  expect("explore my-lock.json --budget sites --max-faults 0", 1, "no fault");
-  keep(kBug);
-  const std::string search = "explore my-lock.json --budget sites --max-faults 0 --baseline known";
-  expect(search, 0);
-  edit_known(kBug, R"({ "finding": { "command": "release DEL after GET" } })");
-  expect(search, 1, R"(now comes from "release DEL" instead of "release DEL after GET")");
-  edit_known(kBug, R"({ "faults": [ { "pause": "A", "at": "1s" } ] })");
-  expect(search, 1, "now needs 0 faults instead of 1");
-  EXPECT_TRUE(has_text(contents(sandbox.work() / "reports-out/explore/junit.xml"), "now needs 0"));
+TEST_F(Workflow, FindingThatCannotBeSavedHasNoReplayCommand) {
+  write_lock("get-then-del");
+  sandbox.write("my-lock.findings", "");
+  EXPECT_FALSE(has_text(expect("test", 3, "BUG: ").out, "replay"));
+  expect("test --save-in elsewhere", 1, std::string("test elsewhere/") + kSaved);
+  expect(std::string("test elsewhere/") + kSaved, 1, "VIOLATED");
 }
 
-TEST_F(Workflow, ExploreSearchesEachLockOfAFolderButNoFinding) {
+TEST_F(Workflow, OldCommandLineGetsTheNewOne) {
+  expect("explore a.json --allow-exec --budget 1m", 2, "run: holdfast test a.json --budget=1m\n");
+  expect("test a.json --budget sites --baseline known", 2,
+         "\"accept\", and run: holdfast test a.json\n");
+}
+
+TEST_F(Workflow, TestSearchesEachLockOfAFolderButNoFinding) {
   write_lock("bare-del", "broken.json");
   write_lock("set-nx-px", "correct.json");
-  const Outcome first = expect("explore . --budget sites --max-faults 0 --keep-going", 1,
-                               "Explored 2 files: 1 failed.");
-  EXPECT_EQ(expect("explore . --budget sites --max-faults 0 --keep-going", 1).out, first.out);
+  const Outcome first = expect("test . --max-faults 0 --keep-going", 1,
+                               "failed: broken.json: deleted-by-non-owner\n");
 
-  const std::string markdown = contents(sandbox.work() / "reports-out/explore/report.md");
+  const std::string markdown = contents(sandbox.work() / "reports-out/test/report.md");
   EXPECT_TRUE(has_text(markdown, "**NOT MET** | broken-bug-deleted-by-non-owner")) << markdown;
   EXPECT_TRUE(has_text(markdown, "| ok | correct |")) << markdown;
 
-  fs::remove_all(sandbox.work() / "reports-out");
+  fs::remove_all(sandbox.work() / "broken.findings");
   for (const char* shard : {"1/2", "2/2"}) {
-    expect(std::string("explore . --budget sites --max-faults 0 --shard ") + shard, 0);
+    expect(std::string("test . --max-faults 0 --shard ") + shard, 0);
   }
   EXPECT_EQ(expect("merge reports-out", 1).out, first.out);
 
-  expect("explore reports-out/findings", 2, "all of these files are findings");
   fs::create_directory(sandbox.work() / "more");
   write_lock("bare-del", "more/broken.json");
-  expect("explore .", 2, "would have the same names");
+  expect("test .", 2, "would have the same names");
 }
 
 }  // namespace

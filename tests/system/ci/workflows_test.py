@@ -173,7 +173,7 @@ class Workflows(unittest.TestCase):
 
     def test_nightly_merges_the_shards_into_findings(self):
         self.run_workflow("nightly.yml")
-        self.assertTrue(list(self.store.glob("findings-*/findings/*.json")))
+        self.assertTrue(list(self.store.glob("findings-*/test/findings.json")))
 
     def test_action_publishes_reports_whether_or_not_the_scenarios_pass(self):
         for status, change in enumerate(["", "--set expect.stale-write=holds"]):
@@ -219,17 +219,17 @@ class Workflows(unittest.TestCase):
         self.assertIn("client.delete", source[line - 1])
         self.assertTrue(ElementTree.parse(job.outputs["junit"]).findall(".//failure"))
 
-    def test_action_explores_a_folder(self):
+    def test_action_tests_a_folder(self):
         job = Job(self.store)
         (job.work / "locks").mkdir()
         for name in ("bare-del", "set-nx-px"):
             lock = f'{{"servers": {{"n1": {{}}}}, "lock": {{"protocol": "{name}", "ttl": "1s"}}}}'
             (job.work / "locks" / f"{name}.json").write_text(lock)
-        job.composite({"command": "explore", "scenarios": "locks", "arguments": "--budget sites"})
+        job.composite({"scenarios": "locks"})
         self.assertEqual(job.status, 1, job.log)
         self.assertEqual(len(ElementTree.parse(job.outputs["junit"]).findall(".//failure")), 1)
         self.assertIn("deleted-by-non-owner", (job.home / "summary").read_text())
-        self.assertTrue(list(self.store.glob("holdfast-reports/findings/bare-del-bug-*.json")))
+        self.assertTrue(list(self.store.glob("holdfast-reports/locks/bare-del.findings/*.json")))
 
     def test_action_does_not_evaluate_its_inputs(self):
         job = Job(self.store)

@@ -2,9 +2,8 @@
 
 usage: commands_test.py HOLDFAST [--drivers | TEST...]
 
-Without options, this follows the README, which needs only Debian's redis module. It shortens the red
-search. --drivers follows the whole README and the tutorial, and needs Go, Java, Node.js and the
-test runners.
+Without options, this follows the Python steps, which need only Debian's redis module. --drivers follows the
+rest, and needs Go, Java, Node.js and the test runners.
 The `bash` commands build the project, so clean_root.sh and the workflow test run those.
 """
 
@@ -50,8 +49,6 @@ def normalized(text):
 
 
 class Reader(unittest.TestCase):
-    is_short = False  # Whether a red search ends soon after its bug.
-
     def setUp(self):
         self.work = Path(self.enterContext(tempfile.TemporaryDirectory()))
         self.commands = 0
@@ -74,13 +71,7 @@ class Reader(unittest.TestCase):
 
     def follow_console(self, text):
         command, _, shown = text.removeprefix("$ ").partition("\n")
-        is_red = "BUG:" in shown
-        if is_red and self.is_short:
-            # The starter's bug is among the first 25 runs, but a later example has other times.
-            output = self.execute(command + " --budget 25runs", status=1)
-            shown, output = (re.sub(r"[\d.]+ s\b", "TIME", text) for text in (shown, output))
-        else:
-            output = self.execute(command, status=int(is_red))
+        output = self.execute(command, status=int("BUG:" in shown or "failed:" in shown))
         for part in re.split(r"^\.\.\.\n", shown, flags=re.M):
             self.assertTrue(normalized(part) in normalized(output), f"{part}is not in:\n{output}")
 
@@ -120,21 +111,24 @@ class Reader(unittest.TestCase):
 
 
 class Default(Reader):
-    is_short = True
-
     def test_readme_goes_from_red_to_green(self):
         self.follow(README.replace(LIBRARY_SECTION, ""), commands=5)
 
+    def test_tutorial_goes_from_red_to_green(self):
+        self.follow(TUTORIAL, commands=6)
+
+    def test_page_of_findings_has_real_output_and_every_name(self):
+        page = (ROOT / "scenarios/docs/findings.md").read_text()
+        self.follow(page, commands=1)
+        names = re.findall(r'\{\w+::\w+, "([a-z-]+)"', (ROOT / "reports/explain/diagnosis/causes.cc").read_text())
+        first_column = " ".join(re.findall(r"^\|(.*?)\|", page.partition("\n## ")[2], re.M))
+        self.assertCountEqual(re.findall(r"`(.*?)`", first_column), names)
+
 
 class Drivers(Reader):
-    def test_readme_shows_the_times_of_the_whole_search(self):
-        self.follow(README.replace(LIBRARY_SECTION, ""), commands=5)
 
     def test_readme_finds_the_bug_in_redsync(self):
         self.follow(LIBRARY_SECTION, commands=1)
-
-    def test_tutorial_goes_from_red_to_green(self):
-        self.follow(TUTORIAL, commands=6)
 
     def test_runners_fail_with_the_finding_and_pass_without_one(self):
         self.follow(RUNNERS, commands=0)

@@ -17,7 +17,7 @@ namespace {
 
 double cpu_time() { return static_cast<double>(std::clock()) / CLOCKS_PER_SEC; }
 
-// The trials of `holdfast explore` for one file.
+// The trials of `holdfast test` for one file.
 struct Search {
   explore::Subject subject;
   std::vector<explore::PlannedTrial> plan = explore::plan_trials(subject, {});

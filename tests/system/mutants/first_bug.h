@@ -1,4 +1,4 @@
-// Measures how long `holdfast explore` takes to find a bug in the linked lock library.
+// Measures how long `holdfast test` takes to find a bug in the linked lock library.
 #pragma once
 
 #include <string>

@@ -24,11 +24,11 @@ holdfast run fast-server-clock --world live
 ls "$prefix"/lib/holdfast/holdfast-{host-shim.so,runtime} "$data"/{scenario,protocol}.schema.json \
   "$data"/{comparisons/{alternatives,libraries},examples/{explore,sweep}} >/dev/null
 
-echo "== explore and compare"
+echo "== test and compare"
 echo '{ "servers": { "n1": {} }, "lock": { "protocol": "bare-del", "ttl": "1s" } }' >lock.json
-exits_with 1 holdfast explore lock.json --budget sites --faults pause --out known
+exits_with 1 holdfast test lock.json --faults pause --out known
 grep '^BUG: ' log
-exits_with 0 holdfast explore lock.json --budget sites --faults pause --baseline known
+exits_with 0 holdfast test lock.json --faults pause --set accept.deleted-by-non-owner=known
 exits_with 0 holdfast compare set-nx-px --fault holder-pause --seeds 2
 
 echo "== a driver without its packages names the installed script"
@@ -46,8 +46,8 @@ completions() {
   _holdfast holdfast "${COMP_WORDS[-1]}" "${COMP_WORDS[-2]}" || true
   echo "${COMPREPLY[*]}"
 }
-[ "$(completions ex)" = explore ]
-[ "$(completions explore --bas)" = --baseline ]
+[ "$(completions te)" = test ]
+[ "$(completions test --str)" = --strict ]
 [ "$(completions run --world l)" = live ]
 [ "$(completions run --explain failover-loses-l)" = failover-loses-lock ]
 [ "$(completions run lock.)" = lock.json ]

@@ -7,6 +7,7 @@ work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
 trap 'echo "failed in line $LINENO: $BASH_COMMAND" >&2' ERR
 cmake --install "$1" --prefix "$work/prefix" >/dev/null
+python3 "$(dirname "$0")/../docs/links_test.py" "$work/prefix"
 PATH=$work/prefix/bin:$PATH
 unset HOLDFAST_DATA HOLDFAST_DRIVERS
 export HOLDFAST_PYTHON=/usr/bin/python3  # With Debian's redis module.
@@ -38,10 +39,10 @@ cd "$work/ci"
 rm -rf "$work/laptop"
 exits_with 1 holdfast test
 grep '^Replayed 1 saved finding' "$log"
-grep -F '<failure message="bug (deleted-by-non-owner)' reports-out/explore/junit.xml
+grep -F '<failure message="bug (deleted-by-non-owner)' reports-out/test/junit.xml
 line=$(grep -n 'client.delete' src/mylock.py | cut -d: -f1)
-grep "^::error file=src/mylock.py,line=$line," reports-out/explore/annotations.txt
-exits_with 0 holdfast run src/mylock.findings --allow-exec --seeds 1
+grep "^::error file=src/mylock.py,line=$line," reports-out/test/annotations.txt
+exits_with 1 holdfast test src/mylock.findings/deleted-by-non-owner.json
 
 echo "== and for a lock that is never granted"
 sed -i 's/^    return token if .*/    return None/' src/mylock.py

@@ -1,4 +1,4 @@
-// Chooses random servers and lock options. The clients and faults come from `holdfast explore`.
+// Chooses random servers and lock options. The clients and faults come from `holdfast test`.
 #pragma once
 
 #include <cstdint>

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # run.sh HOLDFAST [RUNS]
-# Runs `explore`, `run` and `sweep` as four shards on real Slurm daemons, kills one shard and submits
+# Runs `test`, `run` and `sweep` as four shards on real Slurm daemons, kills one shard and submits
 # it again. The merged files and exit code must equal those of the unsharded command.
 # The daemons are unpacked instead of installed, so that no service is enabled. They run in private
 # network and PID namespaces, which end with this script.
@@ -71,6 +71,7 @@ compare() {  # holdfast arguments...
   "$holdfast" "$@" --jobs 2 --out out &>unsharded.log || code=$?
   [ "$code" -le 1 ]
   mv out unsharded
+  rm -rf ./*.findings
 
   bash "$project/scenarios/package/slurm.sh" 4 out "$holdfast" "$@" >submit.log
   await pgrep --full -- '--shard 3/4'
@@ -93,7 +94,8 @@ compare() {  # holdfast arguments...
 }
 
 start_cluster
-compare explore "$here/bare-del.json" --budget "${runs}runs" --keep-going
-[ -n "$(ls out/findings)" ]
+cp "$here/bare-del.json" .
+compare test bare-del.json --budget "${runs}runs" --keep-going
+[ -n "$(ls bare-del.findings)" ]
 compare run "$here/random-pauses.json" --seeds "$runs"
 compare sweep "$here/random-pauses.json" --vary lock.ttl=1s,2s --seeds "$runs"

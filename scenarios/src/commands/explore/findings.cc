@@ -3,9 +3,6 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <array>
-#include <atomic>
-#include <filesystem>
 #include <nlohmann/json.hpp>
 #include <set>
 #include <stdexcept>
@@ -13,7 +10,6 @@
 
 #include "reports/render/escape.h"
 #include "reports/render/outcome.h"
-#include "reports/render/output_files.h"
 #include "reports/render/wrap.h"
 #include "reports/text/plain_text.h"
 #include "scenarios/src/analysis/batch.h"
@@ -31,27 +27,6 @@ namespace {
 
 using Json = nlohmann::ordered_json;
 using model::Scenario;
-
-// Returns the expectations that the scenario meets, as keys of a scenario file. Returns none if the
-// runs are abandoned.
-Json observed_expectations(const Scenario& scenario, std::uint64_t seeds) {
-  const std::atomic<bool> never{false};
-  const auto statistics = analysis::run_seeds(scenario, kTrialSeed, seeds, 1, never).statistics;
-
-  Json keys = {{"seeds", seeds}, {"expect", Json::object()}};
-  if (statistics.runs < seeds) return keys;
-  for (const check::InvariantInfo& invariant : check::kRegistry) {
-    const auto& count = statistics.invariants[static_cast<std::size_t>(invariant.id)];
-    if (count.violated == 0) continue;
-    const bool always = count.violated == seeds && statistics.violated_vacuous == 0;
-    keys["expect"][std::string(invariant.name)] = always ? "violated" : "can-be-violated";
-
-    // Unchecked runs must not make the finding fail.
-    if (statistics.checked < seeds || count.not_checked > 0) keys["min_checked"] = 0;
-  }
-
-  return keys;
-}
 
 // Searches for the same violation under a fix that prevented one run, and updates `fix` with the
 // result. The search uses the finding's kinds of faults, and partitions.
@@ -178,10 +153,11 @@ std::uint64_t shrinking_runs(const Subject& subject, const SearchResult& result,
   // The first suffice to try without the faults, the epilogue and each client. The second also
   // suffice for each step and number of a planned trial.
   constexpr std::uint64_t kFewRuns = 8, kManyRuns = 40;
+  if (result.is_replay) return 0;
   if (!uses_drivers(subject.scenario)) return UINT64_MAX;
 
   // A random trial is larger, and may have any number of faults that it does not need.
-  const bool is_random = example.rank.back() >= result.planned.size();
+  const bool is_random = example.trial_number() >= result.planned.size();
   if (violation.is_limit()) return is_random ? kFewRuns : 0;
   const std::uint64_t runs = violation.is_bug() ? kManyRuns : kFewRuns;
   return is_random ? 3 * runs : runs;
@@ -294,7 +270,8 @@ bool supersedes(const Subject& subject, const SearchResult& result,
   // run, or from any if the keys could not be followed.
   if (repeated.diagnosis.cause != report::Cause::none || subject.accepted.contains(known.title()))
     return false;
-  if (result.stopped_at_bug && repeated.is_bug()) return known.topic() < repeated.topic();
+  if ((result.stopped_at_bug || result.is_replay) && repeated.is_bug())
+    return known.topic() < repeated.topic();
   const bool needs_keys = repeated.invariant != check::Invariant::bounded_calls &&
                           repeated.invariant != check::Invariant::library_crash;
   return needs_keys && known.diagnosis.cause != report::Cause::none &&
@@ -316,18 +293,14 @@ std::vector<std::pair<std::string, Example>> distinct_examples(const Subject& su
   return distinct;
 }
 
-// Returns the value of the key "finding". If the subject is itself a finding, names its source.
-Json source_of(const Subject& subject, const std::string& cause, const std::string& command) {
-  const Scenario& explored = subject.scenario;
-  const auto source =
-      explored.finding.value_or(model::FindingSource{explored.file, explored.overrides});
-  Json keys = {{"file", model::path_in_checkout(source.file)}};
-  for (const auto& [pointer, json] : source.set) {
+// Returns the value of the key "finding".
+Json source_of(const Subject& subject, const std::string& cause) {
+  Json keys = {{"file", model::path_in_checkout(subject.scenario.file)}};
+  for (const auto& [pointer, json] : subject.scenario.overrides) {
     keys["set"][pointer] =
         Json::parse(json, nullptr, /*allow_exceptions=*/true, /*ignore_comments=*/true);
   }
   keys["cause"] = cause;
-  if (!command.empty()) keys["command"] = report::valid_utf8(command);
   return keys;
 }
 
@@ -357,22 +330,17 @@ void complete_finding(const Subject& subject, const SearchOptions& options, bool
     finding.harm = report::what_happened({finding.violation.invariant}, found->lock.permits > 1);
   }
 
-  // Without time, run only the seeds up to the one that has the violation, and test no fixes.
-  const bool has_time =
-      finding.is_explained && !options.should_stop() && deserves_replays(subject, finding);
-  constexpr std::uint64_t kSeedsWithDrivers = 3;
-  const std::uint64_t seeds = uses_drivers(*found) ? kSeedsWithDrivers : kSeedsPerFinding;
-  Json keys = observed_expectations(*found, std::max(has_time ? seeds : 0, finding.seed));
-  keys["name"] = finding.name;
+  Json keys = {{"seeds", finding.seed}, {"name", finding.name}};
   std::string_view reason = finding.violation.reason();
   reason.remove_suffix(1);  // A description has no full stop.
   keys["description"] = reason;
-  keys["finding"] =
-      source_of(subject, finding.violation.title(), finding.explanation.command.guarded_id());
-  if (has_time && tests_fixes) {
+  keys["finding"] = source_of(subject, finding.violation.title());
+
+  if (tests_fixes && finding.is_explained && deserves_replays(subject, finding) &&
+      !options.should_stop()) {
     if_time_remains([&] { add_tested_fixes(subject, *found, options, finding); });
   }
-  if (finding.is_explained && options.should_stop()) finding.complete = false;
+  if (tests_fixes && options.should_stop()) finding.complete = false;
 
   // The file starts with a comment that explains it.
   const auto comment = [&](const std::string& text) {
@@ -381,8 +349,9 @@ void complete_finding(const Subject& subject, const SearchOptions& options, bool
   const std::string& sentence = finding.explanation.sentence;
   const bool has_paths = finding.violation.invariant == check::Invariant::library_crash;
   const std::string summary = has_paths ? without_folders(sentence) : sentence;
-  comment(fmt::format("Found by Holdfast. {}.",
-                      finding.is_explained ? summary : "`holdfast run --explain` explains it"));
+  comment(fmt::format(
+      "Found by Holdfast. {}.",
+      finding.is_explained ? summary : "Pass this file to `holdfast test` for an explanation"));
   comment(report::capitalized(finding.violation.labelled().text()));
   if (!finding.fixes.empty()) finding.text += "//\n// Tested fixes:\n";
   for (const report::TestedFix& fix : report::by_usefulness(finding.fixes)) {
@@ -435,39 +404,20 @@ std::vector<Finding> make_findings(const Subject& subject, const SearchResult& r
   // A finding has several fixes, so each new search gets only a small share of the runs.
   SearchOptions per_fix = options;
   const std::uint64_t least = uses_drivers(subject.scenario) ? 50 : 200;
-  const std::uint64_t most = result.stopped_at_bug ? options.runs : result.runs;
+  const std::uint64_t most = result.stopped_at_bug || result.is_replay ? options.runs : result.runs;
   per_fix.runs = std::min(most, std::clamp<std::uint64_t>(result.runs / 40, least, 5'000));
   analysis::for_each_index(findings.size(), options.jobs, [&](std::size_t i) {
     // A mistake has its remedy, but only a setting can help with a design limit.
     const bool tests_fixes = depth == Depth::all_fixes ||
                              (depth == Depth::design_limits && findings[i].violation.is_limit());
-    const std::string activity = tests_fixes ? "testing fixes for " : "replaying ";
-    complete_finding(subject, reporting(per_fix, activity + group_of(findings[i])), tests_fixes,
-                     findings[i]);
+    complete_finding(subject, reporting(per_fix, "testing fixes for " + group_of(findings[i])),
+                     tests_fixes, findings[i]);
   });
   return findings;
 }
 
 std::string finding_prefix(const Subject& subject) {
   return report::file_name(model::stem(subject.scenario.file)) + "-";
-}
-
-void archive_findings(const Subject& subject, const std::string& folder) {
-  const std::string prefix = finding_prefix(subject);
-  const std::filesystem::path archive = folder + "/.previous";
-  for (const std::string& file : model::json_files(folder)) {
-    const std::string name = model::stem(file) + ".json";
-    // The prefix of rate.json also starts the findings of rate-limit.json.
-    const auto is_own = [&, stem = model::stem(file)](const char* label) {
-      const std::string start = prefix + label;
-      return stem.starts_with(start) && analysis::topic_of_title(stem.substr(start.size()));
-    };
-    if (std::ranges::none_of(std::array{"bug-", "weakness-", "limit-"}, is_own)) continue;
-    if (const auto problem = report::create_folder(folder, archive.filename())) {
-      throw std::runtime_error(*problem);
-    }
-    std::filesystem::rename(file, archive / name);
-  }
 }
 
 }  // namespace holdfast::explore

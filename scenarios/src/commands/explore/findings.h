@@ -22,12 +22,11 @@ struct Finding : Shrunk {
   std::uint64_t first_run = 0;  // As in Example.
   std::vector<report::TestedFix> fixes = {};
   std::vector<analysis::Violation> same_line = {};  // Further findings with its faulty line.
-  std::string text = {};                            // A scenario file that meets its expectations.
+  std::string text = {};                            // A scenario file with the violation.
   report::ViolationRun run = {};                    // The history and its check result.
 
   // The caller sets these.
-  std::string live = {};                      // The result on real Redis.
-  std::optional<std::string> objection = {};  // Why the baseline, if there is one, rejects it.
+  std::string live = {};      // The result on real Redis.
   std::string accepted = {};  // The reason for which the lock file accepts it, if it does.
   bool fails = false;         // It fails the command.
 };
@@ -49,8 +48,5 @@ std::vector<Finding> make_findings(const Subject& subject, const SearchResult& r
 
 // Returns the start of the names of the subject's findings.
 std::string finding_prefix(const Subject& subject);
-
-// Moves the subject's saved findings to `folder`/.previous. Throws filesystem_error.
-void archive_findings(const Subject& subject, const std::string& folder);
 
 }  // namespace holdfast::explore

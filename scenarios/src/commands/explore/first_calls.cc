@@ -62,10 +62,10 @@ std::vector<std::string> find_contradictions(const model::Scenario& scenario) {
   }
   if (seen < holder.lease - check::lease_margin(holder.lease) ||
       seen > check::longest_lease(holder.lease)) {
-    sentences.push_back(fmt::format(
-        R"(The lock gave a key a TTL of {}, but {} says {}. If the lock means that, set "ttl" to it.)",
-        report::span(seen / check::kMillisecond * check::kMillisecond), scenario.file,
-        report::span(holder.lease)));
+    sentences.push_back(fmt::format(R"(The lock gave a key a TTL of {}, but {} says {}. )"
+                                    R"(If the lock means that, set "ttl" to it.)",
+                                    report::span(seen / check::kMillisecond * check::kMillisecond),
+                                    scenario.file, report::span(holder.lease)));
   }
 
   // The requests to the slower nodes of a quorum leave just after the acquire has returned.
@@ -73,9 +73,9 @@ std::vector<std::string> find_contradictions(const model::Scenario& scenario) {
     const history::Nanos after = sent.message->sent - holder.returned.at;
     if (holder.watchdog || sent.events.empty() || after < check::lease_margin(holder.lease))
       continue;
-    sentences.push_back(fmt::format(
-        R"(The lock sent a command ({}) by itself, {} into a hold. If that is a renewal, set "watchdog": true in {}.)",
-        sent.name(), report::span(after), scenario.file));
+    sentences.push_back(fmt::format(R"(The lock sent a command ({}) by itself, {} into a hold. )"
+                                    R"(If that is a renewal, set "watchdog": true in {}.)",
+                                    sent.name(), report::span(after), scenario.file));
     break;
   }
   return sentences;

@@ -44,9 +44,9 @@ std::optional<model::Scenario> with_rivals(const model::Scenario& scenario,
 
   Clients clients = scenario.clients;
   for (int permit = 1; permit <= scenario.lock.permits; ++permit) {
-    const std::string name = permit == 1 ? "R" : "R" + std::to_string(permit);
-    if (record.history.actors.find(name) != 0 || record.history.nodes.find(name) != 0)
-      return std::nullopt;
+    std::string name = permit == 1 ? "R" : "R" + std::to_string(permit);
+    while (record.history.actors.find(name) != 0 || record.history.nodes.find(name) != 0)
+      name += "x";
     clients.push_back(
         {.name = name,
          .steps = {{.kind = sleep, .duration = std::chrono::ceil<Ms>(from)},
@@ -91,7 +91,15 @@ std::optional<model::Scenario> follow_lead(const model::Scenario& scenario,
     const std::string process = process_of(scenario, record.actor(owner.actor));
     faults.push_back(on_process(model::Crash{}, process, {.at = Duration(at + 1)}));
   }
-  return with_rivals(scenario, record, owner, Duration(at), std::move(faults));
+  auto next = with_rivals(scenario, record, owner, Duration(at), std::move(faults));
+
+  // A key that outlives its release may expire too soon to harm a caller that waits.
+  if (next && found.is(acquire_ran_twice)) {
+    model::Step& acquire = next->clients.back().steps.at(1);
+    acquire.wait = Duration();
+    acquire.on_failure = on_failure_of(scenario, Ms());
+  }
+  return next;
 }
 
 }  // namespace holdfast::explore

@@ -192,6 +192,8 @@ class OtherTrials : TrialParts {
   }
 
   void add_faults_on_holder() {
+    add("long pause of a holder", workload({holder(50), waiter(75)}),
+        {on_process(model::Pause{}, "A", held_, percent(130))});
     if (!has_watchdog) return;
 
     // The watchdog must notice that its key is another's, or is out of reach.

@@ -5,7 +5,9 @@
 #include <algorithm>
 #include <array>
 #include <filesystem>
+#include <stdexcept>
 
+#include "reports/render/output_files.h"
 #include "scenarios/src/clients/external/description.h"
 #include "scenarios/src/model/document.h"
 #include "scenarios/src/model/file_text.h"
@@ -32,11 +34,13 @@ std::optional<model::Scenario> with_current_lock(const Subject& subject, model::
 
 }  // namespace
 
-SavedFindings::SavedFindings(const Subject& lock)
-    : subject(lock),
-      folder(model::folder_of(lock.scenario.file) + model::stem(lock.scenario.file) + ".findings") {
+SavedFindings::SavedFindings(const Subject& subject, const std::string& parent,
+                             const std::string& only)
+    : folder(
+          std::filesystem::path(parent.empty() ? model::folder_of(subject.scenario.file) : parent) /
+          (model::stem(subject.scenario.file) + ".findings")) {
   model::Errors problems;
-  for (const std::string& file : model::json_files(folder)) {
+  for (const std::string& file : only.empty() ? model::json_files(folder) : std::vector{only}) {
     const auto document =
         model::read_document(model::read_text_file(file).value_or(""), file, problems);
     if (!document) continue;
@@ -49,7 +53,7 @@ SavedFindings::SavedFindings(const Subject& lock)
     }
 
     if (auto scenario = with_current_lock(subject, *document)) {
-      scenario->name = model::stem(file);
+      if (const model::Value* name = document->find("name")) scenario->name = name->text;
       scenario->finding = {.file = file, .cause = cause->text};
       // The shrinker changes the seed only for a lock that is cheap to simulate.
       scenario->seeds = uses_drivers(*scenario) ? kTrialSeed : kSeedsPerFinding;
@@ -65,29 +69,30 @@ SavedFindings::SavedFindings(const Subject& lock)
   errors = problems.sorted();
 }
 
-SearchResult SavedFindings::failing_replays(const SearchOptions& options) const {
-  SearchResult result = replay(scenarios, options);
+SearchResult SavedFindings::replay(const SearchOptions& options) {
+  SearchResult result = explore::replay(scenarios, options);
   std::erase_if(result.examples, [&](const auto& entry) {
-    constexpr std::string_view kBug = "bug-";
-    const auto& [group, example] = entry;
-    return !group.starts_with(kBug) || subject.accepted.contains(group.substr(kBug.size()));
+    return !options.ends_search(
+        analysis::violation_of_group(entry.first, entry.second.invariant).value());
   });
+  for (const auto& [group, example] : result.examples) {
+    reproducing_[group] = scenarios.at(example.trial_number()).finding->file;
+  }
   return result;
 }
 
-std::string SavedFindings::file_of(const Finding& finding) const {
-  HOLDFAST_CHECK(finding.first_run - 1 < scenarios.size());
-  const model::FindingSource& source = *scenarios[finding.first_run - 1].finding;
-  return source.cause == finding.violation.title() ? source.file : "";
-}
+std::string SavedFindings::save(const Finding& finding) const {
+  const auto known = reproducing_.find(finding.violation.group());
+  if (known != reproducing_.end()) return known->second;
 
-std::string SavedFindings::new_file(const Finding& finding) const {
-  const std::string start = folder + "/" + finding.violation.title();
-  std::string file = start + ".json";
-  for (int number = 2; std::filesystem::exists(file); ++number) {
-    file = fmt::format("{}-{}.json", start, number);
+  auto problem = report::create_folder(folder.parent_path(), folder.filename());
+  const std::string start = folder / finding.violation.title();
+  for (int number = 1; !problem; ++number) {
+    std::string file = number == 1 ? start + ".json" : fmt::format("{}-{}.json", start, number);
+    problem = report::write_file(file, finding.text, report::IfExists::keep);
+    if (report::is_plain_file(file) && model::read_text_file(file) == finding.text) return file;
   }
-  return file;
+  throw std::runtime_error(*problem);
 }
 
 }  // namespace holdfast::explore

@@ -1,8 +1,10 @@
-// The findings that `holdfast test` keeps beside a lock file: those of src/mylock.json are in
+// The findings that `holdfast test` keeps for a lock file: those of src/mylock.json are in
 // src/mylock.findings/. Each is a scenario, whose clients and faults are replayed against the lock
 // and servers that the file has now.
 #pragma once
 
+#include <filesystem>
+#include <map>
 #include <string>
 #include <vector>
 
@@ -10,24 +12,27 @@
 
 namespace holdfast::explore {
 
-struct SavedFindings {
-  // Reads the folder, which need not exist.
-  explicit SavedFindings(const Subject& subject);
+class SavedFindings {
+ public:
+  // Reads the file `only` or, if that is empty, the whole folder, which need not exist. The folder
+  // is in `parent` or, if that is empty, beside the lock file.
+  SavedFindings(const Subject& subject, const std::string& parent, const std::string& only);
 
-  // Returns the bugs of the replays that the lock file does not accept.
-  SearchResult failing_replays(const SearchOptions& options) const;
-  // Returns the saved file from which a finding of failing_replays() comes, or "" if that file
-  // had another cause.
-  std::string file_of(const Finding& finding) const;
-  // Returns a path for a new finding. An earlier one with its name remains a test.
-  std::string new_file(const Finding& finding) const;
+  // Replays the scenarios. Of their violations, keeps those for which options.ends_search is true.
+  SearchResult replay(const SearchOptions& options);
 
-  const Subject& subject;
-  const std::string folder;
+  // Returns the file that reproduces the finding, and writes one if there is none. Never replaces a
+  // file, and is safe while another process saves. Throws std::runtime_error if it cannot write.
+  std::string save(const Finding& finding) const;
+
+  const std::filesystem::path folder;
   std::vector<model::Scenario> scenarios;  // Each `finding` has the saved file and its cause.
   // The files that need something that the lock no longer has, such as a second release command.
   std::vector<std::string> outdated;
   std::vector<model::ParseError> errors;  // Of files that are no findings.
+
+ private:
+  std::map<std::string, std::string> reproducing_;  // The file for each Violation::group().
 };
 
 }  // namespace holdfast::explore

@@ -203,7 +203,7 @@ class OrderedTrials {
     const ShouldStop should_stop = [this] { return has_ended_ || options_.should_stop(); };
     for (std::uint64_t turn = 0; (turn = next_turn_++) < options_.share.size(options_.runs);) {
       const std::uint64_t index = options_.share[turn];
-      if (index >= plan_.size() && options_.should_stop_random()) return;
+      if (index >= plan_.size() && !options_.has_random_runs) return;
 
       TrialResult trial;
       try {
@@ -266,12 +266,11 @@ std::size_t SearchResult::count(PlannedRun::State state) const {
 
 std::string SearchResult::why_incomplete() const {
   if (stopped_at_bug) return "";
-  if (!was_planned) return "the search ended before its first run; it needs --budget sites";
+  if (!was_planned) return "the search ended before its first run";
 
   const std::size_t all = planned.size();
   if (const std::size_t left = count(PlannedRun::State::not_run); left > 0) {
-    return fmt::format("the search ended after {} of its {} planned runs; it needs --budget {}runs",
-                       all - left, all, all);
+    return fmt::format("the search ended after {} of its {} planned runs", all - left, all);
   }
   if (const std::size_t failed = count(PlannedRun::State::unfinished); failed > 0) {
     return fmt::format(
@@ -279,6 +278,7 @@ std::string SearchResult::why_incomplete() const {
         "lock.retry",
         failed, all);
   }
+  if (is_replay) return "";
   for (const auto& [invariant, count] : checked) {
     if (count == 0) return fmt::format(R"(no run had evidence for {}; correct "app")", invariant);
   }
@@ -321,7 +321,7 @@ void confirm_design_limits(const Subject& subject, const SearchOptions& options,
     const Example& example = unconfirmed[i];
     util::run_unless(options.should_stop, [&] {
       repeats[i] = run_trial(subject.parse(example.trial), options,
-                             {.index = example.rank.back(), .seed = example.seed});
+                             {.index = example.trial_number(), .seed = example.seed});
     });
   });
   for (const TrialResult& repeat : repeats) {
@@ -330,16 +330,17 @@ void confirm_design_limits(const Subject& subject, const SearchOptions& options,
 }
 
 SearchResult replay(const std::vector<model::Scenario>& scenarios, const SearchOptions& options) {
-  SearchResult result;
+  SearchResult result{.is_replay = true};
   for (const model::Scenario& scenario : scenarios) {
     const std::size_t index = result.planned.size();
     result.planned.push_back({"", "", scenario.name});
-    for (std::uint64_t seed = 1; seed <= scenario.seeds; ++seed) {
+    for (std::uint64_t seed = 1; seed <= scenario.seeds && !result.stopped_at_bug; ++seed) {
       util::run_unless(options.should_stop, [&] {
         const TrialSettings trial{index, seed, /*has_sites=*/scenario.faults.empty()};
         add_trial(options, index, run_trial(scenario, options, trial), result);
       });
     }
+    result.stopped_at_bug = false;
   }
   return result;
 }

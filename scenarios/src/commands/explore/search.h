@@ -37,7 +37,7 @@ struct SearchOptions {
   analysis::Share share = {};
   unsigned jobs = 1;
   ShouldStop should_stop = [] { return false; };
-  ShouldStop should_stop_random = [] { return false; };  // Applies only to the random trials.
+  bool has_random_runs = true;  // Random trials follow the planned ones.
   // The search ends with the first trial that has such a violation.
   std::function<bool(const analysis::Violation&)> ends_search = [](const auto&) { return false; };
   std::function<void(std::size_t planned_runs)> on_plan = [](std::size_t) {};
@@ -61,6 +61,7 @@ struct Example {
 
   bool has_late_timers() const { return rank[0] != 0; }
   bool lacks_keys() const { return rank[1] != 0; }
+  std::uint64_t trial_number() const { return rank.back(); }
 };
 
 // What became of a planned trial.
@@ -84,6 +85,7 @@ struct SearchResult {
   bool was_planned = true;        // False if the search was stopped before that.
   bool lacks_sites = false;       // The lock sent no command at which a fault could be tried.
   bool stopped_at_bug = false;    // See SearchOptions::ends_search.
+  bool is_replay = false;         // The trials were saved findings.
 
   void add(const SearchResult& other);
   std::size_t count(PlannedRun::State state) const;
@@ -104,7 +106,7 @@ SearchResult search(const Subject& subject, const SearchOptions& options);
 void confirm_design_limits(const Subject& subject, const SearchOptions& options,
                            SearchResult& result);
 
-// Simulates each scenario with its seeds, as the planned trials of a search that ends there.
+// Simulates each scenario with its seeds, until one has a violation for options.ends_search.
 SearchResult replay(const std::vector<model::Scenario>& scenarios, const SearchOptions& options);
 
 }  // namespace holdfast::explore

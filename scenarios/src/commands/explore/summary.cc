@@ -109,7 +109,6 @@ report::Report as_report(const std::vector<Exploration>& explorations) {
       result.expectation_text = finding.fails ? "no such finding" : "accepted";
       result.verdict_text = fmt::format("{}, {}", finding.harm, name(finding.violation.label()));
       if (!finding.accepted.empty()) result.verdict_text += "; accepted: " + finding.accepted;
-      if (finding.objection) result.verdict_text += "; new, because it " + *finding.objection;
       if (finding.fails) result.not_met_reason = finding.violation.labelled().text();
       // Its own page explains a weakness or design limit that passes.
       if (!finding.fails && !finding.violation.is_bug()) result.violations.clear();
@@ -214,6 +213,18 @@ std::string needs_text(const Finding& finding) {
   return faults.empty() ? "no fault" : fmt::to_string(fmt::join(faults, "; "));
 }
 
+// Returns what a design limit gives no protection against.
+std::string event_of(report::Excuse limit) {
+  using enum report::Excuse;
+  static const std::map<report::Excuse, std::string> events{
+      {pause, "a long pause"},         {long_work, "work that outlasts the TTL"},
+      {outage, "a long outage"},       {late_access, "a late write to the data"},
+      {failover, "a failover"},        {restart, "a server restart"},
+      {eviction, "an eviction"},       {server_clock, "a clock error"},
+      {client_clock, "a clock error"}, {abandoned_key, "a cancelled acquire"}};
+  return events.at(limit);
+}
+
 // A clause is the name of a harm, and causes nothing.
 std::string heading(const Finding& finding) {
   const bool is_harm = std::holds_alternative<report::Clause>(finding.violation.topic());
@@ -299,7 +310,7 @@ std::string render_annotations(const std::vector<Exploration>& explorations) {
   return text;
 }
 
-// Returns the searches and their findings for other programs. explore.md lists the keys.
+// Returns the searches and their findings for other programs. test.md lists the keys.
 std::string render_findings_json(const std::vector<Exploration>& explorations) {
   const auto describe = [](const analysis::Violation& one) {
     return Json{{"label", name(one.label())},
@@ -323,15 +334,15 @@ std::string render_findings_json(const std::vector<Exploration>& explorations) {
       for (const auto& other : finding.same_line) entry["also"].push_back(describe(other));
       findings.push_back(std::move(entry));
     }
-    searches.push_back(
-        {{"name", report::valid_utf8(one.name)},
-         {"runs", one.result.runs},
-         {"tested", one.why_untested().empty()},
-         {"complete", one.result.why_incomplete().empty() && !one.result.stopped_at_bug},
-         {"interrupted", one.was_interrupted},
-         {"seconds", one.seconds},
-         {"seconds_after_search", one.seconds_after_search},
-         {"findings", findings}});
+    searches.push_back({{"name", report::valid_utf8(one.name)},
+                        {"runs", one.result.runs},
+                        {"tested", one.why_untested().empty()},
+                        {"complete", one.result.why_incomplete().empty() &&
+                                         !one.result.stopped_at_bug && !one.result.is_replay},
+                        {"interrupted", one.was_interrupted},
+                        {"seconds", one.seconds},
+                        {"seconds_after_search", one.seconds_after_search},
+                        {"findings", findings}});
   }
   return Json{{"holdfast_findings", 1}, {"searches", searches}}.dump(1) + "\n";
 }
@@ -342,10 +353,8 @@ std::string render_overview(const Exploration& search, bool is_verbose) {
   const Tried tried(search.result, /*only_run=*/true);
   std::string text = search.coverage;
   if (!is_verbose) {
-    text = fmt::format("Covered {}, with {} at {}. This is coverage, not a proof of safety.\n",
-                       counted(search.result.runs, "run"),
-                       counted(tried.faults.size(), "kind") + " of fault",
-                       counted(tried.sites.size(), "command site")) +
+    text = fmt::format("Covered {}, with faults at {}. This is not a proof of safety.\n",
+                       counted(search.result.runs, "run"), counted(tried.sites.size(), "command")) +
            render_caveats(search.result);
   }
 
@@ -362,7 +371,7 @@ std::string render_overview(const Exploration& search, bool is_verbose) {
     if (!finding.accepted.empty()) {
       text += paragraph(fmt::format("Accepted {}: {}", violation.title(), finding.accepted));
     } else if (violation.is_limit()) {
-      limits.push_back(violation.title());
+      limits.push_back(event_of(std::get<report::Excuse>(violation.topic())));
     } else if (violation.diagnosis.cause >= report::Cause::breaks_after) {
       text += paragraph(fmt::format("Weakness {}: {}. It needs: {}.", violation.title(),
                                     finding.explanation.summary.headline, needs_text(finding)));
@@ -371,19 +380,16 @@ std::string render_overview(const Exploration& search, bool is_verbose) {
                                     violation.title(), violation.reason()));
     }
   }
+  limits.erase(std::ranges::unique(limits).begin(), limits.end());
   if (!limits.empty()) {
-    text +=
-        fmt::format("Design limits, which a correct lock shares: {}.\n", fmt::join(limits, ", "));
-  }
-  for (const Finding& finding : search.findings) {
-    if (!search.was_interrupted || finding.fails || is_verbose) continue;
-    text += row("replay", finding.run.reproduce, SIZE_MAX);
+    text += paragraph("Like a correct lock, it has no protection against " +
+                      report::listed(limits) + ".");
   }
   if (search.result.stopped_at_bug) text += "Stopped at the first bug; --keep-going searches on.\n";
   if (!std::ranges::all_of(search.findings, &Finding::complete)) {
-    text += "The search ended before every finding was shrunk and its fixes were tested.\n";
+    text += "The search ended before every finding was fully analysed.\n";
   }
-  return text + search.headline() + ".\n";
+  return text;
 }
 
 std::string render_findings(const std::vector<Finding>& findings, bool is_verbose) {
@@ -395,15 +401,15 @@ std::string render_findings(const std::vector<Finding>& findings, bool is_verbos
 }
 
 std::string Exploration::why_untested() const {
-  if (std::ranges::any_of(findings, &Finding::fails)) return "";
+  if (std::ranges::any_of(findings, &Finding::fails) || result.is_replay) return "";
   if (!result.was_planned) return result.why_incomplete();
   if (result.unfinished == result.runs) return "no run finished";
   if (result.grants + result.jobs == 0)
-    return "no client acquired the lock or ran a job. `run --trace` shows why";
+    return "no client acquired the lock or ran a job; `run --trace` shows why";
   if (result.contended_grants + result.jobs == 0) return "no two clients wanted the lock at once";
   if (result.lacks_sites && result.unfinished == 0)
     return "no command for the lock reached a server";
-  return result.checked.empty() ? "no run could check the invariant" : "";
+  return result.checked.empty() ? "no run could check any invariant" : "";
 }
 
 std::string Exploration::headline() const {
@@ -416,12 +422,17 @@ std::string Exploration::headline() const {
   return gap.empty() ? found : fmt::format("Incomplete: {}. {} so far", gap, found);
 }
 
-bool Exploration::fails() const {
-  return result.stopped_at_bug || !why_untested().empty() || !result.why_incomplete().empty() ||
-         std::ranges::any_of(findings, &Finding::fails);
+std::string Exploration::why_failed() const {
+  std::vector<std::string> titles;
+  for (const Finding& finding : findings) {
+    if (finding.fails) titles.push_back(finding.violation.title());
+  }
+  if (!titles.empty()) return report::listed(titles);
+  if (!why_untested().empty()) return "nothing was tested, because " + why_untested();
+  return result.stopped_at_bug ? "the search stopped at a bug" : result.why_incomplete();
 }
 
-std::string render_coverage(const SearchResult& result, const SearchOptions& options) {
+std::string render_coverage(const SearchResult& result) {
   const std::string work = result.jobs > 0 ? counted(result.jobs, "job")
                                            : fmt::format("{}, {} of them contended",
                                                          counted(result.grants, "acquisition"),
@@ -448,8 +459,7 @@ std::string render_coverage(const SearchResult& result, const SearchOptions& opt
     const bool applies_to_all = result.jobs == 0 && !invariant.needs(check::kDeclaration) &&
                                 !invariant.needs(check::kDriver) &&
                                 !invariant.needs(check::kApplication);
-    const bool wanted = options.invariant ? options.invariant == invariant.id : applies_to_all;
-    if (wanted && !result.checked.contains(std::string(invariant.name))) {
+    if (applies_to_all && !result.checked.contains(std::string(invariant.name))) {
       missed.emplace_back(invariant.name);
     }
   }

@@ -24,18 +24,19 @@ struct Exploration {
   std::string why_untested() const;  // Returns "" if the search tested something.
   // Returns a sentence without a full stop: "Found 1 bug, 0 weaknesses and 7 design limits".
   std::string headline() const;
-  bool fails() const;  // Returns true if not everything was tested, or if some finding fails.
+  // Returns the names of the failing findings, or what was not tested, or "" if the test passed.
+  std::string why_failed() const;
 };
 
-// Returns what was covered, one line for each finding that does not fail, one for all design
-// limits, and the headline. If `is_verbose`, has the whole coverage and omits the findings.
+// Returns what was covered, one line for each finding that does not fail, and one for all design
+// limits. If `is_verbose`, has the whole coverage and omits the findings.
 std::string render_overview(const Exploration& search, bool is_verbose);
 
 // Describes each finding that fails or, if `is_verbose`, every finding. The worst comes last.
 std::string render_findings(const std::vector<Finding>& findings, bool is_verbose);
 
 // States what the search covered.
-std::string render_coverage(const SearchResult& result, const SearchOptions& options);
+std::string render_coverage(const SearchResult& result);
 
 // Returns index.html, a page for each explained finding, junit.xml, report.md, findings.json and
 // annotations.txt, by file name. The last has a GitHub workflow command for each failing finding.

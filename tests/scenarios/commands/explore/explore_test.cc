@@ -234,7 +234,7 @@ TEST(Swarm, FindsAndShrinksTheBugOfEveryBrokenProtocol) {
       EXPECT_TRUE(result.examples.contains("weakness-wall-clock")) << name;
       continue;
     }
-    if (!is_correct) expect_small_bug(with_protocol(name));
+    if (!is_correct && name != "get-then-expire") expect_small_bug(with_protocol(name));
   }
 }
 
@@ -255,13 +255,22 @@ TEST(Swarm, ExceedsThePermitsAndMixesTheModes) {
 TEST(Swarm, FindsBugsThatNoShippedProtocolHas) {
   for (const std::string& patch : std::vector<std::string>{
            renewal("3s"), renewal("700ms", "$lease_s"), R"({ "token": "constant" })",
-           R"({ "quorum": true, "check_elapsed": true })",  // Failed attempts keep their votes.
            R"({ "acquire": [ { "send": ["SET", "$key", "$token", "NX", "EX", "$lease_ms"],
                                "expect": "OK" } ] })",
            R"({ "acquire": [ { "send": ["EXISTS", "$key"], "expect": 0 },
                              { "send": ["SET", "$key", "$token", "PX", "$lease_ms"] } ] })"}) {
     expect_small_bug(with_protocol("set-nx-px", patch));
   }
+}
+
+// contract.md explains why no caller can tell these locks from correct ones.
+TEST(Swarm, MistakesBeyondTheContractAreWeaknesses) {
+  const auto found = [](const Subject& subject) {
+    return search(subject, {.has_random_runs = false}).examples;
+  };
+  EXPECT_TRUE(found(with_protocol("get-then-expire")).contains("weakness-extended-by-non-owner"));
+  EXPECT_TRUE(found(with_protocol("set-nx-px", R"({ "quorum": true, "check_elapsed": true })"))
+                  .contains("weakness-key-left-behind-in-acquire"));
 }
 
 TEST(Swarm, BlamesOnlyARenewalThatIgnoresItsReply) {
@@ -322,7 +331,7 @@ TEST(Sites, DifferByOutcomeAndPreviousCommandAndIncludeTheLastRepetition) {
   EXPECT_EQ(site_names("get-then-del", SiteDetail::command).size(), 4U);
 }
 
-const SearchOptions kPlannedOnly{.should_stop_random = [] { return true; }};
+const SearchOptions kPlannedOnly{.has_random_runs = false};
 
 TEST(PlannedTrials, FindTheGapBetweenTwoCommandsAndNameItsSite) {
   const SearchResult broken = search(with_protocol("get-then-del"), kPlannedOnly);
@@ -348,8 +357,9 @@ TEST(PlannedTrials, TakeEffect) {
 
 TEST(PlannedTrials, AreIncompleteIfTheBudgetEndsFirst) {
   const SearchResult result = search(with_protocol("set-nx-px"), {.runs = 5});
-  EXPECT_THAT(result.why_incomplete(),
-              testing::EndsWith("--budget " + std::to_string(result.planned.size()) + "runs"));
+  EXPECT_THAT(
+      result.why_incomplete(),
+      testing::EndsWith("5 of its " + std::to_string(result.planned.size()) + " planned runs"));
 }
 
 std::vector<Finding> findings_of(const Subject& subject, const SearchOptions& options) {
@@ -389,7 +399,7 @@ TEST(Findings, RedlockDoesNotPreventEvictionEvenIfTheNewSearchMissesIt) {
   EXPECT_EQ(fix.outcome, report::FixOutcome::moves_window) << fix.detail;
 }
 
-TEST(Findings, MeetTheirExpectationsEvenWithoutTimeToShrink) {
+TEST(Findings, ReproduceEvenWithoutTimeToShrink) {
   const Subject subject = with_protocol("bare-del");
   const auto findings =
       make_findings(subject, search(subject, {.runs = 30}), {.should_stop = [] { return true; }});
@@ -398,9 +408,9 @@ TEST(Findings, MeetTheirExpectationsEvenWithoutTimeToShrink) {
   for (const Finding& finding : findings) {
     EXPECT_FALSE(finding.complete);
     const auto model = std::get<Scenario>(model::parse_text(finding.text, "finding.json"));
-    const std::atomic<bool> stop{false};
-    const auto batch = analysis::run_seeds(model, 1, model.seeds, 1, stop);
-    EXPECT_EQ(analysis::conclude(model, history::World::sim, 1, batch).not_met_reason, "")
+    if (finding.violation.invariant == check::Invariant::handover) continue;  // Only on request.
+    EXPECT_EQ(simulated::SimRun(model).run(model.seeds)[finding.violation.invariant].state,
+              check::State::violated)
         << finding.text;
   }
 }

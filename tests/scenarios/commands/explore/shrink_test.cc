@@ -27,7 +27,7 @@ Subject subject_with(const std::string& protocol) {
 }
 
 Shrunk shrink_noisy_trial(const std::string& protocol, bool stop = false) {
-  return shrink(subject_with(protocol), "bug-deleted-by-non-owner",
+  return shrink(subject_with(protocol), "weakness-deleted-by-non-owner",
                 {.trial = kNoisyTrial, .invariant = check::Invariant::non_owner_write},
                 [stop] { return stop; });
 }
@@ -47,7 +47,7 @@ TEST(Shrinker, ReplacesAFlushByAPause) {
   trial["clients"]["B"][0]["sleep"] = "300ms";
   trial["faults"] = nlohmann::ordered_json::parse(R"([ { "flush": "n1", "at": "200ms" } ])");
   const Shrunk shrunk =
-      shrink(subject_with("bare-del"), "bug-deleted-by-non-owner",
+      shrink(subject_with("bare-del"), "weakness-deleted-by-non-owner",
              {.trial = trial.dump(), .invariant = check::Invariant::non_owner_write},
              [] { return false; });
   EXPECT_EQ(shrunk.trial.find("flush"), std::string::npos) << shrunk.trial;

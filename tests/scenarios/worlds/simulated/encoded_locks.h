@@ -36,8 +36,8 @@ struct LockCase {
 };
 inline const std::array<LockCase, 6> kLockCases{{
     {"correct", {}},
-    {"unchecked-release", {"non-owner-write", "quorum-backed"}},
-    {"no-release", {"leak"}},
+    {"unchecked-release", {"non-owner-write", "quorum-backed", "undisturbed-hold"}},
+    {"no-release", {"leak", "undisturbed-hold"}},
     {"no-ttl", {"leak"}},
     {"restart-with-aof", {}},
     {"restart-empty", {"mutual-exclusion", "lease-exclusion", "quorum-backed"}},

@@ -1,0 +1,97 @@
+#include "scenarios/src/cli/lock_files.h"
+
+#include <algorithm>
+#include <array>
+#include <filesystem>
+
+#include "reports/text/plain_text.h"
+#include "scenarios/src/model/catalogue_files.h"
+#include "scenarios/src/model/document.h"
+#include "scenarios/src/model/duration.h"
+#include "scenarios/src/model/file_text.h"
+#include "scenarios/src/model/nearest_name.h"
+
+namespace holdfast::cli {
+namespace {
+
+// Returns true for a folder of dependencies, whose code must not run, or of a build's copies.
+// catalogue_files() skips hidden folders and node_modules. test.md has the same list.
+bool is_foreign_folder(const std::filesystem::path& name) {
+  constexpr std::array kNames{"vendor",        "third_party", "third-party",
+                              "site-packages", "target",      "build"};
+  return std::ranges::count(kNames, name.string()) > 0;
+}
+
+// Returns true if the document has two of three signs, so that no single typo hides it: a key for
+// servers, a key for a lock or an application, and a lock's TTL or a client's command.
+bool resembles_lock_file(const model::Value& document) {
+  const auto has = [&](const char* key) { return document.find(key) != nullptr; };
+  const auto is_program = [](const model::Member& one) {
+    return one.value.find("command") != nullptr;
+  };
+  const auto has_settings = [&](const model::Member& one) {
+    const model::Value* const ttl = one.value.find("ttl");
+    if (ttl != nullptr && model::parse_duration(ttl->text)) return true;
+    const bool is_clients = !model::nearest_name(one.key, {"clients"}).empty();
+    return is_clients && std::ranges::any_of(one.value.members, is_program);
+  };
+
+  // Many tools have "servers" and "app".
+  const bool has_subject = has("lock") || (has("app") && has("clients"));
+  const std::array signs{has("servers"), has_subject,
+                         std::ranges::any_of(document.members, has_settings)};
+  return std::ranges::count(signs, true) >= 2;
+}
+
+// The same for a text that is no valid JSON.
+bool resembles_lock_file(const std::string& text) {
+  const auto has = [&](const std::string& key) { return text.find('"' + key + '"') != text.npos; };
+  const std::array signs{has("servers"), has("lock") || has("clients"), has("ttl") || has("until")};
+  return std::ranges::count(signs, true) >= 2;
+}
+
+Arguments lock_files_in(const std::string& folder) {
+  Arguments files;
+  std::uint64_t scenarios = 0;
+  for (const std::filesystem::path file : model::catalogue_files(folder)) {
+    const auto below = file.lexically_relative(folder);
+    const bool is_saved = file.parent_path().extension() == ".findings";
+    if (is_saved || std::any_of(below.begin(), below.end(), is_foreign_folder)) continue;
+
+    const std::string text = model::read_text_file(file).value_or("");
+    model::Errors ignored;
+    const auto document = model::read_document(text, file, ignored);
+    if (!(document ? resembles_lock_file(*document) : resembles_lock_file(text))) continue;
+
+    const auto has = [&](const char* key) { return document && document->find(key) != nullptr; };
+    if (has("faults") || has("expect")) {
+      ++scenarios;
+    } else {
+      files.push_back(file.lexically_normal());
+    }
+  }
+
+  if (scenarios > 0) {
+    print_note("Skipped " + report::counted(scenarios, "scenario") +
+               R"( with "faults" or "expect"; use holdfast run for those.)");
+  }
+  if (files.empty()) {
+    bad_input("test: " + folder +
+              " has no lock file; start one with holdfast new mylock --driver LANGUAGE");
+  }
+  return files;
+}
+
+}  // namespace
+
+Arguments lock_files(const Arguments& paths) {
+  Arguments all;
+  for (const std::string& path : paths.empty() ? Arguments{"."} : paths) {
+    const auto files =
+        std::filesystem::is_directory(path) ? lock_files_in(path) : scenario_files({path});
+    all.insert(all.end(), files.begin(), files.end());
+  }
+  return all;
+}
+
+}  // namespace holdfast::cli

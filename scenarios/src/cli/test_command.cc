@@ -1,0 +1,399 @@
+// `holdfast test` replays the saved findings of a lock, and then searches for the faults and timing
+// that break it.
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+
+#include <algorithm>
+#include <chrono>
+#include <filesystem>
+#include <map>
+#include <set>
+
+#include "reports/render/escape.h"
+#include "reports/render/output_files.h"
+#include "reports/text/plain_text.h"
+#include "scenarios/src/cli/output_copy.h"
+#include "scenarios/src/cli/parse_arguments.h"
+#include "scenarios/src/cli/print_report.h"
+#include "scenarios/src/cli/run_scenario.h"
+#include "scenarios/src/cli/sharding.h"
+#include "scenarios/src/cli/test_options.h"
+#include "scenarios/src/clients/external/description.h"
+#include "scenarios/src/clients/observer_bridge.h"
+#include "scenarios/src/commands/explore/first_calls.h"
+#include "scenarios/src/commands/explore/saved_findings.h"
+#include "scenarios/src/commands/explore/summary.h"
+#include "scenarios/src/model/overrides.h"
+#include "scenarios/src/model/parse.h"
+#include "scenarios/src/model/trust.h"
+#include "scenarios/src/util/stop.h"
+
+namespace holdfast::explore {
+HOLDFAST_SHARD_MEMBERS(Example, trial, invariant, rank, first_run, seed)
+HOLDFAST_SHARD_MEMBERS(PlannedRun, site, command, fault, state, worst)
+HOLDFAST_SHARD_MEMBERS(SearchResult, runs, unfinished, grants, contended_grants, jobs, faults,
+                       checked, examples, planned, ttl_margin, key_gap, was_planned, lacks_sites,
+                       stopped_at_bug, is_replay)
+}  // namespace holdfast::explore
+
+namespace holdfast::cli {
+namespace {
+
+using std::chrono::steady_clock;
+
+// Replays a finding on real Redis and records the result. Returns false if the environment failed.
+bool confirm_live(const explore::Subject& subject, explore::Finding& finding) {
+  const model::LockSpec& lock = subject.scenario.lock;
+  std::map<std::string, std::string> set{{"/worlds", R"(["live"])"}};
+  set["/expect"] = fmt::format(R"({{"{}": "can-be-violated"}})", name(finding.violation.invariant));
+
+  // A live run needs an explicit request timeout, so pass the one that the simulation used.
+  if (!lock.options.request_timeout && !lock.driver()) {
+    set["/lock/request_timeout"] =
+        fmt::format(R"("{}ns")", clients::request_timeout(lock.options).count());
+  }
+
+  // Freshly started nodes must be able to vote. That changes nothing else unless a node restarts.
+  const bool restarts = std::ranges::any_of(finding.faults, [](const model::FaultSpec& fault) {
+    return fault.is<model::Restart>() || fault.restart_after();
+  });
+  if (lock.algorithm == model::LockSpec::Algorithm::redlock && !restarts) {
+    set["/lock/durable_nodes"] = "true";
+  }
+
+  const auto parsed = model::parse_text(finding.text, finding.name, set);
+  if (const auto* errors = std::get_if<std::vector<model::ParseError>>(&parsed)) {
+    finding.live = "not run: " + errors->front().message;  // The advice is for a file's author.
+    return true;
+  }
+
+  report::ScenarioResult result;
+  try {
+    result = run_live(std::get<model::Scenario>(parsed), RunOptions());
+  } catch (const external::Failure& failure) {
+    if (failure.exit_code != external::Failure::kRejected) throw;
+    finding.live = std::string("not run: ") + failure.what();
+    return true;
+  } catch (const model::NotPermitted& error) {
+    finding.live = std::string("not run: ") + error.what();
+    return true;
+  }
+
+  const bool confirmed = std::ranges::any_of(result.invariants, [&](const auto& count) {
+    return count.invariant == finding.violation.invariant && count.violated > 0;
+  });
+  finding.live = confirmed ? "confirmed" : "not reproduced in one run";
+  if (result.interrupted) finding.live = "interrupted";
+  if (result.environment_failures > 0) finding.live = "failed: " + result.environment_failure;
+  return result.environment_failures == 0;
+}
+
+// Prints the result for one file, and ends with its worst finding.
+void print_exploration(const TestOptions& options, const explore::Subject& subject,
+                       const explore::Exploration& done) {
+  for (const explore::Finding& finding : done.findings) {
+    if (options.finding.empty() || !finding.is_explained) continue;
+    report::ScenarioResult steps;
+    steps.world = history::World::sim;
+    steps.name = finding.violation.title();
+    steps.violations.emplace_back(finding.run).fixes = finding.fixes;
+    print_violations(steps);
+    if (!finding.live.empty()) print("On real Redis: " + finding.live + "\n");
+  }
+  if (!options.finding.empty()) return;
+
+  std::string text = done.result.is_replay ? "" : render_overview(done, options.is_verbose);
+  for (const auto& [title, reason] : subject.accepted) {
+    const auto has_title = [&, wanted = title](const auto& example) {
+      return example.first.ends_with("-" + wanted);
+    };
+    if (!done.why_failed().empty() || std::ranges::any_of(done.result.examples, has_title))
+      continue;
+    text += fmt::format("{} was not found; you can remove it from \"accept\".\n", title);
+  }
+  print(text + render_findings(done.findings, options.is_verbose));
+}
+
+// Writes the pages, junit.xml and report.md. Returns the first error.
+std::optional<std::string> write_pages(const TestOptions& options,
+                                       const std::vector<explore::Exploration>& explorations) {
+  const std::filesystem::path folder = std::filesystem::path(options.out) / "test";
+  const std::map<std::string, std::string> pages = render_pages(explorations);
+  for (const auto& [file, page] : pages) {
+    if (auto problem = report::write_file(folder / file, page)) return problem;
+  }
+  return options.junit.empty() ? std::nullopt : write_copy(options.junit, pages.at("junit.xml"));
+}
+
+// The test of one lock file.
+class LockTest {
+ public:
+  // Reads the saved findings. Throws Exit if they are damaged.
+  LockTest(const TestOptions& options, const explore::Subject& subject, Progress& status)
+      : options_(options),
+        subject_(subject),
+        status_(status),
+        saved_(subject, options.save_in, options.finding) {
+    if (const auto problem =
+            report::check_no_links(saved_.folder.parent_path(), saved_.folder.filename()))
+      bad_input(*problem);
+    if (print_all(saved_.errors)) throw Exit{kBadInput};
+  }
+
+  // Simulates a share of the trials.
+  explore::SearchResult search(analysis::Share share = {}) const {
+    std::uint64_t runs = 0, planned = 0;
+    std::set<std::string> bugs;
+    explore::SearchOptions search = options_.search;
+    search.share = share;
+
+    // The last quarter of a time budget is for shrinking and for testing fixes.
+    search.should_stop = [this] { return has_used(0.75); };
+    search.ends_search = [this](const analysis::Violation& one) {
+      return !options_.keeps_going && one.is_bug() && fails(one);
+    };
+    search.on_plan = [&](std::size_t count) { planned = count; };
+    search.on_run = [&](const std::vector<analysis::Violation>& found) {
+      // The run's other bugs may be the same mistake.
+      const auto bug = std::ranges::find_if(
+          found, [this](const auto& one) { return one.is_bug() && fails(one); });
+      if (bug != found.end() && bugs.insert(bug->title()).second) {
+        show_status("");
+        print_note(fmt::format("Found {}: {}", bug->title(), bug->reason()));
+      }
+      ++runs;
+      status_.show([&] {
+        return "run " + report::grouped(runs) +
+               (runs <= planned ? " of " + report::grouped(planned) : ", at random");
+      });
+    };
+    explore::SearchResult result = explore::search(subject_, search);
+    show_status("");
+    return result;
+  }
+
+  // Replays, searches, and saves the findings. During a merge, `merged` replaces the search.
+  explore::Exploration run(const explore::SearchResult* merged) {
+    start_ = steady_clock::now();
+    explore::SearchResult result = replay();
+    if (options_.finding.empty() && (result.examples.empty() || options_.keeps_going)) {
+      auto replayed = std::move(result.examples);
+      result = merged != nullptr ? *merged : search();
+      for (auto& [group, example] : replayed) result.examples[group] = std::move(example);
+    }
+
+    const auto search_end = steady_clock::now();
+    std::vector<explore::Finding> findings = findings_of(result);
+    for (explore::Finding& finding : findings) judge_and_save(finding);
+    for (explore::Finding& finding : findings) {
+      if (!options_.confirm_live || interrupted) break;
+      status_.show([&] { return "replaying " + finding.name + " on real Redis"; });
+      has_environment_failure |= !confirm_live(subject_, finding);
+    }
+    show_status("");
+
+    const model::LockSpec& lock = subject_.scenario.lock;
+    return {.name = subject_.scenario.name,
+            .result = result,
+            .findings = std::move(findings),
+            .coverage = render_coverage(result),
+            .was_interrupted = interrupted,
+            .file = subject_.scenario.file,
+            .lacks_watchdog = lock.driver() != nullptr && !lock.options.watchdog,
+            .seconds = analysis::seconds_since(start_),
+            .seconds_after_search = analysis::seconds_since(search_end)};
+  }
+
+  bool has_environment_failure = false;
+
+ private:
+  // Returns true after Ctrl-C, or once this share of a time budget has passed.
+  bool has_used(double share) const {
+    return interrupted || (options_.time && steady_clock::now() - start_ >= share * *options_.time);
+  }
+
+  // A finding that the user asks for by name fails for as long as it reproduces. The name of its
+  // scenario ends with its group.
+  bool fails(const analysis::Violation& one) const {
+    if (!options_.finding.empty() && saved_.scenarios.at(0).name.ends_with("-" + one.group()))
+      return true;
+    return (one.is_bug() || options_.strict) && !subject_.accepted.contains(one.title());
+  }
+
+  explore::SearchResult replay() {
+    for (const std::string& file : saved_.outdated) {
+      print(file + " no longer applies to this lock; you can delete it.\n");
+    }
+    explore::SearchResult result =
+        saved_.replay({.should_stop = [] { return interrupted.load(); },
+                       .ends_search = [this](const auto& one) { return fails(one); }});
+    if (saved_.scenarios.empty() || interrupted || !options_.finding.empty()) return result;
+
+    const char* const failure =
+        options_.keeps_going ? "" : ". The search will follow once no replay fails";
+    print(fmt::format("Replayed {}{}.\n", report::counted(saved_.scenarios.size(), "saved finding"),
+                      result.examples.empty() ? " without a failure" : failure));
+    return result;
+  }
+
+  std::vector<explore::Finding> findings_of(explore::SearchResult& result) const {
+    for (const auto& [group, example] : result.examples) {
+      const bool is_known = static_cast<std::size_t>(example.invariant) < check::kInvariants;
+      if (!is_known || example.seed - 1 >= explore::kSeedsPerFinding) {
+        throw explore::NotReproducible();  // A shard is forged.
+      }
+    }
+
+    explore::SearchOptions search = options_.search;
+    search.should_stop = [this] { return has_used(1); };
+    search.on_progress = [this](const std::string& activity) {
+      status_.show([&] { return activity; });
+    };
+
+    // A user who has a bug to fix does not wait for design limits.
+    explore::SearchOptions confirming = search;
+    if (result.stopped_at_bug) confirming.should_stop = [] { return true; };
+    confirm_design_limits(subject_, confirming, result);
+    return make_findings(subject_, result, search, options_.depth);
+  }
+
+  // Decides whether the finding fails the test, and saves it if so.
+  void judge_and_save(explore::Finding& finding) {
+    const auto accepted = subject_.accepted.find(finding.violation.title());
+    if (accepted != subject_.accepted.end()) finding.accepted = accepted->second;
+    finding.fails = fails(finding.violation);
+    if (!finding.fails) return;
+
+    try {
+      finding.run.reproduce = program_name + " test " + model::shell_word(saved_.save(finding)) +
+                              model::as_options(subject_.scenario.overrides);
+    } catch (const std::runtime_error& error) {
+      has_environment_failure =
+          print_error(std::string(error.what()) + "; choose a folder with --save-in");
+    }
+  }
+
+  const TestOptions& options_;
+  const explore::Subject& subject_;
+  Progress& status_;
+  explore::SavedFindings saved_;
+  steady_clock::time_point start_ = steady_clock::now();
+};
+
+// Returns the driver's interpreter and the versions of its packages, each after a comma.
+std::string environment_text(const model::Scenario& scenario) {
+  if (scenario.lock.driver() == nullptr) return "";
+  const external::Description& driver = external::describe(scenario, *scenario.lock.driver());
+  std::string text = driver.interpreter.empty() ? "" : ", " + driver.interpreter;
+  for (const auto& [package, version] : driver.versions)
+    text += fmt::format(", {} {}", package, version);
+  return text;
+}
+
+// Says what the search will do, and warns about settings that are wrong or make it slow. Throws if
+// a call of the lock does not work at all.
+void print_search_plan(const TestOptions& options, const explore::Subject& subject) {
+  if (&subject != &options.subjects.front()) print("\n");
+  print(report::escape_terminal(fmt::format(
+            "Testing {}{}{}", subject.scenario.file,
+            subject.workload && !subject.scenario.application ? " with its own clients" : "",
+            environment_text(subject.scenario))) +
+        "\n");
+  if (subject.scenario.lock.driver() != nullptr) {
+    explore::require_working_calls(subject.scenario);
+    for (const std::string& sentence : explore::find_contradictions(subject.scenario)) {
+      print(report::escape_terminal(sentence) + "\n");
+    }
+  }
+  if (!subject.ignored.empty()) {
+    print("The search replaces the file's " + report::listed(subject.ignored) + ".\n");
+  }
+
+  const LockOptions& lock = subject.scenario.lock.options;
+  if (const auto retries = lock.ttl / lock.retry; retries > 1'000) {
+    print(fmt::format(
+        "Runs are slow, because a waiter retries {} times per TTL. Lower lock.ttl or raise "
+        "lock.retry with --set.\n",
+        retries));
+  }
+}
+
+// Finds unwritable outputs before the search.
+void prepare_output(const TestOptions& options) {
+  if (const auto problem = report::create_folder(options.out, "test")) {
+    bad_input("--out: " + *problem);
+  }
+  if (!options.junit.empty()) exit_on_error(check_copy_path(options.junit, options.out));
+  if (options.out == "reports-out")
+    exit_on_error(report::write_file("reports-out/.gitignore", "*\n"));
+}
+
+// Prints the last line, which starts with "passed" or "failed". Returns true if all files passed.
+bool print_verdict(const TestOptions& options, const std::vector<explore::Exploration>& all,
+                   bool has_environment_failure) {
+  std::vector<std::string> failures;
+  bool has_accepted_bug = false;
+  for (const explore::Exploration& one : all) {
+    if (!one.why_failed().empty()) failures.push_back(one.file + ": " + one.why_failed());
+    const bool was_cut =
+        !one.result.stopped_at_bug &&
+        (!one.result.was_planned || one.result.count(explore::PlannedRun::State::not_run) > 0);
+    if (was_cut && !one.was_interrupted) failures.emplace_back("raise or remove --budget");
+    for (const explore::Finding& finding : one.findings)
+      has_accepted_bug |= finding.violation.is_bug();
+  }
+  if (all.back().was_interrupted) failures.emplace_back("the test was interrupted");
+  if (has_environment_failure) failures.emplace_back("see the error above");
+
+  if (!failures.empty()) {
+    print(fmt::format("failed: {}\n", fmt::join(failures, "; ")));
+  } else if (!options.finding.empty()) {
+    print("passed: the finding no longer reproduces\n");
+  } else {
+    print(fmt::format("passed: no {}bug found in {}\n", has_accepted_bug ? "new " : "",
+                      all.size() == 1 ? all[0].file : report::counted(all.size(), "file")));
+  }
+  return failures.empty();
+}
+
+}  // namespace
+
+int test_command(const Arguments& arguments, Sharding& sharding) {
+  const TestOptions options = parse_test_options(arguments, sharding);
+  Progress status;
+  std::vector<LockTest> tests;
+  std::vector<model::Scenario> inputs;
+  for (const explore::Subject& subject : options.subjects) {
+    tests.emplace_back(options, subject, status);
+    inputs.push_back(subject.scenario);
+  }
+  prepare_output(options);
+
+  std::vector<explore::SearchResult> merged;
+  if (sharding.is_sharded()) {
+    merged = sharding.collect(inputs, options.out, [&](std::size_t i, analysis::Share share) {
+      return tests[i].search(share);
+    });
+  }
+
+  std::vector<explore::Exploration> done;
+  for (std::size_t i = 0; i < tests.size(); ++i) {
+    print_search_plan(options, options.subjects[i]);
+    done.push_back(tests[i].run(merged.empty() ? nullptr : &merged[i]));
+    print_exploration(options, options.subjects[i], done.back());
+    if (done.back().was_interrupted) break;
+  }
+
+  const bool is_unwritten = print_error(write_pages(options, done));
+  if (!is_unwritten)
+    print((options.finding.empty() ? "\nreport: " : "report: ") +
+          (std::filesystem::path(options.out) / "test/index.html").string() + "\n");
+  const bool has_environment_failure =
+      is_unwritten || std::ranges::any_of(tests, &LockTest::has_environment_failure);
+  const bool has_passed = print_verdict(options, done, has_environment_failure);
+  if (done.back().was_interrupted) return kInterrupted;
+  if (has_environment_failure) return kEnvironmentFailure;
+  return has_passed ? kOk : kNotMet;
+}
+
+}  // namespace holdfast::cli

@@ -1,0 +1,225 @@
+#include "scenarios/src/cli/test_options.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <filesystem>
+#include <map>
+#include <set>
+#include <sstream>
+#include <utility>
+
+#include "reports/text/plain_text.h"
+#include "scenarios/src/cli/lock_files.h"
+#include "scenarios/src/cli/parse_arguments.h"
+#include "scenarios/src/cli/sharding.h"
+#include "scenarios/src/clients/external/description.h"
+#include "scenarios/src/commands/explore/plan.h"
+#include "scenarios/src/model/document.h"
+#include "scenarios/src/model/duration.h"
+#include "scenarios/src/model/fault_kinds.h"
+#include "scenarios/src/model/file_text.h"
+#include "scenarios/src/model/nearest_name.h"
+#include "scenarios/src/model/read.h"
+#include "scenarios/src/model/trust.h"
+#include "scenarios/src/util/stop.h"
+
+namespace holdfast::cli {
+
+namespace {
+
+po::options_description test_options_description() {
+  po::options_description options(
+      "usage: holdfast test [FILE|DIR...] [options]\n"
+      "       holdfast test FINDING\n"
+      "Tests each lock file: replays the findings that are saved beside it, and then tries each\n"
+      "fault at each command that the lock sends. Stops at the first bug, saves it, and exits\n"
+      "with 1. The default is the working directory. This runs the project's code.\n"
+      "With a saved finding, replays only that, step by step.\n\n"
+      "example: holdfast test mylock.json\n\noptions");
+  auto add = options.add_options();
+  add("budget", po::value<std::string>(),
+      "add random runs, up to this time (5m) or count (1000runs) per file");
+  add("seed", po::value<Count>(), "selects the random runs (default: 1)");
+  add("keep-going", po::bool_switch(), "search on after the first bug");
+  add("strict", po::bool_switch(), "also fail on weaknesses and design limits");
+  add("explain", po::bool_switch(),
+      "print every finding in full, and test settings as fixes (slow)");
+  add("confirm-live", po::bool_switch(), "replay the findings on real Redis");
+  add("faults", po::value<std::string>(), "use only these kinds, as in pause,partition");
+  add("max-faults", po::value<Count>(), "per run (default: 50)");
+  add("set", po::value<Arguments>(), kSetHelp);
+  add("jobs", po::value<Count>(), "parallel jobs (default: one per core)");
+  add("shard", po::value<std::string>(), kShardHelp);
+  add("junit", po::value<std::string>()->default_value(""), "also write JUnit XML to this file");
+  add("out", po::value<std::string>()->default_value("reports-out"), "folder for the reports");
+  add("save-in", po::value<std::string>()->default_value(""),
+      "keep NAME.findings in this folder, not beside the lock file");
+  return options;
+}
+
+void read_search_options(const po::variables_map& values, bool sharded, TestOptions& options) {
+  explore::SearchOptions& search = options.search;
+
+  // A shard cannot know whether another has an earlier bug.
+  options.keeps_going = values["keep-going"].as<bool>() || sharded;
+
+  search.has_random_runs = values.contains("budget");
+  if (search.has_random_runs) {
+    const BudgetOption budget = read_budget(values, sharded);
+    options.time = budget.time;
+    if (!budget.time) search.runs = budget.runs;
+  } else if (values.contains("seed")) {
+    bad_input("--seed selects random runs, but there are none; add --budget");
+  }
+  search.seed = read_count(values, "seed").value_or(search.seed);
+
+  // The default is also the upper limit.
+  std::size_t& most = search.filter.max_faults;
+  most = read_count(values, "max-faults", 0, most).value_or(most);
+  search.jobs = read_jobs(values);
+}
+
+// Returns the lock file and the overrides from which a finding comes, or nullopt for another file.
+std::optional<model::FindingSource> source_of_finding(const std::string& file) {
+  model::Errors errors;
+  const auto document =
+      model::read_document(model::read_text_file(file).value_or(""), file, errors);
+  if (!document || document->find("finding") == nullptr) return std::nullopt;
+
+  model::Scenario scenario;
+  scenario.file = file;
+  model::read_finding(*document->find("finding"), scenario, errors);
+  if (print_all(errors.sorted())) throw Exit{kBadInput};
+  if (!model::is_file(scenario.finding->file)) {
+    bad_input(file + ": its lock file " + scenario.finding->file +
+              R"( is missing; correct "file" in "finding")");
+  }
+  return scenario.finding;
+}
+
+// Rejects the arguments that the replay of one finding would ignore.
+void check_replay_arguments(const ParsedArguments& parsed, const std::string& finding) {
+  if (parsed.positional.size() > 1)
+    bad_input(finding + " is a finding; pass it alone, or its lock file to replay all");
+  for (const char* name : {"budget", "keep-going", "faults", "max-faults", "shard"}) {
+    if (!parsed.values.contains(name) || parsed.values[name].defaulted()) continue;
+    bad_input(fmt::format("--{} has no effect on the replay of a finding; remove it", name));
+  }
+}
+
+// Parses a file, which simulates its own clients once. Throws Exit if that outlasts a time budget.
+auto parse_within_budget(const std::string& text, const std::string& file,
+                         const std::map<std::string, std::string>& set,
+                         const TestOptions& options) {
+  const auto is_late = [&, start = std::chrono::steady_clock::now()] {
+    return options.time && std::chrono::steady_clock::now() - start >= *options.time;
+  };
+  std::variant<explore::Subject, std::vector<model::ParseError>> result;
+  const auto parse = [&] { result = explore::parse_subject(text, file, set); };
+  if (util::run_unless(is_late, parse)) return result;
+  if (!is_late()) throw Exit{kInterrupted};
+
+  print_error(
+      file +
+      ": nothing was tested, because the start and one run take longer than --budget; raise it");
+  throw Exit{kNotMet};
+}
+
+// Parses the lock files, or prints their errors and throws Exit.
+void read_subjects(const ParsedArguments& parsed, TestOptions& options) {
+  bool failed = false;
+  std::map<std::string, std::string> files_by_prefix;
+  for (std::string file : parsed.positional) {
+    std::map<std::string, std::string> set = read_overrides(parsed.values);
+    if (auto source = source_of_finding(file)) {
+      check_replay_arguments(parsed, file);
+      options.finding = std::exchange(
+          file,
+          std::filesystem::path(source->file).lexically_proximate(std::filesystem::current_path()));
+      set.merge(source->set);
+    }
+
+    const auto text = model::read_text_file(file);
+    if (!text) bad_input(file + ": the file cannot be read");
+
+    auto result = parse_within_budget(*text, file, set, options);
+    if (const auto* errors = std::get_if<std::vector<model::ParseError>>(&result)) {
+      failed = print_all(*errors);
+      continue;
+    }
+    const auto& subject =
+        options.subjects.emplace_back(std::get<explore::Subject>(std::move(result)));
+    print_all(subject.scenario.warnings);
+    const auto [other, is_first] = files_by_prefix.emplace(finding_prefix(subject), file);
+    if (!is_first) {
+      bad_input("the findings of " + other->second + " and " + file +
+                " would have the same names; rename one file");
+    }
+  }
+
+  if (failed) throw Exit{kBadInput};
+
+  // Find a missing driver before the first search, not after it.
+  for (const explore::Subject& subject : options.subjects) {
+    external::check_drivers(subject.scenario);
+  }
+}
+
+// Reads --faults, a comma-separated list. Accepts only the kinds that the search can inject into
+// some subject.
+void read_fault_filter(const std::string& list, TestOptions& options) {
+  const bool has_random_runs = options.search.has_random_runs;
+  std::set<std::string_view> planned;
+  for (std::size_t i = 0; !has_random_runs && i < options.subjects.size(); ++i) {
+    for (const explore::PlannedTrial& one : plan_trials(options.subjects[i], {})) {
+      for (const model::FaultSpec& fault : one.trial.faults) planned.insert(kind_of(fault).name());
+    }
+  }
+
+  std::vector<std::string> usable;
+  for (const model::FaultKind& kind : model::fault_kinds()) {
+    const explore::FaultFilter filter{.kinds = {std::string(kind.name())}};
+    const auto applies = [&](const explore::Subject& subject) {
+      return has_random_runs ? has_random_faults(subject, filter) : planned.contains(kind.name());
+    };
+    if (std::ranges::any_of(options.subjects, applies)) usable.emplace_back(kind.name());
+  }
+
+  // The extra comma turns an empty list or a trailing comma into an empty name, which is an error.
+  std::istringstream names(list + ",");
+  for (std::string name; std::getline(names, name, ',');) {
+    if (std::ranges::count(usable, name) == 0) {
+      bad_input("--faults: \"" + name + "\" is not a fault that this search can inject" +
+                model::suggestion(name, usable));
+    }
+    options.search.filter.kinds.insert(name);
+  }
+}
+
+}  // namespace
+
+TestOptions parse_test_options(const Arguments& arguments, Sharding& sharding) {
+  // A forged shard must not get a merge to run programs.
+  if (!sharding.is_merging()) model::allow_exec();
+  const auto parsed = sharding.parse("test", arguments, test_options_description(), lock_files);
+  const po::variables_map& values = parsed.values;
+
+  TestOptions options;
+  options.out = read_out(values);
+  options.save_in = read_path(values, "save-in");
+  options.junit = read_path(values, "junit");
+  options.strict = values["strict"].as<bool>();
+  options.confirm_live = values["confirm-live"].as<bool>();
+  options.is_verbose = values["explain"].as<bool>() || options.confirm_live;
+  read_search_options(values, sharding.is_sharded(), options);
+  read_subjects(parsed, options);
+  if (values.contains("faults")) read_fault_filter(values["faults"].as<std::string>(), options);
+
+  if (options.strict || options.confirm_live || !options.finding.empty())
+    options.depth = explore::Depth::design_limits;
+  if (values["explain"].as<bool>()) options.depth = explore::Depth::all_fixes;
+  return options;
+}
+
+}  // namespace holdfast::cli

@@ -1,0 +1,31 @@
+// The options of `holdfast test`.
+#pragma once
+
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "scenarios/src/cli/command_line.h"
+#include "scenarios/src/commands/explore/findings.h"
+
+namespace holdfast::cli {
+
+struct TestOptions {
+  std::vector<explore::Subject> subjects;
+  std::string finding;  // If set, only this saved finding of the one subject is replayed.
+  explore::SearchOptions search;
+  std::optional<Duration> time;  // The budget of each subject, unless it is a number of runs.
+  bool strict = false;           // Weaknesses and design limits also fail the test.
+  bool confirm_live = false;
+  bool keeps_going = false;  // Search on after a bug.
+  explore::Depth depth = explore::Depth::mistakes;
+  bool is_verbose = false;  // Print every finding in full.
+  std::string out;
+  std::string save_in;  // The folder for each NAME.findings. If empty, that of the lock file.
+  std::string junit;    // Where to write a copy of junit.xml. May be empty.
+};
+
+// Returns the options and the parsed files. Throws Exit after printing the help or an error.
+TestOptions parse_test_options(const Arguments& arguments, Sharding& sharding);
+
+}  // namespace holdfast::cli
