@@ -185,6 +185,10 @@ void read_lease_event(const Event& event, const Grant& grant, Turn& turn) {
     turn.extends.back().ok = event.is(renewed);
   }
 
+  if (event.is(held_called) && !grant.records_requests)
+    turn.checks.push_back({.begin = at, .bound = turn.acquire.bound});
+  if (event.is(held_returned) && !turn.checks.empty()) turn.checks.back().end = at;
+
   // A frozen clock never reaches its deadline.
   if (event.is(valid_until) && grant.claim != history::Claim::until_lost) {
     turn.deadline = event.validity_end() < 0 ? at + turn.ttl : limited(event.validity_end());
@@ -266,7 +270,7 @@ void read_contract_input(const history::History& history, const Timeline& timeli
   for (const Event& event : history.events) {
     using enum Kind;
     if (event.is(renewal_sent, renewed, renewal_failed, valid_until, valid_until_reached,
-                 loss_notified, held_returned)) {
+                 loss_notified, held_called, held_returned)) {
       const Grant& grant = timeline.grants[timeline.find(event.actor, event.grant)];
       if (Turn* const turn = find_turn(run, grant)) read_lease_event(event, grant, *turn);
     } else if (event.disrupts_process() || event.changes_topology() || event.changes_clock() ||

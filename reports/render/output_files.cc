@@ -6,7 +6,6 @@
 #include <cerrno>
 #include <cstdio>
 #include <cstdlib>
-#include <random>
 #include <system_error>
 
 namespace holdfast::report {
@@ -58,9 +57,9 @@ std::optional<std::string> create_folder(const fs::path& out, const fs::path& be
 
 std::optional<std::string> write_file(const fs::path& path, std::string_view text,
                                       IfExists if_exists) {
-  // Processes in different containers can have the same id.
   const fs::path part =
-      path.parent_path() / fmt::format(".holdfast-{:x}.part", std::random_device()());
+      path.parent_path() / fmt::format(".{}.{}.part", path.filename().string(), getpid());
+  unlink(part.c_str());
   int error = write_new_file(part, text);
 
   // link() never replaces a file, but some file systems lack it.

@@ -60,7 +60,7 @@ TEST(OwnLock, ReconnectBackoffAfterAResetIsNotABug) {
       HOLDFAST_SOURCE_DIR "/tests/drivers/explore/own.json"));
   const SearchResult result = search(subject, {.filter = {{"drop_reply"}, 1},
                                                .invariant = check::Invariant::bounded_calls,
-                                               .should_stop_random = [] { return true; }});
+                                               .has_random_runs = false});
   EXPECT_TRUE(result.examples.contains("weakness-no-timeout"));
   EXPECT_FALSE(result.examples.contains("bug-unbounded-call"));
 }

@@ -343,7 +343,7 @@ class Program(unittest.TestCase):
         return names
 
     def wait_until(self, condition):
-        deadline = time.monotonic() + 30
+        deadline = time.monotonic() + 180  # An emulated processor starts Python slowly.
         while not condition() and time.monotonic() < deadline:
             time.sleep(0.01)
         self.assertTrue(condition(), self.processes())

@@ -230,6 +230,7 @@ void check_durations(const Run& run, const Turn& turn, std::vector<Breach>& foun
   using history::Waiting;
   if (turn.waiting == Waiting::limited) check_bound(run, turn, turn.acquire, found);
   for (const Call& extend : turn.extends) check_bound(run, turn, extend, found);
+  for (const Call& check : turn.checks) check_bound(run, turn, check, found);
   check_bound(run, turn, turn.release, found);
 
   // If a driver does not say how it waits, a short call counts as a single try.

@@ -88,7 +88,7 @@ class Workloads(unittest.TestCase):
         for tries_once in (False, True):
             result = Result("test --faults pause", flawed(mistake="get-then-del", once=tries_once))
             self.assertEqual(result.bugs, {"deleted-by-non-owner"}, result.text)
-            self.assertIn("correct lock shares: pause", result.text)
+            self.assertIn("pause", result.labels)
 
     def test_failures_add_up_in_a_long_outage(self):  # redlock-universal 0.8.2
         for options, bugs in (({"mistake": "failure-leaks-connection"}, {"stalled-waiter"}), ({}, set())):

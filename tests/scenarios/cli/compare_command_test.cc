@@ -20,7 +20,7 @@ TEST(CompareCommand, SeparatesBugsFromLimitsAndLinksEachCell) {
   ASSERT_EQ(outcome.code, 0) << outcome.err;
   for (const char* row :
        {R"(holdfast +ok +2 holders +ok +-\n +limit\+)",
-        R"(set-nx-px +ok +2 holders +stall +-\n +limit +weakness)", "mine +stall.*\n +bug"}) {
+        R"(set-nx-px +ok +2 holders +stall +-\n +limit *\n)", "mine +stall.*\n +bug"}) {
     EXPECT_TRUE(std::regex_search(outcome.out, std::regex(row))) << row << "\n" << outcome.out;
   }
   const fs::path folder = sandbox.work() / "reports-out" / "compare";

@@ -165,7 +165,7 @@ TEST_F(TestCommand, BadInputGetsOneErrorBeforeAnythingRuns) {
       {"--shard 1/2 --budget 1s", "--shard needs a count"},
       {"--faults pause,crsh", "did you mean \"crash\""},
       {"--faults promote", "\"promote\" is not a fault that this search can inject"},
-      {"--faults evict", "\"evict\" is not a fault that this search can inject"},
+      {"--faults slow_fsync", "\"slow_fsync\" is not a fault that this search can inject"},
       {"--max-faults 51", "expected 0 to 50"},
       {"--seed 2", "add --budget"},
       {"--out lock.json", "--out: cannot create"},

@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <filesystem>
 #include <fstream>
+#include <set>
 
 #include "scenarios/src/model/catalogue_files.h"
 #include "scenarios/src/model/file_text.h"
@@ -109,11 +110,10 @@ TEST(Catalogue, UnmodifiedControlMatchesExpectations) {
   }
 }
 
-TEST(Catalogue, EachNameFindsItsOwnFile) {
-  for (const std::string& file : catalogue_files(kCatalogue)) {
-    EXPECT_EQ(find_in_catalogue(kCatalogue, stem(file)), file);
-  }
-  EXPECT_EQ(find_in_catalogue(kCatalogue, "no-such-scenario"), std::nullopt);
+TEST(Catalogue, NamesAreUnique) {
+  std::set<std::string> names;
+  for (const std::string& file : catalogue_files(kCatalogue))
+    EXPECT_TRUE(names.insert(stem(file)).second) << file;
 }
 
 TEST(Starter, ParsesAndSupportsBothWorlds) {

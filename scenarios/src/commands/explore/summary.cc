@@ -228,7 +228,9 @@ std::string event_of(report::Excuse limit) {
 // A clause is the name of a harm, and causes nothing.
 std::string heading(const Finding& finding) {
   const bool is_harm = std::holds_alternative<report::Clause>(finding.violation.topic());
-  return finding.violation.title() + (is_harm ? "" : " causes " + finding.harm);
+  const bool is_felt =
+      check::kRegistry[static_cast<std::size_t>(finding.violation.invariant)].is_felt;
+  return finding.violation.title() + (is_harm || !is_felt ? "" : " causes " + finding.harm);
 }
 
 // Describes a finding for a terminal: its harm, the code, the faults that it needs, and the remedy.

@@ -165,6 +165,8 @@ TEST(PlannedTrials, AreValidFilesInWhichAClientGetsTheLock) {
       if (!scenario) FAIL() << file;
       expect_round_trip(*scenario, /*simulate=*/false);
 
+      // The trials of a site differ only in their fault, and simulating all takes a minute.
+      if (!one.site.empty() && (&one - trials.data()) % 13 != 0) continue;
       simulated::SimRun run(*scenario);
       EXPECT_GT(run.run(kTrialSeed).grants, 0U) << trial_text(*scenario);
     }

@@ -95,9 +95,9 @@ TEST(SimRun, CrashedMastersDataArrivesAfterHeal) {
 TEST(SimRunDeathTest, FailedCheckPrintsSeed) {
   const std::string text = R"({ "holdfast": 1, "name": "small", "description": "x",
     "servers": { "n1": {} }, "lock": { "ttl": "3s" },
-    "clients": { "A": [ { "acquire_all": ["k", "l"] } ] } })";
+    "guarded": { "data": {} }, "clients": { "A": [ { "acquire": "k" }, { "write": "data" } ] } })";
   auto invalid = std::get<model::Scenario>(model::parse_text(text, "small.json"));
-  invalid.lock.implementation = model::Protocol();
+  invalid.clients.at(0).steps.at(1).target = "undeclared";
   simulated::SimRun run(invalid);
   EXPECT_DEATH(run.run(4711), "reproduce with --seed 4711 ");
 }
