@@ -166,6 +166,10 @@ holdfast_command_test("own code: Python" live
   ${python} tests/drivers/verdicts/own_code_test.py $<TARGET_FILE:holdfast> Python)
 holdfast_command_test("own code: other languages" drivers
   ${python} tests/drivers/verdicts/own_code_test.py $<TARGET_FILE:holdfast> OtherLanguages)
+foreach(suite Maven SpringBoot Composer)
+  holdfast_command_test("own project: ${suite}" drivers
+    ${python} tests/drivers/verdicts/own_project_test.py $<TARGET_FILE:holdfast> ${suite})
+endforeach()
 
 holdfast_command_test("applications: small programs and PostgreSQL" live
   ${python} tests/applications/applications_test.py $<TARGET_FILE:holdfast> Applications)

@@ -97,6 +97,7 @@ stage_servers() {
 
 stage_drivers() {
   install_missing python3-pytest junit5  # For the tutorial.
+  install_missing composer php-predis php-laravel-framework  # For the starters.
   bash scenarios/drivers/install.sh
   (cd tests/drivers && quietly npm ci --ignore-scripts)
   bash tests/drivers/hosts/run.sh

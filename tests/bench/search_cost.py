@@ -32,13 +32,13 @@ class Case:
 CASES = [
     Case("python-red", "python", 0.20, is_complete=False),
     Case("python", "python", 0.40,
-         (r"return client\.get.*", f"return client.eval({RELEASE}, 1, key, token) == 1")),
+         (r"return self\.client\.get.*", f"return self.client.eval({RELEASE}, 1, self.key, self.token) == 1")),
     Case("node", "node", 0.40,
-         (r"if \(\(await redis\.get.*\n.*", f"return (await redis.eval({RELEASE}, 1, key, token)) === 1;")),
+         (r"if \(\(await this\.redis\.get.*\n.*", f"return (await this.redis.eval({RELEASE}, 1, this.key, this.token)) === 1;")),
     Case("go", "go", None,
-         (r"if owner, err(.*\n){3}.*", f"return client.Eval(ctx, {RELEASE}, []string{{key}}, token).Bool()")),
+         (r"if owner, err(.*\n){3}.*", f"return lock.client.Eval(ctx, {RELEASE}, []string{{lock.key}}, lock.token).Bool()")),
     Case("java", "java", None,
-         (r"if \(!token\.equals.*\n.*", f"redis.eval({RELEASE}, List.of(key), List.of(token));")),
+         (r"if \(token\.equals.*", f"redis.eval({RELEASE}, List.of(key), List.of(token));")),
     Case("lettuce", "spring-integration"),
     Case("redisson", "redisson", 0.25),
 ]

@@ -5,24 +5,27 @@ drivers=${here%/*}
 . "$drivers/state.sh"
 
 # A driver is built in the module that contains it, and otherwise with the modules of install.sh.
-folder=${1%/*}
-while [ -n "$folder" ] && [ ! -e "$folder/go.mod" ]; do folder=${folder%/*}; done
+folder=$(project_of "$1" go.mod)
 if [ -z "$folder" ] || [ "$folder" = "$here" ]; then
   folder=$here
-  digest=$(cat "$1" "$here/host/host.go" "$here/go.sum" | sha256sum)
+  digest=$(cat "$1" "$here"/host/*.go "$here/go.sum" | sha256sum)
 else
   folder=${1%/*}
   digest=$(echo "$1" | sha256sum)
 fi
 program=$state/go/packages/${digest%% *}
 
-# Only Go knows whether a user's module has changed. The overlay puts both files into one folder.
+# Only Go knows whether a user's module has changed. The overlay puts the files into one folder.
 if [ "$folder" != "$here" ] || [ ! -x "$program" ]; then
   mkdir -p "${program%/*}" || exit
   announce compiling
-  if ! printf '{"Replace":{"holdfast_driver.go":"%s","holdfast_host.go":"%s"}}' "$1" "$here/host/host.go" |
+  files="holdfast_driver.go holdfast_host.go"
+  if grep -Eq '^\s*(func|var)\s+describe\b' "$1"; then files="$files holdfast_describe.go"; fi
+  # shellcheck disable=SC2086
+  if ! printf '{"Replace":{"holdfast_driver.go":"%s","holdfast_host.go":"%s","holdfast_describe.go":"%s"}}' \
+    "$1" "$here/host/host.go" "$here/host/describe.go" |
     CGO_ENABLED=${CGO_ENABLED:-0} GOPROXY=off flock "$program.lock" \
-      go -C "$folder" build -overlay /dev/stdin -o "$program" holdfast_driver.go holdfast_host.go >&2; then
+      go -C "$folder" build -overlay /dev/stdin -o "$program" $files >&2; then
     echo "if Go or a module is missing, run $drivers/install.sh go, or go mod download in your module" >&2
     exit 127
   fi

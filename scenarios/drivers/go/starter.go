@@ -1,42 +1,48 @@
 //go:build ignore
 
-// A Holdfast driver. Replace tryLock and unlock with your own code, or import it.
+// A Holdfast driver. Replace MyLock with your own lock, or import it.
+// If that renews itself, set "watchdog": true in the lock file.
 // scenarios/drivers/go/README.md describes this file.
 package main
 
 import (
 	"context"
 	"crypto/rand"
+	"sync"
 	"time"
 
 	"github.com/redis/go-redis/v9"
 )
 
-func tryLock(ctx context.Context, client *redis.Client, key, token string, ttl time.Duration) (bool, error) {
-	return client.SetNX(ctx, key, token, ttl).Result()
+type MyLock struct {
+	client     *redis.Client
+	key, token string
+}
+
+func (lock *MyLock) TryLock(ctx context.Context, ttl time.Duration) (bool, error) {
+	lock.token = rand.Text()
+	return lock.client.SetNX(ctx, lock.key, lock.token, ttl).Result()
 }
 
 // This has a bug for `holdfast test` to find: the key can change owners between GET and DEL.
-func unlock(ctx context.Context, client *redis.Client, key, token string) (bool, error) {
-	if owner, err := client.Get(ctx, key).Result(); owner != token {
+func (lock *MyLock) Unlock(ctx context.Context) (bool, error) {
+	if owner, err := lock.client.Get(ctx, lock.key).Result(); owner != lock.token {
 		return false, err
 	}
-	return true, client.Del(ctx, key).Err()
+	return true, lock.client.Del(ctx, lock.key).Err()
 }
 
-// "none" means that the lock does not report how long it is valid.
-// "limited" means that it retries until request.Wait has passed.
-func describe(config *Config) Description { return Description{Claim: "none", Wait: "limited"} }
-
-// Called once for each client. Returns its acquire function.
+// Called once for each process. Returns its acquire function.
 func connect(config *Config, nodes []Node) (Acquire, error) {
 	client := redis.NewClient(&redis.Options{Addr: nodes[0].Address()})
+	var locks sync.Map // One for each caller and key, so that state between acquires is tested.
 
 	return func(ctx context.Context, request Request) (*Lease, error) {
-		token := rand.Text()
+		kept, _ := locks.LoadOrStore([2]any{request.Caller, request.Key}, &MyLock{client: client, key: request.Key})
+		lock := kept.(*MyLock)
 		for deadline := time.Now().Add(request.Wait); ; time.Sleep(config.Retry) {
-			if locked, err := tryLock(ctx, client, request.Key, token, request.TTL); locked {
-				return &Lease{Release: func() (bool, error) { return unlock(ctx, client, request.Key, token) }}, nil
+			if locked, err := lock.TryLock(ctx, request.TTL); locked {
+				return &Lease{Release: func() (bool, error) { return lock.Unlock(ctx) }}, nil
 			} else if err != nil || time.Now().After(deadline) {
 				return nil, err
 			}

@@ -5,8 +5,35 @@ drivers=${here%/*}
 . "$drivers/state.sh"
 packages=$state/java/packages
 
-# A shipped driver has its own libraries. Others use CLASSPATH, or else those of the starter.
+# Sets $libraries to the classes and dependencies of the Maven module $module, and $sources to a
+# digest of the project. Maven takes seconds, so it runs only if that digest has changed.
+build_module() {
+  root=$module
+  while parent=$(project_of "$root" pom.xml) &&
+    grep -Eqs "<module>(\./)?${root#"$parent"/}/?<" "$parent/pom.xml"; do root=$parent; done
+  sources=$(cd "$root" && find . \( -name .git -o -name node_modules \) -prune -o -type f \
+    \( -name pom.xml -o -path '*/src/main/*' \) -printf '%p %T@ %i\n' | sort | sha256sum)
+  list=$module/target/holdfast/${sources%% *}
+  [ -z "$JAVA_HOME" ] || PATH=$JAVA_HOME/bin:$PATH # Maven compiles for this JDK.
+
+  [ -e "$list" ] || announce compiling
+  [ -e "$list" ] || (cd "$root" && flock 9 && { [ -e "$list" ] || run_maven; }) 9<"$root/pom.xml" || exit 1
+  libraries=$module/target/classes:$(cat "$list")
+}
+
+# Each module overwrites the list. The driver's is the last, because it depends on all others.
+run_maven() {
+  if [ -x mvnw ]; then maven=./mvnw; else maven=mvn; fi
+  rm -rf "${list%/*}"
+  MAVEN_OPTS="-XX:TieredStopAtLevel=1 $MAVEN_OPTS" $maven -B -q -pl ".${module#"$root"}" -am compile \
+    org.apache.maven.plugins:maven-dependency-plugin:3.8.1:build-classpath \
+    -Dmdep.outputFile="$list.new" >&2 3>&- 9<&- && mv "$list.new" "$list"
+}
+
+# A shipped driver has its own libraries. Others use CLASSPATH, or else their Maven project, or else
+# the Jedis of install.sh.
 name=
+sources=
 libraries=${CLASSPATH:-$packages/starter/*}
 if [ "${1%/*}" = "$here/drivers" ]; then
   name=$(basename "$1" .java)
@@ -16,10 +43,12 @@ if ! command -v java >/dev/null || [ ! -d "$packages/${name:-starter}" ]; then
   echo "the Java packages are not installed; run $drivers/install.sh java" >&2
   exit 127
 fi
+module=$(project_of "$1" pom.xml)
+[ -n "$CLASSPATH" ] || [ -z "$module" ] || [ "$module" = "$here" ] || build_module
 libraries=$libraries:$(echo "$packages"/starter/gson-*.jar)
 
 # The host searches $classes/driver for the driver, so its own classes are moved out of there.
-digest=$(echo "$name:$CLASSPATH" | cat - "$1" "$here"/host/*.java "$here/pom.xml" | sha256sum)
+digest=$(echo "$name:$CLASSPATH$sources" | cat - "$1" "$here"/host/*.java "$here/pom.xml" | sha256sum)
 classes=$state/java/classes/${digest%% *}
 if [ ! -d "$classes" ]; then
   mkdir -p "$classes.$$/driver" || exit
@@ -29,8 +58,8 @@ if [ ! -d "$classes" ]; then
     mv "$classes.$$/driver/holdfast" "$classes.$$" && mv -T "$classes.$$" "$classes" 2>/dev/null
   rm -rf "$classes.$$"
   [ -d "$classes" ] || exit 1
-  announce compiled
 fi
+announce compiled
 [ "$2" != --compile ] || exit 0
 
 # Java cannot open a descriptor by its number. The first options keep JVM messages off the channel,
@@ -44,6 +73,6 @@ exec ${HOLDFAST_RUNTIME:+"$HOLDFAST_RUNTIME"} java \
   -XX:GuaranteedSafepointInterval=86400000 -XX:AsyncDeflationInterval=86400000 \
   -XX:GuaranteedAsyncDeflationInterval=86400000 \
   ${HOLDFAST_RUNTIME:+-XX:CompileThresholdScaling=0.1 -XX:CompileCommand=quiet} \
-  -Dholdfast.compileNothing="$here/host/compile_nothing.json" \
+  -Dholdfast.compileNothing="$here/host/compile_nothing.json" -Dlogback.configurationFile="$here/host/logback.xml" \
   --add-opens java.base/java.lang=ALL-UNNAMED --add-opens java.base/java.util.concurrent=ALL-UNNAMED \
   -cp "$classes:$classes/driver:$libraries" holdfast.Host "$classes/driver" <&3 >&3

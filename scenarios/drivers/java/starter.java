@@ -1,45 +1,52 @@
-// A Holdfast driver. Replace tryLock() and unlock() with your own code, or import it.
+// A Holdfast driver for Jedis. Replace MyLock with your own lock, or import it.
+// If that renews itself, set "watchdog": true in the lock file.
 // scenarios/drivers/java/README.md describes this file.
-import holdfast.Config;
-import holdfast.Driver;
-import java.util.List;
-import java.util.UUID;
-import redis.clients.jedis.RedisClient;
+import holdfast.*;
+import java.util.*;
+import redis.clients.jedis.JedisPool;
 import redis.clients.jedis.params.SetParams;
 
-class MyLock implements Driver {
-  private RedisClient redis;
-  private long retryMs;
+class MyLock {
+  private final JedisPool pool;
+  private String key, token;
 
-  private boolean tryLock(String key, String token, long ttlMs) {
-    return redis.set(key, token, new SetParams().nx().px(ttlMs)) != null;
+  MyLock(JedisPool pool, String key) {
+    this.pool = pool;
+    this.key = key;
+  }
+
+  boolean tryLock(long ttlMs) {
+    token = UUID.randomUUID().toString();
+    try (var redis = pool.getResource()) {
+      return redis.set(key, token, new SetParams().nx().px(ttlMs)) != null;
+    }
   }
 
   // This has a bug for `holdfast test` to find: the key can change owners between GET and DEL.
-  private void unlock(String key, String token) {
-    if (!token.equals(redis.get(key))) throw new IllegalStateException("the lock has expired");
-    redis.del(key);
-  }
-
-  // "none" means that the lock does not report how long it is valid.
-  // "limited" means that it retries until waitMs has passed.
-  public Description describe(Config config) {
-    return new Description("none", "limited");
-  }
-
-  // Called once for each client.
-  public void connect(Config config, List<Node> nodes) {
-    redis = RedisClient.create(nodes.get(0).host, nodes.get(0).port);
-    retryMs = config.retryMs;
-  }
-
-  public Lease acquire(Request request) throws InterruptedException {
-    String token = UUID.randomUUID().toString();
-    long start = System.nanoTime();
-    while (!tryLock(request.key(), token, request.ttlMs())) {
-      if ((System.nanoTime() - start) / 1_000_000 >= request.waitMs()) return null;
-      Thread.sleep(retryMs);
+  void unlock() {
+    try (var redis = pool.getResource()) {
+      if (token.equals(redis.get(key))) redis.del(key);
     }
-    return new Lease(() -> unlock(request.key(), token));
+  }
+}
+
+class MyDriver implements Driver, AutoCloseable {
+  // One for each caller and key, so that state between acquires is tested.
+  private final ThreadLocal<Map<String, MyLock>> locks = ThreadLocal.withInitial(HashMap::new);
+  private JedisPool redis;
+
+  // Called once for each process.
+  public void connect(Config config, List<Node> nodes) {
+    redis = new JedisPool(nodes.get(0).host, nodes.get(0).port);
+  }
+
+  public Lease acquire(Request request) throws Exception {
+    var lock = locks.get().computeIfAbsent(request.key(), key -> new MyLock(redis, key));
+    return request.retry(() -> lock.tryLock(request.ttlMs())) ? new Lease(lock::unlock) : null;
+  }
+
+  // Ends all threads of the client and of your lock.
+  public void close() {
+    redis.close();
   }
 }

@@ -1,4 +1,4 @@
-// The types of a Holdfast driver, for editors. scenarios/drivers/node/README.md has the details.
+// The types of a Holdfast driver, for editors.
 
 export interface Config {
   ttlMs: number;
@@ -25,14 +25,17 @@ type Feature = "multipleNodes" | "sentinel" | "cluster" | "watchdog" | "extend" 
 
 export interface Description
   extends Partial<Record<Feature | "reentrant" | "acquireAll" | "readMode", boolean>> {
-  claim: "none" | "deadline" | "until_lost";
+  claim?: "none" | "deadline" | "until_lost";
   wait?: "limited" | "once" | "unlimited";
   /** The key on the server, such as "mutex:$key". By default, it is inferred. */
   key?: string | false;
   permits?: number;
   options?: Record<string, "number" | "string" | "boolean">;
+  /** Sets of options that Holdfast tries as fixes. */
   fixes?: Record<string, unknown>[];
+  /** The packages whose versions the reports show. By default, they are guessed. */
   packages?: string[];
+  /** A message that rejects this configuration. */
   unsupported?: string;
 }
 

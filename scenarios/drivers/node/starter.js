@@ -1,41 +1,46 @@
-// A Holdfast driver. Replace tryLock() and unlock() with your own code, or import it.
+// A Holdfast driver. Replace MyLock with your own lock, or import it.
+// If that renews itself, set "watchdog": true in the lock file.
 // scenarios/drivers/node/README.md describes this file.
 "use strict";
 
 const { randomUUID } = require("node:crypto");
-const { setTimeout: sleep } = require("node:timers/promises");
+const timers = require("node:timers/promises");
 const Redis = require("ioredis");
 
-async function tryLock(redis, key, ttlMs) {
-  const token = randomUUID();
-  return (await redis.set(key, token, "PX", ttlMs, "NX")) ? token : null;
+class MyLock {
+  constructor(redis, key) {
+    this.redis = redis;
+    this.key = key;
+  }
+
+  async tryLock(ttlMs) {
+    this.token = randomUUID();
+    return (await this.redis.set(this.key, this.token, "PX", ttlMs, "NX")) !== null;
+  }
+
+  // This has a bug for `holdfast test` to find: the key can change owners between GET and DEL.
+  async unlock() {
+    if ((await this.redis.get(this.key)) !== this.token) return false;
+    return (await this.redis.del(this.key)) === 1;
+  }
 }
 
-// This has a bug for `holdfast test` to find: the key can change owners between GET and DEL.
-async function unlock(redis, key, token) {
-  if ((await redis.get(key)) !== token) return false;
-  return (await redis.del(key)) === 1;
-}
-
-// "none" means that the lock does not report how long it is valid.
-// "limited" means that it retries until waitMs has passed.
-/** @type {import("./holdfast").Describe} */
-exports.describe = () => ({ claim: "none", wait: "limited" });
-
-// Called once for each client. Returns its acquire function.
-/** @type {import("./holdfast").Connect} */
+// Called once for each process. Returns its acquire function.
+/** @type {import("./holdfast.js").Connect} */
 exports.connect = ({ nodes: [{ host, port }], retryMs }) => {
   const redis = new Redis({ host, port }).on("error", () => {});
+  // One for each caller and key, so that state between acquires is tested.
+  const locks = {};
 
   // For a lock that is used as `withLock(key, async () => { ... })`, the whole function is:
   //   return ({ key, ttlMs, hold }) => hold((body) => withLock(redis, key, ttlMs, body));
-  return async ({ key, ttlMs, waitMs }) => {
+  return async ({ caller, key, ttlMs, waitMs }) => {
+    const lock = (locks[`${caller} ${key}`] ??= new MyLock(redis, key));
     const deadline = performance.now() + waitMs;
-    for (;;) {
-      const token = await tryLock(redis, key, ttlMs);
-      if (token) return { token, release: () => unlock(redis, key, token) };
+    while (!(await lock.tryLock(ttlMs))) {
       if (performance.now() >= deadline) return null;
-      await sleep(retryMs);
+      await timers.setTimeout(retryMs);
     }
+    return { release: () => lock.unlock() };
   };
 };

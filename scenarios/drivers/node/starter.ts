@@ -1,39 +1,44 @@
-// A Holdfast driver. Replace tryLock() and unlock() with your own code, or import it.
+// A Holdfast driver. Replace MyLock with your own lock, or import it.
+// If that renews itself, set "watchdog": true in the lock file.
 // scenarios/drivers/node/README.md describes this file.
 
 import { randomUUID } from "node:crypto";
-import { setTimeout as sleep } from "node:timers/promises";
+import * as timers from "node:timers/promises";
 import { Redis } from "ioredis";
-import type { Connect, Describe } from "./holdfast.js";
+import type { Connect } from "./holdfast.js";
 
-async function tryLock(redis: Redis, key: string, ttlMs: number) {
-  const token = randomUUID();
-  return (await redis.set(key, token, "PX", ttlMs, "NX")) ? token : null;
+class MyLock {
+  private token = "";
+
+  constructor(private redis: Redis, private key: string) {}
+
+  async tryLock(ttlMs: number) {
+    this.token = randomUUID();
+    return (await this.redis.set(this.key, this.token, "PX", ttlMs, "NX")) !== null;
+  }
+
+  // This has a bug for `holdfast test` to find: the key can change owners between GET and DEL.
+  async unlock() {
+    if ((await this.redis.get(this.key)) !== this.token) return false;
+    return (await this.redis.del(this.key)) === 1;
+  }
 }
 
-// This has a bug for `holdfast test` to find: the key can change owners between GET and DEL.
-async function unlock(redis: Redis, key: string, token: string) {
-  if ((await redis.get(key)) !== token) return false;
-  return (await redis.del(key)) === 1;
-}
-
-// "none" means that the lock does not report how long it is valid.
-// "limited" means that it retries until waitMs has passed.
-export const describe: Describe = () => ({ claim: "none", wait: "limited" });
-
-// Called once for each client. Returns its acquire function.
+// Called once for each process. Returns its acquire function.
 export const connect: Connect = ({ nodes: [{ host, port }], retryMs }) => {
   const redis = new Redis({ host, port }).on("error", () => {});
+  // One for each caller and key, so that state between acquires is tested.
+  const locks: Record<string, MyLock> = {};
 
   // For a lock that is used as `withLock(key, async () => { ... })`, the whole function is:
   //   return ({ key, ttlMs, hold }) => hold((body) => withLock(redis, key, ttlMs, body));
-  return async ({ key, ttlMs, waitMs }) => {
+  return async ({ caller, key, ttlMs, waitMs }) => {
+    const lock = (locks[`${caller} ${key}`] ??= new MyLock(redis, key));
     const deadline = performance.now() + waitMs;
-    for (;;) {
-      const token = await tryLock(redis, key, ttlMs);
-      if (token) return { token, release: () => unlock(redis, key, token) };
+    while (!(await lock.tryLock(ttlMs))) {
       if (performance.now() >= deadline) return null;
-      await sleep(retryMs);
+      await timers.setTimeout(retryMs);
     }
+    return { release: () => lock.unlock() };
   };
 };

@@ -8,6 +8,8 @@
 #include <fstream>
 #include <iterator>
 #include <ranges>
+#include <regex>
+#include <set>
 
 #include "scenarios/src/clients/external/description.h"
 #include "scenarios/src/model/checkout.h"
@@ -32,7 +34,8 @@ constexpr auto kPackageFolders =
 constexpr auto kClientPackages = std::to_array<std::string_view>(
     {"/redis/", "/valkey/", "/aioredis/", "/coredis/", "/ioredis/", "/iovalkey/", "/@redis/",
      "/standard-as-callback/", "/go-redis/", "/redigo@", "/rueidis@", "/valkey-go@", "/lettuce/",
-     "/redisson/", "/netty/", "/reactor/", "/predis/"});
+     "/redisson/", "/netty/", "/reactor/", "/predis/", "/Predis/",
+     "/Illuminate/Redis/Connections/"});
 
 // Returns the path that reports show: within its package, or from the working directory.
 std::string short_path(const std::string& file) {
@@ -60,11 +63,35 @@ bool is_users(const Frame& frame) {
          !model::is_below(frame.file, external::drivers_folder());
 }
 
+// Returns true for a function that sends any script, such as Symfony's RedisStore::evaluate.
+bool is_script_wrapper(const Frame& frame) {
+  constexpr std::size_t kLongestName = 200;  // std::regex recurses for each character.
+  static const std::regex name(
+      R"((.*\W)?_*(eval(uate|sha|write\w*)?|(eval|run|exec|execute|call)_?(lua|script)))",
+      std::regex::icase);
+  return frame.function.size() <= kLongestName && std::regex_match(frame.function, name);
+}
+
+// Returns the folders that may be Java modules of the driver's project, nearest first.
+std::vector<fs::path> module_folders(const fs::path& driver) {
+  std::vector<fs::path> folders{driver.parent_path()};
+  for (fs::path above = folders[0]; above.has_relative_path(); above = above.parent_path()) {
+    const auto has = [&](const char* file) { return model::is_file(above / file); };
+    if (!has("pom.xml") && !has("settings.gradle") && !has("settings.gradle.kts")) continue;
+    std::error_code unreadable;
+    const std::set<fs::path> modules(fs::directory_iterator(above, unreadable),
+                                     fs::directory_iterator());
+    folders.push_back(above);
+    folders.insert(folders.end(), modules.begin(), modules.end());
+  }
+  folders.insert(folders.end(), {fs::current_path(), fs::path(model::checkout_root())});
+  return folders;
+}
+
 // Java names a file only by its package. Returns the file in the user's project, or else `file`.
 std::string with_source_root(const std::string& file, const model::DriverSpec& driver) {
   if (file.starts_with('/') || driver.file.empty()) return file;
-  for (const fs::path folder : {fs::path(driver.file).parent_path().string(),
-                                fs::current_path().string(), model::checkout_root()}) {
+  for (const fs::path& folder : module_folders(driver.file)) {
     for (const char* root : {"", "src/main/java", "src/main/kotlin", "src"}) {
       if (model::is_file(folder / root / file)) return (folder / root / file).lexically_normal();
     }
@@ -170,6 +197,9 @@ report::SourceLocation locate_command(const model::Scenario& scenario,
   if (!is_wait) {
     const std::string name = message.text.substr(0, message.text.find(' '));
     frames = frames_of_sender(probed(message.sent, name), command.is_in_call);
+    const auto caller = std::ranges::find_if_not(frames, is_script_wrapper);
+    if (boost::istarts_with(name, "EVAL") && caller != frames.end())
+      frames.erase(frames.begin(), caller);
   }
   report::SourceLocation location = describe_location(std::move(frames), *driver);
   location.is_wait = is_wait;

@@ -1,12 +1,12 @@
 // `holdfast new` writes a starter driver, or prints a commented scenario.
 #include <fmt/format.h>
 
-#include <algorithm>
 #include <boost/algorithm/string/erase.hpp>
 #include <boost/algorithm/string/replace.hpp>
-#include <cctype>
+#include <climits>
 #include <filesystem>
 #include <nlohmann/json.hpp>
+#include <regex>
 #include <stdexcept>
 
 #include "reports/render/output_files.h"
@@ -23,71 +23,115 @@ namespace fs = std::filesystem;
 constexpr const char* kNewUsage =
     "usage: holdfast new NAME [--driver python|node|typescript|go|java|php | --app]";
 
-// Returns the nearest file with this name in the working directory or above it, or "".
-std::string project_file(const char* name) {
-  for (fs::path folder = fs::current_path(); folder.has_relative_path();
+// Returns the nearest file with this name in the folder of `starter` or above it, or "".
+fs::path project_file(const fs::path& starter, const char* name) {
+  for (fs::path folder = fs::absolute(starter).parent_path(); folder.has_relative_path();
        folder = folder.parent_path()) {
     if (model::is_file(folder / name)) return folder / name;
   }
   return "";
 }
 
-// The text of each new file, by its path. The first is the driver.
-using NewFiles = std::vector<std::pair<std::string, std::string>>;
-
-// Returns a starter that suits the project, and the types that an editor needs for it. Without a
-// language, it is an application.
-NewFiles starter_files(const std::string& name, const std::string& language) {
-  const auto shipped = [](const std::string& file) {
-    const fs::path path = external::drivers_folder() / file;
-    if (auto text = model::read_text_file(path)) return *text;
-    throw std::runtime_error("cannot read " + path.string() + "; reinstall or set HOLDFAST_DATA");
-  };
-
-  if (language.empty()) {
-    const std::string file = shipped("application/starter.json");
-    return {{name + ".py", shipped("application/starter.py")},
-            {name + ".json", boost::replace_all_copy(file, "starter.py", name + ".py")}};
-  }
-  if (language == "python") {
-    return {{name + ".py", shipped("python/starter.py")},
-            {"holdfast_driver.pyi", shipped("python/holdfast_driver/__init__.py")}};
-  }
-  if (language == "node" || language == "typescript") {
-    const auto package =
-        nlohmann::json::parse(model::read_text_file(project_file("package.json")).value_or(""),
-                              nullptr, /*allow_exceptions=*/false);
-    std::string extension =
-        package.contains("type") && package["type"] == "module" ? ".mjs" : ".js";
-    if (language == "typescript" || !project_file("tsconfig.json").empty()) extension = ".ts";
-    return {{name + extension, shipped("node/starter" + extension)},
-            {"holdfast.d.ts", shipped("node/holdfast.d.ts")}};
-  }
-  if (language == "go" && !project_file("go.mod").empty()) {
-    // Go's tools resolve names only within a package, so the driver gets one, with a copy of the
-    // host.
-    const auto in_package = [&](const char* file) {
-      return boost::erase_first_copy(shipped(file), "//go:build ignore\n\n");
-    };
-    return {{name + "/driver.go", in_package("go/starter.go")},
-            {name + "/holdfast.go", in_package("go/host/host.go")}};
-  }
-  if (language != "go" && language != "java" && language != "php") {
-    bad_input("new: --driver " + language + ": expected python, node, typescript, go, java or php");
-  }
-  return {{name + "." + language, shipped(language + "/starter." + language)}};
+std::string project_text(const fs::path& starter, const char* name) {
+  return model::read_text_file(project_file(starter, name)).value_or("");
 }
 
-// Writes a starter driver and its lock file to the working directory. Overwrites nothing.
+std::string shipped_text(const std::string& file) {
+  const fs::path path = external::drivers_folder() / file;
+  if (auto text = model::read_text_file(path)) return *text;
+  throw std::runtime_error("cannot read " + path.string() + "; reinstall or set HOLDFAST_DATA");
+}
+
+// A path and its text.
+using NewFile = std::pair<std::string, std::string>;
+
+// Returns the starter in the project's kind of module.
+NewFile node_starter(const std::string& name, bool is_typescript) {
+  if (is_typescript || !project_file(name, "tsconfig.json").empty()) {
+    return {name + ".ts", shipped_text("node/starter.ts")};
+  }
+  std::string text = shipped_text("node/starter.js");
+  const auto package = nlohmann::json::parse(project_text(name, "package.json"), nullptr,
+                                             /*allow_exceptions=*/false);
+  if (!package.contains("type") || package["type"] != "module") return {name + ".js", text};
+
+  text =
+      std::regex_replace(text, std::regex(R"(const (.*) = require\((.*)\))"), "import $1 from $2");
+  boost::erase_first(text, "\"use strict\";\n");
+  return {name + ".mjs", boost::replace_all_copy(text, "exports.", "export const ")};
+}
+
+// Returns the starter for the Redis client that the project's build file names.
+std::string java_starter(const std::string& name) {
+  const std::string build = project_text(name, "pom.xml") + project_text(name, "build.gradle") +
+                            project_text(name, "build.gradle.kts");
+  if (build.find("org.redisson") != build.npos) return shipped_text("java/starter-redisson.java");
+  if (build.find("data-redis") != build.npos) return shipped_text("java/starter-spring.java");
+  return shipped_text("java/starter.java");
+}
+
+// Returns the starter for Laravel, or else for the Redis client that composer.json names.
+std::string php_starter(const std::string& name) {
+  constexpr const char* kLaravel = "bootstrap/app.php";
+  if (const fs::path app = project_file(name, kLaravel); !app.empty()) {
+    const std::string path = fs::relative(app, fs::absolute(name).parent_path());
+    return boost::replace_all_copy(shipped_text("php/starter-laravel.php"), kLaravel, path);
+  }
+  const bool has_predis = project_text(name, "composer.json").find("\"predis") != std::string::npos;
+  return shipped_text(has_predis ? "php/starter-predis.php" : "php/starter.php");
+}
+
+// Returns a starter that suits the project, and then the types that an editor needs for it. Without
+// a language, it is an application.
+std::vector<NewFile> starter_files(const std::string& name, const std::string& language) {
+  const fs::path folder = fs::path(name).parent_path();
+  if (language.empty()) {
+    const std::string file = shipped_text("application/starter.json");
+    const std::string program = fs::path(name + ".py").filename();
+    return {{name + ".py", shipped_text("application/starter.py")},
+            {name + ".json", boost::replace_all_copy(file, "starter.py", program)}};
+  }
+  if (language == "python") {
+    return {{name + ".py", shipped_text("python/starter.py")},
+            {folder / "holdfast_driver.pyi", shipped_text("python/holdfast_driver/__init__.py")}};
+  }
+  if (language == "node" || language == "typescript") {
+    return {node_starter(name, language == "typescript"),
+            {folder / "holdfast.d.ts", shipped_text("node/holdfast.d.ts")}};
+  }
+  if (language == "java") return {{name + ".java", java_starter(name)}};
+  if (language == "php") return {{name + ".php", php_starter(name)}};
+  if (language != "go") {
+    bad_input("new: --driver " + language + ": expected python, node, typescript, go, java or php");
+  }
+  if (project_file(name, "go.mod").empty()) return {{name + ".go", shipped_text("go/starter.go")}};
+
+  // Go's tools resolve names only within a package, so the driver gets one, with a copy of the
+  // host.
+  const auto in_package = [](const char* file) {
+    return boost::erase_first_copy(shipped_text(file), "//go:build ignore\n\n");
+  };
+  return {{name + "/driver.go", in_package("go/starter.go")},
+          {name + "/holdfast.go", in_package("go/host/host.go")}};
+}
+
+// Writes a starter driver and its lock file below the working directory. Overwrites nothing.
 int write_starter(const std::string& name, const std::string& language) {
-  NewFiles files = starter_files(name, language);
+  std::vector<NewFile> files = starter_files(name, language);
   const std::string code = files.front().first, json = name + ".json";
   const auto is_taken = [](const std::string& file) { return exists(fs::symlink_status(file)); };
   for (const std::string& file : {code, json}) {
     if (is_taken(file)) bad_input("new: " + file + " already exists; choose another name");
   }
 
-  if (!language.empty()) files.emplace_back(json, model::starter_lock_file(code));
+  const std::string stem = fs::path(name).filename();
+  const std::regex imports_itself("\n(import|from) " + stem + "\\s");
+  if (code.ends_with(".py") && std::regex_search(files.front().second, imports_itself)) {
+    bad_input("new: " + code + " would hide the Python module " + stem + "; choose another name");
+  }
+
+  const std::string driver = stem + code.substr(name.size());  // As seen from the lock file.
+  if (!language.empty()) files.emplace_back(json, model::starter_lock_file(driver));
   exit_on_error(report::create_folder(".", fs::path(code).parent_path()));
   for (const auto& [file, text] : files) {
     if (!is_taken(file)) exit_on_error(report::write_file(file, text));  // Locks share their types.
@@ -119,11 +163,11 @@ int new_command(const Arguments& arguments) {
 
   // The name becomes part of file names and of suggested commands.
   const std::string& name = names[0];
-  const bool good = !name.empty() && std::all_of(name.begin(), name.end(), [](unsigned char c) {
-    return std::isalnum(c) != 0 || c == '-' || c == '_' || c == '.';
-  });
-  if (!good || name.starts_with("-")) {
-    bad_input("new: '" + name + "': expected a name of letters, digits, '-', '_' and '.'");
+  const std::regex path_below(R"((\./)?(\w[\w.-]*/)*\w[\w.-]*)");
+  if (name.size() > PATH_MAX || !std::regex_match(name, path_below)) {
+    bad_input("new: '" + name +
+              "': expected a name of letters, digits, '-', '_' and '.', or a path below this "
+              "folder, such as tests/mylock");
   }
 
   if (values.contains("app")) return write_starter(name, "");
@@ -131,7 +175,7 @@ int new_command(const Arguments& arguments) {
     const auto language = values["driver"].as<std::string>();
     return write_starter(name, language.empty() ? "\"\"" : language);
   }
-  print(model::starter_scenario(name));
+  print(model::starter_scenario(fs::path(name).filename().native()));
   return kOk;
 }
 

@@ -64,8 +64,12 @@ constexpr std::string_view kLockFile = R"({
   // The Redis servers. To add a replica: "n1r": { "replica_of": "n1" }.
   "servers": { "n1": {} },
 
-  // The TTL that your lock is asked for, and its delay between two attempts.
-  "lock": { "driver": "NAME", "ttl": "5s", "retry": "200ms" },
+  "lock": {
+    "driver": "NAME",
+    "ttl": "5s",        // The TTL that your lock uses.
+    "retry": "200ms",   // Its delay between two attempts.
+    "watchdog": false   // Set to true if your lock renews itself. Otherwise that is not tested.
+  },
 
   // The findings that must not fail the test, as in "stalled-waiter": "The reason".
   "accept": {}

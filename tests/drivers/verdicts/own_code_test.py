@@ -39,16 +39,19 @@ CRASH = {
 class Project(unittest.TestCase):
     """A folder with the starter of a language."""
 
-    def start(self, language, **files):
+    def start(self, language, name="mylock", tree=None, **files):
+        """Runs `holdfast new` among the files of `tree`, and those that are named like go_mod."""
         self.folder = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
-        for name, text in files.items():
-            (self.folder / name.replace("_", ".")).write_text(text)
-        wrote = holdfast("new", "mylock", "--driver", language, cwd=self.folder).stdout
+        for path, text in ({key.replace("_", "."): text for key, text in files.items()} | (tree or {})).items():
+            (self.folder / path).parent.mkdir(parents=True, exist_ok=True)
+            (self.folder / path).write_text(text)
+        wrote = holdfast("new", name, "--driver", language, cwd=self.folder).stdout
         self.driver = self.folder / re.match(r"Wrote (\S+)", wrote)[1]
 
-    def edit(self, old, new):
-        self.assertIn(old, self.driver.read_text())
-        self.driver.write_text(self.driver.read_text().replace(old, new))
+    def edit(self, old, new, file=None):
+        file = file or self.driver
+        self.assertIn(old, file.read_text())
+        file.write_text(file.read_text().replace(old, new))
 
     def holdfast(self, command, status, lock=None, **keys):
         lock = {"driver": str(self.driver.relative_to(self.folder)), "ttl": "1s", **(lock or {})}
@@ -74,22 +77,22 @@ class Python(Project):
             while not done.wait(request.ttl / 3):
                 client.pexpire(request.key, round(request.ttl * 1000))
         threading.Thread(target=heartbeat, daemon=True).start()
-        return Lease(token=token, release=lambda: done.set() or unlock("""
+        return Lease(release=lambda: done.set() or lock.unlock())"""
 
     def setUp(self):
         self.start("python")
         self.edit("import time", "import logging, threading, time")
 
     def test_line_is_in_the_terminal_the_page_and_a_saved_report(self):
-        self.assert_line("client.delete(key)")
+        self.assert_line("client.delete(")
         page = self.folder / "reports-out/mylock-sim-seed-1.html"
         first = page.read_text()
-        self.assertRegex(first, r'(?s)<mark> +\d+ +return client.get.*id="timeline".*class="faulty')
+        self.assertRegex(first, r'(?s)<mark> +\d+ +return self.client.get.*id="timeline".*class="faulty')
         subprocess.run([HOLDFAST, "report", "reports-out"], cwd=self.folder, check=True, capture_output=True)
         self.assertEqual(page.read_text(), first)
 
     def test_line_of_a_watchdog_that_nobody_declared(self):
-        self.edit("\n        return Lease(token=token, release=lambda: unlock(", self.HEARTBEAT)
+        self.edit("\n        return Lease(release=lock.unlock)", self.HEARTBEAT)
         self.assertIn('If that is a renewal, set "watchdog": true', self.holdfast("test --budget 1runs", 1))
         self.assert_line("client.pexpire", PAUSE_IN_HOLD, lock={"watchdog": True})
 
@@ -105,9 +108,9 @@ class Python(Project):
         self.edit('node["host"], node["port"], socket_timeout=0.25', 'host=node["host"], port=node["port"]')
         for old in ("def try_lock", "def unlock", "def acquire"):
             self.edit(old, "async " + old)
-        for old in ("client.set(", "client.get(", "client.delete(", "try_lock(client, request"):
+        for old in ("self.client.", "lock.try_lock("):
             self.edit(old, "await " + old)
-        self.assert_line("client.delete(key)")
+        self.assert_line("client.delete(")
 
     def test_calls_of_one_caller_share_their_context_and_their_task(self):
         self.driver.write_text((HERE / "token_in_context.py").read_text())
@@ -157,12 +160,48 @@ class Python(Project):
         self.assertIn("B:   request = Request(key='job'", text)
         self.assertRegex((self.folder / "reports-out/mylock-sim-seed-1.html").read_text(), 'mark printed.*mine: print')
 
+    def test_starter_in_a_subfolder_has_its_files_beside_it(self):
+        self.start("python", "tests/locks/job")
+        self.assertEqual(sorted(os.listdir(self.driver.parent)), ["holdfast_driver.pyi", "job.json", "job.py"])
+        self.assertIn('"driver": "job.py"', self.driver.with_suffix(".json").read_text())
+
+    def test_starter_neither_hides_a_module_nor_leaves_the_folder(self):
+        for name, error in (("redis", "would hide"), ("a/uuid", "would hide"), ("a/../../b", "below"), ("/a", "below")):
+            result = holdfast("new", name, "--driver", "python", cwd=self.folder)
+            self.assertEqual((result.returncode, error in result.stdout), (2, True), result.stdout)
+
+    def test_each_caller_keeps_one_lock_object_for_a_key(self):
+        self.edit("= client, key", "= client, key; print('new object')")
+        turn = [{"acquire": "job"}, {"release": "job"}]
+        clients = {"A": 2 * turn, "B": {"process": "A", "steps": 2 * turn}}
+        self.assertEqual(self.holdfast("run --seeds 1 --trace", 0, clients=clients).count("new object"), 2)
+
+    def test_lock_file_alone_declares_a_watchdog_in_a_live_run(self):
+        self.holdfast("run --world live", 0, {"watchdog": True}, worlds=["live"], clients={"A": PAUSE["clients"]["A"]})
+
+    def test_hidden_variable_names_the_fix(self):
+        self.edit("    node =", '    import os; os.environ["REDIS_URL"]\n    node =')
+        self.enterContext(unittest.mock.patch.dict(os.environ, REDIS_URL="redis://localhost"))
+        self.assertIn("HOLDFAST_PASS_ENV=REDIS_URL", self.holdfast("test", 3))
+        os.environ["HOLDFAST_PASS_ENV"] = "REDIS_URL"
+        self.holdfast("run --seeds 1", 0, clients=CRASH["clients"])
+
+    def test_wrong_result_of_acquire_has_no_traceback(self):
+        self.edit("Lease(release=lock.unlock)", '"token"')
+        self.assertRegex(self.holdfast("test", 3), r"must return a Lease or None, not 'token'\n\Z")
+
+    def test_line_is_the_caller_of_a_wrapper_for_scripts(self):
+        self.edit("self.client.delete(self.key) == 1", """self._evaluate("return redis.call('DEL', KEYS[1])")
+    def _evaluate(self, script):
+        return self.client.eval(script, 1, self.key)""")
+        self.assert_line("self._evaluate(")
+
     def test_typo_is_an_error_in_the_set_up(self):
-        self.edit("unlock(client, request.key", "unlock(client, request.name")
+        self.edit("lock.unlock", "lambda: lock.unlock(request.name)")
         self.assertRegex(self.holdfast("test", 3), r'mylock.py", line \d+, in <lambda>\n.*request.name')
 
     def test_exception_of_the_lock_fails_its_call_with_a_traceback(self):
-        self.edit("client.get(key) == token.encode()", "client.get(key).decode() == token")
+        self.edit("get(self.key) == self.token", "get(self.key).decode() == self.token.decode()")
         clients = {"A": [{"acquire": "job"}, {"work": "2s"}, {"release": "job"}]}
         text = self.holdfast("run --seeds 1 --trace", 0, clients=clients)
         self.assertRegex(text, r'(?s)A: Traceback.*in unlock.*A: AttributeError')
@@ -199,21 +238,20 @@ class Python(Project):
 
 
 class OtherLanguages(Project):
-    def setUp(self):
-        os.environ["HOLDFAST_DRIVER_TIMEOUT"] = "2m"  # For the compilers.
-
     def test_commonjs(self):
         self.start("node")
-        self.assert_line("redis.del(key)")
-        self.edit("await sleep(retryMs)", "await sleep(waitMs)")
-        self.assert_line("await sleep(", CRASH, "blocked at")
-        self.edit("redis.get(key)", "redis.gett(key)")
-        self.assertRegex(self.holdfast("test", 3), r"gett is not a function\n +at unlock .*mylock.js:\d+")
+        self.assert_line("redis.del(")
+        self.edit("setTimeout(retryMs)", "setTimeout(waitMs)")
+        self.assert_line("setTimeout(", CRASH, "blocked at")
+        self.edit("redis.get(", "redis.gett(")
+        self.assertRegex(self.holdfast("test", 3), r"gett is not a function\n +at MyLock.unlock .*mylock.js:\d+")
+        self.edit("{ release: () => lock.unlock() }", '"token"')
+        self.assertRegex(self.holdfast("test", 3), r"acquire must return .*\n\Z")
 
     def test_es_module(self):
         self.start("node", package_json='{"type": "module"}')
         self.assertEqual(self.driver.suffix, ".mjs")
-        self.assert_line("redis.del(key)")
+        self.assert_line("redis.del(")
 
     def test_typescript_module_with_a_callback_lock_and_a_watchdog(self):
         self.start("node", tsconfig_json="{}", lock_ts="""
@@ -241,15 +279,17 @@ export async function withLock(redis: any, key: string, ttlMs: number, body: Bod
 
     def test_java(self):
         self.start("java")
-        self.assert_line("redis.del(key)")
-        self.edit("Thread.sleep(retryMs)", "Thread.sleep(request.waitMs())")
+        self.assert_line("redis.del(")
+        self.edit("return request.retry(", "if (lock.tryLock(1000)) return new Lease(lock::unlock);\n"
+                                           "Thread.sleep(request.waitMs());\nreturn request.retry(")
         self.assert_line("Thread.sleep(", CRASH, "blocked at")
 
     def test_php(self):
         self.start("php")
-        self.edit("return $redis->get($key) === $token && $redis->del($key) === 1;",
-                  "if ($redis->get($key) === $token) {\n$redis->del($key);\n}\nreturn true;")
-        self.assert_line("$redis->del(")
+        self.edit(" && $this->redis->del(", "\n&& $this->redis->del(")
+        self.assert_line("redis->del(")
+        self.edit(r"new Holdfast\Lease(release: $lock->unlock(...))", "'token'")
+        self.assertRegex(self.holdfast("test", 3), r"must return a Lease or null, not string\n\Z")
 
 
 if __name__ == "__main__":

@@ -3,7 +3,7 @@
 // The host speaks the wire protocol for a Go driver. launch.sh compiles it into the driver's
 // package, which defines:
 //
-//	func describe(config *Config) Description
+//	func describe(config *Config) Description // Optional.
 //	func connect(config *Config, nodes []Node) (Acquire, error)
 //
 // The first acquire calls connect. If that fails, so does the acquire, and the next calls it again.
@@ -109,6 +109,9 @@ type Lease struct {
 // concurrently. A "cancel" fault cancels the context, which otherwise never ends.
 type Acquire func(context.Context, Request) (*Lease, error)
 
+// hostDescribe is replaced by the driver's describe, if it has one.
+var hostDescribe = func(*Config) Description { return Description{} }
+
 type hostFields = map[string]any
 
 // hostMessage has the fields of all messages from Holdfast.
@@ -201,7 +204,8 @@ func (session *hostSession) send(kind string, fields hostFields) {
 }
 
 func (session *hostSession) hello(config *Config) {
-	description := describe(config)
+	description := hostDescribe(config)
+	description.Claim = cmp.Or(description.Claim, "none")
 	if problem := cmp.Or(config.invalid, description.Unsupported); problem != "" {
 		session.send("unsupported", hostFields{"message": problem})
 		return

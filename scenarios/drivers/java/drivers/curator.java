@@ -57,7 +57,7 @@ class CuratorDriver implements Driver {
     client.blockUntilConnected();
     // Load the classes before the scenario's time starts.
     var key = List.of("warm-up-" + ProcessHandle.current().pid());
-    acquire(new Request(key, false, 0, ttlMs, ttlMs, () -> {}, null)).release.close();
+    acquire(new Request(key, false, 0, ttlMs, ttlMs, 0, () -> {}, null)).release.close();
   }
 
   @Override

@@ -16,7 +16,9 @@ import java.util.function.LongSupplier;
  */
 public interface Driver {
   /** Throws IllegalArgumentException, with the fix as its message, to reject the settings. */
-  Description describe(Config config);
+  default Description describe(Config config) {
+    return new Description("none", null);
+  }
 
   /** Creates the library's clients. If this throws, the next acquire calls it again. */
   void connect(Config config, List<Node> nodes) throws Exception;
@@ -68,12 +70,35 @@ public interface Driver {
    * An acquire of one lock for all keys. Any thread may run onLost when the library reports a loss,
    * and onRenewed when it has moved Lease.expiresAt in the background.
    */
-  record Request(List<String> keys, boolean read, int caller, long ttlMs, long waitMs,
+  record Request(List<String> keys, boolean read, int caller, long ttlMs, long waitMs, long retryMs,
       Runnable onLost, Runnable onRenewed) {
     /** Returns the first key, which is the only one without ACQUIRE_ALL. */
     public String key() {
       return keys.get(0);
     }
+
+    /** Repeats an attempt every retryMs. Returns false if none has succeeded within waitMs. */
+    public boolean retry(Callable<Boolean> attempt) throws Exception {
+      long start = System.nanoTime();
+      while (!attempt.call()) {
+        if ((System.nanoTime() - start) / 1_000_000 >= waitMs) return false;
+        Thread.sleep(retryMs);
+      }
+      return true;
+    }
+
+    /**
+     * Runs withLock in a new thread, and keeps it inside its body until the release. Returns null
+     * if it returns without having run the body, and throws what it throws.
+     */
+    public Lease hold(WithLock withLock) throws Exception {
+      return new Hold(withLock).enter();
+    }
+  }
+
+  /** Takes a lock, runs the body, and releases the lock. */
+  interface WithLock {
+    void run(Runnable body) throws Exception;
   }
 
   /** An acquired lock. Its release and extend fail by throwing. */

@@ -5,7 +5,8 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 
 import com.google.gson.Gson;
 import com.google.gson.GsonBuilder;
-import com.google.gson.JsonParser;
+import com.google.gson.JsonElement;
+import com.google.gson.annotations.SerializedName;
 import holdfast.Driver.Feature;
 import holdfast.Driver.Lease;
 import java.io.BufferedReader;
@@ -38,6 +39,7 @@ public final class Host {
     String type, key, mode;
     long id, lock, seed;
     int caller;
+    @SerializedName("throws") boolean bodyThrows;
     double ttlMs, waitMs;
     List<String> keys;
     List<Driver.Node> nodes, warmUp;
@@ -130,7 +132,7 @@ public final class Host {
 
   /** Reads from a tree, which truncates fractions of a millisecond instead of rejecting them. */
   private Config parseConfig(String hello) {
-    return gson.fromJson(JsonParser.parseString(hello), Config.class);
+    return gson.fromJson(gson.fromJson(hello, JsonElement.class), Config.class);
   }
 
   /** Seeds the JDK's shared generators, which all runs would otherwise inherit from the snapshot. */
@@ -150,6 +152,7 @@ public final class Host {
     var frames = new ArrayList<Object>();
     boolean inCall = false;
     for (StackTraceElement frame : stack) {
+      if (Hold.isWaiting(frame)) break;
       String type = frame.getClassName();
       int nameStart = type.lastIndexOf('.') + 1;
       inCall |= type.startsWith("holdfast.");
@@ -221,7 +224,11 @@ public final class Host {
           if (lease.extend == null) exit("error", new Error("EXTEND requires Lease.extend"));
           lease.extend.close();
         }
-        default -> leases.remove(call.lock).release.close();
+        default -> {
+          leases.remove(call.lock);
+          if (call.bodyThrows && lease.release instanceof Hold hold) hold.closeByThrowing();
+          else lease.release.close();
+        }
       }
     } catch (Exception error) {
       error.printStackTrace();
@@ -255,8 +262,8 @@ public final class Host {
     };
     connect();
     return driver.acquire(new Driver.Request(call.keys == null ? List.of(call.key) : call.keys,
-        call.mode.equals("read"), call.caller, (long) call.ttlMs, (long) call.waitMs, onLost,
-        onRenewed));
+        call.mode.equals("read"), call.caller, (long) call.ttlMs, (long) call.waitMs,
+        config.retryMs, onLost, onRenewed));
   }
 
   /** Exits on a failure, because failing the call would drop a lease that was granted. */

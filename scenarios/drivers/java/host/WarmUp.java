@@ -72,7 +72,8 @@ final class WarmUp {
   }
 
   private static Driver.Request request(Config config, int caller) {
-    return new Driver.Request(List.of(KEY), false, caller, config.ttlMs, 100, () -> {}, () -> {});
+    return new Driver.Request(
+        List.of(KEY), false, caller, config.ttlMs, 100, config.retryMs, () -> {}, () -> {});
   }
 
   private static void useJedis(Driver.Node server) throws Exception {

@@ -1,10 +1,10 @@
 // Exchanges JSON lines with Holdfast.
 "use strict";
 
-const { writeSync } = require("node:fs");
 const { Socket } = require("node:net");
 
 const { dependencies: shipped } = require("../package.json");
+const { DriverError, printError } = require("./session");
 const installScript = require("node:path").resolve(__dirname, "../../install.sh");
 
 class Channel {
@@ -35,7 +35,7 @@ class Channel {
       if (name in shipped) message += `, or ${installScript} node`;
     }
     try {
-      writeSync(2, `${error?.stack ?? error}\n`);
+      if (!(error instanceof DriverError)) printError(error);
       this.send({ type: "error", message });
     } finally {
       process.exit(1);

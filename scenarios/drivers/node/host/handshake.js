@@ -53,15 +53,15 @@ function findUnsupported(description, config) {
 
 /** Returns the reply to `hello`. Throws if the exports of `file` are not a driver. */
 function replyToHello(driver, file, hello) {
-  if (typeof driver.describe !== "function" || typeof driver.connect !== "function") {
-    throw new Error(`${file} must export the functions describe and connect`);
+  if (typeof driver.connect !== "function") {
+    throw new Error(`${file} must export the function connect`);
   }
   const config = configOf(hello);
-  const description = driver.describe(config);
+  const description = driver.describe ? driver.describe(config) : {};
   const message = findUnsupported(description, config);
   if (message) return { type: "unsupported", message };
 
-  const { backend, claim, key, wait, extend, fixes, options = {}, packages } = description;
+  const { backend, claim = "none", key, wait, extend, fixes, options = {}, packages } = description;
   return {
     type: "hello",
     protocol: hello.protocol,

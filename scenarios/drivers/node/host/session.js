@@ -172,4 +172,4 @@ class Session {
   }
 }
 
-module.exports = { Session, driverFile, reportUncaughtErrors };
+module.exports = { DriverError, Session, driverFile, printError, reportUncaughtErrors };

@@ -8,6 +8,9 @@ namespace Holdfast;
 
 final class Lease
 {
+    /** Runs the callback of a lease from hold(). */
+    public ?\Fiber $fiber = null;
+
     /**
      * @param \Closure $release Fails by throwing, or by returning false or 0.
      * @param ?string $token The value that identifies the owner on the server.
@@ -22,5 +25,18 @@ final class Lease
         public readonly ?\Closure $extend = null,
         public readonly ?\Closure $remaining = null,
     ) {
+    }
+
+    /**
+     * Calls $withLock($body), and keeps it inside $body until the release. Returns null if it returns without
+     * having called $body.
+     */
+    public static function hold(\Closure $withLock): ?self
+    {
+        $fiber = new \Fiber($withLock);
+        $fiber->start(fn () => \Fiber::suspend());
+        $lease = new self(release: $fiber->resume(...));
+        $lease->fiber = $fiber;
+        return $fiber->isSuspended() ? $lease : null;
     }
 }

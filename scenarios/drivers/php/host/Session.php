@@ -48,6 +48,7 @@ final class Session
             'wait' => 'limited', // The host itself retries until the wait has passed.
             'key' => $this->driver->key,
             'extend' => $this->driver->extend,
+            'permits' => $this->driver->permits,
             'stacks' => true,
             'interpreter' => 'PHP ' . PHP_VERSION . ' (' . PHP_BINARY . ')',
             'versions' => (object) $this->driver->versions,
@@ -80,7 +81,7 @@ final class Session
                 'acquire' => $this->acquire($call),
                 'extend' => self::extend($this->leases[$call['lock']], $call['ttl_ms'] / 1000),
                 'held' => self::held($this->leases[$call['lock']]),
-                'release' => $this->release($call['lock']),
+                'release' => $this->release($call['lock'], $call['throws'] ?? false),
             };
         } catch (\Exception $error) {
             fwrite(STDERR, "$error\n");
@@ -102,16 +103,27 @@ final class Session
             }
             usleep((int) min($this->retryMs * 1000, $leftUs));
         }
+        if (!$lease instanceof Lease) {
+            throw new \Error('acquire must return a Lease or null, not ' . get_debug_type($lease));
+        }
         $this->leases[$call['id']] = $lease;
         // JSON cannot carry bytes, so a binary token is sent in hexadecimal.
         $token = json_encode($lease->token) === false ? bin2hex($lease->token) : $lease->token;
         return ['ok' => true, 'valid_ms' => self::validMs($lease), 'token' => $token];
     }
 
-    private function release(int $lock): array
+    private function release(int $lock, bool $throws): array
     {
         $lease = $this->leases[$lock];
         unset($this->leases[$lock]);
+        if ($throws && $lease->fiber) {
+            try {
+                $lease->fiber->throw(new \RuntimeException('the protected code has failed'));
+            } catch (\Exception) {
+                // The lock may pass the exception on, wrap it or swallow it.
+            }
+            return ['ok' => true];
+        }
         return ['ok' => (bool) (($lease->release)() ?? true)];
     }
 

@@ -1,6 +1,6 @@
 <?php
 
-// Runs the driver file that is named on the command line.
+// Runs the driver file $argv[1]. $argv[2] is the folder of its Composer project, or empty.
 
 declare(strict_types=1);
 
@@ -18,6 +18,9 @@ stream_set_timeout($channel, -1);
 $send = fn (array $message) => fwrite($channel, json_encode($message, JSON_INVALID_UTF8_SUBSTITUTE) . "\n");
 
 try {
+    if ($argv[2] !== '') {
+        require_once "$argv[2]/vendor/autoload.php";
+    }
     // The function keeps the driver's variables out of this scope.
     $session = new Session((fn () => require $argv[1])());
     while (($line = fgets($channel)) !== false) {
@@ -30,7 +33,10 @@ try {
         }
     }
 } catch (\Throwable $error) {
-    fwrite(STDERR, "$error\n");
+    // The host's own errors need no stack.
+    if (dirname($error->getFile()) !== __DIR__ || $error->getPrevious()) {
+        fwrite(STDERR, "$error\n");
+    }
     $send(['type' => 'error', 'message' => $error->getMessage()]);
     exit(1);
 }

@@ -32,7 +32,7 @@ class Description:
     """The result of describe(). Holdfast rejects scenarios that need an undeclared feature."""
 
     # "none", "deadline" or "until_lost".
-    claim: str
+    claim: str = "none"
     # The server key, such as "lock:$key". None infers it. False means that there is none.
     key: Union[str, bool, None] = None
     # The distributions whose versions appear in reports. By default, they are guessed.
@@ -81,6 +81,8 @@ class Request:
     keys: Sequence[str] = ()
     # "write", or "read" for a lock that readers share.
     mode: str = "write"
+    # The number of the calling thread within its process, from 0.
+    caller: int = 0
 
 
 @dataclass

@@ -4,15 +4,23 @@ import json
 import os
 import sys
 import threading
+import traceback
 
 from .stacks import print_traceback
 
 INSTALL_SCRIPT = os.path.abspath(f"{__file__}/../../../../install.sh")
 DESCRIPTOR = 3
+_READ_VARIABLE = os.environ.__getitem__.__code__
 
 
 def error_text(error):
-    return f"{type(error).__name__}: {error}"
+    """Describes an exception, with the fix if a simulation may have hidden a variable."""
+    text = f"{type(error).__name__}: {error}"
+    if isinstance(error, KeyError) and os.environ.get("HOLDFAST_RUNTIME"):
+        functions = (frame.f_code for frame, _ in traceback.walk_tb(error.__traceback__))
+        if _READ_VARIABLE in functions:
+            text += f"; a simulation hides this variable unless HOLDFAST_PASS_ENV={error.args[0]}"
+    return text
 
 
 def _how_to_install(module):

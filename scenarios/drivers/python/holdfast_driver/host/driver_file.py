@@ -30,8 +30,8 @@ class DriverFile:
         module = self.module = sys.modules["__driver__"] = types.ModuleType("__driver__")
         module.__file__ = path
         exec(compile(Path(path).read_bytes(), path, "exec"), vars(module))
-        if not (hasattr(module, "describe") and hasattr(module, "connect")):
-            raise DriverError(f"{path} must define describe(config) and connect(config)")
+        if not hasattr(module, "connect"):
+            raise DriverError(f"{path} must define connect(config)")
 
     def config(self, client=None, nodes=()):
         hello = self._hello
@@ -50,7 +50,8 @@ class DriverFile:
 
     def handshake(self, send):
         """Sets `description` and sends `hello` or `unsupported`."""
-        description = self.description = self.module.describe(self.config())
+        describe = getattr(self.module, "describe", lambda config: Description())
+        description = self.description = describe(self.config())
         if not isinstance(description, Description):
             raise DriverError(f"describe() must return a Description, not {description!r}")
         reason = _find_unsupported(description, self.config())

@@ -186,6 +186,7 @@ class Session:
             on_lost=lambda: self._on_lost(call["id"]),
             on_renewed=lambda: self._on_renewed(call["id"]),
             keys=call.get("keys") or [call["key"]],
+            caller=call.get("caller", 0),
         )
         acquire = functools.partial(caller.context.run, self._connect(caller))
         lease = self._inbox.run_interruptible(call["id"], acquire, request)

@@ -4,6 +4,7 @@ import os
 import sys
 import traceback
 
+from .. import DriverError
 from .event_loop import tasks
 
 _HOST = os.path.abspath(f"{__file__}/../../..")
@@ -52,6 +53,8 @@ def print_traceback(error):
     start = error.__traceback__
     while start and (_is_host(start.tb_frame) or _is_pythons(start.tb_frame)):
         start = start.tb_next
+    if not start and isinstance(error, DriverError):
+        return  # The host has rejected a result, and its message says why.
 
     # print_exception() would check each file on the disk, parse each line, and write line by line.
     frames = [
