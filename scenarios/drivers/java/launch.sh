@@ -17,7 +17,8 @@ build_module() {
   [ -z "$JAVA_HOME" ] || PATH=$JAVA_HOME/bin:$PATH # Maven compiles for this JDK.
 
   [ -e "$list" ] || announce compiling
-  [ -e "$list" ] || (cd "$root" && flock 9 && { [ -e "$list" ] || run_maven; }) 9<"$root/pom.xml" || exit 1
+  [ -e "$list" ] || (cd "$root" && flock 9 && { [ -e "$list" ] || run_maven; }) 9<"$root/pom.xml"
+  [ -e "$list" ] || exit 1
   libraries=$module/target/classes:$(cat "$list")
 }
 
@@ -25,9 +26,11 @@ build_module() {
 run_maven() {
   if [ -x mvnw ]; then maven=./mvnw; else maven=mvn; fi
   rm -rf "${list%/*}"
-  MAVEN_OPTS="-XX:TieredStopAtLevel=1 $MAVEN_OPTS" $maven -B -q -pl ".${module#"$root"}" -am compile \
-    org.apache.maven.plugins:maven-dependency-plugin:3.8.1:build-classpath \
-    -Dmdep.outputFile="$list.new" >&2 3>&- 9<&- && mv "$list.new" "$list"
+  {
+    MAVEN_OPTS="-XX:TieredStopAtLevel=1 $MAVEN_OPTS" $maven -B -q -pl ".${module#"$root"}" -am compile \
+      org.apache.maven.plugins:maven-dependency-plugin:3.8.1:build-classpath \
+      -Dmdep.outputFile="$list.new" && mv "$list.new" "$list"
+  } 2>&1 3>&- 9<&- | sed 's/\x1b\[[0-9;]*m//g' # Debian's Maven prints colour codes despite -B.
 }
 
 # A shipped driver has its own libraries. Others use CLASSPATH, or else their Maven project, or else
