@@ -49,7 +49,7 @@ def _succeeded(result):
 
 
 def _throw_into(caller, stack):
-    """Ends the `with` blocks of an exit stack by an exception. Returns False for any other object."""
+    """Ends the `with` blocks of an exit stack by an exception. Returns False for other objects."""
     if not isinstance(stack, (contextlib.ExitStack, contextlib.AsyncExitStack)):
         return False
     leave = getattr(stack, "__exit__", None) or stack.__aexit__
