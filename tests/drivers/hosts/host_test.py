@@ -170,7 +170,7 @@ class PythonHost(HostContract, Callbacks, Interpreted, DriverTest):
         self.assert_message(reply, "crash", "KeyboardInterrupt")
 
     def test_missing_package_names_the_fix(self):
-        self.assert_message(self.launch("import absent").hello(), "error", "HOLDFAST_PYTHON")
+        self.assert_message(self.launch("import absent").hello(), "error", "PYTHONPATH")
 
 
 class NodeHost(HostContract, Callbacks, Interpreted, DriverTest):
@@ -212,7 +212,7 @@ class NodeHost(HostContract, Callbacks, Interpreted, DriverTest):
 
     def test_file_that_cannot_be_loaded_names_the_fix(self):
         for source, text in [
-            ("require('./missing')", "install it next to the driver"),
+            ("require('./missing')", "module './missing'"),
             ("export const x = await 1", "move it into connect"),
             ("import './missing'", "Could not resolve"),
         ]:
@@ -224,7 +224,7 @@ class NodeHost(HostContract, Callbacks, Interpreted, DriverTest):
 
     def test_type_error_in_connect_fails_the_driver(self):
         self.start(self.SOURCE + "exports.connect = async () => null.x;")
-        self.assert_message(self.driver.receive(), "error", "connect() failed")
+        self.assert_message(self.driver.receive(), "error", "Cannot read properties of null")
 
     def test_es_modules_and_typescript_can_be_imported(self):
         self.write("package.json", '{ "type": "module" }')

@@ -84,7 +84,10 @@ class Session {
       this.#acquire = (async () => driver.connect({ ...config, client, nodes }))();
       this.#acquire.catch((error) => {
         if (isDriverFailure(error)) throw error;
-        if (error instanceof TypeError) throw new DriverError(`connect() failed: ${error.stack}`);
+        if (error instanceof TypeError) {
+          printError(error);
+          throw new DriverError(`connect() failed: ${error}`);
+        }
         this.#acquire = null; // A server may be down, so the next acquire connects again.
       });
     };
