@@ -26,5 +26,5 @@ grep -q 'mylock.py:[0-9]* in unlock' log
 
 echo "== an atomic release is green"
 script="if redis.call('GET', KEYS[1]) == ARGV[1] then return redis.call('DEL', KEYS[1]) end"
-sed -i "s/return client.get(key).*/return client.eval(\"$script\", 1, key, token) == 1/" mylock.py
+sed -i "s/return self.client.get.*/return self.client.eval(\"$script\", 1, self.key, self.token) == 1/" mylock.py
 holdfast test
