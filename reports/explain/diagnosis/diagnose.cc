@@ -183,7 +183,7 @@ Diagnosis diagnose_deadline(const Record& record, const Grant& holder, const Wit
                            std::min(gap / 2, check::harmless_drift(holder.lease))));
   if (excuse != Excuse::none) return {.grant = holder.index, .excuse = excuse};
   // A replica's copy does not show which renewal it comes from.
-  const bool is_short = record.event(first_to_expire->opened).is_command() &&
+  const bool is_short = record.event(first_to_expire->opened).actor != 0 &&
                         shortfall_of(record, holder, *first_to_expire, first_to_expire->deadline) >
                             check::gross_shortfall(holder.lease);
   return {is_short ? Cause::short_ttl : Cause::wrong_deadline, kNoEvent, holder.index};
