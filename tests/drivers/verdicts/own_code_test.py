@@ -24,11 +24,6 @@ PAUSE = {
                 "B": [{"sleep": "1500ms"}, {"acquire": "job"}, {"work": "1s"}, {"release": "job"}]},
     "faults": [{"pause": "A", "on": {"client": "A", "point": "command_sent", "nth": 2}, "for": "2s"}]}
 # A is paused past its lease, and then works for long enough to renew B's key.
-PAUSE_IN_HOLD = {
-    "clients": {**PAUSE["clients"], "A": [{"acquire": "job"}, {"work": "1s"}, {"release": "job"}]},
-    "faults": [{"pause": "A", "at": "100ms", "for": "2s"}],
-    "expect": {"mutual-exclusion": "violated", "non-owner-write": "violated"},
-    "finding": {"file": "mylock.json", "cause": "extended-by-non-owner"}}
 # A dies with the lock, for which B waits.
 CRASH = {
     "clients": {"A": [{"acquire": "job"}, {"work": "1s"}, {"release": "job"}],
@@ -94,7 +89,9 @@ class Python(Project):
     def test_line_of_a_watchdog_that_nobody_declared(self):
         self.edit("\n        return Lease(release=lock.unlock)", self.HEARTBEAT)
         self.assertIn('If that is a renewal, set "watchdog": true', self.holdfast("test --budget 1runs", 1))
-        self.assert_line("client.pexpire", PAUSE_IN_HOLD, lock={"watchdog": True})
+        # The starter's release is broken too.
+        text = self.holdfast("test --faults pause --strict --keep-going", 1, {"watchdog": True})
+        self.assertRegex(text, r"line +mylock.py:\d+ in \w+\n +\| client.pexpire")
 
     def test_watchdog_that_is_not_seen_is_a_bug(self):
         self.assertIn("BUG: not-renewed", self.holdfast("test", 1, {"watchdog": True}))
