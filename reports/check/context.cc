@@ -56,7 +56,7 @@ Invariant invariant_of(const contract::Breach& breach) {
 
 void CheckContext::apply_contract() {
   read_contract_input(history, timeline, workspace.calls);
-  if (history.setup.world != history::World::serve) breaches_ = judge(workspace.calls);
+  breaches_ = judge(workspace.calls);
 }
 
 // Marks the invariant's own witness of the same two holders, or else adds one.
@@ -112,9 +112,6 @@ void CheckContext::run(const InvariantInfo& invariant) {
   current_ = &invariant;
   const history::Setup& setup = history.setup;
   const auto declares = [this](const auto& workload) { return is_declared_by(workload); };
-  // A history from `holdfast serve` has either two leases or two critical sections.
-  const Invariant served =
-      setup.evidence.handle ? Invariant::lease_exclusion : Invariant::mutual_exclusion;
   const bool lacks_driver = setup.all_claim(std::not_fn(&history::LockClaims::records_crashes));
   const bool is_unwanted =
       invariant.needs(kApplication) ||
@@ -126,8 +123,6 @@ void CheckContext::run(const InvariantInfo& invariant) {
     skip();
   } else if (setup.is_application() && result.jobs == 0) {
     finish(kNoJobRan);
-  } else if (setup.world == history::World::serve && invariant.id != served) {
-    finish("the clients were not observed");
   } else if (invariant.needs(kServerKeys) && !setup.evidence.server_keys) {
     finish(setup.evidence.key_gap);
   } else if (invariant.needs(kLeaseEvents) && !setup.evidence.handle) {

@@ -332,9 +332,7 @@ void TimelineBuilder::on_acquired(const Event& event, Moment now, Grant& grant) 
   acquired.push_back(grant.index);
   of_lock[grant.lock].acquired.push_back(grant.index);
   grant.section = grant.window = {now.at, now.at};
-  // The leases that `holdfast serve` infers say nothing about critical sections.
-  grant.section_open =
-      history_->setup.world != history::World::serve || !history_->setup.evidence.handle;
+  grant.section_open = true;
   grant.window_open = !grant.window_ended;
   if (grant.window_ended) grant.window_end = now.event;
 }

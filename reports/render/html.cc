@@ -81,9 +81,8 @@ Html mistake_items(const ViolationRun& run) {
   return out;
 }
 
-Html verdict_badge(const ScenarioResult& scenario, const ViolationRun& run) {
+Html verdict_badge(const ViolationRun& run) {
   const check::RunVerdict verdict = run.check_result.verdict;
-  if (scenario.world == history::World::serve) return html_badge("warn", "POSSIBLE OVERLAP");
   if (verdict == check::RunVerdict::violated) {
     return html_badge("bad", what_happened(run));
   }
@@ -120,7 +119,7 @@ std::string render_html(const ScenarioResult& scenario, const ViolationRun& run,
       fmt::format("{}: {}", scenario.name, subject), "run.html",
       {{"name", scenario.name},
        {"world", is_simulated ? fmt::format("simulated, seed {}", run.seed) : world_text(scenario)},
-       {"badge", verdict_badge(scenario, run)},
+       {"badge", verdict_badge(run)},
        {"headline", prose(why.summary.headline)},
        {"consequences", prose(why.summary.details_text())},
        {"diagnosis",

@@ -84,7 +84,7 @@ std::string run_text(const ScenarioResult& scenario, const ViolationRun& run) {
 }
 
 RerunHint rerun_hint(const ScenarioResult& scenario, const ViolationRun& run) {
-  if (scenario.world == history::World::serve || run.reproduce.empty()) return {};
+  if (run.reproduce.empty()) return {};
   if (scenario.world != history::World::sim) {
     return {"run again", "live runs are not deterministic, so the result may differ"};
   }

@@ -80,10 +80,8 @@ std::string render_violation(const ScenarioResult& scenario, const ViolationRun&
   const Explanation& why = run.explanation;
 
   Lines head;
-  const bool is_served = scenario.world == history::World::serve;
-  const std::string title =
-      fmt::format("{}  {} ({}){}", is_served ? "POSSIBLE OVERLAP" : "VIOLATED", scenario.name,
-                  run_text(scenario, run), is_served ? "" : ": " + what_happened(run));
+  const std::string title = fmt::format("VIOLATED  {} ({}): {}", scenario.name,
+                                        run_text(scenario, run), what_happened(run));
   for (const std::string& line : wrap(title, columns)) {
     head.push_back(painted(line, "1;31", colour));
   }

@@ -24,9 +24,6 @@ void report_leases(CheckContext& context, Exclusion& exclusion, std::span<const 
   add_event(witness, context.grant(holders.front()).window_end);
   add_event(witness, grant.window_end);
 
-  if (context.history.setup.world == history::World::serve) {
-    return;  // The critical sections are unknown.
-  }
   const auto is_inside = [&](GrantIndex one) {
     return overlap(context.grant(one).section, grant.section);
   };

@@ -4,7 +4,6 @@
 #include <boost/program_options.hpp>
 #include <system_error>
 
-#include "reports/render/write.h"
 #include "scenarios/src/cli/parse_arguments.h"
 #include "scenarios/src/model/distribution.h"
 #include "scenarios/src/model/parse.h"
@@ -15,30 +14,24 @@ namespace holdfast::cli {
 
 namespace {
 
-constexpr int kNotChecked = 4;  // An exit code.
-
 po::options_description serve_options_description() {
   po::options_description options(
       "usage: holdfast serve SCENARIO [options]\n"
       "Runs the scenario's simulated servers and faults in real time on 127.0.0.1 until Ctrl-C.\n"
-      "Any Redis client can connect, and `holdfast fault` injects more faults. Reports a possible\n"
-      "overlap when two clients appear to hold one lock. SCENARIO is a file or a catalogue "
-      "name.\n\n"
-      "exit codes: 0 no overlap seen, 1 possible overlap, 2 bad usage or input,\n"
-      "            3 port in use or disk error, 4 not checked (no lock traffic)\n\n"
+      "Any Redis client can connect, and `holdfast fault` injects more faults.\n"
+      "SCENARIO is a file or a catalogue name.\n\n"
+      "exit codes: 0 stopped, 2 bad usage or input, 3 port in use or disk error\n\n"
       "example: holdfast serve failover-loses-lock --port 7001\n\noptions");
   auto add = options.add_options();
   add("port", po::value<int>()->default_value(0),
       "first of consecutive server ports (0: any free ports)");
   add("control", po::value<std::string>(),
       "path of the Unix socket for `holdfast fault` (default: in the user's runtime directory)");
-  add("keys", po::value<Arguments>()->default_value({}, ""),
-      "glob that names the lock keys, such as 'lock:*'; repeatable (default: guess from traffic)");
   add("scale", po::value<double>()->default_value(1.0),
       "multiply the scenario's durations by this factor (0.1 injects faults ten times sooner)");
   add("seed", po::value<int>()->default_value(1), "random seed");
   add("out", po::value<std::string>()->default_value(""),
-      "folder for the HTML report and for traffic.jsonl, a log of all commands and replies");
+      "folder for traffic.jsonl, a log of all commands and replies");
   return options;
 }
 
@@ -72,7 +65,7 @@ class StopOnSignal {
 
 void print_event(const std::string& line) { print(line + "\n"); }
 
-// Serves until SIGINT or SIGTERM, and then writes the summary and reports. Returns the exit code.
+// Serves until SIGINT or SIGTERM, and then prints the summary. Returns the exit code.
 int serve(const model::Scenario& scenario, const serve::ServiceOptions& options) {
   util::UvLoop core;
   serve::Service service(core, scenario, options, print_event);
@@ -82,15 +75,7 @@ int serve(const model::Scenario& scenario, const serve::ServiceOptions& options)
   core.run([] { return interrupted.load(); });
 
   for (const auto& line : service.summary()) print_event(line);
-  if (!options.out.empty()) {
-    report::Report report{HOLDFAST_VERSION, {service.result()}};
-    const auto problem = report::write_reports(report, options.out);
-    print_event(problem.value_or("report: " + report.index_path));
-    if (problem) return kEnvironmentFailure;
-  }
-  if (!service.flush_record()) return kEnvironmentFailure;
-  if (!service.is_checked()) return kNotChecked;
-  return service.overlaps().empty() ? kOk : kNotMet;
+  return service.flush_record() ? kOk : kEnvironmentFailure;
 }
 
 // Checks the scenario file and the options, and then calls serve().
@@ -130,7 +115,6 @@ int serve_file(const std::string& file, const po::variables_map& values) {
   options.frontend.seed = static_cast<std::uint64_t>(values["seed"].as<int>());
   options.control = control;
   options.scale = scale;
-  options.keys = values["keys"].as<Arguments>();
   options.out = values["out"].as<std::string>();
   return serve(scenario, options);
 }
@@ -138,6 +122,13 @@ int serve_file(const std::string& file, const po::variables_map& values) {
 }  // namespace
 
 int serve_command(const Arguments& arguments) {
+  for (const std::string& argument : arguments) {
+    if (argument != "--keys" && !argument.starts_with("--keys=")) continue;
+    bad_input(
+        "serve: --keys was removed, because serve no longer looks for overlaps; use `holdfast new "
+        "--app` and `holdfast test`");
+  }
+
   const auto parsed = parse_arguments("serve", arguments, serve_options_description());
   const auto files = parsed.positional.empty() ? Arguments() : scenario_files(parsed.positional);
   if (files.size() != 1) bad_input("serve: expected one scenario file or catalogue name");

@@ -377,7 +377,7 @@ TEST(ScenarioArgument, ServeAcceptsCatalogueName) {
   ASSERT_TRUE(
       program.reaches([&] { return has_text(contents(sandbox.path("out")), "127.0.0.1"); }));
   program.interrupt();
-  EXPECT_EQ(program.wait().code, 4);  // It saw no lock traffic.
+  EXPECT_EQ(program.wait().code, 0);
 }
 
 TEST(Files, PreviousReportIsRemoved) {

@@ -64,7 +64,7 @@ TEST_F(Workflow, OnlyServeNeedsNoLock) {
     ASSERT_TRUE(serve.reaches([&] { return has_text(contents(sandbox.path("out")), "127.0.0.1"); }))
         << contents(sandbox.path("err"));
     serve.interrupt();
-    EXPECT_EQ(serve.wait().code, 4);
+    EXPECT_EQ(serve.wait().code, 0);
   }
 }
 

@@ -6,7 +6,6 @@
 #include <string>
 
 #include "scenarios/src/worlds/live/live_injector.h"
-#include "scenarios/src/worlds/serve/lock_monitor.h"
 #include "scenarios/src/worlds/serve/serve_injector.h"
 #include "scenarios/src/worlds/simulated/history_writer.h"
 #include "scenarios/src/worlds/simulated/sim_injector.h"
@@ -94,8 +93,7 @@ class LiveBackend final : public Backend {
 class ServeBackend final : public Backend {
  public:
   ServeBackend(const model::Scenario& scenario, history::History& names)
-      : frontend_(loop_, scenario, monitor_, monitor_, {}), injector_(scenario, names, frontend_) {
-    monitor_.attach(frontend_);
+      : frontend_(loop_, scenario, unobserved_, {}), injector_(scenario, names, frontend_) {
     frontend_.skip(std::chrono::seconds(10));
   }
   FaultInjector& injector() override { return injector_; }
@@ -112,7 +110,7 @@ class ServeBackend final : public Backend {
 
  private:
   util::UvLoop loop_;
-  serve::LockMonitor monitor_{model::Scenario(), {}, [](const auto&) {}, [](auto...) {}};
+  sim::ServerObserver unobserved_;
   serve::TcpFrontend frontend_;
   serve::ServeInjector injector_;
 };

@@ -9,10 +9,10 @@ function(holdfast_suite name seconds)
   set_tests_properties("suites: ${name}" PROPERTIES TIMEOUT ${seconds} LABELS long
     ENVIRONMENT NODE_PATH=${suites_packages}/node_modules)
 endfunction()
-# holdfast_served_suite(NAME seconds scenario exit-code-of-serve command...)
-function(holdfast_served_suite name seconds scenario code)
+# holdfast_served_suite(NAME seconds scenario command...)
+function(holdfast_served_suite name seconds scenario)
   holdfast_suite("${name}" ${seconds} bash ${suites}/served.sh $<TARGET_FILE:holdfast>
-    ${suites}/${scenario}.json ${code} ${ARGN})
+    ${suites}/${scenario}.json ${ARGN})
 endfunction()
 # Use Debian's Python, which has python3-redis. -B keeps .pyc files out of the source tree.
 set(python /usr/bin/python3 -B)
@@ -22,8 +22,8 @@ holdfast_suite("npm's packages are installed" 300
   bash ${suites}/install_packages.sh ${suites_packages})
 holdfast_suite("redlock 4.2.0 passes its own 224 tests" 300
   bash ${suites}/redlock_own_tests.sh $<TARGET_FILE:holdfast>)
-holdfast_served_suite("ioredis 4 and 5" 60 single_node 0 ${mocha} 14 ${suites}/ioredis_test.js)
-holdfast_served_suite("redis-semaphore 4 and 5" 60 single_node 0
+holdfast_served_suite("ioredis 4 and 5" 60 single_node ${mocha} 14 ${suites}/ioredis_test.js)
+holdfast_served_suite("redis-semaphore 4 and 5" 60 single_node
   ${mocha} 12 ${suites}/redis_semaphore_test.js)
 holdfast_suite("the harness detects failures" 60 bash ${suites}/controls.sh $<TARGET_FILE:holdfast>)
 set_tests_properties("suites: npm's packages are installed" PROPERTIES FIXTURES_SETUP npm_packages)
@@ -34,11 +34,10 @@ set_tests_properties("suites: redlock 4.2.0 passes its own 224 tests" "suites: i
 set_tests_properties("suites: npm's packages are installed"
   "suites: redlock 4.2.0 passes its own 224 tests" PROPERTIES COST 1000)
 
-# One test releases a lock after its successor has acquired it, which is a possible overlap.
-holdfast_served_suite("redis-py's lock" 60 single_node 1 ${python} ${suites}/python_lock_test.py)
-holdfast_served_suite("redis-py's lock is lost by faults, and serve reports each loss" 60
-  master_and_replica 1 ${python} ${suites}/python_faults_test.py)
-holdfast_served_suite("redis-py's client" 60 single_node 0
+holdfast_served_suite("redis-py's lock" 60 single_node ${python} ${suites}/python_lock_test.py)
+holdfast_served_suite("redis-py's lock is lost by faults" 60
+  master_and_replica ${python} ${suites}/python_faults_test.py)
+holdfast_served_suite("redis-py's client" 60 single_node
   ${python} ${suites}/python_client_test.py)
-holdfast_served_suite("redis-cli and redis-benchmark" 120 single_node 0
+holdfast_served_suite("redis-cli and redis-benchmark" 120 single_node
   ${python} ${suites}/command_line_test.py)

@@ -89,7 +89,6 @@ class RedisBenchmark(unittest.TestCase):
         self.assertEqual(self.measured("-t", "incr", "--threads", "2", "-3"), ["INCR"])
 
     def test_sends_any_command(self):
-        # Use a new key: reacquiring another test's lock after FLUSHALL would count as an overlap.
         self.assertEqual(len(self.measured("set", "measured", "mine", "nx", "px", "100")), 1)
         self.assertEqual(len(self.measured("eval", "return redis.call('get','measured')", "0")), 1)
 

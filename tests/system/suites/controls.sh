@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# controls.sh HOLDFAST: checks that the harness detects failed, missing and skipped tests, and an
-# unexpected exit code of `holdfast serve`.
+# controls.sh HOLDFAST: checks that the harness detects failed, missing and skipped tests, and a
+# failed client of `holdfast serve`.
 set -euo pipefail
 here=$(cd "$(dirname "$0")" && pwd)
 holdfast=$1
@@ -25,9 +25,6 @@ fails node "$here/run_mocha.js" 1 pending.js
 fails node "$here/run_mocha.js" 1 failing.js
 
 served() { bash "$here/served.sh" "$holdfast" "$here/single_node.json" "$@"; }
-served 4 redis-cli ping
-fails served 4 false
-fails served 1 true
-lock='redis-cli set lock token-$RANDOM nx px 9000'
-fails served 0 bash -c "$lock; redis-cli flushall; $lock; sleep 0.3"
-fails served 4 bash -c 'redis-cli -s "$CONTROL" crash n1; redis-cli -e ping'
+served redis-cli ping
+fails served false
+fails served bash -c 'redis-cli -s "$CONTROL" crash n1; redis-cli -e ping'

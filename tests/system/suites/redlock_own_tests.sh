@@ -5,7 +5,7 @@
 set -uo pipefail
 here=$(dirname "$0")
 for _ in 1 2 3; do
-  nice -n -10 bash "$here/served.sh" "$1" "$here/single_node.json" 0 \
+  nice -n -10 bash "$here/served.sh" "$1" "$here/single_node.json" \
     node "$here/run_mocha.js" 224 "$NODE_PATH/redlock/test.js" && exit 0
 done
 exit 1

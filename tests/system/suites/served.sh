@@ -1,9 +1,9 @@
 #!/usr/bin/env bash
-# served.sh HOLDFAST SCENARIO EXIT_CODE COMMAND...
+# served.sh HOLDFAST SCENARIO COMMAND...
 # Runs COMMAND while `holdfast serve SCENARIO` listens on ports 6379, 6380, ...
 # Private network and PID namespaces keep these ports free and leave no process behind.
 # COMMAND can use $HOLDFAST (the executable), $SERVE_LOG (its output) and $CONTROL (its control socket).
-# Succeeds if COMMAND succeeds and `serve` exits with EXIT_CODE (1: possible overlap, 4: no lock).
+# Succeeds if COMMAND succeeds and `serve` exits with 0.
 set -euo pipefail
 
 if [ "${HOLDFAST_NETWORK:-}" != own ]; then
@@ -12,8 +12,7 @@ if [ "${HOLDFAST_NETWORK:-}" != own ]; then
 fi
 export HOLDFAST=$1
 scenario=$2
-expected=$3
-shift 3
+shift 2
 ip link set lo up
 folder=$(mktemp -d)
 trap 'rm -rf "$folder"' EXIT
@@ -33,8 +32,8 @@ failed=0
 kill -INT "$serve"
 code=0
 wait "$serve" || code=$?
-if [ "$code" != "$expected" ]; then
-  echo "holdfast serve ended with $code, expected $expected:" >&2
+if [ "$code" != 0 ]; then
+  echo "holdfast serve ended with $code:" >&2
   tail -n 20 "$SERVE_LOG" >&2
   exit 1
 fi

@@ -6,9 +6,9 @@
 #include <stdexcept>
 #include <vector>
 
+#include "reports/text/plain_text.h"
 #include "scenarios/src/model/duration.h"
 #include "scenarios/src/model/nearest_name.h"
-#include "scenarios/src/worlds/serve/pluralize.h"
 
 namespace holdfast::serve {
 
@@ -221,17 +221,18 @@ NodeId FaultCommandHandler::only_server(std::string_view role,
     if (cluster_.server(node).master() == master) found.push_back(node);
   }
   if (found.size() != 1) {
-    reject("found {}; name the {} to use", pluralize(found.size(), role), role);
+    reject("found {}; name the {} to use", report::counted(found.size(), role), role);
   }
   return found.front();
 }
 
 // Returns the reply to "status": the totals, a line for each node, and the remaining active faults.
 std::string FaultCommandHandler::status() {
-  std::string text = fmt::format(
-      "{:.3f} s, {}, {}\n",
-      std::chrono::duration<double>(cluster_.now().time_since_epoch()).count(),
-      pluralize(frontend_.connections(), "connection"), pluralize(frontend_.commands(), "command"));
+  std::string text =
+      fmt::format("{:.3f} s, {}, {}\n",
+                  std::chrono::duration<double>(cluster_.now().time_since_epoch()).count(),
+                  report::counted(frontend_.connections(), "connection"),
+                  report::counted(frontend_.commands(), "command"));
   for (NodeId node = 1; node <= cluster_.size(); ++node) text += status_line(node);
 
   for (const ResolvedFault* fault : scheduler_.active().all()) {
@@ -260,17 +261,17 @@ std::string FaultCommandHandler::status_line(NodeId node) {
   if (cluster_.is_sentinel(node)) {
     text += ", sentinel";
   } else if (server.is_master()) {
-    text +=
-        ", master, " + pluralize(static_cast<std::uint64_t>(server.online_replicas()), "replica");
+    text += ", master, " +
+            report::counted(static_cast<std::uint64_t>(server.online_replicas()), "replica");
   } else {
     const NodeId master = cluster_.number(*server.master());
     text += fmt::format(", replica of {}", master == 0 ? "an unknown node" : cluster_.name(master));
   }
   if (!cluster_.is_sentinel(node)) {
     text += fmt::format(", offset {}, {}", server.offset(),
-                        pluralize(server.running() ? server.keys() : 0, "key"));
+                        report::counted(server.running() ? server.keys() : 0, "key"));
   }
-  text += ", " + pluralize(frontend_.connections(listener), "client");
+  text += ", " + report::counted(frontend_.connections(listener), "client");
 
   const Duration wall = server.wall().read(cluster_.now());
   const Duration true_wall = cluster_.wall_epoch() + cluster_.now().time_since_epoch();

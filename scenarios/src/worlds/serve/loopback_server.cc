@@ -60,13 +60,6 @@ struct LoopbackServer::State {
     core.run([] { return false; });
     service.reset();
   }
-  // Runs `action` on the server thread and waits for its result.
-  template <class Result>
-  Result on_thread(std::function<Result()> action) {
-    std::promise<Result> result;
-    core.post([&] { result.set_value(action()); });
-    return result.get_future().get();
-  }
 
   util::UvLoop core;
   std::unique_ptr<Service> service;  // Used only on the server thread.
@@ -91,19 +84,13 @@ std::string LoopbackServer::fault(const std::string& text) {
   if (!sim::redis::split_words(text, command) || command.empty()) {
     throw std::invalid_argument("fault command is empty or has unbalanced quotes: '" + text + "'");
   }
-  const Reply reply = state_->on_thread<Reply>([&] { return state_->service->run_fault(command); });
+  std::promise<Reply> result;
+  state_->core.post([&] { result.set_value(state_->service->run_fault(command)); });
+  const Reply reply = result.get_future().get();
   if (reply.is_error()) throw std::invalid_argument(reply.text);
   return reply.text;
 }
 
 void LoopbackServer::advance(Duration by) { fault("advance " + model::duration_literal(by)); }
-
-std::vector<std::string> LoopbackServer::possible_overlaps() {
-  return state_->on_thread<std::vector<std::string>>([&] {
-    std::vector<std::string> lines;
-    for (const auto& overlap : state_->service->overlaps()) lines.push_back(overlap.describe());
-    return lines;
-  });
-}
 
 }  // namespace holdfast::serve

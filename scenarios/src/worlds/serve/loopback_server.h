@@ -6,7 +6,6 @@
 #include <memory>
 #include <string>
 #include <string_view>
-#include <vector>
 
 #include <holdfast/time.h>
 
@@ -32,8 +31,6 @@ class LoopbackServer {
   std::string fault(const std::string& text);
   // Skips ahead in time on all nodes. Time also passes normally.
   void advance(Duration by);
-  // Describes the first 20 cases in which two clients may have held the same lock.
-  std::vector<std::string> possible_overlaps();
 
  private:
   struct State;

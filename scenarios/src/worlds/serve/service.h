@@ -1,5 +1,5 @@
-// Service assembles `holdfast serve`: the nodes' ports, the fault scheduler, the control socket,
-// overlap detection and the traffic record.
+// Service assembles `holdfast serve`: the nodes' ports, the fault scheduler, the control socket
+// and the traffic record.
 #pragma once
 
 #include <cstdint>
@@ -11,7 +11,6 @@
 
 #include "scenarios/src/worlds/serve/control_socket.h"
 #include "scenarios/src/worlds/serve/fault_command_handler.h"
-#include "scenarios/src/worlds/serve/lock_monitor.h"
 #include "scenarios/src/worlds/serve/tcp_frontend.h"
 #include "scenarios/src/worlds/serve/traffic_record.h"
 
@@ -19,15 +18,14 @@ namespace holdfast::serve {
 
 struct ServiceOptions {
   FrontendOptions frontend;
-  std::string control = {};            // The path of the control socket, if any.
-  double scale = 1.0;                  // Multiplies the scenario's durations.
-  std::string out = {};                // The directory for traffic.jsonl, if any.
-  std::vector<std::string> keys = {};  // Globs that name the lock keys. Empty means any key.
+  std::string control = {};  // The path of the control socket, if any.
+  double scale = 1.0;        // Multiplies the scenario's durations.
+  std::string out = {};      // The directory for traffic.jsonl, if any.
 };
 
-class Service final : faults::FaultHost {
+class Service final : faults::FaultHost, sim::ServerObserver {
  public:
-  // `print` receives a line for each fault, role change and possible overlap. Throws
+  // `print` receives a line for each fault and role change. Throws
   // std::system_error if a port is in use or the record cannot be created.
   Service(util::UvLoop& core, const model::Scenario& scenario, const ServiceOptions& options,
           std::function<void(const std::string&)> print);
@@ -43,13 +41,6 @@ class Service final : faults::FaultHost {
   std::vector<std::string> summary() const;
   // Returns false if writing the traffic record has failed.
   bool flush_record() const { return !record_ || record_->flush(); }
-  // Returns the run so far, for report::write_reports().
-  report::ScenarioResult result() const;
-  // Returns the first 20 possible overlaps. Later ones are only printed, logged and counted.
-  const std::vector<PossibleOverlap>& overlaps() const { return overlaps_; }
-  std::uint64_t acquisitions() const { return locks_.acquisitions(); }
-  // Returns false if there was no lock traffic to check.
-  bool is_checked() const { return acquisitions() > 0 || !overlaps_.empty(); }
 
  private:
   // -- faults::FaultHost
@@ -60,17 +51,17 @@ class Service final : faults::FaultHost {
   void record(const history::Event& event, Instant at, std::string_view note) override;
   void log(const faults::ResolvedFault& fault, std::string_view status) override;
 
+  // -- sim::ServerObserver
+  void role_changed(NodeId node, NodeId master) override;
+  void master_announced(NodeId first, NodeId node) override;
+
   void log_fault(const std::string& text);
   void print_with_time(const std::string& text);
-  void on_role_change(history::Kind kind, NodeId node, NodeId other);
-  void on_overlap(const PossibleOverlap& overlap);
 
   model::Scenario scenario_;
   std::function<void(const std::string&)> print_;
-  LockMonitor locks_;
+  bool is_started_ = false;  // The nodes take their first roles while frontend_ is constructed.
   std::map<NodeId, NodeId> announced_;  // The master that Sentinels announce, by initial master.
-  std::vector<PossibleOverlap> overlaps_;
-  std::uint64_t overlap_count_ = 0;
   std::unique_ptr<TrafficRecord> record_;
   TcpFrontend frontend_;
   history::History names_;

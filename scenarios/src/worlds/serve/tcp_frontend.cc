@@ -30,13 +30,11 @@ std::size_t raise_open_files() {
 }
 
 TcpFrontend::TcpFrontend(util::UvLoop& core, const model::Scenario& scenario,
-                         sim::ServerObserver& keys, TrafficObserver& traffic,
-                         const FrontendOptions& options)
+                         sim::ServerObserver& roles, const FrontendOptions& options)
     : core_(core),
-      observers_{&traffic},
       listeners_(open_listeners(scenario, options.port)),
       started_(boottime_now()),
-      cluster_(scenario, ports(), *this, keys, options.seed,
+      cluster_(scenario, ports(), *this, roles, options.seed,
                options.wall_epoch == Duration::zero() ? real_wall() : options.wall_epoch),
       sessions_(cluster_.size()),
       max_clients_(kMaxClients * cluster_.size()) {
@@ -171,7 +169,7 @@ void TcpFrontend::on_connection(Listener& listener, uv_stream_t* socket) {
   client.session = server.open_session(1);
   sessions_[listener.node - 1U][client.session] = &client;
   ++open_;
-  for (auto* observer : observers_) observer->on_connect(client, listener.node);
+  if (record_ != nullptr) record_->on_connect(client, listener.node);
   client.start();
 }
 
@@ -180,7 +178,7 @@ void TcpFrontend::end_session(Connection& client) {
   const NodeId node = client.listener().node;
   sessions_[node - 1U].erase(client.session);
   --open_;
-  for (auto* observer : observers_) observer->on_disconnect(client, node);
+  if (record_ != nullptr) record_->on_disconnect(client, node);
   const SessionId session = std::exchange(client.session, 0);
   cluster_.server(node).close_session(session);
 }
@@ -194,7 +192,7 @@ void TcpFrontend::destroy(Connection& client) {
 void TcpFrontend::execute(Connection& client, const Command& command) {
   const NodeId node = client.listener().node;
   ++commands_;
-  for (auto* observer : observers_) observer->on_command(client, node, command);
+  if (record_ != nullptr) record_->on_command(client, node, command);
   check_memory();
   cluster_.server(node).receive(client.session, command, client.earliest_send());
 }
@@ -241,12 +239,12 @@ void TcpFrontend::send_reply(NodeId node, SessionId session, Reply reply) {
   Delivery delivery = client.is_delayed() ? Delivery::delayed : Delivery::delivered;
   if (try_drop_reply(client)) delivery = Delivery::dropped;
   client.reply(reply);  // Does nothing after a dropped reply.
-  for (auto* observer : observers_) observer->on_reply(client, node, reply, delivery);
+  if (record_ != nullptr) record_->on_reply(client, node, reply, delivery);
   if (delivery == Delivery::delayed) client.report_delivery();
 }
 
 void TcpFrontend::delivered(const Connection& client) {
-  for (auto* observer : observers_) observer->on_late_delivery(client, client.listener().node);
+  if (record_ != nullptr) record_->on_late_delivery(client, client.listener().node);
 }
 
 void TcpFrontend::send_push(NodeId node, SessionId session, Reply message) {

@@ -16,25 +16,9 @@
 #include "scenarios/src/worlds/serve/connection.h"
 #include "scenarios/src/worlds/serve/listener.h"
 #include "scenarios/src/worlds/serve/process_memory.h"
+#include "scenarios/src/worlds/serve/traffic_record.h"
 
 namespace holdfast::serve {
-
-// What happens to a reply on its way to the client.
-enum class Delivery : std::uint8_t { delivered, delayed, dropped };
-
-// Observes the connections, commands and replies of external clients.
-class TrafficObserver {
- public:
-  virtual ~TrafficObserver() = default;
-  virtual void on_connect(const Connection& client, NodeId node) = 0;
-  virtual void on_command(const Connection& client, NodeId node, const Command& command) = 0;
-  // Called after the command has changed the keyspace.
-  virtual void on_reply(const Connection& client, NodeId node, const Reply& reply,
-                        Delivery delivery) = 0;
-  // Called when the client's oldest delayed reply reaches it.
-  virtual void on_late_delivery(const Connection& client, NodeId node) = 0;
-  virtual void on_disconnect(const Connection& client, NodeId node) = 0;
-};
 
 struct FrontendOptions {
   std::uint16_t port = 0;  // The first of the nodes' consecutive ports. 0 picks free ports.
@@ -45,8 +29,8 @@ struct FrontendOptions {
 class TcpFrontend final : public ClientNetwork, public ConnectionOwner {
  public:
   // Starts listening. Throws std::system_error if a port is in use.
-  TcpFrontend(util::UvLoop& core, const model::Scenario& scenario, sim::ServerObserver& keys,
-              TrafficObserver& traffic, const FrontendOptions& options);
+  TcpFrontend(util::UvLoop& core, const model::Scenario& scenario, sim::ServerObserver& roles,
+              const FrontendOptions& options);
   ~TcpFrontend() override;  // Closes all sockets. The event loop must have stopped.
   TcpFrontend(const TcpFrontend&) = delete;
   TcpFrontend& operator=(const TcpFrontend&) = delete;
@@ -62,8 +46,8 @@ class TcpFrontend final : public ClientNetwork, public ConnectionOwner {
   // Skips ahead in time on all nodes.
   void skip(Duration by);
 
-  // Adds an observer, which must outlive the frontend.
-  void observe(TrafficObserver& traffic) { observers_.push_back(&traffic); }
+  // Writes all further traffic to `record`, which must outlive the frontend.
+  void record_to(TrafficRecord& record) { record_ = &record; }
 
   // Routes the port of `address_node` to `node`, and resets its connections.
   void redirect(NodeId address_node, NodeId node);
@@ -106,7 +90,7 @@ class TcpFrontend final : public ClientNetwork, public ConnectionOwner {
   void resume_throttled();
 
   util::UvLoop& core_;
-  std::vector<TrafficObserver*> observers_;
+  TrafficRecord* record_ = nullptr;
   Listeners listeners_;
   Instant started_;  // Read before the wall clock, so that node clocks never lag behind the host's.
   Cluster cluster_;

@@ -97,19 +97,4 @@ void TrafficRecord::add_fault(const std::string& text) {
   write("fault", 0, {{"text", bytes_to_json(text)}});
 }
 
-void TrafficRecord::add_overlap(const PossibleOverlap& overlap) {
-  Json fields{{"key", bytes_to_json(overlap.key)},
-              {"first_client", overlap.first.client},
-              {"first_value", bytes_to_json(overlap.first.token)},
-              {"first_granted", overlap.first.granted_at},
-              {"first_until", overlap.first.until},
-              {"second_client", overlap.second.client},
-              {"second_value", bytes_to_json(overlap.second.token)},
-              {"evidence", overlap.evidence_text()}};
-
-  if (overlap.database != 0) fields["database"] = overlap.database;
-  fields["causes"] = bytes_to_json(overlap.causes());
-  write("possible_overlap", overlap.first.node, fields);
-}
-
 }  // namespace holdfast::serve

@@ -7,26 +7,27 @@
 #include <string>
 #include <string_view>
 
-#include "scenarios/src/worlds/serve/overlap.h"
-#include "scenarios/src/worlds/serve/tcp_frontend.h"
+#include "scenarios/src/worlds/serve/connection.h"
 
 namespace holdfast::serve {
 
-class TrafficRecord final : public TrafficObserver {
+// What happens to a reply on its way to the client.
+enum class Delivery : std::uint8_t { delivered, delayed, dropped };
+
+class TrafficRecord {
  public:
   // Creates `folder` and traffic.jsonl in it. Throws std::system_error on failure.
   TrafficRecord(const std::string& folder, const model::Scenario& scenario, Cluster& cluster);
 
-  void on_connect(const Connection& client, NodeId node) override;
-  void on_command(const Connection& client, NodeId node, const Command& command) override;
-  void on_reply(const Connection& client, NodeId node, const Reply& reply,
-                Delivery delivery) override;
-  void on_late_delivery(const Connection& client, NodeId node) override;
-  void on_disconnect(const Connection& client, NodeId node) override;
+  void on_connect(const Connection& client, NodeId node);
+  void on_command(const Connection& client, NodeId node, const Command& command);
+  void on_reply(const Connection& client, NodeId node, const Reply& reply, Delivery delivery);
+  // Called when the client's oldest delayed reply reaches it.
+  void on_late_delivery(const Connection& client, NodeId node);
+  void on_disconnect(const Connection& client, NodeId node);
 
   void add_event(const history::Event& event);
   void add_fault(const std::string& text);
-  void add_overlap(const PossibleOverlap& overlap);
   bool flush() { return file_.flush().good(); }  // Returns false if any write has failed.
   const std::string& path() const { return path_; }
 

@@ -28,7 +28,6 @@ TEST(Sessions, ExpireWhenTheServerClockJumps) {
 #include <regex>
 #include <string>
 
-#include "scenarios/src/worlds/serve/fault_command_handler.h"
 #include "tests/scenarios/worlds/serve/serve_fixture.h"
 
 namespace {
@@ -59,11 +58,6 @@ TEST(ServeGuide, ExampleCommandsSucceed) {
     ++count;
   }
   EXPECT_GE(count, 2);
-}
-
-TEST(ServeGuide, ListsEveryCommand) {
-  const std::string guide = contents(HOLDFAST_SOURCE_DIR "/scenarios/docs/serve.md");
-  EXPECT_NE(guide.find(holdfast::serve::FaultCommandHandler::help()), std::string::npos);
 }
 
 }  // namespace

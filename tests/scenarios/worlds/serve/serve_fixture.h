@@ -18,11 +18,6 @@ inline constexpr std::string_view kMasterAndReplica = R"({ "holdfast": 1, "name"
   "lock": { "algorithm": "single", "nodes": ["n1"], "ttl": "10s" },
   "clients": { "A": [ { "acquire": "jobs/42" }, { "release": "jobs/42" } ] } })";
 
-inline constexpr std::string_view kThreeMasters = R"({ "holdfast": 1, "name": "three",
-  "description": "three masters",
-  "servers": { "n1": {}, "n2": {}, "n3": {} }, "lock": { "algorithm": "redlock" },
-  "clients": { "A": [ { "acquire": "job" } ] } })";
-
 // A blocking hiredis client that formats replies as text: "OK", "(nil)", ":1", "-ERR ...".
 class Client {
  public:
@@ -50,12 +45,6 @@ class Client {
   std::string acquire(const std::string& key, const std::string& token,
                       const std::string& ttl = "10000") {
     return call({"SET", key, token, "NX", "PX", ttl});
-  }
-  std::string release(const std::string& key, const std::string& token) {
-    return call({"EVAL",
-                 "if redis.call('get',KEYS[1]) == ARGV[1] then return redis.call('del',KEYS[1]) "
-                 "else return 0 end",
-                 "1", key, token});
   }
 
  private:

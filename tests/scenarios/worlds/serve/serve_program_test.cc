@@ -71,21 +71,6 @@ class ServeProgram : public testing::Test {
     program_->interrupt();
     return program_->wait();
   }
-  void expect_verdict(int code, const std::string& text) {
-    const Outcome outcome = interrupt();
-    EXPECT_EQ(outcome.code, code) << outcome.out << outcome.err;
-    EXPECT_NE(outcome.out.find(text), std::string::npos) << outcome.out;
-  }
-  void outlive_lease() {
-    EXPECT_EQ(redis_cli("set job token-of-a NX PX 30000"), "OK\n");
-    fault({"advance 31s"});
-    EXPECT_EQ(redis_cli("set job token-of-b NX PX 30000"), "OK\n");
-  }
-  void fill_cache_twice() {
-    EXPECT_EQ(redis_cli(R"(set cache:price '{"price":100}' NX EX 300)"), "OK\n");
-    fault({"evict n1 cache:price"});
-    EXPECT_EQ(redis_cli(R"(set cache:price '{"price":120}' NX EX 300)"), "OK\n");
-  }
 
   Sandbox place_, other_place_;
   std::unique_ptr<StartedProgram> program_;
@@ -104,10 +89,8 @@ TEST_F(ServeProgram, RedisCliObservesInjectedFaults) {
       << refused.err;
 
   const Outcome outcome = interrupt();
-  EXPECT_EQ(outcome.code, 1) << outcome.err;  // 1 means a possible overlap.
+  EXPECT_EQ(outcome.code, 0) << outcome.err;
   EXPECT_NE(outcome.out.find("F2 is skipped"), std::string::npos) << outcome.out;
-  EXPECT_NE(outcome.out.find(", 1 possible overlap\n"), std::string::npos) << outcome.out;
-  EXPECT_NE(outcome.out.find("inferred from server traffic"), std::string::npos) << outcome.out;
   const std::string record = contents(place_.work() / "record" / "traffic.jsonl");
   EXPECT_NE(record.find(R"("kind":"command","node":"n1","client":1,"command":["set","jobs/42")"),
             std::string::npos)
@@ -115,85 +98,14 @@ TEST_F(ServeProgram, RedisCliObservesInjectedFaults) {
   EXPECT_NE(record.find(R"("reply":"OK","delivered":true)"), std::string::npos) << record;
   EXPECT_NE(record.find(R"("kind":"clock_stepped","node":"n1","a":11000000000)"), std::string::npos)
       << record;
-  EXPECT_NE(record.find(R"("kind":"possible_overlap")"), std::string::npos) << record;
-  const std::string page =
-      contents(place_.work() / "record" / "failover-loses-lock-serve-seed-1.html");
-  for (const char* text :
-       {"POSSIBLE OVERLAP", "class=\"overlap\"", "expired on n1", "not checked: the clients"}) {
-    EXPECT_NE(page.find(text), std::string::npos) << text;
-  }
   EXPECT_TRUE(place_.tmp_is_empty());
-}
-
-TEST_F(ServeProgram, ExitsWithZeroWithoutOverlaps) {
-  serve({catalogue("gc-pause")});
-  EXPECT_EQ(redis_cli("set jobs/42 a-0123456789 NX PX 10000"), "OK\n");
-  const Outcome outcome = interrupt();
-  EXPECT_EQ(outcome.code, 0) << outcome.err;
-  EXPECT_NE(outcome.out.find("0 possible overlaps"), std::string::npos) << outcome.out;
-}
-
-TEST_F(ServeProgram, LateReleaseIsAnOverlapWithATimeline) {
-  serve({catalogue("gc-pause"), "--out", "record"});
-  outlive_lease();
-  EXPECT_EQ(test::Client(port("n1")).release("job", "token-of-a"), ":0");
-  EXPECT_EQ(test::Client(port("n1")).release("job", "token-of-b"), ":1");
-  expect_verdict(1, "2 lock acquisitions, 1 possible overlap\n");
-
-  const std::string page = contents(place_.work() / "record" / "gc-pause-serve-seed-1.html");
-  for (const char* text : {"POSSIBLE OVERLAP", "class=\"overlap\"", "released or renewed it"}) {
-    EXPECT_NE(page.find(text), std::string::npos) << text;
-  }
-}
-
-// Each command has its own connection, as with a connection pool.
-TEST_F(ServeProgram, BareDelOfANewerHoldersKeyIsAnOverlap) {
-  serve({catalogue("gc-pause")});
-  outlive_lease();
-  EXPECT_EQ(redis_cli("del job"), "1\n");
-  EXPECT_EQ(redis_cli("set job token-of-c NX PX 30000"), "OK\n");
-  expect_verdict(1, "a DEL without a token removed client 2's key");
-}
-
-TEST_F(ServeProgram, IsNotCheckedWithoutLockTraffic) {
-  serve({catalogue("gc-pause")});
-  EXPECT_EQ(redis_cli("set greeting hello EX 60"), "OK\n");
-  expect_verdict(4, "not checked: no client acquired a lock");
-}
-
-TEST_F(ServeProgram, CacheFillIsNoOverlap) {
-  serve({catalogue("gc-pause")});
-  fill_cache_twice();
-  expect_verdict(0, "not checked: cache:price seems to store data");
-}
-
-TEST_F(ServeProgram, KeysOptionDecidesWhichKeysAreLocks) {
-  serve({catalogue("gc-pause"), "--keys", "lock:*", "--keys", "cache:*"});
-  fill_cache_twice();
-  expect_verdict(1, "possible overlap of cache:price");
-
-  serve({catalogue("gc-pause"), "--keys", "lock:*"});
-  outlive_lease();
-  EXPECT_EQ(redis_cli("del job"), "1\n");
-  expect_verdict(4, "not checked: no client acquired a lock");
-}
-
-TEST_F(ServeProgram, KeyWithSeveralOwnersIsNotChecked) {
-  serve({"--keys", "pool", catalogue("gc-pause")});
-  test::Client client(port("n1"));
-  const char* const enter = "redis.call('hset',KEYS[1],ARGV[1],1) redis.call('expire',KEYS[1],60)";
-  client.call({"EVAL", enter, "1", "pool", "token-of-a"});
-  client.call({"EVAL", enter, "1", "pool", "token-of-b"});
-  fault({"flush n1"});
-  client.call({"EVAL", enter, "1", "pool", "token-of-c"});
-  expect_verdict(4, "not checked: pool can have several holders at once");
 }
 
 TEST_F(ServeProgram, RecordReplacesASymbolicLink) {
   std::filesystem::create_directories(place_.work() / "record");
   std::filesystem::create_symlink("/dev/full", place_.work() / "record" / "traffic.jsonl");
   serve({catalogue("gc-pause"), "--out", "record"});
-  EXPECT_EQ(interrupt().code, 4);
+  EXPECT_EQ(interrupt().code, 0);
   EXPECT_FALSE(std::filesystem::is_symlink(place_.work() / "record" / "traffic.jsonl"));
 }
 
@@ -270,7 +182,7 @@ TEST_F(ServeProgram, ControlOptionSelectsAmongSeveralServers) {
   EXPECT_NE(which.err.find("--control " + control()), std::string::npos) << which.err;
   EXPECT_EQ(fault({"--control", control(), "pause n1 5s"}).out, "OK\n");
   other.interrupt();
-  EXPECT_EQ(other.wait().code, 4);
+  EXPECT_EQ(other.wait().code, 0);
 }
 
 TEST_F(ServeProgram, ControlSocketIsPrivateAndIsRemovedOnExit) {
@@ -328,6 +240,7 @@ TEST_F(ServeProgram, RejectsInvalidArguments) {
       {{"serve", catalogue("gc-pause"), "--port", "70000"}, "--port"},
       {{"serve", catalogue("gc-pause"), "--scale", "2"}, "--scale"},
       {{"serve", catalogue("gc-pause"), "--speed", "2"}, "--speed"},
+      {{"serve", "gc-pause", "--keys", "lock:*"}, "`holdfast new --app`"},
       {{"fault"}, "no fault given"},
       {{"fault", "status"}, "no `holdfast serve`"},
       {{"serve", catalogue("gc-pause"), "--control", "7000"}, "expected the path of a Unix socket"},
