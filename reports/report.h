@@ -153,6 +153,8 @@ struct ScenarioResult {
   // True if a signal ended the scenario early. It then counts as neither passed nor failed.
   bool interrupted = false;
   std::string not_met_reason = {};
+  // If only "expect" is not met, one that would be, as JSON. Saved reports omit it.
+  std::string fitting_expect = {};
   std::string vacuous_reason = {};
   // Set if `vacuous_reason` is about an entry of `requires`. Saved reports omit it.
   std::string unmet_requirement = {};

@@ -69,6 +69,9 @@ std::string render_details(const Report& report, bool colour) {
     for (std::string line; std::getline(verdict, line); prefix = "  | ") {
       out += prefix + escape_terminal(line) + "\n";
     }
+    if (!scenario.fitting_expect.empty() && !scenario.interrupted) {
+      out += "  If this result is intended, write:\n    " + scenario.fitting_expect + "\n";
+    }
     for (const ViolationRun& run : scenario.violations) {
       if (!run.html_path.empty()) out += "  report: " + escape_terminal(run.html_path) + "\n";
     }

@@ -6,6 +6,7 @@
 
 #include "reports/explain/commands.h"
 #include "reports/explain/explain.h"
+#include "scenarios/src/analysis/expectations.h"
 #include "scenarios/src/analysis/verdict_text.h"
 #include "scenarios/src/model/trigger.h"
 #include "scenarios/src/util/stop.h"
@@ -50,8 +51,9 @@ std::vector<report::OutputLine> output_around(history::Nanos focus,
 
 }  // namespace
 
-void BatchResult::add(const history::History& history, const check::CheckResult& result) {
-  statistics.add(history, result);
+void BatchResult::add(const history::History& history, const check::CheckResult& result,
+                      std::optional<check::Invariant> outcome) {
+  statistics.add(history, result, outcome);
   ttl_margin = std::max(ttl_margin, result.ttl_margin);
 
   // Keep each reason of this run if no lower seed has one.
@@ -96,7 +98,7 @@ BatchResult run_seeds(const model::Scenario& scenario, std::uint64_t first, std:
       simulated::SimRun run(scenario);
       for (std::uint64_t i = 0, size = mine.size(count); i < size; ++i) {
         const check::CheckResult& check_result = run.run(first + mine[i]);
-        batch.add(run.history(), check_result);
+        batch.add(run.history(), check_result, expected_outcome(scenario));
       }
     };
     util::run_unless([&] { return stop.load(); }, run_share);

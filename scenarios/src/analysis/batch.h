@@ -27,7 +27,8 @@ struct BatchResult {
   history::Nanos ttl_margin = 0;         // The largest CheckResult::ttl_margin.
   double seconds = 0;  // The wall-clock time of the runs. Adding batches adds their times.
 
-  void add(const history::History& history, const check::CheckResult& result);
+  void add(const history::History& history, const check::CheckResult& result,
+           std::optional<check::Invariant> outcome = {});
   void add(const BatchResult& other);
 };
 

@@ -9,6 +9,7 @@
 
 #include "reports/explain/explain.h"
 #include "reports/text/plain_text.h"
+#include "scenarios/src/analysis/related_violations.h"
 #include "scenarios/src/analysis/verdict_text.h"
 #include "scenarios/src/model/enum_names.h"
 #include "scenarios/src/model/overrides.h"
@@ -152,7 +153,10 @@ InvariantCount count_of(const Scenario& scenario, Invariant invariant, const Bat
   const RunStatistics& statistics = batch.statistics;
   const RunStatistics::Count& counted = statistics.invariants[static_cast<std::size_t>(invariant)];
   const auto found = scenario.expect.find(std::string(name(invariant)));
-  const auto expected = found == scenario.expect.end() ? Expectation::holds : found->second;
+  const bool is_covered = counted.violated > 0 && !counted.first_unrelated_seed;
+  Expectation expected = is_covered ? Expectation::can_be_violated : Expectation::holds;
+  if (found != scenario.expect.end()) expected = found->second;
+  if (expected == Expectation::outcome) expected = Expectation::violated;
 
   InvariantCount count;
   count.invariant = invariant;
@@ -161,7 +165,8 @@ InvariantCount count_of(const Scenario& scenario, Invariant invariant, const Bat
   count.violated = counted.violated;
   count.not_checked = counted.not_checked;
   count.not_checked_reason = batch.not_checked_reasons[static_cast<std::size_t>(invariant)];
-  count.first_violated_seed = counted.first_violated_seed;
+  count.first_violated_seed =
+      expected == Expectation::holds ? counted.first_unrelated_seed : counted.first_violated_seed;
 
   const bool is_warning = invariant == Invariant::printed_overlap && found == scenario.expect.end();
   count.met = is_warning || met(expected, counted, statistics);
@@ -239,6 +244,25 @@ void evaluate_expectations(const Scenario& scenario, const BatchResult& batch,
   result.met = result.not_met_reason.empty();
 }
 
+// Returns an "expect" that the runs meet, as JSON, or "" if they fail for another reason as well.
+std::string fitting_expect(Scenario scenario, const BatchResult& batch) {
+  scenario.expect.clear();
+  std::string members;
+  for (const Invariant invariant : check::kBySeverity) {
+    const auto& count = batch.statistics.invariants[static_cast<std::size_t>(invariant)];
+    if (count.violated == 0) continue;
+    const bool always = met(Expectation::violated, count, batch.statistics);
+    const Expectation fitting = always ? Expectation::violated : Expectation::can_be_violated;
+    scenario.expect.emplace(name(invariant), fitting);
+    members += fmt::format(R"({} "{}": "{}")", members.empty() ? "" : ",", name(invariant),
+                           model::kExpectationNames.word(fitting));
+  }
+
+  ScenarioResult result;
+  evaluate_expectations(scenario, batch, result);
+  return result.met ? R"("expect": {)" + members + " }" : "";
+}
+
 std::vector<report::KindCount> kinds_of(const RunStatistics& statistics) {
   std::vector<report::KindCount> kinds;
   for (const check::Blame blame : report::kBlamesBySeverity) {
@@ -250,7 +274,16 @@ std::vector<report::KindCount> kinds_of(const RunStatistics& statistics) {
 
 }  // namespace
 
-bool is_expected(const Scenario& scenario, Invariant violated) {
+std::optional<Invariant> expected_outcome(const Scenario& scenario) {
+  for (const auto& [name, expected] : scenario.expect) {
+    if (expected == Expectation::outcome)
+      return static_cast<Invariant>(check::find_invariant(name));
+  }
+  return std::nullopt;
+}
+
+bool is_expected(const Scenario& scenario, const check::CheckResult& run, Invariant violated) {
+  if (is_cause_or_effect(run, expected_outcome(scenario), violated)) return true;
   const auto found = scenario.expect.find(std::string(check::name(violated)));
   return found != scenario.expect.end() && found->second != Expectation::holds;
 }
@@ -288,6 +321,7 @@ ScenarioResult conclude(const Scenario& scenario, history::World world, std::uin
 
   result.expectation_text = expectation_text(scenario);
   evaluate_expectations(scenario, batch, result);
+  if (!result.met) result.fitting_expect = fitting_expect(scenario, batch);
   result.kinds = kinds_of(statistics);
   result.starved = statistics.runs_violated == 0 && !statistics.starved.empty();
   result.verdict_text = verdict_text(scenario, result, statistics);

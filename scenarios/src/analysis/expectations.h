@@ -8,8 +8,12 @@
 
 namespace holdfast::analysis {
 
-// Returns true if the scenario expects or allows a violation of the invariant.
-bool is_expected(const model::Scenario& scenario, check::Invariant violated);
+// Returns the invariant whose harm `expect` names, as in "two holders", if it has that form.
+std::optional<check::Invariant> expected_outcome(const model::Scenario& scenario);
+
+// Returns true if the scenario expects or allows the run's violation of the invariant.
+bool is_expected(const model::Scenario& scenario, const check::CheckResult& run,
+                 check::Invariant violated);
 
 // Builds the scenario's result and decides whether its expectations are met. Each invariant in
 // `expect` must also be checked in `min_checked` of the runs. Without `expect`, that applies to

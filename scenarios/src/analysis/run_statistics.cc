@@ -4,6 +4,7 @@
 #include <set>
 #include <vector>
 
+#include "scenarios/src/analysis/related_violations.h"
 #include "scenarios/src/analysis/verdict_text.h"
 
 namespace holdfast::analysis {
@@ -72,7 +73,8 @@ void keep_lowest(Seed& first, Seed seed) {
 
 }  // namespace
 
-void RunStatistics::add(const history::History& history, const check::CheckResult& check_result) {
+void RunStatistics::add(const history::History& history, const check::CheckResult& check_result,
+                        std::optional<check::Invariant> outcome) {
   const std::uint64_t seed = history.setup.seed;
   ++runs;
   kernel_events += history.kernel_events;
@@ -135,6 +137,9 @@ void RunStatistics::add(const history::History& history, const check::CheckResul
     } else if (state == State::violated) {
       ++count.violated;
       keep_lowest(count.first_violated_seed, seed);
+      if (!is_cause_or_effect(check_result, outcome, static_cast<check::Invariant>(i))) {
+        keep_lowest(count.first_unrelated_seed, seed);
+      }
     } else {
       ++count.not_checked;
       keep_lowest(count.first_not_checked_seed, seed);
@@ -172,6 +177,7 @@ void RunStatistics::add(const RunStatistics& other) {
     mine.violated += more.violated;
     mine.not_checked += more.not_checked;
     keep_lowest(mine.first_violated_seed, more.first_violated_seed);
+    keep_lowest(mine.first_unrelated_seed, more.first_unrelated_seed);
     keep_lowest(mine.first_not_checked_seed, more.first_not_checked_seed);
   }
   for (std::size_t i = 0; i < kinds.size(); ++i) {

@@ -18,6 +18,8 @@ struct RunStatistics {
     std::uint64_t held = 0, violated = 0, not_checked = 0;
     std::optional<std::uint64_t> first_violated_seed = {};
     std::optional<std::uint64_t> first_not_checked_seed = {};
+    // The first violation that was no cause or effect of the expected outcome.
+    std::optional<std::uint64_t> first_unrelated_seed = {};
   };
   // The runs whose most severe overlap has a given classification.
   struct BlameCount {
@@ -48,7 +50,9 @@ struct RunStatistics {
   std::optional<std::uint64_t> first_vacuous_seed = {};  // Includes violated_vacuous runs.
   std::uint64_t fingerprints = 0;                        // An order-independent hash of all runs.
 
-  void add(const history::History& history, const check::CheckResult& check_result);
+  // `outcome` is the invariant whose harm the scenario expects, if any.
+  void add(const history::History& history, const check::CheckResult& check_result,
+           std::optional<check::Invariant> outcome = {});
   void add(const RunStatistics& other);
 };
 

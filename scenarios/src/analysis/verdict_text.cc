@@ -93,6 +93,9 @@ std::string expectation_text(const Scenario& scenario) {
     const std::string invariant(name(static_cast<Invariant>(i)));
     const auto found = scenario.expect.find(invariant);
     if (found == scenario.expect.end()) continue;
+    if (found->second == Expectation::outcome) {
+      return std::string(check::info(static_cast<Invariant>(i)).harm);
+    }
     std::string* list = nullptr;
     if (found->second == Expectation::violated) list = &violated;
     if (found->second == Expectation::can_be_violated) list = &possible;

@@ -38,7 +38,9 @@ void print_escaped_line(const std::string& line) { print(report::escape_terminal
 void print_details(const Scenario& scenario) {
   std::vector<std::string> broken;
   for (const auto& [invariant, expectation] : scenario.expect) {
-    if (expectation == Expectation::violated) broken.push_back(invariant + " violated");
+    if (expectation == Expectation::violated || expectation == Expectation::outcome) {
+      broken.push_back(invariant + " violated");
+    }
     if (expectation == Expectation::can_be_violated) {
       broken.push_back(invariant + " can be violated");
     }

@@ -30,7 +30,7 @@
 namespace holdfast::analysis {
 
 HOLDFAST_SHARD_MEMBERS(RunStatistics::Count, held, violated, not_checked, first_violated_seed,
-                       first_not_checked_seed)
+                       first_not_checked_seed, first_unrelated_seed)
 HOLDFAST_SHARD_MEMBERS(RunStatistics::BlameCount, runs, first_seed)
 HOLDFAST_SHARD_MEMBERS(RunStatistics, runs, checked, vacuous, out_of_budget, environment_failures,
                        runs_violated, violated_vacuous, missed_facts, grants, contended_grants,

@@ -2,6 +2,7 @@
 #include <algorithm>
 #include <filesystem>
 
+#include "reports/check/registry.h"
 #include "scenarios/src/model/checkout.h"
 #include "scenarios/src/model/fields.h"
 #include "scenarios/src/model/file_text.h"
@@ -77,6 +78,21 @@ NegativeControl read_negative_control(const Value& value, const Scenario& scenar
   return control;
 }
 
+// Reads an outcome, which is the harm of an invariant that the application feels.
+void read_outcome(const Value& outcome, Scenario& scenario, Errors& errors) {
+  std::vector<std::string> outcomes;
+  for (const check::InvariantInfo& invariant : check::kRegistry) {
+    if (invariant.is_felt) outcomes.emplace_back(invariant.harm);
+  }
+  if (!check_choice(outcome, "expect", outcomes, errors)) return;
+
+  const std::string name(
+      std::ranges::find(check::kRegistry, outcome.text, &check::InvariantInfo::harm)->name);
+  if (check_invariant(name, scenario, outcome.origin, errors)) {
+    scenario.expect[name] = Expectation::outcome;
+  }
+}
+
 }  // namespace
 
 void read_requires(const Value& facts, Scenario& scenario, Errors& errors) {
@@ -121,11 +137,7 @@ void check_accept(const Value& accept, Errors& errors) {
 }
 
 void read_expect(const Value& expect, Scenario& scenario, Errors& errors) {
-  if (expect.type != Value::Type::object) {
-    errors.add(expect.origin, "\"expect\" must be an object of invariants, not {}",
-               describe(expect));
-    return;
-  }
+  if (expect.type != Value::Type::object) return read_outcome(expect, scenario, errors);
 
   for (const Member& member : expect.members) {
     if (!check_invariant(member.key, scenario, member.origin, errors)) continue;

@@ -55,8 +55,8 @@ constexpr std::string_view kStarter = R"({
   "until": "60s",
   "live_scale": 0.2,                  // Live runs take a fifth of the time.
 
-  // Invariants that are not listed must hold.
-  "expect": { "mutual-exclusion": "violated", "stale-write": "violated" }
+  // The outcome of every run. Any violation that is not its cause or effect fails the scenario.
+  "expect": "two holders"
 }
 )";
 

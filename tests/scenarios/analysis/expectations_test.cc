@@ -58,6 +58,19 @@ TEST(Expectations, CanBeViolatedAcceptsVacuousViolation) {
   EXPECT_FALSE(concluded({{RunVerdict::violated, "x"}}, Expectation::holds).met);
 }
 
+TEST(Expectations, OutcomeDoesNotCoverAnotherKindOfFailureOfTheSameHolder) {
+  model::Scenario scenario;
+  scenario.expect["mutual-exclusion"] = Expectation::outcome;
+  check::Witness witness;
+  witness.first_actor = 1;
+  witness.first_grant = 1;
+  CheckResult run;
+  run[Invariant::mutual_exclusion] = {.state = State::violated, .witnesses = {witness}};
+  run[Invariant::leak] = run[Invariant::validity] = run[Invariant::mutual_exclusion];
+  EXPECT_TRUE(is_expected(scenario, run, Invariant::validity));
+  EXPECT_FALSE(is_expected(scenario, run, Invariant::leak));
+}
+
 TEST(Expectations, VacuousRunsAreNotChecked) {
   const RunOutcome vacuous{RunVerdict::vacuous, "fault 1 did not fire"};
   const auto result = concluded({vacuous, {RunVerdict::no_violation}}, Expectation::holds);

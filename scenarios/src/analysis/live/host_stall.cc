@@ -14,7 +14,7 @@ bool may_be_caused_by_stall(Duration stall, const model::Scenario& scenario,
     const auto invariant = static_cast<Invariant>(i);
     const check::Finding& finding = check_result[invariant];
     if (finding.state != check::State::violated) continue;
-    if (analysis::is_expected(scenario, invariant)) continue;
+    if (analysis::is_expected(scenario, check_result, invariant)) continue;
     has_unexpected = true;
 
     // These invariants do not depend on timing.

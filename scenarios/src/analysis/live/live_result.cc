@@ -121,7 +121,8 @@ std::string inconclusive_reason(const model::Scenario& scenario, const CheckedRu
   bool woke_late = false;
   for (const check::Invariant invariant : check::kBySeverity) {
     const check::Finding& finding = run.check_result[invariant];
-    if (finding.state != check::State::violated || is_expected(scenario, invariant)) continue;
+    if (finding.state != check::State::violated) continue;
+    if (is_expected(scenario, run.check_result, invariant)) continue;
     woke_late = invariant == check::Invariant::mutual_exclusion &&
                 std::ranges::all_of(finding.witnesses, is_late_wake_up);
     if (!woke_late) return {};
@@ -161,7 +162,7 @@ report::ScenarioResult live_result(const model::Scenario& scenario, const RunPla
     // Ctrl-C also kills the servers and clients, so ignore the resulting failure.
     if (failed && stop) break;
 
-    batch.add(run.history, run.check_result);
+    batch.add(run.history, run.check_result, expected_outcome(scenario));
     if (failed) batch.environment_failure = run.environment_failure;
     if (batch.statistics.first_vacuous_seed == options.seed) {
       first_vacuous_reason = run.check_result.vacuous_reason;
