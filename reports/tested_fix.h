@@ -10,13 +10,15 @@ namespace holdfast::report {
 
 enum class FixOutcome : std::uint8_t {
   prevents,
-  moves_window,  // The violation gets rarer, but returns with other timing.
-  blocks_lock,   // The violation disappears only because clients no longer get the lock.
-  inconclusive,  // The rerun did not test the change, for example because a fault did not fire.
+  protects_data,  // The violation remains, but no longer damages a guarded resource.
+  moves_window,   // The violation gets rarer, but returns with other timing.
+  blocks_lock,    // The violation disappears only because clients no longer get the lock.
+  inconclusive,   // The rerun did not test the change, for example because a fault did not fire.
   still_violated,
 };
-inline constexpr std::array<std::string_view, 5> kFixOutcomeNames = {
-    "prevents it", "delays it", "only blocks the lock", "inconclusive", "does not prevent it"};
+inline constexpr std::array<std::string_view, 6> kFixOutcomeNames = {
+    "prevents it",          "protects the data", "delays it",
+    "only blocks the lock", "inconclusive",      "does not prevent it"};
 inline std::string_view name(FixOutcome outcome) {
   return kFixOutcomeNames[static_cast<std::size_t>(outcome)];
 }

@@ -89,12 +89,25 @@
     for (const label of messages) {
       const { box, node } = label;
       const text = node.textContent.split(" ", 2);
-      const keys = [`${text} from ${node.parentNode.style.getPropertyValue("--from")}`, `${text} at ${Math.round(box.left / 20)}`];
-      const collides = placed.some((other) => intersect(box, other.box));
-      if (node.classList.toggle("crowded", collides || box.right > edge || keys.some((key) => repeated.has(key)))) continue;
+      const keys = [`${text} ${node.parentNode.classList[0]} from ${node.parentNode.style.getPropertyValue("--from")}`, `${text} at ${Math.round(box.left / 20)}`];
+      const collides = !findRoom(label, placed, edge);
+      if (node.classList.toggle("crowded", collides || keys.some((key) => repeated.has(key)))) continue;
       placed.push(label);
       keys.forEach((key) => repeated.add(key));
     }
+  }
+
+  // Moves a message's label up or down its arrow, or to the left of it. Returns false if nothing is free.
+  function findRoom({ node, box }, placed, edge) {
+    const { x, y } = box;
+    for (const dy of [0, 15, -15]) {
+      for (const dx of [0, -box.width - 8]) {
+        Object.assign(box, { x: x + dx, y: y + dy });
+        node.style.setProperty("--shift", `${dx}px ${dy}px`);
+        if (box.x > 0 && box.right <= edge && !placed.some((other) => intersect(box, other.box))) return true;
+      }
+    }
+    return false;
   }
 
   // Indents each label inside a shape past the labels that would cover it. Returns those that fit.

@@ -37,7 +37,7 @@ Html cause_items(const Explanation& why) {
 }
 
 Html fix_items(const std::vector<TestedFix>& fixes) {
-  constexpr std::array kTones{"good", "warn", "warn", "plain", "plain"};
+  constexpr std::array kTones{"good", "good", "warn", "warn", "plain", "plain"};
   static_assert(kTones.size() == kFixOutcomeNames.size());
   Html out;
   for (const TestedFix& fix : by_usefulness(fixes)) {
@@ -67,7 +67,16 @@ Html location_items(const SourceLocation& location) {
   return out;
 }
 
-// Returns what the reader needs to correct a bug or weakness. A design limit has nothing.
+Html verdict_badge(const ViolationRun& run) {
+  const check::RunVerdict verdict = run.check_result.verdict;
+  if (verdict == check::RunVerdict::violated) {
+    return html_badge("bad", what_happened(run));
+  }
+  return html_badge(verdict == check::RunVerdict::no_violation ? "good" : "warn", name(verdict));
+}
+
+}  // namespace
+
 Html mistake_items(const ViolationRun& run) {
   if (run.labels.empty() || run.labels.front().label == Label::design_limit) return {};
   const LabelledCause& cause = run.labels.front();
@@ -80,16 +89,6 @@ Html mistake_items(const ViolationRun& run) {
   if (!cause.remedy.empty()) out += html("<dt>Remedy</dt><dd>{}</dd>\n", cause.remedy);
   return out;
 }
-
-Html verdict_badge(const ViolationRun& run) {
-  const check::RunVerdict verdict = run.check_result.verdict;
-  if (verdict == check::RunVerdict::violated) {
-    return html_badge("bad", what_happened(run));
-  }
-  return html_badge(verdict == check::RunVerdict::no_violation ? "good" : "warn", name(verdict));
-}
-
-}  // namespace
 
 std::string render_html(const ScenarioResult& scenario, const ViolationRun& run,
                         std::string_view scenario_text) {
@@ -110,8 +109,10 @@ std::string render_html(const ScenarioResult& scenario, const ViolationRun& run,
   }
   Html commands;
   for (const auto& [part, text] : why.command.rows()) {
-    commands +=
-        html("<dt>{}</dt><dd class=\"{}-row\">{}</dd>\n", capitalized(part), part, prose(text));
+    const Html shown = part == "script"
+                           ? html("<details><summary>Lua source</summary>{}</details>", text)
+                           : prose(text);
+    commands += html("<dt>{}</dt><dd class=\"{}-row\">{}</dd>\n", capitalized(part), part, shown);
   }
   const auto [rerun_label, rerun_note] = rerun_hint(scenario, run);
   const std::string_view subject = run.is_trace ? "trace" : check::name(why.invariant);
@@ -130,6 +131,8 @@ std::string render_html(const ScenarioResult& scenario, const ViolationRun& run,
        {"causes", cause_items(why)},
        {"other_faults", prose(why.other_faults)},
        {"fixes", fix_items(run.fixes)},
+       {"untested",
+        is_simulated && run.fixes.empty() && !run.history.setup.is_application() ? "yes" : ""},
        {"commands", commands},
        {"labels", labels},
        {"also", also},

@@ -67,7 +67,7 @@ Html result_cell(const ScenarioResult& result) {
 // Returns the name of the scenario's folder.
 std::string topic_of(const ScenarioResult& result) {
   const std::string folder = std::filesystem::path(result.file).parent_path().filename();
-  return folder.empty() || folder.starts_with('.') ? "scenarios" : folder;
+  return folder.empty() || folder.starts_with('.') ? "your files" : folder;
 }
 
 // Returns the tag by which the page filters and counts a row.
@@ -138,7 +138,7 @@ std::string render_index(const Report& report) {
     const auto& [is_met, topic] = group;
     bodies += html("<tbody id=\"{}-{}\"><tr><th colspan=\"{}\">{}{}</th></tr>\n{}</tbody>\n",
                    is_met ? "topic" : "unmet", file_name(topic), worlds.size() + 1,
-                   is_met ? "" : "Not met: ", topic, members);
+                   is_met ? "" : "Not as expected: ", topic, members);
   }
   return html_page("Holdfast report", "index.html", fields);
 }

@@ -101,18 +101,15 @@ std::string trace_file(const ViolationRun& run) {
 }
 
 std::vector<TestedFix> by_usefulness(const std::vector<TestedFix>& fixes) {
-  // A fix that fails, but has a detail, still protects something. It follows those that work.
-  std::map<std::tuple<int, bool, std::string>, std::vector<TestedFix>> ranked;
+  std::map<std::tuple<FixOutcome, bool, std::string>, std::vector<TestedFix>> ranked;
   for (const TestedFix& fix : fixes) {
-    const bool helps = fix.outcome == FixOutcome::still_violated && !fix.detail.empty();
-    const bool folds = fix.outcome >= FixOutcome::inconclusive && !helps;
-    const int rank = helps ? 1 : 2 * static_cast<int>(fix.outcome);
-    ranked[{rank, fix.violates_another, folds ? fix.detail : ""}].push_back(fix);
+    const bool folds = fix.outcome >= FixOutcome::inconclusive;
+    ranked[{fix.outcome, fix.violates_another, folds ? fix.detail : ""}].push_back(fix);
   }
 
   std::vector<TestedFix> all;
   for (const auto& [key, group] : ranked) {
-    if (std::get<0>(key) < 2 * static_cast<int>(FixOutcome::inconclusive)) {
+    if (std::get<0>(key) < FixOutcome::inconclusive) {
       all.insert(all.end(), group.begin(), group.end());
       continue;
     }

@@ -57,13 +57,17 @@ Lane cause_lane(const Explanation& explanation) {
 }
 
 // Returns the time range that covers the violation and its causes, plus a margin.
-check::Interval relevant_range(const Record& record, const Explanation& explanation,
+check::Interval relevant_range(const Record& record, const ViolationRun& run,
                                const check::Witness& witness) {
   Nanos from = std::min(witness.first.begin, witness.overlap.begin);
   Nanos to = std::max(witness.overlap.end, witness.overlap.begin);
-  for (const CausalStep& cause : explanation.causes) {
+  for (const CausalStep& cause : run.explanation.causes) {
     from = std::min(from, cause.at);
     to = std::max(to, cause.at);
+  }
+  for (const history::Message* command : faulty_call(record, run)) {
+    from = std::min(from, command->sent);
+    to = std::max(to, command->sent);
   }
   // Include the ends of both intervals, unless that would double the range.
   for (const Nanos end : {witness.first.end, witness.second.end}) {
@@ -153,6 +157,7 @@ Picture picture_of_lanes(const Record& record, const ViolationRun& run, check::I
   for (const auto build : {client_lanes, resource_lanes, server_lanes}) {
     std::ranges::move(build(record, shown), std::back_inserter(picture.lanes));
   }
+  picture.lanes.push_back(sentinel_decisions(record));
   if (involves_sentinels(record, run)) {
     std::ranges::move(sentinel_lanes(record, shown), std::back_inserter(picture.lanes));
   }
@@ -176,6 +181,19 @@ Picture picture_of_lanes(const Record& record, const ViolationRun& run, check::I
     return lane.shapes.empty() && lane.client == 0 && lane.node == 0;
   });
   return picture;
+}
+
+// Removes each lane without a shape or an arrow. Routine messages count only in a trace.
+void remove_empty_lanes(Picture& picture, const Record& record, const ViolationRun& run) {
+  std::vector<bool> has_arrow(picture.lanes.size());
+  for (const Arrow& arrow : message_arrows(record, picture, run)) {
+    if (arrow.shape.kind == "routine" && !run.is_trace) continue;
+    has_arrow[arrow.from] = has_arrow[arrow.to] = true;
+  }
+  std::vector<Lane> all = std::exchange(picture.lanes, {});
+  for (std::size_t i = 0; i < all.size(); ++i) {
+    if (has_arrow[i] || !all[i].shapes.empty()) picture.lanes.push_back(std::move(all[i]));
+  }
 }
 
 bool is_involved(const Lane& lane, const Explanation& explanation) {
@@ -238,7 +256,7 @@ Picture make_picture(const Record& record, const ViolationRun& run) {
   const check::Witness* witness = explained_witness(run);
   check::Interval shown{0, std::max<Nanos>(record.end, 1)};
   if (witness != nullptr && !run.is_trace) {
-    shown = relevant_range(record, run.explanation, *witness);
+    shown = relevant_range(record, run, *witness);
   }
   shown = narrowed(record, shown, witness == nullptr ? 0 : witness->overlap.begin);
   Picture picture = picture_of_lanes(record, run, shown);
@@ -250,6 +268,7 @@ Picture make_picture(const Record& record, const ViolationRun& run) {
                                                        : " Replies were not recorded.";
   }
   if (!record.history.setup.excerpt_of.empty()) picture.caption = "An excerpt of the history.";
+  remove_empty_lanes(picture, record, run);
   limit_lanes(picture, run);
   picture.arrows = message_arrows(record, picture, run);
   limit_arrows(picture);

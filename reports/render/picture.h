@@ -67,9 +67,13 @@ std::vector<Lane> client_lanes(const Record& record, check::Interval shown);
 std::vector<Lane> resource_lanes(const Record& record, check::Interval shown);
 std::vector<Lane> server_lanes(const Record& record, check::Interval shown);
 std::vector<Lane> sentinel_lanes(const Record& record, check::Interval shown);
+Lane sentinel_decisions(const Record& record);
 Lane fault_lane(const Record& record);
 std::vector<Arrow> message_arrows(const Record& record, const Picture& picture,
                                   const ViolationRun& run);
+
+// Returns the commands of the call that made the run's mistake. A design limit has none.
+std::vector<const history::Message*> faulty_call(const Record& record, const ViolationRun& run);
 
 // Returns the witness of the explained violation, or null if the run has none.
 const check::Witness* explained_witness(const ViolationRun& run);

@@ -5,6 +5,7 @@
 #include <map>
 #include <tuple>
 
+#include "reports/explain/commands.h"
 #include "reports/render/picture.h"
 #include "reports/text/plain_text.h"
 
@@ -50,6 +51,28 @@ history::Message ending_at_execution(history::Message command) {
 
 }  // namespace
 
+std::vector<const history::Message*> faulty_call(const Record& record, const ViolationRun& run) {
+  const std::size_t index = run.explanation.command.message.value_or(SIZE_MAX);
+  const bool has_mistake = !run.labels.empty() && run.labels.front().label != Label::design_limit;
+  if (!has_mistake || index >= record.history.messages.size()) return {};
+
+  std::vector<const history::Message*> call{&record.history.messages[index]};
+  const std::vector<SentCommand> all = lock_commands(record);
+  const auto faulty = std::ranges::find(all, call.front(), &SentCommand::message);
+  if (faulty == all.end() || faulty->grant == nullptr) return call;
+
+  // A lease has many renewals. The faulty one began after the previous command of its kind.
+  const bool recurs =
+      faulty->call != history::Call::acquire && faulty->call != history::Call::release;
+  for (const SentCommand& one : all) {
+    if (recurs && &one == &*faulty) break;
+    if (one.grant != faulty->grant || one.call != faulty->call) continue;
+    call.push_back(one.message);
+    if (recurs && one.name() == faulty->name()) call.resize(1);
+  }
+  return call;
+}
+
 std::vector<Arrow> message_arrows(const Record& record, const Picture& picture,
                                   const ViolationRun& run) {
   std::vector<Arrow> arrows;
@@ -66,7 +89,7 @@ std::vector<Arrow> message_arrows(const Record& record, const Picture& picture,
     arrows.push_back(std::move(arrow));
   };
 
-  const bool has_mistake = !run.labels.empty() && run.labels.front().label != Label::design_limit;
+  const std::vector<const history::Message*> call = faulty_call(record, run);
   for (std::size_t i = 0; i < record.history.messages.size(); ++i) {
     // A message that was sent just before the end of the run is neither delivered nor lost.
     const history::Message& message = record.history.messages[i];
@@ -74,8 +97,8 @@ std::vector<Arrow> message_arrows(const Record& record, const Picture& picture,
     if (!has_outcome && message.ran < 0) continue;
 
     Arrow arrow = message_arrow(picture, has_outcome ? message : ending_at_execution(message));
-    if (has_mistake && i == run.explanation.command.message && arrow.shape.kind == "routine") {
-      arrow.shape.kind = "faulty";
+    if (contains(call, &message) && arrow.shape.kind == "routine") {
+      arrow.shape.kind = i == run.explanation.command.message ? "faulty" : "call";
       arrow.shape.floats = true;
     }
     add(std::move(arrow), message.client);

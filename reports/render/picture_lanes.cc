@@ -11,6 +11,7 @@
 #include "reports/explain/text.h"
 #include "reports/explain/tracing.h"
 #include "reports/render/picture.h"
+#include "reports/render/wrap.h"
 
 namespace holdfast::report {
 namespace {
@@ -140,7 +141,7 @@ void add_states(Lane& lane, const Record& record) {
 // Adds a bar for each period in which a quorum of masters held the grant's token. As in the
 // checker, a crashed server counts until it restarts without the key or is replaced.
 void add_backed(Lane& lane, const Record& record, const Grant& grant) {
-  if (!record.history.setup.evidence.server_keys) return;
+  if (!record.history.setup.evidence.server_keys || grant.setup->nodes.size() == 1) return;
   const history::LockSetup& setup = *grant.setup;
   check::CellKeys visible;
   visible.reset(record.cells());
@@ -180,7 +181,8 @@ void add_grant(Lane& lane, const Record& record, const Grant& grant, check::Inte
           grant.fencing_token == 0 ? fmt::format("holding {}", lock)
                                    : fmt::format("holding {}, token {}", lock, grant.fencing_token),
           grant.returned.event);
-  if (!grant.window.empty() && record.history.setup.excerpt_of.empty()) {
+  if (grant.claim != history::Claim::none && !grant.window.empty() &&
+      record.history.setup.excerpt_of.empty()) {
     add_bar(lane, "window", grant.window, "valid lease on " + lock, grant.returned.event);
   }
   add_backed(lane, record, grant);
@@ -205,6 +207,21 @@ void add_key(Lane& lane, const Record& record, const StoredKey& key) {
     shape.expiry = set.deadline;
     shape.ttl = ttl;
   }
+}
+
+// Returns the fault's number and a word or two, such as "F1: pause".
+std::string fault_label(const Record& record, const Event& fired) {
+  using enum history::Symptom;
+  static const std::map<history::Symptom, std::string_view> words{
+      {paused, "pause"},       {crashed, "crash"},       {started, "restart"},
+      {promoted, "failover"},  {clock_changed, "clock"}, {partitioned, "partition"},
+      {disconnected, "reset"}, {slow_replies, "delay"}};
+  const auto word = words.find(fired.symptom());
+  if (word != words.end()) return fmt::format("F{}: {}", fired.fault_number(), word->second);
+
+  // Several kinds of fault share each other symptom. The start of the description tells them apart.
+  constexpr std::size_t kColumns = 22;
+  return shortened(fault_name(record.history, fired.fault_number()), kColumns);
 }
 
 }  // namespace
@@ -293,14 +310,34 @@ std::vector<Lane> sentinel_lanes(const Record& record, check::Interval shown) {
   return lanes;
 }
 
+Lane sentinel_decisions(const Record& record) {
+  Lane lane{.kind = "server", .title = "Sentinels"};
+  if (sentinel_lanes(record, {}).empty()) return lane;
+
+  for (EventIndex i = 0; i < record.history.events.size(); ++i) {
+    const Event& e = record.event(i);
+    if (!e.is(Kind::master_changed)) continue;
+    // A promote fault redirects the clients by itself, at the instant at which it fires.
+    const auto is_its_fault = [&](const Event& other) {
+      return other.is(Kind::fault_fired) && other.node == e.node && other.at == e.at;
+    };
+    if (std::ranges::any_of(record.history.events, is_its_fault)) continue;
+
+    const std::string text = "announce " + record.node(e.node) + " as master";
+    Shape& mark = add_bar(lane, "mark", {e.at, e.at}, text, i);
+    mark.floats = true;
+    mark.variant = "role";
+  }
+  return lane;
+}
+
 Lane fault_lane(const Record& record) {
   Lane lane{.kind = "faults", .title = "faults"};
   for (EventIndex i = 0; i < record.history.events.size(); ++i) {
     const Event& e = record.event(i);
     if (e.kind != Kind::fault_fired) continue;
     const EventIndex end = end_of_effect(record, i);
-    Shape fault{"fault", time_between(record, i, end == kNoEvent ? i : end),
-                fmt::format("F{}", e.fault_number()),
+    Shape fault{"fault", time_between(record, i, end == kNoEvent ? i : end), fault_label(record, e),
                 fault_name(record.history, e.fault_number()) + "\n" + seconds(e.at), i};
     if (end != kNoEvent) fault.tooltip += " to " + seconds(fault.time.end);
     fault.floats = true;

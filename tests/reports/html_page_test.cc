@@ -59,7 +59,7 @@ TEST(HtmlPage, PartsAppearInOrder) {
       "class=\"overlap\"",
       "id=\"cause-1\"",
       "id=\"cause-7\"",
-      "Tested fixes",
+      "holdfast test --explain",
       "holdfast run scenarios/catalogue/gc-pause.json --seed 7",
       "the same fingerprint, 123456789abcdef0",
       "Invariants",

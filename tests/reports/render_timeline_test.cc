@@ -96,6 +96,21 @@ TEST(Picture, DrawsValidityWindowAndQuorumSeparately) {
   EXPECT_EQ(lease_end, property(lanes, "\"overlap\"", "--b"));
 }
 
+TEST(Picture, DrawsNoQuorumForOneServerAndNoLeaseWithoutAClaim) {
+  ViolationRun run = run_of(gc_pause());
+  EXPECT_EQ(lanes_of(run).find("\"backed\""), std::string::npos);
+  EXPECT_NE(lanes_of(run).find("\"window\""), std::string::npos);
+  run.history.setup.claims.claim = history::Claim::none;
+  EXPECT_EQ(lanes_of(run).find("\"window\""), std::string::npos);
+}
+
+TEST(Picture, AnIdleClientHasNoLane) {
+  HistoryBuilder h = gc_pause();
+  h.history.setup.clients.push_back(
+      static_cast<history::ActorId>(h.history.actors.intern("bystander")));
+  EXPECT_EQ(lanes_of(run_of(h)).find("bystander"), std::string::npos);
+}
+
 TEST(Picture, KeyHeightShowsRemainingTtl) {
   HistoryBuilder h = gc_pause();
   EXPECT_EQ(property(lanes_of(run_of(h)), "key c1", "--ha"), 1);
@@ -119,7 +134,8 @@ TEST(Picture, LabelsOnlyNonOwnerDeletes) {
 
 TEST(Picture, ShowsFaultsPausesCrashesAndPromotions) {
   const std::string lanes = lanes_of(run_of(failover()));
-  for (const char* what : {">F1<", ">F2<", ">F3<", "class=\"down\"", ">master<", "partition"}) {
+  for (const char* what :
+       {">F1: ", ">F2: crash", ">F3: ", "class=\"down\"", ">master<", "partition"}) {
     EXPECT_NE(lanes.find(what), std::string::npos) << what;
   }
   EXPECT_NE(lanes_of(run_of(gc_pause())).find("class=\"paused\""), std::string::npos);

@@ -293,8 +293,7 @@ class FixTrial {
   report::TestedFix test(Fix fix) {
     Invariants violated;
     auto [outcome, detail] = judge(fix, violated);
-    const bool is_useful = outcome < FixOutcome::inconclusive ||
-                           (outcome == FixOutcome::still_violated && !detail.empty());
+    const bool is_useful = outcome < FixOutcome::inconclusive;
     if (is_useful && (violated & ~violated_).any()) run_seeds_without_fix();
     violated &= ~violated_;
     const bool warns = is_useful && violated.any();
@@ -331,7 +330,8 @@ class FixTrial {
     violated = violated_in(after);
     const std::string gap = coverage_gap(run.history());
     if (after[invariant_].state == State::violated) {
-      return {FixOutcome::still_violated, gap.empty() ? protected_data(after) : ""};
+      const std::string saved = gap.empty() ? protected_data(after) : "";
+      return {saved.empty() ? FixOutcome::still_violated : FixOutcome::protects_data, saved};
     }
 
     // The violation is gone. The clients must still get the lock, under the same faults.
@@ -447,15 +447,18 @@ class FixTrial {
     return "";
   }
 
-  // Names the invariants of guarded resources that hold despite the violation, as with fencing.
+  // Names the damage to guarded resources if all of it is gone, as with fencing, or returns "".
   std::string protected_data(const check::CheckResult& after) const {
     std::vector<std::string> names;
     for (const check::InvariantInfo& one : check::kRegistry) {
-      const bool repaired =
-          before_[one.id].state == State::violated && after[one.id].state == State::held;
-      if (repaired && one.needs(check::kAccessLog)) names.emplace_back(one.name);
+      if (!one.needs(check::kAccessLog) && !one.needs(check::kDeclaration)) continue;
+      if (before_[one.id].state != State::violated) continue;
+      if (after[one.id].state != State::held) return "";
+      names.emplace_back(one.harm);
     }
-    return names.empty() ? "" : "but this run no longer violates " + report::listed(names);
+    if (names.empty()) return "";
+    return fmt::format("this run still has {}, but no longer {}", check::info(invariant_).harm,
+                       report::listed(names));
   }
 
   const Scenario& scenario_;

@@ -471,6 +471,7 @@ std::string FaultSpec::describe() const {
             display_duration(rounded ? std::chrono::round<Centiseconds>(*duration) : *duration);
   }
 
+  if (when.after > Duration::zero()) text += duration ? ", starting" : ",";
   return text + " " + describe_trigger(when, target);
 }
 

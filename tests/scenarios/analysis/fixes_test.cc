@@ -63,7 +63,7 @@ TEST_F(TestedFixes, OnlyFencingSurvivesPause) {
   EXPECT_TRUE(is("watchdog", Outcome::still_violated));
   EXPECT_TRUE(is("Redlock", Outcome::still_violated));
   test({{"/faults", pause}});
-  EXPECT_TRUE(is("fencing", Outcome::still_violated, "stale-write"));
+  EXPECT_TRUE(is("fencing", Outcome::protects_data, "no longer a stale write"));
 }
 
 TEST_F(TestedFixes, WatchdogCoversLongWorkEvenIfWaiterGivesUp) {

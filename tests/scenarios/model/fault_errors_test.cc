@@ -227,7 +227,7 @@ TEST(Faults, HaveReadableDescriptions) {
   EXPECT_EQ(described(
                 R"({ "crash": "n1", "after": "10ms",
                               "on": { "client": "A", "point": "acquired", "nth": 11 } })"),
-            "crash n1 10 ms after A's 11th acquire");
+            "crash n1, 10 ms after A's 11th acquire");
   EXPECT_EQ(described(
                 R"({ "crash": "n1", "power_loss": true, "at": "1s",
                               "restart_after": "50ms", "persistence": "none" })"),

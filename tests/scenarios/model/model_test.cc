@@ -77,7 +77,7 @@ TEST(Model, OldMasterReturnBecomesRestartFault) {
   EXPECT_EQ(scenario.faults[0].describe(), "promote n1r to master at 1 s");
   EXPECT_EQ(scenario.faults[1].describe(), "restart n1 as a replica of n1r at 4 s");
   EXPECT_EQ(scenario.faults[3].describe(),
-            "restart n1 as a replica of n1r 4 s after A's first acquire");
+            "restart n1 as a replica of n1r, 4 s after A's first acquire");
 }
 
 TEST(Model, RoundsSlewDurationInDescription) {

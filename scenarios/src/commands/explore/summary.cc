@@ -13,11 +13,11 @@
 #include "reports/render/html.h"
 #include "reports/render/junit.h"
 #include "reports/render/markdown.h"
-#include "reports/render/markup.h"
 #include "reports/render/outcome.h"
 #include "reports/render/wrap.h"
 #include "reports/text/plain_text.h"
 #include "scenarios/src/analysis/verdict_text.h"
+#include "scenarios/src/commands/explore/search_page.h"
 
 namespace holdfast::explore {
 namespace {
@@ -42,28 +42,6 @@ std::string row(std::string_view label, const std::string& text, std::size_t col
   return lines;
 }
 
-// Returns one sentence for each outcome, such as "Prevented by: fencing, longer TTL."
-std::string fixes_text(const Finding& finding) {
-  std::vector<std::string> sentences;
-  const auto add = [&](FixOutcome outcome, const std::string& heading) {
-    std::vector<std::string> names;
-    for (const report::TestedFix& fix : finding.fixes) {
-      if (fix.outcome != outcome) continue;
-      const bool warns = fix.violates_another && outcome == FixOutcome::prevents;
-      names.push_back(warns ? fix.name + " (" + fix.detail + ")" : fix.name);
-    }
-    if (!names.empty()) {
-      sentences.push_back(fmt::format("{}: {}.", heading, fmt::join(names, ", ")));
-    }
-  };
-
-  add(FixOutcome::prevents, "Prevented by");
-  add(FixOutcome::moves_window, "Only delayed by");
-  add(FixOutcome::blocks_lock, "Only blocks the lock");
-  add(FixOutcome::inconclusive, "Inconclusive");
-  return fmt::format("{}", fmt::join(sentences, " "));
-}
-
 // Returns the finding as the result of its scenario.
 report::ScenarioResult finding_result(const Finding& finding) {
   report::ScenarioResult result;
@@ -78,11 +56,6 @@ report::ScenarioResult finding_result(const Finding& finding) {
 std::size_t count_labelled(const std::vector<Finding>& findings, report::Label label) {
   return static_cast<std::size_t>(std::ranges::count(
       findings, label, [](const Finding& finding) { return finding.violation.label(); }));
-}
-
-std::string count_findings(std::size_t bugs, std::size_t weaknesses, std::size_t limits) {
-  return fmt::format("Found {}, {} weakness{} and {}", counted(bugs, "bug"), weaknesses,
-                     weaknesses == 1 ? "" : "es", counted(limits, "design limit"));
 }
 
 // Returns each search and each finding as the result of a scenario, which is met unless it fails
@@ -117,49 +90,14 @@ report::Report as_report(const std::vector<Exploration>& explorations) {
   return all;
 }
 
-std::vector<std::string> fault_texts(const Finding& finding) {
-  std::vector<std::string> texts = finding.run.history.fault_text;
-  std::erase(texts, "");
-  if (finding.is_explained) return texts;
-  for (const model::FaultSpec& fault : finding.faults) texts.push_back(fault.describe());
-  return texts;
-}
-
-// Returns the finding's entry in index.html, which links to `page`. That and `file` may be empty.
-report::Html finding_row(const Finding& finding, const std::string& page, const std::string& file) {
-  constexpr std::array kTags = {"bug", "weakness", "limit"}, kTones = {"bad", "warn", "info"};
-  const report::Label label = finding.violation.label();
-  const auto index = static_cast<std::size_t>(label);
-  const report::SourceLocation& place = finding.run.location;
-  const report::Html title = report::html("<b>{}</b>", finding.violation.title());
-  report::Html faults;
-  for (const std::string& fault : fault_texts(finding)) faults += report::html("<p>{}</p>", fault);
-  const report::LabelledCause cause = finding.violation.labelled();
-  return report::html_template(
-      "finding.html",
-      {{"kind", kTags[index]},
-       {"badge", report::html_badge(kTones[index], name(label))},
-       {"title", page.empty() ? title : report::html(R"(<a href="{}">{}</a>)", page, title)},
-       {"harm", report::capitalized(finding.harm)},
-       {"file", file},
-       {"line", place.stack.empty() ? "" : place.stack[place.chosen].text()},
-       {"remedy", cause.remedy},
-       {"sentence", finding.is_explained ? finding.explanation.sentence : cause.reason},
-       {"replay", finding.is_explained ? "" : finding.run.reproduce},
-       {"live", finding.live},
-       {"clients", counted(finding.clients, "client")},
-       {"faults", faults},
-       {"fixes", fixes_text(finding)}});
-}
-
-// The names in the planned trials, each once and in order.
+// The names in the planned trials that ran, each once and in order.
 struct Tried {
-  Tried(const SearchResult& result, bool only_run) {
+  explicit Tried(const SearchResult& result) {
     const auto add = [](std::vector<std::string>& names, const std::string& name) {
       if (std::ranges::count(names, name) == 0) names.push_back(name);
     };
     for (const PlannedRun& one : result.planned) {
-      if (only_run && one.state == PlannedRun::State::not_run) continue;
+      if (one.state == PlannedRun::State::not_run) continue;
       add(one.site.empty() ? others : faults, one.fault);
       if (one.site.empty()) continue;
       add(sites, one.site);
@@ -174,45 +112,6 @@ struct Tried {
   std::vector<std::string> sites, commands, faults, others;
 };
 
-// Returns a cell of the table of sites. `run` is null if the fault does not apply to the site.
-report::Html site_cell(const PlannedRun* run) {
-  if (run == nullptr) return report::html("<td></td>");
-  constexpr std::array kStates = {"not run", "too long", "no effect", "ok"};
-  if (run->worst.empty()) {
-    const auto state = std::min(static_cast<std::size_t>(run->state), kStates.size() - 1);
-    return report::html(R"(<td class="{}">{}</td>)", state < 2 ? "warn" : "quiet", kStates[state]);
-  }
-  const std::size_t end_of_label = run->worst.find('-');
-  const std::string label = run->worst.substr(0, end_of_label);
-  const char* const mild_tone = label == "weakness" ? "warn" : "info";
-  return report::html("<td>{}</td>", report::html_badge(label == "bug" ? "bad" : mild_tone,
-                                                        run->worst.substr(end_of_label + 1)));
-}
-
-// Returns a table with a row for each site, and a column for each fault.
-report::Html site_table(const Exploration& search) {
-  const Tried all(search.result, /*only_run=*/false);
-  report::Html head, body;
-  for (const std::string& fault : all.faults) head += report::html("<th>{}</th>", fault);
-  for (const std::string& site : all.sites) {
-    report::Html cells;
-    for (const std::string& fault : all.faults) {
-      const auto run = std::ranges::find_if(search.result.planned, [&](const PlannedRun& one) {
-        return one.site == site && one.fault == fault;
-      });
-      cells += site_cell(run == search.result.planned.end() ? nullptr : &*run);
-    }
-    body += report::html("<tr><th>{}</th>{}</tr>\n", site, cells);
-  }
-  return report::html(R"(<table class="sites"><thead><tr><th>{}</th>{}</tr></thead>{}</table>)",
-                      search.name, head, body);
-}
-
-std::string needs_text(const Finding& finding) {
-  const std::vector<std::string> faults = fault_texts(finding);
-  return faults.empty() ? "no fault" : fmt::to_string(fmt::join(faults, "; "));
-}
-
 // Returns what a design limit gives no protection against.
 std::string event_of(report::Excuse limit) {
   using enum report::Excuse;
@@ -223,14 +122,6 @@ std::string event_of(report::Excuse limit) {
       {eviction, "an eviction"},       {server_clock, "a clock error"},
       {client_clock, "a clock error"}, {abandoned_key, "a cancelled acquire"}};
   return events.at(limit);
-}
-
-// A clause is the name of a harm, and causes nothing.
-std::string heading(const Finding& finding) {
-  const bool is_harm = std::holds_alternative<report::Clause>(finding.violation.topic());
-  const bool is_felt =
-      check::kRegistry[static_cast<std::size_t>(finding.violation.invariant)].is_felt;
-  return finding.violation.title() + (is_harm || !is_felt ? "" : " causes " + finding.harm);
 }
 
 // Describes a finding for a terminal: its harm, the code, the faults that it needs, and the remedy.
@@ -351,8 +242,51 @@ std::string render_findings_json(const std::vector<Exploration>& explorations) {
 
 }  // namespace
 
+std::string fixes_text(const Finding& finding) {
+  std::vector<std::string> sentences;
+  const auto add = [&](FixOutcome outcome, const std::string& heading) {
+    std::vector<std::string> names;
+    for (const report::TestedFix& fix : finding.fixes) {
+      if (fix.outcome != outcome) continue;
+      const bool warns = fix.violates_another && outcome == FixOutcome::prevents;
+      names.push_back(warns ? fix.name + " (" + fix.detail + ")" : fix.name);
+    }
+    if (!names.empty()) {
+      sentences.push_back(fmt::format("{}: {}.", heading, fmt::join(names, ", ")));
+    }
+  };
+
+  add(FixOutcome::prevents, "Prevented by");
+  add(FixOutcome::protects_data, "The data is protected by");
+  add(FixOutcome::moves_window, "Only delayed by");
+  add(FixOutcome::blocks_lock, "Only blocks the lock");
+  add(FixOutcome::inconclusive, "Inconclusive");
+  return fmt::format("{}", fmt::join(sentences, " "));
+}
+
+std::string count_findings(std::size_t bugs, std::size_t weaknesses, std::size_t limits) {
+  return fmt::format("Found {}, {} weakness{} and {}", counted(bugs, "bug"), weaknesses,
+                     weaknesses == 1 ? "" : "es", counted(limits, "design limit"));
+}
+
+std::string needs_text(const Finding& finding) {
+  std::vector<std::string> faults = finding.run.history.fault_text;
+  std::erase(faults, "");
+  if (!finding.is_explained) {
+    for (const model::FaultSpec& fault : finding.faults) faults.push_back(fault.describe());
+  }
+  return faults.empty() ? "no fault" : fmt::to_string(fmt::join(faults, "; "));
+}
+
+// A clause is the name of a harm, and causes nothing.
+std::string heading(const Finding& finding) {
+  const bool is_harm = std::holds_alternative<report::Clause>(finding.violation.topic());
+  const bool is_felt = check::info(finding.violation.invariant).is_felt;
+  return finding.violation.title() + (is_harm || !is_felt ? "" : " causes " + finding.harm);
+}
+
 std::string render_overview(const Exploration& search, bool is_verbose) {
-  const Tried tried(search.result, /*only_run=*/true);
+  const Tried tried(search.result);
   std::string text = search.coverage;
   if (!is_verbose) {
     text = fmt::format("Covered {}, with faults at {}. This is not a proof of safety.\n",
@@ -442,7 +376,7 @@ std::string render_coverage(const SearchResult& result) {
   std::string text = fmt::format("Covered {} with {}. This is coverage, not a proof of safety:\n",
                                  counted(result.runs, "run"), work);
 
-  const Tried tried(result, /*only_run=*/true);
+  const Tried tried(result);
   text += row("sites", fmt::format("{}{}", counted(tried.sites.size(), "command site"),
                                    tried.commands_text()));
   text += row("faults there", fmt::format("{}", fmt::join(tried.faults, ", ")));
@@ -478,48 +412,15 @@ std::map<std::string, std::string> render_pages(const std::vector<Exploration>& 
                                            {"findings.json", render_findings_json(explorations)},
                                            {"annotations.txt", render_annotations(explorations)}};
 
-  const bool is_single = explorations.size() == 1;
-  std::array<report::Html, 3> rows;  // Both by label.
-  std::array<std::size_t, 3> counts{};
-  std::uint64_t runs = 0, grants = 0;
-  std::string coverage, untested;
-  report::Html sites;
+  pages["index.html"] = render_search_page(explorations);
   for (const Exploration& one : explorations) {
-    runs += one.result.runs;
-    grants += one.result.grants;
-    coverage += (is_single ? "" : "\n" + one.name + ": " + one.headline() + "\n") + one.coverage;
-    sites += site_table(one);
-    if (!one.result.why_incomplete().empty()) untested = "; incomplete for " + one.name;
-    if (!one.why_untested().empty()) untested = "; nothing was tested in " + one.name;
-
     for (const Finding& finding : one.findings) {
-      const std::string page = finding.is_explained ? finding.name + ".html" : "";
-      if (finding.is_explained) {
-        const report::ScenarioResult shown = finding_result(finding);
-        pages[page] = report::render_html(shown, shown.violations.front(), finding.text);
-      }
-      const auto label = static_cast<std::size_t>(finding.violation.label());
-      rows[label] += finding_row(finding, page, is_single ? "" : one.name);
-      ++counts[label];
+      if (!finding.is_explained) continue;
+      const report::ScenarioResult shown = finding_result(finding);
+      pages[finding.name + ".html"] =
+          report::render_html(shown, shown.violations.front(), finding.text);
     }
   }
-
-  const std::string name = is_single ? explorations[0].name : counted(explorations.size(), "file");
-  const std::string headline = is_single
-                                   ? explorations[0].headline()
-                                   : count_findings(counts[0], counts[1], counts[2]) + untested;
-  pages["index.html"] =
-      report::html_page(name + ": exploration", "explore.html",
-                        {{"name", name},
-                         {"headline", headline},
-                         {"bugs", report::grouped(counts[0])},
-                         {"weaknesses", report::grouped(counts[1])},
-                         {"limits", report::grouped(counts[2])},
-                         {"runs", report::grouped(runs)},
-                         {"grants", report::grouped(grants)},
-                         {"findings", report::html("{}{}{}", rows[0], rows[1], rows[2])},
-                         {"coverage", coverage},
-                         {"sites", sites}});
   return pages;
 }
 

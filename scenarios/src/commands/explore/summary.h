@@ -38,6 +38,15 @@ std::string render_findings(const std::vector<Finding>& findings, bool is_verbos
 // States what the search covered.
 std::string render_coverage(const SearchResult& result);
 
+// Returns the finding's name and harm: "deleted-by-non-owner causes two holders".
+std::string heading(const Finding& finding);
+// Lists the faults that the finding needs, or returns "no fault".
+std::string needs_text(const Finding& finding);
+// Returns one sentence for each outcome, such as "Prevented by: fencing, longer TTL."
+std::string fixes_text(const Finding& finding);
+// Returns "Found 1 bug, 0 weaknesses and 7 design limits".
+std::string count_findings(std::size_t bugs, std::size_t weaknesses, std::size_t limits);
+
 // Returns index.html, a page for each explained finding, junit.xml, report.md, findings.json and
 // annotations.txt, by file name. The last has a GitHub workflow command for each failing finding.
 std::map<std::string, std::string> render_pages(const std::vector<Exploration>& explorations);
