@@ -70,7 +70,6 @@ void Connection::on_read(uv_stream_t* stream, ssize_t count, const uv_buf_t* buf
 // Executes the requests in `bytes`, or queues the bytes behind an injected delay.
 void Connection::received(std::string_view bytes) {
   if (listener_.to_server.delay > Duration::zero() || !delayed_input_.empty()) {
-    stalled_since_ = earliest_send();
     return delayed_input_.push(std::string(bytes), listener_.to_server.delay);
   }
   parser_.append(bytes);
@@ -128,20 +127,11 @@ void Connection::run_requests() {
 void Connection::update_reading() {
   if (state_ == State::open && is_queue_full()) owner_.resume_later(*this);
   const bool wanted = may_run() && !eof_;
-  if (!wanted) stalled_since_ = earliest_send();
-  if (wanted && stalled_since_ && !has_waiting_input()) stalled_since_.reset();
 
   if (wanted == reading_) return;
   reading_ = wanted;
   if (wanted) uv_read_start(stream(), allocate_buffer, &Connection::on_read);
   if (!wanted) uv_read_stop(stream());
-}
-
-bool Connection::has_waiting_input() {
-  uv_os_fd_t descriptor = -1;
-  uv_fileno(reinterpret_cast<uv_handle_t*>(&socket_), &descriptor);
-  char byte = 0;
-  return !delayed_input_.empty() || recv(descriptor, &byte, 1, MSG_PEEK | MSG_DONTWAIT) > 0;
 }
 
 void Connection::resume() {
@@ -252,8 +242,6 @@ void Connection::write_ready() {
     const int count = uv_try_write(stream(), &buffer, 1);
     if (count < 0 && count != UV_EAGAIN) return close();
     const auto written = static_cast<std::size_t>(count < 0 ? 0 : count);
-    mark_written(written);
-    if (state_ == State::closing) return;
 
     if (written < ready_.size()) {
       writing_.assign(ready_, written);
@@ -269,20 +257,9 @@ void Connection::write_ready() {
   if (state_ == State::open && !reading_) run_requests();  // The output buffer has room again.
 }
 
-void Connection::report_delivery() { delivery_offsets_.push_back(bytes_written_ + unsent()); }
-
-void Connection::mark_written(std::size_t bytes) {
-  bytes_written_ += bytes;
-  while (!delivery_offsets_.empty() && delivery_offsets_.front() <= bytes_written_) {
-    delivery_offsets_.pop_front();
-    owner_.delivered(*this);
-  }
-}
-
 // Completes a background write, and continues with the output that became ready meanwhile.
 void Connection::on_written(uv_write_t* write, int status) {
   auto& connection = *static_cast<Connection*>(write->data);
-  if (status == 0) connection.mark_written(connection.writing_.size());
   connection.writing_ = std::string();
   if (connection.state_ == State::closing) return;
   if (status < 0) return connection.close();

@@ -5,8 +5,6 @@
 #include <uv.h>
 
 #include <cstdint>
-#include <deque>
-#include <optional>
 #include <string>
 #include <string_view>
 
@@ -31,7 +29,6 @@ class ConnectionOwner {
   // Call client.resume() or client.flush() at the end of this event loop iteration.
   virtual void resume_later(Connection& client) = 0;
   virtual void flush_later(Connection& client) = 0;
-  virtual void delivered(const Connection& client) = 0;  // See Connection::report_delivery().
   virtual void end_session(Connection& client) = 0;
   virtual void destroy(Connection& client) = 0;  // Called once the socket has closed.
 };
@@ -54,8 +51,6 @@ class Connection {
   std::string peer() const;  // "127.0.0.1:40312"
   bool open() const { return state_ == State::open; }
   sim::ServerHost::QueryBuffer input() const { return {parser_.unread(), parser_.reserved_size()}; }
-  // Returns the earliest time at which the client can have sent the request that runs now.
-  sim::SimTime earliest_send() const { return stalled_since_.value_or(kernel().now()); }
 
   void reply(const Reply& reply);
   // Sends an out-of-band message, such as a Pub/Sub message.
@@ -63,14 +58,6 @@ class Connection {
   // Drops all further replies, because a TCP stream cannot skip just one.
   void mute() { muted_ = true; }
   bool muted() const { return muted_; }
-  // Returns true if a fault, or an earlier delayed reply, would delay the next reply.
-  bool is_delayed() const {
-    const auto& way = listener_.to_client;
-    return way.held || way.delay > Duration::zero() || !delayed_output_.empty() ||
-           !delivery_offsets_.empty();
-  }
-  // Calls ConnectionOwner::delivered() once all output queued so far has been written.
-  void report_delivery();
   void send(std::string_view bytes);  // Sends raw bytes.
   void flush();                       // Writes the buffered replies.
   void resume();                      // Executes buffered requests, if possible.
@@ -100,7 +87,6 @@ class Connection {
   void run_requests();
   bool may_run() const;
   void update_reading();
-  bool has_waiting_input();
   const sim::OutputBufferLimit& output_limit() const;
   bool exceeds_hard_limit() const;
   void check_soft_limit();  // Enforces the soft client-output-buffer-limit.
@@ -110,7 +96,6 @@ class Connection {
   }
   void queue_output();
   void write_ready();
-  void mark_written(std::size_t bytes);  // Accounts for bytes written to the socket.
   void end(bool with_reset);
 
   ConnectionOwner& owner_;
@@ -126,15 +111,12 @@ class Connection {
   bool over_limit_ = false;     // A pushed message exceeded the hard output limit.
   bool eof_ = false;
   sim::EventId soft_limit_timer_ = {};
-  std::optional<sim::SimTime> stalled_since_;  // Set while input may be waiting for a fault to end.
   DelayLine delayed_input_;
   sim::redis::RequestParser parser_;
   std::string out_;           // New output. It then moves through the buffers below.
   DelayLine delayed_output_;  // Waiting for an injected delay.
   std::string ready_;         // Waiting for the socket, or for a partition to heal.
   std::string writing_;       // Being written by libuv.
-  std::uint64_t bytes_written_ = 0;
-  std::deque<std::uint64_t> delivery_offsets_;  // Stream offsets at which delayed replies end.
 };
 
 }  // namespace holdfast::serve

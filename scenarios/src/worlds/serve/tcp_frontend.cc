@@ -34,8 +34,7 @@ TcpFrontend::TcpFrontend(util::UvLoop& core, const model::Scenario& scenario,
     : core_(core),
       listeners_(open_listeners(scenario, options.port)),
       started_(boottime_now()),
-      cluster_(scenario, ports(), *this, roles, options.seed,
-               options.wall_epoch == Duration::zero() ? real_wall() : options.wall_epoch),
+      cluster_(scenario, ports(), *this, roles, options.seed, real_wall()),
       sessions_(cluster_.size()),
       max_clients_(kMaxClients * cluster_.size()) {
   // Accept fewer clients if the process cannot open enough files.
@@ -194,7 +193,7 @@ void TcpFrontend::execute(Connection& client, const Command& command) {
   ++commands_;
   if (record_ != nullptr) record_->on_command(client, node, command);
   check_memory();
-  cluster_.server(node).receive(client.session, command, client.earliest_send());
+  cluster_.server(node).receive(client.session, command, cluster_.now());
 }
 
 // Tells all nodes when this process starts or stops exceeding its memory limit.
@@ -235,16 +234,9 @@ bool TcpFrontend::try_drop_reply(Connection& client) {
 void TcpFrontend::send_reply(NodeId node, SessionId session, Reply reply) {
   Connection* const found = find(node, session);
   if (found == nullptr) return;
-  Connection& client = *found;
-  Delivery delivery = client.is_delayed() ? Delivery::delayed : Delivery::delivered;
-  if (try_drop_reply(client)) delivery = Delivery::dropped;
-  client.reply(reply);  // Does nothing after a dropped reply.
-  if (record_ != nullptr) record_->on_reply(client, node, reply, delivery);
-  if (delivery == Delivery::delayed) client.report_delivery();
-}
-
-void TcpFrontend::delivered(const Connection& client) {
-  if (record_ != nullptr) record_->on_late_delivery(client, client.listener().node);
+  const bool is_dropped = try_drop_reply(*found);
+  found->reply(reply);  // Does nothing after a dropped reply.
+  if (record_ != nullptr) record_->on_reply(*found, node, reply, is_dropped);
 }
 
 void TcpFrontend::send_push(NodeId node, SessionId session, Reply message) {

@@ -23,7 +23,6 @@ namespace holdfast::serve {
 struct FrontendOptions {
   std::uint16_t port = 0;  // The first of the nodes' consecutive ports. 0 picks free ports.
   std::uint64_t seed = 1;  // Seeds random faults and the latencies between nodes.
-  Duration wall_epoch{};   // The nodes' initial Unix time. Zero uses the host's clock.
 };
 
 class TcpFrontend final : public ClientNetwork, public ConnectionOwner {
@@ -70,7 +69,6 @@ class TcpFrontend final : public ClientNetwork, public ConnectionOwner {
   void execute(Connection& client, const Command& command) override;
   void resume_later(Connection& client) override;
   void flush_later(Connection& client) override;
-  void delivered(const Connection& client) override;
   void end_session(Connection& client) override;
   void destroy(Connection& client) override;
 

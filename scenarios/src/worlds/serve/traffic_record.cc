@@ -49,7 +49,7 @@ TrafficRecord::TrafficRecord(const std::string& folder, const model::Scenario& s
   file_.open(path_, std::ios::binary | std::ios::trunc);
   if (!file_) throw std::system_error(errno, std::generic_category(), path_);
   const Json header{
-      {"holdfast-traffic", 1}, {"scenario", scenario.name}, {"nodes", node_names(scenario)}};
+      {"holdfast-traffic", 2}, {"scenario", scenario.name}, {"nodes", node_names(scenario)}};
   file_ << header << '\n';
 }
 
@@ -75,15 +75,9 @@ void TrafficRecord::on_command(const Connection& client, NodeId node, const Comm
 }
 
 void TrafficRecord::on_reply(const Connection& client, NodeId node, const Reply& reply,
-                             Delivery delivery) {
+                             bool is_dropped) {
   write("reply", node,
-        {{"client", client.number()},
-         {"reply", reply_to_json(reply)},
-         {"delivered", delivery == Delivery::delivered}});
-}
-
-void TrafficRecord::on_late_delivery(const Connection& client, NodeId node) {
-  write("delivered_late", node, {{"client", client.number()}});
+        {{"client", client.number()}, {"reply", reply_to_json(reply)}, {"dropped", is_dropped}});
 }
 
 void TrafficRecord::add_event(const history::Event& event) {

@@ -11,9 +11,6 @@
 
 namespace holdfast::serve {
 
-// What happens to a reply on its way to the client.
-enum class Delivery : std::uint8_t { delivered, delayed, dropped };
-
 class TrafficRecord {
  public:
   // Creates `folder` and traffic.jsonl in it. Throws std::system_error on failure.
@@ -21,9 +18,7 @@ class TrafficRecord {
 
   void on_connect(const Connection& client, NodeId node);
   void on_command(const Connection& client, NodeId node, const Command& command);
-  void on_reply(const Connection& client, NodeId node, const Reply& reply, Delivery delivery);
-  // Called when the client's oldest delayed reply reaches it.
-  void on_late_delivery(const Connection& client, NodeId node);
+  void on_reply(const Connection& client, NodeId node, const Reply& reply, bool is_dropped);
   void on_disconnect(const Connection& client, NodeId node);
 
   void add_event(const history::Event& event);

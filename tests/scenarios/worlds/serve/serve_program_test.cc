@@ -95,7 +95,7 @@ TEST_F(ServeProgram, RedisCliObservesInjectedFaults) {
   EXPECT_NE(record.find(R"("kind":"command","node":"n1","client":1,"command":["set","jobs/42")"),
             std::string::npos)
       << record;
-  EXPECT_NE(record.find(R"("reply":"OK","delivered":true)"), std::string::npos) << record;
+  EXPECT_NE(record.find(R"("reply":"OK","dropped":false)"), std::string::npos) << record;
   EXPECT_NE(record.find(R"("kind":"clock_stepped","node":"n1","a":11000000000)"), std::string::npos)
       << record;
   EXPECT_TRUE(place_.tmp_is_empty());
