@@ -85,12 +85,13 @@
     placed.push(...placeInnerLabels(placed));
 
     // A message to five nodes, or its retries, need only one label.
+    const obstacles = lanes.selectAll(".name").nodes().map((name) => ({ box: name.getBoundingClientRect() }));
     const repeated = new Set();
     for (const label of messages) {
       const { box, node } = label;
       const text = node.textContent.split(" ", 2);
       const keys = [`${text} ${node.parentNode.classList[0]} from ${node.parentNode.style.getPropertyValue("--from")}`, `${text} at ${Math.round(box.left / 20)}`];
-      const collides = !findRoom(label, placed, edge);
+      const collides = !findRoom(label, obstacles.concat(placed), edge);
       if (node.classList.toggle("crowded", collides || keys.some((key) => repeated.has(key)))) continue;
       placed.push(label);
       keys.forEach((key) => repeated.add(key));
@@ -104,7 +105,7 @@
       for (const dx of [0, -box.width - 8]) {
         Object.assign(box, { x: x + dx, y: y + dy });
         node.style.setProperty("--shift", `${dx}px ${dy}px`);
-        if (box.x > 0 && box.right <= edge && !placed.some((other) => intersect(box, other.box))) return true;
+        if (box.right <= edge && !placed.some((other) => intersect(box, other.box))) return true;
       }
     }
     return false;

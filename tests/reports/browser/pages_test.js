@@ -15,6 +15,7 @@ const FAILOVER = "run/failover-loses-lock-sim-seed-1.html";
 const TRACE = "run/slow-reply-sim-seed-1.trace.html";
 const CROWD = "crowd/crowd-sim-seed-1.html";
 const INDEX = "both/index.html";
+const SEARCH = "race/test/index.html";
 let browser;
 
 function holdfast(command, exitCode = 0) {
@@ -45,6 +46,16 @@ function writeReports() {
     },
     faults: [{ pause: "payment-reconciliation-cron", at: "10ms", for: "2s" }],
   });
+  scenario("race", { lock: { protocol: "get-then-del", ttl: "2s" } });
+  holdfast("test race.json --keep-going --out race", 1);
+  scenario("brief", {
+    servers: { n1: { sentinels: 3, down_after: "1s" }, n1r: { replica_of: "n1" } },
+    lock: { ttl: "30s" },
+    clients: { A: turn("k", "15s"), B: [{ sleep: "2s" }, ...turn("k", "1ms")] },
+    faults: [{ partition: ["n1", "n1r"], at: "0s" }, { crash: "n1", at: "2s" }],
+    expect: "two holders",
+  });
+  holdfast("run brief.json --seeds 1 --out brief");
   holdfast("run crowd.json --seeds 1 --explain --out crowd", 1);
   holdfast("run redlock sentinel --seeds 1 --out topologies");
   holdfast("run big.json --seeds 1 --trace --out big");
@@ -157,6 +168,36 @@ describe("HTML reports", () => {
     });
     await visit(FAILOVER, async (page) => assert.ok(!(await texts(page, ".name small")).includes("Sentinel")));
   });
+
+  for (const width of [SCREEN.width, 400]) {
+    const options = { viewport: { ...SCREEN, width } };
+    const assertFits = async (page) => assert.equal(await page.evaluate("document.documentElement.scrollWidth"), width);
+
+    it(`a search leads with its bug, and folds the rest (${width} pixels)`, () => visit(SEARCH, async (page) => {
+      assert.deepEqual(await texts(page, "details[open] > summary b"), ["deleted-by-non-owner causes two holders"]);
+      assert.match((await texts(page, "details"))[0], /release sent DEL/);
+      await page.click("#limits > summary");
+      assert.ok((await texts(page, "#limits .finding")).length > 3);
+      await page.click("#coverage > summary");
+      await assertFits(page);
+    }, options));
+
+    it(`a finding shows its whole call and its fault (${width} pixels)`, () => visit(SEARCH, async (page) => {
+      await page.click(".leading a");
+      await page.waitForSelector(".zoomable");
+      assert.deepEqual((await texts(page, ".arrows b")).map((text) => text.slice(0, 3)), ["GET", "DEL"]);
+      assert.match((await texts(page, ".fault b"))[0], /^F1: (pause|delay)$/);
+      assert.equal(await page.locator(".lane:not(:has(a)), #fixes:not(:has(li))").count(), 0);
+      await assertFits(page);
+    }, options));
+
+    it(`a failover shows Sentinel's decision and a brief holder (${width} pixels)`, () => visit("brief/brief-sim-seed-1.html", async (page) => {
+      assert.deepEqual(await texts(page, ".name[title^=Sentinels] + .lane b"), ["announce n1r as master"]);
+      assert.ok((await box(page, ".c2 .section")).width >= 10);
+      assert.doesNotMatch(await page.innerText("#commands"), /redis\.call/);
+      await assertFits(page);
+    }, options));
+  }
 
   it("a live run shows its commands", () => visit("both/gc-pause-live-seed-1.html", async (page) => {
     await page.check("#all-messages");
