@@ -37,16 +37,6 @@ class ServerObserver {
     const redis::Value* content = nullptr;  // The current value, of any type.
     SessionId session = 0;                  // The connection on which `actor` sent the command.
     SimTime sent{};                         // When it did so.
-    history::Nanos new_deadline = -1;       // In command_executed(), the one after the command.
-  };
-  // A command that has finished executing.
-  struct Ended {
-    enum class Origin : std::uint8_t { client, transaction, script };
-    history::NodeId node = 0;
-    SessionId session = 0;  // 0 if a script called the command.
-    Origin origin = Origin::client;
-    int database = 0;
-    const Command& command;
   };
 
   virtual ~ServerObserver() = default;
@@ -58,8 +48,6 @@ class ServerObserver {
                                           std::string_view key) {
     return database == 0 ? watch(node, key) : std::uint16_t{0};
   }
-  // Returns true if the server must call watch() again each time an unwatched key is recreated.
-  virtual bool may_watch_later() const { return false; }
 
   // Called when a key is written. `previous` is empty if the key was missing or expired.
   virtual void key_set(const Key&, std::string_view /*previous*/) {}
@@ -79,11 +67,6 @@ class ServerObserver {
   // Called after a client command, once for each watched key that it names or its script uses.
   // The value and deadline are those from before the command.
   virtual void command_executed(const Key&, const Command&, bool /*changed*/) {}
-
-  // Called before every client command, but not before the commands inside EXEC or a script.
-  virtual void command_begins(history::NodeId, const Command&) {}
-  // Called after every command. Commands inside EXEC or a script end before the enclosing command.
-  virtual void command_ended(const Ended&) {}
 
   // Called when a client uses a command or an option that a real server of some version may have,
   // but the simulator does not. The client gets an error. `feature` is untrusted text.

@@ -16,7 +16,6 @@ bool Instance::execute(SessionId id, const CommandSpec& spec, const Command& com
   sessions_.set_current({id, &command});
 
   Execution execution{*this, process_, data_, spec, command, result, id};
-  if (!slow_.is_interrupted()) process_.observer().command_begins(process_.options().node, command);
   if (MessageLog* const log = process_.kernel().message_log()) [[unlikely]] {
     log->runs({process_.options().node, id}, command, (spec.flags & kWrites) != 0);
   }
@@ -53,7 +52,7 @@ void Instance::run(Execution& execution) {
   // The retry of a blocked command was already shown to the monitors when it blocked.
   if (monitors_.any() && !blocked_clients_.is_serving()) monitors_.ran(execution);
   observed_.report(data_, command, process_.observer());
-  report_ended(execution);
+  if (execution.in_transaction) log_nested(execution);
   if (tracking_.any()) tracking_.remember_reads(execution);
 }
 
@@ -71,29 +70,19 @@ bool Instance::call_from_script(const Command& command, Reply& result) {
   execution.in_script = true;
   execution.call_handler();
 
-  report_ended(execution);
+  log_nested(execution);
   if (monitors_.any()) monitors_.ran(execution);
   if (tracking_.any()) tracking_.remember_reads(execution);
   if (!scripts_.resp3()) make_resp2(result);
   return true;
 }
 
-void Instance::report_ended(const Execution& execution) {
-  if (slow_.is_interrupted()) return;
-
-  using Origin = ServerObserver::Ended::Origin;
-  Origin origin = execution.in_transaction ? Origin::transaction : Origin::client;
-  if (execution.in_script) origin = Origin::script;
+// Adds a command of a script or a transaction to the message log.
+void Instance::log_nested(const Execution& execution) {
   MessageLog* const log = process_.kernel().message_log();
-  if (log != nullptr && origin != Origin::client) [[unlikely]] {
-    log->called(process_.options().node, execution.command, execution.reply,
-                (execution.spec.flags & kWrites) != 0);
-  }
-
-  const SessionId id = execution.session;
-  const int database = execution.in_script ? data_.selected() : sessions_[id].database;
-  process_.observer().command_ended(
-      {process_.options().node, id, origin, database, execution.command});
+  if (log == nullptr || slow_.is_interrupted()) return;
+  log->called(process_.options().node, execution.command, execution.reply,
+              (execution.spec.flags & kWrites) != 0);
 }
 
 void Instance::replay(const Command& command, int& database) {

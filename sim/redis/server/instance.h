@@ -91,7 +91,7 @@ class Instance {
 
  private:
   void run(Execution& execution);
-  void report_ended(const Execution& execution);
+  void log_nested(const Execution& execution);
   void reset_client_state();
   void abandon_script();
   static void on_loaded(void* self, std::uint64_t generation);

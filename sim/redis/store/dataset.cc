@@ -40,7 +40,6 @@ void Dataset::reset(history::NodeId node, Clock wall, int hz) {
   cycles_running_ = true;
   expiry_paused_ = false;
   active_expiry_ = true;
-  recheck_observed_ = observer_.may_watch_later();
   expiry_consumers_ = 0;
   expired_ = 0;
   lookups_ = {};
@@ -85,9 +84,7 @@ ServerObserver::Key Dataset::describe(const Entry& entry, std::string_view value
 Entry& Dataset::intern(std::string_view key) {
   bool is_new = false;
   Entry& entry = keys_->intern(key, is_new);
-  if (is_new || (recheck_observed_ && entry.watch == 0 && !entry.present())) {
-    entry.watch = observer_.watch_in_database(node_, selected_, key);
-  }
+  if (is_new) entry.watch = observer_.watch_in_database(node_, selected_, key);
   return entry;
 }
 

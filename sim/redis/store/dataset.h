@@ -249,7 +249,6 @@ class Dataset {
   bool cycles_running_ = true;
   bool expiry_paused_ = false;
   bool active_expiry_ = true;
-  bool recheck_observed_ = false;      // Caches ServerObserver::may_watch_later().
   std::uint8_t expiry_consumers_ = 0;  // A bit set of ExpiryConsumer.
   std::uint64_t expired_ = 0;
   Lookups lookups_;

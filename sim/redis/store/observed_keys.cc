@@ -27,7 +27,7 @@ void ObservedKeys::report(const Dataset& data, const Command& command,
   for (std::size_t i = 0; i < count_; ++i) {
     const Before& before = keys_[i];
     ServerObserver::Key key = data.describe(*before.entry, before.value);
-    key.new_deadline = std::exchange(key.deadline, before.deadline);
+    key.deadline = before.deadline;
     observer.command_executed(key, command, before.entry->changed_by == data.command());
   }
 }
