@@ -141,7 +141,10 @@ void add_states(Lane& lane, const Record& record) {
 // Adds a bar for each period in which a quorum of masters held the grant's token. As in the
 // checker, a crashed server counts until it restarts without the key or is replaced.
 void add_backed(Lane& lane, const Record& record, const Grant& grant) {
-  if (!record.history.setup.evidence.server_keys || grant.setup->nodes.size() == 1) return;
+  const bool has_one_server =
+      std::ranges::count(record.history.setup.nodes, false, &history::NodeSetup::guarded) == 1;
+  if (!record.history.setup.evidence.server_keys || has_one_server) return;
+
   const history::LockSetup& setup = *grant.setup;
   check::CellKeys visible;
   visible.reset(record.cells());
