@@ -6,7 +6,7 @@
 
 #include "reports/explain/commands.h"
 #include "reports/explain/explain.h"
-#include "scenarios/src/analysis/expectations.h"
+#include "scenarios/src/analysis/related_violations.h"
 #include "scenarios/src/analysis/verdict_text.h"
 #include "scenarios/src/model/trigger.h"
 #include "scenarios/src/util/stop.h"

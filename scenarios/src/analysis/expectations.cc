@@ -274,14 +274,6 @@ std::vector<report::KindCount> kinds_of(const RunStatistics& statistics) {
 
 }  // namespace
 
-std::optional<Invariant> expected_outcome(const Scenario& scenario) {
-  for (const auto& [name, expected] : scenario.expect) {
-    if (expected == Expectation::outcome)
-      return static_cast<Invariant>(check::find_invariant(name));
-  }
-  return std::nullopt;
-}
-
 bool is_expected(const Scenario& scenario, const check::CheckResult& run, Invariant violated) {
   if (is_cause_or_effect(run, expected_outcome(scenario), violated)) return true;
   const auto found = scenario.expect.find(std::string(check::name(violated)));

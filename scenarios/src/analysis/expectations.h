@@ -8,9 +8,6 @@
 
 namespace holdfast::analysis {
 
-// Returns the invariant whose harm `expect` names, as in "two holders", if it has that form.
-std::optional<check::Invariant> expected_outcome(const model::Scenario& scenario);
-
 // Returns true if the scenario expects or allows the run's violation of the invariant.
 bool is_expected(const model::Scenario& scenario, const check::CheckResult& run,
                  check::Invariant violated);

@@ -33,6 +33,14 @@ bool share_holder(const check::Witness& a, const check::Witness& b) {
 
 }  // namespace
 
+std::optional<check::Invariant> expected_outcome(const model::Scenario& scenario) {
+  for (const auto& [name, expected] : scenario.expect) {
+    if (expected != model::Expectation::outcome) continue;
+    return static_cast<check::Invariant>(check::find_invariant(name));
+  }
+  return std::nullopt;
+}
+
 bool is_cause_or_effect(const check::CheckResult& run, std::optional<check::Invariant> outcome,
                         check::Invariant other) {
   if (!outcome || run[*outcome].state != check::State::violated) return false;

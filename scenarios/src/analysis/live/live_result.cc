@@ -12,6 +12,7 @@
 #include "scenarios/src/analysis/expected_milestones.h"
 #include "scenarios/src/analysis/live/host_stall.h"
 #include "scenarios/src/analysis/protocol_smoke_test.h"
+#include "scenarios/src/analysis/related_violations.h"
 #include "scenarios/src/analysis/witness_runs.h"
 #include "scenarios/src/model/requires.h"
 #include "scenarios/src/model/scale.h"

@@ -1,10 +1,10 @@
-#include "scenarios/src/commands/explore/search_page.h"
-
+// Renders the HTML page of a search.
 #include <algorithm>
 #include <array>
 
 #include "reports/render/html.h"
 #include "reports/text/plain_text.h"
+#include "scenarios/src/commands/explore/summary.h"
 
 namespace holdfast::explore {
 namespace {

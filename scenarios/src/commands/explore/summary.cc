@@ -17,7 +17,6 @@
 #include "reports/render/wrap.h"
 #include "reports/text/plain_text.h"
 #include "scenarios/src/analysis/verdict_text.h"
-#include "scenarios/src/commands/explore/search_page.h"
 
 namespace holdfast::explore {
 namespace {

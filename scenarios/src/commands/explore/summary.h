@@ -47,6 +47,10 @@ std::string fixes_text(const Finding& finding);
 // Returns "Found 1 bug, 0 weaknesses and 7 design limits".
 std::string count_findings(std::size_t bugs, std::size_t weaknesses, std::size_t limits);
 
+// Returns a page that leads with each failing finding and its code, and folds everything else. It
+// links to NAME.html for each explained finding.
+std::string render_search_page(const std::vector<Exploration>& explorations);
+
 // Returns index.html, a page for each explained finding, junit.xml, report.md, findings.json and
 // annotations.txt, by file name. The last has a GitHub workflow command for each failing finding.
 std::map<std::string, std::string> render_pages(const std::vector<Exploration>& explorations);
