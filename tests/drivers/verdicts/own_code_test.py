@@ -263,9 +263,9 @@ export async function withLock(redis: any, key: string, ttlMs: number, body: Bod
         self.edit("  return async ({", "  return ({ key, ttlMs, hold }) => hold((body) => withLock(redis, key, ttlMs, body));\n"
                                        "  return async ({")
         self.edit("import type", 'import { withLock } from "./lock";\nimport type')
-        leaks = {**PAUSE_IN_HOLD, "expect": {**PAUSE_IN_HOLD["expect"], "leak": "violated"}}
-        text = self.assert_line("redis.pexpire", leaks, file=self.folder / "lock.ts", lock={"watchdog": True})
-        self.assertRegex(text, r"1.50\d s B: locked")
+        text = self.holdfast("test --faults pause --strict --keep-going", 1, {"watchdog": True})
+        self.assertRegex(text, r"line +lock.ts:\d+.*\n +\| .*redis.pexpire")
+        self.assertIn("A: locked", self.holdfast("run --seeds 1 --trace", 1, clients=CRASH["clients"]))
 
     def test_go_module(self):
         self.start("go", go_mod=(DRIVERS / "go/go.mod").read_text(), go_sum=(DRIVERS / "go/go.sum").read_text())
