@@ -23,6 +23,16 @@ struct Frame {
   friend auto operator<=>(const Frame&, const Frame&) = default;
 };
 
+// What one of an application's colliding requests did.
+struct RequestStep {
+  history::Nanos at = 0;
+  std::string client;
+  std::uint32_t request = 0;  // Counts the client's HTTP requests from 1. 0 for other work.
+  std::string text;
+  std::string line = {};  // Such as "shop.py:21". Empty if it is unknown.
+  bool is_faulty = false;
+};
+
 // The code that sent the faulty command, or in which a caller was blocked.
 struct SourceLocation {
   // Innermost first, without the frames of the Redis client. Empty if the location is unknown.
@@ -33,6 +43,7 @@ struct SourceLocation {
   // The lines around the chosen one, from `first_line` on. Empty if the source was not found.
   std::vector<std::string> excerpt = {};
   std::uint32_t first_line = 0;
+  std::vector<RequestStep> steps = {};  // In chronological order. Only applications have them.
 };
 
 // A line that a driver wrote to its standard output or error.

@@ -106,6 +106,7 @@ holdfast_command_test("browser: the HTML pages work in Chromium" long
 holdfast_tests(scenarios/model unit holdfast_model)
 holdfast_command_test("model: shipped files match the JSON schemas" unit
   ${python} tests/scenarios/model/schema_validation_test.py)
+holdfast_tests(scenarios/traffic unit holdfast_traffic)
 holdfast_tests(scenarios/worlds/simulated unit holdfast_simulated fmt::fmt)
 holdfast_tests(scenarios/analysis unit holdfast_analysis fmt::fmt)
 holdfast_command_test("analysis: every cause has an example" unit
@@ -173,8 +174,14 @@ endforeach()
 
 holdfast_command_test("applications: small programs and PostgreSQL" live
   ${python} tests/applications/applications_test.py $<TARGET_FILE:holdfast> Applications)
+holdfast_command_test("applications: patterns are named, and nothing passes falsely" live
+  ${python} tests/applications/applications_test.py $<TARGET_FILE:holdfast> Patterns NoFalsePass)
 holdfast_command_test("applications: ordinary calls work, also in containers" live
   ${python} tests/applications/applications_test.py $<TARGET_FILE:holdfast> OrdinaryCalls Containers)
+# The first test looks for leftover folders, and would see those of the others.
+set_tests_properties("applications: small programs and PostgreSQL"
+  "applications: patterns are named, and nothing passes falsely"
+  "applications: ordinary calls work, also in containers" PROPERTIES RESOURCE_LOCK applications)
 
 # Real lock libraries.
 holdfast_tests(drivers drivers holdfast_random_runs)

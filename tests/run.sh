@@ -16,7 +16,7 @@ usage: tests/run.sh [STAGE...] [--filter REGEX]
   --servers     the live catalogue and the command fuzzer on Redis 8 and Valkey 9 (needs micromamba)
   --drivers     the hosts of all languages, and real lock libraries (needs Go)
   --applications
-                the example applications, and public reports about job frameworks
+                the example applications, and public reports about job frameworks (needs Go)
   --benchmark   real bugs in published libraries, and planted ones (needs Go and Rust)
   --alternatives
                 etcd, ZooKeeper and PostgreSQL locks; HOLDFAST_REPEAT=5 requires five equal tables
@@ -106,7 +106,7 @@ stage_drivers() {
 }
 
 stage_applications() {
-  install_missing python3-venv maven ruby-sidekiq ruby-sidekiq-cron
+  install_missing python3-venv maven ruby-sidekiq ruby-sidekiq-cron mariadb-server-core mariadb-client-core
   command -v node >/dev/null || install_missing nodejs
   command -v npm >/dev/null || install_missing npm
   build release holdfast

@@ -121,7 +121,8 @@ void CheckContext::run(const InvariantInfo& invariant) {
 
   if (setup.is_application() ? !setup.application.contains(invariant.name) : is_unwanted) {
     skip();
-  } else if (setup.is_application() && result.jobs == 0) {
+  } else if (setup.is_application() && result.jobs == 0 &&
+             invariant.id != Invariant::keeps_working) {
     finish(kNoJobRan);
   } else if (invariant.needs(kServerKeys) && !setup.evidence.server_keys) {
     finish(setup.evidence.key_gap);

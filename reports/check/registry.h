@@ -38,6 +38,8 @@ enum class Invariant : std::uint8_t {
   final_check,
   printed_overlap,
   undisturbed_hold,
+  keeps_working,
+  lock_use,
 };
 
 // A check function calls add_violation() for each violation that it finds, and then finish().
@@ -66,6 +68,8 @@ void check_request_rate(CheckContext& context);
 void check_final_check(CheckContext& context);
 void check_printed_overlap(CheckContext& context);
 void check_undisturbed_hold(CheckContext& context);
+void check_keeps_working(CheckContext& context);
+void check_lock_use(CheckContext& context);
 
 // What a history must contain for an invariant to be checked. See history::Evidence.
 enum Requirement : std::uint8_t {
@@ -153,6 +157,11 @@ inline constexpr auto kRegistry = std::to_array<InvariantInfo>({
      "a waiter takes a released lock promptly", "a slow handover"},
     {Invariant::request_rate, "request-rate", check_request_rate, kDriver,
      "a client does not send hundreds of commands for a lock without a pause", "a busy loop"},
+    {Invariant::keeps_working, "keeps-working", check_keeps_working, kApplication,
+     "no copy ends with an error, and work resumes after the faults have healed", "an outage",
+     true},
+    {Invariant::lock_use, "lock-use", check_lock_use, kApplication,
+     "a request holds its lock from its read until its commit", "a possible race"},
     {Invariant::printed_overlap, "printed-overlap", check_printed_overlap, kApplication,
      "no two programs are between their begin and end lines at the same time",
      "a possible overlap"},

@@ -363,12 +363,7 @@ std::string triggering_command(const Record& record, const Event& hit, bool afte
   const SentCommand sent(record, *found, hit.actor, 0);
   const std::string& text = found->text;
   if (!record.stores_locks(found->node)) {
-    const std::size_t header = text.rfind("\\x", text.find(' ', text.find(' ') + 1));
-    const std::size_t begin =
-        std::min(header == text.npos ? text.find(' ') + 1 : header + 4, text.size());
-    return fmt::format("process sends \"{}\" to {}",
-                       text.substr(begin, text.find("\\x", begin) - begin),
-                       node_name(record.history, found->node));
+    return fmt::format("process sends \"{}\" to {}", text, node_name(record.history, found->node));
   }
   const bool has_call = sent.call_name() != "background" && sent.actor == hit.actor;
   return fmt::format("{} sends {}", has_call ? sent.call_name() : "process",

@@ -44,6 +44,9 @@ constexpr Sentence kSentences[] = {
     {Kind::job_started, "{client} ran a job"},
     {Kind::section_printed, "{client} printed a line"},
     {Kind::check_returned, "the check ended"},
+    {Kind::pattern_seen, "the run's traffic showed a gap in a lock"},
+    {Kind::requests_collided, "the run's traffic showed two requests on the same data"},
+    {Kind::work_stopped, "the work had not resumed"},
     {Kind::environment_failed, "the environment failed"},
 };
 

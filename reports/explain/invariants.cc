@@ -824,6 +824,17 @@ Summary summarize_final_check(const Record& record, const Witness& witness) {
                       check == kNoEvent ? "" : record.history.notes[record.event(check).note])};
 }
 
+Summary summarize_keeps_working(const Record& record, const Witness& witness) {
+  const Event& event = record.event(witness.events.back());
+  if (event.is(Kind::work_stopped)) return {"The work did not resume"};
+  return {fmt::format("At {} {} ended with {}", seconds(event.at), record.actor(event.actor),
+                      record.history.notes[event.note])};
+}
+
+Summary summarize_lock_use(const Record& record, const Witness& witness) {
+  return {record.actor(witness.first_actor) + " left a gap in which another request could come"};
+}
+
 Summary summarize_printed_overlap(const Record& record, const Witness& witness) {
   return {fmt::format("At {} {} printed its begin line, but {} had not printed its end line",
                       seconds(witness.overlap.begin), record.actor(witness.second_actor),
@@ -898,6 +909,10 @@ Explainer explainer(Invariant invariant) {
           summarize_sum, {trace_writers, trace_partial_updates, trace_client}, {.resource = true}};
     case Invariant::final_check:
       return {summarize_final_check};
+    case Invariant::keeps_working:
+      return {summarize_keeps_working};
+    case Invariant::lock_use:
+      return {summarize_lock_use};
     case Invariant::printed_overlap:
       return {summarize_printed_overlap, {}, {.second = true}};
     case Invariant::runs_once:

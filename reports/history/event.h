@@ -101,6 +101,11 @@ enum class Kind : std::uint8_t {
   job_started,  // `token` is the job's id, if it has one.
   section_printed,
   check_returned,
+  // What an application's traffic shows, recorded at the end of the run. `note` describes it, and
+  // `node` is the host of the faulty call.
+  pattern_seen,
+  requests_collided,
+  work_stopped,
 };
 
 // These three mirror the enums in <holdfast/observer.h>, which the checker must not depend on.
@@ -143,6 +148,20 @@ enum class Symptom : std::uint8_t {
   failed_replies
 };
 enum class CheckOutcome : std::uint8_t { unknown, passed, failed };
+// How an application misuses its lock. Of two patterns, the earlier one explains more.
+enum class Pattern : std::uint8_t {
+  foreign_unlock,
+  slow_call,  // The key expires during one call to a service that does not hold the data.
+  expired,
+  failed_acquire,
+  after_unlock,
+  before_lock,
+  two_keys,
+  early_unlock,
+  no_ttl,
+  no_lock,
+  none
+};
 enum class RunEnd : std::uint8_t { none, clients_done, time_limit, out_of_budget };
 
 // The values of the two holdfast::Failpoints that directly precede an access.
@@ -326,6 +345,8 @@ struct Event {
   // The line says that a critical section begins. Otherwise it says that one ends.
   HOLDFAST_EVENT_FIELD(bool, begins_section, raw_a, section_printed)
   HOLDFAST_EVENT_FIELD(CheckOutcome, check_outcome, raw_a, check_returned)
+  HOLDFAST_EVENT_FIELD(bool, has_failed, raw_b, client_done)  // A copy has ended with an error.
+  HOLDFAST_EVENT_FIELD(Pattern, pattern, raw_a, pattern_seen, requests_collided, work_stopped)
 
   // Hashes all fields except `at`, `seq`, `note` and `raw_c`, for the run's fingerprint.
   std::uint64_t hash() const {

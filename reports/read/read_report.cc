@@ -147,6 +147,15 @@ ViolationRun read_violation(const Json& json, const fs::path& dir) {
                     [&](const Json& one) { run.labels.push_back(read_label(one)); });
   }
   if (json.contains("location")) run.location = read_location(json["location"]);
+  if (json.contains("requests")) {
+    for_each_object(json, "requests", [&](const Json& one) {
+      const auto [at, client, text] = read_output_line(one);
+      RequestStep& step = run.location.steps.emplace_back(RequestStep{at, client, 0, text});
+      read_required(one, "request", step.request);
+      read_required(one, "line", step.line);
+      read_required(one, "is_faulty", step.is_faulty);
+    });
+  }
   if (json.contains("output")) {
     for_each_object(json, "output",
                     [&](const Json& one) { run.output.push_back(read_output_line(one)); });

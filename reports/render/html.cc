@@ -1,10 +1,12 @@
 #include "reports/render/html.h"
 
 #include <array>
+#include <utility>
 
 #include "reports/explain/explain.h"
 #include "reports/render/html_parts.h"
 #include "reports/render/outcome.h"
+#include "reports/render/request_steps.h"
 #include "reports/text/plain_text.h"
 
 namespace holdfast::report {
@@ -49,8 +51,14 @@ Html fix_items(const std::vector<TestedFix>& fixes) {
 }
 
 // Returns the chosen frame with its source, and the stack.
-Html location_items(const SourceLocation& location) {
+Html location_items(SourceLocation location) {
   Html out;
+  for (const std::string& line : step_lines(std::exchange(location.steps, {}))) {
+    out += html("<{0}>{1}</{0}>", line.starts_with('>') ? "mark" : "span", line);
+  }
+  if (!out.markup.empty())
+    out = html("<dt>Requests</dt><dd><pre class=\"excerpt\">{}</pre></dd>\n", out);
+
   for (const auto& [part, text] : location_rows(location)) {
     if (!part.empty()) {
       out += html("<dt>{}</dt><dd><code>{}</code></dd>\n", capitalized(part), text);

@@ -185,6 +185,14 @@ OrderedJson violation_json(const ViolationRun& run) {
   }
 
   if (!run.location.stack.empty()) json["location"] = location_json(run.location);
+  for (const RequestStep& step : run.location.steps) {
+    json["requests"].push_back({{"at_ns", step.at},
+                                {"client", valid_utf8(step.client)},
+                                {"request", step.request},
+                                {"text", valid_utf8(step.text)},
+                                {"line", valid_utf8(step.line)},
+                                {"is_faulty", step.is_faulty}});
+  }
   for (const auto& [at, client, text] : run.output) {
     json["output"].push_back(
         {{"at_ns", at}, {"client", valid_utf8(client)}, {"text", valid_utf8(text)}});

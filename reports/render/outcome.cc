@@ -8,6 +8,7 @@
 #include <map>
 #include <tuple>
 
+#include "reports/render/request_steps.h"
 #include "reports/text/plain_text.h"
 
 namespace holdfast::report {
@@ -122,10 +123,14 @@ std::vector<TestedFix> by_usefulness(const std::vector<TestedFix>& fixes) {
 
 std::vector<std::pair<std::string_view, std::string>> location_rows(
     const SourceLocation& location) {
-  if (location.stack.empty()) return {};
+  std::vector<std::pair<std::string_view, std::string>> rows;
+  for (const std::string& line : step_lines(location.steps)) {
+    rows.emplace_back(rows.empty() ? "requests" : "", line);
+  }
+  if (location.stack.empty()) return rows;
+
   const Frame& chosen = location.stack[location.chosen];
-  std::vector<std::pair<std::string_view, std::string>> rows{
-      {location.is_wait ? "blocked at" : "line", chosen.text()}};
+  rows.emplace_back(location.is_wait ? "blocked at" : "line", chosen.text());
   if (const std::size_t i = chosen.line - location.first_line; i < location.excerpt.size()) {
     const std::string& source = location.excerpt[i];
     rows.emplace_back("",

@@ -130,11 +130,17 @@ void mark_stale_writes(Picture& picture, const ViolationRun& run) {
   }
 }
 
-// Adds a mark for each instant at which a client printed something.
+// Adds a mark for each instant at which a client printed something, or else for each step of a
+// collision.
 void mark_output(Picture& picture, const Record& record, const ViolationRun& run) {
   constexpr std::size_t kLabelWidth = 24;
+  std::vector<OutputLine> lines = run.output;
+  if (!run.location.steps.empty() && !run.is_trace) lines.clear();
+  for (const RequestStep& step : run.location.steps)
+    lines.push_back({step.at, step.client, step.text});
+
   for (Lane& lane : picture.lanes) {
-    for (const OutputLine& line : run.output) {
+    for (const OutputLine& line : lines) {
       if (lane.client == 0 || record.history.actors[lane.client] != line.client) continue;
       Shape* const last = lane.shapes.empty() ? nullptr : &lane.shapes.back();
       if (last != nullptr && last->variant == "printed" && last->time.begin == line.at) {
@@ -257,6 +263,11 @@ Picture make_picture(const Record& record, const ViolationRun& run) {
   check::Interval shown{0, std::max<Nanos>(record.end, 1)};
   if (witness != nullptr && !run.is_trace) {
     shown = relevant_range(record, run, *witness);
+  }
+  if (const auto& steps = run.location.steps; !steps.empty() && !run.is_trace) {
+    const auto [first, last] = std::ranges::minmax(steps, {}, &RequestStep::at);
+    const Nanos margin = (last.at - first.at) / 10 + 1'000'000;
+    shown = {std::max<Nanos>(0, first.at - margin), last.at + margin};
   }
   shown = narrowed(record, shown, witness == nullptr ? 0 : witness->overlap.begin);
   Picture picture = picture_of_lanes(record, run, shown);

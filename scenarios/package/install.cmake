@@ -9,7 +9,7 @@ endif()
 
 # The data keeps its paths, so the paths in the documentation also apply below share/holdfast.
 set(data share/holdfast/scenarios)
-install(DIRECTORY applications catalogue comparisons docs drivers examples protocols DESTINATION ${data}
+install(DIRECTORY catalogue comparisons docs drivers examples protocols DESTINATION ${data}
   REGEX "/(node_modules|packages|target|classes|__pycache__|\\.gitignore|update_[a-z]+\\.sh)$" EXCLUDE
   PATTERN architecture.md EXCLUDE  # It is a guide to the source.
   PATTERN "*.sh" PERMISSIONS OWNER_READ OWNER_WRITE OWNER_EXECUTE GROUP_READ GROUP_EXECUTE
@@ -51,6 +51,6 @@ tests fixes. This package has the program, its scenarios and the C++ libraries."
   # Unlike redis-server, redis-tools provides the server without enabling a service.
   set(CPACK_DEBIAN_PACKAGE_DEPENDS redis-tools)
   set(CPACK_DEBIAN_PACKAGE_SUGGESTS
-    "bash-completion, nodejs, npm, python3, libhiredis-dev, liblua5.1-0-dev, libmd-dev, pkg-config")
+    "bash-completion, nodejs, npm, python3, postgresql, mariadb-server-core, mariadb-client-core, libhiredis-dev, liblua5.1-0-dev, libmd-dev, pkg-config")
   include(CPack)
 endif()

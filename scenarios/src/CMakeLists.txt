@@ -5,6 +5,8 @@ find_package(fmt REQUIRED)
 find_package(Hiredis REQUIRED)
 find_package(PkgConfig REQUIRED)
 pkg_check_modules(LIBUV REQUIRED IMPORTED_TARGET libuv)
+# Its pkg-config file would add compiler flags, which the precompiled headers do not have.
+find_library(RE2_LIBRARY re2 REQUIRED)
 
 # Adds the library holdfast_NAME. The other arguments are patterns for its source files.
 function(holdfast_layer name)
@@ -14,7 +16,7 @@ function(holdfast_layer name)
 endfunction()
 
 holdfast_layer(model model/*.cc)
-target_link_libraries(holdfast_model PUBLIC holdfast_lockcore holdfast_check)
+target_link_libraries(holdfast_model PUBLIC holdfast_lockcore holdfast_check ${RE2_LIBRARY})
 target_compile_options(holdfast_model PRIVATE -ffp-contract=off)  # See model/distribution.cc.
 
 holdfast_layer(util util/*.cc)
@@ -26,9 +28,12 @@ target_link_libraries(holdfast_faults PUBLIC holdfast_model holdfast_history hol
 holdfast_layer(clients clients/*.cc)
 target_link_libraries(holdfast_clients PUBLIC holdfast_model holdfast_lockcore holdfast_history)
 
+holdfast_layer(traffic traffic/*.cc)
+target_link_libraries(holdfast_traffic PUBLIC holdfast_model holdfast_reports holdfast_sim)
+
 holdfast_layer(external clients/external/*.cc)
 add_dependencies(holdfast_external holdfast_runtime)
-target_link_libraries(holdfast_external PUBLIC holdfast_clients holdfast_reports holdfast_util
+target_link_libraries(holdfast_external PUBLIC holdfast_clients holdfast_traffic holdfast_util
   nlohmann_json::nlohmann_json)
 
 holdfast_layer(simulated worlds/common/*.cc worlds/simulated/*.cc)
@@ -79,7 +84,7 @@ holdfast_reuse_headers(holdfast_check holdfast_util holdfast_faults holdfast_cli
 
 # Optimizing the others fully would double their build time, for no gain.
 set(others holdfast_model holdfast_reports holdfast_external holdfast_live holdfast_serve holdfast_analysis
-  holdfast_live_analysis holdfast_explore holdfast_sweep holdfast_compare holdfast)
+  holdfast_traffic holdfast_live_analysis holdfast_explore holdfast_sweep holdfast_compare holdfast)
 file(CONFIGURE OUTPUT precompiled.cc CONTENT "")
 add_library(holdfast_headers OBJECT ${CMAKE_CURRENT_BINARY_DIR}/precompiled.cc)
 target_link_libraries(holdfast_headers PRIVATE holdfast_warnings)

@@ -188,14 +188,21 @@ std::int64_t kill_process(System& system, const Process& process) {
 
 Outcome send_signal(System& system, Thread& thread) {
   const int first = thread.call() == SCMP_SYS(tgkill) ? 1 : 0;
-  const pid_t wanted = thread.int_argument(first);
+  const int number = thread.int_argument(first + 1);
+  pid_t wanted = thread.int_argument(first);
+
+  // A signal for a process goes to the thread that waits for it, as in MariaDB, or to the first.
+  for (const Thread& one : system.threads) {
+    const bool waits = one.process.id == wanted && one.call() == SCMP_SYS(rt_sigtimedwait);
+    if (!waits || thread.call() != SCMP_SYS(kill) || number < 1 || number >= NSIG) continue;
+    if ((one.get<Word>(one.argument(0)) >> (number - 1) & 1) != 0) wanted = one.id;
+  }
   const pid_t group = wanted == 0 ? system.groups[thread.process.id] : -wanted;
 
   std::int64_t result = -ESRCH;
   for (Thread& target : system.threads) {
     const bool is_member = target.id == target.process.id && system.groups[target.id] == group;
     if (target.id == wanted || is_member) {
-      const int number = thread.int_argument(first + 1);
       result =
           number == SIGKILL ? kill_process(system, target.process) : System::signal(target, number);
     }

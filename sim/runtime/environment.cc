@@ -23,10 +23,13 @@ namespace {
 
 namespace fs = std::filesystem;
 
-constexpr std::array kRelatedVariables{
-    "PATH",    "HOME",   "LD_LIBRARY_PATH", "VIRTUAL_ENV", "CONDA_PREFIX", "PYTHON*",
-    "PYENV_*", "NODE_*", "CLASSPATH",       "JAVA_*",      "GODEBUG",      "PHP*",
-    "RUBY*",   "GEM_*",  "BUNDLE_*",        "RBENV_*",     "ASDF_*",       "HOLDFAST_RUNTIME"};
+// No pattern may cover a credential, such as NODE_AUTH_TOKEN or BUNDLE_GITHUB__COM.
+constexpr std::string_view kRelatedVariables =
+    "PATH,HOME,LD_LIBRARY_PATH,VIRTUAL_ENV,CONDA_PREFIX,PYTHON[A-Z]*,PYENV_*,NODE_PATH,NODE_"
+    "OPTIONS,"
+    "NODE_ENV,CLASSPATH,JAVA_HOME,JAVA_TOOL_OPTIONS,GODEBUG,PHPRC,PHP_INI_*,RUBYLIB,RUBYOPT,GEM_"
+    "HOME,"
+    "GEM_PATH,BUNDLE_GEMFILE,BUNDLE_PATH,BUNDLE_APP_CONFIG,RBENV_*,ASDF_*,HOLDFAST_RUNTIME,";
 
 std::string users_temporary_folder;  // The value of TMPDIR before it was removed.
 std::string workspace_folder;        // Empty until the Workspace exists.
@@ -70,9 +73,9 @@ void replace_folder(const fs::path& from, const fs::path& to) {
 
 void remove_unrelated_variables() {
   if (const char* const folder = std::getenv("TMPDIR")) users_temporary_folder = folder;
-  std::vector<std::string> wanted(kRelatedVariables.begin(), kRelatedVariables.end());
+  std::vector<std::string> wanted;
   const char* const passed = std::getenv("HOLDFAST_PASS_ENV");
-  std::istringstream list(passed == nullptr ? "" : passed);
+  std::istringstream list(std::string(kRelatedVariables) + (passed == nullptr ? "" : passed));
   for (std::string name; std::getline(list, name, ',');) wanted.push_back(name);
 
   std::set<std::string> kept{"LANG=C.UTF-8", "TZ=UTC"};  // Sorted, because the order matters too.
@@ -134,8 +137,8 @@ void Workspace::clear_temporary() const {
 void Workspace::save() const { replace_folder(current(), root_ / "saved"); }
 void Workspace::restore() const { replace_folder(root_ / "saved", current()); }
 
-void Workspace::change_user(const std::string& name) const {
-  if (geteuid() != 0) return;
+void Workspace::change_user(const std::string& name, const std::function<void()>& prepare) const {
+  if (geteuid() != 0 || name.empty()) return prepare();
   const passwd* const user = getpwnam(name.c_str());
   if (user == nullptr) throw std::runtime_error("there is no user " + name + R"(; correct "user")");
 
@@ -151,6 +154,7 @@ void Workspace::change_user(const std::string& name) const {
   for (const fs::directory_entry& entry : fs::recursive_directory_iterator(root_)) {
     require(lchown(entry.path().c_str(), user->pw_uid, user->pw_gid));
   }
+  prepare();
   require(setgroups(0, nullptr));
   require(setgid(user->pw_gid));
   require(setuid(user->pw_uid));

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <filesystem>
+#include <functional>
 #include <string>
 
 #include "sim/runtime/descriptor.h"
@@ -26,20 +27,19 @@ class Workspace {
 
   std::filesystem::path temporary() const { return current() / "tmp"; }
   std::filesystem::path data() const { return current() / "data"; }
-  // The folders are removed only after all copies of this descriptor are closed.
-  int lifeline() const { return lifeline_.number(); }
   void clear_temporary() const;
   void save() const;
   void restore() const;  // Returns both folders to their state at save().
-  // Gives the folders to the user, and makes this process run as that user. Does nothing unless it
-  // runs as root. Throws if there is no such user, or the change is not permitted.
-  void change_user(const std::string& name) const;
+  // Gives the folders to the user, calls `prepare`, and makes this process run as that user. Only
+  // calls `prepare` unless it runs as root and `name` is set. Throws if there is no such user, or
+  // the change is not permitted.
+  void change_user(const std::string& name, const std::function<void()>& prepare) const;
 
  private:
   std::filesystem::path current() const { return root_ / "current"; }
 
   std::filesystem::path root_;
-  Descriptor lifeline_;
+  Descriptor lifeline_;  // The folders are removed once this is closed.
 };
 
 }  // namespace holdfast::runtime

@@ -247,6 +247,7 @@ Outcome write_or_send(System& system, Thread& thread) {
   struct stat status{};
   const bool can_be_full =
       fstat(file.number(), &status) == 0 && (S_ISFIFO(status.st_mode) || S_ISSOCK(status.st_mode));
+  if (S_ISSOCK(status.st_mode)) system.network.note_writer(thread, status.st_ino);
   if (thread.written == 0 && !(can_be_full && is_blocking(thread, file))) return Proceed{};
 
   if (const auto buffers = plain_buffers(thread)) return write_all(system, thread, file, *buffers);

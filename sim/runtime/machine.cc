@@ -105,6 +105,13 @@ bool Machine::waits_for_network() const {
   });
 }
 
+void Machine::send_signal(pid_t thread, int number, bool to_process) {
+  const auto target = std::ranges::find(system_.threads, thread, &Thread::id);
+  if (target == system_.threads.end()) return;
+  if (to_process) return send_signal(target->process.id, number);
+  System::signal(*target, number);
+}
+
 std::optional<Snapshot> Machine::freeze() {
   if (exit_status_ || !Snapshot::is_possible(system_)) return std::nullopt;
   system_.network = {};
@@ -143,8 +150,7 @@ void Machine::run(ClockPage clocks) {
   for (auto& [id, alarm] : system_.alarms) {
     if (alarm.deadline.at > clocks.monotonic) continue;
     alarm.deadline = system_.after(alarm.interval > 0 ? alarm.interval : -1);
-    const auto main = std::ranges::find(system_.threads, id, &Thread::id);
-    if (main != system_.threads.end()) System::signal(*main, SIGALRM);
+    send_signal(id, SIGALRM);
   }
 
   while (Thread* const thread = pick()) resume(*thread);

@@ -32,6 +32,9 @@ class Machine {
   static constexpr int kAllSockets = std::numeric_limits<int>::max();
   void open_network(int sockets = kAllSockets);
   bool waits_for_network() const;
+  // Sends a signal to the thread with this virtual id, if it exists, or to the first of its
+  // process.
+  void send_signal(pid_t thread, int number, bool to_process = false);
   // Moves the idle program into a snapshot, or returns nothing if that is not possible.
   std::optional<Snapshot> freeze();
 

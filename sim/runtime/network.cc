@@ -249,7 +249,7 @@ void Network::begin_connection(Socket& socket) {
   const std::size_t host = is_local_redis ? 0 : ip - ntohl(address_of_host(0));
   if (host >= hosts_.size()) forbid("connects to " + address_text(socket.address));
   if (!reachable_.contains(hosts_[host])) forbid("connects to " + hosts_[host]);
-  traffic_.push_back({Traffic::Kind::connect, socket.connection, hosts_[host]});
+  traffic_.push_back({Traffic::Kind::connect, socket.connection, hosts_[host], socket.writer});
 }
 
 Outcome Network::connect(Thread& thread) {
@@ -269,6 +269,7 @@ Outcome Network::connect(Thread& thread) {
     note_use();
     socket->address = thread.get<sockaddr_in>(thread.argument(1));
     if (socket->is_datagram) return 0;  // This sends nothing. collect() checks the address.
+    socket->writer = thread.id;
     begin_connection(*socket);
   }
 
@@ -298,6 +299,10 @@ void Network::check_recipients(Thread& thread) {
       forbid("sends a datagram to " + address_text(socket->address));
     }
   }
+}
+
+void Network::note_writer(const Thread& thread, ino_t inode) {
+  if (Socket* const socket = find(inode)) socket->writer = thread.id;
 }
 
 Outcome Network::control(Thread& thread) {
@@ -352,6 +357,9 @@ Outcome Network::control(Thread& thread) {
 Outcome Network::receive(Thread& thread, ino_t inode) {
   Socket* const socket = find(inode);
   if (socket != nullptr && socket->phase == Phase::listening) return accept(thread, *socket);
+  if (socket != nullptr && socket->connection < 0 && !std::exchange(socket->was_read, true)) {
+    traffic_.push_back({Traffic::Kind::first_read, socket->connection, "", thread.id});
+  }
   if (socket == nullptr || (socket->error == 0 && !socket->is_datagram)) return Proceed{};
 
   // The Unix socket would report the wrong sender, and the length of its address.
@@ -440,7 +448,7 @@ bool Network::collect(Socket& socket, short events) {
   const bool has_data = socket.is_datagram || socket.phase >= Phase::established;
   for (std::string bytes; has_data && !(bytes = socket.peer.receive()).empty();) {
     if (!socket.is_datagram) {
-      traffic_.push_back({Traffic::Kind::write, socket.connection, bytes});
+      traffic_.push_back({Traffic::Kind::write, socket.connection, bytes, socket.writer});
     } else if (is_name_server(socket.address)) {
       socket.peer.unsent = answer_query(bytes);
       socket.peer.flush();

@@ -25,10 +25,11 @@ inline constexpr std::uint16_t kRedisPort = 6379;
 
 // What the program has done with a TCP connection.
 struct Traffic {
-  enum class Kind : std::uint8_t { connect, write, close };
+  enum class Kind : std::uint8_t { connect, write, close, first_read };
   Kind kind;
   int connection;         // Counted from 1, or negative if the program has accepted it.
   std::string text = {};  // The host or the bytes.
+  pid_t thread = 0;       // Which one has connected, written or read.
 };
 
 // The methods that take a thread handle its current system call. Any use of the network other than
@@ -53,6 +54,8 @@ class Network {
   Outcome connect(Thread& thread);
   // Throws if the thread's call sends a datagram to a forbidden address.
   void check_recipients(Thread& thread);
+  // Notes that the thread writes to a descriptor of any kind with this inode.
+  void note_writer(const Thread& thread, ino_t inode);
   // Handles options, bind(), listen() and the calls that return an address.
   Outcome control(Thread& thread);
   // Handles a read that cannot block, of any kind of descriptor with this inode.
@@ -96,6 +99,8 @@ class Network {
     int partner = 0;         // The connection at the other end, if that is the program's, too.
     bool has_end_of_file = false;   // Its partner has shut down its writing side.
     bool closes_when_sent = false;  // It is to be severed after the peer's unsent bytes.
+    pid_t writer = 0;               // The latest thread that has connected it or written to it.
+    bool was_read = false;
   };
   // A connection that waits for accept(), and what has happened on it so far.
   struct Offer {

@@ -1,5 +1,6 @@
 #include "sim/runtime/program_supervisor.h"
 
+#include <sys/resource.h>
 #include <sys/wait.h>
 
 #include <cctype>
@@ -8,7 +9,6 @@
 #include <stdexcept>
 #include <utility>
 
-#include "sim/os/child_process.h"
 #include "sim/runtime/environment.h"
 
 namespace holdfast::runtime {
@@ -18,6 +18,7 @@ namespace {
 // sleeps for longer, or boots for longer in all, has begun its work.
 constexpr Nanos kLongestSleepInBoot = 100 * kMillisecond, kLongestBoot = 30 * kSecond;
 constexpr Nanos kLongestServiceBoot = 300 * kSecond;  // It only ends a wait that cannot end.
+constexpr Nanos kLongestSetup = 60 * kSecond;         // It begins this long before the runs.
 
 // The connections of HTTP requests count down from here, far below those that Holdfast numbers.
 constexpr int kFirstRequest = -1'000'000'000;
@@ -38,6 +39,19 @@ void expand(std::string_view variable, const std::string& value, std::string& te
     if (std::isalnum(next) == 0 && next != '_') text.replace(at, variable.size(), value);
   }
 }
+
+// NOLINTBEGIN(concurrency-mt-unsafe): the runtime's other thread only waits.
+void load_hooks(const std::string& folder) {
+  const auto prepend = [](const char* name, const std::string& value, char separator) {
+    const char* const old = std::getenv(name);
+    setenv(name, (old == nullptr ? value : value + separator + old).c_str(), 1);
+  };
+  prepend("PYTHONPATH", folder, ':');
+  prepend("NODE_OPTIONS", "--require=" + Json(folder + "/lines.cjs").dump(), ' ');
+  const rlimit none{};
+  setrlimit(RLIMIT_CORE, &none);  // SIGQUIT must leave no file.
+}
+// NOLINTEND(concurrency-mt-unsafe)
 
 class ProgramSupervisor final : public Supervisor {
  public:
@@ -65,25 +79,44 @@ class ProgramSupervisor final : public Supervisor {
       std::filesystem::copy(program_["data"].get<std::string>(), workspace_.data(),
                             std::filesystem::copy_options::recursive);
     }
-    if (program_.contains("user")) workspace_.change_user(program_["user"]);
-    if (program_.contains("setup")) run_setup();
+    if (program_.contains("hooks")) load_hooks(program_["hooks"]);
+    workspace_.change_user(program_.value("user", ""), [this] { run_setup(); });
     if (program_.at("is_copy")) take_snapshot();
     workspace_.save();
     return line_of({{"type", "hello"}});
   }
 
-  // Runs outside the simulation, where it is faster and may fill pipes.
+  // The set-up is simulated, too, so that its times and random values fit the runs and repeat.
   void run_setup() {
-    const auto words = program_["setup"].get<std::vector<std::string>>();
-    // With the lifeline, it can end cleanly even if this process is killed.
-    const std::vector<std::pair<int, int>> descriptors{{STDOUT_FILENO, STDOUT_FILENO},
-                                                       {STDOUT_FILENO, STDERR_FILENO},
-                                                       {workspace_.lifeline(), STDERR_FILENO + 1}};
-    os::ChildProcess setup({words.front(), words, {}, {}, descriptors});
-    while (!setup.wait_for_exit(std::chrono::seconds(1))) {
-    }
-    if (setup.exit_code() != 0) throw std::runtime_error("its data could not be set up");
+    if (!program_.contains("setup")) return;
+    auto words = program_["setup"].get<std::vector<std::string>>();
+    std::vector<char*> command(words.size() + 1);
+    std::ranges::transform(words, command.begin(), [](std::string& word) { return word.data(); });
+    machine_.emplace(command.data(), program_.at("name"), boot_);
+    machine_->open_network();
+    machine_->network().remedy = R"(a "setup" can reach only its own database)";
+
+    run_until(program_.at("wall").get<Nanos>() * kMicrosecond - kLongestSetup,
+              [this](Nanos sleep) { return sleep > kLongestSetup - boot_time_; });
+    if (!machine_->exit_status())
+      throw std::runtime_error("its set-up did not end in a simulated minute");
+    if (machine_->exit_status() != 0) throw std::runtime_error("its data could not be set up");
+    machine_.reset();
     discard_output();
+  }
+
+  // The hooks answer SIGURG, which other programs ignore. Java and Go answer SIGQUIT by themselves.
+  void receive(const Json& message) override {
+    constexpr Nanos kTimeToPrint = 200 * kMillisecond;  // Enough for 10,000 writes.
+    if (message.at("type") != "stacks") return;
+    wake_at_ = kNever;
+    for (const int signal : {SIGURG, SIGQUIT}) {
+      machine_->send_signal(message.at("thread"), signal, /*to_process=*/signal == SIGQUIT);
+      ClockPage clocks = machine_->clocks();
+      const Nanos end = clocks.monotonic + (signal == SIGQUIT ? kTimeToPrint : 0);
+      for (; clocks.monotonic <= end; clocks.monotonic = machine_->next_timer()) run(clocks);
+      if (!pending_output().empty()) return;
+    }
   }
 
   void launch(std::uint64_t seed, int sockets) {
@@ -217,12 +250,16 @@ class ProgramSupervisor final : public Supervisor {
     if (next_request_ <= clocks.monotonic) send_request(clocks.monotonic);
 
     for (const Traffic& traffic : run(clocks)) {
-      if (traffic.connection > kFirstRequest) {
-        forward(traffic);
+      const int number = kFirstRequest - traffic.connection;
+      if (number < 0) {
+        forward(traffic, {{"thread", traffic.thread}});
+      } else if (traffic.kind == Traffic::Kind::first_read) {
+        output_ += line_of({{"type", "request"}, {"number", number}, {"thread", traffic.thread}});
       } else if (unanswered_.erase(traffic.connection) > 0) {
         // A response starts with "HTTP/1.1 200". A connection that is closed without one gives 0.
         const char* const code = traffic.text.c_str() + traffic.text.find(' ') + 1;
-        output_ += line_of({{"type", "response"}, {"status", std::strtol(code, nullptr, 10)}});
+        output_ += line_of(
+            {{"type", "response"}, {"number", number}, {"status", std::strtol(code, nullptr, 10)}});
       }
     }
 

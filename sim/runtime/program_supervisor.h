@@ -4,6 +4,7 @@
 // `hello` has `hosts` and `program`, with these fields. Times are in microseconds.
 //
 //   name, env     The host name, and the variables to add. Their values may contain $TMPDIR.
+//   hooks         The folder with the files that make Python and Node.js print their stacks.
 //   wall          The wall clock at the program's first start.
 //   is_copy       Its first start in each run is from a snapshot, if one is possible.
 //   is_service    It boots in no simulated time, until it prints `ready` or else until it listens.
@@ -12,7 +13,10 @@
 //   requests      {bytes, every, port}: an HTTP request to send at random intervals.
 //
 // `start` has `is_restart`, and `requests_until` on the monotonic clock. The additional messages to
-// Holdfast are response {status} and exit {status, message}.
+// Holdfast are request {number, thread} when the program reads one, response {number, status} and
+// exit {status, message}. `connect` and `write` also have the `thread`.
+//
+// stacks {thread} makes that thread's process print its stacks. It must be the last step of a run.
 #pragma once
 
 #include <memory>

@@ -106,8 +106,9 @@ std::vector<Traffic> Supervisor::run(ClockPage clocks) {
   return traffic;
 }
 
-void Supervisor::forward(const Traffic& traffic) {
-  Json message = {{"type", "close"}, {"socket", traffic.connection}};
+void Supervisor::forward(const Traffic& traffic, Json message) {
+  if (traffic.kind == Traffic::Kind::first_read) return;
+  message.update({{"type", "close"}, {"socket", traffic.connection}});
   if (traffic.kind == Traffic::Kind::connect) {
     message.update({{"type", "connect"}, {"host", traffic.text}});
   } else if (traffic.kind == Traffic::Kind::write) {

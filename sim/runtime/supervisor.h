@@ -55,7 +55,8 @@ class Supervisor {
   ClockPage clocks_of(const Json& message) const;
   // Runs the program until it is idle and all data has moved. Returns its network traffic.
   std::vector<Traffic> run(ClockPage clocks);
-  void forward(const Traffic& traffic);
+  // Tells Holdfast about the traffic, in a message that also has the fields of `message`.
+  void forward(const Traffic& traffic, Json message = Json::object());
 
   std::uint32_t boot_ = 0;  // Differs between all processes of a run.
   std::optional<Snapshot> snapshot_;

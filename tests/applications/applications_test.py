@@ -53,23 +53,25 @@ class Applications(Case):
     def test_starter_is_red_and_then_green(self):
         self.holdfast(0, "new", "--app")
         (self.folder / "myapp.json").write_text((self.folder / "myapp.json").read_text().replace('"5s"', '"2s"'))
-        self.assertIn("BUG: race causes a repeated task", self.holdfast(1, "test", "--budget=2runs"))
+        self.assertIn("BUG: no-lock causes a repeated task", self.holdfast(1, "test", "--budget=2runs"))
         code = self.folder / "myapp.py"
         code.write_text(code.read_text().replace('not client.get(f"sent:{second}")', "client.setnx(second, 1)"))
-        self.assertNotIn("Weakness", self.holdfast(0, "test"))
+        self.assertNotIn("breaks-after", self.holdfast(0, "test"))
 
     def test_documented_file_is_the_example(self):
-        example = (ROOT / "scenarios/applications/stock-python/broken.json").read_text().split("\n", 1)[1]
+        example = (ROOT / "scenarios/examples/applications/stock-python/broken.json").read_text().split("\n", 1)[1]
         self.assertIn(example, (ROOT / "scenarios/docs/applications.md").read_text())
 
     def test_commit_after_unlock_is_found_and_nothing_is_left_behind(self):
         segments = pathlib.Path("/proc/sysvipc/shm").read_text()
-        shutil.copytree(ROOT / "scenarios/applications/stock-python", self.folder / "shop")
-        shutil.copy(ROOT / "scenarios/applications/stock.sql", self.folder)
+        shutil.copytree(ROOT / "scenarios/examples/applications/stock-python", self.folder / "shop")
+        shutil.copy(ROOT / "scenarios/examples/applications/stock.sql", self.folder)
         before = set(glob.glob("/tmp/holdfast-program-*"))
         slow = ["--set", 'faults=[{"delay": ["shop1", "db"], "by": "10ms", "at": "0s"}]', "--set", "until=2s"]
         options = ["--seeds=1", "--jobs=1", "--allow-exec", "--explain", *slow]
-        self.assertIn("bug (race)", self.holdfast(1, "run", "shop/broken.json", *options))
+        output = self.holdfast(1, "run", "shop/broken.json", *options)
+        self.assertIn("bug (commit-after-unlock)", output)
+        self.assertRegex(output, r"shop.py:21 select n from stock -> (\d+) .* > \S+ shop1 #\d+ shop.py:31 COMMIT.* -> \1")
         crash = ["--set", 'faults.1={"crash": "db", "at": "1s", "restart_after": "100ms"}']
         self.holdfast(0, "run", "shop/fixed.json", *options, *crash)
 
@@ -83,7 +85,7 @@ class Applications(Case):
         app = {"job": "job", "check": COUNTS_MATCH}
         apart = {"A": shell(COUNTER), "B": shell(COUNTER, start="1s")}
         self.run_file(0, apart, app)
-        self.assertIn("bug (race)", self.run_file(1, {"w": shell(COUNTER, count=2)}, app))
+        self.assertIn("bug (no-lock)", self.run_file(1, {"w": shell(COUNTER, count=2)}, app))
         pause = {"pause": "A", "on": {"client": "A", "point": "line_printed"}, "after": "50ms", "for": "2s"}
         self.assertIn("weakness (breaks-after-pause)", self.run_file(1, apart, app, faults=[pause]))
         steps = {"clock": "n1", "step": "100ms", "every": "10ms"}
@@ -114,10 +116,10 @@ class Applications(Case):
         crashed = {"A": shell("echo in; sleep 9"), "B": shell("echo in; echo out", start="1s")}
         self.assertIn("no violation", self.run_file(0, crashed, app, faults=[{"crash": "A", "at": "500ms"}]))
 
-    def test_lock_cause_is_named_only_with_a_key(self):
+    def test_harmless_foreign_unlock_is_a_bug_only_with_a_key(self):
         clients = {"A": shell("echo job 1; redis-cli SET k a NX PX 500; sleep 1.2; redis-cli DEL k"),
                    "B": shell("redis-cli SET k b NX PX 500", start="1s")}
-        self.run_file(0, clients, {"job": r"job (\d)"})
+        self.assertIn("weakness (deleted-by-non-owner)", self.run_file(0, clients, {"job": r"job (\d)"}))
         self.assertIn("bug (deleted-by-non-owner)", self.run_file(1, clients, {"job": r"job (\d)", "key": "k"}))
 
     def test_run_without_a_job_is_not_ok(self):
@@ -171,6 +173,118 @@ class Applications(Case):
     def test_programs_need_trust(self):
         self.run_file(0, {"A": shell("echo job")}, {"job": "(job)"})
         self.assertIn("pass --allow-exec", self.holdfast(2, "run", "app.json"))
+
+
+class Patterns(Case):
+    STEPS = {"lock": 'until [ "$(redis-cli SET k$KEY $$ NX PX 500)" ]; do sleep 0.06; done',
+             "try": "redis-cli SET k $$ NX PX 500", "unlock": "redis-cli DEL k$KEY", "read": "n=$(redis-cli GET n)",
+             "write": "redis-cli SET n $((n + 1)); redis-cli INCR done; echo job 1",
+             "work": "sleep 0.1", "dawdle": "sleep 1", "other": "KEY=2",
+             "call": "redis-cli -h bank PING & call=$!; (sleep $LIMIT; kill $call) & wait $call"}
+
+    def collide(self, code, first, second, app={"job": "job", "check": COUNTS_MATCH}, limit=9, **keys):
+        """Runs two programs of STEPS. The second starts a little later."""
+        a, b = (f"LIMIT={limit}; " + "; ".join(map(self.STEPS.get, steps.split())) for steps in (first, second))
+        return self.run_file(code, {"A": shell(a), "B": shell(b, start="30ms")}, app, **keys)
+
+    def test_each_gap_is_named_with_its_step(self):
+        correct = "lock read work write unlock"
+        self.assertIn("no violation", self.collide(0, correct, correct))
+        for name, step, first, second in [
+                ("commit-after-unlock", "A SET n 1", "lock read unlock work write", correct),
+                ("read-before-lock", "B GET n -> nil", correct, "read lock write unlock"),
+                ("expired-under-holder", "A locks k for 500 ms", "lock read dawdle write", correct),
+                ("ignored-refusal", "B fails to lock k", correct, "try read write"),
+                ("deleted-by-non-owner", "B unlocks k", "lock read work write", "try unlock " + correct),
+                ("different-keys", "B locks k2", correct, "other " + correct),
+                ("no-lock", "B SET n 1", correct, "read write")]:
+            with self.subTest(name):
+                self.assertRegex(self.collide(1, first, second), rf"bug \({name}\).* > [\d.]+ {step}")
+
+    def test_job_that_the_next_holder_repeats(self):
+        output = self.collide(1, "lock write unlock", "lock write unlock", {"job": r"job (\d)"})
+        self.assertIn("bug (early-unlock)", output)
+
+    def test_failed_check_without_a_gap_gets_no_remedy(self):
+        script = "redis-cli GET n; redis-cli SET n 1; redis-cli DEL n; echo job"
+        output = self.run_file(1, {"A": shell(script), "B": shell(script, start="1s")}, {"job": "job", "check": ["echo", "0"]})
+        self.assertRegex(output, r"bug \(race\).* A GET n .* B GET n")
+        self.assertNotIn("remedy", output)
+
+    def test_slow_dependency_is_a_bug_unless_it_has_a_timeout_or_the_data(self):
+        bank = python("import socket; s = socket.create_server(('', 6379))\n"
+                      "while True: c = s.accept()[0]; c.recv(99); c.send(b'+OK\\r\\n')")
+        programs = "lock read call write", "work lock read write unlock"
+        slow = {"delay": ["A", "bank"], "by": "1s", "direction": "to_client", "for": "5ms",
+                "on": {"client": "A", "point": "command_sent", "nth": 3}}
+        keys = {"services": {"bank": bank}, "faults": [slow]}
+        self.collide(0, *programs, limit=0.3, **keys)
+        self.assertIn("bug (call-outlasts-ttl)", self.collide(1, *programs, **keys))
+        self.assertIn("BUG: call-outlasts-ttl", self.holdfast(1, "test", "app.json"))
+        slow["delay"][1], slow["on"]["nth"] = "n1", 2
+        self.assertIn("weakness (breaks-after-delay)", self.collide(1, *programs, **keys))
+
+    def test_gap_without_harm_is_a_weakness_and_the_set_up_is_simulated(self):
+        (self.folder / "a.sql").write_text("create table t as select 1 n, now() due;")
+        script = ("psql -c 'select n from t'; redis-cli SET k 1 NX EX 9; psql -c 'update t set n = 2'; "
+                  "redis-cli DEL k; echo job")
+        check = ["psql", "-XAtc", "select (due between now() - interval '2 min' and now())::int from t, migrated"]
+        database = {"postgresql": "a.sql", "setup": ["sh", "-c", 'psql -c "$SQL"'], "env": {"SQL": "select 1 into migrated"}}
+        output = self.run_file(0, {"A": shell(script)}, {"job": "job", "check": check}, services={"db": database})
+        self.assertIn("weakness (read-before-lock)", output)
+
+
+class NoFalsePass(Case):
+    JOB = {"job": r"job (\d+)"}
+    WORK = "echo job $(redis-cli INCR jobs)"
+
+    def crash_after(self, nth):
+        return [{"crash": "A", "on": {"client": "A", "point": "command_sent", "nth": nth}, "restart_after": "100ms"}]
+
+    def test_crash_between_setnx_and_expire_is_a_bug(self):
+        def loop(acquire):
+            return {"A": shell(f"while sleep 0.4; do {acquire} && {self.WORK} && redis-cli DEL k; done")}
+
+        broken = loop("[ $(redis-cli SETNX k 1) = 1 ] && redis-cli EXPIRE k 1")
+        self.assertIn("bug (key-without-ttl)", self.run_file(1, broken, self.JOB, faults=self.crash_after(5)))
+        self.run_file(0, loop("[ $(redis-cli SET k 1 NX EX 9) ]"), self.JOB, faults=self.crash_after(10))
+
+    def test_work_must_resume_unless_it_was_finished(self):
+        outage = [{"crash": "n1", "at": "1s", "restart_after": "500ms"}]
+        gives_up = shell("while redis-cli PING; do echo job $((i += 1)); sleep 0.3; done; sleep 9")
+        self.assertIn("weakness (work-stops)", self.run_file(1, {"A": gives_up}, self.JOB, faults=outage))
+        self.run_file(0, {"A": shell("echo job 1; echo job 2; echo job 3; sleep 9")}, self.JOB, faults=[{**outage[0], "at": "1.2s"}])
+
+    def test_death_is_a_bug_only_under_ordinary_conditions(self):
+        clients = {"A": shell("sleep 0.1; (sleep 0.015; kill $$) & redis-cli PING; kill $!; echo job 1")}
+        for delay, label in ("10ms", "bug"), ("1s", "weakness"):
+            faults = [{"delay": ["A", "n1"], "by": delay, "at": "0s"}]
+            self.assertIn(f"{label} (program-dies)", self.run_file(1, clients, self.JOB, faults=faults))
+
+    def test_late_start_is_ordinary(self):
+        clients = {"w": shell("sleep 0.1; [ $(redis-cli SET k 1 NX PX 300) ] && echo job 1; true", count=2)}
+        self.run_file(0, clients, self.JOB)
+        self.assertRegex(self.holdfast(1, "test"), "BUG: .* pause w2 for .* at 0 s")
+
+    def test_check_that_cannot_read_damaged_data_fails(self):
+        clients = {"A": shell("echo job; [ $(redis-cli SETNX n '{') = 0 ] || redis-cli SET n 1")}
+        app = {"job": "job", "check": "return cjson.decode(redis.call('GET', 'n'))"}
+        self.assertRegex(self.run_file(1, clients, app, faults=self.crash_after(1)), "no result.*breaks-after-crash")
+
+    def test_patterns_see_whole_lines_and_always_end(self):
+        self.assertIn("ran it again", self.run_file(1, {"a": shell("printf '%9000s job 7\\n' x", count=2)}, self.JOB))
+        for pattern in r"^(\w+ ?)+ done", "^" + "(" * 30 + "." + ")" * 30 + "*$":
+            self.run_file(0, {"a": shell("printf '%01990d.\\n' 0; echo 7 done")}, {"job": pattern})
+
+    def test_secrets_stay_out_of_reports(self):
+        service = python("import socket; c = socket.create_server(('', 6379)).accept()[0]; c.send(b'+OK\\r\\n'); c.recv(99)")
+        script = ("echo job 1 $PW $NODE_AUTH_TOKEN; redis-cli SET k $PW; redis-cli GET k; "
+                  "redis-cli -h cache AUTH $(echo MARKER | tr A-Z a-z); echo job 1")
+        variables = {"PW": "marker-" * 5, "NODE_AUTH_TOKEN": "marker", "HOLDFAST_PASS_ENV": "PW"}
+        output = self.run_file(1, {"a": shell(script)}, self.JOB, variables, services={"cache": service})
+        self.assertIn("job 1 ***", output)
+        for file in (self.folder / "reports-out").glob("**/*.json*"):
+            self.assertNotIn("marker", output + file.read_text(), file)
 
 
 class OrdinaryCalls(Case):

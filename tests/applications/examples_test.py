@@ -1,19 +1,21 @@
 """Usage: examples_test.py HOLDFAST [TEST...]
 
-Runs the examples in scenarios/applications, and published job frameworks from their stock command
-lines. Installs their packages in build/applications. Needs PostgreSQL, Maven, npm and Sidekiq.
+Runs the examples in scenarios/examples/applications, and published job frameworks from their stock command
+lines. Installs their packages in build/applications. Needs PostgreSQL, MariaDB, Maven, npm, Go and Sidekiq.
 """
 
 import json
 import os
 import pathlib
+import re
+import shutil
 import subprocess
 import sys
 import tempfile
 import unittest
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
-EXAMPLES, PROGRAMS = ROOT / "scenarios/applications", ROOT / "tests/applications/programs"
+EXAMPLES, PROGRAMS = ROOT / "scenarios/examples/applications", ROOT / "tests/applications/programs"
 HOLDFAST = os.path.abspath(sys.argv.pop(1))
 
 
@@ -46,6 +48,15 @@ class Case(unittest.TestCase):
         self.assertEqual(report["checked"], seeds)
         return {label["name"] for run in report["violations"] for label in run["labels"]}
 
+    def search(self, code, file):
+        """Returns the output of a test. Only a complete search exits with 0."""
+        self.addCleanup(shutil.rmtree, file.with_suffix(".findings"), ignore_errors=True)
+        out = self.enterContext(tempfile.TemporaryDirectory())
+        result = subprocess.run([HOLDFAST, "test", file, "--out", out], text=True,
+                                env={**os.environ, **self.variables}, capture_output=True)
+        self.assertEqual(result.returncode, code, result.stdout + result.stderr)
+        return result.stdout
+
     def bugs(self, file, budget):
         out = self.holdfast("test", file, f"--budget={budget}")
         (search,) = json.loads((out / "test/findings.json").read_text())["searches"]
@@ -54,36 +65,63 @@ class Case(unittest.TestCase):
 
 
 class Examples(Case):
-    def check(self, name, runs):
-        """`runs` covers the trials in which a race can show. Faults give only weaknesses."""
-        self.assertEqual(self.bugs(EXAMPLES / name / "broken.json", f"{runs}runs"), ["race"])
-        self.assertEqual(self.bugs(EXAMPLES / name / "fixed.json", f"{runs}runs"), [])
-        self.assertEqual(self.labels(EXAMPLES / name / "fixed.json", seeds=3), set())
+    def install(self, folder):
+        installers = {"pom.xml": "mvn -q -B compile dependency:copy-dependencies",
+                      "package.json": "npm install --silent --ignore-scripts --no-package-lock",
+                      "go.mod": "go build -buildvcs=false -o target/"}
+        for file, command in installers.items():
+            if (folder / file).exists():
+                subprocess.run(command.split(), cwd=folder, check=True)
+        if (folder / "requirements.txt").exists():
+            self.variables = with_packages(*(folder / "requirements.txt").read_text().split())
 
-    def check_python(self, name, runs):
-        self.variables = with_packages(*(EXAMPLES / name / "requirements.txt").read_text().split())
-        self.check(name, runs)
-
-    def check_java(self, name, runs):
-        subprocess.run(["mvn", "-q", "-B", "compile", "dependency:copy-dependencies"], cwd=EXAMPLES / name, check=True)
-        self.check(name, runs)
+    def check(self, folder, pattern, line):
+        """`line` is None if a framework makes all calls."""
+        self.install(folder)
+        output = self.search(1, folder / "broken.json")
+        self.assertRegex(output, rf"BUG: {pattern} ")
+        self.assertRegex(output, rf"\n +line +\S*{line}\b" if line else r"\n +requests ")
+        self.assertNotIn(pattern, self.search(0, folder / "fixed.json"))
 
     def test_stock_in_python(self):
-        self.check_python("stock-python", 13)
+        self.check(EXAMPLES / "stock-python", "commit-after-unlock", "shop.py:31")
 
     def test_stock_in_spring(self):
-        self.check_java("stock-spring", 2)
+        self.check(EXAMPLES / "stock-spring", "commit-after-unlock", "Shop.java:46")
+
+    def test_mysql(self):
+        self.check(EXAMPLES / "mysql-coupons", "deleted-by-non-owner", "server.js:22")
 
     def test_shedlock(self):
-        self.check_java("shedlock", 9)
+        self.check(EXAMPLES / "shedlock", "early-unlock", None)
 
     def test_bullmq(self):
-        subprocess.run(["npm", "install", "--silent", "--ignore-scripts", "--no-package-lock"],
-                       cwd=EXAMPLES / "bullmq", check=True)
-        self.check("bullmq", 6)
+        self.check(EXAMPLES / "bullmq", "expired-under-holder", "worker.js:15")
 
     def test_redbeat(self):
-        self.check_python("redbeat", 10)
+        self.check(EXAMPLES / "redbeat", "no-lock", None)
+
+    def test_django(self):
+        self.check(PROGRAMS / "django-wallet", "read-before-lock", "views.py:18")
+
+    def test_express(self):
+        self.check(PROGRAMS / "express-seats", "commit-after-unlock", "server.js:17")
+
+    def test_fastapi(self):
+        self.check(PROGRAMS / "fastapi-payout", "call-outlasts-ttl", "main.py:30")
+
+    def test_go(self):
+        self.check(PROGRAMS / "go-report", "early-unlock", "main.go:20")
+
+    def test_only_the_broken_forms_of_the_shop_have_a_pattern(self):
+        self.install(EXAMPLES / "stock-python")
+        forms = dict.fromkeys(re.findall(r"def (ok_\w+)", (PROGRAMS / "stock-forms/shop.py").read_text()))
+        forms.update(bad_failed_acquire="ignored-refusal", bad_two_keys="different-keys", bad_one_path_without_lock="no-lock",
+                     suspect_early_read_only_for_the_log="read-before-lock")
+        for form, pattern in forms.items():
+            with self.subTest(form):
+                found = self.labels(PROGRAMS / "stock-forms/app.json", **{"clients.shop.requests.send": f"POST /{form}"})
+                self.assertEqual(found, {pattern} - {None})
 
 
 class PublicReports(Case):

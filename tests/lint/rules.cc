@@ -17,7 +17,7 @@ std::string at(const SourceFile& file, std::size_t line, std::string_view what) 
 // its neighbours in the same layer.
 const std::vector<std::vector<std::string_view>> kProgramLayers = {
     {"model/", "util/"},
-    {"clients/", "faults/"},
+    {"clients/", "faults/", "traffic/"},
     {"clients/external/"},
     {"worlds/common/"},
     {"worlds/simulated/"},

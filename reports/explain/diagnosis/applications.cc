@@ -23,6 +23,33 @@ bool is_ordinary_effect(const Event& effect, history::Nanos& offset) {
   return std::abs(offset) <= kOrdinaryOffset && (effect.at == 0 || effect.clock_step() > 0);
 }
 
+// A copy that is paused before it has done anything merely starts later.
+bool is_late_start(const Record& record, EventIndex index) {
+  const Event& pause = record.event(index);
+  if (!pause.is(Kind::process_paused) || pause.at != 0) return false;
+  const auto has_worked = [&](const Event& event) {
+    return event.is(Kind::job_started, Kind::section_printed) && event.actor == pause.actor;
+  };
+  return record.history.nodes.find(record.actor(pause.actor)) == 0 &&
+         std::none_of(&record.event(0), &pause, has_worked);
+}
+
+// Returns a weakness that is named after the event's pattern, or else `otherwise`.
+Diagnosis name_pattern(const Record& record, const Event* event, Cause otherwise) {
+  using enum Cause;
+  constexpr std::array kCauses{deleted_by_non_owner, call_outlasts_ttl,
+                               expired_under_holder, ignored_refusal,
+                               commit_after_unlock,  read_before_lock,
+                               different_keys,       early_unlock,
+                               key_without_ttl,      no_lock};
+  static_assert(kCauses.size() == static_cast<std::size_t>(history::Pattern::none));
+  if (event == nullptr) return {otherwise};
+
+  const auto index = static_cast<std::size_t>(event->pattern());
+  return {.cause = index < kCauses.size() ? kCauses[index] : otherwise,
+          .detail = record.history.notes[event->note]};
+}
+
 }  // namespace
 
 std::vector<EventIndex> unusual_faults(const Record& record, history::Nanos at) {
@@ -31,7 +58,7 @@ std::vector<EventIndex> unusual_faults(const Record& record, history::Nanos at) 
   std::vector<EventIndex> found;
   for (EventIndex i = 0; i < index_after(record, at); ++i) {
     const Event& event = record.event(i);
-    if (is_ordinary_effect(event, offsets[{event.actor, event.node}])) {
+    if (is_ordinary_effect(event, offsets[{event.actor, event.node}]) || is_late_start(record, i)) {
       ordinary.insert(fault_behind(record, i));
     } else if (event.changes_clock() && fault_behind(record, i) != 0) {
       ordinary.erase(fault_behind(record, i));  // A recurring step has added up.
@@ -47,6 +74,17 @@ std::vector<EventIndex> unusual_faults(const Record& record, history::Nanos at) 
   return found;
 }
 
+const Event* pattern_event(const history::History& history, const check::Witness& witness) {
+  const Event& last = history.events[witness.events.back()];
+  if (last.is(Kind::pattern_seen, Kind::work_stopped)) return &last;
+  const auto found = std::ranges::find_if(history.events, [&](const Event& event) {
+    if (event.is(Kind::requests_collided)) return last.is(Kind::check_returned, Kind::job_started);
+    return last.is(Kind::key_deleted) && event.is(Kind::pattern_seen) &&
+           event.pattern() == history::Pattern::foreign_unlock;
+  });
+  return found == history.events.end() ? nullptr : &*found;
+}
+
 Diagnosis diagnose_application(const Record& record, check::Invariant invariant,
                                const check::Witness& witness) {
   if (invariant == check::Invariant::printed_overlap) return {Cause::printed_overlap};
@@ -56,8 +94,30 @@ Diagnosis diagnose_application(const Record& record, check::Invariant invariant,
     if (foreign.excuse == Excuse::none) foreign.label = Label::bug;
     return foreign;
   }
-  if (!unusual_faults(record, witness.overlap.begin).empty()) return {Cause::breaks_after};
-  return {.cause = Cause::race, .label = Label::bug};
+
+  const Event* const seen = pattern_event(record.history, witness);
+  std::vector<EventIndex> unusual = unusual_faults(record, witness.overlap.begin);
+  if (invariant == check::Invariant::keeps_working) {
+    // A TTL exists to survive a crash. Any other stall may just be a long back-off.
+    Diagnosis outage = name_pattern(record, seen, seen ? Cause::work_stops : Cause::program_dies);
+    if (outage.is(Cause::key_without_ttl) || (outage.is(Cause::program_dies) && unusual.empty())) {
+      outage.label = Label::bug;
+    }
+    return outage;
+  }
+
+  Diagnosis found = name_pattern(record, seen, Cause::race);
+  if (invariant == check::Invariant::lock_use) return found;
+
+  // A dependency may be slow at any time, and a timeout would have kept the work within the TTL.
+  std::erase_if(unusual, [&](EventIndex index) {
+    const Event& fault = record.event(index);
+    return found.is(Cause::call_outlasts_ttl) && fault.is(Kind::fault_fired) &&
+           fault.symptom() == history::Symptom::slow_replies && fault.node == seen->node;
+  });
+  if (!unusual.empty()) return {Cause::breaks_after};
+  found.label = Label::bug;
+  return found;
 }
 
 }  // namespace holdfast::report

@@ -1,5 +1,5 @@
-// Diagnoses the violations of an application. Holdfast does not see its calls of the lock, so a
-// label follows from the faults that a violation needs.
+// Diagnoses the violations of an application. A label follows from the harm and the faults
+// that it needs. The pattern in the traffic gives the name.
 #pragma once
 
 #include <vector>
@@ -16,6 +16,9 @@ inline constexpr history::Nanos kOrdinaryDelay = 50'000'000, kOrdinaryOffset = 1
 
 // Returns the fault_fired events up to `at`, and the initial clock errors, that are not ordinary.
 std::vector<EventIndex> unusual_faults(const Record& record, history::Nanos at);
+
+// Returns the event that has the pattern behind a violation, or null.
+const history::Event* pattern_event(const history::History& history, const check::Witness& witness);
 
 Diagnosis diagnose_application(const Record& record, check::Invariant invariant,
                                const check::Witness& witness);

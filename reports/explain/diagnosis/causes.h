@@ -41,7 +41,17 @@ enum class Cause : std::uint8_t {
 
   // Stores and applications make no calls that the contract could judge.
   unchecked_write,
+  call_outlasts_ttl,
+  expired_under_holder,
+  ignored_refusal,
+  commit_after_unlock,
+  read_before_lock,
+  different_keys,
+  early_unlock,
+  no_lock,
   race,
+  program_dies,
+  work_stops,
   breaks_after,
   printed_overlap,
 };

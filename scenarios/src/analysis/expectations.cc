@@ -168,7 +168,9 @@ InvariantCount count_of(const Scenario& scenario, Invariant invariant, const Bat
   count.first_violated_seed =
       expected == Expectation::holds ? counted.first_unrelated_seed : counted.first_violated_seed;
 
-  const bool is_warning = invariant == Invariant::printed_overlap && found == scenario.expect.end();
+  const bool is_warning =
+      (invariant == Invariant::printed_overlap || invariant == Invariant::lock_use) &&
+      found == scenario.expect.end();
   count.met = is_warning || met(expected, counted, statistics);
   if (!count.met) {
     mismatches.add(mismatch_of(expected), how_often_violated(expected, count, batch), invariant);

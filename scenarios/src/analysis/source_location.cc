@@ -1,5 +1,7 @@
 #include "scenarios/src/analysis/source_location.h"
 
+#include <re2/re2.h>
+
 #include <algorithm>
 #include <array>
 #include <boost/algorithm/string/predicate.hpp>
@@ -8,9 +10,10 @@
 #include <fstream>
 #include <iterator>
 #include <ranges>
-#include <regex>
 #include <set>
+#include <sstream>
 
+#include "scenarios/src/analysis/collision.h"
 #include "scenarios/src/clients/external/description.h"
 #include "scenarios/src/model/checkout.h"
 #include "scenarios/src/model/file_text.h"
@@ -65,11 +68,9 @@ bool is_users(const Frame& frame) {
 
 // Returns true for a function that sends any script, such as Symfony's RedisStore::evaluate.
 bool is_script_wrapper(const Frame& frame) {
-  constexpr std::size_t kLongestName = 200;  // std::regex recurses for each character.
-  static const std::regex name(
-      R"((.*\W)?_*(eval(uate|sha|write\w*)?|(eval|run|exec|execute|call)_?(lua|script)))",
-      std::regex::icase);
-  return frame.function.size() <= kLongestName && std::regex_match(frame.function, name);
+  static const RE2 name(
+      R"((?i)(.*\W)?_*(eval(uate|sha|write\w*)?|(eval|run|exec|execute|call)_?(lua|script)))");
+  return RE2::FullMatch(frame.function, name);
 }
 
 // Returns the folders that may be Java modules of the driver's project, nearest first.
@@ -90,8 +91,9 @@ std::vector<fs::path> module_folders(const fs::path& driver) {
 
 // Java names a file only by its package. Returns the file in the user's project, or else `file`.
 std::string with_source_root(const std::string& file, const model::DriverSpec& driver) {
-  if (file.starts_with('/') || driver.file.empty()) return file;
-  for (const fs::path& folder : module_folders(driver.file)) {
+  if (file.starts_with('/') || (driver.file.empty() && driver.command.empty())) return file;
+  for (const fs::path& folder :
+       module_folders(driver.file.empty() ? driver.folder + "/" : driver.file)) {
     for (const char* root : {"", "src/main/java", "src/main/kotlin", "src"}) {
       if (model::is_file(folder / root / file)) return (folder / root / file).lexically_normal();
     }
@@ -206,11 +208,78 @@ report::SourceLocation locate_command(const model::Scenario& scenario,
   return location;
 }
 
+// Unlike a driver's stacks, those of a program also have the standard library and launch scripts.
+bool is_in_project(const Frame& frame, const model::DriverSpec& program) {
+  return is_users(frame) && fs::path(frame.file).has_extension() &&
+         (model::is_below(frame.file, program.folder) ||
+          model::is_below(frame.file, model::checkout_root()));
+}
+
+// Reads what Java, Go and the hooks for Python and Node.js print. Cuts each stack after the user's
+// innermost frame.
+std::multiset<Frames> read_stacks(const std::string& printed, const model::DriverSpec& program) {
+  static const RE2 start(R"(^("|goroutine |Stack))"), of_hook(R"re(^  File "(.*)", line (\d+))re");
+  static const RE2 of_go(R"(^\t(\S+\.go):(\d+))");
+  static const RE2 of_java(R"(^\tat ((?:\w+\.)*)[\w$]+\.[^.(]+\((?:.*/)?(.*):(\d+)\))");
+  std::vector<Frames> stacks(1);
+  std::istringstream lines(printed);
+  for (std::string line, package; std::getline(lines, line);) {
+    if (RE2::PartialMatch(line, start)) stacks.emplace_back();
+    Frame frame;
+    if (RE2::PartialMatch(line, of_java, &package, &frame.file, &frame.line)) {
+      frame.file =
+          with_source_root(boost::replace_all_copy(package, ".", "/") + frame.file, program);
+    } else if (!RE2::PartialMatch(line, of_hook, &frame.file, &frame.line)) {
+      RE2::PartialMatch(line, of_go, &frame.file, &frame.line);
+    }
+    const bool is_complete = !stacks.back().empty() && is_in_project(stacks.back().back(), program);
+    if (frame.line > 0 && !is_complete) stacks.back().push_back(frame);
+  }
+  std::erase(stacks, Frames());
+  return {stacks.begin(), stacks.end()};
+}
+
 }  // namespace
+
+report::SourceLocation locate_call(const model::Scenario& scenario, std::uint64_t seed,
+                                   const traffic::Call& call) {
+  const model::DriverSpec& program = scenario.clients[call.request->actor - 1U].program->launch;
+  const auto stacks_at = [&](history::Nanos at) {
+    external::StackProbe probe{.process = call.request->actor, .at = at, .thread = call.thread};
+    try {
+      simulated::SimRun(scenario).probe_stacks(seed, probe);
+    } catch (const external::Failure&) {
+      probe.printed.clear();  // The verdict does not depend on this replay.
+    }
+    return read_stacks(probe.printed, program);
+  };
+
+  std::multiset<Frames> after = stacks_at(call.sent);
+  std::erase_if(after, [&](const Frames& stack) {
+    static const RE2 client("(?i)redis|redigo|rueidis|valkey|lettuce");
+    const bool is_in_redis = std::any_of(stack.begin(), stack.end() - 1, [](const Frame& frame) {
+      return RE2::PartialMatch(short_path(frame.file), client);
+    });
+    return is_in_redis != (call.kind == traffic::Call::Kind::redis);
+  });
+
+  // A sender has not moved if its previous message came from the same line.
+  std::vector<Frames> senders;
+  if (after.size() > 1)
+    std::ranges::set_difference(after, stacks_at(call.sent - 2), std::back_inserter(senders));
+  if (senders.empty()) senders.assign(after.begin(), after.end());
+  std::set<Frame> lines;
+  for (const Frames& stack : senders) {
+    if (is_in_project(stack.back(), program)) lines.insert(stack.back());
+  }
+  return lines.size() == 1 ? describe_location({*lines.begin()}, program)
+                           : report::SourceLocation();
+}
 
 void locate_source(const model::Scenario& scenario, report::ViolationRun& run) {
   report::FaultyCommand& command = run.explanation.command;
   if (run.labels.empty() || run.labels.front().label == report::Label::design_limit) return;
+  if (scenario.application) return show_collision(scenario, run);
   run.location = locate_command(scenario, run, command);
 
   report::FaultyCommand rival;

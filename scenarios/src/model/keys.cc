@@ -80,7 +80,9 @@ const ObjectKeys requests{
     "requests", "the requests", {"send", "every", "body", "port"}, {"send", "every"}};
 const ObjectKeys service{
     "service", "a service", {"command", "env", "data", "ready", "user"}, {"command"}};
-const ObjectKeys postgresql{"postgresql", "a PostgreSQL service", {"postgresql"}, {"postgresql"}};
+const ObjectKeys postgresql{
+    "postgresql", "a PostgreSQL service", {"postgresql", "setup", "env"}, {"postgresql"}};
+const ObjectKeys mysql{"mysql", "a MySQL service", {"mysql", "setup", "env"}, {"mysql"}};
 const ObjectKeys negative_control{
     "negative_control", "a negative control", {"name", "set", "violates"}, {"name", "violates"}};
 
@@ -134,9 +136,9 @@ std::vector<DefinedKeys> all_object_keys() {
 
   // The flag says whether the object belongs in a protocol file.
   for (const ObjectKeys* object :
-       {&scenario,  &server, &cluster,     &clock,    &network,          &latency,   &guarded,
-        &lock,      &client, &client_lock, &finding,  &negative_control, &on_point,  &distribution,
-        &lognormal, &app,    &program,     &requests, &service,          &postgresql}) {
+       {&scenario,  &server, &cluster,     &clock,    &network,          &latency,    &guarded,
+        &lock,      &client, &client_lock, &finding,  &negative_control, &on_point,   &distribution,
+        &lognormal, &app,    &program,     &requests, &service,          &postgresql, &mysql}) {
     all.push_back({false, object});
   }
   for (const ObjectKeys& step : steps) all.push_back({false, &step});

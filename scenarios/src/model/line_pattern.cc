@@ -1,37 +1,33 @@
 #include "scenarios/src/model/line_pattern.h"
 
-#include <regex>
+#include <re2/re2.h>
+
 #include <stdexcept>
+#include <vector>
 
 namespace holdfast::model {
 
-// The library recurses for each character of an expression and of a line.
-constexpr std::size_t kLongestExpression = 300, kLongestMatchedLine = 2'000;
-
-struct LinePattern::Compiled {
-  std::regex expression;
-};
-
 LinePattern::LinePattern(const std::string& expression) {
+  // The time for a line is also proportional to the size of the expression.
+  constexpr std::size_t kLongestExpression = 300;
   if (expression.empty() || expression.size() > kLongestExpression) {
     throw std::invalid_argument("It must have 1 to 300 characters.");
   }
-  try {
-    compiled_ = std::make_shared<Compiled>(Compiled{std::regex(expression)});
-  } catch (const std::regex_error& error) {
-    throw std::invalid_argument(error.what());
-  }
+  compiled_ = std::make_shared<RE2>(expression, RE2::Quiet);
+  if (!compiled_->ok()) throw std::invalid_argument(compiled_->error());
 }
 
-bool LinePattern::has_group() const { return is_set() && compiled_->expression.mark_count() > 0; }
+bool LinePattern::has_group() const { return is_set() && compiled_->NumberOfCapturingGroups() > 0; }
 
 std::optional<std::string> LinePattern::find_in(const std::string& line) const {
-  const std::string start = line.substr(0, kLongestMatchedLine);
-  std::smatch match;
-  if (!is_set() || !std::regex_search(start, match, compiled_->expression)) return std::nullopt;
+  if (!is_set()) return std::nullopt;
+  const int count = 1 + compiled_->NumberOfCapturingGroups();
+  std::vector<re2::StringPiece> match(static_cast<std::size_t>(count));
+  if (!compiled_->Match(line, 0, line.size(), RE2::UNANCHORED, match.data(), count)) return {};
 
   std::string groups;
-  for (std::size_t i = 1; i < match.size(); ++i) groups += (i == 1 ? "" : " ") + match.str(i);
+  for (std::size_t i = 1; i < match.size(); ++i)
+    groups += (i == 1 ? "" : " ") + std::string(match[i]);
   return groups;
 }
 

@@ -78,7 +78,7 @@ bool is_service(const Scenario& scenario, std::string_view name) {
 }
 
 std::vector<std::string> application_invariants(const Scenario& scenario) {
-  std::vector<std::string> names;
+  std::vector<std::string> names{"keeps-working", "lock-use"};
   if (scenario.clients.back().is(ProgramSpec::Role::check)) names.emplace_back("final-check");
   if (scenario.application->job.has_group()) names.emplace_back("runs-once");
   if (!scenario.application->key.empty()) names.emplace_back("non-owner-write");

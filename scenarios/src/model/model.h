@@ -253,7 +253,9 @@ struct ProgramSpec {
   std::string data = {};   // The absolute path of the file or folder that is copied to $DATA.
   std::string ready = {};  // A part of the line after which it accepts requests.
   std::string user = {};
-  bool is_postgresql = false;  // `data` is an SQL file, and Holdfast supplies the command.
+  // "postgresql" or "mysql", if Holdfast supplies the command. `data` is then an SQL file or empty.
+  std::string database = {};
+  std::vector<std::string> setup = {};  // A command that prepares that database.
 };
 
 // How to tell what an application does, and whether that is right.
@@ -496,6 +498,10 @@ const ServerSpec* find_server(const Scenario& scenario, std::string_view name);
 bool is_client(const Scenario& scenario, std::string_view name);
 bool is_sentinel(const Scenario& scenario, std::string_view name);
 bool is_service(const Scenario& scenario, std::string_view name);
+// Returns the fault's duration, or the time until its restart, or else 0.
+inline Duration time_to_heal(const FaultSpec& fault) {
+  return fault.duration.value_or(fault.restart_after().value_or(Duration()));
+}
 // Returns the names of the invariants for which an application has evidence.
 std::vector<std::string> application_invariants(const Scenario& scenario);
 // Returns the first client of the process that the client `name` runs in, or else `name` itself.

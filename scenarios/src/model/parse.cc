@@ -104,8 +104,7 @@ void extend_default_time_limit(Scenario& scenario) {
   Duration all = scenario.application ? scenario.until : Duration();
   for (const ClientSpec& client : scenario.clients) all += length(client.steps);
   for (const FaultSpec& fault : scenario.faults) {
-    const Duration lasts = fault.duration.value_or(fault.restart_after().value_or(Duration{}));
-    all += std::min(lasts, kLongestDefault);
+    all += std::min(time_to_heal(fault), kLongestDefault);
   }
   scenario.until = std::max(scenario.until, all);
 }

@@ -76,18 +76,31 @@ void read_data(Fields& fields, std::string_view key, bool is_file, ProgramSpec& 
                program.data, key);
 }
 
+ProgramSpec read_database(Fields fields, const std::string& kind, const Scenario& scenario) {
+  const Value& sql = *fields.find(kind);
+  Value name{.type = Value::Type::array, .members = {}, .origin = sql.origin};
+  name.items.push_back({.type = Value::Type::string, .text = kind, .members = {}});
+  ProgramSpec service{ProgramRole::service, read_launch(name, kind, scenario, fields.errors())};
+  service.database = kind;
+  service.ready = kind == "mysql" ? "ready for connections" : "ready to accept";
+  service.user = "nobody";  // Both refuse to run as root.
+
+  if (!sql.boolean) read_data(fields, kind, /*is_file=*/true, service);
+  if (const Value* setup = fields.find("setup")) {
+    service.setup = read_launch(*setup, "setup", scenario, fields.errors()).command;
+  }
+  read_variables(fields, service);
+  return service;
+}
+
 ProgramSpec read_service(const Value& value, const Scenario& scenario, Errors& errors) {
-  const Value* const sql = value.find("postgresql");
-  Fields fields(value, sql != nullptr ? keys::postgresql : keys::service, errors);
-  ProgramSpec service{.role = ProgramRole::service, .is_postgresql = sql != nullptr};
-  if (sql != nullptr) {
-    Value name{.type = Value::Type::array, .members = {}, .origin = sql->origin};
-    name.items.push_back({.type = Value::Type::string, .text = "postgres", .members = {}});
-    service.launch = read_launch(name, "postgresql", scenario, errors);
-    read_data(fields, "postgresql", /*is_file=*/true, service);
-    service.ready = "ready to accept";
-    service.user = "nobody";  // PostgreSQL refuses to run as root.
-  } else if (const Value* command = fields.find("command")) {
+  if (value.find("postgresql"))
+    return read_database({value, keys::postgresql, errors}, "postgresql", scenario);
+  if (value.find("mysql")) return read_database({value, keys::mysql, errors}, "mysql", scenario);
+
+  Fields fields(value, keys::service, errors);
+  ProgramSpec service{.role = ProgramRole::service};
+  if (const Value* command = fields.find("command")) {
     service.launch = read_launch(*command, "command", scenario, errors);
     read_data(fields, "data", /*is_file=*/false, service);
     fields.read("ready", service.ready);
@@ -122,7 +135,8 @@ void check_evidence(Fields& fields, const Scenario& scenario) {
   const ApplicationSpec& application = *scenario.application;
   if (fields.has("begin") != fields.has("end")) {
     fields.error(fields.has("begin") ? "begin" : "end", R"("begin" and "end" need each other)");
-  } else if (application_invariants(scenario).empty()) {
+  } else if (!fields.has("check") && !fields.has("begin") && application.key.empty() &&
+             !application.job.has_group()) {
     fields.error("check", R"("app" checks nothing; add "check", or "job" with a group for the id)");
   }
 

@@ -137,7 +137,9 @@ DRIVER_EXAMPLES = {
 CLAUSES = {"unconfirmed", "extended-after-loss", "granted-after-expiry", "lost-undisturbed", "extend-failed",
            "release-failed", "refused"}
 # tests/applications checks these.
-APPLICATION_CAUSES = {"race", "breaks-after", "printed-overlap"}
+APPLICATION_CAUSES = {"race", "breaks-after", "printed-overlap", "call-outlasts-ttl", "expired-under-holder",
+                      "ignored-refusal", "commit-after-unlock", "read-before-lock", "different-keys", "early-unlock",
+                      "no-lock", "program-dies", "work-stops"}
 
 
 def negligible_faults(document):

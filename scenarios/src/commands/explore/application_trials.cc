@@ -6,7 +6,8 @@
 #include <map>
 
 #include "reports/explain/diagnosis/applications.h"
-#include "scenarios/src/commands/explore/trial_parts.h"
+#include "scenarios/src/commands/explore/site_trials.h"
+#include "scenarios/src/traffic/misuse.h"
 #include "scenarios/src/worlds/simulated/sim_run.h"
 
 namespace holdfast::explore {
@@ -18,7 +19,7 @@ using ProgramRole = model::ProgramSpec::Role;
 
 // A race that half of all runs have is then missed in fewer than 1 % of the searches.
 constexpr std::uint64_t kSeeds = 8;
-constexpr Ms kShortPause(500), kDowntime(1'000), kLargeOffset(2'000);
+constexpr Ms kLargeOffset(2'000);
 constexpr Ms kLongestOrdinaryDelay(report::kOrdinaryDelay / 2 / 1'000'000);  // In each direction.
 
 // Returns the programs with this role. Of a group, only the first `copies` count.
@@ -39,59 +40,44 @@ std::vector<std::string> hosts_of(const model::Scenario& scenario) {
   return hosts;
 }
 
-// Extends the run by the faults' durations, so that the application has time to recover.
-Trial with_faults(const Subject& subject, Faults faults) {
-  Trial trial{*subject.workload, std::move(faults)};
+// Extends the run by the faults' durations, so that the application has time to recover. A crash or
+// a lost reply may also leave a key behind.
+void add_recovery_time(Trial& trial, Duration ttl) {
   for (const FaultSpec& fault : trial.faults) {
-    trial.workload.until_ms +=
-        to_ms(fault.duration.value_or(fault.restart_after().value_or(Duration())));
+    Duration time = time_to_heal(fault);
+    if (fault.is<model::Delay>() && fault.duration) time += fault.as<model::Delay>()->by;
+    if (fault.is<model::Crash, model::DropReply>()) time += ttl;
+    trial.workload.until_ms += to_ms(time);
   }
-  return trial;
 }
 
-// Returns a time that outlasts the lock's key. Without one, that is a guess: a whole run.
-Ms long_fault(const model::Scenario& scenario, const history::History& history) {
-  history::Nanos ttl = 0;
-  for (const history::Event& event : history.events) {
-    if (event.is(history::Kind::key_set, history::Kind::key_ttl_changed)) {
-      ttl = std::max(ttl, event.deadline() - event.at);
-    }
+// Returns the longest TTL of a lock. Without one, that is a guess: a whole run.
+Duration longest_ttl(const model::Scenario& scenario, const traffic::Traffic& traffic) {
+  // A longer one makes every trial slow, and may belong to a mark that only looks like a lock.
+  constexpr Duration kLongestUndeclared = std::chrono::seconds(60);
+  Duration longest{};
+  for (const traffic::Span* const lock : traffic.locks) {
+    const Duration ttl(lock->ttl);
+    if (ttl <= kLongestUndeclared || lock->key == scenario.application->key)
+      longest = std::max(longest, ttl);
   }
-  return std::chrono::ceil<Ms>(ttl > 0 ? Duration(ttl) * 13 / 10 : scenario.until);
+  return std::max<Duration>(Ms(10), longest > Duration() ? longest : scenario.until);
 }
 
-// Returns one hit for each place in each program: the one in the middle, when the program is warm
-// and there is time left.
-std::vector<external::ProgramHit> sites_among(const std::vector<external::ProgramHit>& hits,
-                                              const model::Scenario& scenario) {
-  std::map<std::pair<std::string, std::string>, std::vector<std::size_t>> places;
-  for (std::size_t i = 0; i < hits.size(); ++i) {
-    const auto client =
-        std::ranges::find(scenario.clients, hits[i].point.client, &model::ClientSpec::name);
-    if (!client->is(ProgramRole::copy)) continue;
-    places[{client->program->launch.name, hits[i].place}].push_back(i);
+// Widens a gap as far as is ordinary: a late commit arrives later, and an early read returns later.
+// A rival must come just then, so each trial is twice as long as the one before.
+void add_lead(const Subject& subject, const traffic::Misuse& lead,
+              std::vector<PlannedTrial>& plan) {
+  const traffic::Call& call = *lead.culprit;
+  const model::Delay delay{Duration(report::kOrdinaryDelay), call.reads.empty()
+                                                                 ? model::Direction::to_server
+                                                                 : model::Direction::to_client};
+  const std::string& client = subject.scenario.clients[call.request->actor - 1U].name;
+  Trial trial{*subject.workload,
+              {{delay, client, lead.parts.back().write->host, {.at = Duration()}}}};
+  for (; trial.seed <= kSeeds / 2; ++trial.seed, trial.workload.until_ms *= 2) {
+    plan.push_back({"", "", "latency in a gap", trial});
   }
-
-  std::vector<std::size_t> chosen;
-  for (const auto& [place, all] : places) chosen.push_back(all[(all.size() - 1) / 2]);
-  std::ranges::sort(chosen);
-  std::vector<external::ProgramHit> sites(chosen.size());
-  std::ranges::transform(chosen, sites.begin(), [&](std::size_t i) { return hits[i]; });
-  return sites;
-}
-
-// Returns the faults to try at a site, with their names. `host` may be empty.
-std::vector<std::pair<const char*, FaultSpec>> menu_of(const std::string& client,
-                                                       const std::string& host, const Trigger& when,
-                                                       Ms long_time) {
-  std::vector<std::pair<const char*, FaultSpec>> menu{
-      {"long pause", on_process(model::Pause{}, client, when, long_time)},
-      {"short pause", on_process(model::Pause{}, client, when, kShortPause)},
-      {"crash", on_process(model::Crash{.restart_after = kDowntime}, client, when)}};
-  if (host.empty()) return menu;
-  menu.push_back({"late request", {model::Partition{}, client, host, when, long_time}});
-  menu.push_back({"lost reply", {model::DropReply{.then_reset = true}, client, host, when}});
-  return menu;
 }
 
 // Computing takes no simulated time, so only latency opens the windows that a race needs.
@@ -99,7 +85,7 @@ void add_ordinary_conditions(const Subject& subject, std::vector<PlannedTrial>& 
   const Trigger from_start{.at = Duration()};
   std::uint64_t seed = kTrialSeed;
   const auto add = [&](std::string name, Faults faults) {
-    plan.push_back({"", "", std::move(name), with_faults(subject, std::move(faults))});
+    plan.push_back({"", "", std::move(name), {*subject.workload, std::move(faults)}});
     plan.back().trial.seed = seed++ % kSeeds + 1;
   };
 
@@ -121,13 +107,26 @@ void add_ordinary_conditions(const Subject& subject, std::vector<PlannedTrial>& 
       add("clock offset", {on_process(model::ClockChange{.step = offset}, client, from_start)});
     }
   }
+
+  // Only a second copy starts late, because different programs may rely on their order. The times
+  // are within a request, within a second, and beyond one.
+  const auto firsts = programs(subject.scenario, ProgramRole::copy, 1);
+  for (const std::string& client : programs(subject.scenario, ProgramRole::copy, 2)) {
+    if (std::ranges::count(firsts, client) > 0) continue;
+    const Duration start =
+        std::ranges::find(subject.scenario.clients, client, &model::ClientSpec::name)
+            ->program->start;
+    for (const Ms lag : {Ms(30), Ms(370), Ms(1'300)}) {
+      add("late start", {on_process(model::Pause{}, client, from_start, start + lag)});
+    }
+  }
   for (std::uint64_t i = 1; i < kSeeds; ++i) add("no fault", {});
 }
 
 void add_faults_on_hosts(const Subject& subject, const Trigger& when, Ms long_time,
                          std::vector<PlannedTrial>& plan) {
   const auto add = [&](const std::string& name, Faults faults) {
-    plan.push_back({"", "", name, with_faults(subject, std::move(faults))});
+    plan.push_back({"", "", name, {*subject.workload, std::move(faults)}});
   };
   for (const std::string& host : hosts_of(subject.scenario)) {
     add("pause of " + host, {on_process(model::Pause{}, host, when, long_time)});
@@ -143,26 +142,24 @@ void add_faults_on_hosts(const Subject& subject, const Trigger& when, Ms long_ti
 }  // namespace
 
 std::vector<PlannedTrial> application_trials(const Subject& subject) {
-  std::vector<PlannedTrial> plan{{"", "", "no fault", with_faults(subject, {})}};
+  std::vector<PlannedTrial> plan{{"", "", "no fault", {*subject.workload}}};
   simulated::SimRun run(subject.scenario);
-  const auto sites = sites_among(run.record_program_hits(kTrialSeed), subject.scenario);
-  const auto is_work = [](const history::Event& event) {
-    return event.is(history::Kind::job_started, history::Kind::section_printed);
-  };
-  if (std::ranges::none_of(run.history().events, is_work)) return plan;
+  if (run.run(kTrialSeed).jobs == 0) return plan;
+  for (const traffic::Misuse& lead : find_leads(run.traffic(), /*had_faults=*/false))
+    add_lead(subject, lead, plan);
   add_ordinary_conditions(subject, plan);
 
-  const Ms long_time = long_fault(subject.scenario, run.history());
-  Trigger during_work{.at = subject.scenario.until / 2};
-  for (std::size_t i = 0; i < sites.size(); ++i) {
-    const auto& [point, place, host] = sites[i];
-    if (place == "job line" || place == "begin line") during_work = {.on = point};
-    for (const auto& [name, fault] : menu_of(point.client, host, {.on = point}, long_time)) {
-      plan.push_back({fmt::format("{}. {}: {}", i + 1, point.client, place), place, name,
-                      with_faults(subject, {fault})});
-    }
-  }
-  add_faults_on_hosts(subject, during_work, long_time, plan);
+  TrialParts parts(subject);
+  parts.ttl = longest_ttl(subject.scenario, run.traffic());
+  const std::vector<Site> sites = sites_of(subject.scenario, run.traffic());
+  std::ranges::move(site_trials(subject, parts, sites), std::back_inserter(plan));
+
+  const auto in_work = std::ranges::find_if(
+      sites, [](const Site& site) { return site.hosts->empty() || site.is_dependency; });
+  const Trigger halfway{.at = subject.scenario.until / 2};
+  add_faults_on_hosts(subject, in_work == sites.end() ? halfway : in_work->sent, parts.percent(130),
+                      plan);
+  for (PlannedTrial& one : plan) add_recovery_time(one.trial, parts.ttl);
   return plan;
 }
 
@@ -178,14 +175,20 @@ Trial random_application_trial(const Subject& subject, const FaultFilter& filter
                  draw.name(hosts),
                  {.at = Ms(draw.length(until) - 1)}}};
   if (draw.coin()) {
-    const std::string client = draw.name(copies), host = draw.name(hosts);
-    const Trigger when{.at = Ms(draw.between(0, until - 1))};
-    const auto menu = menu_of(client, host, when, Ms(draw.length(until)));
-    faults.push_back(menu[draw.below(menu.size())].second);
+    Site site;
+    site.process = draw.name(copies);
+    site.hosts.emplace(1, draw.name(hosts));
+    site.sent = site.between = {.at = Ms(draw.between(0, until - 1))};
+    site.restart_after = kDowntime;
+    TrialParts parts(subject);
+    parts.ttl = Ms(1 + draw.length(until));
+    const auto menu = site_trials(subject, parts, std::vector{site});
+    faults.push_back(menu[draw.below(menu.size())].trial.faults.front());
   }
   std::erase_if(faults, [&](const FaultSpec& fault) { return !filter.allows(fault); });
   faults.resize(std::min(faults.size(), filter.max_faults));
-  Trial trial = with_faults(subject, std::move(faults));
+  Trial trial{*subject.workload, std::move(faults)};
+  add_recovery_time(trial, Duration());
   trial.seed = 1 + draw.below(kSeeds);
   return trial;
 }

@@ -8,8 +8,9 @@
 
 namespace holdfast::explore {
 
-// Returns ordinary delays and clock offsets, then faults at each command and line, and then faults
-// of the servers and services. Simulates one run, to find those commands.
+// Returns delays in the gaps that a run without faults shows, ordinary conditions, then faults at
+// each command and line, and then faults of the servers and services. Simulates one run, to find
+// those commands.
 std::vector<PlannedTrial> application_trials(const Subject& subject);
 
 // Returns ordinary delays of random lengths, and in every other trial one fault at a random time.

@@ -159,6 +159,9 @@ std::uint64_t shrinking_runs(const Subject& subject, const SearchResult& result,
   // A random trial is larger, and may have any number of faults that it does not need.
   const bool is_random = example.trial_number() >= result.planned.size();
   if (violation.is_limit()) return is_random ? kFewRuns : 0;
+
+  // An application's planned trial can only lose its faults. One run confirms, and one tries that.
+  if (subject.scenario.application && !is_random) return violation.is_bug() ? 2 : 0;
   const std::uint64_t runs = violation.is_bug() ? kManyRuns : kFewRuns;
   return is_random ? 3 * runs : runs;
 }
@@ -263,7 +266,7 @@ bool supersedes(const Subject& subject, const SearchResult& result,
   const bool is_of_clock =
       repeated.diagnosis.is(report::Excuse::wall_clock) && known.invariant == repeated.invariant;
   const bool is_milder_form =
-      known.title() == repeated.title() || known.diagnosis.is(report::Cause::race) || is_of_clock;
+      known.title() == repeated.title() || subject.scenario.application || is_of_clock;
   if (!repeated.is_bug() && is_milder_form) return true;
 
   // Harm without a known cause may come from a bug that fails the test anyway: from one of the same

@@ -74,7 +74,7 @@ std::optional<model::Scenario> follow_lead(const model::Scenario& scenario,
   // No rival can harm a holder whose lease is over.
   const bool is_lead =
       found.cause != none && !found.is(unchecked_validity, wait_ignored, busy_loop);
-  if (!is_lead || found.grant == 0 || scenario.application) return std::nullopt;
+  if (!is_lead || found.grant == 0) return std::nullopt;
 
   const report::Record record(history);
   const report::Grant& owner = record.grants[found.grant];

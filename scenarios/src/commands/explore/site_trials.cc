@@ -14,8 +14,9 @@ namespace {
 using model::ClientSpec;
 using model::Step;
 
-// The menu. The first five faults expose most mistakes.
+// The menu. The first six faults expose most mistakes.
 enum class Entry : std::uint8_t {
+  slow_reply,
   long_pause,
   late_reply,
   short_pause,
@@ -28,9 +29,9 @@ enum class Entry : std::uint8_t {
   lost_key,
   cancel,
 };
-constexpr std::array kEntryNames{"long pause", "late reply",  "short pause", "late request",
-                                 "restart",    "release now", "crash",       "error",
-                                 "lost reply", "lost key",    "cancel"};
+constexpr std::array kEntryNames{"slow reply",   "long pause", "late reply",  "short pause",
+                                 "late request", "restart",    "release now", "crash",
+                                 "error",        "lost reply", "lost key",    "cancel"};
 
 // A long fault outlasts the key by 30 % of the TTL, in which a waiter takes the lock. That waiter
 // works for at least 90 %, so it still holds the lock when the fault ends. A short fault leaves the
@@ -147,13 +148,18 @@ std::vector<Base> generated_bases(const TrialParts& parts) {
 }
 
 // Returns the faults of a menu entry at a site, or none if the entry does not apply there.
-Faults faults_at(const TrialParts& parts, const Site& site, Entry entry) {
+Faults faults_at(TrialParts parts, const Site& site, Entry entry) {
   using model::Direction;
   using model::Partition;
   const Ms long_fault = parts.percent(kLongFault), short_fault = parts.percent(kShortFault);
   const std::string& process = site.process;
+  if (site.hosts) parts.masters = *site.hosts;
 
   switch (entry) {
+    case Entry::slow_reply:  // The delay lasts only until this one reply is on its way.
+      if (!site.is_dependency) return {};
+      return parts.on_masters(model::Delay{long_fault, Direction::to_client}, process, site.sent,
+                              site.answered.after);
     case Entry::long_pause:
     case Entry::short_pause:
       return {on_process(model::Pause{}, process, site.between,
@@ -167,7 +173,7 @@ Faults faults_at(const TrialParts& parts, const Site& site, Entry entry) {
     case Entry::restart:
       return parts.on_masters(model::Restart{}, "", site.sent);
     case Entry::crash:
-      return {on_process(model::Crash{}, process, site.between)};
+      return {on_process(model::Crash{.restart_after = site.restart_after}, process, site.between)};
     case Entry::error:
       // A waiter gets many errors in a row. A watchdog that renews every third of the TTL gets one,
       // and then has time to try again.
@@ -226,22 +232,10 @@ std::vector<Trial> error_path_trials(const Subject& subject, const TrialParts& p
   return trials;
 }
 
-}  // namespace
-
-std::vector<PlannedTrial> site_trials(const Subject& subject, const TrialParts& parts,
-                                      bool generates) {
-  std::vector<Base> bases = generates ? generated_bases(parts) : std::vector<Base>();
-  if (subject.workload) bases.push_back({"the file's clients", *subject.workload});
-
-  std::vector<PlannedTrial> trials;
-  for (Base& base : bases) {
-    trials.push_back({"", "", base.name, {base.workload}, /*has_sites=*/true, Duration::max()});
-    const auto scenario = subject.scenario_of({base.workload});
-    const bool has_warm_up = generates && (base.menu.empty() || base.is_warmed_up);
-    if (scenario)
-      base.sites = find_sites(*scenario, base.detail, has_warm_up ? kAfterWarmUp : Ms());
-  }
-
+// Adds each entry of a base's menu at each of its sites.
+void add_menu_trials(const Subject& subject, const TrialParts& parts,
+                     const std::vector<Base>& bases, bool generates,
+                     std::vector<PlannedTrial>& trials) {
   for (std::size_t index = 0; index < kEntryNames.size(); ++index) {
     const auto entry = static_cast<Entry>(index);
     for (const Base& base : bases) {
@@ -272,6 +266,35 @@ std::vector<PlannedTrial> site_trials(const Subject& subject, const TrialParts& 
       }
     }
   }
+}
+
+}  // namespace
+
+std::vector<PlannedTrial> site_trials(const Subject& subject, const TrialParts& parts,
+                                      bool generates) {
+  std::vector<Base> bases = generates ? generated_bases(parts) : std::vector<Base>();
+  if (subject.workload) bases.push_back({"the file's clients", *subject.workload});
+
+  std::vector<PlannedTrial> trials;
+  for (Base& base : bases) {
+    trials.push_back({"", "", base.name, {base.workload}, /*has_sites=*/true, Duration::max()});
+    const auto scenario = subject.scenario_of({base.workload});
+    const bool has_warm_up = generates && (base.menu.empty() || base.is_warmed_up);
+    if (scenario)
+      base.sites = find_sites(*scenario, base.detail, has_warm_up ? kAfterWarmUp : Ms());
+  }
+
+  add_menu_trials(subject, parts, bases, generates, trials);
+  return trials;
+}
+
+std::vector<PlannedTrial> site_trials(const Subject& subject, const TrialParts& parts,
+                                      std::vector<Site> sites) {
+  using enum Entry;
+  Base base{.name = "call", .workload = *subject.workload, .sites = {std::move(sites)}};
+  base.menu = {slow_reply, long_pause, short_pause, late_request, crash, lost_reply};
+  std::vector<PlannedTrial> trials;
+  add_menu_trials(subject, parts, {base}, /*generates=*/false, trials);
   return trials;
 }
 

@@ -3,6 +3,7 @@
 
 #include <vector>
 
+#include "scenarios/src/commands/explore/sites.h"
 #include "scenarios/src/commands/explore/trial_parts.h"
 
 namespace holdfast::explore {
@@ -11,5 +12,9 @@ namespace holdfast::explore {
 // Uses the file's own clients, if it has any, and generated ones if `generates`.
 std::vector<PlannedTrial> site_trials(const Subject& subject, const TrialParts& parts,
                                       bool generates);
+
+// Returns the trials for the sites of an application, with those faults that a program must expect.
+std::vector<PlannedTrial> site_trials(const Subject& subject, const TrialParts& parts,
+                                      std::vector<Site> sites);
 
 }  // namespace holdfast::explore

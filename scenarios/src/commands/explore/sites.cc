@@ -8,7 +8,7 @@
 #include <tuple>
 
 #include "reports/explain/commands.h"
-#include "scenarios/src/commands/explore/subject.h"
+#include "scenarios/src/commands/explore/trial_parts.h"
 #include "scenarios/src/worlds/simulated/sim_run.h"
 
 namespace holdfast::explore {
@@ -156,6 +156,43 @@ Sites find_sites(const model::Scenario& scenario, SiteDetail detail, Duration pr
       site.renews_after = Duration(sent_at(one) - command.grant->returned.at);
     }
   }
+  return sites;
+}
+
+std::vector<Site> sites_of(const model::Scenario& scenario, const traffic::Traffic& traffic) {
+  std::map<std::tuple<std::string, std::string, bool>, std::vector<const traffic::Call*>> places;
+  for (const traffic::Call& call : traffic.calls) {
+    const model::ProgramSpec& program = *scenario.clients[call.request->actor - 1U].program;
+    if (call.name.empty() || program.role != model::ProgramSpec::Role::copy ||
+        call.sent > scenario.until.count())
+      continue;
+    places[{program.launch.name, call.name + call.shape, call.acquired != nullptr}].push_back(
+        &call);
+  }
+
+  std::vector<Site> sites;
+  for (const auto& [place, calls] : places) {
+    const traffic::Call& call = *calls[(calls.size() - 1) / 2];
+    const bool is_line = call.kind == traffic::Call::Kind::line;
+    Site& site = sites.emplace_back();
+    site.client = site.process = scenario.clients[call.request->actor - 1U].name;
+    site.command = call.name;
+    site.name = site.client + ": " + call.name + (call.acquired ? " (takes the lock)" : "");
+    site.at = Duration(call.sent);
+    site.sent = site.between = at_hit(
+        site.client.c_str(), is_line ? Failpoint::line_printed : Failpoint::command_sent, call.hit);
+    site.hosts.emplace(is_line ? 0 : 1, call.host);
+    site.restart_after = kDowntime;
+    if (call.done == traffic::kNever) continue;
+
+    site.answered = delayed(site.sent, std::chrono::ceil<Ms>(Duration(call.done - call.sent)));
+    site.is_dependency = is_service(scenario, call.host) &&
+                         std::ranges::any_of(traffic.locks, [&](const traffic::Span* lock) {
+                           return lock->acquire->request == call.request &&
+                                  lock->begin < call.sent && call.sent < lock->end;
+                         });
+  }
+  std::ranges::stable_sort(sites, {}, &Site::at);
   return sites;
 }
 

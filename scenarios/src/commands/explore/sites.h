@@ -12,6 +12,7 @@
 #include <vector>
 
 #include "scenarios/src/model/model.h"
+#include "scenarios/src/traffic/traffic.h"
 
 namespace holdfast::explore {
 
@@ -30,6 +31,11 @@ struct Site {
   model::Trigger between;
   // For a command of a watchdog, how long the client has held the lock.
   std::optional<Duration> renews_after = {};
+
+  // These are for programs. `hosts` replaces the lock's masters, and is empty for a printed line.
+  std::optional<std::vector<std::string>> hosts = {};
+  std::optional<Duration> restart_after = {};  // A supervisor undoes a crash.
+  bool is_dependency = false;                  // It calls a service while it holds a lock.
 };
 
 struct Sites {
@@ -46,5 +52,9 @@ enum class SiteDetail : std::uint8_t {
 // first one from the time `preferred_from` on, if there is one. Returns none if the run is too
 // long to finish, as with a busy loop. Throws like SimRun::run().
 Sites find_sites(const model::Scenario& scenario, SiteDetail detail, Duration preferred_from = {});
+
+// Returns the sites of an application's copies: each shape of call or line, told apart by whether
+// it took a lock. Takes the occurrence in the middle, when the program is warm and time is left.
+std::vector<Site> sites_of(const model::Scenario& scenario, const traffic::Traffic& traffic);
 
 }  // namespace holdfast::explore

@@ -164,11 +164,11 @@ std::variant<Subject, std::vector<model::ParseError>> parse_subject(
                         .until_ms = std::max<std::int64_t>(1, to_ms(scenario.until))};
   } else if (!scenario.has_default_clients) {
     subject.workload = measure_workload(scenario);
-  }
-  if (!scenario.application && subject.workload && subject.workload->keys.empty()) {
-    errors.add(located->find("clients")->origin,
-               "no client acquires a lock; add an \"acquire\" step or remove \"clients\"");
-    return errors.sorted();
+    if (subject.workload->keys.empty()) {
+      errors.add(located->find("clients")->origin,
+                 "no client acquires a lock; add an \"acquire\" step or remove \"clients\"");
+      return errors.sorted();
+    }
   }
 
   // A finding lists these keys first.

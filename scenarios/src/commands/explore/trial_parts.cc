@@ -13,9 +13,11 @@ using model::Step;
 TrialParts::TrialParts(const Subject& subject)
     : scenario(subject.scenario),
       claims(worlds::claims_of(scenario)),
-      key(subject.workload ? subject.workload->keys.front() : "job"),
+      key(subject.workload && !subject.workload->keys.empty() ? subject.workload->keys.front()
+                                                              : "job"),
       writes(!subject.workload && !scenario.guarded.empty()) {
-  if (scenario.cluster) masters = {worlds::server_of(scenario, subject.stored_key(key)).name};
+  if (scenario.cluster && !scenario.application)
+    masters = {worlds::server_of(scenario, subject.stored_key(key)).name};
 }
 
 ClientSpec TrialParts::client(const char* name, Ms start, Ms wait, Duration length) const {

@@ -49,7 +49,7 @@ struct TrialParts {
   const history::LockClaims claims;
   const std::string key;
   const bool writes;  // Only the file's own clients know how to use its resources.
-  const Duration ttl = scenario.lock.options.ttl;
+  Duration ttl = scenario.lock.options.ttl;  // An application's is known only after a run.
   const bool has_watchdog = scenario.lock.options.watchdog;
   // The timeouts of a library take seconds, whatever the TTL. A waiter must get to retry.
   const Ms long_wait =
@@ -72,6 +72,9 @@ inline Faults on_minority(Faults faults) {
   faults.erase(faults.begin(), faults.end() - (std::ssize(faults) - 1) / 2);
   return faults;
 }
+
+// How long a crashed program or server of an application stays down.
+inline constexpr Ms kDowntime(1'000);
 
 inline model::ErrorReply rejected_writes() {
   return {"OOM command not allowed when used memory > 'maxmemory'.", /*writes_only=*/true};

@@ -12,6 +12,7 @@ namespace {
 
 // A watch id comes from LockKeys, or is a resource id with this bit for the resource's access log.
 constexpr std::uint16_t kLogBit = worlds::LockKeys::kMaxKeyId + 1;
+constexpr std::uint16_t kOtherKey = kLogBit;  // It is watched only for on_key_change.
 
 history::ResourceId resource_of(std::uint16_t watch) {
   return static_cast<history::ResourceId>(watch & ~kLogBit);
@@ -65,7 +66,10 @@ void HistoryWriter::not_simulated(std::string_view feature) {
 // guarded resources, where only the access logs matter.
 std::uint16_t HistoryWriter::watch_in_database(history::NodeId node, int database,
                                                std::string_view key) {
-  if (node != history_.setup.nodes.back().node) return keys_.key_id(database, key);
+  if (node != history_.setup.nodes.back().node) {
+    const std::uint16_t id = keys_.key_id(database, key);
+    return id == 0 && on_key_change ? kOtherKey : id;
+  }
   for (const auto& one : logs_) {
     if (one.key == key) return one.watch;
   }
@@ -108,6 +112,7 @@ void HistoryWriter::write_caused_by(const Key& key, Event event) {
 
 // Writes an event about a lock key, with the key's content.
 void HistoryWriter::write_key(const Key& key, Event event) {
+  if (on_key_change) on_key_change(event.kind, key);
   if (is_log(key.watch)) return;
   event.token =
       key.value.empty() ? keys_.content_id(key.content->members()) : keys_.content_id(key.value);
@@ -130,7 +135,7 @@ void HistoryWriter::key_dropped(const Key& key, history::DropCause cause) {
 }
 
 void HistoryWriter::list_appended(const Key& key, std::string_view element) {
-  if (!is_log(key.watch)) return;
+  if (!is_log(key.watch) || key.watch == kOtherKey) return;
   auto access = clients::parse_logged_access(element);
   if (!access) return;
   access->node = key.node;

@@ -18,6 +18,7 @@
 #include "scenarios/src/faults/fault_scheduler.h"
 #include "scenarios/src/model/distribution.h"
 #include "scenarios/src/model/requires.h"
+#include "scenarios/src/traffic/conclusions.h"
 #include "scenarios/src/util/memo.h"
 #include "scenarios/src/util/script_time.h"
 #include "scenarios/src/util/stop.h"
@@ -97,6 +98,12 @@ struct SimRun::Impl final : sim::ProcessHooks, faults::FaultHost {
         scheduler(one, history, injector, *this),
         endpoints(worlds::addresses(one)) {
     writer.on_script_work = [this](bool continued) { return charge_script(continued); };
+    if (one.application) {
+      writer.on_key_change = [this](Kind change, const HistoryWriter::Key& key) {
+        application.keys.changed(application.traffic, change, key, history.nodes[key.node],
+                                 now().time_since_epoch().count());
+      };
+    }
     for (std::size_t i = 0; i < one.clients.size(); ++i) {
       clients.push_back(std::make_unique<Client>(*this, i));
     }
@@ -342,6 +349,7 @@ struct SimRun::Impl final : sim::ProcessHooks, faults::FaultHost {
     // run_ended must stay the last event.
     world.kernel().set_message_log(nullptr);
     if (logs) message_log->finish(sim::LatencyTable(plan.latency).max(), history);
+    if (scenario.application) describe_messages(scenario, application.traffic, history);
     const std::size_t recorded = history.events.size();
     if (history.setup.has_child_processes()) world.end_processes();
     application.end_run();
@@ -377,6 +385,10 @@ struct SimRun::Impl final : sim::ProcessHooks, faults::FaultHost {
     const holdfast::detail::SeedScope seed_scope(seed);
     world.reset(plan, seed);
     history.setup.seed = seed;
+    if (scenario.application) {
+      application.traffic = {};
+      application.keys = {};
+    }
     writer.begin(world.kernel(),
                  facts.empty() ? check::kBusyCommandsToEndRun : check::kBusyCommandsToEndScenario);
     open = static_cast<std::int64_t>(clients.size() - history.setup.callers.size());
@@ -403,6 +415,7 @@ struct SimRun::Impl final : sim::ProcessHooks, faults::FaultHost {
     }
 
     scheduler.finish();
+    if (scenario.application && reason != history::RunEnd::out_of_budget) record_conclusions();
     record(Event{.kind = Kind::run_ended}.set_run_end(reason));
     writer.finish();
     worlds::copy_events_to_callers(history);
@@ -410,6 +423,19 @@ struct SimRun::Impl final : sim::ProcessHooks, faults::FaultHost {
     worlds::follow_cluster_routing(scenario, history);
     history.fingerprint = world.kernel().fingerprint();
     history.kernel_events = world.kernel().events();
+  }
+
+  void record_conclusions() {
+    application.keys.finish(application.traffic, scenario.application->key);
+    for (const auto& [kind, misuse] : conclude(scenario, history, application.traffic)) {
+      Event event{.kind = kind, .note = static_cast<std::uint32_t>(history.notes.size())};
+      history.notes.push_back(misuse.detail);
+      if (misuse.culprit != nullptr) {
+        event.actor = misuse.culprit->request->actor;
+        event.node = static_cast<history::NodeId>(history.nodes.find(misuse.culprit->host));
+      }
+      record(event.set_pattern(misuse.pattern));
+    }
   }
 
   // Returns the first of the scenario's `requires` that did not occur, or an empty string.
@@ -427,7 +453,6 @@ struct SimRun::Impl final : sim::ProcessHooks, faults::FaultHost {
   sim::WorldPlan plan;
   std::optional<sim::MessageLog> message_log;
   std::vector<report::OutputLine> output;
-  std::vector<external::ProgramHit> hits;
   sim::World world;
   external::Simulation drivers{world.kernel(), history};
   external::SimulatedApplication application{drivers, world.network()};
@@ -484,12 +509,7 @@ std::vector<report::OutputLine> SimRun::record_messages(std::uint64_t seed, hist
   return std::exchange(impl_->output, {});
 }
 
-std::vector<external::ProgramHit> SimRun::record_program_hits(std::uint64_t seed) {
-  impl_->application.hits = &impl_->hits;
-  impl_->run(seed, {});
-  impl_->application.hits = nullptr;
-  return std::exchange(impl_->hits, {});
-}
+const traffic::Traffic& SimRun::traffic() const { return impl_->application.traffic; }
 
 void SimRun::probe_stacks(std::uint64_t seed, external::StackProbe& probe) {
   external::Simulation& drivers = impl_->drivers;
@@ -499,6 +519,7 @@ void SimRun::probe_stacks(std::uint64_t seed, external::StackProbe& probe) {
   if (probe.command.empty() && probe.ask && !drivers.failure) probe.after = probe.ask();
 
   impl_->world.end_processes();
+  impl_->application.end_run();
   drivers.probe = nullptr;
   if (drivers.failure) std::rethrow_exception(std::exchange(drivers.failure, nullptr));
 }

@@ -11,9 +11,9 @@
 
 #include "reports/check/checker.h"
 #include "reports/history/history.h"
-#include "scenarios/src/clients/external/program_hit.h"
 #include "scenarios/src/clients/external/stack_probe.h"
 #include "scenarios/src/model/model.h"
+#include "scenarios/src/traffic/traffic.h"
 
 namespace holdfast::simulated {
 
@@ -43,8 +43,7 @@ class SimRun {
   // Like run(), but history() gets the run's messages: in a long run, those around `focus`.
   // Returns what its drivers printed.
   std::vector<report::OutputLine> record_messages(std::uint64_t seed, history::Nanos focus);
-  // Like run(), and returns the failpoints that an application's programs have hit.
-  std::vector<external::ProgramHit> record_program_hits(std::uint64_t seed);
+  const traffic::Traffic& traffic() const;  // Of an application. Valid like history().
   // Simulates one seed up to the probe's time, and fills in its stacks. Leaves history() invalid.
   void probe_stacks(std::uint64_t seed, external::StackProbe& probe);
   // Throws external::Failure if the last run had child processes, and another fingerprint than an

@@ -1,0 +1,120 @@
+#include "scenarios/src/traffic/calls.h"
+
+#include <fmt/format.h>
+#include <re2/re2.h>
+
+#include <algorithm>
+#include <boost/algorithm/string/case_conv.hpp>
+#include <boost/algorithm/string/predicate.hpp>
+
+#include "scenarios/src/traffic/secrets.h"
+#include "sim/core/message_log.h"
+
+namespace holdfast::traffic {
+namespace {
+
+std::string replaced(std::string text, const RE2& pattern, const char* replacement) {
+  RE2::GlobalReplace(&text, pattern, replacement);
+  return text;
+}
+
+// Replaces strings, and words with a digit, so that ids do not make one call look like many.
+std::string without_values(const std::string& text) {
+  static const RE2 value(R"('[^']*'|[\w-]*\d[\w-]*)");
+  return replaced(text, value, "?");
+}
+
+std::vector<std::string> all_matches(re2::StringPiece text, const RE2& pattern) {
+  std::vector<std::string> found;
+  for (std::string one; RE2::FindAndConsume(&text, pattern, &one);) found.push_back(one);
+  return found;
+}
+
+bool has_word(const std::string& text, const std::string& word) {
+  static const RE2 any_word(R"((\w+))");
+  return std::ranges::count(all_matches(text, any_word), word) > 0;
+}
+
+// Finds out whether an UPDATE depends on the values that it replaces.
+void inspect_update(const std::string& statement, Call& call) {
+  static const RE2 parts(R"(\bupdate .*? set (.*?)(?: where (.*?))?(?: returning .*)?$)");
+  static const RE2 assignment(R"((\w+) ?=([^,]*))");
+  std::string assignments, condition, column, value;
+  call.is_relative = RE2::PartialMatch(statement, parts, &assignments, &condition);
+  for (re2::StringPiece rest(assignments);
+       RE2::FindAndConsume(&rest, assignment, &column, &value);) {
+    call.is_relative &= has_word(value, column);
+    call.is_guarded |= has_word(condition, column);
+  }
+}
+
+}  // namespace
+
+bool sets_if_absent(const Call& call) {
+  const auto is_nx = [](const std::string& word) { return boost::iequals(word, "NX"); };
+  if (call.words.empty()) return false;
+  return call.words[0] == "SETNX" ||
+         (call.words[0] == "SET" && std::ranges::any_of(call.words, is_nx));
+}
+
+bool is_script(const Call& call) {
+  return call.words.size() > 2 && (call.words[0].starts_with("EVAL") || call.words[0] == "FCALL");
+}
+
+Call redis_call(const Command& command) {
+  static const RE2 housekeeping("AUTH|CLIENT|CLUSTER|COMMAND|HELLO|INFO|MULTI|PING|SCRIPT|SELECT");
+  static const RE2 read("H?GET|HMGET|HGETALL|H?EXISTS"), write("SET|P?SETEX|HM?SET");
+  Call call{.text = masked(sim::message_text(command))};
+  for (std::size_t i = 0; i < command.size(); ++i)
+    call.words.push_back(masked(std::string(command[i])));
+  boost::to_upper(call.words.at(0));
+  const std::string& verb = call.words[0];
+  if (RE2::FullMatch(verb, housekeeping)) return call;
+
+  const std::size_t position = is_script(call) ? 3 : 1;
+  const std::string key =
+      position < command.size() ? history::token_text(call.words[position]) : "";
+  call.name = key.empty() ? verb : fmt::format("{} {:.40}", verb, without_values(key));
+  call.shape = is_script(call) ? call.words[1] : call.name;
+  if (RE2::FullMatch(verb, read)) call.reads = {key};
+  if (RE2::FullMatch(verb, write) && !sets_if_absent(call)) call.writes = key;
+  if (verb == "HSET" && command.size() > 2) call.rows = call.words[2];
+  call.is_guarded = verb == "WATCH";
+  return call;
+}
+
+Call sql_call(const std::string& statement) {
+  // Quotes, comments, and the tables in front of columns make an ORM's statements hard to read.
+  static const RE2 noise(R"(('[^']*')|["`]?\b[A-Za-z_]\w*["`]?\.|["`]|/\*.*?\*/|--.*)");
+  static const RE2 spaces(R"(\s+)"), ends("^ |[ ;]+$"), strings("'[^']*'");
+  static const RE2 read(R"(\b(?:from|join) (\w+))"), where("(?i) where (.*)");
+  static const RE2 write(
+      R"((?:^|[;)] ?)(?:update|(?:insert|replace)[a-z ]*? into|delete from) (\w+))");
+  static const RE2 guard(R"(\bfor (?:no key )?update|\bserializable\b)");
+
+  Call call{Call::Kind::sql, replaced(masked(statement), noise, R"(\1)")};
+  call.text = replaced(replaced(call.text, spaces, " "), ends, "");
+  call.shape = without_values(call.text);
+  const std::string code = boost::to_lower_copy(replaced(call.text, strings, "''"));
+  const std::string verb = boost::to_upper_copy(code.substr(0, code.find(' ')));
+  call.is_guarded = RE2::PartialMatch(code, guard);
+
+  if (RE2::PartialMatch(code, write, &call.writes)) {
+    RE2::PartialMatch(call.text, where, &call.rows);
+    inspect_update(code, call);
+    call.name = verb + " " + call.writes;
+  } else if (call.reads = all_matches(code, read); !call.reads.empty()) {
+    call.name = verb + " " + call.reads.front();
+  } else if (verb == "COMMIT" || verb == "CALL" || verb == "SELECT") {
+    call.name = verb;
+  }
+  return call;
+}
+
+Call service_call(const std::string& request) {
+  Call call{Call::Kind::service, masked(request)};
+  call.name = call.shape = without_values(call.text);
+  return call;
+}
+
+}  // namespace holdfast::traffic

@@ -1,0 +1,30 @@
+// Finds an application's locks. The servers report each change of a key, so no script has to be
+// understood.
+//
+// A key is a lock if SET NX creates it, or a script that gives it a TTL and is no unlock. It must
+// also be deleted or taken again, unless the scenario names it.
+#pragma once
+
+#include <map>
+#include <tuple>
+
+#include "reports/history/history.h"
+#include "scenarios/src/traffic/traffic.h"
+#include "sim/redis/server.h"
+
+namespace holdfast::traffic {
+
+class KeyTap {
+ public:
+  // Takes a key_* event at the time `now`, from the server `host`.
+  void changed(Traffic& traffic, history::Kind change, const sim::ServerObserver::Key& key,
+               const std::string& host, Nanos now);
+  // Sets Traffic::locks, and the spans of the calls. They point into this object.
+  void finish(Traffic& traffic, const std::string& declared_key);
+
+ private:
+  std::deque<Span> spans_;  // Of all keys.
+  std::map<std::tuple<history::NodeId, int, std::string>, Span*> present_;
+};
+
+}  // namespace holdfast::traffic

@@ -1,0 +1,278 @@
+#include "scenarios/src/traffic/misuse.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <map>
+#include <set>
+#include <tuple>
+
+#include "reports/text/plain_text.h"
+#include "scenarios/src/traffic/calls.h"
+
+namespace holdfast::traffic {
+namespace {
+
+using history::Pattern;
+
+// Returns the last call of the request up to the time `at` that is wanted, or null.
+const Call* last_call(const Request& request, Nanos at, const auto& is_wanted) {
+  const auto end = std::ranges::upper_bound(request.calls, at, {}, &Call::sent);
+  const auto found = std::find_if(std::make_reverse_iterator(end), request.calls.rend(), is_wanted);
+  return found == request.calls.rend() ? nullptr : *found;
+}
+
+bool covers(const Span& lock, const Work& work) {
+  const bool is_own = lock.release != nullptr && lock.release->request == work.write->request;
+  return lock.begin <= work.read->sent && work.end() <= (is_own ? lock.release->sent : lock.end);
+}
+
+// Prefers a lock that covers the work, and otherwise the request's latest, unless that was released
+// before the work began. Another thread may hold a lock for the whole process, as in a leader.
+Work with_lock(const Traffic& traffic, Work work) {
+  const Request* const request = work.write->request;
+  for (const Span* const lock : traffic.locks) {
+    if (lock->begin > work.write->sent) break;
+    const Request* const holder = lock->acquire->request;
+    const bool is_for_process = holder->number == 0 && holder->actor == request->actor;
+    if (holder != request && !is_for_process) continue;
+
+    const bool is_over = lock->release != nullptr && lock->release->request == holder &&
+                         lock->release->sent < work.read->sent;
+    const bool has_better = work.lock != nullptr && covers(*work.lock, work);
+    if (covers(*lock, work) || (holder == request && !has_better))
+      work.lock = is_over ? nullptr : lock;
+  }
+  return work;
+}
+
+// Returns each job and each committed write. Beside a database, Redis is taken for a cache.
+std::vector<Work> all_work(const Traffic& traffic) {
+  const bool has_sql = std::ranges::count(traffic.calls, Call::Kind::sql, &Call::kind) > 0;
+  std::vector<Work> all;
+  for (const Call& call : traffic.calls) {
+    if (call.kind == Call::Kind::line && !call.result.empty()) {
+      all.push_back(with_lock(traffic, {&call, &call}));
+    }
+    if (call.writes.empty() || call.commit == nullptr) continue;
+    if (has_sql && call.kind == Call::Kind::redis) continue;
+    const Call* const read = last_call(*call.request, call.sent, [&](const Call* one) {
+      return one->done <= call.sent && std::ranges::count(one->reads, call.writes) > 0;
+    });
+    all.push_back(with_lock(traffic, {read != nullptr ? read : &call, &call}));
+  }
+  return all;
+}
+
+// Returns true for an update that the database itself does not protect.
+bool needs_lock(const Work& work) {
+  const auto guards = [&](const Call* one) {
+    return one->is_guarded && (one->commit == work.write->commit ||
+                               std::ranges::count(one->words, work.write->writes) > 0);
+  };
+  return work.read != work.write && !last_call(*work.write->request, work.write->sent, guards);
+}
+
+bool write_same_rows(const Work& one, const Work& other) {
+  return one.write->writes == other.write->writes && one.write->rows == other.write->rows;
+}
+
+// Returns the misuse if a rival has deleted the key. A script may have compared a token, and a
+// program that never wanted the lock may have been handed it.
+Misuse foreign_unlock(const Span& lock) {
+  const Call* const unlock = lock.release;
+  if (unlock == nullptr || unlock->request == lock.acquire->request || is_script(*unlock))
+    return {};
+  const Call* const attempt = last_call(*unlock->request, unlock->sent, [&](const Call* one) {
+    return one->shape == lock.acquire->shape && std::ranges::count(one->words, lock.key) > 0;
+  });
+  if (attempt == nullptr) return {};
+  return {Pattern::foreign_unlock,
+          unlock,
+          fmt::format("It had {} {}.", attempt->acquired ? "lost" : "not got", lock.key),
+          {{attempt, unlock, attempt->acquired}}};
+}
+
+Misuse expiry(const Work& work) {
+  const Span& lock = *work.lock;
+  const std::string detail = fmt::format("The TTL of {} is {}.", lock.key, report::span(lock.ttl));
+  const Call* const slow = last_call(*work.write->request, lock.end, [&](const Call* one) {
+    return one->kind == Call::Kind::service && one->sent >= lock.begin &&
+           one->done > std::max(lock.end, one->sent + lock.ttl);
+  });
+  if (slow == nullptr) return {Pattern::expired, lock.acquire, detail};
+  return {Pattern::slow_call, slow, detail + " The call went to " + slow->host + "."};
+}
+
+// Returns how an update leaves its lock, if it does.
+Misuse gap_of(const Work& work) {
+  const auto [read, write, lock] = work;
+  if (lock != nullptr && covers(*lock, work)) return {};
+  const auto detail = [&](const Span& span) {
+    return fmt::format("The lock is {}, and the data is in {}.", span.key, work.write->writes);
+  };
+
+  const Call* const attempt = last_call(*write->request, write->sent, [](const Call* one) {
+    return one->acquired != nullptr || one->refused != nullptr;
+  });
+  if (attempt != nullptr && attempt->refused != nullptr && (!lock || lock->end < attempt->sent)) {
+    return {Pattern::failed_acquire, attempt, detail(*attempt->refused)};
+  }
+  if (lock == nullptr) return {Pattern::no_lock, write, "The data is in " + write->writes + "."};
+  if (read->sent < lock->begin) return {Pattern::before_lock, read, detail(*lock)};
+  if (lock->has_expired) return expiry(work);
+  if (!lock->release || lock->release->request != write->request) return foreign_unlock(*lock);
+  const bool is_late = write->sent >= lock->release->sent;
+  return {Pattern::after_unlock, is_late ? write : write->commit, detail(*lock)};
+}
+
+Misuse different_keys(const Work& first, const Work& second) {
+  if (!first.lock || !second.lock || first.lock->key == second.lock->key) return {};
+  return {Pattern::two_keys, second.lock->acquire,
+          fmt::format("They are {} and {}.", first.lock->key, second.lock->key)};
+}
+
+// Explains two updates of which neither saw the other. `first` wrote first.
+Misuse lost_update(const Work& first, const Work& second) {
+  const Misuse earlier = gap_of(first), later = gap_of(second);
+  if (earlier.pattern == Pattern::none && later.pattern == Pattern::none) {
+    return different_keys(first, second);
+  }
+  if (earlier.pattern != later.pattern) return earlier.pattern < later.pattern ? earlier : later;
+
+  // Of two equal gaps, the one that let the other request in matters.
+  if (later.pattern == Pattern::before_lock) return later;
+  return first.read->sent <= second.read->sent ? earlier : later;
+}
+
+Misuse repeated_job(const Work& first, const Work& second) {
+  if (!first.lock || !second.lock || first.lock->end > second.lock->begin) return {};
+  const Span& lock = *first.lock;
+  if (lock.key != second.lock->key || !covers(*second.lock, second)) return {};
+  if (lock.has_expired) return expiry(first);
+  if (!lock.release || lock.release->request->actor != first.write->request->actor) {
+    return foreign_unlock(lock);
+  }
+  return {Pattern::early_unlock, lock.release,
+          fmt::format("It held {} for {}.", lock.key, report::span(lock.end - lock.begin))};
+}
+
+// What links two pieces of work, from the strongest evidence to none.
+enum class Bond : std::uint8_t {
+  lost_update,
+  same_job,
+  same_decision,
+  same_write,
+  same_read,
+  overlap,
+  none
+};
+
+Bond bond_between(const Work& first, const Work& second) {
+  const Call &one = *first.write, &other = *second.write;
+  if (one.kind != other.kind) return Bond::none;
+  if (one.kind == Call::Kind::line) return one.result == other.result ? Bond::same_job : Bond::none;
+  if (one.request == other.request || !write_same_rows(first, second)) return Bond::none;
+
+  const bool is_same_query = first.read->text == second.read->text;
+  const bool saw_same = is_same_query && first.read->result == second.read->result;
+  if (second.read->sent < first.end() && needs_lock(first) && needs_lock(second) &&
+      (saw_same || (!is_same_query && !one.rows.empty() && one.kind == Call::Kind::sql))) {
+    return one.is_relative && other.is_relative ? Bond::same_decision : Bond::lost_update;
+  }
+  if (saw_same && first.read != first.write) return Bond::same_read;
+
+  // Two schedulers insert the same row, without looking at anything.
+  const auto reads = [](const Call* call) { return !call->reads.empty(); };
+  if (saw_same && other.request->number == 0 && other.name.starts_with("INSERT") &&
+      !last_call(*other.request, other.sent, reads)) {
+    return Bond::same_write;
+  }
+  const Call* const start = other.request->number != 0 ? other.request->calls.front() : second.read;
+  return start->sent < first.end() ? Bond::overlap : Bond::none;
+}
+
+}  // namespace
+
+std::vector<Misuse> find_leads(const Traffic& traffic, bool had_faults) {
+  std::vector<Misuse> leads;
+  const auto add = [&](Misuse lead, const Work& work) {
+    if (lead.pattern == Pattern::none) return;
+    lead.parts.push_back(work);
+    if (std::ranges::count(leads, lead.pattern, &Misuse::pattern) == 0) leads.push_back(lead);
+  };
+  for (const Span* lock : traffic.locks)
+    add(foreign_unlock(*lock), {lock->acquire, lock->acquire, lock});
+  if (had_faults) return leads;
+
+  // Job queues keep their own state in Redis, and change it outside of their locks.
+  std::vector<Work> updates = all_work(traffic);
+  std::erase_if(updates, [](const Work& one) {
+    return one.write->kind != Call::Kind::sql || one.write->is_relative || !needs_lock(one);
+  });
+  for (const Work& work : updates) {
+    const auto locks_rows = [&](const Work& other) {
+      return other.lock && write_same_rows(work, other);
+    };
+    if (std::ranges::any_of(updates, locks_rows)) add(gap_of(work), work);
+  }
+  return leads;
+}
+
+std::optional<Misuse> find_collision(const Traffic& traffic) {
+  // Only work on the same rows or job can collide. Each is compared with this many before it, which
+  // bounds the time. A pause of 30 s lets about as many requests pass.
+  constexpr std::size_t kLookBack = 500;
+  std::map<std::pair<std::string, std::string>, std::deque<Work>> recent;
+  std::optional<Misuse> best;
+  std::pair best_rank(true, Bond::none);
+  for (const Work& second : all_work(traffic)) {
+    const Call& call = *second.write;
+    std::deque<Work>& rivals = recent[{call.writes, call.writes.empty() ? call.result : call.rows}];
+    for (const Work& first : rivals) {
+      const Bond bond = bond_between(first, second);
+      Misuse found;
+      if (bond == Bond::lost_update || bond == Bond::same_decision)
+        found = lost_update(first, second);
+      if (bond == Bond::same_job || bond == Bond::same_write) found = repeated_job(first, second);
+
+      // Many writes need no lock, such as that of a session's last use.
+      const bool is_weak = found.pattern == Pattern::none || (!first.lock && !second.lock);
+      const std::pair rank(is_weak, bond);
+      if (rank >= best_rank) continue;
+      found.parts.insert(found.parts.end(), {first, second});
+      std::tie(best, best_rank) = std::tie(found, rank);
+    }
+    rivals.push_back(second);
+    if (rivals.size() > kLookBack) rivals.pop_front();
+  }
+  return best;
+}
+
+std::vector<const Call*> calls_of(const Misuse& misuse) {
+  constexpr std::size_t kContext = 4;  // More calls for each request would not fit on a screen.
+  std::vector<const Call*> shown;
+  const auto show = [&](const Call* call) {
+    if (call != nullptr && std::ranges::count(shown, call) == 0) shown.push_back(call);
+  };
+  for (const Work& work : misuse.parts) {
+    if (work.lock != nullptr) show(work.lock->acquire);
+    for (const Call* call : {work.read, work.write, work.write->commit}) show(call);
+    if (work.lock != nullptr) show(work.lock->release);
+    if (misuse.pattern != Pattern::none) continue;
+
+    const std::size_t enough = shown.size() + kContext;
+    last_call(*work.write->request, work.write->sent, [&](const Call* call) {
+      if (!call->name.empty() && call->refused == nullptr) show(call);
+      return shown.size() == enough;
+    });
+  }
+  show(misuse.culprit);
+  std::ranges::stable_sort(shown, {}, [](const Call* call) {
+    const std::vector<const Call*>& own = call->request->calls;
+    return std::pair(call->sent, std::ranges::find(own, call) - own.begin());
+  });
+  return shown;
+}
+
+}  // namespace holdfast::traffic

@@ -1,0 +1,40 @@
+// Names the ways in which an application uses a lock wrongly.
+//
+// An *update* is a committed write, with the last read of that table by the same request. A lock
+// must be held from that read until the commit. The network does not show whether the read feeds
+// the write, so a gap is only a lead. Only a failed check or a repeated job shows harm.
+#pragma once
+
+#include <optional>
+
+#include "scenarios/src/traffic/traffic.h"
+
+namespace holdfast::traffic {
+
+// One request's part in a misuse: an update, or a single call such as a job's line.
+struct Work {
+  const Call *read = nullptr, *write = nullptr;
+  const Span* lock = nullptr;  // The one that was to protect it, if any.
+
+  Nanos end() const { return (write->commit != nullptr ? write->commit : write)->done; }
+};
+
+struct Misuse {
+  history::Pattern pattern = history::Pattern::none;
+  const Call* culprit = nullptr;  // Null without a pattern.
+  std::string detail = {};        // A sentence with the key and the table.
+  std::vector<Work> parts = {};   // Of the requests that are involved.
+};
+
+// Returns the first example of each pattern. After faults, even a correct program has gaps, so only
+// a foreign unlock then counts.
+std::vector<Misuse> find_leads(const Traffic& traffic, bool had_faults);
+
+// Returns the two requests that best explain wrong data or a repeated job. They have a pattern only
+// if both worked on the same state.
+std::optional<Misuse> find_collision(const Traffic& traffic);
+
+// Returns the calls of the misuse's requests that a reader needs, in the order of sending.
+std::vector<const Call*> calls_of(const Misuse& misuse);
+
+}  // namespace holdfast::traffic
