@@ -343,9 +343,9 @@ class Program(unittest.TestCase):
         return names
 
     def wait_until(self, condition):
-        deadline = time.monotonic() + 180  # An emulated processor starts Python slowly.
-        while not condition() and time.monotonic() < deadline:
-            time.sleep(0.01)
+        start = time.monotonic()
+        while not condition() and (waited := time.monotonic() - start) < TIMEOUT:
+            time.sleep(0.01 + waited / 10)  # Fast polling would take up an emulated processor.
         self.assertTrue(condition(), self.processes())
 
     def test_clients_and_restarts_come_from_different_boots(self):
