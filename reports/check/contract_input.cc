@@ -226,7 +226,7 @@ void read_setup(const history::Setup& setup, contract::Run& run) {
     run.locks.push_back({limited(lock.ttl), limited(lock.poll), limited(lock.request_timeout),
                          limited(lock.min_hold), limited(lock.restart_delay),
                          std::max(lock.permits, 1U), lock.nodes.size(),
-                         lock.group != 0 ? lock.group : lock.resource, lock.group != 0});
+                         lock.group != 0 ? lock.group : lock.resource});
     timeout = std::min({timeout, has_driver ? kSecond : lock.request_timeout, lock.ttl / 2});
     may_await_replicas |= lock.replicas > 0;
   }

@@ -178,7 +178,6 @@ TEST(Contract, WaiterHasFiveMinutesToRecoverFromItsOwnFault) {
 TEST(Contract, CallForSeveralLocksMayWaitForAnyOfThem) {
   for (const Nanos released : {1'000, 59'000}) {
     Calls calls;
-    calls.run.locks[0].is_grouped = true;
     calls.run.locks.push_back(calls.run.locks[0]);
     calls.holds(kA, 0, released).lock = 1;
     calls.fails(kB, 100, 60'000);

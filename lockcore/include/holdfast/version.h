@@ -2,7 +2,7 @@
 #pragma once
 
 #define HOLDFAST_VERSION_MAJOR 0
-#define HOLDFAST_VERSION_MINOR 3
+#define HOLDFAST_VERSION_MINOR 4
 #define HOLDFAST_VERSION_PATCH 0
 #define HOLDFAST_VERSION "0.4.0"
 // The version as one number, for use in #if. Version 1.2.3 is 1002003.

@@ -28,7 +28,6 @@ struct Lock {
   std::uint32_t permits = 1;
   std::size_t masters = 1;  // A holder needs a majority of them.
   std::uint32_t group = 0;  // Is equal for the locks that some call acquires together.
-  bool is_grouped = false;  // There is such a call. Its turns have no `wait`.
 };
 
 struct Call {

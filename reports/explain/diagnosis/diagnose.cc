@@ -182,6 +182,15 @@ Diagnosis diagnose_deadline(const Record& record, const Grant& holder, const Wit
                wrong_clock(record.contract_input, witness.first.end,
                            std::min(gap / 2, check::harmless_drift(holder.lease))));
   if (excuse != Excuse::none) return {.grant = holder.index, .excuse = excuse};
+
+  // The key's expiry time assumes that its server's clock keeps its present rate.
+  const auto explains_gap = [&](const contract::Fault& fault) {
+    return fault.is(contract::Fault::Type::drift) && fault.node != 0 && fault.touches({at, at}) &&
+           fault.size > gap / 2 / std::max<Nanos>(1, holder.lease / 1'000'000);
+  };
+  if (std::ranges::any_of(record.contract_input.faults, explains_gap))
+    return {.grant = holder.index, .excuse = Excuse::server_clock};
+
   // A replica's copy does not show which renewal it comes from.
   const bool is_short = record.event(first_to_expire->opened).actor != 0 &&
                         shortfall_of(record, holder, *first_to_expire, first_to_expire->deadline) >

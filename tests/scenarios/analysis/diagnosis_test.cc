@@ -65,6 +65,14 @@ TEST(Diagnosis, DriftExcusesOnlyWhatItsErrorCovers) {
             "server-clock");
 }
 
+TEST(Diagnosis, ShortSlewOfTheServerIsNoWrongDeadline) {
+  const auto scenario =
+      Overlap{.claim = "deadline", .faults = R"({ "clock": "n1", "slew": "10ms", "at": "0s" })"}
+          .scenario();
+  const report::ViolationRun run = record_violation(scenario, 1, "");
+  EXPECT_EQ(classify(scenario, run.history, run.check_result).at(0).title(), "server-clock");
+}
+
 TEST(Diagnosis, ClockThatErrsInTheSafeDirectionExcusesNothing) {
   EXPECT_EQ(Overlap({.ttl = "1000", .faults = server_drift(-100'000)}).cause(), "short-ttl");
 }
