@@ -44,7 +44,7 @@ if [ -n "$missing" ]; then
   dependency=(--dependency="afterany:$array")  # After a failure, the merge lists the missing shards.
 fi
 allow_exec=  # The merge does not trust this option in a shard file.
-if [[ " $* " == *" --allow-exec "* ]]; then allow_exec=--allow-exec; fi
+if [[ $2 == test || " $* " == *" --allow-exec "* ]]; then allow_exec=--allow-exec; fi
 merge=$(submit "${1@Q} merge ${out@Q} $allow_exec ${MERGE_OPTIONS:-}" \
   --job-name=holdfast-merge --output="$out/merge.log" "${dependency[@]}")
 echo "job $merge: merge, with its output in $out/merge.log"

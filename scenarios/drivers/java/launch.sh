@@ -11,8 +11,9 @@ build_module() {
   root=$module
   while parent=$(project_of "$root" pom.xml) &&
     grep -Eqs "<module>(\./)?${root#"$parent"/}/?<" "$parent/pom.xml"; do root=$parent; done
-  sources=$(cd "$root" && find . \( -name .git -o -name node_modules \) -prune -o -type f \
-    \( -name pom.xml -o -path '*/src/main/*' \) -printf '%p %T@ %i\n' | sort | sha256sum)
+  sources=$(cd "$root" && find . \( -name .git -o -name node_modules -o -name target ! -path '*/src/*' \) -prune -o -type f \
+    \( -name pom.xml -o -path '*/src/main/*' -o -name '*.java' -o -name '*.kt' \) \
+    -printf '%p %T@ %i\n' | sort | sha256sum)
   list=$module/target/holdfast/${sources%% *}
   [ -z "$JAVA_HOME" ] || PATH=$JAVA_HOME/bin:$PATH # Maven compiles for this JDK.
 

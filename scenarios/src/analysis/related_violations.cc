@@ -22,13 +22,19 @@ bool is_stage_of_stuck_lock(check::Invariant invariant) {
   return invariant == zombie_renewal || invariant == leak || invariant == progress;
 }
 
-// A witness without a holder, such as a wrong total, is about the whole run.
-bool share_holder(const check::Witness& a, const check::Witness& b) {
-  const auto is_in_b = [&](history::GrantId grant) {
-    return grant != 0 && (grant == b.first_grant || grant == b.second_grant);
+// Wrong data names no holder. As the expected `harm`, it may have any cause. Otherwise it must have
+// occurred while one of that harm's holders was at work.
+bool share_holder(const check::Witness& one, const check::Witness& harm) {
+  if (harm.first_actor == 0) return true;
+  if (one.first_actor == 0) {
+    return one.overlap.end >= harm.overlap.begin &&
+           one.overlap.end <= std::max(harm.first.end, harm.second.end);
+  }
+
+  const auto is_harmed = [&](history::GrantId grant) {
+    return grant != 0 && (grant == harm.first_grant || grant == harm.second_grant);
   };
-  return a.first_actor == 0 || b.first_actor == 0 || is_in_b(a.first_grant) ||
-         is_in_b(a.second_grant);
+  return is_harmed(one.first_grant) || is_harmed(one.second_grant);
 }
 
 }  // namespace

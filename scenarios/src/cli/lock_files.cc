@@ -7,7 +7,6 @@
 #include "reports/text/plain_text.h"
 #include "scenarios/src/model/catalogue_files.h"
 #include "scenarios/src/model/document.h"
-#include "scenarios/src/model/duration.h"
 #include "scenarios/src/model/file_text.h"
 #include "scenarios/src/model/nearest_name.h"
 
@@ -22,22 +21,25 @@ bool is_foreign_folder(const std::filesystem::path& name) {
   return std::ranges::count(kNames, name.string()) > 0;
 }
 
-// Returns true if the document has two of three signs, so that no single typo hides it: a key for
-// servers, a key for a lock or an application, and a lock's TTL or a client's command.
+// Returns true if the document has two of three signs, so that no single typo hides it: servers, a
+// lock or an application, and a lock's settings or a client's command.
 bool resembles_lock_file(const model::Value& document) {
-  const auto has = [&](const char* key) { return document.find(key) != nullptr; };
+  const auto has = [&](const char* key) {
+    return document.find(key) != nullptr && document.find(key)->type == model::Value::Type::object;
+  };
   const auto is_program = [](const model::Member& one) {
     return one.value.find("command") != nullptr;
   };
   const auto has_settings = [&](const model::Member& one) {
-    const model::Value* const ttl = one.value.find("ttl");
-    if (ttl != nullptr && model::parse_duration(ttl->text)) return true;
-    const bool is_clients = !model::nearest_name(one.key, {"clients"}).empty();
-    return is_clients && std::ranges::any_of(one.value.members, is_program);
+    const std::string meant = model::nearest_name(one.key, {"lock", "clients"});
+    if (meant == "clients") return std::ranges::any_of(one.value.members, is_program);
+    const auto is_set = [&](const char* key) { return one.value.find(key) != nullptr; };
+    return std::ranges::count_if(std::array{"ttl", "driver", "protocol"}, is_set) >=
+           (meant == "lock" ? 1 : 2);
   };
 
   // Many tools have "servers" and "app".
-  const bool has_subject = has("lock") || (has("app") && has("clients"));
+  const bool has_subject = document.find("lock") != nullptr || (has("app") && has("clients"));
   const std::array signs{has("servers"), has_subject,
                          std::ranges::any_of(document.members, has_settings)};
   return std::ranges::count(signs, true) >= 2;
@@ -45,7 +47,11 @@ bool resembles_lock_file(const model::Value& document) {
 
 // The same for a text that is no valid JSON.
 bool resembles_lock_file(const std::string& text) {
-  const auto has = [&](const std::string& key) { return text.find('"' + key + '"') != text.npos; };
+  const auto has = [&](const std::string& key) {
+    return std::ranges::any_of(
+        std::array{'"' + key + '"', "'" + key + "'", key + ":"},
+        [&](const std::string& form) { return text.find(form) != text.npos; });
+  };
   const std::array signs{has("servers"), has("lock") || has("clients"), has("ttl") || has("until")};
   return std::ranges::count(signs, true) >= 2;
 }

@@ -157,6 +157,8 @@ void reject_old_search(const std::string& command, const Arguments& rest) {
     if (removed.empty()) removed = "test " + word;
   }
   if (removed.empty()) return;
+  const auto is_budget = [](const std::string& word) { return word.starts_with("--budget"); };
+  if (command == "explore" && std::ranges::none_of(rest, is_budget)) line += " --budget=5m";
   bad_input(fmt::format("there is no holdfast {}; {}run: holdfast test{}", removed, advice, line));
 }
 

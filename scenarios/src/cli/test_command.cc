@@ -204,6 +204,8 @@ class LockTest {
             .seconds_after_search = analysis::seconds_since(search_end)};
   }
 
+  bool has_replays() const { return !saved_.scenarios.empty(); }
+
   bool has_environment_failure = false;
 
  private:
@@ -359,7 +361,7 @@ bool print_verdict(const TestOptions& options, const std::vector<explore::Explor
 }  // namespace
 
 int test_command(const Arguments& arguments, Sharding& sharding) {
-  const TestOptions options = parse_test_options(arguments, sharding);
+  TestOptions options = parse_test_options(arguments, sharding);
   Progress status;
   std::vector<LockTest> tests;
   std::vector<model::Scenario> inputs;
@@ -368,6 +370,9 @@ int test_command(const Arguments& arguments, Sharding& sharding) {
     inputs.push_back(subject.scenario);
   }
   prepare_output(options);
+
+  // A finding that no longer applies tests nothing, so a search takes its place.
+  if (!tests.front().has_replays()) options.finding.clear();
 
   std::vector<explore::SearchResult> merged;
   if (sharding.is_sharded()) {

@@ -132,7 +132,9 @@ void read_subjects(const ParsedArguments& parsed, TestOptions& options) {
   std::map<std::string, std::string> files_by_prefix;
   for (std::string file : parsed.positional) {
     std::map<std::string, std::string> set = read_overrides(parsed.values);
-    if (auto source = source_of_finding(file)) {
+
+    // A finding names another file, which an untrusted shard must not.
+    if (auto source = model::is_exec_allowed() ? source_of_finding(file) : std::nullopt) {
       check_replay_arguments(parsed, file);
       options.finding = std::exchange(
           file,

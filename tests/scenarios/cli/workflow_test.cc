@@ -94,7 +94,9 @@ TEST_F(Workflow, TestIsRedUntilTheBugIsGone) {
 
   write_lock("set-nx-px");
   expect("test my-lock.json --junit junit.xml", 0, "\npassed: no bug found in my-lock.json\n");
-  expect(replay, 0, "passed: the finding no longer reproduces");
+  expect(replay, 0, "Covered");  // It needs a second command in the release.
+  expect("test my-lock.findings/key-without-ttl.json --set lock.protocol=set-nx-px", 0,
+         "passed: the finding no longer reproduces");
   EXPECT_TRUE(has_text(contents(sandbox.work() / "junit.xml"), R"(file="my-lock.json" time=")"));
   expect("test --budget 20runs", 1, "planned runs; raise or remove --budget");
 }
@@ -145,6 +147,33 @@ TEST_F(Workflow, TypoInAnyKeyOfALockFileIsAnError) {
     sandbox.write("typo.json", text.insert(text.find(key), "x"));
     expect("test", 2, "did you mean \"" + key);
   }
+}
+
+TEST_F(Workflow, DamagedFileIsNeverSkipped) {
+  write_lock("get-then-del");
+  expect("test", 1);
+  std::string text = contents(sandbox.work() / kSaved);
+  sandbox.write(kSaved, text.insert(text.find("pause\":"), "x"));
+  expect(std::string("test ") + kSaved, 2, "xpause");
+
+  for (const char* typo : {R"({ "servers": { "n1": {} }, "lokc": { "protocol": "bare-del" } })",
+                           "{ servers: {}, lock: {} }"}) {
+    sandbox.write("typo.json", typo);
+    expect("test", 2, "typo.json:1:");
+  }
+}
+
+TEST_F(Workflow, ExpectedOutcomeHidesNoLaterDamageByOthers) {
+  sandbox.write("s.json", R"({ "servers": { "n1": {} }, "expect": "two holders",
+    "lock": { "protocol": "set-nx-px", "ttl": "2s" },
+    "guarded": { "stock": { "checked_by": ["lost-update"] } },
+    "clients": {
+      "A": [ { "acquire": "job" }, { "work": "3s" }, { "release": "job" } ],
+      "B": [ { "sleep": "1s" }, { "acquire": "job", "wait": "5s" }, { "release": "job" } ],
+      "C": [ { "sleep": "20s" }, { "read": "stock" }, { "work": "1s" }, { "write": "stock" } ],
+      "D": [ { "sleep": "20s" }, { "read": "stock" }, { "work": "1s" }, { "write": "stock" } ] }
+    })");
+  expect("run s.json --seeds 1", 1, "a lost update");
 }
 
 TEST_F(Workflow, TestsAtTheSameTimeSaveOneFinding) {

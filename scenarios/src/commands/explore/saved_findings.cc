@@ -11,6 +11,7 @@
 #include "scenarios/src/clients/external/description.h"
 #include "scenarios/src/model/document.h"
 #include "scenarios/src/model/file_text.h"
+#include "scenarios/src/model/parse.h"
 
 namespace holdfast::explore {
 namespace {
@@ -44,17 +45,15 @@ SavedFindings::SavedFindings(const Subject& subject, const std::string& parent,
     const auto document =
         model::read_document(model::read_text_file(file).value_or(""), file, problems);
     if (!document) continue;
-    const model::Value* const source = document->find("finding");
-    const model::Value* const cause = source == nullptr ? nullptr : source->find("cause");
-    if (cause == nullptr) {
+    if (document->find("finding") == nullptr) {
       problems.add(document->origin,
-                   R"(a saved finding needs "finding" with its "cause"; move or delete this file)");
+                   R"(a saved finding needs "finding"; move or delete this file)");
       continue;
     }
 
     if (auto scenario = with_current_lock(subject, *document)) {
       if (const model::Value* name = document->find("name")) scenario->name = name->text;
-      scenario->finding = {.file = file, .cause = cause->text};
+      scenario->finding = {.file = file};
       // The shrinker changes the seed only for a lock that is cheap to simulate.
       scenario->seeds = uses_drivers(*scenario) ? kTrialSeed : kSeedsPerFinding;
       if (const model::Value* seeds = document->find("seeds"); seeds && scenario->application) {
@@ -62,11 +61,14 @@ SavedFindings::SavedFindings(const Subject& subject, const std::string& parent,
             std::clamp(static_cast<std::uint64_t>(seeds->integer), kTrialSeed, kSeedsPerFinding);
       }
       scenarios.push_back(std::move(*scenario));
-    } else {
+    } else if (const auto alone = model::parse_file(file);
+               std::holds_alternative<model::Scenario>(alone)) {
       outdated.push_back(file);
+    } else {
+      errors.push_back(std::get<std::vector<model::ParseError>>(alone).front());
     }
   }
-  errors = problems.sorted();
+  if (!problems.empty()) errors = problems.sorted();
 }
 
 SearchResult SavedFindings::replay(const SearchOptions& options) {

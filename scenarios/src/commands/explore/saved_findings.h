@@ -26,7 +26,7 @@ class SavedFindings {
   std::string save(const Finding& finding) const;
 
   const std::filesystem::path folder;
-  std::vector<model::Scenario> scenarios;  // Each `finding` has the saved file and its cause.
+  std::vector<model::Scenario> scenarios;  // Each `finding` has the saved file.
   // The files that need something that the lock no longer has, such as a second release command.
   std::vector<std::string> outdated;
   std::vector<model::ParseError> errors;  // Of files that are no findings.
