@@ -83,10 +83,10 @@ auto kind_of(const SentCommand& sent) {
 
 std::string sender_text(const Record& record, const SentCommand& sent) {
   const std::string client = record.actor(sent.actor);
-  // Only an event tells the callers of a process apart.
+  // Only a changed key tells the callers of a process apart.
   const bool is_shared = std::ranges::count(record.history.setup.callers, sent.message->client,
                                             &history::Caller::process) > 0;
-  if (is_shared && sent.events.empty()) return client + "'s process";
+  if (is_shared && !sent.changed_key) return client + "'s process";
   if (sent.call == Call::background) return client + ", outside any call,";
   if (sent.call == Call::nested) return client + ", while holding the lock,";
   const bool is_extend = sent.in_extend && !sent.grant->records_requests;

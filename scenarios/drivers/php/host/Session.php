@@ -96,7 +96,7 @@ final class Session
         $deadline = hrtime(true) + $call['wait_ms'] * 1e6;
         $this->tryAcquire ??= ($this->driver->connect)($this->node['host'], $this->node['port'], $this->options);
         StackReporter::watchSockets();
-        while (!($lease = ($this->tryAcquire)($call['key'], $call['ttl_ms'] / 1000))) {
+        while (!($lease = $this->attempt($call, $deadline))) {
             $leftUs = ($deadline - hrtime(true)) / 1000;
             if ($leftUs <= 0) {
                 return ['ok' => false];
@@ -110,6 +110,21 @@ final class Session
         // JSON cannot carry bytes, so a binary token is sent in hexadecimal.
         $token = json_encode($lease->token) === false ? bin2hex($lease->token) : $lease->token;
         return ['ok' => true, 'valid_ms' => self::validMs($lease), 'token' => $token];
+    }
+
+    /** Many locks throw if they are taken. Only a client's own exception, or the last one, ends the wait. */
+    private function attempt(array $call, float $deadline): mixed
+    {
+        try {
+            return ($this->tryAcquire)($call['key'], $call['ttl_ms'] / 1000);
+        } catch (\Exception $failure) {
+            for ($cause = $failure; $cause; $cause = $cause->getPrevious()) {
+                if ($cause instanceof \RedisException || $cause instanceof \Predis\PredisException) {
+                    throw $failure;
+                }
+            }
+            return hrtime(true) < $deadline ? null : throw $failure;
+        }
     }
 
     private function release(int $lock, bool $throws): array
