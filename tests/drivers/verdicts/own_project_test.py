@@ -120,7 +120,7 @@ class Composer(Project):
             class Mutex {
                 function __construct(private $redis, private $key) {}
                 function withLock($ttl, $body) {
-                    if (!$this->redis->set($this->key, $token = random_int(0, PHP_INT_MAX), 'EX', $ttl, 'NX')) return;
+                    if (!$this->redis->set($this->key, $token = random_int(0, PHP_INT_MAX), 'EX', $ttl, 'NX')) throw new \DomainException("taken");
                     $body();
                     if ($this->redis->get($this->key) == $token) $this->redis->del($this->key);
                 }
