@@ -4,8 +4,7 @@
 
 #include <algorithm>
 #include <map>
-#include <set>
-#include <tuple>
+#include <utility>
 
 #include "reports/text/plain_text.h"
 #include "scenarios/src/traffic/calls.h"
@@ -224,7 +223,8 @@ std::optional<Misuse> find_collision(const Traffic& traffic) {
   // bounds the time. A pause of 30 s lets about as many requests pass.
   constexpr std::size_t kLookBack = 500;
   std::map<std::pair<std::string, std::string>, std::deque<Work>> recent;
-  std::optional<Misuse> best;
+  std::optional<Misuse> best, latest;  // The first and the last of the best rank.
+  bool has_repeated = false;
   std::pair best_rank(true, Bond::none);
   for (const Work& second : all_work(traffic)) {
     const Call& call = *second.write;
@@ -239,9 +239,13 @@ std::optional<Misuse> find_collision(const Traffic& traffic) {
       // Many writes need no lock, such as that of a session's last use.
       const bool is_weak = found.pattern == Pattern::none || (!first.lock && !second.lock);
       const std::pair rank(is_weak, bond);
-      if (rank >= best_rank) continue;
+
+      // The collision just before a repeated job most likely led to it.
+      if (bond == Bond::same_job && !std::exchange(has_repeated, true)) best = latest;
+      if (rank > best_rank || bond == Bond::none) continue;
       found.parts.insert(found.parts.end(), {first, second});
-      std::tie(best, best_rank) = std::tie(found, rank);
+      latest = found;
+      if (std::exchange(best_rank, rank) != rank) best = found;
     }
     rivals.push_back(second);
     if (rivals.size() > kLookBack) rivals.pop_front();
