@@ -818,21 +818,15 @@ Summary summarize_runs_once(const Record& record, const Witness& witness) {
                       record.actor(witness.first_actor))};
 }
 
-Summary summarize_final_check(const Record& record, const Witness& witness) {
-  const EventIndex check = witness_event(record, witness, Kind::check_returned);
-  return {fmt::format("At {} the check of the data failed: {}", seconds(witness.overlap.begin),
-                      check == kNoEvent ? "" : record.history.notes[record.event(check).note])};
-}
-
-Summary summarize_keeps_working(const Record& record, const Witness& witness) {
+// Describes the one event that shows a violation of an application.
+Summary summarize_application(const Record& record, const Witness& witness) {
   const Event& event = record.event(witness.events.back());
+  const std::string at = seconds(event.at), copy = record.actor(event.actor);
+  const std::string& note = record.history.notes[event.note];
   if (event.is(Kind::work_stopped)) return {"The work did not resume"};
-  return {fmt::format("At {} {} ended with {}", seconds(event.at), record.actor(event.actor),
-                      record.history.notes[event.note])};
-}
-
-Summary summarize_lock_use(const Record& record, const Witness& witness) {
-  return {record.actor(witness.first_actor) + " left a gap in which another request could come"};
+  if (event.is(Kind::pattern_seen)) return {copy + " left a gap for another request"};
+  if (event.is(Kind::client_done)) return {fmt::format("At {} {} ended with {}", at, copy, note)};
+  return {fmt::format("At {} the check of the data failed: {}", at, note)};
 }
 
 Summary summarize_printed_overlap(const Record& record, const Witness& witness) {
@@ -870,8 +864,6 @@ Explainer explainer(Invariant invariant) {
               .label = "no quorum",
               .has_blame = true,
               .last_event_weight = weight::kContext};
-
-    // The remaining invariants list only the summary, the tracers and, optionally, the lanes.
     case Invariant::non_owner_write:
       return {summarize_non_owner_write, {trace_non_owner_write}, {.node = true}};
     case Invariant::zombie_renewal:
@@ -908,11 +900,9 @@ Explainer explainer(Invariant invariant) {
       return {
           summarize_sum, {trace_writers, trace_partial_updates, trace_client}, {.resource = true}};
     case Invariant::final_check:
-      return {summarize_final_check};
     case Invariant::keeps_working:
-      return {summarize_keeps_working};
     case Invariant::lock_use:
-      return {summarize_lock_use};
+      return {summarize_application};
     case Invariant::printed_overlap:
       return {summarize_printed_overlap, {}, {.second = true}};
     case Invariant::runs_once:
