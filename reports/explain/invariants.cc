@@ -820,7 +820,11 @@ Summary summarize_runs_once(const Record& record, const Witness& witness) {
 
 // Describes the one event that shows a violation of an application.
 Summary summarize_application(const Record& record, const Witness& witness) {
-  const Event& event = record.event(witness.events.back());
+  const EventIndex index = witness_event(record, witness, Kind::check_returned, Kind::client_done,
+                                         Kind::work_stopped, Kind::pattern_seen);
+  if (index == kNoEvent) return {"The application went wrong"};
+
+  const Event& event = record.event(index);
   const std::string at = seconds(event.at), copy = record.actor(event.actor);
   const std::string& note = record.history.notes[event.note];
   if (event.is(Kind::work_stopped)) return {"The work did not resume"};

@@ -32,12 +32,24 @@ std::string step_text(const traffic::Call& call) {
   text = report::shortened(text, kTextWidth);
   if (call.kind == traffic::Call::Kind::line) return "prints: " + text;
   if (call.done == traffic::kNever) return text + ", no reply";
+  if (call.kind == traffic::Call::Kind::redis && call.commit != &call) return text;  // In a MULTI.
   if (!call.reads.empty()) {
     return text + " -> " +
            (call.result.empty() ? "nothing" : report::shortened(call.result, kResultWidth));
   }
   if (call.commit != &call) return text;
   return fmt::format("{}, done at {:.4f}", text, static_cast<double>(call.done) / 1e9);
+}
+
+// Postpones a crash that this call triggers, because a dead process has no stack.
+model::Scenario spared_at(model::Scenario scenario, const report::ViolationRun& run,
+                          const traffic::Call& call) {
+  for (const history::Event& event : run.history.events) {
+    if (!event.is(history::Kind::fault_fired) || event.at != call.sent) continue;
+    model::FaultSpec& fault = scenario.faults[static_cast<std::size_t>(event.fault_number() - 1)];
+    if (fault.is<model::Crash>()) fault.when = delayed(fault.when, std::chrono::milliseconds(1));
+  }
+  return scenario;
 }
 
 }  // namespace
@@ -64,7 +76,8 @@ void show_collision(const model::Scenario& scenario, report::ViolationRun& run) 
       step.is_faulty =
           call == misuse.culprit && !run.explanation.diagnosis.is(report::Cause::breaks_after);
       if (call->thread != 0 && (step.is_faulty || run.labels.front().label == report::Label::bug)) {
-        const report::SourceLocation place = locate_call(scenario, run.seed, *call);
+        const report::SourceLocation place =
+            locate_call(spared_at(scenario, run, *call), run.seed, *call);
         for (const report::Frame& frame : place.stack)
           step.line = frame.text().substr(frame.file.rfind('/') + 1);
 
