@@ -249,6 +249,23 @@ class NoFalsePass(Case):
         self.assertIn("bug (key-without-ttl)", self.run_file(1, broken, self.JOB, faults=self.crash_after(5)))
         self.run_file(0, loop("[ $(redis-cli SET k 1 NX EX 9) ]"), self.JOB, faults=self.crash_after(10))
 
+    def test_lock_with_a_key_for_each_item_needs_a_ttl_too(self):
+        lock = "k=k$(redis-cli GET jobs)0; [ $(redis-cli SETNX $k 1) = 1 ] && redis-cli EXPIRE $k 1"
+        clients = {"A": shell(f"while sleep 0.4; do {lock} && {self.WORK} && redis-cli DEL $k; done")}
+        self.assertIn("bug (key-without-ttl)", self.run_file(1, clients, self.JOB, faults=self.crash_after(7)))
+
+    def test_mark_of_a_finished_job_needs_no_ttl(self):
+        clients = {"A": shell("while sleep 0.4; do [ $(redis-cli SETNX done 1) = 1 ] && echo job 1; done")}
+        self.run_file(0, clients, {**self.JOB, "key": "done"}, faults=self.crash_after(2))
+
+    def test_copy_that_starts_late_sees_no_earlier_time(self):
+        clients = {"w": python("import time; t = time.time(); time.sleep(0.1); print('job', round(t))", count=2)}
+        self.run_file(0, clients, self.JOB, faults=[{"pause": "w2", "at": "0s", "for": "2s"}])
+
+    def test_secrets_and_invalid_utf8_merge_no_ids(self):
+        clients = {"A": shell(r"echo job $QA; echo job $QB; printf 'job \351 1\njob \351 2\n'")}
+        self.run_file(0, clients, {"job": "job (.*)"}, {"HOLDFAST_PASS_ENV": "Q*", "QA": "emails", "QB": "reports"})
+
     def test_work_must_resume_unless_it_was_finished(self):
         outage = [{"crash": "n1", "at": "1s", "restart_after": "500ms"}]
         gives_up = shell("while redis-cli PING; do echo job $((i += 1)); sleep 0.3; done; sleep 9")

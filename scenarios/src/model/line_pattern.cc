@@ -13,7 +13,11 @@ LinePattern::LinePattern(const std::string& expression) {
   if (expression.empty() || expression.size() > kLongestExpression) {
     throw std::invalid_argument("It must have 1 to 300 characters.");
   }
-  compiled_ = std::make_shared<RE2>(expression, RE2::Quiet);
+
+  // Match bytes, because a line need not be valid UTF-8.
+  RE2::Options options(RE2::Latin1);
+  options.set_log_errors(false);
+  compiled_ = std::make_shared<RE2>(expression, options);
   if (!compiled_->ok()) throw std::invalid_argument(compiled_->error());
 }
 

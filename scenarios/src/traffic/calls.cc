@@ -63,7 +63,7 @@ bool is_script(const Call& call) {
 
 Call redis_call(const Command& command) {
   static const RE2 housekeeping("AUTH|CLIENT|CLUSTER|COMMAND|HELLO|INFO|MULTI|PING|SCRIPT|SELECT");
-  static const RE2 read("H?GET|HMGET|HGETALL|H?EXISTS"), write("SET|P?SETEX|HM?SET");
+  static const RE2 read("H?GET|HMGET|HGETALL|H?EXISTS|SISMEMBER"), write("SET|P?SETEX|HM?SET|SADD");
   Call call{.text = masked(sim::message_text(command))};
   for (std::size_t i = 0; i < command.size(); ++i)
     call.words.push_back(masked(std::string(command[i])));
@@ -78,7 +78,7 @@ Call redis_call(const Command& command) {
   call.shape = is_script(call) ? call.words[1] : call.name;
   if (RE2::FullMatch(verb, read)) call.reads = {key};
   if (RE2::FullMatch(verb, write) && !sets_if_absent(call)) call.writes = key;
-  if (verb == "HSET" && command.size() > 2) call.rows = call.words[2];
+  if ((verb == "HSET" || verb == "SADD") && command.size() > 2) call.rows = call.words[2];
   call.is_guarded = verb == "WATCH";
   return call;
 }

@@ -18,7 +18,7 @@ using history::Kind;
 // Finds a lock that nobody can ever get again: its holder is dead, it has no TTL, and the others
 // only repeat their SET NX. A rival that also reads the key may be waiting for a time in its value.
 std::optional<Misuse> find_stuck_lock(const history::History& history, const Traffic& traffic) {
-  constexpr int kLeastRefusals = 3;  // A mark that a job is done refuses each rival only once.
+  constexpr int kLeastRefusals = 3;  // Fewer do not show that anybody keeps trying.
   for (const Span* const lock : traffic.locks) {
     if (lock->end != kNever || lock->ttl > 0) continue;
     const auto death = std::ranges::find_if(history.events, [&](const Event& event) {
@@ -26,6 +26,15 @@ std::optional<Misuse> find_stuck_lock(const history::History& history, const Tra
              event.actor == lock->acquire->request->actor;
     });
     if (death == history.events.end()) continue;
+
+    // A mark that a job is done is meant to stay. A lock's other holders set a TTL, or release it
+    // at a point that this holder has not reached.
+    const auto is_temporary = [&](const Span* other) {
+      const bool is_released_later =
+          other->release != nullptr && other->end - other->begin >= death->at - lock->begin;
+      return other->acquire->shape == lock->acquire->shape && (other->ttl > 0 || is_released_later);
+    };
+    if (std::ranges::none_of(traffic.locks, is_temporary)) continue;
 
     std::vector<const Call*> later;
     for (const Call& call : traffic.calls) {
@@ -46,7 +55,7 @@ std::optional<Misuse> find_stuck_lock(const history::History& history, const Tra
 // expired. A program that has merely finished its work stops at some other time.
 std::optional<Misuse> find_stall(const model::Scenario& scenario, const history::History& history,
                                  const Traffic& traffic) {
-  Nanos last_job = 0, last_fault = 0, jobs = 0;
+  Nanos last_job = 0, last_fault = -1, jobs = 0;
   Nanos patience = 1'000'000'000;  // Clients wait about this long before they connect again.
   for (const Event& event : history.events) {
     if (event.is(Kind::fault_fired)) last_fault = event.at;
@@ -58,7 +67,7 @@ std::optional<Misuse> find_stall(const model::Scenario& scenario, const history:
   constexpr int kLeastJobs = 3;  // Fewer show no pace.
   const Nanos healed = healed_at(scenario, history);
   const bool stops_at_fault = std::abs(last_fault - last_job) < patience && last_job <= healed;
-  if (jobs < kLeastJobs || healed == kNever || last_fault == 0 || !stops_at_fault) return {};
+  if (jobs < kLeastJobs || healed == kNever || last_fault < 0 || !stops_at_fault) return {};
 
   Nanos unlocked = healed;
   for (const Span* const lock : traffic.locks) {

@@ -17,7 +17,7 @@ Call* command_behind(Traffic& traffic, const sim::ServerObserver::Key& key, cons
   for (Call& call : std::ranges::equal_range(traffic.calls, sent, {}, &Call::sent)) {
     if (call.request->actor != key.actor || call.host != host) continue;
     if (deletes && sets_if_absent(call)) continue;
-    if (std::ranges::count(call.words, key.name) > 0) return &call;
+    if (std::ranges::count(call.words, masked(std::string(key.name))) > 0) return &call;
     if (is_script(call)) script = &call;
   }
   return script;
@@ -50,14 +50,22 @@ void KeyTap::changed(Traffic& traffic, history::Kind change, const sim::ServerOb
 void KeyTap::finish(Traffic& traffic, const std::string& declared_key) {
   std::map<std::string, int> uses{{declared_key, 1}};
   std::set<const Call*> unlocks;
+  std::set<std::string> released_shapes;  // A program may have a new key for each item.
+  for (const Call& call : traffic.calls) {
+    if (sets_if_absent(call) && call.words.size() > 1) ++uses[call.words[1]];
+  }
   for (const Span& span : spans_) {
-    if (span.acquire != nullptr) uses[span.key] += span.release != nullptr ? 2 : 1;
     if (span.ttl > 0) unlocks.insert(span.release);
+    if (span.acquire == nullptr) continue;
+    if (is_script(*span.acquire)) uses[span.key] += span.release != nullptr ? 2 : 1;
+    if (sets_if_absent(*span.acquire) && span.release != nullptr)
+      released_shapes.insert(span.acquire->shape);
   }
 
   std::map<std::string, const Span*> by_key;
   for (const Span& span : spans_) {
-    if (span.acquire == nullptr || uses[span.key] < 2) continue;
+    if (span.acquire == nullptr) continue;
+    if (uses[span.key] < 2 && !released_shapes.contains(span.acquire->shape)) continue;
     const bool is_by_script =
         is_script(*span.acquire) && span.ttl > 0 && !unlocks.contains(span.acquire);
     if (!is_by_script && !sets_if_absent(*span.acquire)) continue;

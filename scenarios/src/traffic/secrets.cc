@@ -16,6 +16,7 @@ namespace {
 
 std::vector<std::string> passed_values() {
   constexpr std::size_t kShortestSecret = 6;  // Values such as "1" and "false" occur everywhere.
+  constexpr std::size_t kShownEnd = 8;        // As in sim::message_text().
   std::vector<std::string> values;
   const char* const passed = std::getenv("HOLDFAST_PASS_ENV");  // NOLINT(concurrency-mt-unsafe)
   std::istringstream patterns(passed == nullptr ? "" : passed);
@@ -30,6 +31,9 @@ std::vector<std::string> passed_values() {
       for (std::string line; std::getline(variable, line);) {
         if (line.size() < kShortestSecret) continue;
         values.insert(values.end(), {line, sim::message_text(Reply::bulk(line))});
+        if (line.size() <= kShownEnd) continue;
+        values.insert(values.end(), {line.substr(0, kShownEnd) + "...",
+                                     "..." + line.substr(line.size() - kShownEnd)});
       }
     }
   }
@@ -42,7 +46,11 @@ std::string masked(std::string text) {
   static const std::vector<std::string> secrets = passed_values();
   static const RE2 in_url(R"((://[^\s:/@]*:)[^\s/@]+@)");
   static const RE2 in_sql(R"((?i)((?:password|identified by)[ =(]*)'[^']*')");
-  for (const std::string& secret : secrets) boost::replace_all(text, secret, "***");
+
+  // Different texts must stay different, because they may be keys or the ids of jobs.
+  for (std::size_t i = 0; i < secrets.size(); ++i) {
+    boost::replace_all(text, secrets[i], "***" + std::to_string(i) + "***");
+  }
   RE2::GlobalReplace(&text, in_url, R"(\1***@)");
   RE2::GlobalReplace(&text, in_sql, R"(\1'***')");
   return text;

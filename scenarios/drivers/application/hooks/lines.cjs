@@ -6,11 +6,13 @@ const { createHook, executionAsyncResource } = require("node:async_hooks");
 const { writeSync } = require("node:fs");
 const { Socket } = require("node:net");
 
+const MAX_DEPTH = 10_000; // An endless loop must not keep all of its promises.
 const origins = new WeakMap();
 const latest = {};
 
 function here() {
-  const origin = { parent: origins.get(executionAsyncResource()) };
+  const parent = origins.get(executionAsyncResource());
+  const origin = parent?.depth < MAX_DEPTH ? { parent, depth: parent.depth + 1 } : { depth: 0 };
   const usual = Error.stackTraceLimit;
   Error.stackTraceLimit = 20;
   Error.captureStackTrace(origin, here);
