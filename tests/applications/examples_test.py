@@ -35,7 +35,8 @@ class Case(unittest.TestCase):
     def holdfast(self, *arguments):
         """Returns the folder of the reports."""
         out = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
-        result = subprocess.run([HOLDFAST, *arguments, "--allow-exec", "--out", out], text=True,
+        option = f"--save-in={out}" if arguments[0] == "test" else "--allow-exec"
+        result = subprocess.run([HOLDFAST, *arguments, option, "--out", out], text=True,
                                 env={**os.environ, **self.variables}, capture_output=True)
         self.assertLess(result.returncode, 2, result.stdout + result.stderr)
         return out
