@@ -125,7 +125,7 @@ Findings bad_awaits(const SourceFile& file) {
 
 Findings nondeterminism(const SourceFile& file) {
   // The three files of analysis/ divide whole runs among threads, and time them for the report.
-  static constexpr std::array<std::string_view, 14> kExemptPaths{
+  static constexpr std::array<std::string_view, 15> kExemptPaths{
       "lockcore/src/io/",
       "sim/os/",
       "sim/runtime/",
@@ -133,6 +133,7 @@ Findings nondeterminism(const SourceFile& file) {
       "scenarios/src/worlds/serve/",
       "scenarios/src/clients/external/",
       "scenarios/src/util/",
+      "scenarios/src/traffic/secrets.cc",  // Passed variables are an input of the run.
       "scenarios/src/analysis/live/",
       "scenarios/src/analysis/batch.cc",
       "scenarios/src/analysis/batch_runner.cc",

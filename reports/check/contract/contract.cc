@@ -154,7 +154,10 @@ class HolderClauses {
       // A library may limit the number of extends.
       consider(extend, &extend == holder.extends.data() ? Clause::extend_failed : Clause::none);
     }
-    if (first.time.begin > std::min(holder.left, run_.end) || holder.was_cancelled) return;
+
+    // In real time, the release begins a little after the end of the critical section.
+    const Nanos lag = first.call == &holder.release ? run_.slack : 0;
+    if (first.time.begin > std::min(holder.left + lag, run_.end) || holder.was_cancelled) return;
 
     // A broken connection may wait in a pool, and a cancellation may close a shared one.
     const Interval hold{holder.acquire.begin - run_.reconnect, first.time.end};

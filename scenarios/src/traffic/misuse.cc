@@ -121,6 +121,10 @@ Misuse gap_of(const Work& work) {
   if (read->sent < lock->begin) return {Pattern::before_lock, read, detail(*lock)};
   if (lock->has_expired) return expiry(work);
   if (!lock->release || lock->release->request != write->request) return foreign_unlock(*lock);
+  if (read->sent >= lock->release->sent) {
+    return {Pattern::after_unlock, lock->release,
+            "Even its read came after the unlock. " + detail(*lock)};
+  }
   const bool is_late = write->sent >= lock->release->sent;
   return {Pattern::after_unlock, is_late ? write : write->commit, detail(*lock)};
 }

@@ -169,7 +169,7 @@ TEST_F(Shards, ForgedViolationOfAHarmlessSeedDoesNotCrashTheMerge) {
             0);
   forge([](nlohmann::json& file) {
     file["result"][0]["statistics"]["invariants"][0].update(
-        {{"violated", 1}, {"first_violated_seed", 1}});
+        {{"violated", 1}, {"first_violated_seed", 1}, {"first_unrelated_seed", 1}});
   });
   EXPECT_EQ(run({"merge", "a"}).code, 1);
 }

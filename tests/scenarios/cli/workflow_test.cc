@@ -154,7 +154,7 @@ TEST_F(Workflow, DamagedFileIsNeverSkipped) {
   expect("test", 1);
   std::string text = contents(sandbox.work() / kSaved);
   sandbox.write(kSaved, text.insert(text.find("pause\":"), "x"));
-  expect(std::string("test ") + kSaved, 2, "xpause");
+  expect(std::string("test ") + kSaved, 2, "a fault must be one of");
 
   for (const char* typo : {R"({ "servers": { "n1": {} }, "lokc": { "protocol": "bare-del" } })",
                            "{ servers: {}, lock: {} }"}) {

@@ -288,8 +288,10 @@ std::string render_overview(const Exploration& search, bool is_verbose) {
   const Tried tried(search.result);
   std::string text = search.coverage;
   if (!is_verbose) {
-    text = fmt::format("Covered {}, with faults at {}. This is not a proof of safety.\n",
-                       counted(search.result.runs, "run"), counted(tried.sites.size(), "command")) +
+    text = fmt::format(
+               "Covered {}{}. This is not a proof of safety.\n", counted(search.result.runs, "run"),
+               tried.sites.empty() ? ""
+                                   : ", with faults at " + counted(tried.sites.size(), "command")) +
            render_caveats(search.result);
   }
 

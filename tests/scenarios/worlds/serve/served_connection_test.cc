@@ -235,7 +235,7 @@ TEST(ServedConnection, TwoThousandClientsAreServed) {
   }
   for (auto& client : clients) client->send("INCR a\r\n");
   for (auto& client : clients) EXPECT_EQ(client->read(1), ":");
-  EXPECT_NE(server.fault("status").find("2000 connections"), std::string::npos);
+  EXPECT_NE(server.fault("status").find("2,000 connections"), std::string::npos);
   clients.clear();
   EXPECT_TRUE(TcpClient(server.port()).replies("GET a\r\n", "$4\r\n2000\r\n"));
   while (server.fault("status").find(" 0 connections") == std::string::npos) {
