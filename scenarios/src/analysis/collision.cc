@@ -9,7 +9,6 @@
 #include "reports/explain/explain.h"
 #include "reports/render/wrap.h"
 #include "reports/text/plain_text.h"
-#include "scenarios/src/analysis/source_location.h"
 #include "scenarios/src/traffic/conclusions.h"
 #include "scenarios/src/worlds/simulated/sim_run.h"
 
@@ -54,7 +53,8 @@ model::Scenario spared_at(model::Scenario scenario, const report::ViolationRun& 
 
 }  // namespace
 
-void show_collision(const model::Scenario& scenario, report::ViolationRun& run) {
+void show_collision(const model::Scenario& scenario, report::ViolationRun& run,
+                    CallLocator& locate_call) {
   const history::Event* const event = report::pattern_event(
       run.history, report::primary_witness(run.check_result, run.explanation.invariant));
   if (event == nullptr) return;

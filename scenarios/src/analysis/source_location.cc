@@ -241,8 +241,8 @@ std::multiset<Frames> read_stacks(const std::string& printed, const model::Drive
 
 }  // namespace
 
-report::SourceLocation locate_call(const model::Scenario& scenario, std::uint64_t seed,
-                                   const traffic::Call& call) {
+static report::SourceLocation locate_call(const model::Scenario& scenario, std::uint64_t seed,
+                                          const traffic::Call& call) {
   const model::DriverSpec& program = scenario.clients[call.request->actor - 1U].program->launch;
   const auto stacks_at = [&](history::Nanos at) {
     external::StackProbe probe{.process = call.request->actor, .at = at, .thread = call.thread};
@@ -279,7 +279,7 @@ report::SourceLocation locate_call(const model::Scenario& scenario, std::uint64_
 void locate_source(const model::Scenario& scenario, report::ViolationRun& run) {
   report::FaultyCommand& command = run.explanation.command;
   if (run.labels.empty() || run.labels.front().label == report::Label::design_limit) return;
-  if (scenario.application) return show_collision(scenario, run);
+  if (scenario.application) return show_collision(scenario, run, locate_call);
   run.location = locate_command(scenario, run, command);
 
   report::FaultyCommand rival;

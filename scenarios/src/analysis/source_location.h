@@ -8,7 +8,6 @@
 
 #include "reports/report.h"
 #include "scenarios/src/model/model.h"
-#include "scenarios/src/traffic/traffic.h"
 
 namespace holdfast::analysis {
 
@@ -16,10 +15,5 @@ namespace holdfast::analysis {
 // The run must be a simulation of `scenario`. Costs up to three partial replays.
 // For an application, it gets the requests that collided, at two partial replays for each step.
 void locate_source(const model::Scenario& scenario, report::ViolationRun& run);
-
-// Returns the line from which a program has made a call in the run with this seed, if it is
-// certain.
-report::SourceLocation locate_call(const model::Scenario& scenario, std::uint64_t seed,
-                                   const traffic::Call& call);
 
 }  // namespace holdfast::analysis

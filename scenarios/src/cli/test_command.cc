@@ -292,8 +292,7 @@ std::string environment_text(const model::Scenario& scenario) {
   return text;
 }
 
-// Says what the search will do, and warns about settings that are wrong or make it slow. Throws if
-// a call of the lock does not work at all.
+// Says what the search will do, and warns about settings that are wrong or make it slow.
 void print_search_plan(const TestOptions& options, const explore::Subject& subject) {
   if (&subject != &options.subjects.front()) print("\n");
   print(report::escape_terminal(fmt::format(
@@ -302,7 +301,6 @@ void print_search_plan(const TestOptions& options, const explore::Subject& subje
             environment_text(subject.scenario))) +
         "\n");
   if (subject.scenario.lock.driver() != nullptr) {
-    explore::require_working_calls(subject.scenario);
     for (const std::string& sentence : explore::find_contradictions(subject.scenario)) {
       print(report::escape_terminal(sentence) + "\n");
     }

@@ -14,6 +14,7 @@
 #include "scenarios/src/cli/parse_arguments.h"
 #include "scenarios/src/cli/sharding.h"
 #include "scenarios/src/clients/external/description.h"
+#include "scenarios/src/commands/explore/first_calls.h"
 #include "scenarios/src/commands/explore/plan.h"
 #include "scenarios/src/model/document.h"
 #include "scenarios/src/model/duration.h"
@@ -108,7 +109,7 @@ void check_replay_arguments(const ParsedArguments& parsed, const std::string& fi
   }
 }
 
-// Parses a file, which simulates its own clients once. Throws Exit if that outlasts a time budget.
+// Parses a file, and tries its clients and calls once. Throws Exit if that outlasts a time budget.
 auto parse_within_budget(const std::string& text, const std::string& file,
                          const std::map<std::string, std::string>& set,
                          const TestOptions& options) {
@@ -116,7 +117,12 @@ auto parse_within_budget(const std::string& text, const std::string& file,
     return options.time && std::chrono::steady_clock::now() - start >= *options.time;
   };
   std::variant<explore::Subject, std::vector<model::ParseError>> result;
-  const auto parse = [&] { result = explore::parse_subject(text, file, set); };
+  const auto parse = [&] {
+    result = explore::parse_subject(text, file, set);
+    const auto* const subject = std::get_if<explore::Subject>(&result);
+    if (subject != nullptr && subject->scenario.lock.driver() != nullptr)
+      explore::require_working_calls(subject->scenario);
+  };
   if (util::run_unless(is_late, parse)) return result;
   if (!is_late()) throw Exit{kInterrupted};
 

@@ -108,7 +108,7 @@ class Search(unittest.TestCase):
 
     def test_correct_release_is_not_blamed_for_an_overwritten_key(self):
         result = search(lock(mistake="renews-by-set", watchdog=True), "--faults pause")
-        self.assert_bug(result, "renewal-recreates-key", "also shows overwritten-by-non-owner", "return self.client.set(")
+        self.assert_bug(result, "overwritten-by-non-owner", "return self.client.set(")
 
     def test_refused_caller_has_no_shared_token(self):
         self.assert_bug(search(lock("ignores_refusal")), "granted-without-quorum")

@@ -199,7 +199,8 @@ TEST(ServedConnection, BlockedClientHasABoundedQueue) {
   }
   std::thread sender([&] { waiting.send(requests); });  // The send may block.
   const auto commands = [&server] {
-    const std::string status = server.fault("status");
+    std::string status = server.fault("status");
+    std::erase(status, ',');
     const auto end = status.find(" commands");
     return std::atoi(status.c_str() + status.rfind(' ', end - 1));
   };
