@@ -138,7 +138,8 @@ Diagnosis diagnose_blocked_waiter(const Record& record, const Grant& waiter, che
         continue;
 
       // Counters have no TTL either. One that appeared during the wait has not caused it.
-      if (key->set.at > time.begin && record.deadline_before(*key, end).deadline == history::kNoTtl)
+      if (key->set.at > time.begin + record.contract_input.transit &&
+          record.deadline_before(*key, end).deadline == history::kNoTtl)
         continue;
       if (oldest == nullptr || key->set.before(oldest->set)) oldest = key;
     }

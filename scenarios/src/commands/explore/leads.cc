@@ -80,7 +80,7 @@ std::optional<model::Scenario> follow_lead(const model::Scenario& scenario,
   const report::Grant& owner = record.grants[found.grant];
   history::Nanos at =
       found.event == check::kNoEvent ? witness.overlap.begin : record.event(found.event).at;
-  if (found.is(acquire_ran_twice)) at = witness.overlap.begin;
+  if (found.is(acquire_ran_twice)) at = witness.overlap.begin + check::kTransit;
   if (found.is(short_ttl, wrong_deadline, false_renewal)) {
     at = record.key_spans[owner.last_key].to;
     if (at >= owner.section.end) return std::nullopt;
@@ -93,11 +93,16 @@ std::optional<model::Scenario> follow_lead(const model::Scenario& scenario,
   }
   auto next = with_rivals(scenario, record, owner, Duration(at), std::move(faults));
 
-  // A key that outlives its release may expire too soon to harm a caller that waits.
+  // A key that outlives its release may expire too soon to harm a caller that waits. Only the sole
+  // caller of a free lock is owed it at once.
   if (next && found.is(acquire_ran_twice)) {
+    for (std::size_t i = 0; i < scenario.clients.size(); ++i) {
+      if (next->clients[i].name != record.actor(owner.actor)) next->clients[i].steps.clear();
+    }
     model::Step& acquire = next->clients.back().steps.at(1);
     acquire.wait = Duration();
     acquire.on_failure = on_failure_of(scenario, Ms());
+    return with_workload(scenario, next->clients, next->faults, next->until);
   }
   return next;
 }
