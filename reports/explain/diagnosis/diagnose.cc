@@ -279,8 +279,9 @@ Diagnosis diagnose(const Record& record, const check::CheckResult& result, Invar
   // A store has no lock, and must reject an outdated write by itself.
   const bool is_store =
       !setup.evidence.resource && setup.locks.empty() && witness.clause == Clause::none;
-  Diagnosis found = is_store ? misleading_fault(record, witness.overlap.end)
-                             : find_cause(record, invariant, witness);
+  Diagnosis found =
+      is_store ? Diagnosis{.excuse = data_loss(record.contract_input, {0, witness.overlap.end})}
+               : find_cause(record, invariant, witness);
   if (is_store && found.is(Cause::none))
     return {.cause = Cause::unchecked_write, .label = Label::bug};
 

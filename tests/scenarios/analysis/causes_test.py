@@ -122,7 +122,7 @@ DRIVER_EXAMPLES = {
                               clients={"w": {"count": 2, "steps": [{"read": "n"}, {"work": "1s"}, {"write": "n", "add": 1}]}}),
     "gives-up-early": "gives-up-early",
     "unbounded-call": driver("regressions/clock-as-fencing-token.js", clients={"A": section("1s"), "B": section("1s", "500ms", "0s")}),
-    "library-crash": "redis-semaphore-read-only",
+    "library-crash": "redis-semaphore-no-replicas",
     "slow-handover": driver("locks/bug-js-missed-wakeup.js", work="550ms", expect={"handover": "violated"},
                             faults=[{"pause": "B", "on": {"client": "B", "point": "command_sent"}, "for": "90ms"}]),
     "no-timeout": "redlock4-dead-node",
