@@ -23,6 +23,8 @@
 
 #include "reports/check/backing.h"
 #include "reports/check/context.h"
+#include "reports/check/contract/leases.h"
+#include "reports/check/contract_input.h"
 
 namespace holdfast::check {
 namespace {
@@ -136,7 +138,10 @@ bool is_silently_recreated(CheckContext& context, const Unbacked& gap) {
   // A command that was sent as the acquire returned is one of its attempts.
   if (write.sent_at() <= grant.returned.at) return false;
   const Nanos due = write.at + kBackgroundGrace + context.history.setup.slack;
-  return due < unaware_period(grant).end && !context.is_disturbed(grant, {write.at, due});
+  const contract::Run& calls = context.workspace.calls;
+  const contract::Turn* const turn = find_turn(calls, grant);
+  return due < unaware_period(grant).end && turn != nullptr &&
+         !is_hindered(calls, *turn, {write.at, due});
 }
 
 // Returns the time by which rule 2 requires the holder's validity window to end.
