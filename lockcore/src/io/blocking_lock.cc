@@ -56,28 +56,26 @@ struct Outcome {
   bool acquired() const noexcept { return outcome == AcquireOutcome::acquired; }
 };
 
-Outcome failed(AcquireOutcome outcome, std::error_code code, const char* text) {
-  return {outcome, text, code};
+Outcome failed(AcquireOutcome outcome, std::string text) {
+  return {outcome, std::move(text), code_of(outcome)};
 }
 
 const Outcome& forked_outcome() {
-  static const Outcome outcome = failed(AcquireOutcome::cancelled, LockErrc::forked,
-                                        "a Client cannot be used after fork(); create a new one");
+  static const Outcome outcome{AcquireOutcome::cancelled,
+                               "a Client cannot be used after fork(); create a new one",
+                               LockErrc::forked};
   return outcome;
 }
 
 Outcome self_deadlock(const char* text) {
-  return failed(AcquireOutcome::taken,
-                std::make_error_code(std::errc::resource_deadlock_would_occur), text);
+  return {AcquireOutcome::taken, text, make_error_code(std::errc::resource_deadlock_would_occur)};
 }
 
 Outcome closed_outcome() {
-  return failed(AcquireOutcome::cancelled, LockErrc::closed, "the client was destroyed");
+  return {AcquireOutcome::cancelled, "the client was destroyed", LockErrc::closed};
 }
 
-Outcome stopped_outcome() {
-  return failed(AcquireOutcome::cancelled, LockErrc::cancelled, "a stop was requested");
-}
+Outcome stopped_outcome() { return failed(AcquireOutcome::cancelled, "a stop was requested"); }
 
 bool owned_by_caller(const LockState& state) { return state.owner == this_thread(); }
 // Returns true if a thread owns this Lock or is queued for it.
@@ -87,18 +85,14 @@ bool is_busy(const LockState& state) { return state.owner != 0 || !state.waiters
 // acquiring, its last failure (such as `unreachable`) is more accurate than `taken`.
 Outcome queue_timeout_outcome(const LockState& state) {
   if (state.acquired) {
-    return failed(AcquireOutcome::taken, LockErrc::taken,
-                  state.owner == kGuardOwner ? "a LockGuard holds this Lock"
+    return failed(AcquireOutcome::taken, state.owner == kGuardOwner
+                                             ? "a LockGuard holds this Lock"
                                              : "another thread holds this Lock");
   }
-  Outcome outcome =
-      failed(AcquireOutcome::taken, LockErrc::taken, "another thread is acquiring this Lock");
-  if (state.last_failure) {
-    outcome.outcome = state.last_failure->outcome;
-    outcome.code = code_of(outcome.outcome);
-    outcome.text += "; its last attempt failed: " + state.last_failure->text;
-  }
-  return outcome;
+  const std::string text = "another thread is acquiring this Lock";
+  const std::optional<detail::FailedAttempt>& last = state.last_failure;
+  if (!last) return failed(AcquireOutcome::taken, text);
+  return failed(last->outcome, text + "; its last attempt failed: " + last->text);
 }
 
 // Returns true if this thread holds one of the keys through another Lock. Briefly unlocks `lock`.
@@ -116,7 +110,7 @@ std::optional<Outcome> enter(LockState& state, std::unique_lock<std::mutex>& loc
   if (stop.stop_requested()) return stopped_outcome();
   if (owned_by_caller(state) && state.recursive) {
     if (state.left(boottime_now()) == Duration::zero()) {
-      return failed(AcquireOutcome::too_late, LockErrc::too_late,
+      return failed(AcquireOutcome::too_late,
                     "the lease of the outer critical section has expired");
     }
     ++state.nesting;

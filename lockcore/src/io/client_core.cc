@@ -26,6 +26,13 @@ Instant earliest_expiry(const std::vector<std::shared_ptr<Lease>>& leases) {
 
 Task<void> end_lease(std::shared_ptr<Lease> lease) { co_await lease->release(); }
 
+Task<void> store_holder(Task<HolderResult> query, HolderResult& result) { result = co_await query; }
+
+Task<void> start_load_polling(LockClient& client, Duration every) {
+  watch_load(client, every);
+  co_return;
+}
+
 }  // namespace
 
 std::uint64_t this_thread() noexcept {
@@ -89,7 +96,7 @@ ClientCore::ClientCore(ClientOptions options) : observer_(options.observer) {
   locks_ = std::make_unique<LockClient>(shared_loop_->loop(), std::move(nodes.endpoints), *this);
   const Duration every = options.load_every;
   if (observer_ != nullptr && every > Duration::zero()) {
-    shared_loop_->run([&] { return start_load_polling(*this, every); });
+    shared_loop_->run([&] { return start_load_polling(*locks_, every); });
   }
 }
 
@@ -97,8 +104,7 @@ ClientCore::ClientCore(ClientOptions options) : observer_(options.observer) {
 bool ClientCore::acquire(const std::shared_ptr<LockState>& state, const LockOptions& options,
                          const std::stop_token& stop, AttemptListener& listener,
                          AcquireResult& result) {
-  return shared_loop_->run(
-      [&] { return acquire_leases(*this, state, options, stop, listener, result); });
+  return shared_loop_->run([&] { return acquire_leases(state, options, stop, listener, result); });
 }
 
 bool ClientCore::find_holder(const std::string& key, Duration timeout, HolderResult& result) {
@@ -106,48 +112,43 @@ bool ClientCore::find_holder(const std::string& key, Duration timeout, HolderRes
       [&] { return store_holder(holdfast::find_holder(*locks_, key, timeout), result); });
 }
 
-Task<void> ClientCore::store_holder(Task<HolderResult> query, HolderResult& result) {
-  result = co_await query;
-}
-
 bool ClientCore::release(const std::shared_ptr<LockState>& state, ReleaseOutcome& outcome) {
-  return shared_loop_->run([&] { return release_leases(*this, state, outcome); });
+  return shared_loop_->run([&] { return release_leases(state, outcome); });
 }
 
 bool ClientCore::extend(const std::shared_ptr<LockState>& state, bool& extended) {
-  return shared_loop_->run([&] { return extend_leases(*this, state, extended); });
+  return shared_loop_->run([&] { return extend_leases(state, extended); });
 }
 
 bool ClientCore::has_any(const std::vector<std::string>& keys, std::uint64_t thread) {
   bool found = false;
-  return shared_loop_->run([&] { return check_held(*this, keys, thread, found); }) && found;
+  return shared_loop_->run([&] { return check_held(keys, thread, found); }) && found;
 }
 
-Task<void> ClientCore::check_held(ClientCore& core, const std::vector<std::string>& keys,
-                                  std::uint64_t thread, bool& found) {
-  found = core.is_held_by(thread, keys);
+Task<void> ClientCore::check_held(const std::vector<std::string>& keys, std::uint64_t thread,
+                                  bool& found) {
+  found = is_held_by(thread, keys);
   co_return;
 }
 
-Task<void> ClientCore::acquire_leases(ClientCore& core, std::shared_ptr<LockState> state,
-                                      LockOptions options, std::stop_token stop,
-                                      AttemptListener& listener, AcquireResult& result) {
-  state->self_deadlock = core.is_held_by(owner_of(*state), state->keys);
+Task<void> ClientCore::acquire_leases(std::shared_ptr<LockState> state, LockOptions options,
+                                      std::stop_token stop, AttemptListener& listener,
+                                      AcquireResult& result) {
+  state->self_deadlock = is_held_by(owner_of(*state), state->keys);
   if (state->self_deadlock) {
     result.outcome = AcquireOutcome::taken;
     result.text = "this thread already holds it through another Lock";
     co_return;
   }
   if (state->keys.size() == 1) {
-    result = co_await core.locks_->acquire(state->keys.front(), options, stop, &listener);
-    if (result.lease) core.register_leases(state, {std::exchange(result.lease, nullptr)});
+    result = co_await locks_->acquire(state->keys.front(), options, stop, &listener);
+    if (result.lease) register_leases(state, {std::exchange(result.lease, nullptr)});
     co_return;
   }
-  const AcquireAllResult all =
-      co_await acquire_all(*core.locks_, state->keys, options, stop, &listener);
+  const AcquireAllResult all = co_await acquire_all(*locks_, state->keys, options, stop, &listener);
   result.outcome = all.outcome;
   result.text = all.text;
-  if (all.leases) core.register_leases(state, all.leases->members());
+  if (all.leases) register_leases(state, all.leases->members());
 }
 
 void ClientCore::register_leases(const std::shared_ptr<LockState>& state,
@@ -168,41 +169,31 @@ void ClientCore::register_leases(const std::shared_ptr<LockState>& state,
   }
 }
 
-Task<void> ClientCore::release_leases(ClientCore& core, std::shared_ptr<LockState> state,
-                                      ReleaseOutcome& outcome) {
+Task<void> ClientCore::release_leases(std::shared_ptr<LockState> state, ReleaseOutcome& outcome) {
   if (state->leases.size() == 1) {
     const std::shared_ptr<Lease> lease = state->leases[0];
     outcome = co_await lease->release();
   } else {
-    LeaseSet all(core.shared_loop_->loop(), state->leases);
+    LeaseSet all(shared_loop_->loop(), state->leases);
     outcome = co_await all.release();
   }
   for (std::size_t i = 0; i < state->leases.size(); ++i) {
-    const auto entry = core.find(state->keys[i], state->leases[i]->acquisition());
-    HOLDFAST_CHECK(entry != core.held_.end());
-    core.held_.erase(entry);
+    const auto entry = find(state->keys[i], state->leases[i]->acquisition());
+    HOLDFAST_CHECK(entry != held_.end());
+    held_.erase(entry);
   }
   state->leases.clear();
 }
 
-Task<void> ClientCore::extend_leases(ClientCore& core, std::shared_ptr<LockState> state,
-                                     bool& extended) {
-  LeaseSet all(core.shared_loop_->loop(), state->leases);
+Task<void> ClientCore::extend_leases(std::shared_ptr<LockState> state, bool& extended) {
+  LeaseSet all(shared_loop_->loop(), state->leases);
   extended = co_await all.extend();
-}
-
-Task<void> ClientCore::start_load_polling(ClientCore& core, Duration every) {
-  watch_load(*core.locks_, every);
-  co_return;
 }
 
 ClientCore::Held::iterator ClientCore::find(std::string_view key, std::uint64_t acquisition) {
   const auto [first, last] = held_.equal_range(key);
   const auto found = std::find_if(first, last, [acquisition](const auto& one) {
-    const auto& leases = one.second->leases;
-    return std::any_of(leases.begin(), leases.end(), [acquisition](const auto& lease) {
-      return lease->acquisition() == acquisition;
-    });
+    return std::ranges::count(one.second->leases, acquisition, &Lease::acquisition) > 0;
   });
   return found == last ? held_.end() : found;
 }

@@ -116,21 +116,15 @@ class ClientCore final : public Observer {
   std::vector<std::string> warnings() const;
 
  private:
-  static Task<void> acquire_leases(ClientCore& core, std::shared_ptr<LockState> state,
-                                   LockOptions options, std::stop_token stop,
-                                   AttemptListener& listener, AcquireResult& result);
-  static Task<void> store_holder(Task<HolderResult> query, HolderResult& result);
+  Task<void> acquire_leases(std::shared_ptr<LockState> state, LockOptions options,
+                            std::stop_token stop, AttemptListener& listener, AcquireResult& result);
   void register_leases(const std::shared_ptr<LockState>& state,
                        std::vector<std::shared_ptr<Lease>> leases);
-  static Task<void> release_leases(ClientCore& core, std::shared_ptr<LockState> state,
-                                   ReleaseOutcome& outcome);
-  static Task<void> extend_leases(ClientCore& core, std::shared_ptr<LockState> state,
-                                  bool& extended);
-  static Task<void> start_load_polling(ClientCore& core, Duration every);
+  Task<void> release_leases(std::shared_ptr<LockState> state, ReleaseOutcome& outcome);
+  Task<void> extend_leases(std::shared_ptr<LockState> state, bool& extended);
   using Held = std::unordered_multimap<std::string_view, std::shared_ptr<LockState>>;
   Held::iterator find(std::string_view key, std::uint64_t acquisition);
-  static Task<void> check_held(ClientCore& core, const std::vector<std::string>& keys,
-                               std::uint64_t thread, bool& found);
+  Task<void> check_held(const std::vector<std::string>& keys, std::uint64_t thread, bool& found);
   bool is_held_by(std::uint64_t thread, const std::vector<std::string>& keys);
   bool mark_lost(LockState& state, LossReason reason);  // Returns false if it was already lost.
 

@@ -75,7 +75,6 @@ void LoopCore::discard_events() noexcept {
     ready_.pop_front();
     event.fire(event.object, false);
   }
-  lifetime_.reset();
 }
 
 void LoopCore::wake() noexcept {

@@ -16,7 +16,6 @@
 #include <cstdint>
 #include <deque>
 #include <functional>
-#include <memory>
 #include <mutex>
 #include <optional>
 #include <span>
@@ -69,9 +68,6 @@ class LoopCore {
   LoopCore(const LoopCore&) = delete;
   LoopCore& operator=(const LoopCore&) = delete;
 
-  // Returns a token that expires when the loop is destroyed.
-  std::weak_ptr<const void> lifetime() const noexcept { return lifetime_; }
-
   // Fires `event` at time `at`, or in the next iteration if that time has passed. See TimerHeap.
   void at(Instant at, Event event, std::uint64_t& handle) { timers_.push(at, event, handle); }
   void cancel(std::uint64_t& handle) noexcept { timers_.remove(handle); }
@@ -117,7 +113,7 @@ class LoopCore {
  protected:
   // Handles the descriptors that are ready. With `block`, first waits until there is one.
   virtual void poll(bool block);
-  // Drops the queued events and expires lifetime().
+  // Drops the queued events.
   void discard_events() noexcept;
 
  private:
@@ -128,7 +124,6 @@ class LoopCore {
   void arm_timer_descriptor();
   void close_descriptors() noexcept;
 
-  std::shared_ptr<const void> lifetime_ = std::make_shared<char>();
   int epoll_fd_ = -1;
   int timer_fd_ = -1;
   int wake_fd_ = -1;

@@ -178,10 +178,7 @@ NodeList read_nodes(const ClientOptions& options) {
     endpoint.probe = options.probe_servers;
     if (endpoint.user.empty()) endpoint.user = options.user;
     if (endpoint.password.empty()) endpoint.password = options.password;
-    list.need_tls = list.need_tls || endpoint.tls;
-    for (const Endpoint& sentinel : endpoint.sentinels) {
-      list.need_tls = list.need_tls || sentinel.tls;
-    }
+    list.need_tls |= endpoint.tls || std::ranges::any_of(endpoint.sentinels, &Endpoint::tls);
     list.endpoints.push_back(std::move(endpoint));
   }
   if (const std::string twice = find_duplicate_endpoint(list.endpoints); !twice.empty()) {

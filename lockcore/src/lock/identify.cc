@@ -1,7 +1,6 @@
 #include "lockcore/src/lock/identify.h"
 
 #include <algorithm>
-#include <array>
 #include <utility>
 #include <vector>
 
@@ -12,10 +11,9 @@ namespace {
 // Returns true if the command is denied by an ACL, renamed, or unsupported by a proxy such as
 // Envoy.
 bool is_denied(const CallResult& result) {
-  constexpr std::array kPrefixes = {"NOPERM", "ERR", "unsupported command"};
-  return result.reply.is_error() &&
-         std::any_of(kPrefixes.begin(), kPrefixes.end(),
-                     [&](const char* start) { return result.reply.text.starts_with(start); });
+  const std::string& text = result.reply.text;
+  return result.reply.is_error() && (text.starts_with("NOPERM") || text.starts_with("ERR") ||
+                                     text.starts_with("unsupported command"));
 }
 
 bool is_text(const CallResult& result) {

@@ -30,9 +30,6 @@ Duration scale_ppm(Duration value, std::int64_t ppm) {
 Duration drift_allowance(const LockOptions& options, Duration ttl) {
   return scale_ppm(ttl, options.drift_ppm) + options.drift_fixed;
 }
-Duration drift_allowance(const LockOptions& options) {
-  return drift_allowance(options, options.ttl);
-}
 
 Duration longest_ttl(const LockOptions& options) {
   return std::max(options.ttl, options.longest_ttl.value_or(options.ttl));
@@ -94,7 +91,7 @@ InvalidOption find_invalid_option(const LockOptions& options, std::size_t nodes)
   if (options.drift_ppm < 0 || options.drift_ppm >= kMillion) {
     return {"drift_ppm", "drift_ppm must be 0 to 999999, not " + std::to_string(options.drift_ppm)};
   }
-  const Duration drift = drift_allowance(options);
+  const Duration drift = drift_allowance(options, options.ttl);
   const Duration min_validity = options.min_validity.value_or(2 * drift);
   if (min_validity >= options.ttl - drift) {
     return {"ttl", "ttl (" + format_duration(options.ttl) + ") must exceed the drift allowance (" +
@@ -116,7 +113,7 @@ ResolvedOptions::ResolvedOptions(const LockOptions& options, std::size_t node_co
     : quorum(node_count / 2 + 1),
       ttl(floor<milliseconds>(options.ttl)),
       ttl_ms(std::to_string(floor<milliseconds>(options.ttl).count())),
-      drift(drift_allowance(options)),
+      drift(drift_allowance(options, options.ttl)),
       request_timeout(options.request_timeout.value_or(
           std::clamp(options.ttl / 20, kMinDefaultTimeout, kMaxDefaultTimeout))),
       min_validity(options.min_validity.value_or(2 * drift)),

@@ -11,8 +11,6 @@ namespace holdfast {
 
 namespace {
 
-// Cleanup releases are not published. Otherwise waiters would wake each other with every failure.
-enum class Publish : std::uint8_t { no, yes };
 // Whether a caller waits for the release, as opposed to background cleanup.
 enum class Awaited : std::uint8_t { no, yes };
 
@@ -106,10 +104,11 @@ void begin_handoff(const LeaseState& lease, std::size_t node, std::int64_t subsc
 // Runs compare-and-delete on one node, and retries after errors until `until`. The caller must have
 // called LeaseConnections::begin_release().
 Task<Deletion> delete_on_node(std::shared_ptr<LeaseState> lease, std::size_t node,
-                              std::string token, Instant until, Publish publish, Awaited awaited) {
+                              std::string token, Instant until, Awaited awaited) {
   Env& env = lease->env();
   ScriptCall call = {&kReleaseScript, {lease->key}, {token}};
-  if (publish == Publish::yes) {
+  // Cleanup is not published. Otherwise waiters would wake each other with every failure.
+  if (awaited == Awaited::yes && !lease->channel.empty()) {
     call = {&kPublishingReleaseScript, {lease->key}, {token, lease->channel}};
     if (lease->context->is_cluster()) call.arguments[2] = "if-subscribed";
   }
@@ -142,8 +141,7 @@ Task<Deletion> delete_on_node(std::shared_ptr<LeaseState> lease, std::size_t nod
 
 Task<void> delete_in_background(std::shared_ptr<LeaseState> lease, std::size_t node,
                                 std::string token, Instant until) {
-  co_await delete_on_node(std::move(lease), node, std::move(token), until, Publish::no,
-                          Awaited::no);
+  co_await delete_on_node(std::move(lease), node, std::move(token), until, Awaited::no);
 }
 
 void spawn_deletion(const std::shared_ptr<LeaseState>& lease, std::size_t node, ThreadRole thread) {
@@ -162,9 +160,8 @@ Task<Vote<Deletion>> vote_on_node(std::shared_ptr<LeaseState> lease, std::size_t
     co_return vote;
   }
   std::string token = lease->tokens().at(node);
-  const Publish publish = lease->channel.empty() ? Publish::no : Publish::yes;
-  vote.value = co_await delete_on_node(std::move(lease), node, std::move(token), until, publish,
-                                       Awaited::yes);
+  vote.value =
+      co_await delete_on_node(std::move(lease), node, std::move(token), until, Awaited::yes);
   vote.yes = vote.value == Deletion::deleted || (any_definite && vote.value != Deletion::unknown);
   co_return vote;
 }
@@ -200,24 +197,6 @@ ReleaseResult decide(const Tally<Deletion>& tally, std::size_t quorum, bool was_
   return {ReleaseOutcome::unknown, "the key disappeared while the lease was still valid"};
 }
 
-}  // namespace
-
-void clean_up(const std::shared_ptr<LeaseState>& lease) {
-  emit_release_sent(*lease, lease->env().now(), true);
-  for (std::size_t node = 0; node < lease->node_count(); ++node) {
-    if (lease->tokens().is_skipped(node)) continue;
-    spawn_deletion(lease, node, ThreadRole::caller);
-  }
-}
-
-void release_late_key(const std::shared_ptr<LeaseState>& lease, std::size_t node) {
-  if (lease->release_called() || lease->is_abandoned()) return;
-  emit_release_sent(*lease, lease->env().now(), true);
-  spawn_deletion(lease, node, ThreadRole::watchdog);
-}
-
-namespace {
-
 // Waits for an earlier release() call and returns its outcome.
 Task<ReleaseOutcome> await_first_release(std::shared_ptr<LeaseState> lease) {
   while (!lease->release_outcome()) {
@@ -251,6 +230,20 @@ Task<Tally<Deletion>> delete_on_all(const std::shared_ptr<LeaseState>& lease) {
 }
 
 }  // namespace
+
+void clean_up(const std::shared_ptr<LeaseState>& lease) {
+  emit_release_sent(*lease, lease->env().now(), true);
+  for (std::size_t node = 0; node < lease->node_count(); ++node) {
+    if (lease->tokens().is_skipped(node)) continue;
+    spawn_deletion(lease, node, ThreadRole::caller);
+  }
+}
+
+void release_late_key(const std::shared_ptr<LeaseState>& lease, std::size_t node) {
+  if (lease->release_called() || lease->is_abandoned()) return;
+  emit_release_sent(*lease, lease->env().now(), true);
+  spawn_deletion(lease, node, ThreadRole::watchdog);
+}
 
 Task<ReleaseOutcome> release(std::shared_ptr<LeaseState> lease) {
   if (!lease->context->is_env_alive()) co_return ReleaseOutcome::unknown;

@@ -46,10 +46,9 @@ Task<std::optional<Duration>> time_left(std::shared_ptr<LeaseState> lease, Insta
   for (std::size_t node = 0; node < lease->node_count(); ++node) {
     children.push_back(query_ttl(lease, node, deadline));
   }
-  const std::optional<Failpoint> no_failpoint;
   const std::size_t need = lease->resolved.quorum;
   const auto tally =
-      co_await quorum(env, ThreadRole::caller, std::move(children), need, deadline, no_failpoint);
+      co_await quorum(env, ThreadRole::caller, std::move(children), need, deadline, std::nullopt);
   if (!tally.reached()) co_return std::nullopt;
   Duration longest{};
   for (const auto& vote : tally.votes) {
@@ -84,8 +83,7 @@ void ReleaseWatch::end() {
 }
 
 bool ReleaseWatch::notified() const noexcept {
-  const auto count = std::count_if(nodes_.begin(), nodes_.end(),
-                                   [](const auto& node) { return node->notified(); });
+  const auto count = std::ranges::count_if(nodes_, &Subscription::notified);
   return static_cast<std::size_t>(count) >= quorum_;
 }
 

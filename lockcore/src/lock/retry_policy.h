@@ -43,7 +43,8 @@ class RetryPolicy {
   void adopt(const OutageWindow& window) noexcept { outage_ = window; }
   // Returns when `window` reaches unavailable_timeout, not counting the time before the call.
   Instant outage_deadline(const OutageWindow& window) const noexcept;
-  // Returns true after outage_deadline(), unless the only evidence is the window's first failure.
+  // Returns true if outage_deadline() has passed, and an attempt has failed since both the outage
+  // and this call began. One failure, or an old one, does not show that the outage has lasted.
   bool is_timed_out(const OutageWindow& window, Instant now) const noexcept;
 
  private:

@@ -30,7 +30,6 @@ class Validity {
   void forget(std::size_t node) noexcept { confirmed_until_[node] = kNever; }
   void clear() noexcept { confirmed_until_.fill(kNever); }
 
-  Instant confirmed_until(std::size_t node) const noexcept { return confirmed_until_[node]; }
   // Returns kNever if fewer than a quorum of nodes have confirmed.
   Instant valid_until() const noexcept {
     auto sorted = confirmed_until_;

@@ -43,8 +43,7 @@ Task<bool> renew(std::shared_ptr<LeaseState> lease, Instant give_up) {
   lease->begin_renewal();
   auto round = detail::make_pooled<Round>(lease, Round::Kind::renewal, sent);
   const Instant until = std::min({round->deadline(), lease->valid_until(), give_up});
-  const std::optional<Failpoint> no_failpoint;
-  const Tally<NodeReply> tally = co_await Round::broadcast(round, until, no_failpoint);
+  const Tally<NodeReply> tally = co_await Round::broadcast(round, until, std::nullopt);
 
   const Instant t2 = env.now();
   if (!lease->check_valid(t2)) co_return false;  // The lease was lost or released meanwhile.

@@ -139,8 +139,7 @@ void MasterConnection::abandon(Exchange& exchange) noexcept {
     return forwarded_to->abandon(exchange);
   }
   exchange.pending = false;
-  const auto entry = std::find_if(queue_.begin(), queue_.end(),
-                                  [&](const QueuedCall& one) { return one.exchange == &exchange; });
+  const auto entry = std::ranges::find(queue_, &exchange, &QueuedCall::exchange);
   if (entry == queue_.end()) return;
   env_.disarm(entry->deadline);
   queue_.erase(entry);
@@ -151,8 +150,7 @@ Task<void> MasterConnection::send_to_last_master(std::shared_ptr<MasterConnectio
                                                  std::uint64_t number, Instant at) {
   for (;;) {
     co_await Sleep(self->env_, at);
-    const auto entry = std::find_if(self->queue_.begin(), self->queue_.end(),
-                                    [&](const QueuedCall& one) { return one.number == number; });
+    const auto entry = std::ranges::find(self->queue_, number, &QueuedCall::number);
     if (entry == self->queue_.end() || self->closed_ || !self->is_up()) co_return;
     const DuringDiscovery during_discovery = entry->exchange->during_discovery;
     if (during_discovery == DuringDiscovery::wait && self->failover_suspected_) co_return;

@@ -99,24 +99,20 @@ Task<Sentinels::Result> Sentinels::find_master(std::shared_ptr<Sentinels> sentin
 
 Sentinels::Result Sentinels::parse(const Sentinel& sentinel,
                                    const std::vector<CallResult>& results) {
-  Result result;
   const Reply& address = results[0].reply;
   const std::string& name = sentinel.endpoint.name;
-  if (!results[0].answered()) {
-    result.error = name + ": " + address.text;
-  } else if (address.is_nil()) {
-    result.error = name + " does not monitor a master with that name";
-  } else {
-    const bool pair = address.elements.size() == 2;
-    const auto port = pair ? parse_number<std::uint16_t>(address.elements[1].text) : std::nullopt;
-    if (!port || address.elements[0].text.empty()) {
-      result.error = name + " returned an invalid address";
-    } else {
-      result.master = discovered_endpoint(master_, address.elements[0].text, *port);
-      result.epoch = config_epoch(results[1].reply).value_or(epoch_);
-      result.outdated = result.epoch < epoch_;
-    }
+  if (!results[0].answered()) return {.error = name + ": " + address.text};
+  if (address.is_nil()) return {.error = name + " does not monitor a master with that name"};
+
+  const bool pair = address.elements.size() == 2;
+  const auto port = pair ? parse_number<std::uint16_t>(address.elements[1].text) : std::nullopt;
+  if (!port || address.elements[0].text.empty()) {
+    return {.error = name + " returned an invalid address"};
   }
+
+  Result result{discovered_endpoint(master_, address.elements[0].text, *port)};
+  result.epoch = config_epoch(results[1].reply).value_or(epoch_);
+  result.outdated = result.epoch < epoch_;
   return result;
 }
 

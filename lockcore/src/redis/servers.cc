@@ -22,10 +22,8 @@ bool same_server(const Endpoint& one, const Endpoint& other) {
   const bool by_name = one.host.empty() && one.unix_path.empty();
   if (!same_address || (by_name && one.name != other.name)) return false;
   if (one.sentinels.empty() && other.sentinels.empty()) return true;
-  return std::any_of(one.sentinels.begin(), one.sentinels.end(), [&](const Endpoint& sentinel) {
-    return std::any_of(other.sentinels.begin(), other.sentinels.end(),
-                       [&](const Endpoint& candidate) { return same_server(sentinel, candidate); });
-  });
+  const auto shared = std::ranges::find_first_of(one.sentinels, other.sentinels, same_server);
+  return shared != one.sentinels.end();
 }
 
 std::string find_duplicate_endpoint(const std::vector<Endpoint>& nodes) {
@@ -63,9 +61,8 @@ std::optional<ServerInfo> parse_server_info(std::string_view server, std::string
   const auto role = info_field(replication, "role");
   if (!run_id || run_id->empty() || !uptime || !role) return std::nullopt;
   std::int64_t seconds = 0;
-  const std::string number(*uptime);
-  const char* const end = number.data() + number.size();
-  const auto [stop, error] = std::from_chars(number.data(), end, seconds);
+  const char* const end = uptime->data() + uptime->size();
+  const auto [stop, error] = std::from_chars(uptime->data(), end, seconds);
   constexpr std::int64_t kMaxSeconds = 100LL * 365 * 24 * 3600;  // Prevents Duration overflow.
   if (error != std::errc() || stop != end || seconds > kMaxSeconds) return std::nullopt;
   // Valkey renamed redis_mode to server_mode.
