@@ -138,7 +138,6 @@ report::ViolationRun record_violation(const model::Scenario& scenario, std::uint
   violation.rerun_identical = again.history().fingerprint == violation.history.fingerprint;
   if (violation.rerun_identical) {
     violation.history.messages = again.history().messages;
-    violation.history.messages_until = again.history().messages_until;
   }
   name_triggering_commands(scenario, violation.history);
   return violation;

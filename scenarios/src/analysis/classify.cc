@@ -170,8 +170,8 @@ void add_labels(const model::Scenario& scenario, report::ViolationRun& run) {
   run.labels = {explained.labelled()};
   for (const Violation& other : classify(scenario, run.history, result)) {
     if (other.title() == explained.title()) {
-      run.labels.front().label =
-          other.label();  // The same mistake may do harm elsewhere in the run.
+      // The same mistake may do harm elsewhere in the run.
+      run.labels.front().label = other.label();
     } else if (!other.is_limit() &&
                !(other.diagnosis.is(Cause::breaks_after) && other.topic() == explained.topic())) {
       run.labels.push_back(other.labelled());

@@ -333,6 +333,9 @@ ScenarioResult conclude(const Scenario& scenario, history::World world, std::uin
     result.verdict_text += batch.not_checked_reasons[kBacked];
   }
   if (batch.ttl_margin > 0) result.verdict_text += "; " + ttl_margin_text(batch.ttl_margin);
+  if (scenario.lock.protocol() && result.grants == 0 && result.checked > 0) {
+    result.verdict_text += uncontended_failure_text(scenario);
+  }
   return result;
 }
 

@@ -207,17 +207,6 @@ void add_driver_fixes(const Scenario& scenario, std::vector<Fix>& fixes) {
   }
 }
 
-// Returns true if a driver refuses the changed configuration. Rethrows its other failures.
-bool drivers_reject(const Fix& fix) {
-  try {
-    external::check_drivers(fix.scenario);
-    return false;
-  } catch (const external::Failure& failure) {
-    if (failure.exit_code != external::Failure::kRejected) throw;
-    return true;
-  }
-}
-
 // Returns the numbers of the faults that fired by `end` and took effect.
 std::set<std::int64_t> effective_faults(const history::History& history, history::Nanos end) {
   std::set<std::int64_t> fired, verified;
@@ -273,13 +262,12 @@ class FixTrial {
  public:
   // Runs the scenario without a fix, and records what the later runs are compared with.
   FixTrial(const Scenario& scenario, std::uint64_t seed, check::Invariant invariant)
-      : scenario_(scenario), seed_(seed), invariant_(invariant), ttl_(scenario.lock.options.ttl) {
+      : scenario_(scenario), seed_(seed), invariant_(invariant) {
     simulated::SimRun run(scenario);
     before_ = run.run(seed);
     HOLDFAST_CHECK(before_[invariant].state == State::violated);
     const check::Witness& witness = report::primary_witness(before_, invariant);
     diagnosis_ = diagnose(report::Record(run.history()), before_, invariant, witness);
-    needs_lost_key_ = before_[check::Invariant::non_owner_write].state == State::violated;
     faults_ = effective_faults(run.history(), witness.overlap.begin);
     events_ = run.history().events;
     violated_ = violated_in(before_);
@@ -365,7 +353,9 @@ class FixTrial {
     run_seeds_without_fix();
     if (const auto verdict = compare_seeds(fix, run, violated)) return *verdict;
     if (recurs_when_slower(fixed)) return when_slower;
-    if (fix.scope == report::FixScope::ttl && needs_lost_key_) {
+    const bool changes_foreign_key =
+        before_[check::Invariant::non_owner_write].state == State::violated;
+    if (fix.scope == report::FixScope::ttl && changes_foreign_key) {
       return {FixOutcome::moves_window, "the mistake remains, and returns whenever a key is lost"};
     }
 
@@ -416,8 +406,8 @@ class FixTrial {
   // Returns true if the violation returns when everything but the lease and its renewal is slower.
   bool recurs_when_slower(const Scenario& fixed) const {
     // Slower work outlives the lease, which says nothing about a fix for a lost key.
-    const bool concerns_ttl = fixed.lock.options.ttl != ttl_ || diagnosis_.is_end_of_ttl();
-    if (!concerns_ttl) return false;
+    const bool has_same_ttl = fixed.lock.options.ttl == scenario_.lock.options.ttl;
+    if (has_same_ttl && !diagnosis_.is_end_of_ttl()) return false;
 
     Scenario slower = scaled(fixed, kTtlFactor);
     slower.lock.options.ttl = fixed.lock.options.ttl;
@@ -464,13 +454,11 @@ class FixTrial {
   const Scenario& scenario_;
   std::uint64_t seed_, max_seeds_ = 0;
   check::Invariant invariant_;
-  Duration ttl_;
   check::CheckResult before_;
   report::Diagnosis diagnosis_;
   std::vector<history::Event> events_;
   Invariants violated_;  // By any seed without a fix.
   std::set<std::int64_t> faults_;
-  bool needs_lost_key_ = false;  // A client has changed another holder's key.
   bool finished_ = false;
   std::uint64_t seeds_ = 1, violations_ = 1;  // Without a fix, counting from seed_.
 };
@@ -495,7 +483,7 @@ std::vector<Fix> applicable_fixes(const Scenario& scenario) {
     fix.scenario.text.clear();
     fixes.push_back(std::move(fix));
   }
-  std::erase_if(fixes, drivers_reject);
+  std::erase_if(fixes, [](const Fix& fix) { return !external::drivers_accept(fix.scenario); });
   return fixes;
 }
 

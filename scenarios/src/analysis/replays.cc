@@ -24,14 +24,10 @@ using report::Redundancy;
 
 namespace {
 
-bool same_steps(const std::vector<model::Step>& some, const std::vector<model::Step>& others) {
-  return std::equal(some.begin(), some.end(), others.begin(), others.end(),
-                    [](const model::Step& one, const model::Step& other) {
-                      return one.kind == other.kind && one.target == other.target &&
-                             one.keys == other.keys && one.duration == other.duration &&
-                             one.ttl == other.ttl && one.times == other.times &&
-                             same_steps(one.steps, other.steps);
-                    });
+bool is_same_step(const model::Step& one, const model::Step& other) {
+  return one.kind == other.kind && one.target == other.target && one.keys == other.keys &&
+         one.duration == other.duration && one.ttl == other.ttl && one.times == other.times &&
+         std::ranges::equal(one.steps, other.steps, is_same_step);
 }
 
 // Returns true if two clients run the same steps and are therefore interchangeable.
@@ -39,7 +35,7 @@ bool are_interchangeable(const Scenario& scenario, history::ActorId one, history
   if (one == other) return true;
   const auto& clients = scenario.clients;  // Indexed by actor id - 1.
   if (one == 0 || other == 0 || std::max(one, other) > clients.size()) return false;
-  return same_steps(clients[one - 1U].steps, clients[other - 1U].steps);
+  return std::ranges::equal(clients[one - 1U].steps, clients[other - 1U].steps, is_same_step);
 }
 
 // Returns true if two witnesses describe the same violation. They must involve the same acquire

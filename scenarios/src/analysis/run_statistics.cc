@@ -122,10 +122,7 @@ void RunStatistics::add(const history::History& history, const check::CheckResul
   for (const auto node : promoted_with_lock(history)) ++promoted_with_key[history.nodes[node]];
 
   // Count the verdicts, and keep the lowest seed of each as its example.
-  if (check_result.verdict == RunVerdict::violated) {
-    ++runs_violated;
-    keep_lowest(first_violated_seed, seed);
-  }
+  if (check_result.verdict == RunVerdict::violated) ++runs_violated;
   BlameCount& kind = kinds[static_cast<std::size_t>(check_result.blame)];
   ++kind.runs;
   keep_lowest(kind.first_seed, seed);
@@ -184,7 +181,6 @@ void RunStatistics::add(const RunStatistics& other) {
     kinds[i].runs += other.kinds[i].runs;
     keep_lowest(kinds[i].first_seed, other.kinds[i].first_seed);
   }
-  keep_lowest(first_violated_seed, other.first_violated_seed);
   keep_lowest(first_vacuous_seed, other.first_vacuous_seed);
 }
 

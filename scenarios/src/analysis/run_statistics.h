@@ -45,8 +45,7 @@ struct RunStatistics {
   // By index (from 0) of a fault with a `probability`: it took effect.
   std::map<std::size_t, std::uint64_t> random_faults = {};
   std::array<Count, check::kInvariants> invariants;
-  std::array<BlameCount, check::kBlames> kinds;  // Indexed by Blame.
-  std::optional<std::uint64_t> first_violated_seed = {};
+  std::array<BlameCount, check::kBlames> kinds;          // Indexed by Blame.
   std::optional<std::uint64_t> first_vacuous_seed = {};  // Includes violated_vacuous runs.
   std::uint64_t fingerprints = 0;                        // An order-independent hash of all runs.
 

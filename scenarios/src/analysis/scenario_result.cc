@@ -7,11 +7,9 @@
 #include "scenarios/src/analysis/expectations.h"
 #include "scenarios/src/analysis/fixes.h"
 #include "scenarios/src/analysis/negative_controls.h"
-#include "scenarios/src/analysis/protocol_smoke_test.h"
 #include "scenarios/src/analysis/replays.h"
 #include "scenarios/src/analysis/source_location.h"
 #include "scenarios/src/analysis/witness_runs.h"
-#include "scenarios/src/worlds/simulated/sim_run.h"
 
 namespace holdfast::analysis {
 namespace {
@@ -34,7 +32,6 @@ report::ScenarioResult simulated_result(const model::Scenario& scenario, const R
                                         const BatchResult& batch, const std::atomic<bool>& stop) {
   const auto start = std::chrono::steady_clock::now();
   auto result = conclude(scenario, history::World::sim, plan.first_seed, batch);
-  explain_no_grants(scenario, result);
 
   // The batch has only counters, so replay the seeds that the report shows.
   const auto record = [&](std::uint64_t seed) {

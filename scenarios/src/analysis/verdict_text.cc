@@ -8,6 +8,8 @@
 
 #include "reports/explain/explain.h"
 #include "reports/explain/text.h"
+#include "scenarios/src/clients/protocol_steps.h"
+#include "sim/fake_redis.h"
 
 namespace holdfast::analysis {
 
@@ -27,6 +29,11 @@ std::string kinds_text(const std::vector<report::KindCount>& kinds) {
                         report::blame_label(kind.blame), grouped(kind.runs), kind.first_seed);
   }
   return kinds.size() > 1 ? ": " + text : "";
+}
+
+// Returns, for example, " in 9 of 10 runs", or "" if only one run was checked.
+std::string in_runs(std::uint64_t runs, std::uint64_t checked) {
+  return checked == 1 ? "" : fmt::format(" in {} of {} runs", grouped(runs), grouped(checked));
 }
 
 // Lists the clients that most often failed to get a lock. Without this, a lock that is never
@@ -52,21 +59,7 @@ std::string unserved_text(const RunStatistics& statistics) {
     if (more > 0) clients.push_back(fmt::format("{} more", more));
 
     text += fmt::format("; {} never got the lock {}", report::listed(clients), lock);
-    if (statistics.checked == 1) continue;
-    text += fmt::format(" in {} of {} runs", grouped(statistics.checked - served_runs),
-                        grouped(statistics.checked));
-  }
-  return text;
-}
-
-// Formats one clause per entry: "; n1 crashed and no replica was promoted in 10 of 10 runs".
-std::string counted_text(const std::map<std::string, std::uint64_t>& counts, std::string_view what,
-                         const RunStatistics& statistics) {
-  std::string text;
-  for (const auto& [subject, runs] : counts) {
-    text += fmt::format("; {} {}", subject, what);
-    if (statistics.checked == 1) continue;
-    text += fmt::format(" in {} of {} runs", grouped(runs), grouped(statistics.checked));
+    text += in_runs(statistics.checked - served_runs, statistics.checked);
   }
   return text;
 }
@@ -121,22 +114,45 @@ std::string verdict_text(const Scenario& scenario, const ScenarioResult& result,
                        grouped(statistics.runs));
   }
 
-  if (scenario.application) {
-    return fmt::format("no violation in {}, {} checked{}", report::counted(result.runs, "run"),
-                       grouped(result.checked), random_faults_text(scenario, statistics));
-  }
+  std::string text = fmt::format("no violation in {}, {} checked",
+                                 report::counted(result.runs, "run"), grouped(result.checked));
+  if (scenario.application) return text + random_faults_text(scenario, statistics);
 
   // Add whatever shows how much, or how little, the runs have tested.
-  return fmt::format(
-      "no violation in {}, {} checked, {}{}{}{}{}{}{}", report::counted(result.runs, "run"),
-      grouped(result.checked), report::counted(result.contended_grants, "contended grant"),
-      random_faults_text(scenario, statistics), unserved_text(statistics),
-      counted_text(statistics.starved, "waited for over 2.5 TTLs in vain", statistics),
-      counted_text(statistics.timed_out,
-                   "was still in its critical section when \"until\" ended the run", statistics),
-      counted_text(statistics.down_without_failover, "crashed and no replica was promoted",
-                   statistics),
-      counted_text(statistics.promoted_with_key, "had the lock when it was promoted", statistics));
+  text += ", " + report::counted(result.contended_grants, "contended grant");
+  text += random_faults_text(scenario, statistics) + unserved_text(statistics);
+  const auto add = [&](const std::map<std::string, std::uint64_t>& counts, std::string_view what) {
+    for (const auto& [subject, runs] : counts) {
+      text += fmt::format("; {} {}{}", subject, what, in_runs(runs, statistics.checked));
+    }
+  };
+  add(statistics.starved, "waited for over 2.5 TTLs in vain");
+  add(statistics.timed_out, "was still in its critical section when \"until\" ended the run");
+  add(statistics.down_without_failover, "crashed and no replica was promoted");
+  add(statistics.promoted_with_key, "had the lock when it was promoted");
+  return text;
+}
+
+std::string uncontended_failure_text(const Scenario& scenario) {
+  const model::Protocol& protocol = *scenario.lock.protocol();
+  sim::FakeRedis redis;
+  clients::ProtocolArgs use{"key", "token", protocol.lease};
+  use.permits = scenario.lock.permits;
+
+  // Send the acquire steps to the empty server, until one gets an unexpected reply.
+  for (const auto& step : protocol.acquire) {
+    if (step.send.front() == "WAIT") break;  // This server has no replicas.
+    use.lease_end = redis.env().wall_now() + use.lease;
+    std::string answer =
+        clients::reply_mismatch(step, use, redis.call(clients::build_command(step, use)));
+    if (answer.empty()) continue;
+
+    // Redis's unknown-command error ends with a space.
+    if (answer.back() == ' ') answer.pop_back();
+    return fmt::format("; even an uncontended acquire fails: {} returned {}", step.send.front(),
+                       answer);
+  }
+  return "";
 }
 
 std::string ttl_margin_text(history::Nanos margin) {

@@ -16,6 +16,10 @@ std::string expectation_text(const model::Scenario& scenario);
 std::string verdict_text(const model::Scenario& scenario, const report::ScenarioResult& result,
                          const RunStatistics& statistics);
 
+// Sends the acquire steps of the scenario's protocol file to an empty simulated server. Returns a
+// clause about the first unexpected reply, or "".
+std::string uncontended_failure_text(const model::Scenario& scenario);
+
 // Describes CheckResult::ttl_margin, which must be positive.
 std::string ttl_margin_text(history::Nanos margin);
 

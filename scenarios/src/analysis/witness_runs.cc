@@ -1,7 +1,6 @@
 #include "scenarios/src/analysis/witness_runs.h"
 
 #include <algorithm>
-#include <iterator>
 #include <utility>
 
 #include "reports/explain/explain.h"
@@ -43,12 +42,8 @@ std::vector<Example> examples(const report::ScenarioResult& result) {
     all.push_back({invariant, Blame::none, *count->first_violated_seed, count->met});
   }
 
-  std::vector<Example> worst_first;
-  for (const bool expected : {false, true}) {
-    std::copy_if(all.begin(), all.end(), std::back_inserter(worst_first),
-                 [expected](const Example& one) { return one.expected == expected; });
-  }
-  return worst_first;
+  std::ranges::stable_sort(all, {}, &Example::expected);
+  return all;
 }
 
 // Returns true if `run` already shows the kind of violation that `example` stands for.
@@ -66,9 +61,8 @@ std::vector<report::ViolationRun> witness_runs(
         redundant) {
   std::vector<report::ViolationRun> runs;
   for (const Example& example : examples(result)) {
-    const bool shown = std::any_of(runs.begin(), runs.end(),
-                                   [&](const auto& run) { return covers(run, example); });
-    if (shown || runs.size() == kMaxWitnessRuns) continue;
+    const auto shows_it = [&](const auto& run) { return covers(run, example); };
+    if (std::ranges::any_of(runs, shows_it) || runs.size() == kMaxWitnessRuns) continue;
 
     report::ViolationRun run = record(example.seed);
     if (redundant) run.redundant_faults = redundant(run, example.focus);

@@ -5,9 +5,10 @@
 #include <mutex>
 #include <utility>
 
+#include <holdfast/version.h>
+
 #include "reports/render/escape.h"
-#include "reports/render/json.h"
-#include "reports/render/junit.h"
+#include "reports/render/formats.h"
 #include "reports/render/output_files.h"
 #include "reports/render/write.h"
 #include "scenarios/src/analysis/expectations.h"
@@ -35,8 +36,8 @@ HOLDFAST_SHARD_MEMBERS(RunStatistics::BlameCount, runs, first_seed)
 HOLDFAST_SHARD_MEMBERS(RunStatistics, runs, checked, vacuous, out_of_budget, environment_failures,
                        runs_violated, violated_vacuous, missed_facts, grants, contended_grants,
                        kernel_events, unserved, starved, timed_out, down_without_failover,
-                       promoted_with_key, random_faults, invariants, kinds, first_violated_seed,
-                       first_vacuous_seed, fingerprints)
+                       promoted_with_key, random_faults, invariants, kinds, first_vacuous_seed,
+                       fingerprints)
 HOLDFAST_SHARD_MEMBERS(BatchResult, statistics, vacuous_reason, unmet_requirement,
                        not_checked_reasons, had_key_gap, environment_failure, ttl_margin, seconds)
 
@@ -48,18 +49,15 @@ using model::Scenario;
 
 namespace {
 
-model::ParseResult parse_one(const std::string& file, const RunOptions& options) {
-  const bool as_written = options.live || options.overrides.empty();
-  return model::parse_file(file, options.overrides,
-                           as_written ? model::Worlds::as_written : model::Worlds::sim_only);
-}
-
 // Parses all files and prints their errors and warnings. Throws Exit if any file is invalid.
 std::vector<Scenario> parse_all(const RunOptions& options) {
+  const bool as_written = options.live || options.overrides.empty();
+  const auto worlds = as_written ? model::Worlds::as_written : model::Worlds::sim_only;
+
   std::vector<Scenario> scenarios;
   bool failed = false;
   for (const auto& file : options.files) {
-    auto result = parse_one(file, options);
+    auto result = model::parse_file(file, options.overrides, worlds);
     if (auto* errors = std::get_if<std::vector<model::ParseError>>(&result)) {
       failed |= print_all(*errors);
     } else {

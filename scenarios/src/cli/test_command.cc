@@ -13,7 +13,6 @@
 #include "reports/render/output_files.h"
 #include "reports/text/plain_text.h"
 #include "scenarios/src/cli/output_copy.h"
-#include "scenarios/src/cli/parse_arguments.h"
 #include "scenarios/src/cli/print_report.h"
 #include "scenarios/src/cli/run_scenario.h"
 #include "scenarios/src/cli/sharding.h"
@@ -26,7 +25,6 @@
 #include "scenarios/src/model/overrides.h"
 #include "scenarios/src/model/parse.h"
 #include "scenarios/src/model/trust.h"
-#include "scenarios/src/util/stop.h"
 
 namespace holdfast::explore {
 HOLDFAST_SHARD_MEMBERS(Example, trial, invariant, rank, first_run, seed)
@@ -196,7 +194,6 @@ class LockTest {
     return {.name = subject_.scenario.name,
             .result = result,
             .findings = std::move(findings),
-            .coverage = render_coverage(result),
             .was_interrupted = interrupted,
             .file = subject_.scenario.file,
             .lacks_watchdog = lock.driver() != nullptr && !lock.options.watchdog,

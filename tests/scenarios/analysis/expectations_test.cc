@@ -124,7 +124,7 @@ TEST(Expectations, BatchesMergeInAnyOrder) {
   for (const BatchResult& sum : {forwards, backwards}) {
     EXPECT_EQ(sum.statistics.violated_vacuous, 2U);
     EXPECT_EQ(sum.vacuous_reason, "first");
-    EXPECT_EQ(sum.statistics.first_violated_seed, 1U);
+    EXPECT_EQ(sum.statistics.kinds.front().first_seed, 1U);
   }
 }
 

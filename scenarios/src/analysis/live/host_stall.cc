@@ -1,7 +1,5 @@
 #include "scenarios/src/analysis/live/host_stall.h"
 
-#include <algorithm>
-
 #include "scenarios/src/analysis/expectations.h"
 
 namespace holdfast::analysis {
@@ -10,8 +8,7 @@ bool may_be_caused_by_stall(Duration stall, const model::Scenario& scenario,
                             const check::CheckResult& check_result) {
   using check::Invariant;
   bool has_unexpected = false;
-  for (std::size_t i = 0; i < check::kInvariants; ++i) {
-    const auto invariant = static_cast<Invariant>(i);
+  for (const Invariant invariant : check::kBySeverity) {
     const check::Finding& finding = check_result[invariant];
     if (finding.state != check::State::violated) continue;
     if (analysis::is_expected(scenario, check_result, invariant)) continue;
@@ -23,11 +20,9 @@ bool may_be_caused_by_stall(Duration stall, const model::Scenario& scenario,
       return false;
     }
 
-    const bool is_longer = std::any_of(finding.witnesses.begin(), finding.witnesses.end(),
-                                       [stall](const check::Witness& one) {
-                                         return one.overlap.end - one.overlap.begin > stall.count();
-                                       });
-    if (is_longer) return false;
+    for (const check::Witness& one : finding.witnesses) {
+      if (one.overlap.end - one.overlap.begin > stall.count()) return false;
+    }
   }
   return has_unexpected;
 }

@@ -1,8 +1,8 @@
 #include "scenarios/src/analysis/live/live_result.h"
 
 #include <algorithm>
-#include <array>
 #include <chrono>
+#include <map>
 #include <utility>
 #include <vector>
 
@@ -11,7 +11,6 @@
 #include "scenarios/src/analysis/expectations.h"
 #include "scenarios/src/analysis/expected_milestones.h"
 #include "scenarios/src/analysis/live/host_stall.h"
-#include "scenarios/src/analysis/protocol_smoke_test.h"
 #include "scenarios/src/analysis/related_violations.h"
 #include "scenarios/src/analysis/witness_runs.h"
 #include "scenarios/src/model/requires.h"
@@ -27,7 +26,7 @@ struct CheckedRun : live::LiveRecording {
 
 // Describes something that the scenario depends on but the run lacks, or returns an empty string.
 std::string missing_precondition(const model::Scenario& scenario, const history::History& history) {
-  for (const model::RequiredFact& fact : scenario.required_facts) {
+  for (const model::Fact& fact : scenario.required_facts) {
     if (!model::occurred(fact, history)) return fact.text;
   }
   if (const auto promotion = missing_promotion(scenario, history)) return *promotion;
@@ -69,34 +68,15 @@ report::ViolationRun live_record(CheckedRun run, const RunPlan& plan) {
   return record;
 }
 
-// Keeps the first run for each violated invariant and each class of overlap, because live runs
-// cannot be replayed.
-class LiveRecords {
- public:
-  // Keeps `run` if it is the first with its class of overlap, or with one of its violations.
-  void offer(report::ViolationRun run) {
-    const check::CheckResult& checked = run.check_result;
-    if (checked.verdict != check::RunVerdict::violated) return;
-
-    bool is_new = !std::exchange(seen_blames_[static_cast<std::size_t>(checked.blame)], true);
-    for (std::size_t i = 0; i < check::kInvariants; ++i) {
-      const bool violated = checked.findings[i].state == check::State::violated;
-      if (violated && !std::exchange(seen_invariants_[i], true)) is_new = true;
-    }
-    if (is_new) runs_.push_back(std::move(run));
-  }
-
-  report::ViolationRun take(std::uint64_t seed) {
-    const auto found = std::ranges::find(runs_, seed, &report::ViolationRun::seed);
-    HOLDFAST_CHECK(found != runs_.end());
-    return std::move(*found);
-  }
-
- private:
-  std::array<bool, check::kBlames> seen_blames_{};
-  std::array<bool, check::kInvariants> seen_invariants_{};
-  std::vector<report::ViolationRun> runs_;
-};
+// Returns true if `seed` is the first with a class of overlap or with a kind of violation.
+bool is_first_example(const RunStatistics& statistics, std::uint64_t seed) {
+  const auto is_first = [seed](const RunStatistics::Count& count) {
+    return count.first_violated_seed == seed || count.first_unrelated_seed == seed;
+  };
+  return std::ranges::any_of(statistics.invariants, is_first) ||
+         std::ranges::count(statistics.kinds, std::optional(seed),
+                            &RunStatistics::BlameCount::first_seed) > 0;
+}
 
 // A busy host may wake a client late when its lease ends. That can explain an overlap of critical
 // sections up to this length, provided that the leases did not overlap.
@@ -153,7 +133,7 @@ report::ScenarioResult live_result(const model::Scenario& scenario, const RunPla
                                    history::History* last) {
   const auto start = std::chrono::steady_clock::now();
   BatchResult batch;
-  LiveRecords records;
+  std::map<std::uint64_t, report::ViolationRun> examples;  // A live run cannot be replayed later.
   std::vector<report::ViolationRun> traces;
   std::string server, retry_reason, first_vacuous_reason;
   for (std::uint64_t i = 0; i < plan.seeds && !stop; ++i) {
@@ -172,14 +152,15 @@ report::ScenarioResult live_result(const model::Scenario& scenario, const RunPla
 
     if (last != nullptr) *last = run.history;
     if (plan.trace && i == 0 && !failed) traces = {as_trace(live_record(run, plan))};
-    records.offer(live_record(std::move(run), plan));
+    if (is_first_example(batch.statistics, options.seed)) {
+      examples[options.seed] = live_record(std::move(run), plan);
+    }
   }
 
   auto result = conclude(scenario, history::World::live, plan.first_seed, batch);
-  explain_no_grants(scenario, result);
   result.server = server;
   result.traces = std::move(traces);
-  result.violations = witness_runs(result, [&](std::uint64_t seed) { return records.take(seed); });
+  result.violations = witness_runs(result, [&](std::uint64_t seed) { return examples.at(seed); });
   for (report::ViolationRun& run : result.violations) add_labels(scenario, run);
 
   // If the retries did not help, the result already states their reason.

@@ -5,7 +5,6 @@
 #include <algorithm>
 #include <nlohmann/json.hpp>
 #include <set>
-#include <stdexcept>
 #include <tuple>
 
 #include "reports/render/escape.h"
@@ -14,7 +13,6 @@
 #include "reports/text/plain_text.h"
 #include "scenarios/src/analysis/batch.h"
 #include "scenarios/src/analysis/fixes.h"
-#include "scenarios/src/analysis/replays.h"
 #include "scenarios/src/analysis/source_location.h"
 #include "scenarios/src/model/checkout.h"
 #include "scenarios/src/model/fault_kinds.h"
@@ -150,7 +148,7 @@ bool deserves_replays(const Subject& subject, const Finding& finding) {
 // Returns how many runs may go into shrinking an example. Only those of drivers are limited.
 std::uint64_t shrinking_runs(const Subject& subject, const SearchResult& result,
                              const Example& example, const analysis::Violation& violation) {
-  // The first suffice to try without the faults, the epilogue and each client. The second also
+  // kFewRuns suffice to try without the faults, the epilogue and each client. kManyRuns also
   // suffice for each step and number of a planned trial.
   constexpr std::uint64_t kFewRuns = 8, kManyRuns = 40;
   if (result.is_replay) return 0;
@@ -256,7 +254,7 @@ void merge_same_lines(const Subject& subject, std::vector<Finding>& findings) {
   }
 }
 
-// Returns true if the bug `known` says all that another finding, `repeated`, can be trusted to say.
+// Returns true if the finding `repeated` is probably only another symptom of the bug `known`.
 bool supersedes(const Subject& subject, const SearchResult& result,
                 const analysis::Violation& known, const analysis::Violation& repeated) {
   if (!known.is_bug() || repeated.is_limit()) return false;
@@ -327,7 +325,6 @@ void complete_finding(const Subject& subject, const SearchOptions& options, bool
   HOLDFAST_CHECK(found.has_value());
 
   finding.name = report::file_name(finding_prefix(subject) + finding.violation.group());
-  finding.clients = found->clients.size();
   finding.faults = found->faults;
   if (!finding.is_explained) {
     finding.harm = report::what_happened({finding.violation.invariant}, found->lock.permits > 1);

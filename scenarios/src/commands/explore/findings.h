@@ -2,7 +2,6 @@
 #pragma once
 
 #include <cstdint>
-#include <optional>
 #include <string>
 #include <vector>
 
@@ -17,7 +16,6 @@ struct Finding : Shrunk {
   bool is_explained = false;
   report::Explanation explanation = {};
   std::vector<model::FaultSpec> faults = {};
-  std::size_t clients = 0;
   std::string harm = {};        // What the cause did to the user, such as "two holders".
   std::uint64_t first_run = 0;  // As in Example.
   std::vector<report::TestedFix> fixes = {};

@@ -50,10 +50,7 @@ std::optional<model::Scenario> with_rivals(const model::Scenario& scenario,
     clients.push_back(
         {.name = name,
          .steps = {{.kind = sleep, .duration = std::chrono::ceil<Ms>(from)},
-                   {.kind = acquire,
-                    .target = key,
-                    .wait = wait,
-                    .on_failure = on_failure_of(scenario, wait)},
+                   acquire_step(scenario, key, wait),
                    {.kind = work, .duration = Duration(check::lease_margin(owner.lease))},
                    {release, key}}});
   }
@@ -99,9 +96,7 @@ std::optional<model::Scenario> follow_lead(const model::Scenario& scenario,
     for (std::size_t i = 0; i < scenario.clients.size(); ++i) {
       if (next->clients[i].name != record.actor(owner.actor)) next->clients[i].steps.clear();
     }
-    model::Step& acquire = next->clients.back().steps.at(1);
-    acquire.wait = Duration();
-    acquire.on_failure = on_failure_of(scenario, Ms());
+    next->clients.back().steps.at(1) = acquire_step(scenario, record.resource(owner.resource), {});
     return with_workload(scenario, next->clients, next->faults, next->until);
   }
   return next;

@@ -81,15 +81,15 @@ class OtherTrials : TrialParts {
     constexpr int kBursts = 6;
     const auto rapid = [&](const char* name, Ms wait) {
       using enum Step::Kind;
-      const std::vector<Step> turn{client(name, {}, wait, {}).steps.front(), {release, key}};
+      const std::vector<Step> turn{acquire_step(wait), {release, key}};
       const std::vector<Step> burst{{.kind = repeat, .times = 2, .steps = turn},
                                     {.kind = sleep, .duration = percent(300)}};
       return ClientSpec{.name = name,
                         .steps = {{.kind = repeat, .times = kBursts, .steps = burst}}};
     };
 
-    Workload load = workload({rapid("A", Ms(2)), in_process_of_a(rapid("B", long_wait)),
-                              in_process_of_a(rapid("C", {})), rapid("D", long_wait)});
+    Workload load = workload({rapid("A", Ms(2)), in_process_of("A", rapid("B", long_wait)),
+                              in_process_of("A", rapid("C", {})), rapid("D", long_wait)});
     add("rapid callers", load);
   }
 
@@ -269,8 +269,7 @@ class OtherTrials : TrialParts {
   std::vector<PlannedTrial> trials_;
 };
 
-}  // namespace
-
+// Returns false if only the file's own clients can be used.
 bool can_generate_clients(const model::Scenario& scenario) {
   // Below this TTL, a tenth of it is no longer a whole number of milliseconds.
   const bool is_too_short = scenario.lock.options.ttl < Ms(10);
@@ -283,7 +282,7 @@ bool can_generate_clients(const model::Scenario& scenario) {
          std::ranges::none_of(std::array{"A", "B", "C", "D", "N"}, is_taken);
 }
 
-static std::vector<PlannedTrial> lock_trials(const Subject& subject) {
+std::vector<PlannedTrial> lock_trials(const Subject& subject) {
   const bool generates = can_generate_clients(subject.scenario);
   const TrialParts parts(subject);
   std::vector<PlannedTrial> plan = site_trials(subject, parts, generates);
@@ -297,6 +296,8 @@ static std::vector<PlannedTrial> lock_trials(const Subject& subject) {
   }
   return plan;
 }
+
+}  // namespace
 
 std::vector<PlannedTrial> plan_trials(const Subject& subject, const FaultFilter& filter) {
   auto plan = subject.scenario.application ? application_trials(subject) : lock_trials(subject);

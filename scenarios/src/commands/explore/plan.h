@@ -5,16 +5,11 @@
 // 3. The few situations that no site leads to, such as a failover or a wrong clock.
 #pragma once
 
-#include <string>
 #include <vector>
 
 #include "scenarios/src/commands/explore/random_faults.h"
 
 namespace holdfast::explore {
-
-// Returns false if only the file's own clients can be used: the TTL is below 10 ms, there are more
-// than 8 permits, a client has its own lock, or a server has the name of a generated client.
-bool can_generate_clients(const model::Scenario& scenario);
 
 // Returns the trials that the lock supports and the filter allows, the most useful first. Each
 // counts as one fault, even if that hits several servers. Simulates

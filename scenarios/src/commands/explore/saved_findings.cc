@@ -24,13 +24,7 @@ std::optional<model::Scenario> with_current_lock(const Subject& subject, model::
            (member.key == "clients" && subject.scenario.application);
   });
   auto scenario = subject.parse(to_json(finding));
-  try {
-    if (scenario) external::check_drivers(*scenario);
-    return scenario;
-  } catch (const external::Failure& failure) {
-    if (failure.exit_code != external::Failure::kRejected) throw;
-    return std::nullopt;
-  }
+  return scenario && external::drivers_accept(*scenario) ? scenario : std::nullopt;
 }
 
 }  // namespace

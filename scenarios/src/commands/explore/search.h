@@ -30,8 +30,9 @@ using ShouldStop = std::function<bool()>;
 
 struct SearchOptions {
   FaultFilter filter = {};
-  std::optional<check::Invariant> invariant = {};  // If set, other violations are ignored.
-  std::uint64_t seed = 1;                          // Selects the random trials.
+  // If set, other violations are ignored. The search that tests a fix uses this.
+  std::optional<check::Invariant> invariant = {};
+  std::uint64_t seed = 1;  // Selects the random trials.
   // The search runs the trials of `share` below `runs`.
   std::uint64_t runs = std::numeric_limits<std::int64_t>::max();
   analysis::Share share = {};
@@ -52,9 +53,9 @@ struct SearchOptions {
 struct Example {
   std::string trial;  // See trial_text(). It may come from a shard.
   check::Invariant invariant = check::Invariant::mutual_exclusion;
-  // Lower is better:  late timers, no evidence about the keys,
-  // a second cause, unusual faults (except for a design limit), severity, faults, events, and the
-  // trial's number.
+  // The example with the lowest rank represents its group. The elements are: late timers, no
+  // evidence about the keys, a second cause, unusualness() (0 for a design limit), severity, the
+  // numbers of faults and of events, and the trial's number.
   std::array<std::uint64_t, 8> rank = {};
   std::uint64_t first_run = 0;  // The first trial of the whole group, counted from 1.
   std::uint64_t seed = kTrialSeed;

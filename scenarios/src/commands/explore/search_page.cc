@@ -81,8 +81,8 @@ std::string render_search_page(const std::vector<Exploration>& explorations) {
   std::array<std::size_t, 3> counts{};  // By label.
   std::string untested;
   for (const Exploration& one : explorations) {
-    fields["coverage"] +=
-        (is_single ? "" : "\n" + one.name + ": " + one.headline() + "\n") + one.coverage;
+    if (!is_single) fields["coverage"] += "\n" + one.name + ": " + one.headline() + "\n";
+    fields["coverage"] += render_coverage(one.result);
     fields["sites"] += site_table(one);
     if (!one.result.why_incomplete().empty()) untested = "; incomplete for " + one.name;
     if (!one.why_untested().empty()) untested = "; nothing was tested in " + one.name;

@@ -42,10 +42,10 @@ constexpr int kLongFault = 130, kShortFault = 50, kContendersWork = 90;
 struct Base {
   std::string name;
   Workload workload;
-  SiteDetail detail = SiteDetail::full;
   std::vector<Entry> menu = {};  // Empty means all of it.
   bool has_error_paths = false;  // Also attack the commands that only its faults provoke.
   bool is_warmed_up = false;     // A takes the lock once before its real turn.
+  SiteDetail detail = SiteDetail::command;
   Sites sites = {};
 };
 
@@ -95,21 +95,19 @@ Clients readers(const TrialParts& parts) {
 // B and C share A's process. B asks in the same instant as A, and C tries once.
 Clients callers(const TrialParts& parts) {
   const Ms work = parts.percent(long_hold(parts));
-  return {long_turn(parts), in_process_of_a(parts.client("B", {}, parts.long_wait, work)),
-          in_process_of_a(parts.client("C", parts.percent(10), {}, parts.percent(10))),
+  return {long_turn(parts), in_process_of("A", parts.client("B", {}, parts.long_wait, work)),
+          in_process_of("A", parts.client("C", parts.percent(10), {}, parts.percent(10))),
           parts.client("D", parts.percent(140), parts.long_wait, parts.percent(25))};
 }
 
 std::vector<Base> generated_bases(const TrialParts& parts) {
   using enum Entry;
   std::vector<Base> bases{{"three clients", parts.with_epilogue(crowd(parts, long_turn(parts)))}};
+  bases.back().detail = SiteDetail::full;
   if (has_read_mode(parts.scenario)) {
-    bases.push_back({"readers", parts.with_epilogue(readers(parts)), SiteDetail::command});
+    bases.push_back({"readers", parts.with_epilogue(readers(parts))});
     const ClientSpec reader = reading(parts.waiter(60));
-    bases.push_back({"writer first",
-                     parts.workload({parts.holder(30), reader}),
-                     SiteDetail::command,
-                     {short_pause}});
+    bases.push_back({"writer first", parts.workload({parts.holder(30), reader}), {short_pause}});
   }
 
   // Nobody waits when A releases, so a newcomer must get the lock at its first try.
@@ -118,14 +116,12 @@ std::vector<Base> generated_bases(const TrialParts& parts) {
   bases.push_back(
       {"newcomer",
        parts.workload({parts.warmed_up(parts.extending(parts.holder(10), 1)), newcomer}),
-       SiteDetail::command,
        {lost_reply}});
   bases.back().is_warmed_up = true;
 
   // A third client can hide a stall, and it keeps the lock from being free when A comes back.
   bases.push_back({"two clients",
                    parts.with_epilogue({long_turn(parts), quitter(parts, "B", {}, 10)}),
-                   SiteDetail::command,
                    {long_pause, crash, lost_reply, lost_key},
                    /*has_error_paths=*/true});
   if (!worlds::can_share_process(parts.scenario)) return bases;
@@ -133,17 +129,11 @@ std::vector<Base> generated_bases(const TrialParts& parts) {
   const Clients all = callers(parts);
   bases.push_back({"one process",
                    parts.with_epilogue(all),
-                   SiteDetail::command,
                    {long_pause, late_reply, error, lost_reply, lost_key, cancel}});
   // In the same way, a third caller can repair the state that two share in their process.
-  bases.push_back({"holder and waiter in one process",
-                   parts.workload({all[0], all[1]}),
-                   SiteDetail::command,
-                   {cancel}});
-  bases.push_back({"holder and quitter in one process",
-                   parts.workload({all[0], all[2]}),
-                   SiteDetail::command,
-                   {cancel}});
+  bases.push_back({"holder and waiter in one process", parts.workload({all[0], all[1]}), {cancel}});
+  bases.push_back(
+      {"holder and quitter in one process", parts.workload({all[0], all[2]}), {cancel}});
   return bases;
 }
 
@@ -273,7 +263,10 @@ void add_menu_trials(const Subject& subject, const TrialParts& parts,
 std::vector<PlannedTrial> site_trials(const Subject& subject, const TrialParts& parts,
                                       bool generates) {
   std::vector<Base> bases = generates ? generated_bases(parts) : std::vector<Base>();
-  if (subject.workload) bases.push_back({"the file's clients", *subject.workload});
+  if (subject.workload) {
+    bases.push_back({"the file's clients", *subject.workload});
+    bases.back().detail = SiteDetail::full;
+  }
 
   std::vector<PlannedTrial> trials;
   for (Base& base : bases) {

@@ -147,10 +147,7 @@ Sites find_sites(const model::Scenario& scenario, SiteDetail detail, Duration pr
              .client = record.actor(command.actor),
              .process = record.actor(command.message->client),
              .call = command.call,
-             .at = Duration(sent_at(one)),
-             .sent = {},
-             .answered = {},
-             .between = {}});
+             .at = Duration(sent_at(one))});
     set_triggers(site, *command.message, hits);
     if (command.call == Call::lease && command.grant->watchdog) {
       site.renews_after = Duration(sent_at(one) - command.grant->returned.at);

@@ -23,12 +23,12 @@ struct Site {
   std::string client, process;  // The caller, and the first client of its process.
   history::Call call = history::Call::acquire;
 
-  Duration at{};            // When the command is sent in the run without faults.
-  model::Trigger sent;      // Fires just after the command has left.
-  model::Trigger answered;  // Fires within a millisecond after its reply.
+  Duration at{};                 // When the command is sent in the run without faults.
+  model::Trigger sent = {};      // Fires just after the command has left.
+  model::Trigger answered = {};  // Fires within a millisecond after its reply.
   // Stops the client before its next command. It is `sent`, unless a failpoint says so more
   // clearly.
-  model::Trigger between;
+  model::Trigger between = {};
   // For a command of a watchdog, how long the client has held the lock.
   std::optional<Duration> renews_after = {};
 

@@ -76,8 +76,7 @@ void read_accepted(const model::Value& accept, Subject& subject, model::Errors& 
   }
 }
 
-}  // namespace
-
+// Runs the scenario's clients, to learn their keys and how long they are active.
 Workload measure_workload(const model::Scenario& scenario) {
   simulated::SimRun run(scenario);
   run.run(kTrialSeed);
@@ -97,6 +96,8 @@ Workload measure_workload(const model::Scenario& scenario) {
   }
   return workload;
 }
+
+}  // namespace
 
 std::string trial_text(const model::Scenario& scenario) { return write_workload(scenario).dump(); }
 

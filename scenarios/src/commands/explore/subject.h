@@ -42,9 +42,6 @@ struct PlannedTrial {
 // and the shrinker edits it.
 std::string trial_text(const model::Scenario& scenario);
 
-// Runs the scenario's clients, to learn their keys and how long they are active.
-Workload measure_workload(const model::Scenario& scenario);
-
 struct Subject {
   model::Scenario scenario;               // Has no faults and no expectations.
   std::string setup = {};                 // A JSON object with the keys that all trials share.

@@ -10,9 +10,8 @@
 #include <utility>
 
 #include "reports/render/escape.h"
+#include "reports/render/formats.h"
 #include "reports/render/html.h"
-#include "reports/render/junit.h"
-#include "reports/render/markdown.h"
 #include "reports/render/outcome.h"
 #include "reports/render/wrap.h"
 #include "reports/text/plain_text.h"
@@ -175,6 +174,14 @@ std::string render_caveats(const SearchResult& result) {
   return text + row("unfinished", counted(result.unfinished, "run") + " (invalid or too long)");
 }
 
+// States in one sentence what the search covered, and adds the caveats.
+std::string brief_coverage(const SearchResult& result) {
+  const std::size_t sites = Tried(result).sites.size();
+  std::string text = "Covered " + counted(result.runs, "run");
+  if (sites > 0) text += ", with faults at " + counted(sites, "command");
+  return text + ". This is not a proof of safety.\n" + render_caveats(result);
+}
+
 // Returns the GitHub workflow commands that mark the line of each failing finding, or its lock
 // file.
 std::string render_annotations(const std::vector<Exploration>& explorations) {
@@ -277,7 +284,7 @@ std::string needs_text(const Finding& finding) {
   return faults.empty() ? "no fault" : fmt::to_string(fmt::join(faults, "; "));
 }
 
-// A clause is the name of a harm, and causes nothing.
+// A finding that is named after a clause already names its harm.
 std::string heading(const Finding& finding) {
   const bool is_harm = std::holds_alternative<report::Clause>(finding.violation.topic());
   const bool is_felt = check::info(finding.violation.invariant).is_felt;
@@ -285,15 +292,7 @@ std::string heading(const Finding& finding) {
 }
 
 std::string render_overview(const Exploration& search, bool is_verbose) {
-  const Tried tried(search.result);
-  std::string text = search.coverage;
-  if (!is_verbose) {
-    text = fmt::format(
-               "Covered {}{}. This is not a proof of safety.\n", counted(search.result.runs, "run"),
-               tried.sites.empty() ? ""
-                                   : ", with faults at " + counted(tried.sites.size(), "command")) +
-           render_caveats(search.result);
-  }
+  std::string text = is_verbose ? render_coverage(search.result) : brief_coverage(search.result);
 
   if (search.lacks_watchdog) {
     text +=
@@ -378,8 +377,7 @@ std::string render_coverage(const SearchResult& result) {
                                  counted(result.runs, "run"), work);
 
   const Tried tried(result);
-  text += row("sites", fmt::format("{}{}", counted(tried.sites.size(), "command site"),
-                                   tried.commands_text()));
+  text += row("sites", counted(tried.sites.size(), "command site") + tried.commands_text());
   text += row("faults there", fmt::format("{}", fmt::join(tried.faults, ", ")));
   text += row("other trials", fmt::format("{}", fmt::join(tried.others, ", ")));
 

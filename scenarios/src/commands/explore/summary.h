@@ -14,7 +14,6 @@ struct Exploration {
   std::string name;
   SearchResult result;
   std::vector<Finding> findings;
-  std::string coverage;  // From render_coverage().
   bool was_interrupted = false;
   std::string file = {};
   bool lacks_watchdog = false;  // The lock has a driver, and its file declares no watchdog.

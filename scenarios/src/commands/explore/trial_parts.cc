@@ -22,9 +22,7 @@ TrialParts::TrialParts(const Subject& subject)
 
 ClientSpec TrialParts::client(const char* name, Ms start, Ms wait, Duration length) const {
   using enum Step::Kind;
-  std::vector<Step> steps{
-      {.kind = acquire, .target = key, .wait = wait, .on_failure = on_failure_of(scenario, wait)},
-      {.kind = work, .duration = length}};
+  std::vector<Step> steps{acquire_step(wait), {.kind = work, .duration = length}};
   if (start > Ms::zero()) steps.insert(steps.begin(), {.kind = sleep, .duration = start});
   if (!claims.answers_held) steps.push_back({check_held, key});
   if (writes) steps.push_back({write, scenario.guarded.front().name});
@@ -34,9 +32,8 @@ ClientSpec TrialParts::client(const char* name, Ms start, Ms wait, Duration leng
 
 ClientSpec TrialParts::poller(const char* name, Ms start, Ms interval, int count) const {
   using enum Step::Kind;
-  const std::vector<Step> attempt{client(name, {}, {}, {}).steps.front(),
-                                  {release, key},
-                                  {.kind = sleep, .duration = interval}};
+  const std::vector<Step> attempt{
+      acquire_step({}), {release, key}, {.kind = sleep, .duration = interval}};
   return {.name = name,
           .steps = {{.kind = sleep, .duration = start},
                     {.kind = repeat, .times = count, .steps = attempt}}};
@@ -44,12 +41,9 @@ ClientSpec TrialParts::poller(const char* name, Ms start, Ms interval, int count
 
 ClientSpec TrialParts::warmed_up(ClientSpec client) const {
   using enum Step::Kind;
-  const Ms wait = 10 * kAfterWarmUp;
-  client.steps.insert(
-      client.steps.begin(),
-      {{.kind = acquire, .target = key, .wait = wait, .on_failure = on_failure_of(scenario, wait)},
-       {release, key},
-       {.kind = sleep, .duration = kAfterWarmUp}});
+  const std::vector<Step> warm_up{
+      acquire_step(10 * kAfterWarmUp), {release, key}, {.kind = sleep, .duration = kAfterWarmUp}};
+  client.steps.insert(client.steps.begin(), warm_up.begin(), warm_up.end());
   return client;
 }
 

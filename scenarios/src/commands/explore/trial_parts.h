@@ -22,6 +22,7 @@ struct TrialParts {
 
   Ms percent(std::int64_t share) const { return Ms(to_ms(ttl) * share / 100); }
 
+  model::Step acquire_step(Ms wait) const { return explore::acquire_step(scenario, key, wait); }
   // Returns a client that takes the lock once, and writes at the end of its work.
   model::ClientSpec client(const char* name, Ms start, Ms wait, Duration length) const;
   model::ClientSpec holder(int work) const { return client("A", {}, long_wait, percent(work)); }
@@ -86,9 +87,9 @@ inline model::ClientSpec followed_by(model::ClientSpec first, const model::Clien
   return first;
 }
 
-// Returns the client as another caller in A's process.
-inline model::ClientSpec in_process_of_a(model::ClientSpec caller) {
-  caller.process = "A";
+// Returns `caller` as a client that shares the process of the client `owner`.
+inline model::ClientSpec in_process_of(const char* owner, model::ClientSpec caller) {
+  caller.process = owner;
   return caller;
 }
 

@@ -163,6 +163,11 @@ Step::OnFailure on_failure_of(const Scenario& scenario, Ms wait) {
   return retries ? Step::OnFailure::retry : Step::OnFailure::skip;
 }
 
+Step acquire_step(const Scenario& scenario, const std::string& key, Ms wait) {
+  const Step::OnFailure on_failure = on_failure_of(scenario, wait);
+  return {.kind = StepKind::acquire, .target = key, .wait = wait, .on_failure = on_failure};
+}
+
 Workload random_workload(const Scenario& scenario, Draw& draw) {
   const model::LockSpec& lock = scenario.lock;
   const bool abort_on_loss = worlds::claims_of(scenario).signals_loss && draw.coin();

@@ -30,6 +30,8 @@ bool has_read_mode(const model::Scenario& scenario);
 // Returns what a generated client does if an acquire with this wait fails. It asks a lock again
 // that may make only one attempt.
 model::Step::OnFailure on_failure_of(const model::Scenario& scenario, Ms wait);
+// Returns a step that waits this long for `key`, and then does what on_failure_of() says.
+model::Step acquire_step(const model::Scenario& scenario, const std::string& key, Ms wait);
 
 // Returns two to four contending clients that use the operations which the lock supports.
 Workload random_workload(const model::Scenario& scenario, Draw& draw);
