@@ -186,5 +186,150 @@ TEST(Contract, CallForSeveralLocksMayWaitForAnyOfThem) {
   }
 }
 
+TEST(Contract, OnlyAPauseInWhichARequestCanTimeOutExcusesASlowHandover) {
+  Calls calls;
+  calls.holds(kA, 0, 1'000);
+  calls.holds(kB, 7'000, 7'100).acquire.begin = in_ms(500);
+  EXPECT_EQ(calls.with(FaultType::pause, 900, 1'100, kB).verdict(), "slow-handover");
+  EXPECT_EQ(calls.with(FaultType::pause, 900, 1'200, kB).verdict(), "");
+}
+
+TEST(Contract, VotesMaySplitOnlyIfWaitersRetryFasterThanAnAttempt) {
+  Calls calls;
+  calls.run.locks[0].masters = 3;
+  calls.fails(kA, 0, 60'000);
+  calls.fails(kB, 0, 60'000);
+  EXPECT_EQ(calls.verdict(), "split-vote");
+  calls.run.locks[0].retry = in_ms(500);
+  EXPECT_EQ(calls.verdict(), "stalled-waiter");
+}
+
+TEST(Contract, WaiterMayHangOnASilentMasterButNotOnItsErrors) {
+  Calls calls;
+  calls.run.locks[0].masters = 3;
+  calls.fails(kA, 0, 60'000);
+  EXPECT_EQ(calls.with(FaultType::silence, 0, 100'000, 0, 1).verdict(), "no-timeout");
+  EXPECT_EQ(calls.with(FaultType::errors, 0, 100'000, 0, 1).verdict(), "stalled-waiter");
+}
+
+TEST(Contract, BoundOfACallExcludesPauses) {
+  Calls calls;
+  calls.holds(kA, 0, 1'000).release = {in_ms(1'000), in_ms(3'000), true, in_ms(500)};
+  EXPECT_EQ(calls.verdict(), "unbounded-call");
+  EXPECT_EQ(calls.with(FaultType::silence, 1'000, 3'000, kA, 1).verdict(), "no-timeout");
+  EXPECT_EQ(calls.with(FaultType::pause, 1'000, 3'000, kA).verdict(), "");
+}
+
+TEST(Contract, CrashIsOnlyAWeaknessAfterTheLease) {
+  for (const Nanos at : {5'000, 20'000}) {
+    Calls calls;
+    calls.holds(kA, 0, at);
+    calls.run.library_crashes.emplace_back(kA, in_ms(at));
+    EXPECT_EQ(calls.verdict(), at == 5'000 ? "library-crash" : "throws-on-loss");
+  }
+}
+
+TEST(Contract, TokensOfWritersIncreaseUnlessDataWasLost) {
+  Calls calls;
+  calls.holds(kA, 0, 100).fencing_token = 2;
+  calls.holds(kB, 1'000, 1'100).fencing_token = 1;
+  EXPECT_EQ(calls.verdict(), "unordered-tokens");
+  EXPECT_EQ(calls.with(FaultType::restart, 500, 500, 0, 1).verdict(), "");
+  calls.run.turns[1].reads = true;
+  EXPECT_EQ(calls.verdict(), "");
+}
+
+TEST(Contract, TokensOfConcurrentAcquiresNeedOnlyDiffer) {
+  Calls calls;
+  calls.run.locks[0].permits = 2;
+  calls.holds(kA, 0, 100).fencing_token = 2;
+  calls.holds(kB, 0, 200).fencing_token = 1;
+  EXPECT_EQ(calls.verdict(), "");
+  calls.run.turns[1].fencing_token = 2;
+  EXPECT_EQ(calls.verdict(), "unordered-tokens");
+}
+
+TEST(Contract, PauseExcusesAGrantAfterItsDeadline) {
+  Calls calls;
+  Turn& holder = calls.holds(kA, 1'000, 1'100);
+  holder.acquire.begin = 0;
+  holder.first_deadline = in_ms(500);
+  EXPECT_EQ(calls.verdict(), "granted-after-expiry");
+  EXPECT_EQ(calls.with(FaultType::pause, 100, 900, kA).verdict(), "");
+}
+
+TEST(Contract, ReleaseMayFailOnABrokenConnectionOrABusyHost) {
+  Calls calls;
+  calls.holds(kA, 20'000, 21'000).release = {in_ms(21'000), in_ms(21'300), false};
+  EXPECT_EQ(calls.with(FaultType::pause, 0, 100, kA).verdict(), "release-failed");
+  EXPECT_EQ(calls.with(FaultType::cut, 0, 100, kA, 1).verdict(), "");
+  EXPECT_EQ(calls.with(FaultType::cancel, 20'500, 20'500, kA).verdict(), "");
+  calls.run.slack = in_ms(1);
+  EXPECT_EQ(calls.verdict(), "");
+}
+
+TEST(Contract, OnlyTheFirstExtendMustSucceed) {
+  Calls calls;
+  Turn& holder = calls.holds(kA, 0, 5'000);
+  holder.extends = {{in_ms(1'000), in_ms(1'001), false}, {in_ms(2'000), in_ms(2'001), false}};
+  EXPECT_EQ(calls.verdict(), "extend-failed");
+  holder.extends[0].ok = true;
+  EXPECT_EQ(calls.verdict(), "");
+}
+
+TEST(Contract, AcquireMayGiveUpAfterAFaultOrIfItTriesOnce) {
+  Calls calls;
+  calls.holds(kA, 0, 9'000);
+  calls.fails(kB, 100, 1'100).wait = in_ms(8'000);
+  EXPECT_EQ(calls.verdict(), "gives-up-early");
+  EXPECT_EQ(calls.with(FaultType::cut, 500, 500, kB, 1).verdict(), "");
+  for (const auto waiting : {history::Waiting::once, history::Waiting::undeclared}) {
+    calls.run.turns[1].waiting = waiting;
+    EXPECT_EQ(calls.verdict(), "");
+  }
+}
+
+TEST(Contract, LockWithoutAKeyMayEndWithItsConnection) {
+  Calls calls = rival_at(5'000).with(FaultType::cut, 100, 200, kA, 1);
+  EXPECT_EQ(calls.verdict(), "two-holders");
+  calls.run.needs_connection = true;
+  EXPECT_EQ(calls.verdict(), "");
+}
+
+TEST(Contract, ServerThatIsBehindExcusesOnlyALockThatComparesClocks) {
+  Calls calls = rival_at(5'000).with(FaultType::step, 100, 100, 0, 1, in_ms(-5'000));
+  EXPECT_EQ(calls.verdict(), "");
+  calls.run.compares_clocks = false;
+  EXPECT_EQ(calls.verdict(), "two-holders");
+}
+
+TEST(Contract, FaultIsToBlameOnlyIfTheWorkWouldHaveFittedIntoTheTtl) {
+  const auto excuse = [](const Calls& one) {
+    return why_unprotected(one.run, one.run.turns[0], in_ms(11'000));
+  };
+  Calls calls;
+  calls.holds(kA, 0, 12'000);
+  EXPECT_EQ(excuse(calls.with(FaultType::pause, 100, 1'000, kA)), Excuse::long_work);
+  EXPECT_EQ(excuse(calls.with(FaultType::pause, 100, 5'000, kA)), Excuse::pause);
+  EXPECT_EQ(excuse(calls.with(FaultType::drift, 0, 12'000, kA, 0, -500'000)), Excuse::client_clock);
+}
+
+TEST(Contract, ReleasedLockMayStayTakenForItsMinimumHold) {
+  Calls calls;
+  calls.holds(kA, 0, 100);
+  calls.fails(kB, 1'000, 1'001);
+  EXPECT_EQ(calls.verdict(), "refused");
+  calls.run.locks[0].min_hold = in_ms(2'000);
+  EXPECT_EQ(calls.verdict(), "");
+}
+
+TEST(Contract, NewServersMayRefuseDuringTheirRestartDelay) {
+  Calls calls;
+  calls.fails(kA, 1'000, 1'001);
+  EXPECT_EQ(calls.verdict(), "refused");
+  calls.run.locks[0].restart_delay = in_ms(10'000);
+  EXPECT_EQ(calls.verdict(), "");
+}
+
 }  // namespace
 }  // namespace holdfast::contract
