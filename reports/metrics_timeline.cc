@@ -5,15 +5,11 @@
 namespace holdfast::report {
 namespace {
 
-using history::Event;
-using history::Kind;
-using history::Nanos;
-
 constexpr Nanos kMaxBuckets = 20;
 
 bool is_metric_event(const Event& e) {
-  return e.kind == Kind::acquire_returned || e.kind == Kind::release_called ||
-         e.kind == Kind::renewed || e.kind == Kind::renewal_failed || e.kind == Kind::loss_notified;
+  using enum Kind;
+  return e.is(acquire_returned, release_called, renewed, renewal_failed, loss_notified);
 }
 
 Nanos bucket_length(Nanos whole) {
@@ -39,26 +35,6 @@ void count_hold(const Record& record, const Event& e, MetricsBucket& bucket) {
   bucket.longest_hold = std::max(bucket.longest_hold, hold / (lock->ttl / 1000));
 }
 
-void count(const Record& record, const Event& e, MetricsBucket& bucket) {
-  switch (e.kind) {
-    case Kind::acquire_returned:
-      return count_return(record, e, bucket);
-    case Kind::release_called:
-      return count_hold(record, e, bucket);
-    case Kind::renewed:
-      ++bucket.renewals;
-      return;
-    case Kind::renewal_failed:
-      ++bucket.failed_renewals;
-      return;
-    case Kind::loss_notified:
-      ++bucket.losses;
-      return;
-    default:
-      return;
-  }
-}
-
 }  // namespace
 
 std::vector<MetricsBucket> metrics_timeline(const Record& record) {
@@ -72,12 +48,16 @@ std::vector<MetricsBucket> metrics_timeline(const Record& record) {
   if (!any) return buckets;
   const Nanos length = bucket_length(last);
   for (Nanos begin = 0; begin <= last; begin += length) {
-    buckets.emplace_back().begin = begin;
-    buckets.back().end = begin + length;
+    buckets.push_back({begin, begin + length});
   }
   for (const Event& e : record.history.events) {
     if (!is_metric_event(e)) continue;
-    count(record, e, buckets[static_cast<std::size_t>(std::max<Nanos>(e.at, 0) / length)]);
+    MetricsBucket& bucket = buckets[static_cast<std::size_t>(std::max<Nanos>(e.at, 0) / length)];
+    if (e.is(Kind::acquire_returned)) count_return(record, e, bucket);
+    if (e.is(Kind::release_called)) count_hold(record, e, bucket);
+    if (e.is(Kind::renewed)) ++bucket.renewals;
+    if (e.is(Kind::renewal_failed)) ++bucket.failed_renewals;
+    if (e.is(Kind::loss_notified)) ++bucket.losses;
   }
   return buckets;
 }

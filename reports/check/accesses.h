@@ -23,8 +23,15 @@ void for_each_accepted(const CheckContext& context, ResourceId resource, Visit v
 
 // Reports a violation caused by one access to `resource` under `grant`. `other` is the grant that
 // the access conflicts with. Either grant may be 0.
-Witness& report_access(CheckContext& context, ResourceId resource, Moment access, GrantIndex grant,
-                       GrantIndex other);
+inline Witness& report_access(CheckContext& context, ResourceId resource, Moment access,
+                              GrantIndex grant, GrantIndex other) {
+  Witness& witness = context.add_violation_at(access.event, grant, other);
+  witness.resource = resource;
+  witness.node = context.event(access.event).node;
+  witness.first = context.grant(grant).section;
+  witness.second = context.grant(other).section;
+  return witness;
+}
 
 // Calls visit(workload) for each workload that declares the current invariant. Returns true if any
 // call returned true.

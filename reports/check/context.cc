@@ -1,8 +1,6 @@
 #include "reports/check/context.h"
 
 #include <algorithm>
-#include <map>
-#include <set>
 #include <tuple>
 #include <utility>
 
@@ -184,6 +182,14 @@ Witness& CheckContext::add_violation(GrantIndex first, GrantIndex second) {
   return witness;
 }
 
+Witness& CheckContext::add_violation_at(EventIndex index, GrantIndex first, GrantIndex second) {
+  Witness& witness = first != 0 ? add_violation(first, second) : add_violation();
+  witness.first_actor = event(index).actor;
+  witness.overlap = {event(index).at, event(index).at};
+  add_event(witness, index);
+  return witness;
+}
+
 // Sets the state of the current finding: violated if it has a witness, and otherwise held or, given
 // a reason, not checked.
 void CheckContext::finish(std::string_view reason) {
@@ -254,6 +260,12 @@ void add_event(Witness& witness, EventIndex event) {
   auto& events = witness.events;
   const auto place = std::lower_bound(events.begin(), events.end(), event);
   if (place == events.end() || *place != event) events.insert(place, event);
+}
+
+bool has_write_during_lease(const CheckContext& context) {
+  return std::ranges::any_of(context.timeline.key_writes, [&](const KeyWrite& write) {
+    return write.next != 0 && context.event(write.event).call() == history::Call::lease;
+  });
 }
 
 std::string format_instant(history::Nanos at) {

@@ -57,6 +57,8 @@ class CheckContext {
   // Reports a violation by one or two grants (`second` may be 0). The returned witness already
   // names their clients, the lock and the acquire events.
   Witness& add_violation(GrantIndex first, GrantIndex second);
+  // Reports a violation at the instant of one event, by that event's client. The grants may be 0.
+  Witness& add_violation_at(EventIndex index, GrantIndex first = 0, GrantIndex second = 0);
   // Returns true if there are enough witnesses, so that a grant need not be reported twice.
   bool has_enough_witnesses() const {
     return result[current_->id].witnesses.size() >= kMaxWitnesses;
@@ -100,6 +102,9 @@ class CheckContext {
 
 // Adds an event to a witness, keeping the events sorted and unique. Ignores kNoEvent.
 void add_event(Witness& witness, EventIndex event);
+
+// Returns true if a holder rewrote its key, or changed its TTL, during a lease.
+bool has_write_during_lease(const CheckContext& context);
 
 // Formats a time with millisecond precision: "5.210 s".
 std::string format_instant(history::Nanos at);

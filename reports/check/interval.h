@@ -8,6 +8,7 @@ namespace holdfast::check {
 struct Interval {
   history::Nanos begin = 0;
   history::Nanos end = 0;
+  history::Nanos length() const { return end - begin; }
   bool empty() const { return begin >= end; }
 };
 

@@ -60,7 +60,7 @@ inline bool overlap(const Interval& a, const Interval& b) {
   return !a.empty() && !b.empty() && a.begin < b.end && b.begin < a.end;
 }
 inline Interval intersection(const Interval& a, const Interval& b) {
-  return {a.begin > b.begin ? a.begin : b.begin, a.end < b.end ? a.end : b.end};
+  return {std::max(a.begin, b.begin), std::min(a.end, b.end)};
 }
 
 // One acquire call, successful or not, and the resulting lease. A reentrant acquire refers to its
@@ -193,11 +193,6 @@ class CellKeys {
   }
   auto in(std::uint32_t cell) const {
     return cells_[cell] | std::views::filter([](KeySpanIndex span) { return span != 0; });
-  }
-  // Returns the cell's first key, or 0. The lock core never has more than one.
-  KeySpanIndex first_in(std::uint32_t cell) const {
-    for (const KeySpanIndex span : in(cell)) return span;
-    return 0;
   }
 
  private:

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <numeric>
+#include <set>
 #include <utility>
 
 namespace holdfast::check {
@@ -99,26 +100,29 @@ void TimelineBuilder::prepare_locks() {
   HOLDFAST_CHECK(std::ranges::all_of(cell_addresses_, [this](NodeId at) { return at < nodes_; }));
 }
 
-// Marks a token as ambiguous if two clients stored it or two acquires used it. This has to happen
-// in advance, because a driver reports its token only after it has stored it.
+// Marks each token that cannot identify one grant as ambiguous. This has to happen in advance,
+// because a driver reports its token only after it has stored it. A token is ambiguous if:
+// 1. two clients stored it, or
+// 2. two acquires returned it, or
+// 3. one acquire returned it, and a later one stored it and then failed, and so returned no token.
 void TimelineBuilder::find_reused_tokens() {
-  // With a watchdog, a write during the next acquire may be a renewal that outlived its lease.
+  // With a watchdog, the write of case 3 may instead be a renewal that outlived its lease.
   const bool may_renew = std::ranges::any_of(history_->setup.locks, &history::LockSetup::watchdog);
-  std::map<std::pair<Kind, TokenId>, ActorId> users;
-  std::map<history::GrantId, TokenId> stored_again;  // What a later acquire seems to have stored.
+  std::map<TokenId, ActorId> first_setters;
+  std::set<TokenId> returned;
+  std::map<GrantId, TokenId> stored_again;  // The candidates for case 3, by acquire call.
 
   for (const Event& event : history_->events) {
-    if (!event.is(Kind::key_set, Kind::acquire_returned) || event.actor == 0) continue;
-    const auto [user, is_first] = users.try_emplace({event.kind, event.token}, event.actor);
-    const bool reused = event.is(Kind::key_set) ? user->second != event.actor : !is_first;
-    if (reused) register_token(event.token, kAmbiguous);
-
-    // An acquire that fails reports no token.
-    if (event.is(Kind::acquire_returned)) {
+    if (event.actor == 0) continue;
+    if (event.is(Kind::key_set)) {
+      const ActorId first = first_setters.try_emplace(event.token, event.actor).first->second;
+      if (first != event.actor) register_token(event.token, kAmbiguous);
+      if (!may_renew && returned.contains(event.token)) stored_again[event.grant] = event.token;
+    } else if (event.is(Kind::acquire_returned)) {
+      const bool is_new = returned.insert(event.token).second;
+      if (!is_new) register_token(event.token, kAmbiguous);
       const auto stored = stored_again.extract(event.grant);
       if (stored && !event.acquired()) register_token(stored.mapped(), kAmbiguous);
-    } else if (!may_renew && users.contains({Kind::acquire_returned, event.token})) {
-      stored_again[event.grant] = event.token;
     }
   }
 }

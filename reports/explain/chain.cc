@@ -12,9 +12,6 @@
 namespace holdfast::report {
 namespace {
 
-using history::Event;
-using history::Kind;
-
 // Returns " until 17.100 s" or " and never resumed" for a pause, and "" for any other event.
 std::string pause_end_text(const Record& record, EventIndex index) {
   if (!record.event(index).is(Kind::process_paused, Kind::node_paused)) return "";
@@ -23,7 +20,7 @@ std::string pause_end_text(const Record& record, EventIndex index) {
 }
 
 // Returns when a pause ended, rounded to the milliseconds that reports show, or -1 if it never did.
-history::Nanos pause_end_ms(const Record& record, EventIndex pause) {
+Nanos pause_end_ms(const Record& record, EventIndex pause) {
   const EventIndex end = end_of_effect(record, pause);
   return end == kNoEvent ? -1 : (record.event(end).at + 500'000) / 1'000'000;
 }
@@ -31,7 +28,7 @@ history::Nanos pause_end_ms(const Record& record, EventIndex pause) {
 // Returns true if one sentence can describe both events, because they differ only in their target
 // and are so close in time that a reader sees them as one.
 bool can_merge(const Record& record, EventIndex first, EventIndex second) {
-  constexpr history::Nanos kMergeWindow = 100'000'000;
+  constexpr Nanos kMergeWindow = 100'000'000;
   const Event& a = record.event(first);
   const Event& b = record.event(second);
   if (a.kind != b.kind || b.at - a.at >= kMergeWindow) return false;
@@ -74,11 +71,8 @@ std::string labelled_faults(const Record& record, const std::string& what,
 // Names what an effect hit: a node, a client, or a link such as "A-n1".
 std::string target_of(const Record& record, EventIndex index) {
   const Event& e = record.event(index);
-  const std::string node = record.node(e.node);
-  if (e.kind == Kind::link_down) {
-    return fmt::format("{}-{}", record.actor(e.actor), node);
-  }
-  return e.node != 0 ? node : record.actor(e.actor);
+  if (e.is(Kind::link_down)) return record.actor(e.actor) + "-" + record.node(e.node);
+  return e.node != 0 ? record.node(e.node) : record.actor(e.actor);
 }
 
 }  // namespace
@@ -95,7 +89,7 @@ Chain::Chain(const Record& record, RedundantFaults redundant_faults, EventIndex 
   // Add the clock changes that the excuse refers to, unless a replay has shown them to be needless.
   const bool blames_clients = blames(Excuse::wall_clock, Excuse::client_clock);
   for (const EventIndex index : record.disruptions) {
-    const history::Event& change = record.event(index);
+    const Event& change = record.event(index);
     const bool is_blamed = change.node != 0 ? blames(Excuse::server_clock) : blames_clients;
     if (is_blamed && change.changes_clock() && change.clock_change() != 0 &&
         index < diagnosis.event) {

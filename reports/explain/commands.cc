@@ -17,12 +17,10 @@ namespace holdfast::report {
 namespace {
 
 using history::Call;
-using history::Event;
-using history::Kind;
 using history::Message;
 
 // A shorter delay is ordinary latency, which an explanation does not mention.
-constexpr history::Nanos kNoticeableDelay = 20'000'000;
+constexpr Nanos kNoticeableDelay = 20'000'000;
 // Four earlier commands cover the other nodes of a Redlock with five.
 constexpr std::size_t kMaxBefore = 4, kMaxAfter = 2;
 
@@ -65,7 +63,7 @@ const Message* command_behind(const Record& record, EventIndex index) {
 }
 
 // Returns what the grant's client was doing with it at the time `at`, which is after its call.
-Call call_at(const Record& record, const Grant& grant, history::Nanos at) {
+Call call_at(const Record& record, const Grant& grant, Nanos at) {
   const auto precedes = [at](const check::Moment& end) { return !end.happened() || at < end.at; };
   if (precedes(grant.returned)) return Call::acquire;
   if (grant.acquired && precedes(grant.release_called)) return Call::lease;
@@ -169,7 +167,7 @@ std::vector<SentCommand> commands_of(const Record& record, const Suspect& suspec
 
 // Says what the client did from its last command until `until`, if that was a considerable time.
 // Returns "" unless the messages show it.
-std::string silence_text(const Record& record, const SentCommand& last, history::Nanos until) {
+std::string silence_text(const Record& record, const SentCommand& last, Nanos until) {
   const history::History& history = record.history;
   const auto is_unlogged = [&](const Event& e) {
     return e.is_command() && e.actor != 0 && e.at <= until &&
@@ -249,7 +247,7 @@ std::optional<Suspect> suspect_of_diagnosis(const Record& record, const check::W
   if (key != nullptr && holder->setup->keys.size() > 1) {
     return suspect_write(record, record.key_spans[key->last_span].opened, step.at);
   }
-  const history::NodeId node = holder->setup->nodes.size() > 1 ? step.node : history::NodeId{0};
+  const NodeId node = holder->setup->nodes.size() > 1 ? step.node : NodeId{0};
   const Suspect last_command{holder, std::max(step.at, holder->returned.at - 1), node};
 
   using enum Cause;
@@ -315,7 +313,7 @@ std::vector<SentCommand> lock_commands(const Record& record) {
   return all;
 }
 
-Suspect suspect_write(const Record& record, EventIndex write, history::Nanos until) {
+Suspect suspect_write(const Record& record, EventIndex write, Nanos until) {
   const Event& e = record.event(write);
   const StoredKey* key = e.changes_key() ? record.changed_by(write) : nullptr;
   return {record.grant(e.grant), std::max(until, e.sent_at()), e.node, write,
@@ -363,7 +361,7 @@ std::string triggering_command(const Record& record, const Event& hit, bool afte
   const SentCommand sent(record, *found, hit.actor, 0);
   const std::string& text = found->text;
   if (!record.stores_locks(found->node)) {
-    return fmt::format("process sends \"{}\" to {}", text, node_name(record.history, found->node));
+    return fmt::format("process sends \"{}\" to {}", text, record.node(found->node));
   }
   const bool has_call = sent.call_name() != "background" && sent.actor == hit.actor;
   return fmt::format("{} sends {}", has_call ? sent.call_name() : "process",

@@ -7,9 +7,6 @@
 namespace holdfast::report {
 namespace {
 
-using history::Event;
-using history::Kind;
-
 // Returns true if the event starts an effect. A return to normal is not one.
 bool is_effect(const Event& e) {
   using enum Kind;
@@ -77,7 +74,7 @@ bool is_active(const Record& record, const StateChange& effect, EventIndex index
 // nearest to it in time.
 std::uint32_t fault_behind(const Record& record, EventIndex effect) {
   // In a live run, different processes log a fault and its effect, so the effect may come first.
-  constexpr history::Nanos kLogSkew = 50'000'000;
+  constexpr Nanos kLogSkew = 50'000'000;
   const bool live = record.history.setup.world != history::World::sim;
   const Event& e = record.event(effect);
   const auto distance = [&](EventIndex i) {  // In time and then, to break ties, in events.

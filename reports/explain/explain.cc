@@ -91,10 +91,9 @@ Chain trace_violation(const Record& record, Invariant invariant, const Witness& 
   // Add the checker's evidence. The last event is usually the violation itself, and the others are
   // fillers. Accesses matter more, except where the tracers of an overlap have chosen them already.
   for (const EventIndex index : witness.events) {
-    if (index >= record.history.events.size()) continue;
-    const history::Event& e = record.event(index);
+    const Event& e = record.event(index);
     int weight = weight::kFiller;
-    if (e.is(history::Kind::access_executed) && !entry.has_blame) weight = weight::kAccess;
+    if (e.is(Kind::access_executed) && !entry.has_blame) weight = weight::kAccess;
     if (index == witness.events.back()) weight = entry.last_event_weight;
     chain.add(index, weight);
     // If the event is itself the effect of a fault, this names the fault.
@@ -105,7 +104,7 @@ Chain trace_violation(const Record& record, Invariant invariant, const Witness& 
   // Add the errors that the first grant ran into before the violation. They are stored as notes.
   const EventIndex violation = index_after(record, witness.overlap.begin);
   for (EventIndex i = first_call; i < violation; ++i) {
-    const history::Event& e = record.event(i);
+    const Event& e = record.event(i);
     if (e.note != 0 && e.grant == witness.first_grant) chain.add(i, weight::kAcquire);
   }
   return chain;
@@ -218,12 +217,14 @@ Explanation explain(const history::History& history, const check::CheckResult& c
     return explanation;
   }
 
-  // Without a witness, only the invariant and the class of overlap are known.
+  // Without a witness from this history, only the invariant and the class of overlap are known.
   const Invariant invariant = explanation.invariant = static_cast<Invariant>(chosen);
   const Explainer entry = explainer(invariant);
   if (entry.has_blame) explanation.blame = check_result.blame;
   explanation.blame_text = std::string(blame_text(explanation.blame));
-  if (check_result[invariant].witnesses.empty()) {
+  const auto is_unknown = [&](EventIndex index) { return index >= history.events.size(); };
+  if (check_result[invariant].witnesses.empty() ||
+      std::ranges::any_of(primary_witness(check_result, invariant).events, is_unknown)) {
     explanation.sentence = explanation.summary.headline =
         fmt::format("{} was violated", check::name(invariant));
     return explanation;

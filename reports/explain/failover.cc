@@ -13,10 +13,6 @@
 namespace holdfast::report {
 namespace {
 
-using history::Event;
-using history::Kind;
-using history::NodeId;
-
 // Returns the master that the promoted replica replaces, or 0 if it is unknown.
 NodeId master_before(const Record& record, EventIndex promoted) {
   // The replica's initial master is also the address of its replication group.

@@ -20,8 +20,6 @@ namespace {
 
 using check::Invariant;
 using check::Witness;
-using history::Event;
-using history::Kind;
 
 // Returns the name of the first grant's lock, or else of the witness's resource.
 std::string lock_name(const Record& record, const Witness& witness) {
@@ -39,7 +37,7 @@ std::string error_clause(const Record& record, EventIndex index) {
 
 // Formats a holder as "A (token 7, since 2.103 s)".
 std::string holder_text(const Record& record, history::ActorId actor, history::GrantId id,
-                        history::Nanos since) {
+                        Nanos since) {
   const Grant* grant = record.grant(id);
   const std::string client = record.actor(actor);
   if (grant != nullptr && grant->setup->has_readers) {
@@ -136,7 +134,7 @@ Summary overlap_summary(const Record& record, const Witness& witness, std::strin
                                    shared_resource(record, witness), listed(names), verb);
   }
 
-  summary.details = {"overlap " + span(witness.overlap.end - witness.overlap.begin)};
+  summary.details = {"overlap " + span(witness.overlap.length())};
   const LateWrite write = late_write(record, witness.first_grant, witness.second_grant);
   if (write.late != kNoEvent) summary.details.push_back(late_clause(record, write));
   return summary;
@@ -170,7 +168,7 @@ Summary summarize_quorum_backed(const Record& record, const Witness& witness) {
   const history::LockSetup& lock = *grant->setup;
   const EventIndex index = index_after(record, witness.overlap.begin);
   std::vector<std::string> missing;
-  for (const history::NodeId node : record.masters(lock, index)) {
+  for (const NodeId node : record.masters(lock, index)) {
     if (record.own_key_at(node, *grant, index) == nullptr) missing.push_back(record.node(node));
   }
 
@@ -233,12 +231,6 @@ Summary summarize_non_owner_write(const Record& record, const Witness& witness) 
       witness_event(record, witness, Kind::key_deleted, Kind::key_ttl_changed, Kind::key_set);
   const std::string writer = record.actor(witness.first_actor);
   std::string owner = record.actor(witness.second_actor);
-  if (change == kNoEvent) {
-    return {fmt::format("At {} {} modified the key {} on {}, owned by {}",
-                        seconds(witness.overlap.begin), writer, lock_name(record, witness),
-                        record.node(witness.node), owner)};
-  }
-
   const Event& e = record.event(change);
   std::string_view did = "changed the TTL of";
   if (e.is(Kind::key_deleted)) did = "deleted";
@@ -264,7 +256,6 @@ void trace_non_owner_write(Chain& chain, const Record& record, const Witness& wi
   const EventIndex change =
       witness_event(record, witness, Kind::key_deleted, Kind::key_ttl_changed, Kind::key_set);
   if (victim != nullptr) add_acquired(chain, record, *victim, weight::kAcquire);
-  if (change == kNoEvent) return;
   const Event& e = record.event(change);
   chain.culprit = suspect_write(record, change);
 
@@ -288,12 +279,12 @@ void trace_non_owner_write(Chain& chain, const Record& record, const Witness& wi
 // Lists when each server was due to expire the grant's key, as of `index`: ": n1 until 5.000 s, n2
 // until 5.100 s". Skips replicas and keys without a TTL. Returns "" if no key remains.
 std::string key_deadlines(const Record& record, const Grant& grant, EventIndex index) {
-  const std::vector<history::NodeId> masters = record.masters(*grant.setup, index);
+  const std::vector<NodeId> masters = record.masters(*grant.setup, index);
   std::string text;
   for (const StoredKey& key : record.keys) {
     // A live run records a key again when it promotes a replica, so only the latest one counts.
     if (key.grant != grant.index || &key != record.last_own_key(key.node, grant, index)) continue;
-    const history::Nanos deadline = record.deadline_before(key, index).deadline;
+    const Nanos deadline = record.deadline_before(key, index).deadline;
     if (deadline < 0 || !record.was_master(*grant.setup, key.node, index)) continue;
 
     text += fmt::format("{} {} until {}{}", text.empty() ? ":" : ",", record.node(key.node),
@@ -312,11 +303,6 @@ Summary summarize_validity(const Record& record, const Witness& witness) {
   if (witness.clause == Clause::granted_after_expiry) {
     return {fmt::format("At {} {} was granted {} with a deadline that had already passed",
                         seconds(witness.overlap.begin), client, lock)};
-  }
-  if (computed == kNoEvent) {
-    return {fmt::format(
-        "At {} {} was granted a lease on {} that outlasts its key on a quorum of servers",
-        seconds(witness.overlap.begin), client, lock)};
   }
 
   const Event& e = record.event(computed);
@@ -435,12 +421,11 @@ Summary summarize_zombie_renewal(const Record& record, const Witness& witness) {
   if (ending.empty()) ending = "its lease had ended at " + seconds(witness.first.end);
 
   // The renewal was either sent too late, or it executed too late on a server.
-  const EventIndex renewal =
-      witness_event(record, witness, Kind::renewal_sent, Kind::key_ttl_changed, Kind::key_set);
-  const bool executed = renewal != kNoEvent && record.event(renewal).changes_key();
-  const history::Nanos at = renewal == kNoEvent ? witness.overlap.begin : record.event(renewal).at;
-  return {fmt::format("At {} {} {} {}, although {}", seconds(at), record.actor(witness.first_actor),
-                      executed ? "still changed the key" : "sent a renewal of",
+  const Event& renewal = record.event(
+      witness_event(record, witness, Kind::renewal_sent, Kind::key_ttl_changed, Kind::key_set));
+  return {fmt::format("At {} {} {} {}, although {}", seconds(renewal.at),
+                      record.actor(witness.first_actor),
+                      renewal.changes_key() ? "still changed the key" : "sent a renewal of",
                       lock_name(record, witness), ending)};
 }
 
@@ -458,8 +443,8 @@ std::vector<std::string> failed_contenders(const Record& record, check::LockInde
 
 // Names the lock's masters that the waiter lacked during `time`, if it has several. May return "".
 std::string missing_servers(const Record& record, const Grant& waiter, check::Interval time) {
-  std::vector<history::NodeId> missing = waiter.setup->nodes;
-  std::erase_if(missing, [&](history::NodeId node) {
+  std::vector<NodeId> missing = waiter.setup->nodes;
+  std::erase_if(missing, [&](NodeId node) {
     return std::ranges::none_of(record.contract_input.faults, [&](const contract::Fault& fault) {
       return fault.node == node && fault.touches(time) && !fault.is(contract::Fault::Type::drift);
     });
@@ -504,10 +489,9 @@ void trace_failed_hold(Chain& chain, const Record& record, const Witness& witnes
 void trace_stall(Chain& chain, const Record& record, const Witness& witness) {
   const Grant* grant = record.grant(witness.first_grant);
   if (grant == nullptr) return;
-  const history::Nanos returned = grant->time_of(grant->returned, record.end);
+  const Nanos returned = grant->time_of(grant->returned, record.end);
   const bool is_acquire = returned >= witness.overlap.begin;
-  const history::Nanos end =
-      is_acquire ? std::min(witness.overlap.end, returned) : witness.overlap.end;
+  const Nanos end = is_acquire ? std::min(witness.overlap.end, returned) : witness.overlap.end;
 
   // The command that ends a stall may be sent in its last instant.
   chain.waiter = {grant, end - 1};
@@ -539,7 +523,7 @@ Summary summarize_progress(const Record& record, const Witness& witness) {
   Summary summary{
       fmt::format("From {} to {} {} waited {} for {} and no client acquired it, although {}",
                   seconds(wait.begin), seconds(wait.end), record.actor(witness.first_actor),
-                  span(wait.end - wait.begin), lock_name(record, witness),
+                  span(wait.length()), lock_name(record, witness),
                   is_semaphore ? "not all permits were held" : "no lease was valid")};
   if (grant == nullptr) return summary;
   const bool has_failed = witness.clause != Clause::stalled_waiter && !grant->acquired &&
@@ -555,7 +539,7 @@ Summary summarize_progress(const Record& record, const Witness& witness) {
   const EventIndex end = index_after(record, wait.end - 1);
   std::vector<std::string> blocked, restarted;
   const StoredKey* blocker = nullptr;
-  for (const history::NodeId node : record.masters(lock, end)) {
+  for (const NodeId node : record.masters(lock, end)) {
     const StoredKey* key = record.held_at(node, grant->resource, end);
     // While votes are split, a key from after the start of the wait is just another short-lived
     // vote.
@@ -655,25 +639,21 @@ Summary summarize_request_rate(const Record& record, const Witness& witness) {
                       lock_name(record, witness), record.node(witness.node))};
 }
 
-std::string with_token(const Record& record, const Grant* grant, history::ActorId actor) {
-  return fmt::format("{} had token {}", record.actor(actor),
-                     grant == nullptr ? 0 : grant->fencing_token);
-}
-
 // Describes two grants with the same fencing token, or whose tokens are in the wrong order.
 Summary summarize_token_order(const Record& record, const Witness& witness) {
-  const Grant* first = record.grant(witness.first_grant);
-  const Grant* second = record.grant(witness.second_grant);
+  const std::int64_t first = record.grant(witness.first_grant)->fencing_token;
+  const std::int64_t second = record.grant(witness.second_grant)->fencing_token;
+  const std::string earlier = record.actor(witness.first_actor);
+  const std::string later = record.actor(witness.second_actor);
   const std::string lock = lock_name(record, witness);
 
-  if (first != nullptr && second != nullptr && first->fencing_token == second->fencing_token) {
-    return {fmt::format("{} and {} both got fencing token {} for {}",
-                        record.actor(witness.first_actor), record.actor(witness.second_actor),
-                        first->fencing_token, lock)};
+  if (first == second) {
+    return {fmt::format("{} and {} both got fencing token {} for {}", earlier, later, first, lock)};
   }
-  return {fmt::format("{} for {}, and then {}: a later grant did not get a higher fencing token",
-                      with_token(record, first, witness.first_actor), lock,
-                      with_token(record, second, witness.second_actor))};
+  return {
+      fmt::format("{} had token {} for {}, and then {} had token {}: a later grant did not get a "
+                  "higher fencing token",
+                  earlier, first, lock, later, second)};
 }
 
 // Describes an acquire or a release that returned an untrue result, and quotes that result.
@@ -682,10 +662,6 @@ Summary summarize_truthful_outcome(const Record& record, const Witness& witness)
   const std::string lock = lock_name(record, witness);
   const EventIndex returned =
       witness_event(record, witness, Kind::release_returned, Kind::acquire_returned);
-  if (returned == kNoEvent) {
-    return {fmt::format("{} received an incorrect result for {}", client, lock)};
-  }
-
   const Event& event = record.event(returned);
   const bool release = event.kind == Kind::release_returned;
   return {fmt::format(
@@ -752,7 +728,7 @@ Summary summarize_oversold(const Record& record, const Witness& witness) {
 // Returns the value of the account after its last accepted write.
 std::int64_t balance(const Record& record, const history::Workload& account) {
   std::int64_t value = account.start;
-  for (const history::Event& e : record.history.events) {
+  for (const Event& e : record.history.events) {
     const bool written = e.kind == Kind::access_executed && e.is_accepted_write();
     if (written && e.resource == account.resource) value = e.value();
   }
@@ -802,16 +778,8 @@ Summary summarize_runs_once(const Record& record, const Witness& witness) {
         record.actor(witness.first_actor), seconds(witness.overlap.begin))};
   }
 
-  const auto run =
-      std::find_if(witness.events.begin(), witness.events.end(), [&](EventIndex index) {
-        return index < events.size() && events[index].kind == Kind::access_executed;
-      });
-  if (run == witness.events.end()) {
-    return {fmt::format("{} was run again at {}", record.resource(witness.resource),
-                        seconds(witness.overlap.begin))};
-  }
-
-  const history::Event& first = record.event(*run);
+  const auto is_access = [&](EventIndex index) { return events[index].is(Kind::access_executed); };
+  const Event& first = events[*std::ranges::find_if(witness.events, is_access)];
   return {fmt::format("{} was run at {} by {}, and again at {} by {}",
                       record.resource(witness.resource), seconds(first.at),
                       record.actor(first.actor), seconds(witness.overlap.begin),
@@ -822,7 +790,6 @@ Summary summarize_runs_once(const Record& record, const Witness& witness) {
 Summary summarize_application(const Record& record, const Witness& witness) {
   const EventIndex index = witness_event(record, witness, Kind::check_returned, Kind::client_done,
                                          Kind::work_stopped, Kind::pattern_seen);
-  if (index == kNoEvent) return {"The application went wrong"};
 
   const Event& event = record.event(index);
   const std::string at = seconds(event.at), copy = record.actor(event.actor);

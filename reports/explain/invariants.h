@@ -18,7 +18,8 @@ struct HighlightedLanes {
 };
 
 struct Explainer {
-  // Describes the violation in one sentence.
+  // Describes the violation in one sentence. The witness must have the events that the invariant's
+  // check adds.
   Summary (*summarize)(const Record&, const check::Witness&) = nullptr;
   std::vector<Tracer> tracers = {};
   HighlightedLanes lanes = {};

@@ -16,10 +16,6 @@
 namespace holdfast::report {
 namespace {
 
-using history::Event;
-using history::Kind;
-using history::NodeId;
-
 // Returns true if the owner sent a renewal between the events `from` and `to`, whether or not it
 // succeeded.
 bool tried_to_renew(const Record& record, const Grant& grant, EventIndex from, EventIndex to) {
@@ -52,7 +48,7 @@ struct KeyLoss {
   std::vector<NodeId> nodes = {};
 };
 
-constexpr history::Nanos kSameLossWindow = 100'000'000;  // Key losses within 100 ms are grouped.
+constexpr Nanos kSameLossWindow = 100'000'000;  // Key losses within 100 ms are grouped.
 
 // Returns true if `key` was lost as those of `loss` were. Null stands for a key that was never set.
 bool is_same_loss(const Record& record, const KeyLoss& loss, const StoredKey* key) {
@@ -75,7 +71,7 @@ EventIndex restart_after_deadline(const Record& record, const StoredKey& key, Ev
     return kNoEvent;
   }
   const EventIndex restart = record.next({Kind::node_started, 0, key.node}, removed);
-  const history::Nanos deadline = record.key_spans[key.last_span].deadline;
+  const Nanos deadline = record.key_spans[key.last_span].deadline;
   const bool was_down = record.history.setup.world != history::World::live && restart < index;
   return was_down && deadline >= 0 && deadline <= record.event(restart).at ? restart : kNoEvent;
 }
@@ -137,20 +133,20 @@ Diagnosis why_expired(const Chain& chain, const Record& record, const Grant& gra
 
 // Returns how long before the end of its TTL the key expired, or 0 if ordinary clocks differ as
 // much.
-history::Nanos expired_early(const Record& record, const Grant& grant, const KeyLoss& loss) {
+Nanos expired_early(const Record& record, const Grant& grant, const KeyLoss& loss) {
   const KeySpan& last = record.key_spans[loss.keys.front()->last_span];
   // A replica may only have missed the last renewal.
   const bool is_copy = record.event(last.opened).actor == 0;
   if (is_copy && wrong_clock(record.contract_input, last.to, check::kRounding) == Excuse::none)
     return 0;
 
-  const history::Nanos early = shortfall_of(record, grant, last, record.event(loss.event).at);
+  const Nanos early = shortfall_of(record, grant, last, record.event(loss.event).at);
   return early > check::harmless_drift(grant.lease) / 2 + check::kRounding ? early : 0;
 }
 
 // Returns the last pause of the key's owner between its last write of the key and the key's expiry.
 EventIndex pause_before_expiry(const Record& record, const Grant& grant, const KeyLoss& loss) {
-  const history::Nanos written = record.key_spans[loss.keys.front()->last_span].from;
+  const Nanos written = record.key_spans[loss.keys.front()->last_span].from;
   for (const EventIndex index : record.disruptions | std::views::reverse) {
     const Event& event = record.event(index);
     if (index > loss.event || !event.is(Kind::process_paused) || event.actor != grant.actor)

@@ -3,9 +3,6 @@
 namespace holdfast::report {
 namespace {
 
-using history::Event;
-using history::Kind;
-
 // Returns true if the event tells the application that it has lost the lock.
 bool reveals_loss(const Event& e) {
   if (e.kind == Kind::held_returned) return !e.held();
@@ -28,7 +25,7 @@ bool was_refused(const Record& record, EventIndex written) {
 // further access, and left its critical section at once.
 bool left_immediately(const Record& record, const Grant& grant, EventIndex resumed) {
   // On a busy host, a resumed process needs some time to notice the loss.
-  constexpr history::Nanos kReactionTime = 250'000'000;
+  constexpr Nanos kReactionTime = 250'000'000;
   if (grant.section_end == kNoEvent) return false;
   if (record.event(grant.section_end).at - record.event(resumed).at > kReactionTime) return false;
 

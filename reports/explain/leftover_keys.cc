@@ -10,9 +10,6 @@
 namespace holdfast::report {
 namespace {
 
-using history::Event;
-using history::Kind;
-
 std::string excess_text(const Record& record, const KeySpan& set) {
   return fmt::format("a TTL of {}, although the lease is {}", span(set.deadline - set.from),
                      span(record.grants[set.grant].lease));
@@ -54,7 +51,7 @@ void add_foreign_extension(Chain& chain, const Record& record, const StoredKey& 
 }
 
 // Points to the faulty command, unless that is the one behind the chain's decisive step.
-void blame_command(Chain& chain, const Record& record, const StoredKey& key, history::Nanos until) {
+void blame_command(Chain& chain, const Record& record, const StoredKey& key, Nanos until) {
   // A key that was loaded or replicated goes back to an earlier one with the same token.
   EventIndex origin = key.set.event;
   for (const StoredKey& one : record.keys) {
@@ -78,8 +75,7 @@ void blame_command(Chain& chain, const Record& record, const StoredKey& key, his
 
 // Explains a key that still existed at the time `until`: how it was set, and why nothing had
 // removed it.
-void add_leftover_key(Chain& chain, const Record& record, const StoredKey& key,
-                      history::Nanos until) {
+void add_leftover_key(Chain& chain, const Record& record, const StoredKey& key, Nanos until) {
   const EventIndex end = index_after(record, until);
   const std::string node = record.node(key.node);
   const std::string client = record.actor(key.setter);
@@ -93,7 +89,7 @@ void add_leftover_key(Chain& chain, const Record& record, const StoredKey& key,
 
   // Add the creation of the key. If only a later command added the TTL, mention no expiry.
   const bool expires = record.has_ttl(key);
-  const history::Nanos first_deadline = record.deadlines(key).front().deadline;
+  const Nanos first_deadline = record.deadlines(key).front().deadline;
   std::string expiry = expires ? "" : ", without TTL";
   if (first_deadline >= 0) expiry = ", to expire at " + seconds(first_deadline);
   const char* verb = record.event(key.set.event).actor != 0 ? "stored" : "loaded or replicated";
@@ -170,7 +166,7 @@ void trace_leftover_keys(Chain& chain, const Record& record, const check::Witnes
   // A leak names one node and begins when the key is overdue. A blocked waiter names no node, and
   // the keys that count are those that are still there at the end of its wait.
   const bool is_leak = witness.node != 0;
-  const history::Nanos until = is_leak ? witness.overlap.begin : witness.overlap.end - 1;
+  const Nanos until = is_leak ? witness.overlap.begin : witness.overlap.end - 1;
   for (const history::NodeSetup& node : record.history.setup.nodes) {
     if (is_leak && node.node != witness.node) continue;
     for (const StoredKey* key : record.keys_at(node.node, lock, index_after(record, until))) {

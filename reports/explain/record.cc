@@ -7,9 +7,6 @@
 
 namespace holdfast::report {
 
-using history::Event;
-using history::Kind;
-
 Record::Record(const history::History& from)
     : Timeline(check::TimelineBuilder().build(from)), history(from) {
   read_contract_input(history, *this, contract_input);
@@ -70,9 +67,8 @@ const history::LockSetup* Record::lock(history::ResourceId resource) const {
 
 // Replays the failovers and slot migrations. An address is the fixed name of a replication group,
 // and nodes[at] is the current master of addresses[at].
-std::vector<history::NodeId> Record::masters(const history::LockSetup& lock,
-                                             EventIndex index) const {
-  std::vector<history::NodeId> nodes = lock.nodes, addresses = lock.nodes;
+std::vector<NodeId> Record::masters(const history::LockSetup& lock, EventIndex index) const {
+  std::vector<NodeId> nodes = lock.nodes, addresses = lock.nodes;
   for (const EventIndex i : master_changes_) {
     if (i >= index) break;
     const Event& e = event(i);
@@ -86,14 +82,13 @@ std::vector<history::NodeId> Record::masters(const history::LockSetup& lock,
   return nodes;
 }
 
-bool Record::was_master(const history::LockSetup& lock, history::NodeId node,
-                        EventIndex index) const {
+bool Record::was_master(const history::LockSetup& lock, NodeId node, EventIndex index) const {
   if (contains(lock.nodes, node) || contains(masters(lock, index), node)) return true;
   const EventIndex changed = previous({Kind::master_changed, 0, node}, index);
   return changed != kNoEvent && contains(lock.nodes, event(changed).address());
 }
 
-std::vector<const StoredKey*> Record::keys_at(history::NodeId node, history::ResourceId lock,
+std::vector<const StoredKey*> Record::keys_at(NodeId node, history::ResourceId lock,
                                               EventIndex index) const {
   std::vector<const StoredKey*> found;
   for (int entry = 0; entry <= last_entry_; ++entry) {
@@ -114,22 +109,19 @@ const StoredKey* Record::changed_by(EventIndex index) const {
   return nullptr;
 }
 
-const StoredKey* Record::held_at(history::NodeId node, history::ResourceId lock,
-                                 EventIndex index) const {
+const StoredKey* Record::held_at(NodeId node, history::ResourceId lock, EventIndex index) const {
   const std::vector<const StoredKey*> found = keys_at(node, lock, index);
   return found.empty() ? nullptr : found.front();
 }
 
-const StoredKey* Record::own_key_at(history::NodeId node, const Grant& grant,
-                                    EventIndex index) const {
+const StoredKey* Record::own_key_at(NodeId node, const Grant& grant, EventIndex index) const {
   for (const StoredKey* key : keys_at(node, grant.resource, index)) {
     if (key->grant == grant.index) return key;
   }
   return nullptr;
 }
 
-const StoredKey* Record::last_own_key(history::NodeId node, const Grant& grant,
-                                      EventIndex index) const {
+const StoredKey* Record::last_own_key(NodeId node, const Grant& grant, EventIndex index) const {
   const StoredKey* found = nullptr;
   for (const StoredKey& key : keys) {
     if (key.node == node && key.grant == grant.index && key.set.event < index) found = &key;
@@ -149,7 +141,7 @@ std::vector<const Grant*> holders_of(const Record& record, const check::Witness&
   return holders;
 }
 
-EventIndex index_after(const Record& record, history::Nanos at) {
+EventIndex index_after(const Record& record, Nanos at) {
   const auto& events = record.history.events;
   return static_cast<EventIndex>(std::ranges::upper_bound(events, at, {}, &Event::at) -
                                  events.begin());

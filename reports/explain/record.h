@@ -26,6 +26,10 @@ using check::Grant;
 using check::KeySpan;
 using check::kNoEvent;
 using check::StoredKey;
+using history::Event;
+using history::Kind;
+using history::Nanos;
+using history::NodeId;
 
 template <typename T>
 bool contains(const std::vector<T>& values, const T& value) {

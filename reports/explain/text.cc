@@ -28,8 +28,8 @@ constexpr std::array<std::string_view, 4> kReleaseOutcomes = {"released", "alrea
                                                               "not_owner", "unknown"};
 constexpr std::array<std::string_view, 5> kLossReasons = {"expired", "stolen", "quorum_lost",
                                                           "max_hold", "released"};
-constexpr std::array<std::string_view, 7> kDropCauses = {
-    "", "a flush", "an eviction", "a crash", "a resync", "a failover", "an operator's delete"};
+constexpr std::array<std::string_view, 6> kDropCauses = {"",        "a flush",  "an eviction",
+                                                         "a crash", "a resync", "a failover"};
 
 }  // namespace
 

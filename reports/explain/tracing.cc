@@ -16,9 +16,6 @@ namespace holdfast::report {
 namespace {
 
 using check::Witness;
-using history::Event;
-using history::Kind;
-using history::NodeId;
 
 // Returns the masters that had stored the grant's token when the acquire returned.
 std::vector<NodeId> voters(const Record& record, const Grant& grant) {
@@ -45,7 +42,7 @@ std::string acquired_text(const Record& record, const Grant& grant) {
 
 // Returns true if the lease did not end at `until`, because it was lost earlier or the owner's
 // clock drifted.
-bool lease_end_changed(const Record& record, const Grant& grant, history::Nanos until) {
+bool lease_end_changed(const Record& record, const Grant& grant, Nanos until) {
   for (EventIndex i = grant.returned.event; i < record.history.events.size(); ++i) {
     const Event& e = record.event(i);
     if (e.at >= until) break;
@@ -77,7 +74,7 @@ void add_aftermath(Chain& chain, const Record& record, const Grant& first, const
   for (EventIndex i = second.returned.event; i < end && i < record.history.events.size(); ++i) {
     const Event& e = record.event(i);
     if (!e.is(Kind::process_resumed) || e.actor != first.actor) continue;
-    constexpr history::Nanos kAtOnce = 5'000'000;  // Time to notice a loss, but not to work.
+    constexpr Nanos kAtOnce = 5'000'000;  // Time to notice a loss, but not to work.
     const bool left = first.section_end != kNoEvent &&
                       record.event(first.section_end).is(Kind::section_left) &&
                       record.event(first.section_end).at - e.at < kAtOnce;
@@ -222,7 +219,7 @@ void add_shared_holders(Chain& chain, const Record& record, const Witness& witne
 }  // namespace
 
 EventIndex recent_restart(const Record& record, const history::LockSetup& lock, NodeId node,
-                          history::Nanos now) {
+                          Nanos now) {
   const EventIndex start = record.previous({Kind::node_started, 0, node}, index_after(record, now));
   if (start == kNoEvent || record.event(start).incarnation() <= 1) return kNoEvent;
   return now - record.event(start).at < lock.restart_delay ? start : kNoEvent;
@@ -236,7 +233,7 @@ EventIndex violation_index(const Record& record, const Witness& witness) {
   return index;
 }
 
-std::string ending_text(const Grant& grant, history::Nanos at) {
+std::string ending_text(const Grant& grant, Nanos at) {
   const auto is_past = [at](const check::Moment& one) { return one.happened() && one.at <= at; };
   if (is_past(grant.release_called)) {
     return "it had begun to release it at " + seconds(grant.release_called.at);
@@ -255,7 +252,7 @@ void add_acquired(Chain& chain, const Record& record, const Grant& grant, int we
   // Show the end of the lease as the client last computed it, if the history records that.
   std::string text = acquired_text(record, grant);
   const bool renewed = grant.renewed_until >= 0;
-  const history::Nanos until = renewed ? grant.renewed_until : grant.acquired_until;
+  const Nanos until = renewed ? grant.renewed_until : grant.acquired_until;
   if (until >= 0) {
     text += fmt::format("; {}its lease {} until {}", renewed ? "after renewal, " : "",
                         lease_end_changed(record, grant, until) ? "was due to last" : "was valid",

@@ -123,7 +123,7 @@ enum class ReleaseOutcome : std::uint8_t { released, already_expired, not_owner,
 enum class LossReason : std::uint8_t { expired, stolen, quorum_lost, max_hold, released };
 
 enum class AccessOutcome : std::int8_t { unknown = -1, refused = 0, accepted = 1 };
-enum class DropCause : std::uint8_t { none, flush, evict, restart, resync, failover, operator_del };
+enum class DropCause : std::uint8_t { none, flush, evict, restart, resync, failover };
 enum class LinkFailure : std::uint8_t { none, hold, refuse, reset };
 // What a client was doing with a lock when it sent a command.
 enum class Call : std::uint8_t {

@@ -92,7 +92,6 @@ std::vector<std::string> key_patterns(std::string_view stored_at) {
 void History::clear_run() {
   events.clear();
   messages.clear();
-  messages_until = -1;
   notes.resize(1);
   fingerprint = 0;
   kernel_events = 0;

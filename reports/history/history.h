@@ -81,7 +81,6 @@ struct LockClaims {
   bool records_crashes = false;  // The history shows if an uncaught error ends the process.
 
   // Each of these holds under every fault, unless it names one.
-  bool bounds_calls = false;          // A call returns within its time bound.
   bool answers_held = false;          // held() is false once the lease has ended.
   bool cleans_up = false;             // The key of a failed request is removed before its TTL ends.
   bool survives_clock_steps = false;  // A step of the client's wall clock does no harm.
@@ -192,7 +191,6 @@ struct Setup {
   std::vector<Workload> workloads;
   std::vector<ActorId> clients;  // In the order of the scenario file.
   std::vector<Caller> callers = {};
-  std::uint32_t fault_count = 0;
   std::vector<bool> fault_unconditional;  // For each fault, whether it must take effect.
   Nanos slack = 0;                        // The tolerance that live runs add to time bounds.
   // True if network latency alone cannot cause a timeout, so an uncontended acquire must succeed.
@@ -237,9 +235,8 @@ struct Setup {
   friend bool operator==(const Setup&, const Setup&) = default;
 };
 
-// A command, a reply or a replicated write. Timelines and explanations show messages. The checker
-// reads them only to see whether a driver tried to clean up. A live run has only the commands that
-// ran, without arrival or reply.
+// A command, a reply or a replicated write. Timelines and explanations show messages, but the
+// checker does not read them. A live run has only the commands that ran, without arrival or reply.
 struct Message {
   Nanos sent = 0;
   Nanos arrived = -1;  // When it reached the host, or the replica applied it. -1 means never.
@@ -258,7 +255,6 @@ struct Message {
   std::vector<std::string> calls = {};  // What its script or transaction ran: "GET job -> nil".
   std::string reply = {};               // Empty if there was none.
   bool failed = false;                  // The reply is an error.
-  bool waits = false;                   // It is a WAIT or WAITAOF, whose reply may take long.
   friend bool operator==(const Message&, const Message&) = default;
 };
 
@@ -270,8 +266,6 @@ struct History {
   std::vector<Event> events;  // In chronological order.
   // By send time. Runs with drivers, live runs and replays for a report have them.
   std::vector<Message> messages = {};
-  // From the first of them until this time, no request of a client is missing. -1 if some may be.
-  Nanos messages_until = -1;
   std::uint64_t fingerprint = 0;  // A hash of the simulated run. 0 for live runs.
   std::uint64_t kernel_events = 0;
 

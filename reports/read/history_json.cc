@@ -23,12 +23,14 @@ constexpr int kHistoryVersion = 1;
 constexpr std::array kBeliefNames = {"not_checked", "ttl_from_send", "until_release",
                                      "ttl_from_reply", "handle"};
 
+// Earlier releases wrote these fields. The reader ignores them.
+constexpr std::array kRetiredFields = {"bounds_calls", "fault_count", "messages_until", "waits"};
+
 constexpr auto kClaimFields = [](auto& io, auto& claims) {
   io.word("belief", claims.claim, kBeliefNames);
   io.word("waiting", claims.waiting, history::kWaitingNames);
   io.field("records_requests", claims.records_requests);
   io.field("records_crashes", claims.records_crashes);
-  io.field("bounds_calls", claims.bounds_calls);
   io.field("answers_held", claims.answers_held);
   io.field("cleans_up", claims.cleans_up);
   io.field("survives_clock_steps", claims.survives_clock_steps);
@@ -103,7 +105,6 @@ constexpr auto kSetupFields = [](auto& io, auto& setup) {
     inner.field("description", driver.description);
   });
   io.optional("application", setup.application);
-  io.field("fault_count", setup.fault_count);
   io.field("unconditional", setup.fault_unconditional);
   io.object("evidence", setup.evidence, [](auto& inner, auto& evidence) {
     inner.field("server_keys", evidence.server_keys);
@@ -147,9 +148,7 @@ constexpr auto kHeaderFields = [](auto& io, auto& history) {
     inner.optional("calls", message.calls);
     inner.optional("result", message.reply);
     inner.optional("failed", message.failed);
-    inner.optional("waits", message.waits);
   });
-  io.optional("messages_until", history.messages_until, Nanos{-1});
 };
 
 constexpr auto kEventFields = [](auto& io, auto& event) {
@@ -180,7 +179,8 @@ struct FieldReader {
     known.reserve(json.size());
     fields(*this, value);
     for (auto it = json.begin(); it != json.end(); ++it) {
-      if (std::ranges::count(known, it.key()) == 0) {
+      if (std::ranges::count(known, it.key()) == 0 &&
+          std::ranges::count(kRetiredFields, it.key()) == 0) {
         throw FormatError("unknown field \"{}\"", it.key());
       }
     }

@@ -19,10 +19,19 @@ namespace fs = std::filesystem;
 
 constexpr int kReportVersion = 1;
 
+std::string read_text(const Json& object, const char* key) {
+  return value_of<std::string>(required_field(object, key), key);
+}
+
+// Appends read(element) for each element of an array of objects, which may be missing.
+void read_list(const Json& object, const char* key, auto& to, auto read) {
+  if (!object.contains(key)) return;
+  for_each_object(object, key, [&](const Json& element) { to.push_back(read(element)); });
+}
+
 InvariantCount read_count(const Json& json) {
   InvariantCount count;
-  std::string name;
-  read_required(json, "invariant", name);
+  const std::string name = read_text(json, "invariant");
   const std::size_t invariant = check::find_invariant(name);
   if (invariant == check::kInvariants) throw FormatError("unknown invariant \"{}\"", name);
   count.invariant = static_cast<check::Invariant>(invariant);
@@ -40,8 +49,7 @@ InvariantCount read_count(const Json& json) {
 
 KindCount read_kind(const Json& json) {
   KindCount count;
-  std::string word;
-  read_required(json, "kind", word);
+  const std::string word = read_text(json, "kind");
   const auto blame = std::ranges::find(kBlamesBySeverity, std::string_view(word), blame_label);
   if (blame == kBlamesBySeverity.end()) throw FormatError("unknown kind \"{}\"", word);
   count.blame = *blame;
@@ -69,25 +77,17 @@ history::History read_history_file(const fs::path& path) {
 }
 
 TestedFix read_fix(const Json& json) {
-  TestedFix fix;
-  std::string outcome;
-  read_required(json, "name", fix.name);
-  read_required(json, "change", fix.change);
-  read_required(json, "outcome", outcome);
-  read_required(json, "detail", fix.detail);
-  fix.outcome = enum_of<FixOutcome>(outcome, kFixOutcomeNames, "outcome");
-  return fix;
+  return {.name = read_text(json, "name"),
+          .change = read_text(json, "change"),
+          .outcome = enum_of<FixOutcome>(read_text(json, "outcome"), kFixOutcomeNames, "outcome"),
+          .detail = read_text(json, "detail")};
 }
 
 LabelledCause read_label(const Json& json) {
-  LabelledCause cause;
-  std::string label;
-  read_required(json, "label", label);
-  read_required(json, "name", cause.name);
-  read_required(json, "reason", cause.reason);
-  read_required(json, "remedy", cause.remedy);
-  cause.label = enum_of<Label>(label, kLabelNames, "label");
-  return cause;
+  return {.label = enum_of<Label>(read_text(json, "label"), kLabelNames, "label"),
+          .name = read_text(json, "name"),
+          .reason = read_text(json, "reason"),
+          .remedy = read_text(json, "remedy")};
 }
 
 SourceLocation read_location(const Json& json) {
@@ -123,8 +123,7 @@ ViolationRun read_violation(const Json& json, const fs::path& dir) {
   read_required(json, "rerun_identical", run.rerun_identical);
   read_required(json, "page", run.html_path);
 
-  std::string history;
-  read_required(json, "history", history);
+  const std::string history = read_text(json, "history");
   if (history.empty() || fs::path(history).filename() != history) {
     throw FormatError("\"history\" is not the name of a file in this folder");
   }
@@ -139,13 +138,8 @@ ViolationRun read_violation(const Json& json, const fs::path& dir) {
     read_field(json, "redundant_faults", run.redundant_faults.emplace().faults);
     read_field(json, "redundant_clocks", run.redundant_faults->clocks);
   }
-  if (json.contains("fixes")) {
-    for_each_object(json, "fixes", [&](const Json& one) { run.fixes.push_back(read_fix(one)); });
-  }
-  if (json.contains("labels")) {
-    for_each_object(json, "labels",
-                    [&](const Json& one) { run.labels.push_back(read_label(one)); });
-  }
+  read_list(json, "fixes", run.fixes, read_fix);
+  read_list(json, "labels", run.labels, read_label);
   if (json.contains("location")) run.location = read_location(json["location"]);
   if (json.contains("requests")) {
     for_each_object(json, "requests", [&](const Json& one) {
@@ -156,10 +150,7 @@ ViolationRun read_violation(const Json& json, const fs::path& dir) {
       read_required(one, "is_faulty", step.is_faulty);
     });
   }
-  if (json.contains("output")) {
-    for_each_object(json, "output",
-                    [&](const Json& one) { run.output.push_back(read_output_line(one)); });
-  }
+  read_list(json, "output", run.output, read_output_line);
 
   const std::size_t invariant = check::find_invariant(focus);
   std::optional<check::Invariant> about;
@@ -171,15 +162,14 @@ ViolationRun read_violation(const Json& json, const fs::path& dir) {
 ScenarioResult read_scenario(const Json& json, const fs::path& dir) {
   ScenarioResult result;
   read_required(json, "name", result.name);
-  std::string world;
-  read_required(json, "world", world);
+  const std::string world = read_text(json, "world");
   result.world = enum_of<history::World>(world, history::kWorldNames, "world");
   read_field(json, "server", result.server);
   read_required(json, "description", result.description);
   read_required(json, "file", result.file);
   read_field(json, "source", result.source);
   read_required(json, "met", result.met);
-  if (json.contains("starved")) read_required(json, "starved", result.starved);
+  read_field(json, "starved", result.starved);
   read_field(json, "interrupted", result.interrupted);
   read_required(json, "expectation", result.expectation_text);
   read_required(json, "verdict", result.verdict_text);

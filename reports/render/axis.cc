@@ -17,11 +17,7 @@ std::vector<Interval> idle_gaps(Interval shown, const std::vector<Nanos>& intere
     last = std::max(last, at);
   }
   if (shown.end > last) gaps.push_back({last, shown.end});
-  std::sort(gaps.begin(), gaps.end(), [](const Interval& a, const Interval& b) {
-    const Nanos length_a = a.end - a.begin;
-    const Nanos length_b = b.end - b.begin;
-    return length_a != length_b ? length_a > length_b : a.begin < b.begin;
-  });
+  std::ranges::sort(gaps, {}, [](Interval gap) { return std::pair(-gap.length(), gap.begin); });
   return gaps;
 }
 
@@ -35,7 +31,7 @@ struct Cuts {
 
 // Returns how much of `important` lies outside the `count` longest gaps.
 Nanos uncut(Interval important, const std::vector<Interval>& gaps, std::size_t count) {
-  Nanos length = important.end - important.begin;
+  Nanos length = important.length();
   for (std::size_t i = 0; i < count; ++i) {
     const Nanos from = std::max(gaps[i].begin, important.begin);
     const Nanos to = std::min(gaps[i].end, important.end);
@@ -50,13 +46,13 @@ bool cut(Nanos total, const std::vector<Interval>& gaps, Interval important, std
   cuts = {count, 0, std::max<Nanos>(total, 1)};
   if (count == 0) return true;
   Nanos rest = total;
-  for (std::size_t i = 0; i < count; ++i) rest -= gaps[i].end - gaps[i].begin;
+  for (std::size_t i = 0; i < count; ++i) rest -= gaps[i].length();
   const auto sides = static_cast<Nanos>(2 * count);
   // Keep at least 1/25 of the width on each side of a break. Keep more as long as `important` still
   // gets 1/10 of the width.
   const Nanos least = rest / (25 - sides);
   const Nanos room = (10 * uncut(important, gaps, count) - rest) / sides;
-  const Nanos most = (gaps[count - 1].end - gaps[count - 1].begin) / 6;
+  const Nanos most = gaps[count - 1].length() / 6;
   if (most == 0 || least > most) return false;
   cuts.kept = std::clamp(room, least, most);
   cuts.visible = std::max<Nanos>(rest + sides * cuts.kept, 1);
@@ -71,10 +67,9 @@ Cuts choose(Nanos total, const std::vector<Interval>& gaps, Interval important) 
     Cuts cuts;
     if (!cut(total, gaps, important, count, cuts)) break;
     best = cuts;
-    const Nanos longest = count < gaps.size() ? gaps[count].end - gaps[count].begin : 0;
-    const bool cut_inside = uncut(important, gaps, count) < important.end - important.begin;
-    const bool seen =
-        important.empty() || cut_inside || (important.end - important.begin) >= cuts.visible / 16;
+    const Nanos longest = count < gaps.size() ? gaps[count].length() : 0;
+    const bool cut_inside = uncut(important, gaps, count) < important.length();
+    const bool seen = important.empty() || cut_inside || important.length() >= cuts.visible / 16;
     if (seen && longest <= cuts.visible / 3 * 2) break;
   }
   return best;
@@ -83,14 +78,12 @@ Cuts choose(Nanos total, const std::vector<Interval>& gaps, Interval important) 
 }  // namespace
 
 Axis::Axis(Interval shown, const std::vector<Nanos>& interest, Interval important, Tenths left,
-           Tenths right)
-    : left_(left), right_(right) {
-  const Nanos total = std::max<Nanos>(shown.end - shown.begin, 1);
+           Tenths right) {
+  const Nanos total = std::max<Nanos>(shown.length(), 1);
   std::vector<Interval> gaps = idle_gaps(shown, interest);
   const Cuts cuts = choose(total, gaps, important);
   gaps.resize(cuts.count);
-  std::sort(gaps.begin(), gaps.end(),
-            [](const Interval& a, const Interval& b) { return a.begin < b.begin; });
+  std::ranges::sort(gaps, {}, &Interval::begin);
   visible_ = cuts.visible;
   drawn_ = right - left - kBreakWidth * static_cast<Tenths>(gaps.size());
 

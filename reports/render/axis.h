@@ -32,9 +32,6 @@ class Axis {
   // Returns the position of a time, clamped to the axis.
   Tenths x(history::Nanos at) const;
   const std::vector<Piece>& pieces() const { return pieces_; }
-  Tenths left() const { return left_; }
-  Tenths right() const { return right_; }
-  history::Nanos visible() const { return visible_; }  // The duration shown, without breaks.
   // Returns the shortest round duration that is drawn at least `width` wide.
   history::Nanos round_length(Tenths width) const;
   Tenths width_of(history::Nanos length) const;
@@ -43,8 +40,8 @@ class Axis {
 
  private:
   std::vector<Piece> pieces_;
-  Tenths left_ = 0, right_ = 0, drawn_ = 0;
-  history::Nanos visible_ = 1;
+  Tenths drawn_ = 0;            // The width without breaks.
+  history::Nanos visible_ = 1;  // The duration without breaks.
 };
 
 }  // namespace holdfast::report

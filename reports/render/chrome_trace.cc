@@ -1,10 +1,9 @@
-#include "reports/render/chrome_trace.h"
-
 #include <algorithm>
 #include <map>
 #include <nlohmann/json.hpp>
 #include <utility>
 
+#include "reports/render/formats.h"
 #include "reports/render/picture.h"
 
 namespace holdfast::report {
@@ -35,7 +34,7 @@ class ChromeTrace {
     event["name"] = shape.label.empty() ? shape.description : shape.label;
     event["cat"] = shape.classes();
     event["ts"] = static_cast<double>(shape.time.begin) / 1000;
-    event["dur"] = static_cast<double>(shape.time.end - shape.time.begin) / 1000;
+    event["dur"] = static_cast<double>(shape.time.length()) / 1000;
     event["tid"] = thread->id;
     event["args"]["details"] = shape.tooltip;
     add(lane, std::move(event));
@@ -46,7 +45,7 @@ class ChromeTrace {
  private:
   struct Thread {
     int id = 0;
-    history::Nanos busy_until = 0;
+    Nanos busy_until = 0;
   };
   std::map<std::pair<std::size_t, std::string_view>, std::vector<Thread>> threads_;
   int last_thread_ = 100'000;  // Thread ids must differ from process ids.

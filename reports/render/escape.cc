@@ -73,27 +73,15 @@ void each(std::string_view text, Put put) {
 }  // namespace
 
 std::string escape_markup(std::string_view text) {
+  constexpr std::string_view kSpecial = "&<>\"'";
+  constexpr std::string_view kEntities[] = {"&amp;", "&lt;", "&gt;", "&quot;", "&#39;"};
   std::string out;
   out.reserve(text.size());
-  each(text, [&out](std::string_view character, std::uint32_t point) {
-    switch (point) {
-      case '&':
-        out += "&amp;";
-        break;
-      case '<':
-        out += "&lt;";
-        break;
-      case '>':
-        out += "&gt;";
-        break;
-      case '"':
-        out += "&quot;";
-        break;
-      case '\'':
-        out += "&#39;";
-        break;
-      default:
-        out += allowed_in_xml(point) ? character : kReplacement;
+  each(text, [&](std::string_view character, std::uint32_t point) {
+    if (const std::size_t i = kSpecial.find(character.front()); i != kSpecial.npos) {
+      out += kEntities[i];
+    } else {
+      out += allowed_in_xml(point) ? character : kReplacement;
     }
   });
   return out;

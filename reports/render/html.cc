@@ -6,7 +6,6 @@
 #include "reports/explain/explain.h"
 #include "reports/render/html_parts.h"
 #include "reports/render/outcome.h"
-#include "reports/render/request_steps.h"
 #include "reports/text/plain_text.h"
 
 namespace holdfast::report {

@@ -1,8 +1,8 @@
 // The parts of a run's page.
 #pragma once
 
-#include "reports/render/excerpt.h"
 #include "reports/render/markup.h"
+#include "reports/render/outcome.h"
 #include "reports/render/picture.h"
 
 namespace holdfast::report {

@@ -11,10 +11,7 @@
 namespace holdfast::report {
 namespace {
 
-using history::Event;
 using history::History;
-using history::Kind;
-using history::Nanos;
 
 Html invariant_rows(const check::CheckResult& result) {
   Html out;
@@ -67,7 +64,7 @@ std::string ending(const Record& record, const StoredKey& stored) {
     case Kind::key_expired:
       return "expired";
     case Kind::key_deleted:
-      return e.actor == 0 ? "deleted" : "deleted by " + actor_name(record.history, e.actor);
+      return e.actor == 0 ? "deleted" : "deleted by " + record.actor(e.actor);
     case Kind::key_dropped:
       return fmt::format("lost due to {}", drop_cause_name(e.drop_cause()));
     default:
@@ -119,7 +116,7 @@ Html metric_rows(const Record& record, Nanos violation) {
 }
 
 // Describes the error that jumps and drift have accumulated in a server's clock by the time `at`.
-std::string clock_error(const History& history, history::NodeId node, Nanos at) {
+std::string clock_error(const History& history, NodeId node, Nanos at) {
   Nanos offset = 0;
   std::int64_t ppm = 0;
   for (const Event& e : history.events) {

@@ -9,8 +9,6 @@
 namespace holdfast::report {
 namespace {
 
-using history::Nanos;
-
 constexpr Tenths kPlotWidth = 10'000;
 
 double percent_of_plot(Tenths x) { return static_cast<double>(x) * 100 / kPlotWidth; }

@@ -1,15 +1,13 @@
-#include "reports/render/json.h"
-
 #include <fmt/format.h>
 
+#include <array>
 #include <nlohmann/json.hpp>
 
 #include "reports/explain/explain.h"
 #include "reports/explain/text.h"
 #include "reports/history/kind_names.h"
 #include "reports/metrics_timeline.h"
-#include "reports/render/escape.h"
-#include "reports/render/excerpt.h"
+#include "reports/render/formats.h"
 #include "reports/render/outcome.h"
 
 namespace holdfast::report {
@@ -22,10 +20,9 @@ OrderedJson interval(const check::Interval& interval) {
   return OrderedJson::array({interval.begin, interval.end});
 }
 
-template <typename Id>
-OrderedJson name_or_null(const history::Names& names, Id id) {
+OrderedJson name_or_null(const history::Names& names, std::uint32_t id) {
   if (id == 0 || id >= names.size()) return nullptr;
-  return valid_utf8(names[id]);
+  return names[id];
 }
 
 OrderedJson witness_json(const History& h, const check::Witness& w) {
@@ -43,41 +40,27 @@ OrderedJson witness_json(const History& h, const check::Witness& w) {
   return json;
 }
 
-std::string_view state_name(check::State state) {
-  switch (state) {
-    case check::State::held:
-      return "held";
-    case check::State::violated:
-      return "violated";
-    case check::State::not_checked:
-      return "not checked";
-  }
-  return "?";
-}
+constexpr std::array kStateNames = {"held", "violated", "not checked"};  // By check::State.
 
 OrderedJson check_result_json(const History& h, const check::CheckResult& check_result) {
   OrderedJson json;
   json["verdict"] = check::name(check_result.verdict);
   json["grants"] = check_result.grants;
   json["contended_grants"] = check_result.contended_grants;
-  OrderedJson findings = OrderedJson::object();
+  json["findings"] = OrderedJson::object();
   for (std::size_t i = 0; i < check::kInvariants; ++i) {
     const check::Finding& finding = check_result.findings[i];
     if (!finding.applies) continue;
-    OrderedJson one;
-    one["state"] = state_name(finding.state);
-    if (!finding.why.empty()) one["why"] = valid_utf8(finding.why);
-    OrderedJson witnesses = OrderedJson::array();
-    for (const check::Witness& w : finding.witnesses) witnesses.push_back(witness_json(h, w));
-    if (!witnesses.empty()) one["witnesses"] = std::move(witnesses);
-    findings[std::string(check::name(static_cast<check::Invariant>(i)))] = std::move(one);
+    OrderedJson& one = json["findings"][std::string(check::name(static_cast<check::Invariant>(i)))];
+    one["state"] = kStateNames[static_cast<std::size_t>(finding.state)];
+    if (!finding.why.empty()) one["why"] = finding.why;
+    for (const auto& w : finding.witnesses) one["witnesses"].push_back(witness_json(h, w));
   }
-  json["findings"] = std::move(findings);
   return json;
 }
 
 OrderedJson event_json(const History& h, EventIndex index) {
-  const history::Event& e = h.events[index];
+  const Event& e = h.events[index];
   OrderedJson json;
   json["index"] = index;
   json["at_ns"] = e.at;
@@ -90,14 +73,14 @@ OrderedJson event_json(const History& h, EventIndex index) {
   if (e.raw_a != 0) json["a"] = e.raw_a;
   if (e.raw_b != 0) json["b"] = e.raw_b;
   if (e.raw_flag != 0) json["flag"] = e.raw_flag;
-  json["text"] = valid_utf8(describe(h, e));
+  json["text"] = describe(h, e);
   return json;
 }
 
 OrderedJson cause_json(const CausalStep& cause) {
   OrderedJson json;
   json["at_ns"] = cause.at;
-  json["text"] = valid_utf8(cause.text);
+  json["text"] = cause.text;
   json["event"] = cause.event;
   if (cause.fault != 0) json["fault"] = cause.fault;
   return json;
@@ -105,23 +88,23 @@ OrderedJson cause_json(const CausalStep& cause) {
 
 OrderedJson explanation_json(const Explanation& why) {
   OrderedJson json;
-  json["sentence"] = valid_utf8(why.sentence);
+  json["sentence"] = why.sentence;
   json["invariant"] = check::name(why.invariant);
   json["definition"] = check::definition(why.invariant);
-  json["blame"] = valid_utf8(why.blame_text);
+  json["blame"] = why.blame_text;
   json["cause"] = info(why.diagnosis.topic()).name;
   json["call"] = name(why.diagnosis.call);
   json["causes"] = OrderedJson::array();
   for (const CausalStep& cause : why.causes) json["causes"].push_back(cause_json(cause));
   if (!why.other_faults.empty()) json["other_faults"] = why.other_faults;
-  if (!why.command.id.empty()) json["command"]["id"] = valid_utf8(why.command.id);
+  if (!why.command.id.empty()) json["command"]["id"] = why.command.id;
   for (const auto& [part, text] : why.command.rows()) {
-    json["command"]["rows"].push_back({{"part", part}, {"text", valid_utf8(text)}});
+    json["command"]["rows"].push_back({{"part", part}, {"text", text}});
   }
   json["also"] = OrderedJson::array();
   for (const Explanation::Also& also : why.also) {
     json["also"].push_back({{"invariant", check::name(also.invariant)},
-                            {"sentence", valid_utf8(also.sentence)},
+                            {"sentence", also.sentence},
                             {"cause", cause_json(also.cause)}});
   }
   return json;
@@ -148,10 +131,9 @@ OrderedJson location_json(const SourceLocation& location) {
                       {"is_users", location.is_users},
                       {"is_wait", location.is_wait},
                       {"first_line", location.first_line}};
-  for (const std::string& line : location.excerpt) json["excerpt"].push_back(valid_utf8(line));
+  for (const std::string& line : location.excerpt) json["excerpt"].push_back(line);
   for (const auto& [file, line, function] : location.stack) {
-    json["stack"].push_back(
-        {{"file", valid_utf8(file)}, {"line", line}, {"function", valid_utf8(function)}});
+    json["stack"].push_back({{"file", file}, {"line", line}, {"function", function}});
   }
   return json;
 }
@@ -160,10 +142,10 @@ OrderedJson violation_json(const ViolationRun& run) {
   OrderedJson json;
   json["seed"] = run.seed;
   json["fingerprint"] = fmt::format("{:016x}", run.history.fingerprint);
-  json["reproduce"] = valid_utf8(run.reproduce);
+  json["reproduce"] = run.reproduce;
   json["rerun_identical"] = run.rerun_identical;
-  json["page"] = valid_utf8(run.html_path);
-  json["history"] = valid_utf8(history_file(run));
+  json["page"] = run.html_path;
+  json["history"] = history_file(run);
   if (run.is_trace) json["chrome_trace"] = trace_file(run);
 
   if (run.redundant_faults) {
@@ -174,69 +156,65 @@ OrderedJson violation_json(const ViolationRun& run) {
     json["fixes"].push_back({{"name", fix.name},
                              {"change", fix.change},
                              {"outcome", name(fix.outcome)},
-                             {"detail", valid_utf8(fix.detail)}});
+                             {"detail", fix.detail}});
   }
 
   for (const LabelledCause& cause : run.labels) {
     json["labels"].push_back({{"label", name(cause.label)},
-                              {"name", valid_utf8(cause.name)},
-                              {"reason", valid_utf8(cause.reason)},
-                              {"remedy", valid_utf8(cause.remedy)}});
+                              {"name", cause.name},
+                              {"reason", cause.reason},
+                              {"remedy", cause.remedy}});
   }
 
   if (!run.location.stack.empty()) json["location"] = location_json(run.location);
   for (const RequestStep& step : run.location.steps) {
     json["requests"].push_back({{"at_ns", step.at},
-                                {"client", valid_utf8(step.client)},
+                                {"client", step.client},
                                 {"request", step.request},
-                                {"text", valid_utf8(step.text)},
-                                {"line", valid_utf8(step.line)},
+                                {"text", step.text},
+                                {"line", step.line},
                                 {"is_faulty", step.is_faulty}});
   }
   for (const auto& [at, client, text] : run.output) {
-    json["output"].push_back(
-        {{"at_ns", at}, {"client", valid_utf8(client)}, {"text", valid_utf8(text)}});
+    json["output"].push_back({{"at_ns", at}, {"client", client}, {"text", text}});
   }
 
   json["explanation"] = explanation_json(run.explanation);
   json["check_result"] = check_result_json(run.history, run.check_result);
-  OrderedJson faults = OrderedJson::array();
+  json["faults"] = OrderedJson::array();
   for (std::size_t i = 1; i < run.history.fault_text.size(); ++i) {
-    faults.push_back(valid_utf8(run.history.fault_text[i]));
+    json["faults"].push_back(run.history.fault_text[i]);
   }
-  json["faults"] = std::move(faults);
 
   json["metrics"] = OrderedJson::array();
   for (const MetricsBucket& bucket : metrics_timeline(Record(run.history))) {
     if (!bucket.empty()) json["metrics"].push_back(metrics_json(bucket));
   }
 
-  OrderedJson events = OrderedJson::array();
-  for (const EventIndex index : excerpt(run)) events.push_back(event_json(run.history, index));
   json["event_count"] = run.history.events.size();
-  json["events"] = std::move(events);
+  json["events"] = OrderedJson::array();
+  for (const EventIndex i : excerpt(run)) json["events"].push_back(event_json(run.history, i));
   return json;
 }
 
 OrderedJson scenario_json(const ScenarioResult& s) {
   OrderedJson json;
-  json["name"] = valid_utf8(s.name);
+  json["name"] = s.name;
   json["world"] = world_name(s.world);
-  if (!s.server.empty()) json["server"] = valid_utf8(s.server);
-  json["description"] = valid_utf8(s.description);
-  json["file"] = valid_utf8(s.file);
-  json["source"] = OrderedJson::array();
-  for (const std::string& source : s.source) json["source"].push_back(valid_utf8(source));
+  if (!s.server.empty()) json["server"] = s.server;
+  json["description"] = s.description;
+  json["file"] = s.file;
+  json["source"] = s.source;
 
   json["met"] = s.met;
   if (s.starved) json["starved"] = true;
   json["interrupted"] = s.interrupted;
-  json["expectation"] = valid_utf8(s.expectation_text);
-  json["verdict"] = valid_utf8(s.verdict_text);
-  json["not_met_reason"] = valid_utf8(s.not_met_reason);
-  json["vacuous_reason"] = valid_utf8(s.vacuous_reason);
-  json["environment_failure"] = valid_utf8(s.environment_failure);
-  json["retry_reason"] = valid_utf8(s.retry_reason);
+  json["expectation"] = s.expectation_text;
+  json["verdict"] = s.verdict_text;
+  json["not_met_reason"] = s.not_met_reason;
+  json["vacuous_reason"] = s.vacuous_reason;
+  json["environment_failure"] = s.environment_failure;
+  json["retry_reason"] = s.retry_reason;
 
   json["first_seed"] = s.first_seed;
   json["runs"] = s.runs;
@@ -249,22 +227,21 @@ OrderedJson scenario_json(const ScenarioResult& s) {
   json["contended_grants"] = s.contended_grants;
   json["kernel_events"] = s.kernel_events;
   json["seconds"] = s.seconds;
-  json["text"] = valid_utf8(s.text);
+  json["text"] = s.text;
 
   json["invariants"] = OrderedJson::array();
   for (const InvariantCount& count : s.invariants) {
-    OrderedJson one;
+    OrderedJson& one = json["invariants"].emplace_back();
     one["invariant"] = check::name(count.invariant);
-    one["expected"] = valid_utf8(count.expected);
+    one["expected"] = count.expected;
     one["met"] = count.met;
     one["held"] = count.held;
     one["violated"] = count.violated;
     one["not_checked"] = count.not_checked;
     if (!count.not_checked_reason.empty()) {
-      one["not_checked_reason"] = valid_utf8(count.not_checked_reason);
+      one["not_checked_reason"] = count.not_checked_reason;
     }
     if (count.first_violated_seed) one["first_violated_seed"] = *count.first_violated_seed;
-    json["invariants"].push_back(std::move(one));
   }
 
   json["kinds"] = OrderedJson::array();
@@ -286,14 +263,14 @@ OrderedJson scenario_json(const ScenarioResult& s) {
 std::string render_json(const Report& report) {
   OrderedJson json;
   json["holdfast_report"] = 1;
-  json["program_version"] = valid_utf8(report.program_version);
+  json["program_version"] = report.program_version;
   json["interrupted"] = report.interrupted;
   json["requested"] = report.requested;
   json["scenarios"] = OrderedJson::array();
   for (const ScenarioResult& scenario : report.scenarios) {
     json["scenarios"].push_back(scenario_json(scenario));
   }
-  return json.dump(1) + "\n";
+  return json.dump(1, ' ', false, OrderedJson::error_handler_t::replace) + "\n";
 }
 
 }  // namespace holdfast::report

@@ -1,5 +1,3 @@
-#include "reports/render/junit.h"
-
 #include <fmt/format.h>
 
 #include <algorithm>
@@ -7,6 +5,7 @@
 
 #include "reports/explain/explain.h"
 #include "reports/render/escape.h"
+#include "reports/render/formats.h"
 #include "reports/render/outcome.h"
 #include "reports/text/plain_text.h"
 

@@ -1,8 +1,7 @@
-#include "reports/render/markdown.h"
-
 #include <fmt/format.h>
 
 #include "reports/render/escape.h"
+#include "reports/render/formats.h"
 #include "reports/render/outcome.h"
 #include "reports/text/plain_text.h"
 

@@ -7,8 +7,9 @@
 #include <filesystem>
 #include <map>
 #include <tuple>
+#include <utility>
 
-#include "reports/render/request_steps.h"
+#include "reports/render/wrap.h"
 #include "reports/text/plain_text.h"
 
 namespace holdfast::report {
@@ -58,19 +59,14 @@ std::string full_verdict(const ScenarioResult& scenario) {
 }
 
 std::string headline(const Report& report) {
-  std::size_t met = 0;
-  std::size_t all = 0;
-  for (const ScenarioResult& scenario : report.scenarios) {
-    met += scenario.met ? 1 : 0;
-    all += scenario.interrupted ? 0 : 1;
-  }
+  const auto met = std::ranges::count(report.scenarios, true, &ScenarioResult::met);
+  const auto all = std::ranges::count(report.scenarios, false, &ScenarioResult::interrupted);
   return fmt::format("{} of {} expectations met", met, all);
 }
 
 std::string interruption(const Report& report) {
   if (!report.interrupted) return "";
-  const auto run = std::count_if(report.scenarios.begin(), report.scenarios.end(),
-                                 [](const ScenarioResult& one) { return !one.interrupted; });
+  const auto run = std::ranges::count(report.scenarios, false, &ScenarioResult::interrupted);
   return fmt::format("Interrupted: {} of {} scenario{} run.", run, report.requested,
                      report.requested == 1 ? "" : "s");
 }
@@ -151,6 +147,48 @@ std::string capitalized(std::string_view words) {
   std::string text(words);
   if (!text.empty() && text[0] >= 'a' && text[0] <= 'z') text[0] = static_cast<char>(text[0] - 32);
   return text;
+}
+
+std::vector<std::string> step_lines(const std::vector<RequestStep>& steps) {
+  const auto heading = [](const RequestStep& step) {
+    return fmt::format("{:.4f} {}{}", static_cast<double>(step.at) / 1e9, step.client,
+                       step.request == 0 ? "" : fmt::format(" #{}", step.request));
+  };
+  std::size_t heading_width = 0, line_width = 0;
+  for (const RequestStep& step : steps) {
+    heading_width = std::max(heading_width, heading(step).size());
+    line_width = std::max(line_width, step.line.size());
+  }
+
+  constexpr std::size_t kWidth = 85, kNarrowestText = 30;  // A terminal's row also has a label.
+  std::vector<std::string> lines;
+  for (const RequestStep& step : steps) {
+    std::string start =
+        padded(heading(step), heading_width + 2) + padded(step.line, line_width + 2);
+    const std::size_t indent = std::min(start.size(), kWidth - kNarrowestText);
+    for (const std::string& part : wrap(step.text, kWidth - indent - 2)) {
+      lines.push_back((step.is_faulty ? "> " : "| ") + padded(std::exchange(start, ""), indent) +
+                      part);
+    }
+  }
+  return lines;
+}
+
+Excerpt excerpt(const ViolationRun& run) {
+  constexpr std::uint32_t kMaxEvents = 2'000;
+  const auto count = static_cast<std::uint32_t>(run.history.events.size());
+  Excerpt centres;
+  for (const CausalStep& cause : run.explanation.causes) centres.insert(cause.event);
+  for (const auto& also : run.explanation.also) centres.insert(also.cause.event);
+  if (centres.empty()) centres.insert(0);
+  const std::uint32_t radius =
+      count <= kMaxEvents ? count : kMaxEvents / 2 / static_cast<std::uint32_t>(centres.size());
+  Excerpt events;
+  for (const std::uint32_t centre : centres) {
+    const std::uint32_t end = std::min(centre + radius, count);
+    for (std::uint32_t i = centre - std::min(centre, radius); i < end; ++i) events.insert(i);
+  }
+  return events;
 }
 
 }  // namespace holdfast::report

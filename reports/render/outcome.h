@@ -1,6 +1,8 @@
 // Text and file names that all report formats share.
 #pragma once
 
+#include <cstdint>
+#include <set>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -59,5 +61,14 @@ std::vector<std::pair<std::string_view, std::string>> location_rows(const Source
 
 // Returns, for example, "2.004 s A: renewing".
 std::string output_text(const OutputLine& line);
+
+// Returns a table of the steps. The lines of the faulty one start with ">".
+std::vector<std::string> step_lines(const std::vector<RequestStep>& steps);
+
+// The events that a report lists. Only the history file has all events of a long run.
+using Excerpt = std::set<std::uint32_t>;  // Indices into History::events.
+
+// Returns all events of a short run, or else about 2,000 around the steps of the explanation.
+Excerpt excerpt(const ViolationRun& run);
 
 }  // namespace holdfast::report

@@ -19,15 +19,13 @@
 namespace holdfast::report {
 namespace {
 
-using history::Nanos;
-
 // Marks the violation on the lanes that it involves, and returns a lane that names it.
 Lane mark_violation(Picture& picture, const Record& record, const check::Witness& witness,
                     check::Invariant invariant) {
   const Explainer entry = explainer(invariant);
   const check::Interval time = picture.violation = witness.overlap;
   std::string label(entry.label.empty() ? check::name(invariant) : entry.label);
-  if (!time.empty()) label += " " + span(time.end - time.begin);
+  if (!time.empty()) label += " " + span(time.length());
   std::vector<history::ActorId> clients;
   if (entry.lanes.first) clients.push_back(witness.first_actor);
   if (entry.lanes.second) clients.push_back(witness.second_actor);
@@ -84,9 +82,9 @@ check::Interval relevant_range(const Record& record, const ViolationRun& run,
 // Narrows a time range around `focus` until few enough shapes remain to be told apart.
 check::Interval narrowed(const Record& record, check::Interval range, Nanos focus) {
   constexpr std::ptrdiff_t kMaxEventsPerSide = 400;
-  using enum history::Kind;
+  using enum Kind;
   std::vector<Nanos> drawn;
-  for (const history::Event& e : record.history.events) {
+  for (const Event& e : record.history.events) {
     const bool has_shape =
         e.is(acquire_returned, access_executed, key_set, key_ttl_changed, fault_fired);
     if (has_shape && e.at >= range.begin && e.at <= range.end) drawn.push_back(e.at);
@@ -100,12 +98,12 @@ check::Interval narrowed(const Record& record, check::Interval range, Nanos focu
 // Returns true if a fault on a Sentinel, or on one of its links, is among the causes. A trace shows
 // every such fault.
 bool involves_sentinels(const Record& record, const ViolationRun& run) {
-  const auto is_on_sentinel = [&](const history::Event& e) {
+  const auto is_on_sentinel = [&](const Event& e) {
     return e.node != 0 && is_sentinel(record, e.node);
   };
   const std::vector<CausalStep>& causes = run.explanation.causes;
-  const auto is_cause = [&](const history::Event& e) {
-    if (!e.is(history::Kind::fault_fired) || !is_on_sentinel(e)) return false;
+  const auto is_cause = [&](const Event& e) {
+    if (!e.is(Kind::fault_fired) || !is_on_sentinel(e)) return false;
     return run.is_trace || std::ranges::count(causes, static_cast<std::uint32_t>(e.fault_number()),
                                               &CausalStep::fault) > 0;
   };

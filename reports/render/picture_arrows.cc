@@ -43,7 +43,7 @@ Arrow message_arrow(const Picture& picture, const history::Message& message) {
 // A live run sees a command at the proxy and then in MONITOR, but not its arrival between them.
 history::Message ending_at_execution(history::Message command) {
   // A busy host alone delays a command on the loopback interface by less than this.
-  constexpr history::Nanos kLongestNormalDelay = 50'000'000;
+  constexpr Nanos kLongestNormalDelay = 50'000'000;
   command.arrived = command.ran;
   command.overdue = command.ran - command.sent > kLongestNormalDelay;
   return command;
@@ -106,12 +106,12 @@ std::vector<Arrow> message_arrows(const Record& record, const Picture& picture,
 
   // Both worlds record the writes to guarded resources. Equal pending writes cannot be matched.
   using Write = std::tuple<history::ActorId, history::ResourceId, std::int64_t>;
-  std::multimap<Write, history::Nanos> pending;
-  for (const history::Event& e : record.history.events) {
-    if (e.is(history::Kind::write_sent)) {
+  std::multimap<Write, Nanos> pending;
+  for (const Event& e : record.history.events) {
+    if (e.is(Kind::write_sent)) {
       pending.emplace(Write(e.actor, e.resource, e.value()), e.at);
     }
-    if (!e.is(history::Kind::access_executed) || !e.is_write()) continue;
+    if (!e.is(Kind::access_executed) || !e.is_write()) continue;
     const Write write(e.actor, e.resource, e.value());
     if (pending.count(write) != 1) continue;
     const std::string label = fmt::format("write {}", e.value());

@@ -16,16 +16,12 @@
 namespace holdfast::report {
 namespace {
 
-using history::Event;
-using history::Kind;
-using history::Nanos;
-
 Shape& add_bar(Lane& lane, std::string_view kind, check::Interval time, const std::string& label,
                EventIndex event) {
   time.end = std::max(time.begin, time.end);
   const std::string tooltip =
       fmt::format("{}: {}\n{} to {} ({})", lane.title, label, seconds(time.begin),
-                  seconds(time.end), span(time.end - time.begin));
+                  seconds(time.end), span(time.length()));
   return lane.shapes.emplace_back(Shape{kind, time, label, tooltip, event});
 }
 
@@ -68,7 +64,7 @@ MarkStyle mark_style(const Record& record, EventIndex index) {
     case Kind::key_deleted: {
       const StoredKey* key = record.changed_by(index);
       if (e.actor == 0 || (key != nullptr && key->setter == e.actor)) return {"mark", "ended", ""};
-      return {"mark", "loss", "DEL by " + actor_name(record.history, e.actor)};
+      return {"mark", "loss", "DEL by " + record.actor(e.actor)};
     }
     case Kind::access_executed:
       if (!e.is_write()) return {"access", e.is_accepted() ? "read" : "refused", "read"};
@@ -131,7 +127,7 @@ void add_states(Lane& lane, const Record& record) {
     if (!e.is(Kind::link_down)) continue;
     const EventIndex end =
         std::min(end_of_effect(record, i), record.next({e.kind, e.actor, e.node}, i));
-    const std::string client = e.actor == 0 ? "all clients" : actor_name(record.history, e.actor);
+    const std::string client = e.actor == 0 ? "all clients" : record.actor(e.actor);
     add_bar(lane, "partition", time_between(record, i, end), client + " partitioned", i).floats =
         true;
   }
@@ -174,7 +170,7 @@ void add_grant(Lane& lane, const Record& record, const Grant& grant, check::Inte
       time_between(record, grant.called.event, std::min(grant.returned.event, crash));
   // The key may outlast the critical section by one TTL.
   if (from > shown.end || std::max(to, grant.section.end) + grant.lease < shown.begin) return;
-  std::string lock = resource_name(record.history, grant.resource);
+  std::string lock = record.resource(grant.resource);
   if (grant.setup->has_readers) lock += grant.reads ? " (read)" : " (write)";
   if (grant.called.happened()) {
     add_bar(lane, "waiting", {from, to}, "waiting for " + lock, grant.called.event);
@@ -193,7 +189,7 @@ void add_grant(Lane& lane, const Record& record, const Grant& grant, check::Inte
 
 // Adds one shape for each deadline that the key had.
 void add_key(Lane& lane, const Record& record, const StoredKey& key) {
-  const std::string owner = key.setter == 0 ? "?" : actor_name(record.history, key.setter);
+  const std::string owner = key.setter == 0 ? "?" : record.actor(key.setter);
   const std::string text = fmt::format(
       "{} has {}'s token {}", record.resource(record.history.setup.locks[key.lock].resource), owner,
       token_name(record.history, key.token));
@@ -232,7 +228,7 @@ std::string fault_label(const Record& record, const Event& fired) {
 std::vector<Lane> client_lanes(const Record& record, check::Interval shown) {
   std::vector<Lane> lanes;
   for (const history::ActorId actor : record.history.setup.clients) {
-    Lane& lane = lanes.emplace_back(Lane{"client", actor_name(record.history, actor), "", actor});
+    Lane& lane = lanes.emplace_back(Lane{"client", record.actor(actor), "", actor});
     for (const Grant& grant : record.all_grants()) {
       if (grant.actor == actor) add_grant(lane, record, grant, shown);
     }
@@ -247,8 +243,7 @@ std::vector<Lane> resource_lanes(const Record& record, check::Interval shown) {
   const history::Setup& setup = record.history.setup;
   const auto server = std::ranges::find(setup.nodes, true, &history::NodeSetup::guarded);
   for (const history::ResourceId id : setup.guarded) {
-    Lane& lane =
-        lanes.emplace_back(Lane{"resource", resource_name(record.history, id), "resource"});
+    Lane& lane = lanes.emplace_back(Lane{"resource", record.resource(id), "resource"});
     lane.resource = id;
     // A message names only its server, so it can point to a resource only if that is the only one.
     if (server != setup.nodes.end() && setup.guarded.size() == 1) lane.node = server->node;
@@ -261,10 +256,9 @@ std::vector<Lane> server_lanes(const Record& record, check::Interval shown) {
   std::vector<Lane> lanes;
   for (const history::NodeSetup& setup : record.history.setup.nodes) {
     if (setup.guarded) continue;
-    Lane server{
-        .kind = "server", .title = node_name(record.history, setup.node), .node = setup.node};
+    Lane server{.kind = "server", .title = record.node(setup.node), .node = setup.node};
     if (setup.replica_of != 0) {
-      server.subtitle = "replica of " + node_name(record.history, setup.replica_of);
+      server.subtitle = "replica of " + record.node(setup.replica_of);
     }
     add_states(server, record);
     std::map<std::pair<history::ResourceId, int>, Lane> locks;  // By lock and entry.
@@ -279,7 +273,7 @@ std::vector<Lane> server_lanes(const Record& record, check::Interval shown) {
     for (auto& [place, lane] : locks) {
       const auto [lock, entry] = place;
       lane.resource = lock;
-      if (locks.size() > 1) lane.subtitle = resource_name(record.history, lock);
+      if (locks.size() > 1) lane.subtitle = record.resource(lock);
       if (entry > 0) lane.subtitle += fmt::format(", key {}", entry + 1);
       add_marks(lane, record, shown, entry);
       lanes.push_back(std::move(lane));
@@ -291,7 +285,7 @@ std::vector<Lane> server_lanes(const Record& record, check::Interval shown) {
 std::vector<Lane> sentinel_lanes(const Record& record, check::Interval shown) {
   std::vector<Lane> lanes;
   for (std::uint32_t id = 1; id < record.history.nodes.size(); ++id) {
-    const auto node = static_cast<history::NodeId>(id);
+    const auto node = static_cast<NodeId>(id);
     if (!is_sentinel(record, node)) continue;
     Lane lane{.kind = "server", .title = record.node(node), .subtitle = "Sentinel", .node = node};
     add_states(lane, record);

@@ -14,8 +14,6 @@
 namespace holdfast::report {
 namespace {
 
-std::string run_count(std::uint64_t runs) { return grouped(runs) + (runs == 1 ? " run" : " runs"); }
-
 std::string short_verdict(const ScenarioResult& scenario) {
   if (scenario.interrupted) return "interrupted";
   if (!scenario.environment_failure.empty()) return "environment failure";
@@ -47,7 +45,7 @@ std::string render_line(const ScenarioResult& scenario, std::size_t name_width, 
   return fmt::format("{}  {}  {:<4} {:>10} {:>5.1f} s  {}{}{}\n",
                      painted(padded(mark(scenario), 7), scenario.met ? met_colour : "1;31", colour),
                      padded(escape_terminal(scenario.name), name_width), world_name(scenario.world),
-                     run_count(scenario.runs), scenario.seconds, short_verdict(scenario),
+                     counted(scenario.runs, "run"), scenario.seconds, short_verdict(scenario),
                      scenario.retry_reason.empty() ? "" : " (retried)",
                      scenario.server.empty() ? "" : " [" + escape_terminal(scenario.server) + "]");
 }
@@ -86,7 +84,7 @@ std::string render_details(const Report& report, bool colour) {
 std::string render_summary(const Report& report) {
   std::uint64_t runs = 0;
   for (const ScenarioResult& scenario : report.scenarios) runs += scenario.runs;
-  std::string out = fmt::format("{}, {}.", headline(report), run_count(runs));
+  std::string out = fmt::format("{}, {}.", headline(report), counted(runs, "run"));
   if (report.interrupted) out += " " + interruption(report);
   out += "\n";
   if (!report.index_path.empty()) out += "report: " + escape_terminal(report.index_path) + "\n";

@@ -20,10 +20,8 @@ constexpr std::size_t kLabel = 11;
 // Appends a label and its text, wrapped with a hanging indent.
 void append_labelled(Lines& lines, std::string_view label, std::string_view text,
                      std::size_t columns) {
-  bool first = true;
   for (const std::string& part : wrap(text, columns - kLabel)) {
-    lines.push_back(padded(first ? label : "", kLabel) + part);
-    first = false;
+    lines.push_back(padded(std::exchange(label, ""), kLabel) + part);
   }
 }
 

@@ -14,12 +14,9 @@
 
 #include "reports/read/history_json.h"
 #include "reports/read/read_report.h"
-#include "reports/render/chrome_trace.h"
 #include "reports/render/escape.h"
+#include "reports/render/formats.h"
 #include "reports/render/html.h"
-#include "reports/render/json.h"
-#include "reports/render/junit.h"
-#include "reports/render/markdown.h"
 #include "reports/render/outcome.h"
 #include "reports/render/output_files.h"
 

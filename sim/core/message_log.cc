@@ -73,10 +73,7 @@ std::string ScriptSources::source_of(const Command& command) {
 
 std::uint32_t MessageLog::sent(history::Message message) {
   if (focus_ && messages_.size() == kCapacity) {
-    if (messages_[kCapacity / 2].sent >= *focus_) {
-      full_at_ = full_at_.value_or(now());
-      return 0;
-    }
+    if (messages_[kCapacity / 2].sent >= *focus_) return 0;
     messages_.pop_front();
     ++first_id_;
   }
@@ -87,12 +84,10 @@ std::uint32_t MessageLog::sent(history::Message message) {
 
 std::uint32_t MessageLog::sent(history::ActorId client, history::NodeId node,
                                const Command& command) {
-  const std::string name = command.empty() ? "" : in_capitals(command[0]);
   return sent({.client = client,
                .node = node,
                .text = message_text(command),
-               .script = scripts_.source_of(command),
-               .waits = name == "WAIT" || name == "WAITAOF"});
+               .script = scripts_.source_of(command)});
 }
 
 std::uint32_t MessageLog::sent(history::ActorId client, history::NodeId node, const Reply& reply) {
@@ -145,7 +140,6 @@ std::uint32_t MessageLog::replied(Session session, const Reply& reply) {
 }
 
 void MessageLog::finish(Duration max_latency, history::History& history) {
-  history.messages_until = full_at_ ? *full_at_ - 1 : now();
   for (history::Message& message : messages_) {
     const history::Nanos end = message.arrived < 0 ? now() : message.arrived;
     message.overdue = end - message.sent > max_latency.count();

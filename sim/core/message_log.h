@@ -54,8 +54,8 @@ class MessageLog {
   std::uint32_t replied(Session session, const Reply& reply);
   void answers(std::uint32_t reply, std::uint32_t command) { commands_[reply] = command; }
 
-  // Moves the messages that have a text into `history`, and sets its `messages_until`. Those that
-  // took longer than `max_latency` are overdue.
+  // Moves the messages that have a text into `history`. Those that took longer than `max_latency`
+  // are overdue.
   void finish(Duration max_latency, history::History& history);
 
  private:
@@ -67,7 +67,6 @@ class MessageLog {
 
   const Kernel& kernel_;
   std::optional<history::Nanos> focus_;
-  std::optional<history::Nanos> full_at_;  // When the first message found no room.
   std::deque<history::Message> messages_;
   std::uint32_t first_id_ = 1;
   history::Message discarded_;

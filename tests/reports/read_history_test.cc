@@ -36,7 +36,6 @@ History full() {
       .guarded = {2},
       .workloads = {{.resource = 2, .start = 7, .invariants = {"lost-update", "sum", "runs-once"}}},
       .clients = {1, 2},
-      .fault_count = 2,
       .fault_unconditional = {true, false},
       .slack = 20'000'000,
       .low_latency = true,

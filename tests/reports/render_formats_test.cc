@@ -3,10 +3,8 @@
 
 #include <nlohmann/json.hpp>
 
+#include "reports/render/formats.h"
 #include "reports/render/html.h"
-#include "reports/render/json.h"
-#include "reports/render/junit.h"
-#include "reports/render/markdown.h"
 #include "reports/render/terminal.h"
 #include "tests/reports/golden_file.h"
 #include "tests/reports/markup_check.h"

@@ -3,7 +3,7 @@
 
 #include <nlohmann/json.hpp>
 
-#include "reports/render/chrome_trace.h"
+#include "reports/render/formats.h"
 #include "reports/render/html_parts.h"
 #include "tests/reports/markup_check.h"
 #include "tests/reports/sample_histories.h"

@@ -38,7 +38,6 @@ inline constexpr std::uint8_t kRefusedWrite = 1;
 
 inline void fault(HistoryBuilder& h, const std::string& text) {
   h.history.fault_text.push_back(text);
-  h.setup().fault_count += 1;
   h.setup().fault_unconditional.push_back(true);
 }
 // Fires a fault. Its description doubles as the notation for its symptom and targets.

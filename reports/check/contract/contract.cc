@@ -54,6 +54,7 @@ class HolderClauses {
     const std::uint32_t permits = run_.locks[turn.lock].permits;
     std::erase_if(inside_, [at](const Hold* earlier) { return earlier->turn->left <= at; });
 
+    // List the holders that should have kept this one out, each with any excuse that it has.
     std::vector<std::pair<Excuse, const Turn*>> leases;
     for (Hold* const earlier : inside_) {
       if (inside_.size() < permits || !earlier->turn->excludes(turn)) continue;
@@ -93,6 +94,8 @@ class HolderClauses {
   // Checks what the lock says to a holder that has lost it.
   void check_honesty(const Turn& holder, const Turn& successor) {
     const Nanos lost = successor.acquire.end;
+
+    // No extend that begins after the successor's grant may succeed.
     const auto untrue = std::ranges::find_if(
         holder.extends, [lost](const Call& extend) { return extend.ok && extend.begin > lost; });
     if (untrue != holder.extends.end() && untrue->end < holder.left) {
@@ -104,6 +107,7 @@ class HolderClauses {
                         &*untrue});
     }
 
+    // A lock that reports losses, or keeps moving its deadline, has one lease to notice this one.
     const Interval unaware{lost, std::min({holder.told, holder.left, run_.end})};
     const Nanos due =
         lost + missed_time(run_, holder, unaware) + check::longest_lease(holder.ttl) + run_.slack;
@@ -142,6 +146,8 @@ class HolderClauses {
 
   // Reports the first failure of a hold, if nothing had hindered the holder until then.
   void check_undisturbed_hold(const Turn& holder) {
+    // Find the earliest of a reported loss, a failed release and a failed extend. Its clause is
+    // `none` if that failure is allowed.
     Breach first{Clause::lost_undisturbed, &holder, {holder.told, holder.told}};
     const auto consider = [&](const Call& call, Clause clause) {
       if (call.ok || call.end == kNever || call.begin > first.time.begin) return;
@@ -169,6 +175,7 @@ class HolderClauses {
     };
     if (first.clause == Clause::none || std::ranges::any_of(run_.faults, disturbs)) return;
 
+    // The report of a loss ends the lease, but must not excuse itself.
     Turn untold = holder;
     untold.told = kNever;
     first.excuse = std::max({why_unprotected(run_, untold, hold.end),

@@ -83,7 +83,7 @@ Excuse why_unrenewed(const Run& run, const Turn& holder, Interval time) {
 Excuse why_outlasted(const Run& run, const Turn& holder, const Call& call, Nanos at) {
   const Interval work{call.end, std::max(at, std::min(holder.left, run.end))};
   const Nanos missed = missed_time(run, holder, work);
-  if (work.end - work.begin - missed >= holder.ttl) return Excuse::long_work;
+  if (work.length() - missed >= holder.ttl) return Excuse::long_work;
 
   const Interval lease{decided_at(run, holder, call), work.end};
   if (has_fault(run, holder, Type::pause, lease)) return Excuse::pause;
@@ -102,6 +102,8 @@ Nanos decided_at(const Run& run, const Turn& turn, const Call& call) {
 
 Excuse why_unprotected(const Run& run, const Turn& holder, Nanos at) {
   HOLDFAST_CHECK(holder.acquire.ok);
+
+  // Find the last lease, and when it ends if nothing goes wrong.
   const Call& call = last_grant(holder, at);
   const Interval time{decided_at(run, holder, call), at};
   const Nanos usable = holder.ttl - check::lease_margin(holder.ttl);
@@ -114,6 +116,7 @@ Excuse why_unprotected(const Run& run, const Turn& holder, Nanos at) {
   if (const Excuse loss = data_loss(run, time); loss != Excuse::none) return loss;
   if (run.needs_connection && is_hindered(run, holder, time)) return Excuse::outage;
 
+  // Before that end, only a wrong clock can take the lease. After it, only a watchdog can keep it.
   // A deadline may come from a later renewal, so more than a TTL is never certain to be left.
   Excuse excuse = Excuse::none;
   if (at < end) {
@@ -125,7 +128,8 @@ Excuse why_unprotected(const Run& run, const Turn& holder, Nanos at) {
     return why_outlasted(run, holder, call, at);
   }
 
-  // A library may give up the lock within an extend that is about to fail.
+  // A holder that has been told of a loss has no lease. A library may also give up the lock within
+  // an extend that is about to fail.
   const auto is_failing = [at](const Call& one) {
     return !one.ok && one.begin <= at && at < one.end;
   };

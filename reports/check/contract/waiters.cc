@@ -73,7 +73,8 @@ class Waiter {
   Waiter(const Run& run, const Turn& turn, const Vacancy& vacancy)
       : run_(run), turn_(turn), vacancy_(vacancy) {}
 
-  // Looks for a stall since the time at which the caller began to try.
+  // Returns a breach if the caller, which began to try at `since`, waited for all of `stall_` while
+  // the lock was unheld and all faults had healed.
   std::optional<Breach> find_stall(Nanos since, bool has_rivals) const {
     const Interval idle{std::max(since, vacancy_.time.begin), end_};
     const auto first = find_calm(idle);
@@ -110,7 +111,7 @@ class Waiter {
     };
     if (std::ranges::any_of(run_.faults, has_hit)) return std::nullopt;
 
-    const bool has_waited = time.end - time.begin >= std::min(run_.transit, lock_.request_timeout);
+    const bool has_waited = time.length() >= std::min(run_.transit, lock_.request_timeout);
     return breach(Clause::refused, time,
                   has_waited && lacks_a_server(time) ? Excuse::no_timeout : Excuse::none);
   }
@@ -168,10 +169,10 @@ class Waiter {
   // healed.
   std::optional<Interval> find_calm(Interval time) const {
     for (const Fault& fault : run_.faults) {
-      if (time.end - time.begin <= stall_ || fault.begin > time.begin + stall_) break;
+      if (time.length() <= stall_ || fault.begin > time.begin + stall_) break;
       time.begin = std::max(time.begin, healed_at(fault));
     }
-    if (time.end - time.begin <= stall_) return std::nullopt;
+    if (time.length() <= stall_) return std::nullopt;
     return Interval{time.begin, time.begin + stall_};
   }
 
@@ -308,6 +309,8 @@ void judge_waiters(const Run& run, const std::vector<Hold>& holds, std::vector<B
     const auto is_earlier = [&](const Vacancy& one) {
       return std::tie(one.group, one.time.end) <= std::tie(lock.group, call.begin);
     };
+
+    // Judge the call against each vacancy that it overlaps.
     for (auto next = std::ranges::partition_point(vacancies, is_earlier);
          next != vacancies.end() && next->group == lock.group && next->time.begin <= call.end;
          ++next) {

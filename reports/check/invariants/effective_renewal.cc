@@ -71,12 +71,7 @@ bool check_results(CheckContext& context) {
 }  // namespace
 
 void check_effective_renewal(CheckContext& context) {
-  const bool any_succeeded = check_results(context);
-  const bool any_extended =
-      std::ranges::any_of(context.timeline.key_writes, [&](const KeyWrite& write) {
-        return write.next != 0 && context.event(write.event).call() == history::Call::lease;
-      });
-  context.finish(any_succeeded || any_extended ? "" : "no renewal");
+  context.finish(check_results(context) || has_write_during_lease(context) ? "" : "no renewal");
 }
 
 }  // namespace holdfast::check

@@ -18,10 +18,7 @@ void check_final_check(CheckContext& context) {
   }
 
   if (last->check_outcome() == history::CheckOutcome::failed) {
-    Witness& witness = context.add_violation();
-    witness.first_actor = last->actor;
-    witness.overlap = {last->at, last->at};
-    add_event(witness, static_cast<EventIndex>(&*last - events.data()));
+    context.add_violation_at(static_cast<EventIndex>(&*last - events.data()));
   }
   context.finish("");
 }

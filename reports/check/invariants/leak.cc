@@ -134,6 +134,7 @@ bool check_outlived_grants(CheckContext& context) {
     const auto [span, due] = *found;
     const Grant& grant = context.grant(key.grant);
 
+    // A key is not left over while a later grant of its process relies on it.
     if (adopted.empty()) {
       for (const GrantIndex index : context.timeline.acquired) {
         const Grant& holder = context.grant(index);
@@ -145,6 +146,7 @@ bool check_outlived_grants(CheckContext& context) {
                             adopted.overlaps(key.token, {due, due + 1}, OverlapIndex::kNoOwner);
     if (is_adopted) continue;
 
+    // A fault excuses the key, unless a successful release reached a quorum of keys and left them.
     const bool was_spared = key.set.before(grant.returned) &&
                             (!grant.setup->is_shared() || key.token == grant.token) &&
                             survived_release(context, grant, key.node);

@@ -54,26 +54,16 @@ GrantIndex writing_grant(const CheckContext& context, const KeyWrite& write, Loc
 // owner the second.
 void report_write(CheckContext& context, const KeyWrite& write, const KeySpan& before) {
   const Event& event = context.event(write.event);
-  Witness& witness = context.add_violation();
+  const GrantIndex writer = writing_grant(context, write, before.lock);
+  Witness& witness = context.add_violation_at(write.event, writer);
   witness.resource = event.resource;
   witness.node = event.node;
-
-  witness.first_actor = event.actor;
-  if (const GrantIndex writer = writing_grant(context, write, before.lock); writer != 0) {
-    witness.first_grant = context.grant(writer).id;
-    witness.first = context.grant(writer).window;
-    add_event(witness, context.grant(writer).returned.event);
-  }
+  witness.first = context.grant(writer).window;
 
   witness.second_actor = before.setter;
-  if (before.grant != 0) {
-    witness.second_grant = context.grant(before.grant).id;
-    witness.second = context.grant(before.grant).window;
-  }
-
-  witness.overlap = {event.at, event.at};
+  witness.second_grant = context.grant(before.grant).id;
+  witness.second = context.grant(before.grant).window;
   add_event(witness, before.opened);
-  add_event(witness, write.event);
 }
 
 }  // namespace

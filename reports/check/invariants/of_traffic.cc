@@ -9,12 +9,7 @@ namespace {
 
 void report_each_event(CheckContext& context, bool (*violates)(const Event&)) {
   for (EventIndex i = 0; i < context.history.events.size(); ++i) {
-    const Event& event = context.event(i);
-    if (!violates(event)) continue;
-    Witness& witness = context.add_violation();
-    witness.first_actor = event.actor;
-    witness.overlap = {event.at, event.at};
-    add_event(witness, i);
+    if (violates(context.event(i))) context.add_violation_at(i);
   }
   context.finish("");
 }

@@ -24,12 +24,10 @@ void check_printed_overlap(CheckContext& context) {
     own.push_back(i);
     for (const auto& [other, lines] : open) {
       if (other == event.actor || lines.empty()) continue;
-      Witness& witness = context.add_violation();
+      Witness& witness = context.add_violation_at(i);
       witness.first_actor = other;
       witness.second_actor = event.actor;
-      witness.overlap = {event.at, event.at};
       add_event(witness, lines.back());
-      add_event(witness, i);
     }
   }
   context.finish("");

@@ -15,13 +15,10 @@ void check_request_rate(CheckContext& context) {
     if (streak.commands != kBusyCommands) continue;
 
     Witness& witness =
-        context.add_violation(context.timeline.find(command.actor, command.grant), 0);
-    witness.first_actor = command.actor;
+        context.add_violation_at(i, context.timeline.find(command.actor, command.grant));
     witness.resource = command.resource;
     witness.node = command.node;
     witness.first = {streak.first, streak.last};
-    witness.overlap = {streak.last, streak.last};
-    add_event(witness, i);
   }
   context.finish(context.timeline.keys.empty() ? "no lock key" : "");
 }

@@ -18,12 +18,9 @@ void check_job_ids(CheckContext& context) {
     const auto [first, is_new] = first_runs.try_emplace(job.token, i);
     if (is_new) continue;
 
-    Witness& witness = context.add_violation();
-    witness.first_actor = job.actor;
+    Witness& witness = context.add_violation_at(i);
     witness.second_actor = context.event(first->second).actor;
-    witness.overlap = {job.at, job.at};
     add_event(witness, first->second);
-    add_event(witness, i);
   }
   context.finish(first_runs.empty() ? "no line had a job's id" : "");
 }

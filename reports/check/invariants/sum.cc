@@ -18,8 +18,7 @@ struct Account {
 };
 
 Account balance(const CheckContext& context, const history::Workload& workload) {
-  Account account;
-  account.value = workload.start;
+  Account account{workload.start, {}};
   for_each_accepted(context, workload.resource,
                     [&](const Event& event, Moment now, GrantIndex grant) {
                       if (event.is_write()) account = {event.value(), now, grant};
@@ -33,7 +32,7 @@ void add_writes(const CheckContext& context, Witness& witness) {
   const auto& accesses = context.timeline.accesses;
   for (auto index = accesses.rbegin(); index != accesses.rend(); ++index) {
     const Event& event = context.event(*index);
-    if (event.is_write() && event.is_accepted()) add_event(witness, *index);
+    if (event.is_accepted_write()) add_event(witness, *index);
     if (witness.events.size() >= kShown) return;
   }
 }

@@ -55,9 +55,7 @@ class TokenOrder {
 
   // Checks concurrent grants for duplicate tokens. check_order() reports all other duplicates.
   void check_unique() {
-    std::sort(grants_.begin(), grants_.end(), [&](GrantIndex a, GrantIndex b) {
-      return token(a) != token(b) ? token(a) < token(b) : a < b;
-    });
+    std::ranges::sort(grants_, {}, [this](GrantIndex one) { return std::pair(token(one), one); });
 
     // Equal tokens are now adjacent.
     for (std::size_t i = 1; i < grants_.size(); ++i) {

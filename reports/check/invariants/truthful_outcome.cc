@@ -23,10 +23,7 @@ using history::ReleaseOutcome;
 class Outcomes {
  public:
   explicit Outcomes(CheckContext& context)
-      : context_(context), slack_(context.history.setup.slack) {
-    const auto& faults = context.timeline.faults;
-    if (!faults.empty()) first_fault_ = faults.front();
-  }
+      : context_(context), slack_(context.history.setup.slack) {}
 
   // Checks the result of the acquire call. Returns false if the result cannot be verified.
   bool acquire(GrantIndex index) {
@@ -77,13 +74,6 @@ class Outcomes {
     return {called - slack_, returned + slack_};
   }
 
-  // Counts a node. Returns true once `enough` distinct nodes have been counted.
-  bool count_node(NodeId node, std::size_t enough) {
-    auto& seen = context_.workspace.active;
-    if (std::find(seen.begin(), seen.end(), GrantIndex{node}) == seen.end()) seen.push_back(node);
-    return seen.size() >= enough;
-  }
-
   // Returns true if `enough` nodes held another grant's token at some instant of the call.
   bool held_by_others(GrantIndex index, const Interval& call, std::size_t enough) {
     if (keys_.empty()) {
@@ -107,7 +97,8 @@ class Outcomes {
   bool deleted_on(GrantIndex index, const Interval& call, std::size_t enough) {
     const Grant& grant = context_.grant(index);
     const auto& key_writes = context_.timeline.key_writes;
-    context_.workspace.active.clear();
+    auto& nodes = context_.workspace.active;
+    nodes.clear();
 
     // Search the clients' writes during the call. A write without a next span is a deletion.
     const auto from = std::partition_point(
@@ -119,7 +110,8 @@ class Outcomes {
       const KeySpan& previous = context_.timeline.key_spans[write->previous];
       if (write->next != 0 || event.actor != grant.actor || previous.lock != grant.lock) continue;
       if (!context_.timeline.backs(previous, index)) continue;
-      if (count_node(previous.node, enough)) return true;
+      if (std::ranges::count(nodes, previous.node) == 0) nodes.push_back(previous.node);
+      if (nodes.size() >= enough) return true;
     }
     return false;
   }
@@ -136,7 +128,8 @@ class Outcomes {
     if (!failed || !context_.history.setup.low_latency || context_.timeline.had_disruption) {
       return false;
     }
-    if (first_fault_ != kNoEvent && first_fault_ < grant.returned.event) return false;
+    const std::vector<EventIndex>& faults = context_.timeline.faults;
+    if (!faults.empty() && faults.front() < grant.returned.event) return false;
     return !held_by_others(index, call, 1) && !others_called(index);
   }
 
@@ -165,7 +158,6 @@ class Outcomes {
 
   CheckContext& context_;
   Nanos slack_;
-  EventIndex first_fault_ = kNoEvent;
   OverlapIndex keys_;   // Both indexes are built on first use.
   OverlapIndex calls_;  // From the call to the failure or release, in event indices.
 };

@@ -46,14 +46,6 @@ void check_stray_renewals(CheckContext& context) {
   }
 }
 
-// Returns true if a client reported a renewal, or wrote its key during a lease.
-bool has_renewal(const CheckContext& context) {
-  return !context.timeline.renewals.empty() ||
-         std::ranges::any_of(context.timeline.key_writes, [&](const KeyWrite& write) {
-           return write.next != 0 && context.event(write.event).call() == history::Call::lease;
-         });
-}
-
 }  // namespace
 
 // Checks when each renewal was sent and, if the history has the servers' keys, when it executed.
@@ -69,10 +61,11 @@ void check_zombie_renewal(CheckContext& context) {
     if (end != kNoEvent) report_renewal(context, index, renewal, end);
   }
 
-  const bool keys = context.history.setup.evidence.server_keys;
-  if (keys && !context.has_violation()) check_stray_renewals(context);
-  if (keys && !has_renewal(context)) return context.finish("no renewal");
-  context.finish(keys ? "" : context.history.setup.evidence.key_gap);
+  const history::Evidence& evidence = context.history.setup.evidence;
+  if (!evidence.server_keys) return context.finish(evidence.key_gap);
+  if (!context.has_violation()) check_stray_renewals(context);
+  const bool has_renewal = !context.timeline.renewals.empty() || has_write_during_lease(context);
+  context.finish(has_renewal ? "" : "no renewal");
 }
 
 }  // namespace holdfast::check

@@ -9,9 +9,6 @@ namespace holdfast::report {
 namespace {
 
 using history::Call;
-using history::Event;
-using history::Kind;
-using history::Nanos;
 
 // Diagnoses a key that its owner's release changed without removing it, because it had
 // been counted twice: by a failed acquire of the same client, or by a repeated command.
@@ -36,6 +33,7 @@ std::optional<Diagnosis> extra_count(const Record& record, const Grant& owner, c
   }
   if (!counted_down) return std::nullopt;
 
+  // A recent acquire of the same client may have raised the count before it timed out.
   const auto may_have_counted = [&](const Grant& other) {
     const bool was_cut_short = other.returned.happened() && !other.acquired &&
                                other.acquire_outcome != history::AcquireOutcome::taken;
@@ -77,6 +75,7 @@ Diagnosis leftover_key(const Record& record, const KeySpan& key, Nanos at) {
   }
   if (const auto counted = extra_count(record, owner, key)) return *counted;
 
+  // A watchdog kept the key alive after its owner was done, or for an acquire that never returned.
   const Nanos done = owner.finished().happened() ? owner.finished().at : record.end;
   const bool is_renewal = is_command && (key.previous != 0 || owner.acquired);
   const bool is_never_granted = owner.watchdog && owner.time_of(owner.returned, record.end) >= at &&
@@ -84,6 +83,8 @@ Diagnosis leftover_key(const Record& record, const KeySpan& key, Nanos at) {
   if (is_renewal && (is_never_granted || write.sent_at() > done + check::kBackgroundGrace)) {
     return {Cause::zombie_renewal, key.opened, key.grant};
   }
+
+  // With a TTL of one lease, the key would have expired by now.
   const bool is_long = key.ttl_excess > check::largest_ttl_margin(owner.lease);
   if (is_long && at > key.from + owner.lease) return wrong_ttl(record, key);
   if (done > at) return {.grant = key.grant};
@@ -126,7 +127,7 @@ Diagnosis diagnose_blocked_waiter(const Record& record, const Grant& waiter, che
   const EventIndex end = index_after(record, time.end);
   std::size_t open_masters = waiter.setup->nodes.size();
   const StoredKey* oldest = nullptr;
-  for (const history::NodeId node : record.masters(*waiter.setup, end)) {
+  for (const NodeId node : record.masters(*waiter.setup, end)) {
     const std::vector<const StoredKey*> keys = record.keys_at(node, waiter.resource, end);
     if (keys.size() >= waiter.setup->permits) --open_masters;
     for (const StoredKey* const key : keys) {
@@ -146,6 +147,7 @@ Diagnosis diagnose_blocked_waiter(const Record& record, const Grant& waiter, che
   }
   if (oldest == nullptr || open_masters >= waiter.setup->quorum) return {.grant = waiter.index};
 
+  // A holder that had lost its key wrote it again during its lease.
   const Event& creation = record.event(oldest->set.event);
   if (creation.is_command() && creation.call() == Call::lease &&
       record.grants[oldest->grant].section.end >= time.end) {

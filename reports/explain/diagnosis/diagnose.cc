@@ -16,9 +16,6 @@ namespace {
 using check::Invariant;
 using check::Rule;
 using check::Witness;
-using history::Event;
-using history::Kind;
-using history::Nanos;
 
 // Returns the write by which an acquire took over a key, because this holder and another had the
 // same token at the same time. Returns kNoEvent if there was none by `at`.
@@ -78,10 +75,14 @@ Diagnosis diagnose_overlap(const Record& record, const std::vector<const Grant*>
   std::vector<Diagnosis> all;
   all.reserve(holders.size());
   for (const Grant* const holder : holders) all.push_back(diagnose_holder(record, *holder, at));
+
+  // Prefer a mistake, then a design limit, then any other excuse, and then the earlier event.
   const Diagnosis best = std::ranges::min(all, {}, [](const Diagnosis& one) {
     return std::tuple(one.cause == Cause::none, !is_design_limit(one.excuse), one.is(Cause::none),
                       one.event);
   });
+
+  // If nobody lost a key, the last acquire should not have succeeded.
   const bool lost_no_key = best.is(Cause::none) && best.event == kNoEvent;
   return lost_no_key ? Diagnosis{Cause::none, holders.back()->returned.event, holders.back()->index}
                      : best;
@@ -142,19 +143,24 @@ Diagnosis diagnose_unreported_loss(const Record& record, const Grant& holder,
   return diagnose_holder(record, holder, witness.overlap.begin);
 }
 
-// Diagnoses a renewal that reported success, but did not extend the holder's key.
+// Diagnoses a renewal that reported success, but did not extend the holder's key. The cause is
+// false_renewal, unless there is a more specific one.
 Diagnosis diagnose_renewal(const Record& record, const Grant& holder, const Witness& witness) {
-  if (auto blind = find_blind_renewal(record, holder, witness.first)) return *blind;
-  const auto loss = diagnose_lost_lock(record, holder, witness.overlap.begin);
+  const check::Interval call = witness.first;
+  const Nanos returned_at = witness.overlap.begin;
+
+  // The renewal wrote without checking whose key it was.
+  if (auto blind = find_blind_renewal(record, holder, call)) return *blind;
+
+  // The holder itself had deleted the key, or made it expire early.
+  const auto loss = diagnose_lost_lock(record, holder, returned_at);
   if (loss && loss->is(Cause::deleted_by_owner, Cause::short_ttl)) return *loss;
 
-  // A server that is ahead by a whole lease does not keep a key with an absolute expiry time.
-  const Excuse clock = wrong_clock(record.contract_input, witness.overlap.begin,
-                                   check::gross_shortfall(holder.lease));
-  return {.cause = clock == Excuse::none ? Cause::false_renewal : Cause::none,
-          .event = witness.events.back(),
-          .grant = holder.index,
-          .excuse = clock};
+  // A correct renewal may send an absolute expiry time, which a wrong clock makes too early.
+  const Excuse clock =
+      wrong_clock(record.contract_input, returned_at, check::gross_shortfall(holder.lease));
+  const Cause cause = clock == Excuse::none ? Cause::false_renewal : Cause::none;
+  return {.cause = cause, .event = witness.events.back(), .grant = holder.index, .excuse = clock};
 }
 
 // Diagnoses a deadline that had passed at the grant, or that is later than the expiry of the keys.
@@ -201,7 +207,7 @@ Diagnosis diagnose_deadline(const Record& record, const Grant& holder, const Wit
 Diagnosis diagnose_busy_loop(const Record& record, const Witness& witness) {
   const EventIndex last = witness_event(record, witness, Kind::command_executed);
   if (last == kNoEvent) return {Cause::busy_loop};
-  const Nanos took = std::max<Nanos>(1, witness.first.end - witness.first.begin);
+  const Nanos took = std::max<Nanos>(1, witness.first.length());
   const auto rate = (check::kBusyCommands - 1) * check::kSecond / static_cast<std::size_t>(took);
   return {.cause = Cause::busy_loop,
           .event = last,
@@ -285,6 +291,8 @@ Diagnosis diagnose(const Record& record, const check::CheckResult& result, Invar
   if (is_store && found.is(Cause::none))
     return {.cause = Cause::unchecked_write, .label = Label::bug};
 
+  // The contract decides the label. An excuse that the keys suggest counts only if no clause is
+  // broken and no command shows a mistake.
   const Witness& verdict = judged(result, invariant, witness);
   found.clause = verdict.clause;
   if (found.clause != Clause::none || found.cause != Cause::none) found.excuse = verdict.excuse;
@@ -292,6 +300,7 @@ Diagnosis diagnose(const Record& record, const check::CheckResult& result, Invar
   HOLDFAST_CHECK(found.label != Label::bug || verdict.excuse == Excuse::none);
   if (found.cause != Cause::none) return found;
 
+  // Without a mistake, the clause or the excuse names the finding and the call.
   found.detail = found.remedy = "";
   found.call = info(found.topic()).usual_call;
   const Grant* const first = record.grant(witness.first_grant);

@@ -11,9 +11,6 @@ namespace holdfast::report {
 namespace {
 
 using history::Call;
-using history::Event;
-using history::Kind;
-using history::Nanos;
 
 // Returns when the command behind `write` was sent, or when a copy of the key arrived.
 Nanos sent_at(const Event& write) { return write.is_command() ? write.sent_at() : write.at; }
@@ -41,7 +38,7 @@ class LostLock {
   Diagnosis unless_excused(Diagnosis mistake, Nanos at) const;
   Diagnosis cause_of(const Loss& loss) const;
   bool ignored_wait() const;
-  bool took_key_for_own() const;
+  bool reentered_foreign_key() const;
   Diagnosis own_removal(EventIndex index) const;
 
   const Record& record_;
@@ -140,8 +137,11 @@ Diagnosis LostLock::unless_excused(Diagnosis mistake, Nanos at) const {
 // Diagnoses the loss of one key by the kind of event that removed it.
 Diagnosis LostLock::cause_of(const Loss& loss) const {
   HOLDFAST_CHECK(loss.event != kNoEvent);
+
+  // The acquire succeeded, although this server never had a key of the holder.
   if (loss.event == 0 || loss.event < holder_.called.event) {
-    const Cause cause = took_key_for_own() ? Cause::shared_token : Cause::granted_without_quorum;
+    const Cause cause =
+        reentered_foreign_key() ? Cause::shared_token : Cause::granted_without_quorum;
     return unless_excused({cause, holder_.returned.event}, holder_.returned.at);
   }
 
@@ -155,6 +155,8 @@ Diagnosis LostLock::cause_of(const Loss& loss) const {
     if (expired.event == kNoEvent) expired.event = loss.event;
     return expired;
   }
+
+  // No client removed the key, so the server lost it.
   if (!event.is_command() || event.actor == 0) {
     const Nanos slack = record_.history.setup.slack;
     return {
@@ -180,17 +182,21 @@ bool LostLock::ignored_wait() const {
   return false;
 }
 
-// Returns true if the acquire changed a key that another process had set with the same token.
-// Within one process, the token may be only a guess.
-bool LostLock::took_key_for_own() const {
-  return std::ranges::any_of(record_.history.events, [&](const Event& event) {
-    if (!event.is(Kind::command_executed) || event.grant != holder_.id || !event.changed_key())
-      return false;
-    const StoredKey* const key =
-        record_.held_at(event.node, event.resource, holder_.returned.event);
-    return event.call() == Call::acquire && key != nullptr && key->token == holder_.token &&
-           !record_.same_process(key->setter, holder_.actor);
-  });
+// Returns true if the holder's acquire updated the key of another process that has the same token.
+// A reentrant lock does that: it finds "its" token in the key, and raises the hold count. A key of
+// the holder's own process proves nothing, because there the token may be only a guess.
+bool LostLock::reentered_foreign_key() const {
+  for (const Event& command : record_.history.events) {
+    const bool is_write_of_acquire = command.is(Kind::command_executed) &&
+                                     command.grant == holder_.id &&
+                                     command.call() == Call::acquire && command.changed_key();
+    if (!is_write_of_acquire) continue;
+
+    const StoredKey* key = record_.held_at(command.node, command.resource, holder_.returned.event);
+    const bool is_foreign = key != nullptr && !record_.same_process(key->setter, holder_.actor);
+    if (is_foreign && key->token == holder_.token) return true;
+  }
+  return false;
 }
 
 // Diagnoses the command at `index`, with which the holder's own process removed its key.
@@ -220,27 +226,31 @@ Diagnosis LostLock::own_removal(EventIndex index) const {
   return unless_excused(deleted, removal.at);
 }
 
+// Diagnoses a key that expired at the time `at`. The first of five cases that applies decides.
 Diagnosis LostLock::expiry(const KeySpan& key, Nanos at) const {
+  // 1. Another process had set the TTL.
   const Event& write = last_write(key, at);
-  const bool is_known = write.is_command() && write.actor != 0;
-  if (is_known && !record_.same_process(write.actor, holder_.actor)) {
+  const bool has_sender = write.is_command() && write.actor != 0;
+  if (has_sender && !record_.same_process(write.actor, holder_.actor)) {
     return diagnose_foreign_write(record_, key.opened);
   }
 
-  // Only the key's own TTL shows how long it was meant to last.
+  // 2. The key lasted less than a lease, because a clock was wrong or the TTL was too short. A TTL
+  // that is far too short is a mistake even if a later fault would have ended the lease.
   const contract::Run& calls = record_.contract_input;
   const Nanos shortfall = sent_at(write) + holder_.lease - at;
   if (shortfall > check::harmless_drift(holder_.lease) + check::kRounding) {
     const Excuse clock = wrong_clock(calls, at, shortfall / 2);
     if (clock != Excuse::none) return {.excuse = std::max(clock, data_loss(calls, {at, at}))};
-    if (!is_known || key.deadline > at + calls.slack) return unless_excused({}, at);
+    if (!has_sender || key.deadline > at + calls.slack) return unless_excused({}, at);
     const bool is_gross =
         shortfall > check::gross_shortfall(holder_.lease) && write.node == key.node;
     return unless_excused({.cause = Cause::short_ttl, .call = call_behind(record_, write)},
                           is_gross ? holder_.returned.at : at);
   }
 
-  // A lock cannot notice a pause that follows its last look at the clock.
+  // 3. The key expired before the call that wrote it returned success. The lock could have noticed
+  // that, unless its process was paused or its clock was slow.
   const std::optional<check::Renewal> renewal = record_.renewal_at(holder_, at);
   const bool was_renewed = renewal && renewal->succeeded;
   const bool wrote_in_renewal = was_renewed && renewal->called.at <= sent_at(write);
@@ -257,9 +267,12 @@ Diagnosis LostLock::expiry(const KeySpan& key, Nanos at) const {
             .call = wrote_in_renewal ? LockCall::renewal : LockCall::acquire};
   }
 
+  // 4. A renewal reported success without writing the key.
   if (was_renewed && !wrote_in_renewal && renewal->returned.at < at) {
     return unless_excused({Cause::false_renewal, renewal->returned.event}, at);
   }
+
+  // 5. The whole TTL ran out. That is a mistake if the lock had promised more time, or a watchdog.
   const bool has_deadline = holder_.window_known && holder_.claim != history::Claim::until_lost;
   if (has_deadline && at < holder_.window.end) return unless_excused({Cause::wrong_deadline}, at);
   return unless_excused({holder_.watchdog ? Cause::not_renewed : Cause::none}, at);
@@ -307,6 +320,7 @@ Diagnosis diagnose_foreign_write(const Record& record, EventIndex index) {
     if (has_expired && write.is(Kind::key_deleted)) return {.event = index, .excuse = over};
   }
 
+  // If the writer uses the victim's token too, no comparison of tokens could have stopped it.
   const auto has_same_token = [&](const StoredKey& key) {
     return &key != victim && key.token == victim->token && key.set.event <= index &&
            key.setter != 0 && record.same_process(key.setter, write.actor) &&

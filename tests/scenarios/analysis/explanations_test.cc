@@ -6,8 +6,8 @@
 #include <string>
 
 #include "reports/explain/explain.h"
+#include "reports/render/formats.h"
 #include "reports/render/html.h"
-#include "reports/render/json.h"
 #include "reports/render/terminal.h"
 #include "scenarios/src/analysis/batch.h"
 #include "scenarios/src/analysis/replays.h"

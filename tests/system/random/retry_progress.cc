@@ -15,6 +15,12 @@
 namespace holdfast::check {
 namespace {
 
+// Returns the cell's key, or 0. The lock core never has more than one.
+KeySpanIndex key_in(const CellKeys& keys, std::uint32_t cell) {
+  for (const KeySpanIndex span : keys.in(cell)) return span;
+  return 0;
+}
+
 constexpr Nanos kRounds = 3;
 constexpr Nanos kSplitVoteFactor = 10;
 constexpr Nanos kReconnect = 250'000'000;
@@ -215,7 +221,7 @@ bool Progress::was_served(const Waiter& waiter) const {
 
 // Returns true if another client's pending acquire has its key on this node of a quorum lock.
 bool Progress::has_rival_vote(const Waiter& waiter, std::uint32_t slot) const {
-  const GrantIndex rival = timeline_.key_spans[cells_.first_in(first_cell_ + slot)].grant;
+  const GrantIndex rival = timeline_.key_spans[key_in(cells_, first_cell_ + slot)].grant;
   const Grant& grant = context_.grant(rival);
   return setup_.quorum > 1 && rival != 0 && rival != waiter.grant &&
          applied_ < std::min(grant.returned.event, grant.crashed.event);
@@ -380,7 +386,7 @@ bool Progress::is_available(const Waiter& waiter, LockIndex lock, std::uint32_t 
   }
   if (setup_.replicas > 0 && reach_.replicas(node) < setup_.replicas) return false;
 
-  const KeySpanIndex held = cells_.first_in(timeline_.first_cell(lock) + slot);
+  const KeySpanIndex held = key_in(cells_, timeline_.first_cell(lock) + slot);
   if (held == 0) return true;
   const KeySpan& span = timeline_.key_spans[held];
   if (!is_leftover(span, now)) return true;
@@ -463,7 +469,7 @@ std::string Progress::inconclusive_reason(const Waiter& waiter, Nanos since, Nan
   std::vector<Nanos> open;
   for (std::uint32_t slot = 0; slot < setup_.nodes.size(); ++slot) {
     const NodeId node = reach_.node_at(setup_, slot);
-    const KeySpanIndex held = cells_.first_in(first_cell_ + slot);
+    const KeySpanIndex held = key_in(cells_, first_cell_ + slot);
     const bool reached = reach_.runs(actor) && reach_.reaches(actor, node);
     bool no_ttl = false;
     Nanos when = kNever;  // The node is unreachable.
@@ -507,7 +513,7 @@ void Progress::witness(const Waiter& waiter, Nanos due) {
 
   add_event(witness, grant.called.event);
   for (std::uint32_t slot = 0; slot < setup_.nodes.size(); ++slot) {
-    const KeySpanIndex held = cells_.first_in(first_cell_ + slot);
+    const KeySpanIndex held = key_in(cells_, first_cell_ + slot);
     if (held != 0) add_event(witness, timeline_.key_spans[held].opened);
   }
 }

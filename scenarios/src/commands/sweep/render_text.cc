@@ -6,7 +6,7 @@
 #include <sstream>
 
 #include "reports/render/escape.h"
-#include "reports/render/junit.h"
+#include "reports/render/formats.h"
 #include "scenarios/src/commands/sweep/table.h"
 
 namespace holdfast::sweep {
