@@ -84,8 +84,10 @@ TEST(OwnLock, SemaphoreIsCorrectWithItsOwnPermitsAndRejectedWithOthers) {
 TEST(OwnLock, DefaultSearchFindsTheRaceInEachStarter) {
   model::allow_exec();
   for (const char* starter : {"python/starter.py", "node/starter.js", "php/starter.php"}) {
-    const auto subject = std::get<Subject>(parse_subject(
-        model::starter_lock_file(starter), HOLDFAST_SOURCE_DIR "/scenarios/drivers/own.json"));
+    std::string text = model::kStarterLockFile;
+    text.replace(text.find("NAME"), 4, starter);
+    const auto subject =
+        std::get<Subject>(parse_subject(text, HOLDFAST_SOURCE_DIR "/scenarios/drivers/own.json"));
     bool found = false;
     SearchOptions options{.runs = 200, .should_stop = [&] { return found; }};
     options.on_run = [&](const auto& violations) {

@@ -8,6 +8,8 @@
 #include <filesystem>
 #include <fstream>
 
+#include <holdfast/version.h>
+
 #include "reports/read/check_history.h"
 #include "reports/render/escape.h"
 #include "reports/render/write.h"

@@ -6,6 +6,8 @@
 #include <filesystem>
 #include <stdexcept>
 
+#include <holdfast/version.h>
+
 #include "reports/render/escape.h"
 #include "reports/render/output_files.h"
 #include "reports/render/write.h"

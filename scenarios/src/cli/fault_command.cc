@@ -58,12 +58,11 @@ int fault_command(const Arguments& arguments) {
     path = words[1];
     words.erase(words.begin(), words.begin() + 2);
   }
-  if (words.empty()) bad_input("fault: no fault given; see holdfast fault --help");
-  if (words[0] == "--help" || words[0] == "-h") return print_fault_help();
+  if (!words.empty() && (words[0] == "--help" || words[0] == "-h")) return print_fault_help();
 
   // The fault is either several arguments, or one that is split as redis-cli would split it.
   Command command;
-  if (words.size() > 1) {
+  if (words.size() != 1) {
     for (const auto& word : words) command.add(word);
   } else if (!sim::redis::split_words(words[0], command)) {
     bad_input("fault: unbalanced quotes in: " + words[0]);

@@ -6,7 +6,6 @@
 
 #include "reports/render/escape.h"
 #include "scenarios/src/cli/command_line.h"
-#include "scenarios/src/cli/parse_arguments.h"
 #include "scenarios/src/model/nearest_name.h"
 #include "scenarios/src/model/parse.h"
 

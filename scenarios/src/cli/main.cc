@@ -11,6 +11,8 @@
 #include <string_view>
 #include <variant>
 
+#include <holdfast/version.h>
+
 #include "scenarios/src/cli/command_line.h"
 #include "scenarios/src/cli/parse_arguments.h"
 #include "scenarios/src/cli/sharding.h"
@@ -49,7 +51,8 @@ struct CommandRow {
   std::string_view what;
 };
 
-// --help has two groups of commands. It only names the rest, which other commands lead to.
+// --help describes the first kListedCommands, with a blank line after the everyday ones. It only
+// names the rest.
 constexpr std::size_t kEverydayCommands = 3, kListedCommands = 8;
 constexpr std::array kCommands{
     CommandRow{"new", new_command, "write a starter for your own lock, or print a scenario"},

@@ -42,6 +42,10 @@ std::string shipped_text(const std::string& file) {
   throw std::runtime_error("cannot read " + path.string() + "; reinstall or set HOLDFAST_DATA");
 }
 
+std::string with_name(const std::string& starter, const std::string& name) {
+  return boost::replace_first_copy(starter, "NAME", name);
+}
+
 // A path and its text.
 using NewFile = std::pair<std::string, std::string>;
 
@@ -131,7 +135,7 @@ int write_starter(const std::string& name, const std::string& language) {
   }
 
   const std::string driver = stem + code.substr(name.size());  // As seen from the lock file.
-  if (!language.empty()) files.emplace_back(json, model::starter_lock_file(driver));
+  if (!language.empty()) files.emplace_back(json, with_name(model::kStarterLockFile, driver));
   exit_on_error(report::create_folder(".", fs::path(code).parent_path()));
   for (const auto& [file, text] : files) {
     if (!is_taken(file)) exit_on_error(report::write_file(file, text));  // Locks share their types.
@@ -175,7 +179,7 @@ int new_command(const Arguments& arguments) {
     const auto language = values["driver"].as<std::string>();
     return write_starter(name, language.empty() ? "\"\"" : language);
   }
-  print(model::starter_scenario(fs::path(name).filename().native()));
+  print(with_name(model::kStarterScenario, fs::path(name).filename()));
   return kOk;
 }
 

@@ -7,21 +7,14 @@
 #include "scenarios/src/model/trust.h"
 
 namespace holdfast::cli {
-namespace {
 
-std::optional<std::string> write_in_place(const std::string& path, const std::string& text,
-                                          std::ios::openmode mode) {
+std::optional<std::string> write_copy(const std::string& path, const std::string& text,
+                                      std::ios::openmode mode) {
   std::ofstream file(path, std::ios::binary | mode);
   file << text;
   file.close();
   if (file) return std::nullopt;
   return "cannot write " + path + ": " + std::generic_category().message(errno);
-}
-
-}  // namespace
-
-std::optional<std::string> write_copy(const std::string& path, const std::string& text) {
-  return write_in_place(path, text, std::ios::trunc);
 }
 
 std::optional<std::string> check_copy_path(const std::filesystem::path& path,
@@ -32,7 +25,7 @@ std::optional<std::string> check_copy_path(const std::filesystem::path& path,
     if (problem && model::is_below(folder, out)) return problem;
     folder /= part;
   }
-  return write_in_place(path, "", std::ios::app);
+  return write_copy(path, "", std::ios::app);
 }
 
 }  // namespace holdfast::cli

@@ -9,8 +9,6 @@
 
 #include "reports/render/output_files.h"
 #include "scenarios/src/model/duration.h"
-#include "scenarios/src/model/enum_names.h"
-#include "scenarios/src/model/nearest_name.h"
 #include "scenarios/src/model/overrides.h"
 #include "scenarios/src/model/trust.h"
 
@@ -87,15 +85,6 @@ std::string read_out(const po::variables_map& values) {
   if (!values["out"].defaulted()) return out;
   if (const auto problem = report::check_no_links("", out)) bad_input(*problem);
   return out;
-}
-
-std::optional<check::Invariant> read_invariant(const po::variables_map& values) {
-  if (!values.contains("invariant")) return std::nullopt;
-  const auto& name = values["invariant"].as<std::string>();
-  const std::size_t found = check::find_invariant(name);
-  if (found < check::kInvariants) return static_cast<check::Invariant>(found);
-  bad_input("--invariant " + name + ": no such invariant" +
-            model::suggestion(name, model::invariant_names()));
 }
 
 BudgetOption read_budget(const po::variables_map& values, bool sharded) {

@@ -9,9 +9,7 @@
 #include <variant>
 #include <vector>
 
-#include "reports/check/registry.h"
 #include "scenarios/src/cli/command_line.h"
-#include "scenarios/src/model/parse.h"
 
 namespace holdfast::cli {
 
@@ -46,7 +44,6 @@ std::string read_path(const po::variables_map& values, const std::string& name);
 // Returns --out. The default must not be a symbolic link, because the user did not choose its
 // target.
 std::string read_out(const po::variables_map& values);
-std::optional<check::Invariant> read_invariant(const po::variables_map& values);
 
 // The value of --budget: a time, or else a positive number of runs.
 struct BudgetOption {

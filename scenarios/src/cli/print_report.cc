@@ -5,7 +5,6 @@
 
 #include <algorithm>
 #include <cstdlib>
-#include <string_view>
 
 #include "reports/render/terminal.h"
 #include "scenarios/src/cli/print.h"

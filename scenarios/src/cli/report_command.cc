@@ -22,8 +22,16 @@ po::options_description report_options_description() {
   return options;
 }
 
-// Reads the report in `dir`, writes its files again to `out` or else to `dir`, and prints it.
-int regenerate(const std::string& dir, const std::string& out, bool explain) {
+}  // namespace
+
+int report_command(const Arguments& arguments) {
+  const auto parsed = parse_arguments("report", arguments, report_options_description());
+  if (parsed.positional.size() != 1) {
+    bad_input("report: expected one folder; holdfast report --help shows an example");
+  }
+  const std::string& dir = parsed.positional[0];
+  const std::string out = read_path(parsed.values, "out");
+
   auto read = report::read_report(dir);
   if (const auto* error = std::get_if<report::ReportError>(&read)) {
     bad_input("report: " + error->text());
@@ -34,20 +42,8 @@ int regenerate(const std::string& dir, const std::string& out, bool explain) {
   std::size_t name_width = 0;
   for (const auto& result : report.scenarios) name_width = std::max(name_width, result.name.size());
   for (const auto& result : report.scenarios) print_line(result, name_width);
-  print_report(report, explain);
+  print_report(report, parsed.values["explain"].as<bool>());
   return failed ? kEnvironmentFailure : kOk;
-}
-
-}  // namespace
-
-int report_command(const Arguments& arguments) {
-  const auto parsed = parse_arguments("report", arguments, report_options_description());
-  const po::variables_map& values = parsed.values;
-  const auto& dirs = parsed.positional;
-  if (dirs.size() != 1) {
-    bad_input("report: expected one folder; holdfast report --help shows an example");
-  }
-  return regenerate(dirs[0], read_path(values, "out"), values["explain"].as<bool>());
 }
 
 }  // namespace holdfast::cli

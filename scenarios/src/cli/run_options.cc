@@ -44,45 +44,45 @@ po::options_description run_options_description() {
   return options;
 }
 
-// Describes the first server that is listed twice. A duplicate would get two quorum votes, or store
-// both the lock and the guarded data.
-std::optional<std::string> find_duplicate_endpoint(const std::vector<Endpoint>& servers) {
+// Throws Exit if a server is listed twice. It would get two quorum votes, or store both the lock
+// and the guarded data.
+void reject_duplicates(const std::vector<Endpoint>& servers) {
   for (std::size_t i = 0; i < servers.size(); ++i) {
     for (std::size_t j = 0; j < i; ++j) {
-      if (servers[i].name == servers[j].name) return servers[i].name + " twice";
+      const std::string start = "--redis lists " + servers[j].name;
+      if (servers[i].name == servers[j].name) bad_input(start + " twice");
       if (live::same_address(servers[i], servers[j])) {
-        return servers[j].name + " and " + servers[i].name + ", which are the same server";
+        bad_input(start + " and " + servers[i].name + ", which are the same server");
       }
     }
   }
-  return std::nullopt;
 }
 
-// Reads --redis and --redis-server. Returns an error message if they are invalid.
-std::optional<std::string> read_servers(const po::variables_map& values, RunOptions& options) {
+// Reads --redis and --redis-server. Throws Exit if they are invalid.
+void read_servers(const po::variables_map& values, RunOptions& options) {
   const bool existing = !values["redis"].defaulted();
   if (values.count("redis-server")) {
-    if (!options.live) return "--redis-server needs --world live or both";
-    if (existing) return "--redis starts no server; remove --redis or --redis-server";
+    if (!options.live) bad_input("--redis-server needs --world live or both");
+    if (existing) bad_input("--redis starts no server; remove --redis or --redis-server");
     options.redis_server = values["redis-server"].as<std::string>();
     if (live::find_program(options.redis_server).empty()) {
-      return "--redis-server " + options.redis_server + ": expected the path of an executable file";
+      bad_input("--redis-server " + options.redis_server +
+                ": expected the path of an executable file");
     }
   }
 
-  if (!existing) return std::nullopt;
-  if (!options.live) return "--redis needs --world live or both";
+  if (!existing) return;
+  if (!options.live) bad_input("--redis needs --world live or both");
   auto addresses = live::parse_server_addresses(values["redis"].as<std::string>());
-  if (const auto* problem = std::get_if<std::string>(&addresses)) return "--redis " + *problem;
+  if (const auto* problem = std::get_if<std::string>(&addresses)) bad_input("--redis " + *problem);
   options.redis = std::get<std::vector<Endpoint>>(std::move(addresses));
-  if (const auto twice = find_duplicate_endpoint(options.redis)) return "--redis lists " + *twice;
+  reject_duplicates(options.redis);
 
   // NOLINTNEXTLINE(concurrency-mt-unsafe): no thread changes the environment.
   const char* const password = std::getenv("REDISCLI_AUTH");
   for (Endpoint& server : options.redis) {
     if (password != nullptr && server.password.empty()) server.password = password;
   }
-  return std::nullopt;
 }
 
 }  // namespace
@@ -101,7 +101,8 @@ RunOptions parse_run_options(const Arguments& arguments, Sharding& sharding) {
 
   options.seeds = read_count(values, "seeds", 1);
   options.seed = read_count(values, "seed").value_or(options.seed);
-  const std::uint64_t further_seeds = options.seeds.value_or(options.sim ? kDefaultSeeds : 1) - 1;
+  const std::uint64_t further_seeds =
+      options.seeds.value_or(options.sim ? model::Scenario().seeds : 1) - 1;
   if (options.seed > UINT64_MAX - further_seeds) {
     bad_input("--seed " + std::to_string(options.seed) +
               ": the last seed would exceed 2^64 - 1; use a smaller value");
@@ -119,7 +120,7 @@ RunOptions parse_run_options(const Arguments& arguments, Sharding& sharding) {
       bad_input("--scale: expected a number above 0 and up to 1");
     }
   }
-  if (const auto problem = read_servers(values, options)) bad_input(*problem);
+  read_servers(values, options);
 
   options.max_events = read_count(values, "max-events", 1);
   if (values.count("shard") && options.live) bad_input("--shard needs --world sim");

@@ -12,14 +12,12 @@
 
 namespace holdfast::cli {
 
-inline constexpr std::uint64_t kDefaultSeeds = 1000;  // For simulated runs.
-
 struct RunOptions {
   std::vector<std::string> files;                     // The scenarios.
   std::map<std::string, std::string> overrides = {};  // From --set.
   bool sim = true;
   bool live = false;
-  std::optional<std::uint64_t> seeds = {};  // Defaults to kDefaultSeeds, or 1 for live runs.
+  std::optional<std::uint64_t> seeds = {};  // Defaults to Scenario::seeds, or 1 for live runs.
   std::uint64_t seed = 1;                   // The first seed.
   std::optional<unsigned> jobs = {};        // Defaults to one per core, or 3 for live runs.
   std::string out = {};                     // The report folder.

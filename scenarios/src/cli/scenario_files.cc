@@ -1,7 +1,12 @@
+// Expands the paths on a command line to scenario files or lock files.
+#include <algorithm>
+#include <array>
 #include <filesystem>
 
+#include "reports/text/plain_text.h"
 #include "scenarios/src/cli/command_line.h"
 #include "scenarios/src/model/catalogue_files.h"
+#include "scenarios/src/model/document.h"
 #include "scenarios/src/model/file_text.h"
 #include "scenarios/src/model/nearest_name.h"
 #include "scenarios/src/model/trust.h"
@@ -53,6 +58,81 @@ void check_links(const std::vector<std::string>& files, const std::string& folde
   }
 }
 
+// Returns true for a folder of dependencies, whose code must not run, or of a build's copies.
+// catalogue_files() skips hidden folders and node_modules. test.md has the same list.
+bool is_foreign_folder(const fs::path& name) {
+  constexpr std::array kNames{"vendor",        "third_party", "third-party",
+                              "site-packages", "target",      "build"};
+  return std::ranges::count(kNames, name.string()) > 0;
+}
+
+// Returns true if the document has two of three signs, so that no single typo hides it: servers, a
+// lock or an application, and a lock's settings or a client's command.
+bool resembles_lock_file(const model::Value& document) {
+  const auto has = [&](const char* key) {
+    return document.find(key) != nullptr && document.find(key)->type == model::Value::Type::object;
+  };
+  const auto is_program = [](const model::Member& one) {
+    return one.value.find("command") != nullptr;
+  };
+  const auto has_settings = [&](const model::Member& one) {
+    const std::string meant = model::nearest_name(one.key, {"lock", "clients"});
+    if (meant == "clients") return std::ranges::any_of(one.value.members, is_program);
+    const auto is_set = [&](const char* key) { return one.value.find(key) != nullptr; };
+    return std::ranges::count_if(std::array{"ttl", "driver", "protocol"}, is_set) >=
+           (meant == "lock" ? 1 : 2);
+  };
+
+  // Many tools have "servers" and "app".
+  const bool has_subject = document.find("lock") != nullptr || (has("app") && has("clients"));
+  const std::array signs{has("servers"), has_subject,
+                         std::ranges::any_of(document.members, has_settings)};
+  return std::ranges::count(signs, true) >= 2;
+}
+
+// The same for a text that is no valid JSON.
+bool resembles_lock_file(const std::string& text) {
+  const auto has = [&](const std::string& key) {
+    return std::ranges::any_of(
+        std::array{'"' + key + '"', "'" + key + "'", key + ":"},
+        [&](const std::string& form) { return text.find(form) != text.npos; });
+  };
+  const std::array signs{has("servers"), has("lock") || has("clients"), has("ttl") || has("until")};
+  return std::ranges::count(signs, true) >= 2;
+}
+
+Arguments lock_files_in(const std::string& folder) {
+  Arguments files;
+  std::uint64_t scenarios = 0;
+  for (const fs::path file : model::catalogue_files(folder)) {
+    const auto below = file.lexically_relative(folder);
+    const bool is_saved = file.parent_path().extension() == ".findings";
+    if (is_saved || std::any_of(below.begin(), below.end(), is_foreign_folder)) continue;
+
+    const std::string text = model::read_text_file(file).value_or("");
+    model::Errors ignored;
+    const auto document = model::read_document(text, file, ignored);
+    if (!(document ? resembles_lock_file(*document) : resembles_lock_file(text))) continue;
+
+    const auto has = [&](const char* key) { return document && document->find(key) != nullptr; };
+    if (has("faults") || has("expect")) {
+      ++scenarios;
+    } else {
+      files.push_back(file.lexically_normal());
+    }
+  }
+
+  if (scenarios > 0) {
+    print_note("Skipped " + report::counted(scenarios, "scenario") +
+               R"( with "faults" or "expect"; use holdfast run for those.)");
+  }
+  if (files.empty()) {
+    bad_input("test: " + folder +
+              " has no lock file; start one with holdfast new mylock --driver LANGUAGE");
+  }
+  return files;
+}
+
 }  // namespace
 
 std::vector<std::string> scenario_files(const std::vector<std::string>& paths) {
@@ -74,6 +154,15 @@ std::vector<std::string> scenario_files(const std::vector<std::string>& paths) {
     files.insert(files.end(), found.begin(), found.end());
   }
   return files;
+}
+
+Arguments lock_files(const Arguments& paths) {
+  Arguments all;
+  for (const std::string& path : paths.empty() ? Arguments{"."} : paths) {
+    const auto files = fs::is_directory(path) ? lock_files_in(path) : scenario_files({path});
+    all.insert(all.end(), files.begin(), files.end());
+  }
+  return all;
 }
 
 }  // namespace holdfast::cli

@@ -2,7 +2,6 @@
 #include <uv.h>
 
 #include <boost/program_options.hpp>
-#include <system_error>
 
 #include "scenarios/src/cli/parse_arguments.h"
 #include "scenarios/src/model/distribution.h"
@@ -39,16 +38,14 @@ po::options_description serve_options_description() {
 class StopOnSignal {
  public:
   explicit StopOnSignal(util::UvLoop& core) : core_(core) {
+    const auto stop = [](uv_signal_t* signal, int) {
+      interrupted.store(true);
+      static_cast<util::UvLoop*>(signal->data)->stop();
+    };
     for (std::size_t i = 0; i < 2; ++i) {
       uv_signal_init(core.uv(), &signals_[i]);
-      signals_[i].data = this;
-      uv_signal_start(
-          &signals_[i],
-          [](uv_signal_t* signal, int) {
-            interrupted.store(true);
-            static_cast<StopOnSignal*>(signal->data)->core_.stop();
-          },
-          i == 0 ? SIGINT : SIGTERM);
+      signals_[i].data = &core;
+      uv_signal_start(&signals_[i], stop, i == 0 ? SIGINT : SIGTERM);
     }
   }
   ~StopOnSignal() {
@@ -81,9 +78,10 @@ int serve(const model::Scenario& scenario, const serve::ServiceOptions& options)
 // Checks the scenario file and the options, and then calls serve().
 int serve_file(const std::string& file, const po::variables_map& values) {
   const int port = values["port"].as<int>();
-  const std::string control = values.contains("control") ? values["control"].as<std::string>()
-                                                         : serve::default_control_path();
-  const double scale = values["scale"].as<double>();
+  serve::ServiceOptions options;
+  options.control = values.contains("control") ? values["control"].as<std::string>()
+                                               : serve::default_control_path();
+  options.scale = values["scale"].as<double>();
 
   auto parsed = model::parse_file(file, {}, model::Worlds::served);
   if (const auto* errors = std::get_if<std::vector<model::ParseError>>(&parsed)) {
@@ -103,18 +101,15 @@ int serve_file(const std::string& file, const po::variables_map& values) {
   if (port < 0 || port > highest_port) {
     bad_input("serve: --port: expected 0 to " + std::to_string(highest_port));
   }
-  if (control.find_first_not_of("0123456789") == std::string::npos) {
+  if (options.control.find_first_not_of("0123456789") == std::string::npos) {
     bad_input("serve: --control: expected the path of a Unix socket, such as ./control.sock");
   }
-  if (!(scale > 0 && scale <= 1)) {
+  if (!(options.scale > 0 && options.scale <= 1)) {
     bad_input("serve: --scale: expected a number above 0 and up to 1");
   }
 
-  serve::ServiceOptions options;
   options.frontend.port = static_cast<std::uint16_t>(port);
   options.frontend.seed = static_cast<std::uint64_t>(values["seed"].as<int>());
-  options.control = control;
-  options.scale = scale;
   options.out = values["out"].as<std::string>();
   return serve(scenario, options);
 }

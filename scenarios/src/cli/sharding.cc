@@ -8,6 +8,8 @@
 #include <filesystem>
 #include <map>
 
+#include <holdfast/version.h>
+
 #include "reports/render/output_files.h"
 #include "scenarios/src/model/duration.h"
 #include "scenarios/src/model/file_text.h"
@@ -160,7 +162,7 @@ ParsedArguments Sharding::parse(const std::string& command, Arguments arguments,
 
   ParsedArguments parsed = parse_arguments(command, arguments, options);
   if (parsed.positional.empty() && command == "sweep") {
-    bad_input(fmt::format("{0} needs one scenario; see holdfast {0} --help", command));
+    bad_input("sweep needs one scenario; see holdfast sweep --help");
   }
   parsed.positional = expand(parsed.positional);
   if (!parsed.values.contains("shard")) return parsed;

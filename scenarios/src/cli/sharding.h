@@ -59,8 +59,7 @@ class Sharding {
   // a share of that input's runs, as a type with add() and HOLDFAST_SHARD_MEMBERS.
   // - Without sharding, computes the results of all runs.
   // - With --shard, saves the results of the shard's runs in the existing folder `out` and throws
-  // Exit. An
-  //   interrupted shard is not saved.
+  //   Exit. An interrupted shard is not saved.
   // - During a merge, adds up the saved results. Throws Exit if `inputs` have changed, and
   //   nlohmann::json::exception if a result is malformed.
   template <class Compute>

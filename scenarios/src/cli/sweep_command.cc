@@ -12,6 +12,8 @@
 #include "scenarios/src/cli/parse_arguments.h"
 #include "scenarios/src/cli/sharding.h"
 #include "scenarios/src/commands/sweep/table.h"
+#include "scenarios/src/model/enum_names.h"
+#include "scenarios/src/model/nearest_name.h"
 #include "scenarios/src/model/overrides.h"
 #include "scenarios/src/model/parse.h"
 #include "scenarios/src/util/stop.h"
@@ -125,6 +127,13 @@ sweep::Budget read_sweep_budget(const po::variables_map& values, bool sharded,
   return {Unit::runs, static_cast<double>(runs)};
 }
 
+check::Invariant parse_invariant(const std::string& name) {
+  const std::size_t found = check::find_invariant(name);
+  if (found < check::kInvariants) return static_cast<check::Invariant>(found);
+  bad_input("--invariant " + name + ": no such invariant" +
+            model::suggestion(name, model::invariant_names()));
+}
+
 // Returns the sweep that the arguments describe, without measurements. Throws Exit on bad input.
 sweep::Sweep plan_sweep(const ParsedArguments& parsed, bool sharded) {
   const po::variables_map& values = parsed.values;
@@ -145,7 +154,9 @@ sweep::Sweep plan_sweep(const ParsedArguments& parsed, bool sharded) {
   if (sweep.target && !(sweep.target >= 1e-9 && sweep.target <= 1e9)) {
     bad_input(fmt::format("--target {}: expected 1e-9 to 1e9", *sweep.target));
   }
-  sweep.invariant = read_invariant(values).value_or(sweep.invariant);
+  if (values.contains("invariant")) {
+    sweep.invariant = parse_invariant(values["invariant"].as<std::string>());
+  }
   sweep.run_options = allow_exec_option();
   sweep.first_seed = *read_count(values, "seed", 0, INT64_MAX);
   load_scenarios(files.front(), values, sweep);

@@ -9,15 +9,12 @@
 #include <sstream>
 #include <utility>
 
-#include "reports/text/plain_text.h"
-#include "scenarios/src/cli/lock_files.h"
 #include "scenarios/src/cli/parse_arguments.h"
 #include "scenarios/src/cli/sharding.h"
 #include "scenarios/src/clients/external/description.h"
 #include "scenarios/src/commands/explore/first_calls.h"
 #include "scenarios/src/commands/explore/plan.h"
 #include "scenarios/src/model/document.h"
-#include "scenarios/src/model/duration.h"
 #include "scenarios/src/model/fault_kinds.h"
 #include "scenarios/src/model/file_text.h"
 #include "scenarios/src/model/nearest_name.h"

@@ -43,11 +43,4 @@ std::vector<std::string> catalogue_files(const std::string& folder) {
   return files;
 }
 
-std::optional<std::string> find_in_catalogue(const std::string& folder, std::string_view name) {
-  for (const std::string& file : catalogue_files(folder)) {
-    if (stem(file) == name) return file;
-  }
-  return std::nullopt;
-}
-
 }  // namespace holdfast::model

@@ -1,9 +1,7 @@
-// Finds scenario files by folder or by name.
+// Finds the scenario files in a folder.
 #pragma once
 
-#include <optional>
 #include <string>
-#include <string_view>
 #include <vector>
 
 namespace holdfast::model {
@@ -13,8 +11,5 @@ namespace holdfast::model {
 // scenario causes an error instead of being ignored. The result is empty if the folder does not
 // exist.
 std::vector<std::string> catalogue_files(const std::string& folder);
-
-// Returns the path of the scenario `name` ("gc-pause") in `folder` or one of its subfolders.
-std::optional<std::string> find_in_catalogue(const std::string& folder, std::string_view name);
 
 }  // namespace holdfast::model

@@ -32,7 +32,9 @@ struct LockCheck {
       check_protocol();
     } else {
       check_replicas();
-      check_watchdog();
+      for (const std::string_view key : {"max_hold", "confirm_renewals"}) {
+        fields.reject_if(!lock.options.watchdog, key, "requires \"watchdog\": true");
+      }
     }
     check_ranges();
     check_guarded();
@@ -89,22 +91,16 @@ struct LockCheck {
 
   // Rejects the options that only the built-in lock has.
   void check_protocol() {
+    constexpr std::string_view kReason = R"(is not supported with "protocol"; remove one of them)";
     for (const std::string_view key :
          {"drift_ppm", "drift_fixed", "min_validity", "replicas", "confirm_renewals", "fencing",
           "max_hold", "durable_nodes", "longest_ttl", "wake", "unavailable_timeout",
           "cleanup_budget"}) {
-      if (!fields.has(key)) continue;
-      fields.error(key, "\"{}\" is not supported with \"protocol\"; remove one of them", key);
+      fields.reject(key, kReason);
     }
+    fields.reject_if(lock.options.repair == true, "repair", kReason);
 
-    if (lock.options.repair.value_or(false)) {
-      fields.error("repair", "\"repair\" is not supported with \"protocol\"; remove one of them");
-    }
-    check_whole_seconds();
-  }
-
-  // Rejects a fractional TTL that "$lease_s" could not represent.
-  void check_whole_seconds() {
+    // "$lease_s" cannot represent a fractional TTL.
     if (!lock.protocol() || !lock.protocol()->uses("$lease_s")) return;
     if (lock.options.ttl % std::chrono::seconds(1) != Duration::zero()) {
       fields.error("ttl", "protocol \"{}\" uses $lease_s, so \"ttl\" must be whole seconds, not {}",
@@ -116,18 +112,14 @@ struct LockCheck {
   void check_replicas() {
     const int wanted = lock.options.replicas;
     if (lock.algorithm == Algorithm::redlock) {
-      for (const std::string_view key : {"replicas", "confirm_renewals"}) {
-        if (!fields.has(key) || (key == "replicas" && wanted == 0)) continue;
-        fields.error(
-            key, "\"{}\" is not supported by algorithm \"redlock\"; remove it or use \"single\"",
-            key);
-      }
+      const char* const reason =
+          R"(is not supported by algorithm "redlock"; remove it or use "single")";
+      fields.reject_if(wanted != 0, "replicas", reason);
+      fields.reject("confirm_renewals", reason);
       return;
     }
 
-    if (fields.has("confirm_renewals") && wanted == 0) {
-      fields.error("confirm_renewals", "\"confirm_renewals\" requires \"replicas\"");
-    }
+    fields.reject_if(wanted == 0, "confirm_renewals", "requires \"replicas\"");
 
     if (wanted == 0 || lock.nodes.size() != 1) return;
     const auto available =
@@ -136,14 +128,6 @@ struct LockCheck {
       fields.error("replicas",
                    "\"replicas\" is {}, but \"{}\" has only {}; lower it or add replicas", wanted,
                    lock.nodes.front(), available);
-    }
-  }
-
-  void check_watchdog() {
-    if (lock.options.watchdog) return;
-    for (const std::string_view key : {"max_hold", "confirm_renewals"}) {
-      if (!fields.has(key)) continue;
-      fields.error(key, "\"{}\" requires \"watchdog\": true", key);
     }
   }
 
@@ -162,9 +146,8 @@ struct LockCheck {
       if (!reason.empty()) fields.error(name, reason);
     }
 
-    if (fields.errors().empty() && fields.has("longest_ttl") &&
-        options.durable_nodes.value_or(lock.nodes.size() == 1)) {
-      fields.error("longest_ttl", "\"longest_ttl\" requires \"durable_nodes\": false");
+    if (fields.errors().empty() && options.durable_nodes.value_or(lock.nodes.size() == 1)) {
+      fields.reject("longest_ttl", "requires \"durable_nodes\": false");
     }
   }
 

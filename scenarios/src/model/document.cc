@@ -123,11 +123,8 @@ class TreeBuilder final : public Json::json_sax_t {
                    const nlohmann::detail::exception& error) override {
     // Strip nlohmann's prefix ("... at line 1, column 2: "), because ParseError adds the position.
     std::string_view what = error.what();
-    const auto place = what.find(", column ");
-    if (place != std::string_view::npos) {
-      const auto colon = what.find(": ", place);
-      if (colon != std::string_view::npos) what.remove_prefix(colon + 2);
-    }
+    const auto colon = what.find(": ", what.find(", column "));
+    if (colon != std::string_view::npos) what.remove_prefix(colon + 2);
 
     errors_.add(cursor_.next_token(), "invalid JSON: {}{}", what, likely_cause(what));
     return false;

@@ -1,5 +1,7 @@
 #include "scenarios/src/model/duration.h"
 
+#include <fmt/format.h>
+
 #include <algorithm>
 #include <array>
 #include <cstdint>
@@ -28,30 +30,17 @@ std::string_view take_digits(std::string_view& text) {
 
 // Formats a duration in the largest unit that shows it exactly with at most three decimals.
 std::string with_unit(Duration duration, std::string_view gap) {
+  if (duration == Duration::zero()) return fmt::format("0{}s", gap);
+  if (duration < Duration::zero()) return '-' + with_unit(-duration, gap);
+
+  // Start at seconds, because reports use no larger unit.
   const std::int64_t nanos = duration.count();
-  const std::int64_t size = nanos < 0 ? -nanos : nanos;
+  auto unit = std::ranges::find(kUnits, "s", &Unit::name);
+  while (unit->nanos > 1 && (nanos < unit->nanos || nanos % (unit->nanos / 1000) != 0)) ++unit;
 
-  // Skip days, hours and minutes, because reports use seconds.
-  constexpr std::size_t kFirst = 3;
-  std::size_t chosen = kUnits.size() - 1;
-  for (std::size_t i = kFirst; i < kUnits.size(); ++i) {
-    const std::int64_t thousandth = kUnits[i].nanos / 1000;
-    if (size >= kUnits[i].nanos && (thousandth == 0 || size % thousandth == 0)) {
-      chosen = i;
-      break;
-    }
-  }
-  if (size == 0) chosen = kFirst;
-
-  const Unit& unit = kUnits[chosen];
-  std::string text = (nanos < 0 ? "-" : "") + std::to_string(size / unit.nanos);
-  if (const std::int64_t rest = size % unit.nanos; rest != 0) {
-    // Adding 1000 and dropping the first digit pads the thousandths with zeros.
-    std::string decimals = std::to_string(1000 + rest / (unit.nanos / 1000)).substr(1);
-    while (decimals.back() == '0') decimals.pop_back();
-    text += '.' + decimals;
-  }
-  return text.append(gap).append(unit.name);
+  std::string decimals = fmt::format(".{:03}", nanos % unit->nanos * 1000 / unit->nanos);
+  decimals.erase(decimals.find_last_not_of(".0") + 1);
+  return fmt::format("{}{}{}{}", nanos / unit->nanos, decimals, gap, unit->name);
 }
 
 // Returns the absolute value of a duration. The result is inexact above kMaxDuration.

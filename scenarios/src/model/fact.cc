@@ -26,6 +26,7 @@ class FactParser {
   // Parses "SUBJECT [never] EVENT [at least N times] [while ... | before ... | after ...]".
   Fact parse() {
     Fact fact;
+    fact.text = rest_.str();
     if (next_.empty()) fail("a \"requires\" entry must not be empty");
     fact.pattern.subject = take();
     fact.never = take_if("never");

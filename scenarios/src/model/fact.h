@@ -42,6 +42,7 @@ struct FactPattern {
 struct Fact {
   enum class Relation : std::uint8_t { none, during, before, after };
   enum class State : std::uint8_t { paused, crashed, inside, holding };
+  std::string text;  // As written in the scenario.
   FactPattern pattern;
   bool never = false;
   std::uint64_t times = 1;

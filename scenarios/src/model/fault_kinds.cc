@@ -31,63 +31,63 @@ ObjectKeys fault_keys(std::string_view definition, std::string_view noun,
 
 // clang-format off
 const std::array<FaultKind, std::variant_size_v<Fault>> kFaultKinds = std::to_array<FaultKind>({
-    {Pause{}, FaultTarget::process, Symptom::paused, FaultClass::transient,
+    {Pause{}, FaultTarget::process, Symptom::paused,
      fault_keys("fault_pause", "a pause fault", {"pause", "thread", "for"}),
      {{"pause n1 [for 5s]", "stop the process, like SIGSTOP"}}, kNeedsRunningTarget},
-    {Crash{}, FaultTarget::process, Symptom::crashed, FaultClass::restart_without_keys,
+    {Crash{}, FaultTarget::process, Symptom::crashed,
      fault_keys("fault_crash", "a crash fault",
                 {"crash", "power_loss", "restart_after", "persistence"}),
      {{"crash n1 [power-loss] [restart-after 2s]", "kill the process"}}, kNeedsRunningTarget},
-    {Restart{}, FaultTarget::node, Symptom::started, FaultClass::restart_without_keys,
+    {Restart{}, FaultTarget::node, Symptom::started,
      fault_keys("fault_restart", "a restart fault", {"restart", "persistence", "replica_of"}),
      {{"restart n1 [persistence aof_always] [replica-of n2]", "start or restart the process"}}},
-    {ClockChange{}, FaultTarget::process, Symptom::clock_changed, FaultClass::server_clock,
+    {ClockChange{}, FaultTarget::process, Symptom::clock_changed,
      fault_keys("fault_clock", "a clock fault",
                 {"clock", "step", "slew", "rate_ppm", "freeze", "for"}),
      {{"clock n1 +10s [for 5s]", "make the wall clock jump", "step"},
       {"rate n1 1.25 [for 5s]", "multiply the wall clock's speed", "rate_ppm"},
       {"freeze-clock n1 [for 5s]", "stop the wall clock; 0 heals", "", kZeroHeals,
        R"({"freeze": true})"}}},
-    {Partition{}, FaultTarget::link, Symptom::partitioned, FaultClass::transient,
+    {Partition{}, FaultTarget::link, Symptom::partitioned,
      fault_keys("fault_partition", "a partition fault", {"partition", "direction", "mode", "for"}),
      {{"partition n1 -> n1r [for 5s]", "disconnect two nodes", "", false, R"({"mode": "refuse"})"},
       {"partition n1 [to-server|to-client] [for 5s]", "buffer all client traffic"},
       {"refuse n1 [for 5s]", "reset and refuse clients", "", false, R"({"mode": "refuse"})"},
       {"hold n1r [for 5s]", "buffer this replica's replication stream"}}},
-    {Reset{}, FaultTarget::link, Symptom::disconnected, FaultClass::transient,
+    {Reset{}, FaultTarget::link, Symptom::disconnected,
      fault_keys("fault_reset", "a reset fault", {"reset"}),
      {{"reset n1", "reset all client connections"}}},
-    {Delay{}, FaultTarget::link, Symptom::slow_replies, FaultClass::transient,
+    {Delay{}, FaultTarget::link, Symptom::slow_replies,
      fault_keys("fault_delay", "a delay fault", {"delay", "by", "direction", "for"}),
      {{"delay n1 50ms [to-server|to-client] [for 5s]", "add latency; 0 heals", "by", kZeroHeals}}},
-    {DropReply{}, FaultTarget::link, Symptom::failed_replies, FaultClass::transient,
+    {DropReply{}, FaultTarget::link, Symptom::failed_replies,
      fault_keys("fault_drop_reply", "a drop_reply fault", {"drop_reply", "count", "reset"}),
      {{"drop-replies n1 [3] [reset]", "execute commands but drop replies", "count", kZeroHeals}}},
-    {Promote{}, FaultTarget::server, Symptom::promoted, FaultClass::failover,
+    {Promote{}, FaultTarget::server, Symptom::promoted,
      fault_keys("fault_promote", "a promote fault", {"promote", "old_master_returns_after"}),
      {{"promote n1r", "make it the master and route clients to it"}}, kNeedsRunningTarget},
-    {Evict{}, FaultTarget::server, Symptom::none, FaultClass::keys_lost,
+    {Evict{}, FaultTarget::server, Symptom::none,
      fault_keys("fault_evict", "an evict fault", {"evict", "key"}),
      {{"evict n1 KEY", "evict a key, as maxmemory does", "key"}}, kNeedsRunningTarget},
-    {Flush{}, FaultTarget::server, Symptom::none, FaultClass::keys_lost,
+    {Flush{}, FaultTarget::server, Symptom::none,
      fault_keys("fault_flush", "a flush fault", {"flush"}),
      {{"flush n1", "delete all keys, like FLUSHALL"}}, kNeedsRunningTarget},
-    {ErrorReply{}, FaultTarget::server, Symptom::failed_replies, FaultClass::transient,
+    {ErrorReply{}, FaultTarget::server, Symptom::failed_replies,
      fault_keys("fault_error", "an error fault", {"error", "text", "writes_only", "client", "for"}),
      {{R"(error n1 "OOM command not allowed" [writes] [for 5s])",
        R"(reply with this error; "" heals)", "text", kZeroHeals}}},
-    {SlowFsync{}, FaultTarget::server, Symptom::slow_replies, FaultClass::transient,
+    {SlowFsync{}, FaultTarget::server, Symptom::slow_replies,
      fault_keys("fault_slow_fsync", "a slow_fsync fault", {"slow_fsync", "by", "for"}),
      {{"slow-fsync n1 2s [for 5s]", "set the duration of each fsync; 0 heals", "by", kZeroHeals}}},
-    {Failover{}, FaultTarget::node, Symptom::promoted, FaultClass::failover,
+    {Failover{}, FaultTarget::node, Symptom::promoted,
      fault_keys("fault_failover", "a failover fault", {"failover", "mode", "master"}),
      {{"manual-failover n1r [mode force] [master n1]", "send CLUSTER or SENTINEL FAILOVER"}},
      kNeedsRunningTarget},
-    {MigrateSlot{}, FaultTarget::server, Symptom::failed_replies, FaultClass::transient,
+    {MigrateSlot{}, FaultTarget::server, Symptom::failed_replies,
      fault_keys("fault_migrate_to", "a migrate_to fault", {"migrate_to", "key", "for"}),
      {{"migrate-to n1 KEY [for 5s]", "move the key's cluster slot to this master", "key"}},
      kNeedsRunningTarget},
-    {Cancel{}, FaultTarget::process, Symptom::none, FaultClass::transient,
+    {Cancel{}, FaultTarget::process, Symptom::none,
      fault_keys("fault_cancel", "a cancel fault", {"cancel"}), {}},
 });
 // clang-format on
@@ -109,7 +109,7 @@ struct FaultOptionReader {
     fields.error(key, "\"{}\" requires the key \"{}\"", kind_of(fault).name(), key);
   }
   void reject_if(bool invalid, std::string_view key, std::string_view reason) {
-    if (invalid && fields.has(key)) fields.error(key, "\"{}\" {}", key, reason);
+    fields.reject_if(invalid, key, reason);
   }
   void read_persistence(std::optional<Persistence>& persistence, bool power_loss) {
     fields.read("persistence", persistence, kPersistenceNames);
@@ -185,7 +185,7 @@ struct FaultOptionReader {
     const std::int64_t rate = fields.has("rate_ppm") ? clock.rate_ppm : kDefaultSlewPpm;
     const bool bad_amount = amount == Duration::zero() || std::chrono::abs(amount) > kMaxSlew;
     const bool bad_rate = rate <= 0 || rate > -kMinRatePpm;
-    reject_if(true, "for", "cannot be combined with \"slew\", which ends by itself; remove it");
+    fields.reject("for", "cannot be combined with \"slew\", which ends by itself; remove it");
     reject_if(bad_amount, "slew", "must be nonzero and between -1h and 1h");
     reject_if(bad_rate, "rate_ppm", "must be 1 to 999999; the sign of \"slew\" sets the direction");
     if (!bad_amount && !bad_rate) slew_clock(fault, amount, rate);
@@ -217,7 +217,7 @@ struct FaultOptionReader {
 
   // Rejects a promotion that cannot work in the scenario. A command may promote any node.
   void operator()(Promote& promote) {
-    reject_if(true, "every", "cannot repeat a promotion; use \"sentinels\" and a recurring crash");
+    fields.reject("every", "cannot repeat a promotion; use \"sentinels\" and a recurring crash");
     reject_if(from_file && server != nullptr && server->replica_of.empty(), "promote",
               fmt::format("must name a replica, but \"{}\" is a master", fault.target));
     reject_if(from_file && scenario.cluster, "promote",
@@ -402,9 +402,7 @@ void read_fault_options(FaultSpec& fault, Fields& fields, const Scenario& scenar
   std::visit(FaultOptionReader{fault, fields, scenario, source == FaultSource::file}, fault.effect);
   const bool lasts =
       std::ranges::count(kind_of(fault).object.keys, "for") > 0 && !fields.has("step");
-  if (fields.has("every") && lasts && !fault.duration) {
-    fields.error("every", "\"every\" needs a fault that ends; add \"for\"");
-  }
+  fields.reject_if(lasts && !fault.duration, "every", "needs a fault that ends; add \"for\"");
 }
 
 void slew_clock(FaultSpec& fault, Duration amount, std::int64_t rate_ppm) {

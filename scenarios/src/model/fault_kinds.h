@@ -36,18 +36,6 @@ enum class FaultTarget : std::uint8_t {
 
 using history::Symptom;
 
-// The rows of kGuaranteeTable, which says what a correct lock still guarantees under each class.
-enum class FaultClass : std::uint8_t {
-  transient,
-  restart_with_keys,
-  restart_without_keys,
-  failover,
-  failover_with_skew,
-  server_clock,
-  client_clock,
-  keys_lost,
-};
-
 // One `holdfast fault` command: VERB NODE [ARGUMENT] [OPTIONS].
 struct CommandForm {
   // An example that doubles as the grammar. "[power-loss]" is a flag, "[replica-of n2]" is an
@@ -65,8 +53,6 @@ struct FaultKind {
   Fault prototype;
   FaultTarget target;
   Symptom symptom;
-  // What the fault can do to one of the lock's servers. The random tests refine it.
-  FaultClass fault_class;
   ObjectKeys object;  // The first key names the kind, and its value is the target.
   std::vector<CommandForm> commands;
   bool needs_running_target = false;  // The fault has no effect while its target is down.

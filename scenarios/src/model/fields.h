@@ -68,6 +68,13 @@ class Fields {
              Rest&&... rest) {
     error(key, fmt::vformat(format, fmt::make_format_args(first, rest...)));
   }
+
+  // Reports `"key" reason` if the key is present and `invalid` is true.
+  void reject_if(bool invalid, std::string_view key, std::string_view reason) {
+    if (invalid && has(key)) error(key, "\"{}\" {}", key, reason);
+  }
+  void reject(std::string_view key, std::string_view reason) { reject_if(true, key, reason); }
+
   Errors& errors() { return errors_; }
 
  private:

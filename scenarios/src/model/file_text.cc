@@ -46,10 +46,7 @@ std::vector<std::string> json_files(const std::string& folder) {
   return files;
 }
 
-std::string folder_of(const std::string& path) {
-  const auto slash = path.rfind('/');
-  return slash == std::string::npos ? "" : path.substr(0, slash + 1);
-}
+std::string folder_of(const std::string& path) { return path.substr(0, path.rfind('/') + 1); }
 
 std::string stem(const std::string& path) { return std::filesystem::path(path).stem().string(); }
 

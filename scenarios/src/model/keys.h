@@ -1,7 +1,6 @@
 // The allowed and required keys of each JSON object. A test compares them with the JSON Schemas.
 #pragma once
 
-#include <span>
 #include <string_view>
 #include <vector>
 

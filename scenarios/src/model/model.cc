@@ -125,12 +125,13 @@ bool is_used(const Scenario& scenario, const std::string& server) {
   const auto replicates = [&server](const std::string& replica, const std::string& master) {
     return !master.empty() && (replica == server || master == server);
   };
-  return std::any_of(scenario.servers.begin(), scenario.servers.end(),
-                     [&](const auto& one) { return replicates(one.name, one.replica_of); }) ||
-         std::any_of(scenario.faults.begin(), scenario.faults.end(), [&](const FaultSpec& fault) {
-           const auto* restart = fault.as<Restart>();
-           return restart != nullptr && replicates(fault.target, restart->replica_of);
-         });
+  for (const ServerSpec& one : scenario.servers) {
+    if (replicates(one.name, one.replica_of)) return true;
+  }
+  return std::ranges::any_of(scenario.faults, [&](const FaultSpec& fault) {
+    const auto* restart = fault.as<Restart>();
+    return restart != nullptr && replicates(fault.target, restart->replica_of);
+  });
 }
 
 bool Protocol::uses(std::string_view variable) const {

@@ -17,6 +17,7 @@
 #include <holdfast/lock.h>
 
 #include "reports/history/claim.h"
+#include "scenarios/src/model/fact.h"
 #include "scenarios/src/model/line_pattern.h"
 
 namespace holdfast::model {
@@ -310,7 +311,8 @@ inline Trigger delayed(Trigger when, Duration by) {
 enum class PartitionMode : std::uint8_t { hold, refuse, stall };
 enum class Direction : std::uint8_t { both, to_server, to_client };
 
-// The fault kinds. scenarios/docs/faults.md describes them and explains how to add one.
+// The fault kinds. scenarios/docs/faults.md describes them, and architecture.md explains how to add
+// one.
 struct Pause {
   std::optional<ThreadRole> thread = {};  // Pauses only this thread of a client.
 };
@@ -422,12 +424,6 @@ struct FaultSpec {
   std::string describe() const;
 };
 
-// A fact that must occur for a run to count. See requires.h.
-struct RequiredFact {
-  std::string text;
-  Origin origin = {};
-};
-
 enum class Expectation : std::uint8_t {
   holds,            // No checked run violates the invariant.
   violated,         // Every checked run violates the invariant.
@@ -449,8 +445,6 @@ struct NegativeControl {
 struct FindingSource {
   std::string file;                             // The explored file. See checkout.h.
   std::map<std::string, std::string> set = {};  // The search's overrides of that file.
-  std::string cause = {};                       // For example, "deleted-by-non-owner".
-  Origin origin = {};
 };
 
 struct Scenario {
@@ -472,7 +466,7 @@ struct Scenario {
   std::optional<ApplicationSpec> application = {};  // If set, `lock` only lists the masters.
   bool has_default_clients = false;  // The file has no "clients". The parser supplies some.
   std::vector<FaultSpec> faults;
-  std::vector<RequiredFact> required_facts;
+  std::vector<Fact> required_facts;  // A run counts only if they all occur. See requires.h.
   Duration until = std::chrono::seconds(120);
   // A simulated run with more events than this stops with the verdict "out of budget".
   std::uint64_t max_events = 10'000'000;

@@ -178,14 +178,14 @@ void add_default_clients(const Fields& fields, bool abort_on_loss, Scenario& sce
 }
 
 // Reads the sections in an order in which each refers only to earlier ones.
-void read_sections(Fields& fields, const std::string& folder, Scenario& scenario, Errors& errors) {
+void read_sections(Fields& fields, Scenario& scenario, Errors& errors) {
   bool abort_on_loss = false;
   fields.read("abort_on_loss", abort_on_loss);
   if (const Value* value = fields.find("servers")) read_servers(*value, scenario, errors);
   if (const Value* value = fields.find("cluster")) read_cluster(*value, scenario, errors);
   if (const Value* value = fields.find("network")) read_network(*value, scenario, errors);
   if (const Value* value = fields.find("guarded")) read_guarded(*value, scenario, errors);
-  if (const Value* value = fields.find("lock")) read_lock(*value, folder, scenario, errors);
+  if (const Value* value = fields.find("lock")) read_lock(*value, scenario, errors);
   if (fields.has("app")) {
     read_application(fields, scenario);
   } else if (fields.has("services")) {
@@ -235,9 +235,7 @@ void clear_workload(Scenario& scenario) {
 Duration longest_duration(const Scenario& scenario) {
   Duration longest = scenario.until;
   for (const Step* step : all_steps(scenario)) longest = std::max(longest, step->duration);
-  for (const FaultSpec& fault : scenario.faults) {
-    longest = std::max(longest, fault.duration.value_or(fault.restart_after().value_or(longest)));
-  }
+  for (const FaultSpec& fault : scenario.faults) longest = std::max(longest, time_to_heal(fault));
   return longest;
 }
 
@@ -281,7 +279,7 @@ ParseResult parse_text(std::string_view text, const std::string& file,
   if (fields.is_object()) {
     read_head(fields, scenario);
     if (!read_backend(fields, scenario, worlds)) return errors.sorted();
-    read_sections(fields, folder_of(file), scenario, errors);
+    read_sections(fields, scenario, errors);
     if (uses_drivers(scenario) && !fields.has("seeds"))
       scenario.seeds = scenario.application ? kApplicationSeeds : kDriverSeeds;
     if (errors.empty()) check_backend(*document, scenario, errors);
@@ -308,7 +306,7 @@ ParseResult parse_workload(Scenario base, std::string_view text) {
   clear_workload(base);
   Fields fields(*document, base.application ? only_faults : workload, errors);
   fields.read("until", base.until, LowerBound::above_zero);
-  read_sections(fields, "", base, errors);
+  read_sections(fields, base, errors);
   if (!errors.empty()) return errors.sorted();
   infer_guarding_keys(base);
   return base;

@@ -20,8 +20,7 @@ void read_servers(const Value& servers, Scenario& scenario, Errors& errors);
 void read_cluster(const Value& cluster, Scenario& scenario, Errors& errors);
 void read_network(const Value& network, Scenario& scenario, Errors& errors);
 void read_guarded(const Value& guarded, Scenario& scenario, Errors& errors);
-// Searches for protocol files relative to `folder`, which contains the scenario file.
-void read_lock(const Value& lock, const std::string& folder, Scenario& scenario, Errors& errors);
+void read_lock(const Value& lock, Scenario& scenario, Errors& errors);
 void read_clients(const Value& clients, bool abort_on_loss, Scenario& scenario, Errors& errors);
 // Replaces read_clients() if the file has "app".
 void read_application(Fields& file, Scenario& scenario);
@@ -39,6 +38,9 @@ Protocol read_protocol(const Value& protocol, Errors& errors);
 
 // Reads "driver" and "options" from the "lock" of the scenario or of a client.
 std::optional<DriverSpec> read_driver(const Value& lock, const Scenario& scenario, Errors& errors);
+// Returns the absolute folder in which drivers and programs are found and run. A finding shares
+// that of its lock file.
+std::string launch_folder(const Scenario& scenario);
 // Rejects what drivers cannot do, and adds their files to Scenario::included_files.
 void check_driver_features(Scenario& scenario, Errors& errors);
 
@@ -56,7 +58,7 @@ std::vector<ParseError> warnings_of(const Scenario& scenario);
 inline constexpr std::int64_t kMinRatePpm = -999'999;
 inline constexpr std::int64_t kMaxRatePpm = 100'000'000;
 
-// Reads the initial clock settings of a server or client.
-void read_clock(const Value& value, Duration& offset, std::int64_t& rate_ppm, Errors& errors);
+// Reads the "clock" of a server or client, if it has one.
+void read_clock(Fields& process, Duration& offset, std::int64_t& rate_ppm);
 
 }  // namespace holdfast::model

@@ -15,12 +15,10 @@ namespace {
 
 using ProgramRole = ProgramSpec::Role;
 
-// Reads an array of words. A finding shares its programs with the explored file.
+// Reads an array of words.
 DriverSpec read_launch(const Value& command, std::string_view key, const Scenario& scenario,
                        Errors& errors) {
-  const std::string& owner = scenario.finding ? scenario.finding->file : scenario.file;
-  DriverSpec launch{.origin = command.origin, .noun = "program"};
-  launch.folder = std::filesystem::absolute(folder_of(owner) + ".").lexically_normal();
+  DriverSpec launch{.folder = launch_folder(scenario), .origin = command.origin, .noun = "program"};
   if (command.items.empty()) {
     errors.add(command.origin, R"("{}" must be an array of words, such as ["python3", "app.py"])",
                key);
@@ -78,9 +76,9 @@ void read_data(Fields& fields, std::string_view key, bool is_file, ProgramSpec& 
 
 ProgramSpec read_database(Fields fields, const std::string& kind, const Scenario& scenario) {
   const Value& sql = *fields.find(kind);
-  Value name{.type = Value::Type::array, .members = {}, .origin = sql.origin};
-  name.items.push_back({.type = Value::Type::string, .text = kind, .members = {}});
-  ProgramSpec service{ProgramRole::service, read_launch(name, kind, scenario, fields.errors())};
+  ProgramSpec service{.role = ProgramRole::service};
+  service.launch = {.name = kind, .command = {kind}, .origin = sql.origin, .noun = "program"};
+  service.launch.folder = launch_folder(scenario);
   service.database = kind;
   service.ready = kind == "mysql" ? "ready for connections" : "ready to accept";
   service.user = "nobody";  // Both refuse to run as root.
@@ -111,10 +109,10 @@ ProgramSpec read_service(const Value& value, const Scenario& scenario, Errors& e
 }
 
 void read_pattern(Fields& fields, std::string_view key, LinePattern& pattern) {
-  if (!fields.has(key)) return;
-  const auto text = string_of(*fields.find(key), fmt::format("\"{}\"", key), fields.errors());
+  std::string text;
+  fields.read(key, text);
   try {
-    if (text) pattern = LinePattern(*text);
+    if (!text.empty()) pattern = LinePattern(text);
   } catch (const std::invalid_argument& error) {
     fields.error(key, R"("{}" is no valid regular expression: {})", key, error.what());
   }
@@ -171,7 +169,7 @@ ProgramSpec read_program(Fields& fields, const Scenario& scenario) {
 void read_application(Fields& file, Scenario& scenario) {
   Errors& errors = file.errors();
   for (const char* key : {"guarded", "abort_on_loss", "requires", "backend", "live_scale"}) {
-    if (file.has(key)) file.error(key, R"("{}" does not apply to an application; remove it)", key);
+    file.reject(key, "does not apply to an application; remove it");
   }
   if (scenario.live) file.error("worlds", R"(an application cannot run live; remove "worlds")");
   if (!file.has("until")) scenario.until = std::chrono::seconds(10);

@@ -19,13 +19,6 @@ namespace {
 constexpr std::int64_t kMaxRepeats = 1'000'000;
 constexpr std::int64_t kMaxClients = 1000;
 
-std::vector<std::string> step_names() {
-  std::vector<std::string> words;
-  words.reserve(keys::steps.size());
-  for (const ObjectKeys& kind : keys::steps) words.emplace_back(kind.keys.front());
-  return words;
-}
-
 // Reads one client's steps, and checks each against the acquires and reads that precede it.
 class StepReader {
  public:
@@ -46,8 +39,9 @@ class StepReader {
  private:
   // Reads one step, whose kind is given by the first key of keys::steps that it contains.
   std::optional<Step> read_step(const Value& value) {
+    std::vector<std::string> words;
     for (std::size_t i = 0; i < keys::steps.size(); ++i) {
-      const std::string_view word = keys::steps[i].keys.front();
+      const std::string& word = words.emplace_back(keys::steps[i].keys.front());
       if (value.find(word) == nullptr) continue;
       Fields fields(value, keys::steps[i], errors_);
       Step step{.kind = static_cast<Step::Kind>(i), .origin = value.origin};
@@ -56,7 +50,7 @@ class StepReader {
       return step;
     }
 
-    report_unknown_kind(value, "a step", step_names(), errors_);
+    report_unknown_kind(value, "a step", words, errors_);
     return std::nullopt;
   }
 
@@ -83,11 +77,8 @@ class StepReader {
         return;
       case Step::Kind::release_all:
         read_keys(step, fields, word);
-        if (std::find(sets_.begin(), sets_.end(), step.target) == sets_.end()) {
-          fields.error(word,
-                       "\"release_all\" must list exactly the keys of an earlier \"acquire_all\" "
-                       "of this client");
-        }
+        fields.reject_if(std::ranges::count(sets_, step.target) == 0, word,
+                         "must list exactly the keys of an earlier \"acquire_all\" of this client");
         return;
       case Step::Kind::extend:
         check_may_extend(fields, word);
@@ -141,12 +132,10 @@ class StepReader {
   }
 
   void check_acquire_all_supported(Fields& fields, std::string_view word) {
-    const LockSpec& lock = scenario_.lock;
-    if (lock.protocol()) {
-      fields.error(word, "\"acquire_all\" is not supported with \"protocol\"; remove one of them");
-    } else if (lock.reentrant) {
-      fields.error(
-          word, "\"acquire_all\" is not supported with \"reentrant\"; acquire the keys separately");
+    if (scenario_.lock.protocol()) {
+      fields.reject(word, "is not supported with \"protocol\"; remove one of them");
+    } else if (scenario_.lock.reentrant) {
+      fields.reject(word, "is not supported with \"reentrant\"; acquire the keys separately");
     }
   }
 
@@ -192,13 +181,10 @@ class StepReader {
 
     // "add" and "if_above" refer to the value that the client last read.
     const std::string& target = fields.find("write")->text;
-    const bool reads = std::find(read_.begin(), read_.end(), target) != read_.end();
-    for (const std::string_view key : {std::string_view("add"), std::string_view("if_above")}) {
-      if (!fields.has(key) || reads) continue;
-      fields.error(key,
-                   "\"{}\" needs a value that this client has read: put a read of "
-                   "\"{}\" before it",
-                   key, target);
+    if (std::ranges::count(read_, target) > 0) return;
+    for (const std::string_view key : {"add", "if_above"}) {
+      fields.reject(key, "needs a value that this client has read: put a read of \"" + target +
+                             "\" before it");
     }
   }
 
@@ -248,9 +234,7 @@ std::vector<ClientSpec> expand_count(ClientSpec client, Fields& fields) {
   std::int64_t count = 1;
   fields.read("count", count, 1, kMaxClients);
   if (!fields.has("count")) {
-    if (fields.has("distinct_keys")) {
-      fields.error("distinct_keys", "\"distinct_keys\" requires the key \"count\"");
-    }
+    fields.reject("distinct_keys", "requires the key \"count\"");
     return {client};
   }
 
@@ -281,8 +265,7 @@ void read_process(ClientSpec& client, Fields& fields, const Scenario& scenario) 
   client.process = process_of(scenario, client.process);
   client.driver = first->driver;
   for (const std::string_view key : {"clock", "lock"}) {
-    if (!fields.has(key)) continue;
-    fields.error(key, "\"{}\" belongs to the process; move it to \"{}\"", key, client.process);
+    fields.reject(key, "belongs to the process; move it to \"" + client.process + '"');
   }
 }
 
@@ -296,9 +279,7 @@ std::vector<ClientSpec> read_client(const Member& member, bool abort_on_loss,
 
   if (scenario.application) {
     Fields fields(member.value, keys::program, errors);
-    if (const Value* clock = fields.find("clock")) {
-      read_clock(*clock, client.wall_offset, client.clock_ppm, errors);
-    }
+    read_clock(fields, client.wall_offset, client.clock_ppm);
     client.program = read_program(fields, scenario);
     return expand_count(client, fields);
   }
@@ -313,9 +294,7 @@ std::vector<ClientSpec> read_client(const Member& member, bool abort_on_loss,
   } else if (member.value.type == Value::Type::object) {
     Fields fields(member.value, keys::client, errors);
     fields.read("abort_on_loss", client.abort_on_loss);
-    if (const Value* clock = fields.find("clock")) {
-      read_clock(*clock, client.wall_offset, client.clock_ppm, errors);
-    }
+    read_clock(fields, client.wall_offset, client.clock_ppm);
     if (const Value* lock = fields.find("lock")) {
       Fields own(*lock, keys::client_lock, errors);
       client.driver = read_driver(*lock, scenario, errors);

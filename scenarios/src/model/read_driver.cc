@@ -1,10 +1,13 @@
 // Reads the keys that select a driver, and rejects the features that drivers lack.
+#include <fmt/ranges.h>
+
 #include <algorithm>
 #include <filesystem>
 #include <set>
 
 #include "scenarios/src/model/fields.h"
 #include "scenarios/src/model/file_text.h"
+#include "scenarios/src/model/guarding_keys.h"
 #include "scenarios/src/model/read.h"
 
 namespace holdfast::model {
@@ -15,22 +18,20 @@ void reject_for_driver(const Origin& origin, std::string_view feature, Errors& e
       {origin, fmt::format("{} is not supported with \"driver\"", feature), "remove one of them"});
 }
 
-// `together` has the keys that the client holds through acquire_all, which are one lock to a
-// driver.
-void check_driver_steps(const std::vector<Step>& steps, std::set<std::string>& together,
-                        Errors& errors) {
-  for (const Step& step : steps) {
-    for (const std::string& key : step.keys) {
-      if (step.kind == Step::Kind::acquire_all) together.insert(key);
-      if (step.kind == Step::Kind::release_all) together.erase(key);
+void check_driver_steps(const ClientSpec& client, Errors& errors) {
+  // The keys that the client holds through acquire_all, which are one lock to a driver.
+  std::set<std::string> together;
+  for (const Step* step : all_steps(client.steps)) {
+    for (const std::string& key : step->keys) {
+      if (step->kind == Step::Kind::acquire_all) together.insert(key);
+      if (step->kind == Step::Kind::release_all) together.erase(key);
     }
-    if (step.kind == Step::Kind::release && together.contains(step.target)) {
-      errors.add(step.origin,
+    if (step->kind == Step::Kind::release && together.contains(step->target)) {
+      errors.add(step->origin,
                  "a driver cannot release \"{}\" alone after \"acquire_all\"; use \"release_all\"",
-                 step.target);
+                 step->target);
     }
-    if (step.ttl) reject_for_driver(step.origin, "a per-step \"ttl\"", errors);
-    check_driver_steps(step.steps, together, errors);
+    if (step->ttl) reject_for_driver(step->origin, "a per-step \"ttl\"", errors);
   }
 }
 
@@ -66,6 +67,11 @@ void check_driver_fault(const Scenario& scenario, const FaultSpec& fault, Errors
 
 }  // namespace
 
+std::string launch_folder(const Scenario& scenario) {
+  const std::string& owner = scenario.finding ? scenario.finding->file : scenario.file;
+  return std::filesystem::absolute(folder_of(owner) + ".").lexically_normal();
+}
+
 std::optional<DriverSpec> read_driver(const Value& lock, const Scenario& scenario, Errors& errors) {
   const Value* const value = lock.find("driver");
   const Value* const options = lock.find("options");
@@ -92,16 +98,12 @@ std::optional<DriverSpec> read_driver(const Value& lock, const Scenario& scenari
     }
   }
 
-  // An array is a command, which runs in the scenario's folder. A finding shares its drivers with
-  // the explored file.
-  const std::string& owner = scenario.finding ? scenario.finding->file : scenario.file;
-  const auto folder = std::filesystem::absolute(folder_of(owner) + ".").lexically_normal();
+  // An array is a command, which runs in the scenario's folder.
+  const std::filesystem::path folder = launch_folder(scenario);
   if (!value->items.empty()) {
     driver.folder = folder;
-    for (const std::string& word : strings_of(*value, "\"driver\"", errors)) {
-      driver.name += (driver.name.empty() ? "" : " ") + word;
-      driver.command.push_back(word);
-    }
+    driver.command = strings_of(*value, "\"driver\"", errors);
+    driver.name = fmt::to_string(fmt::join(driver.command, " "));
     return driver;
   }
 
@@ -125,8 +127,7 @@ void check_driver_features(Scenario& scenario, Errors& errors) {
   for (const ClientSpec& client : scenario.clients) {
     const DriverSpec* const driver = driver_of(scenario, client);
     if (driver == nullptr) continue;
-    std::set<std::string> together;
-    check_driver_steps(client.steps, together, errors);
+    check_driver_steps(client, errors);
     if (!client.process.empty()) continue;
 
     if (!driver->file.empty()) scenario.included_files.push_back(driver->file);

@@ -18,9 +18,7 @@ bool check_invariant(const std::string& name, const Scenario& scenario, const Or
   if (!check_known(name, invariant_names(), "invariant", origin, errors)) return false;
 
   // An application invariant is enabled only by a resource's "checked_by".
-  const auto has = [&](const std::vector<std::string>& words) {
-    return std::find(words.begin(), words.end(), name) != words.end();
-  };
+  const auto has = [&](const auto& words) { return std::ranges::count(words, name) > 0; };
   if (scenario.application) {
     if (!errors.empty() || has(application_invariants(scenario))) return true;
     errors.add(origin, R"("app" has no evidence for invariant "{}"; remove it)", name);
@@ -98,9 +96,11 @@ void read_outcome(const Value& outcome, Scenario& scenario, Errors& errors) {
 void read_requires(const Value& facts, Scenario& scenario, Errors& errors) {
   if (strings_of(facts, "\"requires\"", errors).size() != facts.items.size()) return;
   for (const Value& item : facts.items) {
-    const RequiredFact fact{item.text, item.origin};
-    scenario.required_facts.push_back(fact);
-    if (auto error = validate_fact(fact, scenario)) errors.add(fact.origin, *error);
+    if (const auto error = validate_fact(item.text, scenario)) {
+      errors.add(item.origin, *error);
+    } else {
+      scenario.required_facts.push_back(std::get<Fact>(parse_fact(item.text)));
+    }
   }
 }
 
@@ -113,11 +113,13 @@ void read_negative_controls(const Value& negative_controls, Scenario& scenario, 
 
 void read_finding(const Value& finding, Scenario& scenario, Errors& errors) {
   Fields fields(finding, keys::finding, errors);
-  FindingSource source{.file = "", .set = read_set(fields), .origin = finding.origin};
-  std::string command;  // Only findings of 0.4.0 have it.
+  FindingSource source{.file = "", .set = read_set(fields)};
   fields.read("file", source.file);
-  fields.read("cause", source.cause);
-  fields.read("command", command);
+
+  // These are only validated. Only findings of 0.4.0 have a command.
+  std::string ignored;
+  fields.read("cause", ignored);
+  fields.read("command", ignored);
 
   // A lock file and its folder of findings may have moved together.
   const auto folder = std::filesystem::absolute(scenario.file).lexically_normal().parent_path();

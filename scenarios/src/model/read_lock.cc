@@ -114,7 +114,7 @@ void read_nodes(Fields& fields, Scenario& scenario) {
   }
 
   const std::vector<std::string> names = strings_of(*value, "\"nodes\"", fields.errors());
-  for (std::size_t i = 0; i < names.size() && i < value->items.size(); ++i) {
+  for (std::size_t i = 0; i < names.size(); ++i) {
     const Origin& origin = value->items[i].origin;
     const ServerSpec* server = find_server(scenario, names[i]);
     if (server == nullptr) {
@@ -192,13 +192,13 @@ void reconcile_protocol(Fields& fields, LockSpec& lock) {
 
 }  // namespace
 
-void read_lock(const Value& value, const std::string& folder, Scenario& scenario, Errors& errors) {
+void read_lock(const Value& value, Scenario& scenario, Errors& errors) {
   Fields fields(value, keys::lock, errors);
   if (!fields.is_object()) return;
   LockSpec& lock = scenario.lock;
   lock.origin = value.origin;
 
-  read_algorithm(fields, folder, lock);
+  read_algorithm(fields, folder_of(scenario.file), lock);
   if (auto driver = read_driver(value, scenario, errors)) {
     lock.implementation = std::move(*driver);
     lock.options.watchdog = false;

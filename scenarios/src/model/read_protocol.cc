@@ -68,9 +68,8 @@ ProtocolStep read_command(const Value& value, Errors& errors) {
   Fields fields(value, keys::command, errors);
   ProtocolStep step;
   fields.read("send", step.send);
-  if (fields.has("send") && step.send.empty()) {
-    fields.error("send", "\"send\" must be a command, as in [\"SET\", \"$key\", \"$token\"]");
-  }
+  fields.reject_if(step.send.empty(), "send",
+                   R"(must be a command, as in ["SET", "$key", "$token"])");
 
   return step;
 }
@@ -121,16 +120,11 @@ void check_protocol(Fields& fields, const Protocol& protocol) {
                  key);
   }
 
-  if (protocol.sequential && !protocol.quorum) {
-    fields.error("sequential", "\"sequential\" requires \"quorum\": true");
-  }
-
-  if (fields.has("renew") && !fields.has("every")) {
-    fields.error("renew", "\"renew\" needs \"every\", the time between two renewals");
-  }
+  fields.reject_if(protocol.sequential && !protocol.quorum, "sequential",
+                   "requires \"quorum\": true");
+  fields.reject_if(!fields.has("every"), "renew", "needs \"every\", the time between two renewals");
   for (const std::string_view option : {"every", "renew_after_error"}) {
-    if (!fields.has(option) || fields.has("renew")) continue;
-    fields.error(option, "\"{}\" requires \"renew\"", option);
+    fields.reject_if(!fields.has("renew"), option, "requires \"renew\"");
   }
 }
 
@@ -142,13 +136,11 @@ void read_reader_steps(Fields& fields, Protocol& protocol, Errors& errors) {
 
   if (!fields.has("read_acquire")) {
     for (const std::string_view key : {"read_renew", "read_release"}) {
-      if (fields.has(key)) fields.error(key, R"("{}" requires "read_acquire")", key);
+      fields.reject(key, R"(requires "read_acquire")");
     }
     return;
   }
-  if (fields.has("read_renew") && !fields.has("renew")) {
-    fields.error("read_renew", R"("read_renew" requires "renew")");
-  }
+  fields.reject_if(!fields.has("renew"), "read_renew", R"(requires "renew")");
   if (protocol.read_renew.empty()) protocol.read_renew = protocol.renew;
   if (protocol.read_release.empty()) protocol.read_release = protocol.release;
 }

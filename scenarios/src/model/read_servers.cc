@@ -53,9 +53,7 @@ void read_monitor(Fields& fields, ServerSpec& server) {
   if (!fields.has("sentinels")) {
     for (const std::string_view key :
          {"quorum", "down_after", "failover_timeout", "parallel_syncs"}) {
-      if (fields.has(key)) {
-        fields.error(key, "\"{}\" requires \"sentinels\" on the same server", key);
-      }
+      fields.reject(key, "requires \"sentinels\" on the same server");
     }
     return;
   }
@@ -75,14 +73,11 @@ void read_monitor(Fields& fields, ServerSpec& server) {
 
 // Fills scenario.sentinels with the distinct sentinel names of all servers.
 void collect_sentinels(const Value& servers, Scenario& scenario, Errors& errors) {
-  const std::vector<std::string> taken = server_names(scenario);
   for (std::size_t i = 0; i < scenario.servers.size(); ++i) {
     for (const std::string& name : scenario.servers[i].monitor.sentinels) {
-      auto& known = scenario.sentinels;
-      if (std::find(known.begin(), known.end(), name) != known.end()) continue;
-      known.push_back(name);
-
-      if (std::find(taken.begin(), taken.end(), name) == taken.end()) continue;
+      if (is_sentinel(scenario, name)) continue;
+      scenario.sentinels.push_back(name);
+      if (find_server(scenario, name) == nullptr) continue;
       errors.add(servers.members[i].value.find("sentinels")->origin,
                  "\"{}\" is already the name of a server; rename the sentinel", name);
     }
@@ -96,13 +91,10 @@ void read_min_replicas(Fields& fields, ServerSpec& server) {
   fields.read("min_replicas_max_lag", lag, LowerBound::above_zero);
   server.min_replicas_max_lag = std::chrono::floor<std::chrono::seconds>(lag);
 
-  if (server.min_replicas_max_lag != lag) {
-    fields.error("min_replicas_max_lag", "\"min_replicas_max_lag\" must be whole seconds");
-  }
-  if (fields.has("min_replicas_max_lag") && !fields.has("min_replicas_to_write")) {
-    fields.error("min_replicas_max_lag",
-                 "\"min_replicas_max_lag\" requires \"min_replicas_to_write\" on the same server");
-  }
+  fields.reject_if(server.min_replicas_max_lag != lag, "min_replicas_max_lag",
+                   "must be whole seconds");
+  fields.reject_if(!fields.has("min_replicas_to_write"), "min_replicas_max_lag",
+                   "requires \"min_replicas_to_write\" on the same server");
 }
 
 ServerSpec read_server(const Member& member, Errors& errors) {
@@ -117,9 +109,7 @@ ServerSpec read_server(const Member& member, Errors& errors) {
     fields.error("synchronous", "\"synchronous\" requires \"replica_of\" on the same server");
   }
 
-  if (const Value* clock = fields.find("clock")) {
-    read_clock(*clock, server.clock_offset, server.clock_ppm, errors);
-  }
+  read_clock(fields, server.clock_offset, server.clock_ppm);
   read_monitor(fields, server);
   read_min_replicas(fields, server);
 
@@ -154,8 +144,9 @@ void check_replica(const ServerSpec& server, const Value& value, const Scenario&
 
 }  // namespace
 
-void read_clock(const Value& value, Duration& offset, std::int64_t& rate_ppm, Errors& errors) {
-  Fields fields(value, keys::clock, errors);
+void read_clock(Fields& process, Duration& offset, std::int64_t& rate_ppm) {
+  if (!process.has("clock")) return;
+  Fields fields(*process.find("clock"), keys::clock, process.errors());
   fields.read("offset", offset, LowerBound::any);
   fields.read("rate_ppm", rate_ppm, kMinRatePpm, kMaxRatePpm);
 }
@@ -197,7 +188,7 @@ void read_guarded(const Value& guarded, Scenario& scenario, Errors& errors) {
 
     // "fencing" is true, false, or "writes" to leave reads unchecked.
     const Value* fencing = fields.find("fencing");
-    if (fencing != nullptr && fencing->type == Value::Type::string && fencing->text == "writes") {
+    if (fencing != nullptr && fencing->text == "writes") {
       resource.fencing = true;
       resource.fence_reads = false;
     } else if (fencing != nullptr && fencing->type == Value::Type::boolean) {

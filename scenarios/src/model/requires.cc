@@ -76,8 +76,7 @@ std::optional<std::string> check_pattern(const FactPattern& pattern, const Scena
 
 bool has_outcome(const FactPattern& pattern, auto outcome) {
   return pattern.outcomes.empty() ||
-         std::find(pattern.outcomes.begin(), pattern.outcomes.end(),
-                   static_cast<std::int64_t>(outcome)) != pattern.outcomes.end();
+         std::ranges::count(pattern.outcomes, static_cast<std::int64_t>(outcome)) > 0;
 }
 
 // Checks the details of an event whose kind and subject match the pattern.
@@ -163,11 +162,11 @@ class StateTracker {
 
 }  // namespace
 
-std::optional<std::string> validate_fact(const RequiredFact& require, const Scenario& scenario) {
-  const auto parsed = parse_fact(require.text);
+std::optional<std::string> validate_fact(const std::string& text, const Scenario& scenario) {
+  const auto parsed = parse_fact(text);
   if (const auto* error = std::get_if<std::string>(&parsed)) {
     // Report an unknown subject first. In "the client A acquired", the mistake is "the".
-    const std::string subject = first_word(require.text);
+    const std::string subject = first_word(text);
     const auto unknown =
         subject.empty() ? std::nullopt : check_subject(subject, true, true, scenario, "");
     return unknown ? *unknown : *error;
@@ -183,12 +182,6 @@ std::optional<std::string> validate_fact(const RequiredFact& require, const Scen
     return check_subject(fact.other, true, applies_to_servers, scenario, "this state");
   }
   return std::nullopt;
-}
-
-bool occurred(const RequiredFact& require, const history::History& history) {
-  const auto parsed = parse_fact(require.text);
-  const auto* fact = std::get_if<Fact>(&parsed);
-  return fact != nullptr && occurred(*fact, history);
 }
 
 bool occurred(const Fact& fact, const history::History& history) {

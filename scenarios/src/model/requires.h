@@ -16,10 +16,9 @@
 namespace holdfast::model {
 
 // Returns an error message if the fact is malformed or does not fit the names in `scenario`.
-std::optional<std::string> validate_fact(const RequiredFact& require, const Scenario& scenario);
+std::optional<std::string> validate_fact(const std::string& text, const Scenario& scenario);
 
 // Returns true if the history satisfies the fact. Times in the fact are scaled like the run.
-bool occurred(const RequiredFact& require, const history::History& history);
 bool occurred(const Fact& fact, const history::History& history);
 
 }  // namespace holdfast::model

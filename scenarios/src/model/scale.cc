@@ -128,7 +128,6 @@ std::optional<ParseError> validate_scale(const Scenario& scenario, double scale)
         "a live run needs an explicit \"request_timeout\" in \"lock\", such as \"250ms\""};
   }
 
-  const Duration lease = times(lock.options.ttl, scale);
   Duration shortest = lock.options.ttl;
   for (const Step* step : all_steps(scenario)) {
     shortest = std::min(shortest, step->ttl.value_or(shortest));
@@ -141,6 +140,7 @@ std::optional<ParseError> validate_scale(const Scenario& scenario, double scale)
         "use a larger scale"};
   }
 
+  const Duration lease = times(lock.options.ttl, scale);
   if (lock.protocol() && lock.protocol()->uses("$lease_s") &&
       lease % std::chrono::seconds(1) != Duration::zero()) {
     return ParseError{lock.origin,

@@ -1,16 +1,81 @@
-// The template that `holdfast new NAME` prints.
+// The commented templates of `holdfast new`.
 #pragma once
-
-#include <string>
-#include <string_view>
 
 namespace holdfast::model {
 
-// Returns a commented, runnable scenario. `name` may contain only letters, digits, '.', '-' and
-// '_'.
-std::string starter_scenario(std::string_view name);
+// A runnable scenario. NAME stands for its name.
+inline constexpr const char* kStarterScenario = R"({
+  "holdfast": 1,
+  "name": "NAME",
+  "description": "A paused client writes after its lease has expired",
+  "worlds": ["sim", "live"],          // Runs in the simulator and on real Redis servers.
 
-// Returns a commented lock file for `holdfast test`. The same rule applies to `driver`.
-std::string starter_lock_file(std::string_view driver);
+  // The Redis servers. To add a replica: "n1r": { "replica_of": "n1" }.
+  "servers": { "n1": { "persistence": "none" } },
+
+  // The resources that the lock protects. To reject stale writes, set "fencing": true both here
+  // and in "lock". With a driver, set it only here, and return a fencing token.
+  "guarded": { "stock": { "fencing": false } },
+
+  "lock": {
+    "algorithm": "single",            // Or "redlock" (for live runs, add "durable_nodes": true).
+    "nodes": ["n1"],
+    "ttl": "10s",                     // The lease duration.
+    "watchdog": false,                // If true, the lease is renewed every ttl/3.
+    "retry": "100ms",                 // The mean delay between acquire attempts.
+    "request_timeout": "250ms"        // How long to wait for a server's reply.
+  },
+
+  // Each client executes its steps in order. See scenarios/docs/format.md for all steps and keys.
+  "clients": {
+    "A": [
+      { "acquire": "jobs/42" },
+      { "write": "stock" },
+      { "work": "2s" },
+      { "write": "stock" },
+      { "release": "jobs/42" }
+    ],
+    "B": [
+      { "sleep": "1s" },
+      { "acquire": "jobs/42", "wait": "60s" },
+      { "write": "stock" },
+      { "work": "5s" },
+      { "write": "stock" },
+      { "release": "jobs/42" }
+    ]
+  },
+
+  // Pause A just before its second write. Use "at": "2s" instead of "on" for a fixed time.
+  "faults": [
+    { "pause": "A", "on": { "client": "A", "point": "before_write", "nth": 2 }, "for": "15s" }
+  ],
+
+  // A run counts only if these facts occur.
+  "requires": ["B acquired while A is paused", "A wrote after B wrote"],
+
+  "until": "60s",
+  "live_scale": 0.2,                  // Live runs take a fifth of the time.
+
+  // The outcome of every run. Any violation that is not its cause or effect fails the scenario.
+  "expect": "two holders"
+}
+)";
+
+// A lock file for `holdfast test`. NAME stands for its driver.
+inline constexpr const char* kStarterLockFile = R"({
+  // The Redis servers. To add a replica: "n1r": { "replica_of": "n1" }.
+  "servers": { "n1": {} },
+
+  "lock": {
+    "driver": "NAME",
+    "ttl": "5s",        // The TTL that your lock uses.
+    "retry": "200ms",   // Its delay between two attempts.
+    "watchdog": false   // Set to true if your lock renews itself. Otherwise that is not tested.
+  },
+
+  // The findings that must not fail the test, as in "stalled-waiter": "The reason".
+  "accept": {}
+}
+)";
 
 }  // namespace holdfast::model

@@ -12,12 +12,6 @@
 namespace holdfast::model {
 namespace {
 
-bool has_extend(const std::vector<Step>& steps) {
-  return std::ranges::any_of(steps, [](const Step& step) {
-    return step.kind == Step::Kind::extend || has_extend(step.steps);
-  });
-}
-
 constexpr std::int64_t kMaxFailpointHits = 1'000'000;
 
 // Reads "on", and rejects a failpoint that the scenario's lock never hits.
@@ -55,7 +49,7 @@ Trigger::OnFailpoint read_failpoint_trigger(const Value& value, const Scenario& 
 
   const bool renews = on.point == Failpoint::before_renew || on.point == Failpoint::renewed;
   const auto extends = [&](const ClientSpec& client) {
-    return client.name == on.client && has_extend(client.steps);
+    return client.name == on.client && has_step(client.steps, Step::Kind::extend);
   };
   const bool hits_in_extend =
       scenario.lock.is_built_in() && std::ranges::any_of(scenario.clients, extends);
@@ -118,8 +112,7 @@ Trigger read_trigger(Fields& fault, const Scenario& scenario) {
     trigger.every = read_distribution(fault, "every", LowerBound::above_zero);
     trigger.at = trigger.at.value_or(Duration::zero());
     if (trigger.on || trigger.probability_ppm) {
-      fault.error("every",
-                  "\"every\" cannot be combined with \"on\" or \"probability\"; use one trigger");
+      fault.reject("every", "cannot be combined with \"on\" or \"probability\"; use one trigger");
     } else if (trigger.every && *trigger.at + trigger.every->draw(0) >= scenario.until) {
       fault.error("every",
                   "\"every\" ({}) never fires before the run ends ({}); increase \"until\"",
@@ -131,13 +124,9 @@ Trigger read_trigger(Fields& fault, const Scenario& scenario) {
     fault.error("at", "the fault has no trigger; add \"at\", \"on\" or \"probability\"");
   }
 
-  const auto needs = [&](std::string_view key, std::string_view other) {
-    if (!fault.has(key) || fault.has(other)) return;
-    fault.error(key, "\"{}\" requires the key \"{}\"", key, other);
-  };
-  needs("after", "on");
-  needs("probability", "within");
-  needs("within", "probability");
+  fault.reject_if(!fault.has("on"), "after", "requires the key \"on\"");
+  fault.reject_if(!fault.has("within"), "probability", "requires the key \"within\"");
+  fault.reject_if(!fault.has("probability"), "within", "requires the key \"probability\"");
   return trigger;
 }
 

@@ -9,7 +9,7 @@
 
 namespace holdfast::model {
 
-// Reads the keys "at", "on", "after", "probability" and "within" of a fault.
+// Reads the keys "at", "on", "after", "probability", "within" and "every" of a fault.
 Trigger read_trigger(Fields& fault, const Scenario& scenario);
 
 // Returns text such as "at 2 s" or "before A's 2nd write". The client `subject` is called "it".

@@ -2,7 +2,6 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <iterator>
 #include <set>
 #include <string>
 #include <utility>
@@ -58,11 +57,10 @@ struct ClientUsage {
   }
 };
 
-Names intersection(const Names& a, const Names& b) {
-  Names common;
-  std::set_intersection(a.begin(), a.end(), b.begin(), b.end(),
-                        std::inserter(common, common.begin()));
-  return common;
+// Returns the first name that is in both sets, or null.
+const std::string* first_shared(const Names& a, const Names& b) {
+  const auto found = std::ranges::find_first_of(a, b);
+  return found == a.end() ? nullptr : &*found;
 }
 
 // Returns true if the scenario breaks mutual exclusion on purpose.
@@ -83,8 +81,7 @@ bool guard_together(const Scenario& scenario, const std::string& one, const std:
 bool linked_by_another_client(const std::vector<ClientUsage>& clients, const ClientUsage& one,
                               const ClientUsage& other) {
   return std::any_of(clients.begin(), clients.end(), [&](const ClientUsage& third) {
-    return !intersection(third.keys, one.keys).empty() &&
-           !intersection(third.keys, other.keys).empty();
+    return first_shared(third.keys, one.keys) && first_shared(third.keys, other.keys);
   });
 }
 
@@ -98,23 +95,23 @@ void warn_of_different_locks(const Scenario& scenario, std::vector<ParseError>& 
     const ClientUsage& a = clients[i];
     for (std::size_t j = i + 1; j < clients.size(); ++j) {
       const ClientUsage& b = clients[j];
-      if (a.keys.empty() || b.keys.empty() || !intersection(a.keys, b.keys).empty()) continue;
-      const Names shared = intersection(a.resources, b.resources);
-      if (shared.empty() && linked_by_another_client(clients, a, b)) continue;
+      if (a.keys.empty() || b.keys.empty() || first_shared(a.keys, b.keys)) continue;
+      const std::string* const shared = first_shared(a.resources, b.resources);
+      if (shared == nullptr && linked_by_another_client(clients, a, b)) continue;
 
       const std::string& one = *a.keys.begin();
       const std::string& other = *b.keys.begin();
-      std::string message =
-          fmt::format("{} takes \"{}\" and {} takes \"{}\": they share no lock",
-                      scenario.clients[i].name, one, scenario.clients[j].name, other);
-      const bool checked = guard_together(scenario, one, other);
-      const std::string_view consequence =
-          checked ? ", but the checker expects them to exclude each other; use the same key"
-                  : ", so mutual exclusion between them is not checked; use the same key";
+      std::string consequence = "so mutual exclusion between them is not checked";
+      if (shared != nullptr) {
+        consequence = fmt::format("but both access \"{}\"", *shared);
+      } else if (guard_together(scenario, one, other)) {
+        consequence = "but the checker expects them to exclude each other";
+      }
       warnings.push_back(warning(
-          b.first, shared.empty() ? message.append(consequence)
-                                  : fmt::format("{}, but both access \"{}\"; use the same key",
-                                                message, *shared.begin())));
+          b.first,
+          fmt::format(
+              R"({} takes "{}" and {} takes "{}": they share no lock, {}; use the same key)",
+              scenario.clients[i].name, one, scenario.clients[j].name, other, consequence)));
       return;
     }
   }

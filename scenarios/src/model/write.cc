@@ -189,8 +189,7 @@ Written write_client(const Scenario& scenario, const ClientSpec& client, bool al
   return entry.size() == 1 ? entry["steps"] : entry;
 }
 
-}  // namespace
-
+// Returns one entry of "faults".
 Written write_fault(const FaultSpec& fault) {
   const FaultKind& kind = kind_of(fault);
   Written target = fault.group ? fault.group->target : fault.target;
@@ -208,6 +207,8 @@ Written write_fault(const FaultSpec& fault) {
   object.merge_patch(write_trigger(fault.when));
   return object;
 }
+
+}  // namespace
 
 Written write_workload(const Scenario& scenario) {
   const bool all_abort = std::ranges::all_of(scenario.clients, &ClientSpec::abort_on_loss);

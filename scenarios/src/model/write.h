@@ -13,9 +13,6 @@ namespace holdfast::model {
 // limit. It always has the keys "clients", "faults" and "until".
 nlohmann::ordered_json write_workload(const Scenario& scenario);
 
-// Returns one entry of "faults". It has no trigger if `fault.when` is empty.
-nlohmann::ordered_json write_fault(const FaultSpec& fault);
-
 // Formats JSON with one line for each value that fits in about 100 columns. Starts all lines but
 // the first with `indent`.
 std::string format_json(const nlohmann::ordered_json& value, const std::string& indent = "");

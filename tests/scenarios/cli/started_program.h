@@ -19,7 +19,7 @@
 #include <utility>
 #include <vector>
 
-#include "scenarios/src/model/catalogue_files.h"
+#include "tests/support/catalogue.h"
 #include "tests/support/test_folder.h"
 
 namespace holdfast::test {
@@ -205,7 +205,7 @@ inline std::string shown_on_terminal(const Sandbox& sandbox,
 }
 
 inline std::string catalogue(const std::string& name) {
-  return model::find_in_catalogue(HOLDFAST_SOURCE_DIR "/scenarios/catalogue", name).value();
+  return find_in_catalogue(HOLDFAST_SOURCE_DIR "/scenarios/catalogue", name).value();
 }
 
 // Returns the text of a catalogue scenario with the first `from` replaced by `to`.

@@ -12,7 +12,7 @@ using namespace std::chrono_literals;
 
 std::string fact_error(const std::string& fact) {
   const Scenario scenario = scenario_of(good_file());
-  return validate_fact({fact, {}}, scenario).value_or("");
+  return validate_fact(fact, scenario).value_or("");
 }
 
 TEST(RequireGrammar, AcceptsDocumentedForms) {
@@ -123,7 +123,7 @@ class HistoryBuilder {
     return *this;
   }
   bool satisfies(const std::string& fact) const {
-    return occurred(RequiredFact{fact, {}}, history_);
+    return occurred(std::get<Fact>(parse_fact(fact)), history_);
   }
 
  private:

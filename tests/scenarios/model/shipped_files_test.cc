@@ -117,7 +117,8 @@ TEST(Catalogue, NamesAreUnique) {
 }
 
 TEST(Starter, ParsesAndSupportsBothWorlds) {
-  const std::string text = starter_scenario("my-lock");
+  std::string text = kStarterScenario;
+  text.replace(text.find("NAME"), 4, "my-lock");
   const Scenario scenario = scenario_of(text);
   EXPECT_EQ(scenario.name, "my-lock");
   EXPECT_TRUE(scenario.sim);

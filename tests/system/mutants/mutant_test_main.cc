@@ -19,9 +19,9 @@
 #include "reports/check/checker.h"
 #include "scenarios/src/analysis/batch.h"
 #include "scenarios/src/analysis/expectations.h"
-#include "scenarios/src/model/catalogue_files.h"
 #include "scenarios/src/model/parse.h"
 #include "scenarios/src/worlds/simulated/sim_run.h"
+#include "tests/support/catalogue.h"
 #include "tests/system/mutants/first_bug.h"
 #include "tests/system/random/retry_progress.h"
 
@@ -101,8 +101,7 @@ bool run_all(const std::string& mutant, bool mutated) {
     NegativeControl control{.name = mutant, .violates = row.at("violates")};
     for (const auto& change : row["set"].items()) control.set[change.key()] = change.value().dump();
     const std::string name = row.at("scenario");
-    auto broken =
-        parse(model::find_in_catalogue(HOLDFAST_CATALOGUE, name).value_or(name), control.set);
+    auto broken = parse(find_in_catalogue(HOLDFAST_CATALOGUE, name).value_or(name), control.set);
     if (const auto* error = std::get_if<std::string>(&broken)) return fail(*error);
     good = check_control(control, std::move(std::get<Scenario>(broken)), mutated) && good;
   }

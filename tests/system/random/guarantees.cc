@@ -17,9 +17,22 @@ void add_class(FaultClasses& classes, FaultClass fault_class) {
   classes.set(static_cast<std::size_t>(fault_class));
 }
 
+// Returns the worst that a fault can do to one of the lock's servers.
+FaultClass worst_class(const FaultSpec& fault) {
+  using namespace model;
+  const Overloaded find{
+      [](const OneOf<Crash, Restart> auto&) { return FaultClass::restart_without_keys; },
+      [](const OneOf<Promote, Failover> auto&) { return FaultClass::failover; },
+      [](const OneOf<Evict, Flush> auto&) { return FaultClass::keys_lost; },
+      [](const ClockChange&) { return FaultClass::server_clock; },
+      [](const OneOf<Pause, Partition, Reset, Delay, DropReply, ErrorReply, SlowFsync, MigrateSlot,
+                     Cancel> auto&) { return FaultClass::transient; }};
+  return std::visit(find, fault.effect);
+}
+
 // Returns the class of a fault on `server`, unless that depends on the whole run.
 FaultClass class_on(const model::ServerSpec& server, const FaultSpec& fault) {
-  const FaultClass worst = kind_of(fault).fault_class;
+  const FaultClass worst = worst_class(fault);
 
   // Clock errors count by their sum, and a failover counts only if the history shows it.
   const bool depends_on_run = fault.is<ClockChange>() || worst == FaultClass::failover;

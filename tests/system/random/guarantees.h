@@ -41,7 +41,17 @@ inline constexpr Guarantees kNothing{};
 inline constexpr std::optional<Guarantees>
     kNotApplicable;  // The fault cannot occur in this deployment.
 
-using model::FaultClass;
+// The rows of kGuaranteeTable, which says what a correct lock still guarantees under each class.
+enum class FaultClass : std::uint8_t {
+  transient,
+  restart_with_keys,
+  restart_without_keys,
+  failover,
+  failover_with_skew,
+  server_clock,
+  client_clock,
+  keys_lost,
+};
 
 struct Row {
   FaultClass fault_class;

@@ -47,7 +47,7 @@ Distribution length_of(const Step& step) {
 
 Distribution length_of(const FaultSpec& fault) {
   if (fault.random_duration) return *fault.random_duration;
-  return {.values = {fault.restart_after().value_or(fault.duration.value_or(Duration()))}};
+  return {.values = {time_to_heal(fault)}};
 }
 
 // Returns the mean of `function` over the fraction `tail` of the longest durations. Each step takes

@@ -3,7 +3,9 @@
 #include <fmt/format.h>
 
 #include <map>
+#include <mutex>
 #include <optional>
+#include <set>
 #include <string>
 #include <utility>
 #include <variant>
@@ -54,6 +56,14 @@ constexpr std::uint64_t kInstantIterationCost = 100;
 constexpr std::uint64_t kScriptReportCost = 10;
 // The initial uptime exceeds any TTL, so that no server is excluded as recently restarted.
 constexpr Duration kInitialUptime = std::chrono::days(400);
+
+// Returns true only for the first call with this scenario in the process. Thread-safe.
+bool is_first_violation_of(const Scenario& scenario) {
+  static std::mutex mutex;
+  static std::set<std::string> seen;
+  const std::lock_guard lock(mutex);
+  return seen.insert(scenario.name).second;
+}
 
 // Translates the scenario's nodes, clients and latencies into the simulator's configuration.
 sim::WorldPlan world_plan(const Scenario& scenario, const history::History& names) {
@@ -107,16 +117,13 @@ struct SimRun::Impl final : sim::ProcessHooks, faults::FaultHost {
     for (std::size_t i = 0; i < one.clients.size(); ++i) {
       clients.push_back(std::make_unique<Client>(*this, i));
     }
-    for (const auto& require : one.required_facts) {
-      facts.push_back(std::get<model::Fact>(model::parse_fact(require.text)));
-    }
   }
 
   // Ending a process calls into its program and the injector, so do it while both still exist.
   ~Impl() override { world.end_processes(); }
 
-  // Owns the program of one simulated process and records its events. That of a further caller in
-  // a process never begins.
+  // Owns the program of one simulated process and records its events. Only the first client of a
+  // process begins, and its program runs the other callers too.
   struct Client final : clients::Recorder {
     Client(Impl& owner, std::size_t place)
         : run(owner), index(place), actor(static_cast<history::ActorId>(place + 1)) {}
@@ -163,12 +170,10 @@ struct SimRun::Impl final : sim::ProcessHooks, faults::FaultHost {
     // grant's earlier one.
     void watch_valid_until(history::GrantId grant, std::string_view resource, Instant at) override {
       // Use the grant's own slot, else the first free one, else a new one.
-      std::uint32_t tag = 0;
-      while (tag < watches.size() && watches[tag].grant != grant) ++tag;
-      for (std::uint32_t i = 0; tag == watches.size() && i < watches.size(); ++i) {
-        if (watches[i].grant == 0) tag = i;
-      }
-      if (tag == watches.size()) watches.emplace_back();
+      auto slot = std::ranges::find(watches, grant, &Watch::grant);
+      if (slot == watches.end()) slot = std::ranges::find(watches, 0U, &Watch::grant);
+      const auto tag = static_cast<std::uint32_t>(slot - watches.begin());
+      if (slot == watches.end()) watches.emplace_back();
 
       watches[tag] = {grant, run.writer.resource(resource)};
       run.world.process(actor).watch_clock(tag, at,
@@ -209,8 +214,7 @@ struct SimRun::Impl final : sim::ProcessHooks, faults::FaultHost {
       workers = 0;
 
       clients::ClientSetup setup{
-          run.scenario,  run.scenario.clients[index],           *this, actor, ++incarnation,
-          run.endpoints, {std::string(clients::kGuardedServer)}};
+          run.scenario, run.scenario.clients[index], *this, actor, ++incarnation, run.endpoints};
       setup.callers = worlds::callers_in(run.history.setup, actor);
       unfinished = setup.callers.size() + 1;
       if (setup.client.program) return run.application.run(run.world.process(actor), setup);
@@ -389,8 +393,9 @@ struct SimRun::Impl final : sim::ProcessHooks, faults::FaultHost {
       application.traffic = {};
       application.keys = {};
     }
-    writer.begin(world.kernel(),
-                 facts.empty() ? check::kBusyCommandsToEndRun : check::kBusyCommandsToEndScenario);
+    writer.begin(world.kernel(), scenario.required_facts.empty()
+                                     ? check::kBusyCommandsToEndRun
+                                     : check::kBusyCommandsToEndScenario);
     open = static_cast<std::int64_t>(clients.size() - history.setup.callers.size());
 
     for (const auto& node : history.setup.nodes) {
@@ -440,8 +445,8 @@ struct SimRun::Impl final : sim::ProcessHooks, faults::FaultHost {
 
   // Returns the first of the scenario's `requires` that did not occur, or an empty string.
   std::string_view unmet_requires() {
-    for (std::size_t i = 0; i < facts.size(); ++i) {
-      if (!model::occurred(facts[i], history)) return scenario.required_facts[i].text;
+    for (const model::Fact& fact : scenario.required_facts) {
+      if (!model::occurred(fact, history)) return fact.text;
     }
     return {};
   }
@@ -460,7 +465,6 @@ struct SimRun::Impl final : sim::ProcessHooks, faults::FaultHost {
   faults::FaultScheduler scheduler;
   std::vector<Endpoint> endpoints;
   std::vector<std::unique_ptr<Client>> clients;
-  std::vector<model::Fact> facts;  // The scenario's `requires`, already validated by the parser.
   check::Checker checker;
   FailpointObserver failpoint_observer;
   std::int64_t open = 0;         // The clients and faults that have not finished.
@@ -483,16 +487,15 @@ std::string probe_keys(const Scenario& scenario) {
   });
 }
 
-SimRun::SimRun(const Scenario& scenario) {
-  impl_ = std::make_unique<Impl>(scenario, probe_keys(scenario));
-}
+SimRun::SimRun(const Scenario& scenario)
+    : impl_(std::make_unique<Impl>(scenario, probe_keys(scenario))) {}
 SimRun::~SimRun() = default;
 std::vector<std::string> SimRun::used_keys() const { return impl_->writer.keys().names(); }
 const check::CheckResult& SimRun::run(std::uint64_t seed, const std::vector<std::size_t>& without) {
   const check::CheckResult& result = impl_->run(seed, without);
   const bool is_suspect =
       history().setup.has_child_processes() && result.verdict == check::RunVerdict::violated;
-  if (is_suspect && external::note_first_occurrence(impl_->scenario.name)) {
+  if (is_suspect && is_first_violation_of(impl_->scenario)) {
     SimRun again(impl_->scenario);
     again.impl_->drivers.options = impl_->drivers.options;
     again.bypass_step_cache();
