@@ -40,7 +40,7 @@ class ClientProgram::Interpreter {
   Interpreter(Env& env, ClientSetup setup, LockLibrary& library)
       : env_(env),
         setup_(std::move(setup)),
-        bridge_(setup_.recorder, setup_.scenario.lock.options, setup_.actor, setup_.incarnation),
+        bridge_(setup_),
         driver_(library.add_caller(setup_, bridge_)) {
     bridge_.set_round_trips(driver_->round_trips());
   }
@@ -66,9 +66,8 @@ class ClientProgram::Interpreter {
   // Returns the number of locks that the watchdog is still renewing.
   std::int64_t renewed_locks() {
     if (!driver_->has_watchdog()) return 0;
-    return std::count_if(held_.begin(), held_.end(), [this](const HeldLock& held) {
-      return env_.now() < held.lease->valid_until();
-    });
+    return std::ranges::count_if(
+        held_, [this](const HeldLock& held) { return env_.now() < held.lease->valid_until(); });
   }
 
   // The control flow after a step. After a failed acquire or a lost lock, the client skips ahead to
@@ -279,7 +278,7 @@ class ClientProgram::Interpreter {
 
     // The built-in lock reenters exactly if the lease is valid. Others may ask the server instead.
     const bool is_built_in = setup_.scenario.lock.is_built_in() && !setup_.external_lock;
-    const bool valid = is_built_in ? result.lease != nullptr : driver_->held(*outer.lease);
+    const bool valid = is_built_in ? result.lease != nullptr : outer.lease->held();
     record_held_returned(outer, valid, called_at);
 
     if (result.lease) co_return Flow::next;
@@ -363,7 +362,7 @@ class ClientProgram::Interpreter {
   Task<Flow> extend(const Step& step) {
     const auto held = find(step.target);
     if (held == held_.end()) co_return Flow::next;
-    co_await driver_->extend(*held->lease);
+    co_await held->lease->extend();
     co_return co_await check_held(step);
   }
 
@@ -372,9 +371,7 @@ class ClientProgram::Interpreter {
   Task<Flow> access(const Step& step) {
     if (setup_.client.abort_on_loss && poll_all() != Flow::next) co_return Flow::to_release;
 
-    Access access;
-    access.client = setup_.actor;
-    access.write = step.kind == Step::Kind::write;
+    Access access{.write = step.kind == Step::Kind::write, .client = setup_.actor};
     const model::GuardedSpec& guarded = guarded_spec(step.target);
 
     // A write that depends on a read is skipped if that read failed or its value is too low.
@@ -411,7 +408,7 @@ class ClientProgram::Interpreter {
   Task<AccessResult> send_access(const std::string& resource, const Access& request) {
     if (driver_->is_store()) return driver_->access(resource, request);
     const Instant deadline = env_.now() + setup_.scenario.lock.options.ttl;
-    return access_resource(env_, setup_.guarded, resource, request, deadline);
+    return access_resource(env_, resource, request, deadline);
   }
 
   // Performs work that needs running time. A pause postpones its end by the length of the pause.
@@ -436,9 +433,8 @@ class ClientProgram::Interpreter {
     setup_.recorder.set_working(false);
 
     if (gone) {
-      co_return on_lost(*std::find_if(held_.begin(), held_.end(), [this](const HeldLock& held) {
-        return !driver_->held(*held.lease);
-      }));
+      co_return on_lost(
+          *std::ranges::find_if(held_, [](const HeldLock& held) { return !held.lease->held(); }));
     }
     co_return poll_all();
   }
@@ -464,7 +460,7 @@ class ClientProgram::Interpreter {
   // Calls held() and records the call and its result.
   bool poll_held(HeldLock& held) {
     const history::Nanos called_at = record_held_called(held, setup_.client.abort_on_loss);
-    const bool result = driver_->held(*held.lease);
+    const bool result = held.lease->held();
     record_held_returned(held, result, called_at);
     return result;
   }
@@ -506,8 +502,8 @@ class ClientProgram::Interpreter {
   }
 
   std::vector<HeldLock>::iterator find(const std::string& key) {
-    return std::find_if(held_.begin(), held_.end(),
-                        [&](const HeldLock& held) { return held.lease->key() == key; });
+    return std::ranges::find_if(held_,
+                                [&](const HeldLock& held) { return held.lease->key() == key; });
   }
 
   // The lock under which the client accesses a resource.
@@ -527,8 +523,7 @@ class ClientProgram::Interpreter {
     if (guarded.guarded_by.size() == 1) {
       const std::string& key = guarded.guarded_by.front();
       if (const auto held = find(key); held != held_.end()) return credential_of(*held);
-      const auto left = std::find_if(ended_.begin(), ended_.end(),
-                                     [&key](const Credential& entry) { return entry.key == key; });
+      const auto left = std::ranges::find(ended_, key, &Credential::key);
       if (write && left != ended_.end()) return *left;
     }
     if (!held_.empty()) return credential_of(held_.back());
@@ -588,10 +583,10 @@ ClientProgram::ClientProgram(Env& env, ClientSetup setup)
   callers_.push_back(std::make_unique<Interpreter>(env, std::move(setup), *library_));
   const ClientSetup& first = callers_.front()->setup();
   for (const history::ActorId actor : first.callers) {
-    ClientSetup caller{first.scenario,    first.scenario.clients[actor - 1U],
-                       first.recorder,    actor,
-                       first.incarnation, first.nodes,
-                       first.guarded,     first.external_lock};
+    ClientSetup caller{first.scenario,     first.scenario.clients[actor - 1U],
+                       first.recorder,     actor,
+                       first.incarnation,  first.nodes,
+                       first.external_lock};
     callers_.push_back(std::make_unique<Interpreter>(env, std::move(caller), *library_));
   }
 }

@@ -21,7 +21,6 @@ struct ClientSetup {
   history::ActorId actor = 0;
   std::uint32_t incarnation = 1;
   std::vector<Endpoint> nodes;  // The lock's addresses, in the order of the scenario file.
-  Endpoint guarded;             // The server that stores the guarded resources.
   std::shared_ptr<LockLibrary> external_lock = nullptr;  // Set if the client uses a driver process.
   std::vector<history::ActorId> callers = {};            // The other clients of the process.
 };

@@ -56,8 +56,9 @@ std::string_view access_script_sha1() { return kAccessSha1; }
 
 std::string log_key(std::string_view resource) { return std::string(resource) + ":log"; }
 
-Task<AccessResult> access_resource(Env& env, Endpoint server, std::string resource, Access access,
+Task<AccessResult> access_resource(Env& env, std::string resource, Access access,
                                    Instant deadline) {
+  Endpoint server{std::string(kGuardedServer)};
   server.replace_stalled = false;  // A client's accesses must execute in order.
   auto client = env.connect(server, Role::commands);
 

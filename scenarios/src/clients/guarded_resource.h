@@ -39,8 +39,7 @@ struct AccessResult {
 };
 
 // Performs one access. The outcome is unknown if there is no valid reply by `deadline`.
-Task<AccessResult> access_resource(Env& env, Endpoint server, std::string resource, Access access,
-                                   Instant deadline);
+Task<AccessResult> access_resource(Env& env, std::string resource, Access access, Instant deadline);
 
 // Parses an entry of the access log into an access_executed event, without its node and resource.
 // Returns nullopt if the entry is malformed.

@@ -114,28 +114,10 @@ class LockCoreLibrary final : public LockLibrary, Observer {
   LockClient client_;
 };
 
-// A protocol has no state between calls. Its callers share the connections of their Env.
-class ProtocolLibrary final : public LockLibrary {
- public:
-  explicit ProtocolLibrary(Env& env) : env_(env) {}
-
-  std::shared_ptr<LockDriver> add_caller(const ClientSetup& caller,
-                                         ObserverBridge& bridge) override {
-    const model::LockSpec& lock = caller.scenario.lock;
-    std::vector<Endpoint> endpoints = caller.nodes;
-    for (Endpoint& node : endpoints) node.replace_stalled = lock.protocol()->reconnect;
-    return std::make_shared<ProtocolDriver>(env_, std::move(endpoints), lock, caller.client,
-                                            bridge);
-  }
-
- private:
-  Env& env_;
-};
-
 }  // namespace
 
 std::shared_ptr<LockLibrary> make_lock_library(Env& env, const ClientSetup& process) {
-  if (process.scenario.lock.protocol()) return std::make_shared<ProtocolLibrary>(env);
+  if (process.scenario.lock.protocol()) return make_protocol_library(env);
   return std::make_shared<LockCoreLibrary>(env, process.nodes);
 }
 

@@ -34,19 +34,17 @@ class LockDriver {
   // Tries to acquire `key` for up to options.wait. The result has a lease exactly on success.
   virtual Task<AcquireResult> acquire(std::string key, LockOptions options) = 0;
   // These operate on a lease from this driver, which the caller keeps alive during the call.
-  virtual Task<bool> extend(Lease& lease) { return lease.extend(); }
   virtual Task<ReleaseOutcome> release(Lease& lease) { return lease.release(); }
   // Makes the next release follow an exception in the protected code.
   virtual void throw_in_section() {}
-  virtual bool held(Lease& lease) { return lease.held(); }
-  // Like held(), for a check_held step. A library may ask its server.
-  virtual Task<bool> ask_held(Lease& lease) { co_return held(lease); }
+  // Like Lease::held(), for a check_held step. A library may ask its server.
+  virtual Task<bool> ask_held(Lease& lease) { co_return lease.held(); }
 
   // Returns true if the lock renews its leases in the background.
   virtual bool has_watchdog() const = 0;
   virtual RoundTrips round_trips() const { return {}; }
 
-  // The remaining features are optional. The scenario parser rejects them for other drivers.
+  // The remaining features are optional. A scenario that needs a missing one is rejected.
 
   // Returns the number of release() calls that free a reentrant lease, or 0 for any other lease.
   virtual int reentrancy_depth(const Lease& /*lease*/) const { return 0; }

@@ -7,6 +7,7 @@ namespace holdfast::clients {
 
 using history::Event;
 using history::Kind;
+using namespace std::chrono_literals;
 
 // The history mirrors these enums, and their values are converted by static_cast.
 static_assert(static_cast<int>(AcquireOutcome::invalid) ==
@@ -19,18 +20,15 @@ static_assert(static_cast<int>(Failpoint::before_write) == history::kBeforeWrite
               static_cast<int>(Failpoint::before_read) == history::kBeforeRead);
 
 Duration request_timeout(const LockOptions& options) {
-  using namespace std::chrono_literals;
   return options.request_timeout.value_or(std::clamp<Duration>(options.ttl / 20, 5ms, 250ms));
 }
 
 // The last attempt may start just before the wait ends.
 Duration ObserverBridge::acquire_bound(Duration wait) const {
-  using namespace std::chrono_literals;
   return wait + round_trips_.acquire * request_timeout(options_) + 20ms;
 }
 
 Duration ObserverBridge::release_bound() const {
-  using namespace std::chrono_literals;
   return options_.min_hold + round_trips_.release * request_timeout(options_) + 20ms;
 }
 

@@ -10,8 +10,8 @@
 #include <holdfast/lock.h>
 #include <holdfast/observer.h>
 
+#include "scenarios/src/clients/client_setup.h"
 #include "scenarios/src/clients/lock_driver.h"
-#include "scenarios/src/clients/recorder.h"
 
 namespace holdfast::clients {
 
@@ -20,21 +20,16 @@ Duration request_timeout(const LockOptions& options);
 
 class ObserverBridge final : public Observer {
  public:
-  ObserverBridge(Recorder& recorder, const LockOptions& options, history::ActorId actor,
-                 std::uint32_t incarnation)
-      : recorder_(recorder),
-        options_(options),
-
-        actor_(actor),
-        incarnation_(incarnation) {}
+  // `caller` must outlive the bridge.
+  explicit ObserverBridge(const ClientSetup& caller) : caller_(caller) {}
 
   void set_round_trips(RoundTrips round_trips) { round_trips_ = round_trips; }
   void on_event(const LockEvent& event) override;
   history::GrantId grant(std::uint64_t acquisition) const {
-    return grant_id(actor_, incarnation_, acquisition);
+    return grant_id(caller_.actor, caller_.incarnation, acquisition);
   }
   // Sets the maximum wait, the optional TTL override and the mode of the next acquire call.
-  void expect(Duration wait, std::optional<Duration> ttl, bool reads = false) {
+  void expect(Duration wait, std::optional<Duration> ttl, bool reads) {
     reads_ = reads;
     wait_ = wait;
     ttl_ = ttl.value_or(Duration::zero());
@@ -66,11 +61,10 @@ class ObserverBridge final : public Observer {
   Duration acquire_bound(Duration wait) const;
   Duration release_bound() const;
 
-  Recorder& recorder_;
-  const LockOptions& options_;
+  const ClientSetup& caller_;
+  Recorder& recorder_ = caller_.recorder;
+  const LockOptions& options_ = caller_.scenario.lock.options;
   RoundTrips round_trips_;
-  history::ActorId actor_;
-  std::uint32_t incarnation_;
   Duration wait_{};
   Duration ttl_{};
   std::int64_t attempts_ = 0;  // The number of attempts in the current acquire call.

@@ -26,14 +26,18 @@ Duration clock_of(ProtocolContext& context) {
 }
 
 std::string token_for_call(ProtocolContext& context) {
-  switch (context.protocol.token) {
-    case TokenKind::constant:
-      return "1";
-    case TokenKind::process:
-      return context.client.name;
-    default:
-      return random_token(context.env);
+  if (context.protocol.token == TokenKind::constant) return "1";
+  if (context.protocol.token == TokenKind::process) return context.client.name;
+
+  constexpr std::string_view kDigits = "0123456789abcdef";
+  std::array<std::byte, 16> bytes{};
+  context.env.random(bytes);
+  std::string token;
+  for (const auto byte : bytes) {
+    token.push_back(kDigits[std::to_integer<std::size_t>(byte >> 4)]);
+    token.push_back(kDigits[std::to_integer<std::size_t>(byte & std::byte{15})]);
   }
+  return token;
 }
 
 Duration retry_delay(Env& env, const LockOptions& options) {
@@ -90,94 +94,124 @@ Task<AcquireResult> attempt(std::shared_ptr<ProtocolContext> context, ProtocolAr
   co_return result;
 }
 
+class ProtocolDriver final : public LockDriver {
+ public:
+  ProtocolDriver(const model::LockSpec& lock, std::shared_ptr<ProtocolContext> context)
+      : lock_(lock), context_(std::move(context)) {}
+
+  bool has_watchdog() const override { return lock_.options.watchdog; }
+  bool releases_replaced_leases() const override { return true; }
+
+  int reentrancy_depth(const Lease& lease) const override {
+    return lock_.reentrant ? static_cast<const ProtocolLease&>(lease).depth() : 0;
+  }
+
+  RoundTrips round_trips() const override {
+    const Protocol& protocol = context_->protocol;
+    const std::size_t nodes = protocol.quorum && protocol.sequential ? context_->nodes.size() : 1;
+    const auto trips = [nodes](const auto& write, const auto& read) {
+      return std::max(2, static_cast<int>(std::max(write.size(), read.size()) * nodes));
+    };
+    return {trips(protocol.acquire, protocol.read_acquire),
+            trips(protocol.release, protocol.read_release)};
+  }
+
+  Task<AcquireResult> acquire(std::string key, LockOptions options) override {
+    return run_attempts(std::move(key), options, /*reads=*/false, nullptr);
+  }
+
+  Task<AcquireResult> acquire_read(std::string key, LockOptions options) override {
+    return run_attempts(std::move(key), options, /*reads=*/true, nullptr);
+  }
+
+  Task<AcquireResult> reenter(std::shared_ptr<Lease> lease, LockOptions options) override {
+    const auto outer = std::static_pointer_cast<ProtocolLease>(lease);
+    return run_attempts(outer->key(), options, outer->reads(), outer);
+  }
+
+ private:
+  // Repeats attempts until one succeeds or the wait time is over. `outer` is the lease to reenter,
+  // or null for a new acquisition.
+  Task<AcquireResult> run_attempts(std::string key, LockOptions options, bool reads,
+                                   std::shared_ptr<ProtocolLease> outer) {
+    const auto context = context_;
+    Env& env = context->env;
+    if (!outer) {
+      context->observer.on_event(
+          {LockEvent::Kind::acquire_called, ++context->acquisitions, env.now(), key});
+    }
+
+    ProtocolArgs args{key, {}, options.ttl, request_timeout(options)};
+    args.permits = lock_.permits;
+    args.reads = reads;
+    const Duration give_up = clock_of(*context) + options.wait;
+    std::string error;  // The latest error reply. A later attempt may fail only as its consequence.
+
+    for (;;) {
+      const Instant sent = env.now();
+      const bool keep = context->protocol.token == TokenKind::per_call && !args.token.empty();
+      if (!keep) args.token = outer ? outer->token() : token_for_call(*context);
+      const LockEvent event{LockEvent::Kind::attempt_sent, context->acquisitions, sent, key,
+                            args.token};
+      if (!outer) context->observer.on_event(event);
+      AcquireResult result = co_await attempt(context, args);
+
+      if (result.outcome == AcquireOutcome::acquired && outer) {
+        outer->reenter(sent);
+        result.lease = outer;
+        co_return result;
+      }
+      if (result.outcome == AcquireOutcome::acquired) {
+        const auto lease = std::make_shared<ProtocolLease>(
+            context, args, context->acquisitions, sent,
+            release_delay(context->protocol, reads, options.min_hold));
+        if (options.watchdog) env.spawn(ProtocolLease::keep_renewing(lease), ThreadRole::watchdog);
+        co_await HitFailpoint(env, Failpoint::acquired);
+        result.lease = lease;
+        co_return result;
+      }
+
+      // The attempt failed, but may have set keys.
+      if (!result.text.empty()) error = result.text;
+      result.text = error;
+      if (context->protocol.cleanup_tries > 0) {
+        const std::uint64_t acquisition = outer ? outer->acquisition() : context->acquisitions;
+        env.spawn(clean_up(context, args, acquisition), ThreadRole::caller);
+      }
+
+      const Duration pause = retry_delay(env, options);
+      if (clock_of(*context) + pause > give_up) co_return result;
+      co_await Sleep(env, env.now() + pause);
+    }
+  }
+
+  const model::LockSpec& lock_;
+  std::shared_ptr<ProtocolContext> context_;
+};
+
+// A protocol has no state between calls. Its callers share the connections of their Env.
+class ProtocolLibrary final : public LockLibrary {
+ public:
+  explicit ProtocolLibrary(Env& env) : env_(env) {}
+
+  std::shared_ptr<LockDriver> add_caller(const ClientSetup& caller,
+                                         ObserverBridge& bridge) override {
+    const model::LockSpec& lock = caller.scenario.lock;
+    std::vector<Endpoint> nodes = caller.nodes;
+    for (Endpoint& node : nodes) node.replace_stalled = lock.protocol()->reconnect;
+    ProtocolContext context{env_, std::move(nodes), *lock.protocol(), caller.client, bridge};
+    return std::make_shared<ProtocolDriver>(lock,
+                                            std::make_shared<ProtocolContext>(std::move(context)));
+  }
+
+ private:
+  Env& env_;
+};
+
 }  // namespace
 
-ProtocolDriver::ProtocolDriver(Env& env, std::vector<Endpoint> nodes, const model::LockSpec& lock,
-                               const model::ClientSpec& client, Observer& observer)
-    : lock_(lock),
-      context_(std::make_shared<ProtocolContext>(
-          ProtocolContext{env, std::move(nodes), *lock.protocol(), client, observer})) {}
-
-int ProtocolDriver::reentrancy_depth(const Lease& lease) const {
-  return lock_.reentrant ? static_cast<const ProtocolLease&>(lease).depth() : 0;
-}
-
-RoundTrips ProtocolDriver::round_trips() const {
-  const Protocol& protocol = context_->protocol;
-  const std::size_t nodes = protocol.quorum && protocol.sequential ? context_->nodes.size() : 1;
-  const auto trips = [nodes](const auto& write, const auto& read) {
-    return std::max(2, static_cast<int>(std::max(write.size(), read.size()) * nodes));
-  };
-  return {trips(protocol.acquire, protocol.read_acquire),
-          trips(protocol.release, protocol.read_release)};
-}
-
-Task<AcquireResult> ProtocolDriver::acquire(std::string key, LockOptions options) {
-  return run_attempts(std::move(key), options, /*reads=*/false, nullptr);
-}
-
-Task<AcquireResult> ProtocolDriver::acquire_read(std::string key, LockOptions options) {
-  return run_attempts(std::move(key), options, /*reads=*/true, nullptr);
-}
-
-Task<AcquireResult> ProtocolDriver::reenter(std::shared_ptr<Lease> lease, LockOptions options) {
-  const auto outer = std::static_pointer_cast<ProtocolLease>(lease);
-  return run_attempts(outer->key(), options, outer->reads(), outer);
-}
-
-// Repeats attempts until one succeeds or the wait time is over. `outer` is the lease to reenter, or
-// null for a new acquisition.
-Task<AcquireResult> ProtocolDriver::run_attempts(std::string key, LockOptions options, bool reads,
-                                                 std::shared_ptr<ProtocolLease> outer) {
-  const auto context = context_;
-  Env& env = context->env;
-  if (!outer) {
-    context->observer.on_event(
-        {LockEvent::Kind::acquire_called, ++context->acquisitions, env.now(), key});
-  }
-
-  ProtocolArgs args{key, {}, options.ttl, request_timeout(options)};
-  args.permits = lock_.permits;
-  args.reads = reads;
-  const Duration give_up = clock_of(*context) + options.wait;
-  std::string error;  // The latest error reply. A later attempt may fail only as its consequence.
-
-  for (;;) {
-    const Instant sent = env.now();
-    const bool keep = context->protocol.token == TokenKind::per_call && !args.token.empty();
-    if (!keep) args.token = outer ? outer->token() : token_for_call(*context);
-    const LockEvent event{LockEvent::Kind::attempt_sent, context->acquisitions, sent, key,
-                          args.token};
-    if (!outer) context->observer.on_event(event);
-    AcquireResult result = co_await attempt(context, args);
-
-    if (result.outcome == AcquireOutcome::acquired && outer) {
-      outer->reenter(sent);
-      result.lease = outer;
-      co_return result;
-    }
-    if (result.outcome == AcquireOutcome::acquired) {
-      const auto lease = std::make_shared<ProtocolLease>(
-          context, args, context->acquisitions, sent,
-          release_delay(context->protocol, reads, options.min_hold));
-      if (options.watchdog) env.spawn(ProtocolLease::keep_renewing(lease), ThreadRole::watchdog);
-      co_await HitFailpoint(env, Failpoint::acquired);
-      result.lease = lease;
-      co_return result;
-    }
-
-    // The attempt failed, but may have set keys.
-    if (!result.text.empty()) error = result.text;
-    result.text = error;
-    if (context->protocol.cleanup_tries > 0) {
-      const std::uint64_t acquisition = outer ? outer->acquisition() : context->acquisitions;
-      env.spawn(clean_up(context, args, acquisition), ThreadRole::caller);
-    }
-
-    const Duration pause = retry_delay(env, options);
-    if (clock_of(*context) + pause > give_up) co_return result;
-    co_await Sleep(env, env.now() + pause);
-  }
+std::shared_ptr<LockLibrary> make_protocol_library(Env& env) {
+  return std::make_shared<ProtocolLibrary>(env);
 }
 
 }  // namespace holdfast::clients

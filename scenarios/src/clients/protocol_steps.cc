@@ -1,7 +1,6 @@
 #include "scenarios/src/clients/protocol_steps.h"
 
 #include <algorithm>
-#include <array>
 #include <optional>
 #include <string_view>
 #include <utility>
@@ -169,18 +168,6 @@ Task<StepResult> send_step(std::shared_ptr<ProtocolContext> context, const Proto
 }
 
 }  // namespace
-
-std::string random_token(Env& env) {
-  constexpr std::string_view kDigits = "0123456789abcdef";
-  std::array<std::byte, 16> bytes{};
-  env.random(bytes);
-  std::string token;
-  for (const auto byte : bytes) {
-    token.push_back(kDigits[std::to_integer<std::size_t>(byte >> 4)]);
-    token.push_back(kDigits[std::to_integer<std::size_t>(byte & std::byte{15})]);
-  }
-  return token;
-}
 
 Task<StepResult> run_steps(std::shared_ptr<ProtocolContext> context,
                            const std::vector<ProtocolStep>& steps, ProtocolArgs args) {

@@ -69,7 +69,4 @@ struct StepResult {
 Task<StepResult> run_steps(std::shared_ptr<ProtocolContext> context,
                            const std::vector<model::ProtocolStep>& steps, ProtocolArgs args);
 
-// Returns a random 128-bit token as 32 hex digits.
-std::string random_token(Env& env);
-
 }  // namespace holdfast::clients

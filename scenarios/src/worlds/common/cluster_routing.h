@@ -13,8 +13,7 @@ namespace holdfast::worlds {
 // - A master that accepts a lock's key from a client or from a migration serves the key's slot. A
 //   failover can undo an open migration, and a protocol may store its lock in another slot.
 // - A master that becomes the replica of its predecessor has lost its slots to it. This happens if
-// a
-//   migration raised the predecessor's epoch during the failover.
+//   a migration raised the predecessor's epoch during the failover.
 void follow_cluster_routing(const model::Scenario& scenario, history::History& history);
 
 }  // namespace holdfast::worlds

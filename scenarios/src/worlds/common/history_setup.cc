@@ -86,8 +86,7 @@ history::LockSetup lock_setup(const Scenario& scenario, const std::string& key,
   lock.permits = static_cast<std::uint32_t>(scenario.lock.permits);
 
   for (const auto& guarded : scenario.guarded) {
-    const auto& keys = guarded.guarded_by;
-    if (std::find(keys.begin(), keys.end(), key) != keys.end()) {
+    if (std::ranges::count(guarded.guarded_by, key) > 0) {
       lock.guards.push_back(static_cast<history::ResourceId>(history.resources.find(guarded.name)));
     }
   }
@@ -219,7 +218,6 @@ void init_history(const Scenario& scenario, history::World world, History& histo
   const Duration longest_delay = 2 * scenario.latency.p99 - scenario.latency.median;
   if (world == history::World::sim) setup.slowest_round_trip = 2 * longest_delay.count();
   setup.low_latency = has_low_latency(scenario, setup);
-  setup.fault_count = static_cast<std::uint32_t>(scenario.faults.size());
   for (const auto& fault : scenario.faults) {
     setup.fault_unconditional.push_back(!fault.is_optional());
     history.fault_text.push_back(fault.describe());

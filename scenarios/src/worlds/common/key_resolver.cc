@@ -284,10 +284,10 @@ class KeyResolver {
     const bool is_shared =
         locks_.at(entry.lock)->is_shared() && !is_string(copy_of(write).owned().front().member);
     const bool own = is_own(entry, write) && (!is_shared || (only_ttl && is_current(id, write)));
-    const auto is_fellows = [&](const KeyOwners::Owned& other) {
+    const auto is_other_callers = [&](const KeyOwners::Owned& other) {
       return entries_[other.id].owner != entry.owner && is_own(entries_[other.id], write);
     };
-    if (own && is_shared && std::ranges::any_of(copy_of(write).owned(), is_fellows)) {
+    if (own && is_shared && std::ranges::any_of(copy_of(write).owned(), is_other_callers)) {
       add_gap(entry.lock, "has several holders in one process, whose renewals look alike");
     }
     if (own) entry.lease_from = std::max(entry.lease_from, previous_send(write));

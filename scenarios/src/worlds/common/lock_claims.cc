@@ -6,32 +6,25 @@
 #include "scenarios/src/model/guarding_keys.h"
 
 namespace holdfast::worlds {
-namespace {
 
 using history::Claim;
 using history::LockClaims;
 
-// A driver claims only what it declares in its handshake.
-LockClaims driver_claims(const external::Description& declared) {
-  LockClaims claims{.records_crashes = true, .signals_loss = true, .can_extend = declared.extend};
-  claims.waiting = declared.waiting;
-  claims.keyless = declared.keyless;
-  claims.stored_at = declared.key;
-  claims.claim = declared.claim;
-  return claims;
-}
-
-}  // namespace
-
 LockClaims claims_of(const model::Scenario& scenario, const model::ClientSpec& client) {
   if (const model::DriverSpec* const driver = driver_of(scenario, client)) {
-    LockClaims claims = driver_claims(external::describe(scenario, *driver));
+    // A driver claims only what it declares in its handshake.
+    const external::Description& declared = external::describe(scenario, *driver);
+    LockClaims claims{.records_crashes = true, .signals_loss = true, .can_extend = declared.extend};
+    claims.waiting = declared.waiting;
+    claims.keyless = declared.keyless;
+    claims.stored_at = declared.key;
+    claims.claim = declared.claim;
     claims.inverts_watchdog = driver->watchdog == !scenario.lock.options.watchdog;
     return claims;
   }
 
   // Holdfast itself makes the calls of both a protocol and the built-in lock.
-  LockClaims claims{.records_requests = true, .bounds_calls = true, .answers_held = true};
+  LockClaims claims{.records_requests = true, .answers_held = true};
   claims.waiting = history::Waiting::limited;
 
   if (const model::Protocol* const protocol = scenario.lock.protocol()) {

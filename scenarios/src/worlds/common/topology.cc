@@ -98,14 +98,14 @@ std::shared_ptr<const ClusterLayout> cluster_layout(const Scenario& scenario,
   std::size_t part = 0;
   for (const ServerSpec& server : scenario.servers) {
     const sim::NodeAddress where = address(server.name);
-    sim::redis::ClusterNodeConfig& seat = layout->nodes.emplace_back();
-    seat.node = static_cast<history::NodeId>(layout->nodes.size());
-    seat.host = where.host;
-    seat.port = where.port;
+    sim::redis::ClusterNodeConfig& config = layout->nodes.emplace_back();
+    config.node = static_cast<history::NodeId>(layout->nodes.size());
+    config.host = where.host;
+    config.port = where.port;
     if (server.replica_of.empty()) {
-      seat.slots = {sim::redis::even_slot_range(part++, parts)};
+      config.slots = {sim::redis::even_slot_range(part++, parts)};
     } else {
-      seat.master = member(scenario, server.replica_of);
+      config.master = member(scenario, server.replica_of);
     }
   }
   return layout;

@@ -16,11 +16,10 @@ namespace holdfast::live {
 class LiveHistory {
  public:
   // `history` must already contain its names and setup. Event times are relative to `start`.
-  LiveHistory(history::History& history, Instant start);
+  LiveHistory(history::History& history, Instant start) : history_(history), start_(start) {}
 
   // Adds an event that happened at host time `at`.
-  void add(Instant at, history::Event event);
-  void add(Instant at, history::Event event, const std::string& note);
+  void add(Instant at, history::Event event, std::string_view note = {});
   // Adds an event reported by a client process.
   void add(history::ActorId actor, const ClientLine& line);
   // Adds a command that a server ran. Keeps only the first sim::MessageLog::kCapacity.
@@ -32,23 +31,11 @@ class LiveHistory {
   void finish(Instant end, history::RunEnd how);
 
  private:
-  struct Entry {
-    std::int64_t at;
-    std::uint64_t order;  // Arrival order, used to break ties.
-    history::Event event;
-  };
-  struct Watch {
-    history::ActorId actor;
-    history::GrantId grant;
-    history::ResourceId resource;
-    std::int64_t at;  // Nanoseconds since the start of the run.
-  };
-  void put(std::int64_t at, history::Event event);
   void emit_validity_ends();
 
   history::History& history_;
   Instant start_;
-  std::vector<Entry> entries_;
+  std::vector<history::Event> events_;  // In order of arrival.
 };
 
 }  // namespace holdfast::live

@@ -59,12 +59,12 @@ struct LiveInjector::Mechanism {
     // The target of a replication link is the master, but the replica opens the connection.
     if (cluster.sentinels() == nullptr) return {&backend.replication_link(fault.peer)};
     if (fault.link == LinkType::replication) {
-      return {&cluster.link_between(fault.peer, fault.target)};
+      return {&cluster.mesh()->link(fault.peer, fault.target)};
     }
 
-    std::vector<ProxyLink*> links{&cluster.link_between(fault.target, fault.peer)};
+    std::vector<ProxyLink*> links{&cluster.mesh()->link(fault.target, fault.peer)};
     if (cluster.is_sentinel(fault.peer)) {
-      links.push_back(&cluster.link_between(fault.peer, fault.target));
+      links.push_back(&cluster.mesh()->link(fault.peer, fault.target));
     }
     return links;
   }
@@ -117,7 +117,7 @@ struct LiveInjector::Mechanism {
                                      " as a replica of " + restart.replica_of +
                                      " while they are partitioned; end the partition first");
       }
-      master = MasterAddress{"127.0.0.1", cluster.port(restart.replica_of)};
+      master = MasterAddress{"127.0.0.1", cluster.server(restart.replica_of).port()};
     }
 
     cluster.close_to_clients(fault.target);

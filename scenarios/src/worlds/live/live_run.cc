@@ -23,7 +23,6 @@
 #include "scenarios/src/worlds/live/backends/redis/existing_servers.h"
 #include "scenarios/src/worlds/live/backends/redis/role_watcher.h"
 #include "scenarios/src/worlds/live/backends/redis/test_cluster.h"
-#include "scenarios/src/worlds/live/backends/redis/write_outage_watcher.h"
 #include "scenarios/src/worlds/live/backends/scripted_backend.h"
 #include "scenarios/src/worlds/live/client/client_process.h"
 #include "scenarios/src/worlds/live/live_history.h"
@@ -69,7 +68,6 @@ class LiveRun final : faults::FaultHost {
         start_(load_drivers() + kWarmUp),
         record_(history, start_),
         roles_(scenario, cluster_, record_, history),
-        write_outages_(scenario, cluster_, record_, history),
         injector_(scenario, locks_, cluster_,
                   {[this](const std::string& name) -> auto& { return latest_incarnation(name); },
                    [this](const std::string& name) { start_client(name, os::host_now()); },
@@ -79,11 +77,7 @@ class LiveRun final : faults::FaultHost {
   // Runs the clients and faults to the end, then completes the history with what the servers did.
   void run() {
     for (const auto& node : history_.setup.nodes) {
-      Event event;
-      event.kind = Kind::node_started;
-      event.node = node.node;
-      event.set_incarnation(1);
-      record_.add(start_, event);
+      record_.add(start_, Event{.kind = Kind::node_started, .node = node.node}.set_incarnation(1));
     }
     for (const Event& skew : worlds::clocks_at_start(scenario_, history_)) {
       record_.add(start_, skew);  // Initial clock skew is recorded at time zero.
@@ -131,7 +125,7 @@ class LiveRun final : faults::FaultHost {
   void record(const Event& event, Instant at, std::string_view note) override {
     // The last faults are verified after the time limit, from which on events are discarded.
     if (event.is(Kind::fault_verified)) at = std::min(at, start_ + scenario_.until);
-    note.empty() ? record_.add(at, event) : record_.add(at, event, std::string(note));
+    record_.add(at, event, note);
   }
   bool has_finished(history::ActorId client) override { return process_of(client).over(); }
   faults::Injection cancel_call(const faults::ResolvedFault& fault) override {
@@ -276,7 +270,7 @@ class LiveRun final : faults::FaultHost {
       injector_.poll();
       run_timers(os::host_now());
       roles_.poll();
-      if (existing_ == nullptr) write_outages_.poll();
+      if (existing_ == nullptr) roles_.poll_write_outages();
 
       wait_for_events(until);
       const bool expired = os::host_now() >= until;  // If so, all earlier lines are in the pipes.
@@ -322,17 +316,17 @@ class LiveRun final : faults::FaultHost {
     for (std::size_t i = 0; i < clients_.size(); ++i) {
       ClientProcess& client = *clients_[i];
       for (const ClientLine& line : client.lines()) {
-        if (line.kind != Kind::failpoint_hit) {
-          if (line.kind != Kind::client_done) injector_.client_acted(client.name());
+        if (line.event.kind != Kind::failpoint_hit) {
+          if (line.event.kind != Kind::client_done) injector_.client_acted(client.name());
           record_.add(client.actor(), line);
           continue;
         }
 
-        const Instant at{Duration(line.at)};
-        const auto point = static_cast<Failpoint>(line.event().failpoint());
-        failpoint_hits_[client.actor()][point] = line.event().hit_count();
+        const Instant at{Duration(line.event.at)};
+        const auto point = static_cast<Failpoint>(line.event.failpoint());
+        failpoint_hits_[client.actor()][point] = line.event.hit_count();
         const auto triggered =
-            scheduler_.on_failpoint(client.actor(), point, line.event().hit_count(), at);
+            scheduler_.on_failpoint(client.actor(), point, line.event.hit_count(), at);
         run_timers(at);  // The client waits until its faults are in place.
         if (triggered.other_faults) client.acknowledge();
       }
@@ -368,7 +362,6 @@ class LiveRun final : faults::FaultHost {
   Instant start_;  // Its initializer uses the members above.
   LiveHistory record_;
   RoleWatcher roles_;
-  WriteOutageWatcher write_outages_;
   std::multimap<Instant, sim::Action> timers_;
   LiveInjector injector_;
   faults::FaultScheduler scheduler_;

@@ -35,16 +35,13 @@ Connection::Connection(ConnectionOwner& owner, Listener& listener, std::uint64_t
 
 bool Connection::accept(uv_stream_t* socket) {
   uv_tcp_init(socket->loop, &socket_);
-  accepted_ = uv_accept(socket, stream()) == 0;
-  if (!accepted_) {
+  if (uv_accept(socket, stream()) != 0) {
     close();
     return false;
   }
   uv_tcp_nodelay(&socket_, 1);
   return true;
 }
-
-void Connection::start() { update_reading(); }
 
 std::string Connection::peer() const {
   sockaddr_in address{};
@@ -291,7 +288,7 @@ void Connection::end(bool with_reset) {
     auto& connection = *static_cast<Connection*>(handle->data);
     connection.owner_.destroy(connection);
   };
-  if (with_reset && accepted_ && uv_tcp_close_reset(&socket_, closed) == 0) return;
+  if (with_reset && uv_tcp_close_reset(&socket_, closed) == 0) return;
   uv_close(reinterpret_cast<uv_handle_t*>(&socket_), closed);
 }
 

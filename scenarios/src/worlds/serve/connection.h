@@ -44,12 +44,11 @@ class Connection {
 
   // Accepts a pending connection. On failure, closes the socket and returns false.
   bool accept(uv_stream_t* socket);
-  void start();  // Starts reading.
+  void start() { update_reading(); }  // Starts reading.
 
   std::uint64_t number() const { return number_; }  // Counts all connections, from 1.
   Listener& listener() const { return listener_; }
   std::string peer() const;  // "127.0.0.1:40312"
-  bool open() const { return state_ == State::open; }
   sim::ServerHost::QueryBuffer input() const { return {parser_.unread(), parser_.reserved_size()}; }
 
   void reply(const Reply& reply);
@@ -104,7 +103,6 @@ class Connection {
   uv_tcp_t socket_{};
   uv_write_t write_{};
   State state_ = State::open;
-  bool accepted_ = false;
   bool reading_ = false;
   bool muted_ = false;
   bool is_subscriber_ = false;  // The Pub/Sub output limit applies.

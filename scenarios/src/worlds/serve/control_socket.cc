@@ -26,7 +26,7 @@ void close_pipe(uv_pipe_t* pipe) {
 // One control connection. It deletes itself when its socket has closed.
 class ControlSocket::Session {
  public:
-  Session(ControlSocket& owner, uv_stream_t* listener) : owner_(&owner) {
+  Session(ControlSocket& owner, uv_stream_t* listener) : owner_(owner) {
     uv_pipe_init(&owner.loop_, &socket_, 0);
     socket_.data = this;
     owner.sessions_.insert(this);
@@ -37,9 +37,12 @@ class ControlSocket::Session {
     }
   }
 
-  void detach() {
-    owner_ = nullptr;
-    close();
+  void close() {
+    if (uv_is_closing(reinterpret_cast<uv_handle_t*>(&socket_)) != 0) return;
+    owner_.sessions_.erase(this);
+    uv_close(reinterpret_cast<uv_handle_t*>(&socket_), [](uv_handle_t* handle) {
+      const std::unique_ptr<Session> freed(static_cast<Session*>(handle->data));
+    });
   }
 
  private:
@@ -65,7 +68,7 @@ class ControlSocket::Session {
         case sim::redis::RequestParser::Result::command:
           // Do not execute the body of an HTTP request as inline commands.
           if (command.size() == 3 && command[2].starts_with("HTTP/")) return close();
-          write(owner_->handler_(command));
+          write(owner_.handler_(command));
           break;
         case sim::redis::RequestParser::Result::need_more:
           return;
@@ -88,15 +91,8 @@ class ControlSocket::Session {
     const int sent = uv_try_write(stream(), &buffer, 1);
     if (sent < 0 || static_cast<std::size_t>(sent) < text.size()) close();
   }
-  void close() {
-    if (uv_is_closing(reinterpret_cast<uv_handle_t*>(&socket_)) != 0) return;
-    if (owner_ != nullptr) owner_->sessions_.erase(this);
-    uv_close(reinterpret_cast<uv_handle_t*>(&socket_), [](uv_handle_t* handle) {
-      const std::unique_ptr<Session> freed(static_cast<Session*>(handle->data));
-    });
-  }
 
-  ControlSocket* owner_;
+  ControlSocket& owner_;  // Not used after close(), because it may be gone.
   uv_pipe_t socket_{};
   sim::redis::RequestParser parser_;
   std::array<char, 4096> bytes_{};
@@ -128,7 +124,7 @@ ControlSocket::ControlSocket(uv_loop_t& loop, std::string path, Handler handler)
 }
 
 ControlSocket::~ControlSocket() {
-  for (Session* session : std::exchange(sessions_, {})) session->detach();
+  for (Session* session : std::exchange(sessions_, {})) session->close();
 }
 
 }  // namespace holdfast::serve

@@ -30,7 +30,6 @@ class Listener {
   Listener(const Listener&) = delete;
   Listener& operator=(const Listener&) = delete;
 
-  const std::string& name() const { return name_; }
   std::uint16_t port() const { return port_; }
   // Starts or stops listening. While stopped, the port stays reserved and refuses connections.
   void listen(bool on);

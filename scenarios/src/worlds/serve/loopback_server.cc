@@ -41,8 +41,6 @@ struct LoopbackServer::State {
     ready.get();
   }
   ~State() { core.stop(); }
-  State(const State&) = delete;
-  State& operator=(const State&) = delete;
 
   // Runs the service on the calling thread until the destructor stops it. Sets `started` once the
   // ports are open, or to the exception that prevented it.

@@ -98,9 +98,7 @@ void TcpFrontend::skip(Duration by) {
 }
 
 void TcpFrontend::schedule_before_sleep() {
-  if (before_sleep_scheduled_) return;
-  before_sleep_scheduled_ = true;
-  core_.soon([this] { before_sleep(); });
+  if (!std::exchange(before_sleep_scheduled_, true)) core_.soon([this] { before_sleep(); });
 }
 
 // Flushes the clients' output, resumes throttled clients, and sets the alarm for the simulation's
@@ -112,7 +110,10 @@ void TcpFrontend::before_sleep() {
   flushing_.swap(to_flush_);
   for (Connection* client : flushing_) client->flush();
   flushing_.clear();
-  resume_throttled();
+  for (Connection* client : std::exchange(throttled_, {})) {
+    client->resume_scheduled = false;
+    client->resume();
+  }
 
   const bool lagged = std::exchange(lags_, false);
   wake_.cancel();
@@ -125,26 +126,13 @@ void TcpFrontend::before_sleep() {
   wake_.set(core_, due, [this] { catch_up(); });
 }
 
-void TcpFrontend::resume_throttled() {
-  resuming_.swap(throttled_);
-  for (Connection* client : resuming_) {
-    client->resume_scheduled = false;
-    client->resume();
-  }
-  resuming_.clear();
-}
-
 void TcpFrontend::resume_later(Connection& client) {
-  if (client.resume_scheduled) return;
-  client.resume_scheduled = true;
-  throttled_.push_back(&client);
+  if (!std::exchange(client.resume_scheduled, true)) throttled_.push_back(&client);
 }
 
 void TcpFrontend::flush_later(Connection& client) {
   schedule_before_sleep();
-  if (client.flush_scheduled) return;
-  client.flush_scheduled = true;
-  to_flush_.push_back(&client);
+  if (!std::exchange(client.flush_scheduled, true)) to_flush_.push_back(&client);
 }
 
 // -- Client connections
@@ -160,7 +148,7 @@ void TcpFrontend::on_connection(Listener& listener, uv_stream_t* socket) {
 
   sim::RedisServer& server = cluster_.server(listener.node);
   if (listener.refused || !server.running()) return client.reset();
-  if (is_full()) {
+  if (open_ >= max_clients_) {
     client.send("-ERR max number of clients reached\r\n");
     return client.close_when_sent();
   }
@@ -270,8 +258,7 @@ void TcpFrontend::close_session(NodeId node, SessionId session) {
 
 void TcpFrontend::redirect(NodeId address_node, NodeId node) {
   Listener& moved = listener(address_node);
-  if (moved.node == node) return refresh();
-  reset_connections(moved);
+  if (moved.node != node) reset_connections(moved);
   moved.node = node;
   refresh();
 }

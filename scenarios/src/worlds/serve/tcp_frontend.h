@@ -79,13 +79,11 @@ class TcpFrontend final : public ClientNetwork, public ConnectionOwner {
   Listeners open_listeners(const model::Scenario& scenario, std::uint16_t port);
   std::vector<std::uint16_t> ports() const;
   void on_connection(Listener& listener, uv_stream_t* socket);
-  bool is_full() const { return open_ >= max_clients_; }
   void check_memory();
   Connection* find(NodeId node, SessionId session);
   bool try_drop_reply(Connection& client);
   void schedule_before_sleep();
   void before_sleep();
-  void resume_throttled();
 
   util::UvLoop& core_;
   TrafficRecord* record_ = nullptr;
@@ -95,7 +93,7 @@ class TcpFrontend final : public ClientNetwork, public ConnectionOwner {
   std::vector<Sessions> sessions_;  // Indexed by node id - 1.
   std::map<std::uint64_t, std::unique_ptr<Connection>> connections_;
   std::vector<Connection*> to_flush_, flushing_;
-  std::vector<Connection*> throttled_, resuming_;
+  std::vector<Connection*> throttled_;
   std::uint64_t last_number_ = 0;
   std::size_t open_ = 0;  // The number of connections with a server session.
   std::size_t max_clients_;

@@ -24,8 +24,7 @@ bool is_log(std::uint16_t watch) { return (watch & kLogBit) != 0; }
 
 HistoryWriter::HistoryWriter(history::History& history) : history_(history), keys_(history) {
   for (const auto guarded : history.setup.guarded) {
-    logs_.push_back({clients::log_key(history.resources[guarded]),
-                     static_cast<std::uint16_t>(guarded | kLogBit)});
+    logs_.emplace(clients::log_key(history.resources[guarded]), guarded | kLogBit);
   }
 }
 
@@ -71,10 +70,8 @@ std::uint16_t HistoryWriter::watch_in_database(history::NodeId node, int databas
     const std::uint16_t id = keys_.key_id(database, key);
     return id == 0 && on_key_change ? kOtherKey : id;
   }
-  for (const auto& one : logs_) {
-    if (one.key == key) return one.watch;
-  }
-  return 0;
+  const auto log = logs_.find(key);
+  return log == logs_.end() ? std::uint16_t{0} : log->second;
 }
 
 void HistoryWriter::wait_returned(history::NodeId node, history::ActorId actor, bool replicated) {

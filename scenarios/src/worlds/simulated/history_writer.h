@@ -4,6 +4,7 @@
 
 #include <cstdint>
 #include <functional>
+#include <map>
 #include <string>
 #include <vector>
 
@@ -61,19 +62,15 @@ class HistoryWriter final : public sim::ServerObserver {
   void master_announced(history::NodeId first, history::NodeId node) override;
 
  private:
-  struct Watched {
-    std::string key;
-    std::uint16_t watch;
-  };
   void write_key(const Key& key, history::Event event);
   void write_caused_by(const Key& key, history::Event event);
 
   history::History& history_;
   sim::Kernel* kernel_ = nullptr;
   worlds::LockKeys keys_;
-  std::vector<Watched> logs_;
-  std::optional<check::CommandStreaks> streaks_;  // Set in a run with drivers.
-  std::size_t busy_limit_ = 0;                    // A streak of this many commands ends the run.
+  std::map<std::string, std::uint16_t, std::less<>> logs_;  // The watch id of each access log.
+  std::optional<check::CommandStreaks> streaks_;            // Set in a run with drivers.
+  std::size_t busy_limit_ = 0;  // A streak of this many commands ends the run.
   bool is_busy_ = false;
   std::string missing_feature_;
   std::vector<history::NodeId>

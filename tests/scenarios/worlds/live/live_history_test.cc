@@ -10,11 +10,11 @@ using namespace std::chrono_literals;
 
 ClientLine line(Kind kind, Duration at, std::int64_t a = 0, std::int64_t b = 0) {
   ClientLine one;
-  one.at = (100s + at).count();
-  one.kind = kind;
-  one.grant = 7;
-  one.raw_a = a;
-  one.raw_b = b;
+  one.event.at = (100s + at).count();
+  one.event.kind = kind;
+  one.event.grant = 7;
+  one.event.raw_a = a;
+  one.event.raw_b = b;
   return one;
 }
 ClientLine watch(Duration at, Duration until) {
@@ -86,10 +86,10 @@ TEST(ClientProtocol, EventLineRoundTrips) {
   text.pop_back();
   const auto back = parse_client_line(text);
   ASSERT_TRUE(back);
-  EXPECT_EQ(back->at, one.at);
-  EXPECT_EQ(back->kind, one.kind);
-  EXPECT_EQ(back->raw_a, one.raw_a);
-  EXPECT_EQ(back->raw_b, one.raw_b);
+  EXPECT_EQ(back->event.at, one.event.at);
+  EXPECT_EQ(back->event.kind, one.event.kind);
+  EXPECT_EQ(back->event.raw_a, one.event.raw_a);
+  EXPECT_EQ(back->event.raw_b, one.event.raw_b);
   EXPECT_EQ(back->resource, one.resource);
   EXPECT_EQ(back->token, one.token);
 }

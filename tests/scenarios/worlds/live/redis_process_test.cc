@@ -162,7 +162,7 @@ TEST(RedisProcess, RdbRestartLosesWritesAfterTheSnapshot) {
   options.extra = {"--save", ""};  // Disable automatic snapshots.
   const auto redis = servers.start(options);
   ASSERT_TRUE(redis->call(kTakeLock).is_ok());
-  redis->save_snapshot();
+  ASSERT_TRUE(redis->call({"SAVE"}, 10s).is_ok());
   ASSERT_TRUE(redis->call({"SET", "later", "x"}).is_ok());
   redis->kill_hard();
   redis->restart(Persistence::rdb, std::nullopt);

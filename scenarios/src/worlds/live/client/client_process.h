@@ -10,6 +10,7 @@
 
 #include "scenarios/src/worlds/live/client/client_protocol.h"
 #include "sim/os/child_process.h"
+#include "sim/os/descriptor.h"
 
 namespace holdfast::live {
 
@@ -17,16 +18,13 @@ class ClientProcess {
  public:
   // Starts the process and sends it `config`. Throws EnvironmentFailure.
   ClientProcess(const ClientConfig& config, const std::filesystem::path& log);
-  ~ClientProcess();
-  ClientProcess(const ClientProcess&) = delete;
-  ClientProcess& operator=(const ClientProcess&) = delete;
 
   const std::string& name() const { return name_; }
   history::ActorId actor() const { return actor_; }
   std::uint32_t incarnation() const { return incarnation_; }
 
   // Returns the descriptor to poll for events, or -1 after end of file.
-  int events() const { return events_; }
+  int events() const { return events_.number(); }
   // Returns the events received since the last call. Does not block.
   std::vector<ClientLine> lines();
   // Resumes a client that is waiting at a failpoint.
@@ -56,8 +54,8 @@ class ClientProcess {
   history::ActorId actor_;
   std::uint32_t incarnation_;
   std::size_t unfinished_;  // The callers that have steps left.
-  int events_ = -1;
-  int stdin_ = -1;
+  os::Descriptor events_;
+  os::Descriptor stdin_;
   bool kill_expected_ = false;
   std::optional<Instant> done_at_;
   bool holds_locks_ = false;

@@ -27,21 +27,24 @@ bool read_number(std::string_view& rest, Number& number) {
 }  // namespace
 
 std::string to_line(const ClientLine& line) {
-  return fmt::format("{}\t{}\t{}\t{}\t{}\t{}\t{}\t{}\t{}\t{}\t{}\n", line.at,
-                     static_cast<unsigned>(line.kind), line.grant, line.raw_a, line.raw_b,
-                     line.raw_flag, line.raw_c, line.actor, line.resource, line.token, line.note);
+  const history::Event& event = line.event;
+  return fmt::format("{}\t{}\t{}\t{}\t{}\t{}\t{}\t{}\t{}\t{}\t{}\n", event.at,
+                     static_cast<unsigned>(event.kind), event.grant, event.raw_a, event.raw_b,
+                     event.raw_flag, event.raw_c, event.actor, line.resource, line.token,
+                     line.note);
 }
 
 std::optional<ClientLine> parse_client_line(std::string_view line) {
   ClientLine parsed;
+  history::Event& event = parsed.event;
   unsigned kind = 0;
-  const bool numbers = read_number(line, parsed.at) && read_number(line, kind) &&
-                       read_number(line, parsed.grant) && read_number(line, parsed.raw_a) &&
-                       read_number(line, parsed.raw_b) && read_number(line, parsed.raw_flag) &&
-                       read_number(line, parsed.raw_c) && read_number(line, parsed.actor);
+  const bool numbers = read_number(line, event.at) && read_number(line, kind) &&
+                       read_number(line, event.grant) && read_number(line, event.raw_a) &&
+                       read_number(line, event.raw_b) && read_number(line, event.raw_flag) &&
+                       read_number(line, event.raw_c) && read_number(line, event.actor);
   if (!numbers || kind > static_cast<unsigned>(history::Kind::run_ended)) return std::nullopt;
 
-  parsed.kind = static_cast<history::Kind>(kind);
+  event.kind = static_cast<history::Kind>(kind);
   parsed.resource = next_field(line);
   parsed.token = next_field(line);
   parsed.note = line;

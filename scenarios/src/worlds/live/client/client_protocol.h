@@ -15,30 +15,13 @@
 
 namespace holdfast::live {
 
-// One event reported by a client. `at` is CLOCK_BOOTTIME in nanoseconds.
+// One event reported by a client. Its times are CLOCK_BOOTTIME in nanoseconds. Only the runner has
+// the ids of the resource, token and note, so they are sent as text.
 struct ClientLine {
-  std::int64_t at = 0;
-  history::Kind kind = history::Kind::none;
-  history::GrantId grant = 0;
-  std::int64_t raw_a = 0;
-  std::int64_t raw_b = 0;
+  history::Event event;
   std::string resource = {};
   std::string token = {};
   std::string note = {};
-  std::uint8_t raw_flag = 0;
-  std::uint32_t raw_c = 0;
-  history::ActorId actor = 0;  // See clients::caller_of().
-
-  // Decodes the event, except for its time, resource and token.
-  history::Event event() const {
-    return {.kind = kind,
-            .raw_flag = raw_flag,
-            .actor = actor,
-            .raw_c = raw_c,
-            .grant = grant,
-            .raw_a = raw_a,
-            .raw_b = raw_b};
-  }
 };
 
 // A valid_until_reached line from a client asks the runner to record that event at validity_end().

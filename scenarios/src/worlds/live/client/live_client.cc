@@ -56,6 +56,7 @@ class PauseDetector {
       update();
     }
   }
+
   Duration paused_time() {
     update();
     return paused_for_;
@@ -89,22 +90,17 @@ class LineRecorder final : public clients::Recorder {
   // run's key prefix from `resource`, and keeps only the first line of `note`.
   history::Nanos record_with_note(history::Event event, std::string_view resource,
                                   std::string_view token, std::string_view note) override {
-    constexpr std::size_t kMaxNote = 1000;  // Keeps the line below PIPE_BUF (see put()).
-    ClientLine line{loop_.now().time_since_epoch().count(),
-                    event.kind,
-                    event.grant,
-                    event.raw_a,
-                    event.raw_b,
-                    std::string(resource)};
-    line.raw_flag = event.raw_flag;
-    line.raw_c = event.raw_c;
-    line.actor = event.actor;
-    if (resource.starts_with(key_prefix_)) line.resource.erase(0, key_prefix_.size());
-    line.token = token;
-    line.note = note.substr(0, note.find('\n')).substr(0, kMaxNote);
+    constexpr std::size_t kMaxNote = 1000;  // Keeps the line below PIPE_BUF.
+    event.at = loop_.now().time_since_epoch().count();
+    if (resource.starts_with(key_prefix_)) resource.remove_prefix(key_prefix_.size());
+    note = note.substr(0, note.find('\n')).substr(0, kMaxNote);
 
-    put(line);
-    return line.at;
+    // The line is shorter than PIPE_BUF, so the write is atomic.
+    const std::string line =
+        to_line({event, std::string(resource), std::string(token), std::string(note)});
+    while (write(events_, line.data(), line.size()) < 0 && errno == EINTR) {
+    }
+    return event.at;
   }
   history::Nanos true_time(Instant at) override {
     return env_.to_host(at).time_since_epoch().count();
@@ -120,13 +116,6 @@ class LineRecorder final : public clients::Recorder {
   Duration paused_time() override { return pauses_.paused_time(); }
 
  private:
-  // Writes the line unbuffered. It is shorter than PIPE_BUF, so the write is atomic.
-  void put(const ClientLine& line) {
-    const std::string text = to_line(line);
-    while (write(events_, text.data(), text.size()) < 0 && errno == EINTR) {
-    }
-  }
-
   EventLoop& loop_;
   const DriftingEnv& env_;
   PauseDetector& pauses_;
@@ -209,20 +198,6 @@ class FailpointHandler {
   FailpointHits hits_;
 };
 
-clients::ClientSetup client_setup(const Scenario& scenario, const model::ClientSpec& client,
-                                  const ClientConfig& config, LineRecorder& recorder) {
-  clients::ClientSetup setup{scenario,
-                             client,
-                             recorder,
-                             config.actor,
-                             config.incarnation,
-                             {},
-                             {std::string(clients::kGuardedServer)}};
-  setup.nodes = worlds::addresses(scenario);
-  setup.callers = config.callers;
-  return setup;
-}
-
 // Runs the client's steps from the host time `start`. The process exits when this task ends.
 Task<void> start_on_time(EventLoop& loop, clients::ClientProgram& program, Instant start,
                          Duration linger) {
@@ -267,15 +242,16 @@ int run_live_client(int events) {
     loop.add_endpoint(servers.emplace_back(std::move(server)));
   }
 
-  const auto spec = std::find_if(scenario.clients.begin(), scenario.clients.end(),
-                                 [&](const auto& one) { return one.name == config->client; });
+  const auto spec = std::ranges::find(scenario.clients, config->client, &model::ClientSpec::name);
   if (spec == scenario.clients.end()) return 2;
   env.emplace(loop, spec->clock_ppm, spec->wall_offset, std::move(servers));
   pauses.emplace(*env);
   env->spawn(pauses->run(), ThreadRole::caller);
 
   LineRecorder recorder(loop, *env, *pauses, events, config->key_prefix);
-  clients::ClientSetup setup = client_setup(scenario, *spec, *config, recorder);
+  clients::ClientSetup setup{
+      scenario, *spec, recorder, config->actor, config->incarnation, worlds::addresses(scenario)};
+  setup.callers = config->callers;
   if (driver_of(scenario, *spec) != nullptr) {
     setup.external_lock = start_live_driver(*env, setup, *config);
   }

@@ -5,7 +5,7 @@ namespace holdfast::live {
 
 // Reads a ClientConfig from standard input, runs the client, and writes its events to the
 // descriptor `events`. At a failpoint that triggers a fault, the client reports the hit and then
-// stops itself, kills itself, or waits for one byte on standard input. Returns the exit code.
+// stops itself, kills itself, or waits for an empty line on standard input. Returns the exit code.
 int run_live_client(int events);
 
 }  // namespace holdfast::live

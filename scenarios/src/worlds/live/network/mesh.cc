@@ -9,8 +9,7 @@ namespace holdfast::live {
 void Mesh::add_server(const std::string& name, Traffic outgoing, bool has_cluster_bus) {
   Member& made = members_[name];
   made.host = std::make_unique<HostShim>(folder_ / (name + ".host"));
-  made.port = std::make_unique<ReservedPort>();
-  std::vector<std::uint16_t> ports = {made.port->port()};
+  std::vector<std::uint16_t> ports = {made.port.port()};
   if (has_cluster_bus) {
     made.bus = std::make_unique<ReservedPort>();
     ports.push_back(made.bus->port());
@@ -30,17 +29,13 @@ std::map<std::string, ProxyLink*> Mesh::add_client(const std::string& name) {
   return links;
 }
 
-void Mesh::link_all() { network_.link_all(); }
-
 std::uint16_t Mesh::port(const std::string& name) const {
-  const auto found = members_.find(name);
-  if (found == members_.end()) return 0;
-  return found->second.port->port();
+  return members_.contains(name) ? members_.at(name).port.port() : std::uint16_t{0};
 }
 
 std::string Mesh::name_at_port(const std::string& port) const {
   for (const auto& [name, member] : members_) {
-    if (std::to_string(member.port->port()) == port) return name;
+    if (std::to_string(member.port.port()) == port) return name;
   }
   return {};
 }

@@ -24,7 +24,7 @@ class Mesh {
 
   // Adds a server and reserves its port. `outgoing` is the traffic on its outgoing connections.
   void add_server(const std::string& name, Traffic outgoing, bool has_cluster_bus = false);
-  void link_all();  // Call after all servers have been added.
+  void link_all() { network_.link_all(); }  // Call after all servers have been added.
   // Returns a new client's link to each server, by name. These links use the servers' ports on a
   // loopback address of the client's own, which replaces 127.0.0.1 in the addresses that it
   // discovers. Supports 81 clients.
@@ -46,7 +46,7 @@ class Mesh {
  private:
   struct Member {
     std::unique_ptr<HostShim> host;
-    std::unique_ptr<ReservedPort> port;
+    ReservedPort port;
     std::unique_ptr<ReservedPort> bus;  // Null outside a Redis Cluster.
   };
 

@@ -1,5 +1,6 @@
 #include "scenarios/src/worlds/live/network/proxy.h"
 
+#include <fmt/format.h>
 #include <netinet/in.h>
 #include <poll.h>
 #include <sys/socket.h>
@@ -37,7 +38,7 @@ class Link final : public ProxyLink {
     state_.on_target_error = [this] { probe_target(); };
   }
 
-  const std::string& name() const override { return name_; }
+  const std::string& name() const { return name_; }
   const std::string& host() const override { return state_.alias.host; }
   std::uint16_t port() const override { return port_; }
 
@@ -162,18 +163,15 @@ class Link final : public ProxyLink {
   // Runs `action` on the proxy thread. Returns evidence that describes it as `what`, with the
   // number of connections that it reset and the bytes that are queued afterwards.
   os::FaultEvidence change(const std::string& what, const std::function<void()>& action) {
-    os::FaultEvidence evidence;
-    evidence.begun = os::host_now();
+    const Instant begun = os::host_now();
     const std::uint64_t resets = counters().resets;
     on_thread(action);
 
     const LinkCounters now = counters();
-    evidence.verified = os::host_now();
-    evidence.observation = "link " + name_ + " " + what + ", " +
-                           std::to_string(now.resets - resets) + " connections reset, " +
-                           std::to_string(now.to_server.queued_bytes + now.to_client.queued_bytes) +
-                           " bytes queued";
-    return evidence;
+    return {
+        begun, os::host_now(),
+        fmt::format("link {} {}, {} connections reset, {} bytes queued", name_, what,
+                    now.resets - resets, now.to_server.queued_bytes + now.to_client.queued_bytes)};
   }
 
   void reset_all() {

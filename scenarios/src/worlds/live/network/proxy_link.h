@@ -77,7 +77,6 @@ using RequestLog = std::map<std::uint16_t, std::vector<ForwardedRequest>>;
 class ProxyLink {
  public:
   virtual ~ProxyLink() = default;
-  virtual const std::string& name() const = 0;
   // The address that clients connect to. The host is 127.0.0.1 unless the link has an alias.
   virtual const std::string& host() const = 0;
   virtual std::uint16_t port() const = 0;

@@ -155,10 +155,7 @@ bool ProxyPipe::drop_reply(const Stream& stream) {
 // Queues the close of the stream's source behind its data, so that faults delay the close too.
 void ProxyPipe::ended(Stream& stream, bool reset) {
   if (&stream == &to_client_) link_.on_target_error();
-  Message end;
-  end.end = true;
-  end.reset = reset;
-  enqueue(stream, std::move(end));
+  enqueue(stream, {.bytes = {}, .end = true, .reset = reset});
   pump(stream);
 }
 
@@ -181,14 +178,13 @@ void ProxyPipe::pump() {
 // Delivers the stream's messages in order, as far as the faults allow. Sets a timer if the next one
 // is delayed, or if a closed gate has to be polled.
 void ProxyPipe::pump(Stream& stream) {
-  auto& core = *link_.core;
   stream.timer.cancel();
   while (!closing_ && !stalled_ && !stream.rules->held && stream.ready && !stream.queue.empty()) {
     const bool gated = &stream == &to_server_ && link_.gate && link_.gate->is_closed();
     const Instant due =
         gated ? os::host_now() + std::chrono::milliseconds(1) : stream.queue.front().due;
     if (gated || due > os::host_now()) {
-      stream.timer.set(core, due, [this, &stream] { pump(stream); });
+      stream.timer.set(*link_.core, due, [this, &stream] { pump(stream); });
       return;
     }
 

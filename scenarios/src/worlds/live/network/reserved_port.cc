@@ -2,7 +2,6 @@
 
 #include <netinet/in.h>
 #include <sys/socket.h>
-#include <unistd.h>
 
 #include "scenarios/src/worlds/live/network/server_address.h"
 #include "sim/os/environment_failure.h"
@@ -11,22 +10,17 @@ namespace holdfast::live {
 
 ReservedPort::ReservedPort() : socket_(socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0)) {
   const int on = 1;
-  setsockopt(socket_, SOL_SOCKET, SO_REUSEADDR, &on, sizeof on);
+  setsockopt(socket_.number(), SOL_SOCKET, SO_REUSEADDR, &on, sizeof on);
 
   // Binding to port 0 lets the kernel choose the port.
   const SocketAddress any = SocketAddress::loopback(0);
   sockaddr_in chosen{};
   socklen_t length = sizeof chosen;
-  if (socket_ >= 0 && bind(socket_, any.get(), any.length) == 0 &&
-      getsockname(socket_, reinterpret_cast<sockaddr*>(&chosen), &length) == 0) {
-    port_ = ntohs(chosen.sin_port);
-    return;
+  if (!socket_.is_open() || bind(socket_.number(), any.get(), any.length) != 0 ||
+      getsockname(socket_.number(), reinterpret_cast<sockaddr*>(&chosen), &length) != 0) {
+    os::fail_with_errno("no free port on 127.0.0.1");
   }
-
-  if (socket_ >= 0) close(socket_);
-  os::fail_with_errno("no free port on 127.0.0.1");
+  port_ = ntohs(chosen.sin_port);
 }
-
-ReservedPort::~ReservedPort() { close(socket_); }
 
 }  // namespace holdfast::live

@@ -4,19 +4,18 @@
 
 #include <cstdint>
 
+#include "sim/os/descriptor.h"
+
 namespace holdfast::live {
 
 class ReservedPort {
  public:
   ReservedPort();  // Picks a free port. Throws EnvironmentFailure if there is none.
-  ~ReservedPort();
-  ReservedPort(const ReservedPort&) = delete;
-  ReservedPort& operator=(const ReservedPort&) = delete;
 
   std::uint16_t port() const { return port_; }
 
  private:
-  int socket_ = -1;  // Bound, but not listening.
+  os::Descriptor socket_;  // Bound, but not listening.
   std::uint16_t port_ = 0;
 };
 

@@ -16,11 +16,8 @@ class RespScanner {
   std::size_t scan(std::string_view bytes);
 
  private:
-  bool step(std::string_view bytes);
-
   std::size_t position_ = 0;
   std::uint64_t open_ = 1;  // Values still needed to complete the message.
-  bool malformed_ = false;
 };
 
 }  // namespace holdfast::live

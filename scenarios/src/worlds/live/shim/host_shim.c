@@ -52,8 +52,7 @@ static uint16_t routed_port(uint16_t port) {
   return port;
 }
 
-/* Replaces libc's connect(). An IPv4 connection to a routed port goes to the proxy's port instead.
- * */
+/* Replaces libc's connect(). An IPv4 connection to a routed port goes to the proxy instead. */
 int connect(int descriptor, const struct sockaddr* address, socklen_t length) {
   struct sockaddr_in to;
   if (address->sa_family == AF_INET && length >= sizeof to) {

@@ -5,11 +5,11 @@
 #include <unistd.h>
 
 #include <algorithm>
-#include <charconv>
 #include <utility>
 
 #include "lockcore/src/redis/slot_map.h"
 #include "scenarios/src/clients/guarded_resource.h"
+#include "scenarios/src/model/duration.h"
 #include "scenarios/src/model/file_text.h"
 #include "scenarios/src/model/trust.h"
 #include "sim/os/environment_failure.h"
@@ -103,12 +103,6 @@ void validate_addresses(const Scenario& scenario, const std::vector<Endpoint>& a
   }
 }
 
-std::int64_t number(const std::string& text) {
-  std::int64_t value = 0;
-  std::from_chars(text.data(), text.data() + text.size(), value);
-  return value;
-}
-
 // Returns true if the server is a Redis Cluster node. Also tries `key`, because an ACL may deny
 // INFO.
 bool is_cluster_node(CommandConnection& commands, const std::string& key) {
@@ -175,8 +169,9 @@ ClockReading read_clock(CommandConnection& server) {
     // Assume that the server read its clock in the middle of the round trip. The error is then at
     // most half of the round trip, so keep the fastest sample.
     if (i > 0 && half + kResolution >= best.error) continue;
-    const Duration wall = std::chrono::seconds(number(time->elements[0].text)) +
-                          std::chrono::microseconds(number(time->elements[1].text));
+    const Duration wall =
+        model::parse_number<std::int64_t>(time->elements[0].text).value_or(0) * 1s +
+        model::parse_number<std::int64_t>(time->elements[1].text).value_or(0) * 1us;
     best = {wall - (before + half).time_since_epoch(), half + kResolution};
   }
   return best;
@@ -209,6 +204,9 @@ ExistingServers::~ExistingServers() {
 void ExistingServers::add_server(std::string name, const Endpoint& address) {
   Server server{std::move(name), address, resolve(address), {}, {}};
   server.commands = std::make_unique<CommandConnection>(address);
+  const auto unusable = [&](const std::string& problem) {
+    return os::EnvironmentFailure("the Redis server at " + address.name + " " + problem);
+  };
   const auto call = [&](const Command& command) {
     auto reply = server.commands->try_call(command, kReplyTimeout);
     if (!reply) {
@@ -216,8 +214,7 @@ void ExistingServers::add_server(std::string name, const Endpoint& address) {
                                    server.commands->last_error());
     }
     if (reply->is_error()) {
-      throw os::EnvironmentFailure("the Redis server at " + address.name +
-                                   " replied with an error: " + reply->text);
+      throw unusable("replied with an error: " + reply->text);
     }
     return *std::move(reply);
   };
@@ -226,15 +223,14 @@ void ExistingServers::add_server(std::string name, const Endpoint& address) {
 
   // Redirects would take the clients to nodes without fault injection or monitoring.
   if (is_cluster_node(*server.commands, key_prefix_)) {
-    throw os::EnvironmentFailure(
-        "the Redis server at " + address.name +
-        " is a Redis Cluster node; give --redis a standalone server, or run a "
+    throw unusable(
+        "is a Redis Cluster node; give --redis a standalone server, or run a "
         "cluster scenario without --redis");
   }
 
   const Reply role = call({"ROLE"});
   if (role.elements.empty() || role.elements[0].text != "master") {
-    throw os::EnvironmentFailure("the Redis server at " + address.name + " is not a master");
+    throw unusable("is not a master");
   }
 
   server.clock = read_clock(*server.commands);

@@ -3,11 +3,11 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <charconv>
 #include <chrono>
 #include <ranges>
 #include <set>
 
+#include "scenarios/src/model/duration.h"
 #include "sim/redis/text/letter_case.h"
 
 namespace holdfast::live {
@@ -196,8 +196,7 @@ void KeyTracker::apply(const MonitorLine& line, WallInstant started) {
 void KeyTracker::identify_sender(const MonitorLine& line) {
   // The address is "127.0.0.1:5000".
   const std::string port = line.client.substr(line.client.rfind(':') + 1);
-  port_ = 0;
-  std::from_chars(port.data(), port.data() + port.size(), port_);
+  port_ = model::parse_number<std::uint16_t>(port).value_or(0);
   const auto connection = source_.connections.find(port_);
   actor_ = connection == source_.connections.end() ? 0 : connection->second.client;
   sent_ = at_;

@@ -5,11 +5,13 @@
 // so that they arrive in order: each one precedes the line of the command that caused it.
 #pragma once
 
+#include <condition_variable>
 #include <cstdint>
-#include <memory>
+#include <mutex>
 #include <optional>
 #include <string>
 #include <string_view>
+#include <thread>
 #include <vector>
 
 #include <holdfast/time.h>
@@ -51,9 +53,6 @@ class Monitor {
   explicit Monitor(const RedisProcess& server);
   // Monitors a shared server. Records only commands that use `key_prefix`, with the prefix removed.
   Monitor(const Endpoint& server, std::string key_prefix);
-  ~Monitor();
-  Monitor(const Monitor&) = delete;
-  Monitor& operator=(const Monitor&) = delete;
 
   // Waits until lines() contains every command executed before this call, by sending ECHO and
   // waiting for it to appear. Returns false on timeout.
@@ -72,8 +71,22 @@ class Monitor {
  private:
   bool wait_for(const std::string& marker, Duration timeout);
 
-  struct State;
-  std::unique_ptr<State> state_;
+  void read_all(const std::stop_token& stop);
+  void store(const Reply& reply, Instant arrived);
+
+  CommandConnection connection_;
+  std::string key_prefix_;
+
+  mutable std::mutex mutex_;  // Guards the fields of this paragraph.
+  std::condition_variable changed_;
+  bool subscribed_ = false;  // The server has replied to PSUBSCRIBE, possibly with an error.
+  std::vector<MonitorLine> lines_;
+  std::vector<KeyNotification> notifications_;  // For the next line.
+  std::string last_marker_;
+  std::optional<Instant> ended_;
+  std::string malformed_;
+
+  std::jthread reader_;  // Declared last, so that it ends first.
 };
 
 }  // namespace holdfast::live

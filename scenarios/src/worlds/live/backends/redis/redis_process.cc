@@ -1,8 +1,8 @@
 #include "scenarios/src/worlds/live/backends/redis/redis_process.h"
 
+#include <re2/re2.h>
+
 #include <algorithm>
-#include <array>
-#include <charconv>
 #include <deque>
 #include <fstream>
 #include <system_error>
@@ -10,6 +10,7 @@
 #include <tuple>
 #include <utility>
 
+#include "scenarios/src/model/duration.h"
 #include "scenarios/src/worlds/live/network/reserved_port.h"
 #include "sim/os/environment_failure.h"
 
@@ -23,14 +24,8 @@ constexpr Duration kStartTimeout = 10s;
 constexpr const char* kAclFile = "users.acl";
 
 const char* fsync_policy(Persistence persistence) {
-  switch (persistence) {
-    case Persistence::aof_always:
-      return "always";
-    case Persistence::aof_everysec:
-      return "everysec";
-    default:
-      return "no";
-  }
+  if (persistence == Persistence::aof_always) return "always";
+  return persistence == Persistence::aof_everysec ? "everysec" : "no";
 }
 
 // Returns the text of a warning-level log line ("7:M 20 Dec 2026 07:26:48.741 # text"), or an empty
@@ -45,18 +40,15 @@ std::string warning_text(const std::string& line) {
 
 // Filters out the startup banner, tuning advice and separators, which Redis also logs as warnings.
 bool is_error_text(const std::string& text) {
-  constexpr std::array kIgnored = {
-      "WARNING", "oO0", "Redis version=", "Configuration loaded", "Server initialized", "===",
-      "---",     "!!!"};
-  return !text.empty() && std::none_of(kIgnored.begin(), kIgnored.end(),
-                                       [&](const char* start) { return text.starts_with(start); });
+  static const RE2 noise(
+      "^(WARNING|oO0|Redis version=|Configuration loaded|Server initialized|===|---|!!!)");
+  return !text.empty() && !RE2::PartialMatch(text, noise);
 }
 
 // Returns true for the line of a crash report that gives the cause. A long state dump follows it.
 bool is_crash_cause(const std::string& text) {
-  constexpr std::array kEnds = {"crashed by signal", "Guru Meditation", "==> "};
-  return std::any_of(kEnds.begin(), kEnds.end(),
-                     [&](const char* end) { return text.find(end) != text.npos; });
+  static const RE2 cause("crashed by signal|Guru Meditation|==> ");
+  return RE2::PartialMatch(text, cause);
 }
 
 bool has_aof(Persistence persistence) {
@@ -86,8 +78,6 @@ RedisProcess::RedisProcess(const ServerBinary& binary, RedisOptions options)
   }
   fail("failed to start: " + child_->exit_description());
 }
-
-RedisProcess::~RedisProcess() = default;
 
 Endpoint RedisProcess::endpoint() const {
   return {.name = options_.name,
@@ -266,8 +256,6 @@ os::FaultEvidence RedisProcess::follow(const MasterAddress& master) {
 }
 
 void RedisProcess::wait_for_replicas(int count, Duration timeout) {
-  const auto milliseconds = std::chrono::duration_cast<std::chrono::milliseconds>(timeout).count();
-
   // Put a command into the replication stream. Otherwise a replica's acknowledgement of the
   // snapshot would satisfy WAIT before the stream has started.
   call({"PUBLISH", "holdfast:in-step", ""});
@@ -279,16 +267,11 @@ void RedisProcess::wait_for_replicas(int count, Duration timeout) {
   call({"PING"});  // WAIT uses the replication offset as of this connection's last command.
 
   const Reply reply =
-      call({"WAIT", std::to_string(count), std::to_string(milliseconds)}, timeout + 2s);
+      call({"WAIT", std::to_string(count), std::to_string(timeout / 1ms)}, timeout + 2s);
   if (reply.is_error() || reply.integer < count) {
     fail("has " + std::to_string(reply.integer) + " synchronized replicas, expected " +
          std::to_string(count) + " " + reply.text);
   }
-}
-
-void RedisProcess::save_snapshot() {
-  const Reply reply = call({"SAVE"}, 10s);
-  if (!reply.is_ok()) fail("cannot save: " + reply.text);
 }
 
 Reply RedisProcess::call(const Command& command, Duration timeout) {
@@ -313,9 +296,7 @@ std::int64_t RedisProcess::replication_offset() {
   const std::string role = info_field(reply.text, "role");
   const std::string text =
       info_field(reply.text, role == "slave" ? "slave_repl_offset" : "master_repl_offset");
-  std::int64_t offset = 0;
-  std::from_chars(text.data(), text.data() + text.size(), offset);
-  return offset;
+  return model::parse_number<std::int64_t>(text).value_or(0);
 }
 
 }  // namespace holdfast::live

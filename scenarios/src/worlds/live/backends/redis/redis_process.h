@@ -47,11 +47,9 @@ inline constexpr const char* kAdminUser = "holdfast";
 
 class RedisProcess final : public ServerProcess {
  public:
-  // Starts the server and waits until it replies to PING.
+  // Starts the server and waits until it replies to PING. Destruction kills the server and leaves
+  // its directory in place.
   RedisProcess(const ServerBinary& binary, RedisOptions options);
-  ~RedisProcess() override;  // Kills the server and leaves its directory in place.
-  RedisProcess(const RedisProcess&) = delete;
-  RedisProcess& operator=(const RedisProcess&) = delete;
 
   const std::string& name() const noexcept { return options_.name; }
   std::uint16_t port() const override { return options_.port; }
@@ -74,8 +72,6 @@ class RedisProcess final : public ServerProcess {
   // Uses WAIT until `count` replicas have acknowledged all writes so far. master_link_status is not
   // enough: it is "up" as much as a second before the command stream starts.
   void wait_for_replicas(int count, Duration timeout);
-  // Runs SAVE.
-  void save_snapshot();
 
   // Sends `command` and returns the reply, which may be an error reply. Throws on timeout.
   Reply call(const Command& command, Duration timeout = std::chrono::seconds(2));

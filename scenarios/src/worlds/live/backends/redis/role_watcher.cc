@@ -1,7 +1,10 @@
 #include "scenarios/src/worlds/live/backends/redis/role_watcher.h"
 
 #include <algorithm>
+#include <sstream>
 #include <utility>
+
+#include "scenarios/src/worlds/live/backends/redis/cluster_nodes.h"
 
 namespace holdfast::live {
 
@@ -13,19 +16,35 @@ using namespace std::chrono_literals;
 namespace {
 
 constexpr Duration kRolePollInterval = 5ms;
+constexpr Duration kOutagePollInterval = 10ms;
+
+// Returns true if the server is a master that rejects writes because of min-replicas-to-write.
+bool lacks_replicas(RedisProcess& server, int min_replicas) {
+  if (min_replicas == 0) return false;
+  const std::string info = server.call({"INFO", "replication"}).text;
+  const std::string good = info_field(info, "min_slaves_good_slaves");
+  return info_field(info, "role") == "master" && std::atoi(good.c_str()) < min_replicas;
+}
+
+// A manual failover pauses the master's writes for up to five seconds. In Redis 7, the only
+// sign of this is a blocked client whose command is not WAIT.
+bool has_paused_writes(RedisProcess& server) {
+  std::istringstream clients(server.call({"CLIENT", "LIST"}).text);
+  for (std::string line; std::getline(clients, line);) {
+    if (line.find(" flags=b") != line.npos && line.find(" cmd=wait") == line.npos) return true;
+  }
+  return false;
+}
 
 }  // namespace
 
 RoleWatcher::RoleWatcher(const model::Scenario& scenario, TestCluster& cluster,
                          LiveHistory& history, const history::History& names)
-    : is_redis_cluster_(scenario.cluster.has_value()),
-      cluster_(cluster),
-      history_(history),
-      names_(names) {
+    : scenario_(scenario), cluster_(cluster), history_(history), names_(names) {
   // Watch each master that can fail over, together with its replicas and Sentinels.
   for (const auto& master : scenario.servers) {
     const auto& sentinels = master.monitor.sentinels;
-    const bool can_fail_over = is_redis_cluster_ ? master.replica_of.empty() : !sentinels.empty();
+    const bool can_fail_over = scenario_.cluster ? master.replica_of.empty() : !sentinels.empty();
     if (!can_fail_over) continue;
 
     masters_.emplace(master.name, master.name);
@@ -41,8 +60,7 @@ RoleWatcher::RoleWatcher(const model::Scenario& scenario, TestCluster& cluster,
 }
 
 RoleWatcher::Watched* RoleWatcher::find(const std::string& server) {
-  const auto found = std::find_if(servers_.begin(), servers_.end(),
-                                  [&](const Watched& one) { return one.name == server; });
+  const auto found = std::ranges::find(servers_, server, &Watched::name);
   return found == servers_.end() ? nullptr : &*found;
 }
 
@@ -60,9 +78,26 @@ void RoleWatcher::poll() {
   }
 }
 
+void RoleWatcher::poll_write_outages() {
+  if (os::host_now() - last_outage_poll_ < kOutagePollInterval) return;
+  last_outage_poll_ = os::host_now();
+
+  for (const model::ServerSpec& spec : scenario_.servers) {
+    if (spec.min_replicas_to_write == 0 && !scenario_.cluster) continue;
+    RedisProcess& server = cluster_.server(spec.name);
+    if (!server.is_responsive()) continue;
+    const bool rejects =
+        lacks_replicas(server, spec.min_replicas_to_write) ||
+        (scenario_.cluster && (!is_cluster_up(server) || has_paused_writes(server)));
+    if (std::exchange(rejects_writes_[spec.name], rejects) != rejects) {
+      node_event(Kind::node_impaired, os::host_now(), spec.name, {});
+    }
+  }
+}
+
 // Records a change of the server's role, and reads a replica's keys once it has synchronized.
 void RoleWatcher::poll_server(Watched& server) {
-  if (is_redis_cluster_) {
+  if (scenario_.cluster) {
     update_cluster_role(server);
   } else if (const auto ended = cluster_.monitor_ended_at(server.name)) {
     // A Sentinel closes all connections when it changes a server's role.
@@ -124,7 +159,7 @@ void RoleWatcher::update_cluster_role(Watched& server) {
 void RoleWatcher::restarted(const std::string& server) {
   Watched* const watched = find(server);
   if (watched != nullptr) watched->syncing = !watched->master.empty();
-  if (watched == nullptr || is_redis_cluster_) return cluster_.open_to_clients(server);
+  if (watched == nullptr || scenario_.cluster) return cluster_.open_to_clients(server);
   update_role(*watched, cluster_.master_of(server), os::host_now());
 }
 
@@ -147,12 +182,11 @@ void RoleWatcher::poll_sentinel(SentinelView& view) {
 
 void RoleWatcher::node_event(Kind kind, Instant at, const std::string& server,
                              const std::string& other) {
-  Event event;
-  event.kind = kind;
-  event.node = static_cast<history::NodeId>(names_.nodes.find(server));
+  Event event{.kind = kind, .node = static_cast<history::NodeId>(names_.nodes.find(server))};
   const auto other_id = static_cast<history::NodeId>(names_.nodes.find(other));
   if (kind == Kind::node_demoted) event.set_master(other_id);
   if (kind == Kind::master_changed) event.set_address(other_id);
+  if (kind == Kind::node_impaired) event.set_impaired(rejects_writes_[server]);
   history_.add(at, event);
 }
 

@@ -22,12 +22,16 @@ namespace holdfast::live {
 
 class RoleWatcher {
  public:
-  // `cluster` must be newly started. The watcher does nothing without Sentinel or Cluster.
+  // `cluster` must be newly started.
   RoleWatcher(const model::Scenario& scenario, TestCluster& cluster, LiveHistory& history,
               const history::History& names);
 
   // Call every few milliseconds, and once more after the Sentinels have stopped.
   void poll();
+  // Records when a master accepts no writes, so that the checker does not blame the lock. The
+  // causes are min-replicas-to-write, CLUSTERDOWN and a manual cluster failover. Call every few
+  // milliseconds.
+  void poll_write_outages();
   // Handles a server that a fault has restarted and that is still closed to clients. Records its
   // role and decides whether clients may connect.
   void restarted(const std::string& server);
@@ -52,7 +56,7 @@ class RoleWatcher {
   void node_event(history::Kind kind, Instant at, const std::string& server,
                   const std::string& other);
 
-  const bool is_redis_cluster_;
+  const model::Scenario& scenario_;
   TestCluster& cluster_;
   LiveHistory& history_;
   const history::History& names_;
@@ -60,7 +64,9 @@ class RoleWatcher {
   std::vector<SentinelView> views_;
   // The current master of each lock address.
   std::map<std::string, std::string> masters_;
+  std::map<std::string, bool> rejects_writes_;  // By server.
   Instant last_poll_{};
+  Instant last_outage_poll_{};
 };
 
 }  // namespace holdfast::live

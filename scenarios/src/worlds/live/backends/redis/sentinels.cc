@@ -27,15 +27,7 @@ std::string run_id(const Scenario& scenario, const std::string& sentinel) {
 }
 
 bool monitors(const std::string& sentinel, const ServerSpec& master) {
-  const auto& all = master.monitor.sentinels;
-  return std::find(all.begin(), all.end(), sentinel) != all.end();
-}
-
-bool has_clock_fault(const Scenario& scenario, const std::string& sentinel) {
-  return std::any_of(scenario.faults.begin(), scenario.faults.end(),
-                     [&](const model::FaultSpec& fault) {
-                       return fault.is<model::ClockChange>() && fault.target == sentinel;
-                     });
+  return std::ranges::count(master.monitor.sentinels, sentinel) > 0;
 }
 
 // Returns the value of `name` in a reply that alternates names and values, or an empty string.
@@ -50,6 +42,20 @@ bool is_healthy(const Reply& instance) {
   const std::string link = field(instance, "master-link-status");  // Only replicas have this field.
   return field(instance, "last-ping-sent") == "0" && (link.empty() || link == "ok") &&
          field(instance, "flags").find("down") == std::string::npos;
+}
+
+// Returns true once the Sentinel has a PING reply from every instance and INFO from every replica.
+// Before that, which takes up to one PING period, it may consider them down.
+bool is_ready(RedisProcess& sentinel, const Scenario& scenario) {
+  for (const ServerSpec& master : scenario.servers) {
+    if (!monitors(sentinel.name(), master)) continue;
+    if (!is_healthy(sentinel.call({"SENTINEL", "MASTER", master.name}))) return false;
+    for (const char* others : {"REPLICAS", "SENTINELS"}) {
+      const Reply all = sentinel.call({"SENTINEL", others, master.name});
+      if (!std::ranges::all_of(all.elements, is_healthy)) return false;
+    }
+  }
+  return true;
 }
 
 }  // namespace
@@ -70,10 +76,10 @@ Sentinels::Sentinels(const Scenario& scenario, const Mesh& mesh, const ServerBin
   for (const std::string& name : scenario.sentinels) start(name, scenario, binary, folder);
 
   const Instant end = os::host_now() + kDiscoveryTimeout;
-  for (Sentinel& sentinel : all_) {
-    while (!is_ready(sentinel, scenario)) {
+  for (const std::string& name : scenario.sentinels) {
+    while (!is_ready(*find(name), scenario)) {
       if (os::host_now() > end) {
-        throw os::EnvironmentFailure("sentinel " + sentinel.name +
+        throw os::EnvironmentFailure("sentinel " + name +
                                      " did not reach all of its monitored instances within 20 s");
       }
       std::this_thread::sleep_for(10ms);
@@ -85,13 +91,9 @@ Sentinels::Sentinels(const Scenario& scenario, const Mesh& mesh, const ServerBin
 // needs it, an adjustable clock.
 void Sentinels::start(const std::string& name, const Scenario& scenario, const ServerBinary& binary,
                       const std::filesystem::path& folder) {
-  Sentinel& sentinel = all_.emplace_back();
-  sentinel.name = name;
+  Sentinel& sentinel = all_[name];
 
-  RedisOptions options;
-  options.name = name;
-  options.folder = folder / name;
-  options.port = mesh_.port(name);
+  RedisOptions options{.name = name, .folder = folder / name, .port = mesh_.port(name)};
   options.configuration = folder / (name + ".conf");
   options.extra = {"--sentinel"};
 
@@ -140,35 +142,13 @@ void Sentinels::write_config(const std::string& sentinel, const Scenario& scenar
   }
 }
 
-// Returns true once the Sentinel has a PING reply from every instance and INFO from every replica.
-// Before that, which takes up to one PING period, it may consider them down.
-bool Sentinels::is_ready(Sentinel& sentinel, const Scenario& scenario) {
-  for (const ServerSpec& master : scenario.servers) {
-    if (!monitors(sentinel.name, master)) continue;
-
-    if (!is_healthy(sentinel.process->call({"SENTINEL", "MASTER", master.name}))) return false;
-    for (const char* others : {"REPLICAS", "SENTINELS"}) {
-      const Reply all = sentinel.process->call({"SENTINEL", others, master.name});
-      for (const Reply& one : all.elements) {
-        if (!is_healthy(one)) return false;
-      }
-    }
-  }
-  return true;
-}
-
 RedisProcess* Sentinels::find(const std::string& name) {
-  for (Sentinel& sentinel : all_) {
-    if (sentinel.name == name) return sentinel.process.get();
-  }
-  return nullptr;
+  return all_.contains(name) ? all_.at(name).process.get() : nullptr;
 }
 
 ServerClock& Sentinels::clock(const std::string& name) {
-  const auto found =
-      std::find_if(all_.begin(), all_.end(), [&](const Sentinel& one) { return one.name == name; });
-  HOLDFAST_CHECK(found != all_.end() && found->clock != nullptr);
-  return *found->clock;
+  HOLDFAST_CHECK(all_.at(name).clock != nullptr);
+  return *all_.at(name).clock;
 }
 
 std::string Sentinels::reported_master(const std::string& sentinel, const std::string& master) {
@@ -178,7 +158,7 @@ std::string Sentinels::reported_master(const std::string& sentinel, const std::s
 }
 
 std::optional<std::string> Sentinels::unexpected_exit() {
-  for (Sentinel& sentinel : all_) {
+  for (auto& [name, sentinel] : all_) {
     if (auto how = sentinel.process->unexpected_exit()) return how;
   }
   return std::nullopt;

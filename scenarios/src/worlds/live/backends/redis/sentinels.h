@@ -3,10 +3,10 @@
 #pragma once
 
 #include <filesystem>
+#include <map>
 #include <memory>
 #include <optional>
 #include <string>
-#include <vector>
 
 #include "scenarios/src/model/model.h"
 #include "scenarios/src/worlds/live/backends/redis/redis_process.h"
@@ -28,7 +28,7 @@ class Sentinels {
             const std::filesystem::path& folder, std::string admin_password);
 
   RedisProcess* find(const std::string& name);  // Null if `name` is not a Sentinel.
-  ServerClock& clock(const std::string& name);
+  ServerClock& clock(const std::string& name);  // Only for the target of a clock fault.
   // Returns the server that `sentinel` reports for the name `master`, or an empty string.
   std::string reported_master(const std::string& sentinel, const std::string& master);
   // Returns an error message if a Sentinel exited although no fault killed it.
@@ -36,7 +36,6 @@ class Sentinels {
 
  private:
   struct Sentinel {
-    std::string name;
     std::unique_ptr<ServerClock> clock;  // Null unless a clock fault targets this Sentinel.
     std::unique_ptr<RedisProcess> process;
   };
@@ -44,11 +43,10 @@ class Sentinels {
              const std::filesystem::path& folder);
   void write_config(const std::string& sentinel, const model::Scenario& scenario,
                     const std::filesystem::path& file) const;
-  bool is_ready(Sentinel& sentinel, const model::Scenario& scenario);
 
   const Mesh& mesh_;
   std::string admin_password_;  // Of the monitored servers. See RedisOptions.
-  std::vector<Sentinel> all_;
+  std::map<std::string, Sentinel> all_;
 };
 
 }  // namespace holdfast::live

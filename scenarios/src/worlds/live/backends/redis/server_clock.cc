@@ -3,6 +3,7 @@
 #include <sys/mman.h>
 #include <time.h>
 
+#include <algorithm>
 #include <string>
 
 #include "scenarios/src/worlds/live/process/shim_support.h"
@@ -50,6 +51,12 @@ std::int64_t server_time_ns(RedisProcess& server) {
 
 std::filesystem::path find_clock_shim() { return find_near_executable("holdfast-clock-shim.so"); }
 
+bool has_clock_fault(const model::Scenario& scenario, const std::string& node) {
+  return std::ranges::any_of(scenario.faults, [&](const model::FaultSpec& fault) {
+    return fault.is<model::ClockChange>() && fault.target == node;
+  });
+}
+
 ServerClock::ServerClock(const std::filesystem::path& file, std::filesystem::path shim)
     : file_(file), shim_(std::move(shim)) {
   page_ = static_cast<holdfast_clock_page*>(map_shared_page(file_, sizeof *page_));
@@ -69,19 +76,13 @@ void ServerClock::adjust(Duration by, std::int64_t ppm) {
 }
 
 os::FaultEvidence ServerClock::step(Duration by, RedisProcess& server) {
-  const Instant begun = os::host_now();
   adjust(by, page_->rate_ppm);
-  os::FaultEvidence evidence = verify(server);
-  evidence.begun = begun;
-  return evidence;
+  return verify(server);
 }
 
 os::FaultEvidence ServerClock::set_rate(std::int64_t ppm, RedisProcess& server) {
-  const Instant begun = os::host_now();
   adjust(Duration::zero(), ppm);
-  os::FaultEvidence evidence = verify(server);
-  evidence.begun = begun;
-  return evidence;
+  return verify(server);
 }
 
 os::FaultEvidence ServerClock::verify(RedisProcess& server) const {

@@ -23,6 +23,9 @@ namespace holdfast::live {
 // Returns the path of the library to preload. Throws EnvironmentFailure if it is missing.
 std::filesystem::path find_clock_shim();
 
+// Returns true if a fault changes the clock of this server or Sentinel.
+bool has_clock_fault(const model::Scenario& scenario, const std::string& node);
+
 class ServerClock {
  public:
   // Creates the shared page in `file`. The clock initially matches the host's wall clock.

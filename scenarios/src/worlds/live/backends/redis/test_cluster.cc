@@ -17,9 +17,6 @@
 
 namespace holdfast::live {
 
-using history::Event;
-using history::Kind;
-using model::FaultSpec;
 using model::ServerSpec;
 using namespace std::chrono_literals;
 
@@ -69,20 +66,11 @@ void join_cluster(const model::Scenario& scenario, const ServerSpec& spec, const
   configure_for_cluster(members, index(spec.name), scenario.cluster->node_timeout, options);
 }
 
-// Returns true if the server's clock is skewed from the start or by a fault.
-bool has_clock_skew(const model::Scenario& scenario, const ServerSpec& spec) {
-  if (spec.clock_offset != Duration::zero() || spec.clock_ppm != 0) return true;
-  return std::any_of(scenario.faults.begin(), scenario.faults.end(), [&](const FaultSpec& fault) {
-    return fault.is<model::ClockChange>() && fault.target == spec.name;
-  });
-}
-
 }  // namespace
 
 // One server, with its clock and everything that was observed on it.
 struct TestCluster::Server {
   std::string name;
-  std::string replica_of;
   std::optional<ServerClock> clock;
   std::unique_ptr<RedisProcess> process;  // Null for an existing server.
   CommandConnection* commands = nullptr;  // Set only for an existing server.
@@ -103,15 +91,8 @@ struct TestCluster::Server {
 };
 
 TestCluster::TestCluster(const model::Scenario& scenario, history::History& names,
-                         std::optional<ServerBinary> binary)
-    : scenario_(scenario),
-      names_(names),
-      wall_minus_host_(wall_minus_host()),
-      binary_(std::move(binary)) {}
-
-TestCluster::TestCluster(const model::Scenario& scenario, history::History& names,
                          const ExistingServers& servers)
-    : TestCluster(scenario, names, std::nullopt) {
+    : scenario_(scenario), names_(names) {
   for (const auto& one : servers.all()) {
     auto server = std::make_unique<Server>();
     server->name = one.name;
@@ -131,8 +112,10 @@ TestCluster::TestCluster(const model::Scenario& scenario, history::History& name
 
 TestCluster::TestCluster(const model::Scenario& scenario, history::History& names,
                          const std::string& program)
-    : TestCluster(scenario, names,
-                  find_server_binary(program.empty() ? preferred_program(scenario) : program)) {
+    : scenario_(scenario),
+      names_(names),
+      wall_minus_host_(wall_minus_host()),
+      binary_(find_server_binary(program.empty() ? preferred_program(scenario) : program)) {
   if (scenario.cluster && binary_->major < 7) {
     throw os::EnvironmentFailure("a live cluster requires Redis 7.0 or later, but " +
                                  binary_->path + " is " + binary_->version);
@@ -144,17 +127,15 @@ TestCluster::TestCluster(const model::Scenario& scenario, history::History& name
   // Start the masters first, because a replica's link needs its master's port.
   for (const bool replicas : {false, true}) {
     for (const ServerSpec& spec : lock_servers) {
-      if (spec.replica_of.empty() != replicas) start_server(spec, has_clock_skew(scenario, spec));
+      if (spec.replica_of.empty() != replicas) start_server(spec);
     }
   }
-  start_server(scenario.guarded_server, has_clock_skew(scenario, scenario.guarded_server));
+  start_server(scenario.guarded_server);
 
   // Wait until the cluster is up and the replicas have synchronized.
   for (const ServerSpec& spec : lock_servers) {
     if (scenario.cluster) wait_for_cluster(server(spec.name));
-    const auto replicas =
-        std::count_if(scenario.servers.begin(), scenario.servers.end(),
-                      [&](const auto& one) { return one.replica_of == spec.name; });
+    const auto replicas = std::ranges::count(scenario.servers, spec.name, &ServerSpec::replica_of);
     if (replicas > 0) server(spec.name).wait_for_replicas(static_cast<int>(replicas), kSyncTimeout);
   }
 
@@ -171,8 +152,6 @@ TestCluster::TestCluster(const model::Scenario& scenario, history::History& name
 
 TestCluster::~TestCluster() {
   proxy_.reset();  // Close the proxied connections before the servers are killed.
-  sentinels_.reset();
-  servers_.clear();
 }
 
 void TestCluster::make_mesh() {
@@ -202,15 +181,12 @@ void TestCluster::identify(Server& server, std::string_view info) {
 
 // Starts one redis-server as `spec` describes, checks its version and attaches MONITOR. Does not
 // wait for a replica to synchronize.
-void TestCluster::start_server(const ServerSpec& spec, bool needs_clock_shim) {
+void TestCluster::start_server(const ServerSpec& spec) {
   auto one = std::make_unique<Server>();
   one->name = spec.name;
-  one->replica_of = spec.replica_of;
   one->times.emplace(wall_minus_host_);
 
-  RedisOptions options;
-  options.name = spec.name;
-  options.folder = folder_.path() / spec.name;
+  RedisOptions options{.name = spec.name, .folder = folder() / spec.name};
   options.persistence = spec.persistence;
   options.admin_password = admin_password_;
   if (spec.min_replicas_to_write > 0) {
@@ -218,7 +194,8 @@ void TestCluster::start_server(const ServerSpec& spec, bool needs_clock_shim) {
                      "--min-replicas-max-lag", std::to_string(spec.min_replicas_max_lag.count())};
   }
 
-  if (needs_clock_shim) {
+  if (spec.clock_offset != Duration::zero() || spec.clock_ppm != 0 ||
+      has_clock_fault(scenario_, spec.name)) {
     one->clock.emplace(folder_.path() / (spec.name + ".clock"), find_clock_shim());
     one->clock->adjust(spec.clock_offset, spec.clock_ppm);
     one->times->record_change(os::host_now(), one->clock->offset(), spec.clock_ppm);
@@ -276,16 +253,6 @@ TestCluster::Server& TestCluster::find(const std::string& name) {
 bool TestCluster::is_sentinel(const std::string& name) {
   return sentinels_ != nullptr && sentinels_->find(name) != nullptr;
 }
-
-std::uint16_t TestCluster::port(const std::string& name) {
-  return mesh_ == nullptr ? server(name).port() : mesh_->port(name);
-}
-
-ProxyLink& TestCluster::link_between(const std::string& from, const std::string& to) {
-  return mesh_->link(from, to);
-}
-
-void TestCluster::stop_sentinels() { sentinels_.reset(); }
 
 RedisProcess& TestCluster::server(const std::string& name) {
   if (is_sentinel(name)) return *sentinels_->find(name);
@@ -403,17 +370,16 @@ void TestCluster::record_accesses(const std::vector<MonitorLine>& lines, const C
   const auto node = static_cast<history::NodeId>(names_.nodes.find(clients::kGuardedServer));
   for (const MonitorLine& line : lines) {
     if (!line.in_script() || line.arguments.size() != 3 || line.arguments[0] != "rpush") continue;
-    const auto access = clients::parse_logged_access(line.arguments[2]);
+    auto access = clients::parse_logged_access(line.arguments[2]);
     if (!access) continue;
 
-    history::Event event = *access;
-    event.node = node;
+    access->node = node;
     for (const auto resource : names_.setup.guarded) {
       if (clients::log_key(names_.resources[resource]) == line.arguments[1]) {
-        event.resource = resource;
+        access->resource = resource;
       }
     }
-    history.add(times.host_before(line.server_time, line.arrived), event);
+    history.add(times.host_before(line.server_time, line.arrived), *access);
   }
 }
 

@@ -41,11 +41,8 @@ class TestCluster final : public Backend {
   Sentinels* sentinels() { return sentinels_.get(); }      // Null if there are no Sentinels.
   Mesh* mesh() { return mesh_.get(); }                     // Null without Sentinels or a cluster.
   bool is_sentinel(const std::string& name);
-  // Returns the port on which a server or Sentinel listens (not a proxy port).
-  std::uint16_t port(const std::string& name);
-  ProxyLink& link_between(const std::string& from, const std::string& to);
   // Kills the Sentinels, so that no further failover happens.
-  void stop_sentinels();
+  void stop_sentinels() { sentinels_.reset(); }
   ProxyLink& replication_link(const std::string& replica) override;
   // Returns the name of the server's master according to ROLE, or an empty string for a master.
   std::string master_of(const std::string& server);
@@ -76,20 +73,17 @@ class TestCluster final : public Backend {
  private:
   struct Server;
   void make_mesh();
-  // Initializes the members without adding any server.
-  TestCluster(const model::Scenario& scenario, history::History& names,
-              std::optional<ServerBinary>);
   Server& find(const std::string& name);
   // Records the version in the reply to INFO server. Throws if the scenario requires another one.
   void identify(Server& server, std::string_view info);
-  void start_server(const model::ServerSpec& spec, bool needs_clock_shim);
+  void start_server(const model::ServerSpec& spec);
   void open_links(const std::string& client);
   void record_accesses(const std::vector<MonitorLine>& lines, const ClockTimeline& times,
                        LiveHistory& history);
 
   const model::Scenario& scenario_;
   history::History& names_;
-  Duration wall_minus_host_;
+  Duration wall_minus_host_{};
   std::optional<ServerBinary> binary_;  // Empty when existing servers are used.
   std::string admin_password_;          // Is set if the servers restrict their clients.
   std::unique_ptr<Mesh> mesh_;
