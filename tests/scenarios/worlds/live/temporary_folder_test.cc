@@ -93,12 +93,14 @@ TEST(TemporaryFolder, KeepsFolderOfActiveRun) {
 
 TEST(TemporaryFolder, FoldersOfOtherProgramsAreLeftAlone) {
   const TemporaryFolder parent;
-  for (const char* name : {"holdfast-", "holdfast-notes", "holdfast-12-x", "other-1-2-abc"}) {
+  for (const char* name :
+       {"holdfast-", "holdfast-notes", "holdfast-12-x", "holdfast-2026-12-28", "other-1-2-abc"}) {
     fs::create_directory(parent.path() / name);
   }
   EXPECT_EQ(remove_stale_folders(parent.path()), 0);
   // PID 1 exists but has a different start time, so this directory is stale.
   fs::create_directory(parent.path() / "holdfast-1-0-abc");
+  std::ofstream(parent.path() / "holdfast-1-0-abc/alive").close();
   EXPECT_EQ(remove_stale_folders(parent.path()), 1);
 }
 

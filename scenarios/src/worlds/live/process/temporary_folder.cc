@@ -1,12 +1,12 @@
 #include "scenarios/src/worlds/live/process/temporary_folder.h"
 
 #include <fcntl.h>
+#include <re2/re2.h>
 #include <stdlib.h>
 #include <sys/file.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include <charconv>
 #include <fstream>
 #include <sstream>
 #include <string>
@@ -42,17 +42,9 @@ std::string start_time(const std::string& pid) {
 // Returns true if the process that created the folder `name` no longer exists. Returns false unless
 // `name` has the form "holdfast-PID-STARTTIME-XXXXXX".
 bool runner_is_dead(std::string_view name) {
-  name.remove_prefix(kPrefix.size());
-  const auto first = name.find('-');
-  const auto second = first == std::string_view::npos ? first : name.find('-', first + 1);
-  if (second == std::string_view::npos) return false;
-
-  const std::string_view pid = name.substr(0, first);
-  int number = 0;
-  const auto parsed = std::from_chars(pid.begin(), pid.end(), number);
-  if (parsed.ec != std::errc() || parsed.ptr != pid.end()) return false;
-
-  return start_time(std::string(pid)) != name.substr(first + 1, second - first - 1);
+  static const RE2 pattern(std::string(kPrefix) + R"((\d+)-([^-]*)-.*)");
+  std::string pid, started;
+  return RE2::FullMatch(name, pattern, &pid, &started) && start_time(pid) != started;
 }
 
 // Returns true for a real directory, not a symbolic link, that belongs to this user.
@@ -62,12 +54,11 @@ bool is_ours(const fs::path& folder) {
          status.st_uid == geteuid();
 }
 
-bool is_locked(const fs::path& folder) {
-  const int fd = open((folder / kLockFile).c_str(), O_RDWR | O_CLOEXEC | O_NOFOLLOW);
-  if (fd < 0) return false;
-  const bool locked = flock(fd, LOCK_EX | LOCK_NB) != 0;
-  close(fd);
-  return locked;
+// Returns true if the folder has a lock file that nobody holds. A folder without one may be the
+// user's own, such as "holdfast-2026-12-28".
+bool is_abandoned(const fs::path& folder) {
+  const os::Descriptor file(open((folder / kLockFile).c_str(), O_RDWR | O_CLOEXEC | O_NOFOLLOW));
+  return file.is_open() && flock(file.number(), LOCK_EX | LOCK_NB) == 0;
 }
 
 fs::path parent_folder() {
@@ -90,12 +81,11 @@ TemporaryFolder::TemporaryFolder() {
   }
   path_ = pattern;
 
-  lock_fd_ = open((path_ / kLockFile).c_str(), O_RDWR | O_CREAT | O_CLOEXEC, 0600);
-  if (lock_fd_ < 0 || flock(lock_fd_, LOCK_EX | LOCK_NB) != 0) {
+  lock_ = os::Descriptor(open((path_ / kLockFile).c_str(), O_RDWR | O_CREAT | O_CLOEXEC, 0600));
+  if (!lock_.is_open() || flock(lock_.number(), LOCK_EX | LOCK_NB) != 0) {
     const int error = errno;
     std::error_code ignored;
     fs::remove_all(path_, ignored);
-    if (lock_fd_ >= 0) close(lock_fd_);
     errno = error;
     os::fail_with_errno("cannot write in " + pattern);
   }
@@ -104,7 +94,6 @@ TemporaryFolder::TemporaryFolder() {
 TemporaryFolder::~TemporaryFolder() {
   std::error_code ignored;  // If this fails, the next run removes the directory.
   fs::remove_all(path_, ignored);
-  close(lock_fd_);
 }
 
 int remove_stale_folders(const fs::path& parent) {
@@ -114,8 +103,7 @@ int remove_stale_folders(const fs::path& parent) {
        entry.increment(error)) {
     const fs::path& folder = entry->path();
     const std::string name = folder.filename().string();
-    if (!name.starts_with(kPrefix) || !is_ours(folder)) continue;
-    if (!runner_is_dead(name) || is_locked(folder)) continue;
+    if (!runner_is_dead(name) || !is_ours(folder) || !is_abandoned(folder)) continue;
 
     std::error_code ignored;
     fs::remove_all(folder, ignored);

@@ -3,6 +3,8 @@
 
 #include <filesystem>
 
+#include "sim/os/descriptor.h"
+
 namespace holdfast::live {
 
 class TemporaryFolder {
@@ -19,7 +21,7 @@ class TemporaryFolder {
 
  private:
   std::filesystem::path path_;
-  int lock_fd_ = -1;  // An flock() on this file marks the directory as in use.
+  os::Descriptor lock_;  // An flock() on this file marks the directory as in use.
 };
 
 // Removes the directories of dead runs from `parent` and returns their number. A directory is stale
