@@ -58,12 +58,6 @@ struct World::Impl final : ClientProcess::Directory {
     return 0;
   }
 
-  ClientProcess& process(history::ActorId actor) {
-    for (std::size_t i = 0; i < plan.clients.size(); ++i) {
-      if (plan.clients[i].actor == actor) return *processes[i];
-    }
-    HOLDFAST_UNREACHABLE();  // Scenario validation rejects unknown actors.
-  }
   void reset_nodes(std::uint64_t seed);
   void reset_processes(std::uint64_t seed);
 
@@ -145,7 +139,12 @@ void World::reset(const WorldPlan& plan, std::uint64_t seed) {
 Kernel& World::kernel() { return impl_->kernel; }
 Network& World::network() { return impl_->network; }
 RedisServer& World::server(history::NodeId node) { return impl_->nodes[node - 1U]->server; }
-Process& World::process(history::ActorId actor) { return impl_->process(actor); }
+Process& World::process(history::ActorId actor) {
+  for (std::size_t i = 0; i < impl_->plan.clients.size(); ++i) {
+    if (impl_->plan.clients[i].actor == actor) return *impl_->processes[i];
+  }
+  HOLDFAST_UNREACHABLE();  // Scenario validation rejects unknown actors.
+}
 
 void World::redirect(history::NodeId address, history::NodeId node) {
   impl_->network.redirect(address, node);

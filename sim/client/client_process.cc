@@ -153,16 +153,12 @@ void ClientProcess::hold_ready_work() {
 // libuv normally runs overdue timers first, but reads sockets first if it was paused while polling.
 void ClientProcess::release_held_work() {
   const bool timers_first = resume_order_.next() >> 63 == 0;
-  scratch_.swap(held_);
-  held_.clear();
   for (const bool timers : {timers_first, !timers_first}) {
-    for (const LoopEvent& work : scratch_) {
+    for (const LoopEvent& work : held_) {
       if (work.is_timeout == timers && !is_held(work)) queue(work);
     }
   }
-  for (const LoopEvent& work : scratch_) {
-    if (is_held(work)) held_.push_back(work);
-  }
+  std::erase_if(held_, [this](const LoopEvent& work) { return !is_held(work); });
 }
 
 void ClientProcess::apply_pending_faults() {
@@ -179,16 +175,9 @@ void ClientProcess::apply_pending_faults() {
 
 bool ClientProcess::hit_failpoint(Failpoint point) {
   const std::uint64_t nth = ++failpoint_hits_[static_cast<std::size_t>(point)];
-  switch (hooks_.at_failpoint(actor_, point, nth)) {
-    case FailpointAction::proceed:
-      break;
-    case FailpointAction::pause:
-      pending_.pause = true;
-      break;
-    case FailpointAction::crash:
-      pending_.crash = true;
-      break;
-  }
+  const FailpointAction action = hooks_.at_failpoint(actor_, point, nth);
+  if (action == FailpointAction::pause) pending_.pause = true;
+  if (action == FailpointAction::crash) pending_.crash = true;
   return !pending_.crash && !pending_.pause &&
          !pending_.pause_thread[thread_index(current_thread_)];
 }

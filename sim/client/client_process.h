@@ -175,7 +175,6 @@ class ClientProcess final : public Process, public Env, public TransportHost {
   // An item's first arm_next() runs in the same kernel event, which saves one event per Redis call.
   bool may_chain_ = false;
   std::optional<LoopEvent> chained_;
-  std::vector<LoopEvent> scratch_;
 
   std::vector<std::weak_ptr<ServerConnection>> clients_;   // All connections, oldest first.
   std::vector<std::shared_ptr<ServerConnection>> shared_;  // Indexed by node address.

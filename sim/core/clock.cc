@@ -36,10 +36,7 @@ std::optional<SimTime> Clock::when_at_rate(Duration reading, SimTime now) const 
   const Signed128 missing =
       (static_cast<Signed128>(reading.count()) - reading_.count()) * kMillion - fraction_;
   const std::int64_t rate = kMillion + rate_ppm_;
-  // Without drift, the fractional part cannot affect the result.
-  const Signed128 passed = rate_ppm_ == 0
-                               ? static_cast<Signed128>(reading.count()) - reading_.count()
-                               : floor_divide(missing + rate - 1, rate);
+  const Signed128 passed = floor_divide(missing + rate - 1, rate);
   const Signed128 time = passed + anchor_.time_since_epoch().count();
   if (time > std::numeric_limits<std::int64_t>::max()) return std::nullopt;
   return std::max(now, SimTime(Duration(static_cast<std::int64_t>(time))));

@@ -76,7 +76,10 @@ class Stream {
     if (arrived_ > size) arrived_ = size;
     if (size == 0) last_due_ = SimTime{};
   }
-  void clear() { truncate(0); }
+  void discard(Kernel& kernel) {  // Drops all messages and cancels their delivery.
+    kernel.cancel(event);
+    truncate(0);
+  }
 
   EventId event = {};  // The event that delivers next_in_flight().
 

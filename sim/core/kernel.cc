@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <limits>
+#include <utility>
 
 #include <holdfast/detail/assert.h>
 
@@ -33,8 +34,7 @@ void Kernel::add_slot() {
 }
 
 void Kernel::cancel(EventId& id) {
-  const EventId cancelled = id;
-  id = EventId();
+  const EventId cancelled = std::exchange(id, {});
   if (cancelled.generation == 0 || cancelled.slot >= slots_.size()) return;
   Slot& slot = slots_[cancelled.slot];
   if (slot.generation != cancelled.generation) return;

@@ -35,8 +35,8 @@ class Kernel {
   // If a log is set, the network and replication record their messages in it.
   void set_message_log(MessageLog* log) { message_log_ = log; }
   MessageLog* message_log() const { return message_log_; }
-  // BLANK
-  //  Drops all events and returns to time zero, keeping the memory. Do not call it from an event.
+
+  // Drops all events and returns to time zero, keeping the memory. Do not call it from an event.
   void reset(std::uint64_t seed);
 
   SimTime now() const { return now_; }

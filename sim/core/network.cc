@@ -10,10 +10,8 @@ namespace holdfast::sim {
 void Network::clear() {
   for (std::size_t i = 0; i < allocated_; ++i) {
     Connection& connection = *pool_[i];
-    kernel_.cancel(connection.requests.event);
-    kernel_.cancel(connection.responses.event);
-    connection.requests.clear();
-    connection.responses.clear();
+    connection.requests.discard(kernel_);
+    connection.responses.discard(kernel_);
     connection.link = nullptr;
     connection.client = nullptr;
   }
@@ -27,10 +25,9 @@ void Network::reset(const std::vector<history::ActorId>& clients, const std::vec
   clear();
   latency_ = &latency;
   reset_random_ = Random(seed, Purpose::faults, ~std::uint64_t{0});
-  nodes_ = servers.size();
-  ports_.resize(nodes_);
-  resolved_.resize(nodes_ + 1);
-  for (std::size_t i = 0; i < nodes_; ++i) {
+  ports_.resize(servers.size());
+  resolved_.resize(servers.size() + 1);
+  for (std::size_t i = 0; i < ports_.size(); ++i) {
     ports_[i].server = servers[i];
     resolved_[i + 1] = static_cast<history::NodeId>(i + 1);
   }
@@ -38,7 +35,7 @@ void Network::reset(const std::vector<history::ActorId>& clients, const std::vec
   for (std::size_t row = 0; row < clients.size(); ++row) {
     if (row_.size() <= clients[row]) row_.resize(std::size_t{clients[row]} + 1);
     row_[clients[row]] = static_cast<std::uint16_t>(row);
-    for (std::size_t node = 1; node <= nodes_; ++node) {
+    for (std::size_t node = 1; node <= ports_.size(); ++node) {
       Link& added = links_.emplace_back();
       added.client = clients[row];
       added.node = static_cast<history::NodeId>(node);
@@ -48,8 +45,8 @@ void Network::reset(const std::vector<history::ActorId>& clients, const std::vec
 }
 
 Link& Network::link(history::ActorId client, history::NodeId node) {
-  HOLDFAST_CHECK(client < row_.size() && node >= 1 && node <= nodes_);
-  return links_[row_[client] * nodes_ + node - 1];
+  HOLDFAST_CHECK(client < row_.size() && node >= 1 && node <= ports_.size());
+  return links_[row_[client] * ports_.size() + node - 1];
 }
 
 SimTime Network::due(Link& link, Duration extra) {
@@ -60,7 +57,7 @@ SimTime Network::due(Link& link, Duration extra) {
 // Returns true if connecting succeeds on a held or delayed link, as it does through live mode's
 // proxies. Simulated clients connect lazily, but a real connection usually predates the fault.
 // Nodes are not exempt, because they reconnect in order to detect a dead link.
-bool Network::handshake_bypasses_faults(const Link& link) { return !is_node_actor(link.client); }
+static bool handshake_bypasses_faults(const Link& link) { return !is_node_actor(link.client); }
 
 template <class Content>
 std::uint32_t Network::log_sent(const Link& link, const Content& content) {
@@ -108,13 +105,10 @@ void Network::send(Connection& connection, std::span<Command> commands) {
   schedule_request(connection);
 }
 
-Response Network::read(Connection& connection) { return connection.responses.take(); }
-
 void Network::close(Connection& connection) {
   connection.client = nullptr;
   finish_dropping(connection);
-  kernel_.cancel(connection.responses.event);
-  connection.responses.clear();
+  connection.responses.discard(kernel_);
   if (!connection.server_done) {
     connection.requests.push(
         {due(*connection.link, connection.link->extra_to_server), Request::Kind::close});
@@ -130,10 +124,8 @@ void Network::forget(Connection& connection) {
 
 void Network::release_if_done(Connection& connection) {
   if (connection.client != nullptr || !connection.server_done) return;
-  kernel_.cancel(connection.requests.event);
-  kernel_.cancel(connection.responses.event);
-  connection.requests.clear();
-  connection.responses.clear();
+  connection.requests.discard(kernel_);
+  connection.responses.discard(kernel_);
   connection.link = nullptr;
   free_.push_back(connection.index);
 }
@@ -164,7 +156,7 @@ void Network::request_due(void* self, std::uint64_t index) {
   Connection& connection = *network.pool_[index];
   Stream<Request>& stream = connection.requests;
   stream.event = {};
-  const bool held = connection.link->held_to_server || connection.stalled;
+  const bool held = connection.link->partition.holds_to_server || connection.stalled;
   if (held && !stream.next_in_flight().bypasses_partition) {
     ++connection.link->traffic.impeded;
     return;
@@ -180,7 +172,7 @@ void Network::response_due(void* self, std::uint64_t index) {
   Connection& connection = *network.pool_[index];
   Stream<Response>& stream = connection.responses;
   stream.event = {};
-  const bool held = connection.link->held_to_client || connection.stalled;
+  const bool held = connection.link->partition.holds_to_client || connection.stalled;
   if (held && !stream.next_in_flight().bypasses_partition) {
     ++connection.link->traffic.impeded;
     return;
@@ -229,11 +221,10 @@ void Network::deliver_to_server(Connection& connection, Request&& request) {
 // Accepts or refuses a connection. A paused server accepts, because its OS does the handshake.
 void Network::accept(Connection& connection) {
   Port& port = ports_[connection.link->node - 1U];
-  if (connection.link->refused || !port.server->running()) {
-    if (connection.link->refused) ++connection.link->traffic.impeded;
+  if (connection.link->partition.refuses || !port.server->running()) {
+    if (connection.link->partition.refuses) ++connection.link->traffic.impeded;
     connection.server_done = true;
-    connection.requests.clear();
-    kernel_.cancel(connection.requests.event);
+    connection.requests.discard(kernel_);
     respond(connection, Response::Kind::refused, Reply::error("Connection refused"));
     return release_if_done(connection);
   }
@@ -250,7 +241,7 @@ void Network::end_session(Connection& connection) {
   if (connection.session == 0) return;
   const SessionId session = std::exchange(connection.session, 0);
   Port& port = ports_[connection.link->node - 1U];
-  std::erase_if(port.sessions, [session](const auto& entry) { return entry.first == session; });
+  port.remove(session);
   port.server->close_session(session);
 }
 
@@ -297,12 +288,10 @@ void Network::push(history::NodeId node, SessionId session, Reply&& message) {
 void Network::closed_by_server(history::NodeId node, SessionId session) {
   Connection* const connection = find(node, session);
   if (connection == nullptr) return;
-  std::erase_if(ports_[node - 1U].sessions,
-                [session](const auto& entry) { return entry.first == session; });
+  ports_[node - 1U].remove(session);
   connection->session = 0;
   connection->server_done = true;
-  connection->requests.clear();
-  kernel_.cancel(connection->requests.event);
+  connection->requests.discard(kernel_);
   finish_dropping(*connection);
   if (!connection->resetting) {
     respond(*connection, Response::Kind::closed, Reply::error("Server closed the connection"));
@@ -325,8 +314,8 @@ void Network::partition(history::ActorId client, history::NodeId node, Direction
                         PartitionMode mode) {
   Link& target = link(client, node);
   if (mode == PartitionMode::refuse) {
-    target.refused = true;
-    if (break_all(target)) ++target.traffic.impeded;
+    target.partition.refuses = true;
+    if (reset_connections(client, node)) ++target.traffic.impeded;
     return;
   }
   if (mode == PartitionMode::stall) {
@@ -335,15 +324,13 @@ void Network::partition(history::ActorId client, history::NodeId node, Direction
     }
     return;
   }
-  if (direction != Direction::to_client) target.held_to_server = true;
-  if (direction != Direction::to_server) target.held_to_client = true;
+  if (direction != Direction::to_client) target.partition.holds_to_server = true;
+  if (direction != Direction::to_server) target.partition.holds_to_client = true;
 }
 
 void Network::heal(history::ActorId client, history::NodeId node, LinkPartition remaining) {
   Link& healed = link(client, node);
-  healed.refused = remaining.refuses;
-  healed.held_to_server = remaining.holds_to_server;
-  healed.held_to_client = remaining.holds_to_client;
+  healed.partition = remaining;
   for (std::size_t i = 0; i < allocated_; ++i) {
     Connection& connection = *pool_[i];
     if (connection.link != &healed) continue;
@@ -360,13 +347,10 @@ void Network::heal(history::ActorId client, history::NodeId node, LinkPartition 
 }
 
 bool Network::reset_connections(history::ActorId client, history::NodeId node) {
-  return break_all(link(client, node));
-}
-
-bool Network::break_all(Link& link) {
+  const Link& target = link(client, node);
   bool any = false;
   for (std::size_t i = 0; i < allocated_; ++i) {
-    if (pool_[i]->link == &link) any = break_connection(*pool_[i]) || any;
+    if (pool_[i]->link == &target) any = break_connection(*pool_[i]) || any;
   }
   return any;
 }
@@ -377,8 +361,7 @@ bool Network::break_connection(Connection& connection) {
   if (connection.client == nullptr || connection.resetting) return false;  // Already closed.
   connection.resetting = true;
   finish_dropping(connection);
-  kernel_.cancel(connection.responses.event);
-  connection.responses.clear();
+  connection.responses.discard(kernel_);
   connection.client->on_unread_discarded();
   connection.responses.push(
       {kernel_.now(), Response::Kind::closed, true, 0, Reply::error("Connection reset by peer")});
@@ -388,12 +371,12 @@ bool Network::break_connection(Connection& connection) {
   Stream<Request>& requests = connection.requests;
   kernel_.cancel(requests.event);
   if (connection.session == 0) {  // The server has not accepted the connection yet.
-    requests.clear();
+    requests.discard(kernel_);
     connection.server_done = true;
     return true;
   }
   std::size_t arriving = 0;
-  if (!connection.link->held_to_server && !connection.stalled && !requests.empty()) {
+  if (!connection.link->partition.holds_to_server && !connection.stalled && !requests.empty()) {
     arriving = reset_random_.below(requests.size() + 1);
   }
   requests.truncate(arriving);

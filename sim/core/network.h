@@ -28,10 +28,8 @@ constexpr bool is_node_actor(history::ActorId actor) { return actor > node_actor
 struct Link {
   history::ActorId client = 0;
   history::NodeId node = 0;
-  bool held_to_server = false;
-  bool held_to_client = false;
-  bool refused = false;
-  bool then_reset = false;  // Reset the connection after the last dropped reply.
+  LinkPartition partition = {};  // A stall is recorded in each Connection instead.
+  bool then_reset = false;       // Reset the connection after the last dropped reply.
   std::uint32_t replies_to_drop = 0;
   Action on_first_drop = {};
   // These run once no replies remain to be dropped and every affected connection is closed.
@@ -57,9 +55,10 @@ class Network {
   // -- Client side
   Connection& open(ConnectionListener& client, history::ActorId actor, history::NodeId address);
   void send(Connection& connection, std::span<Command> commands);  // Moves from `commands`.
-  Response read(Connection& connection);  // Takes the oldest unread message, which must exist.
-  void close(Connection& connection);     // Requests already sent still reach the server.
-  void forget(Connection& connection);    // Releases a connection after `refused` or `closed`.
+  // Takes the oldest unread message, which must exist.
+  Response read(Connection& connection) { return connection.responses.take(); }
+  void close(Connection& connection);   // Requests already sent still reach the server.
+  void forget(Connection& connection);  // Releases a connection after `refused` or `closed`.
 
   // -- Server side. Messages for an unknown or closed session are ignored.
   void reply(history::NodeId node, SessionId session, Reply&& reply);
@@ -88,6 +87,9 @@ class Network {
     Node* server = nullptr;
     using Session = std::pair<SessionId, Connection*>;
     std::vector<Session> sessions;  // Sorted by id.
+    void remove(SessionId id) {
+      std::erase_if(sessions, [id](const Session& session) { return session.first == id; });
+    }
     auto position(SessionId id) const {
       return std::ranges::lower_bound(sessions, id, {}, &Session::first);
     }
@@ -95,7 +97,6 @@ class Network {
 
   Link& link(history::ActorId client, history::NodeId node);
   SimTime due(Link& link, Duration extra);  // Draws the arrival time of a message sent now.
-  static bool handshake_bypasses_faults(const Link& link);
   void respond(Connection& connection, Response::Kind kind, Reply&& reply);
   // Returns the message's id in the kernel's message log, or 0 if it is not logged.
   template <class Content>
@@ -109,7 +110,6 @@ class Network {
   void end_session(Connection& connection);
   Connection* find(history::NodeId node, SessionId session);
   bool break_connection(Connection& connection);
-  bool break_all(Link& link);  // Returns false if the link had no connection.
   void release_if_done(Connection& connection);
   void finish_dropping(Connection& connection);  // Called when a connection closes or is reset.
 
@@ -117,9 +117,8 @@ class Network {
   const LatencyTable* latency_ = nullptr;
   Random reset_random_;  // Decides how many in-flight requests survive a reset.
   std::vector<Link> links_;
-  std::vector<std::uint16_t> row_;  // Maps an actor id to its row in links_.
-  std::vector<Port> ports_;         // Indexed by node id - 1.
-  std::size_t nodes_ = 0;
+  std::vector<std::uint16_t> row_;         // Maps an actor id to its row in links_.
+  std::vector<Port> ports_;                // Indexed by node id - 1.
   std::vector<history::NodeId> resolved_;  // Maps an address to its current node.
   // This run has used the first `allocated_` entries. Earlier runs never affect allocation order.
   std::vector<std::unique_ptr<Connection>> pool_;

@@ -27,16 +27,13 @@ Random::Random(std::uint64_t seed, Purpose purpose, std::uint64_t index) {
 
 // Uses Lemire's multiply-and-reject method, which has no modulo bias.
 std::uint64_t Random::below(std::uint64_t bound) {
-  Unsigned128 product = static_cast<Unsigned128>(next()) * bound;
-  auto low = static_cast<std::uint64_t>(product);
-  if (low < bound) {
-    const std::uint64_t short_range = (0 - bound) % bound;
-    while (low < short_range) {
-      product = static_cast<Unsigned128>(next()) * bound;
-      low = static_cast<std::uint64_t>(product);
-    }
+  for (;;) {
+    const Unsigned128 product = static_cast<Unsigned128>(next()) * bound;
+    const auto low = static_cast<std::uint64_t>(product);
+    // The first comparison nearly always avoids the division.
+    const bool is_unbiased = low >= bound || low >= (0 - bound) % bound;
+    if (is_unbiased) return static_cast<std::uint64_t>(product >> 64);
   }
-  return static_cast<std::uint64_t>(product >> 64);
 }
 
 }  // namespace holdfast::sim

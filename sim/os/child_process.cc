@@ -68,14 +68,12 @@ int dup_high(int descriptor) {
 // Everything that the child needs between fork and exec. The child must not allocate there, because
 // another thread may have held the allocator's lock at the fork.
 struct ExecArguments {
-  const char* program;
+  const SpawnOptions& options;
   char* const* arguments;
   char* const* environment;
-  const char* output;
   const std::vector<std::pair<int, int>>* descriptors;
   pid_t parent;
   int report;  // The child writes errno to this pipe if exec fails.
-  ProcessGroup group;
 };
 
 // Sends errno to the parent and ends the child.
@@ -92,12 +90,13 @@ struct ExecArguments {
   pthread_sigmask(SIG_SETMASK, &none, nullptr);
   for (const int number : {SIGINT, SIGTERM, SIGPIPE, SIGHUP}) signal(number, SIG_DFL);
 
-  if (launch.group != ProcessGroup::inherited) setpgid(0, 0);
+  if (launch.options.group != ProcessGroup::inherited) setpgid(0, 0);
   if (prctl(PR_SET_PDEATHSIG, SIGKILL) != 0) fail_launch(launch);
   if (getppid() != launch.parent) _exit(125);  // The parent died before prctl() took effect.
 
   const int input = open("/dev/null", O_RDONLY);
-  const int output = open(launch.output, O_WRONLY | O_CREAT | O_APPEND, 0600);
+  const char* path = launch.options.output.empty() ? "/dev/null" : launch.options.output.c_str();
+  const int output = open(path, O_WRONLY | O_CREAT | O_APPEND, 0600);
   if (input < 0 || output < 0) fail_launch(launch);
 
   // Close all inherited descriptors at exec. The copies made by dup2() stay open.
@@ -107,7 +106,7 @@ struct ExecArguments {
     if (dup2(ours, childs) < 0) fail_launch(launch);
   }
 
-  execve(launch.program, launch.arguments, launch.environment);
+  execve(launch.options.program.c_str(), launch.arguments, launch.environment);
   fail_launch(launch);
 }
 
@@ -119,7 +118,6 @@ ChildProcess::ChildProcess(const SpawnOptions& options)
   std::vector<std::string> environment = environment_with(options.environment);
   const std::vector<char*> argv = pointers(arguments);
   const std::vector<char*> envp = pointers(environment);
-  const std::string output = options.output.empty() ? "/dev/null" : options.output.string();
 
   // A successful exec closes this pipe. Otherwise, the child writes its errno to it.
   int report[2];
@@ -129,14 +127,7 @@ ChildProcess::ChildProcess(const SpawnOptions& options)
 
   auto descriptors = options.descriptors;
   for (auto& entry : descriptors) entry.first = dup_high(entry.first);
-  const ExecArguments launch{options.program.c_str(),
-                             argv.data(),
-                             envp.data(),
-                             output.c_str(),
-                             &descriptors,
-                             getpid(),
-                             report_end,
-                             options.group};
+  const ExecArguments launch{options, argv.data(), envp.data(), &descriptors, getpid(), report_end};
   pid_ = fork();
   if (pid_ == 0) exec_child(launch);
 
