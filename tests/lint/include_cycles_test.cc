@@ -26,15 +26,13 @@ std::set<Cycle> known_cycles() {
       in_folder("scenarios/src/analysis", {"run_statistics", "verdict_text"}),
       in_folder("scenarios/src/clients", {"lock_driver", "observer_bridge", "protocol_driver"}),
       in_folder("sim/client", {"client_process", "sim_transport"}),
-      in_folder("sim/redis",
-                {"clients/client_pause", "clients/idle_clients", "cluster/bus_link",
-                 "cluster/cluster", "replication/ack_waiters", "replication/manual_failover",
-                 "replication/replication", "server", "server/admission", "server/dispatcher",
-                 "server/instance", "server/shutdown"}),
+      in_folder("sim/redis", {"clients/client_pause", "clients/idle_clients", "cluster/cluster",
+                              "replication/ack_waiters", "replication/manual_failover",
+                              "replication/replication", "server", "server/admission",
+                              "server/dispatcher", "server/instance", "server/shutdown"}),
       in_folder("sim/redis/scripting",
                 {"functions", "lua_conversion", "lua_sandbox", "script_engine"}),
-      in_folder("sim/redis/sentinel",
-                {"description", "monitored", "sentinel", "sentinel_connection"}),
+      in_folder("sim/redis/sentinel", {"description", "sentinel"}),
   };
 }
 

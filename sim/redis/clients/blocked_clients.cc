@@ -8,8 +8,7 @@ namespace holdfast::sim::redis {
 namespace {
 
 bool waits_for(const std::vector<KeyName>& keys, KeyView key) {
-  return std::any_of(keys.begin(), keys.end(),
-                     [key](const KeyName& each) { return KeyView(each) == key; });
+  return std::ranges::any_of(keys, [key](const KeyName& each) { return KeyView(each) == key; });
 }
 
 }  // namespace
@@ -42,23 +41,22 @@ void BlockedClients::add(Session& session, const CommandSpec& spec, const Comman
   waiter.retry = request.retry;
 
   waiter.on_timeout = on_timeout;
-  waiter.timed = !is_infinite_timeout(request.timeout_ms);
-  if (waiter.timed) waiter.until = timeout_deadline(data_.wall_now(), request.timeout_ms);
+  waiter.until = blocking_deadline(data_.wall_now(), request.timeout_ms);
   arm(waiter);
   waiters_.push_back(std::move(waiter));
   session.blocked = true;
 }
 
 void BlockedClients::arm(Waiter& waiter) {
-  if (!waiter.timed) return;
+  if (!waiter.until) return;
   kernel_.cancel(waiter.timeout);
-  const auto end = data_.wall().when(waiter.until, kernel_.now());
+  const auto end = data_.wall().when(*waiter.until, kernel_.now());
   if (end) waiter.timeout = kernel_.at(*end, waiter.on_timeout);
 }
 
 void BlockedClients::add_overdue(Duration wall, std::vector<OverdueWait>& waits) const {
   for (const Waiter& waiter : waiters_) {
-    if (waiter.timed && wall >= waiter.until) waits.push_back({waiter.until, waiter.session});
+    if (waiter.until && wall >= *waiter.until) waits.push_back({*waiter.until, waiter.session});
   }
 }
 
@@ -67,9 +65,7 @@ void BlockedClients::clock_changed() {
 }
 
 bool BlockedClients::forget(SessionId session) {
-  const auto it = std::find_if(waiters_.begin(), waiters_.end(), [session](const Waiter& waiter) {
-    return waiter.session == session;
-  });
+  const auto it = std::ranges::find(waiters_, session, &Waiter::session);
   if (it == waiters_.end()) return false;
   kernel_.cancel(it->timeout);
   waiters_.erase(it);
@@ -83,20 +79,17 @@ void BlockedClients::take_all(std::vector<SessionId>& sessions) {
   }
 }
 
-void BlockedClients::mark_ready(KeyView key, ValueType type) {
+void BlockedClients::key_modified(const Entry& entry) {
+  const KeyView key(entry.database, entry.name);
   if (waits_for(ready_, key)) return;
   const bool wanted = std::any_of(waiters_.begin(), waiters_.end(), [&](const Waiter& waiter) {
-    return waiter.type == type && waits_for(waiter.keys, key);
+    return waiter.type == entry.value.type && waits_for(waiter.keys, key);
   });
   if (wanted) ready_.push_back({key.database, std::string(key.name)});
 }
 
 bool BlockedClients::is_serving_key(const Entry& entry) const {
   return served_ != nullptr && KeyView(*served_) == KeyView(entry.database, entry.name);
-}
-
-void BlockedClients::key_modified(const Entry& entry) {
-  mark_ready({entry.database, entry.name}, entry.value.type);
 }
 
 std::optional<BlockedClients::Retried> BlockedClients::begin_serving(const KeyName& key) {

@@ -69,15 +69,13 @@ class BlockedClients {
     std::vector<KeyName> keys;
     std::vector<StreamId> after;
     Retry retry = nullptr;
-    Duration until{};  // The deadline on the wall clock.
-    bool timed = false;
+    std::optional<Duration> until;  // The deadline on the wall clock.
     Action on_timeout;
     EventId timeout;
 
     bool can_be_served_by(const Entry& entry) const;
   };
   void arm(Waiter& waiter);
-  void mark_ready(KeyView key, ValueType type);
 
   Kernel& kernel_;
   Dataset& data_;

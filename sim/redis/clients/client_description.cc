@@ -61,17 +61,7 @@ std::int64_t queue_bytes(const Session& session) {
   return bytes;
 }
 
-std::int64_t subscription_count(const Session& session, ChannelKind kind) {
-  if (!session.extras) return 0;
-  const auto& names = session.extras->channels[static_cast<std::size_t>(kind)];
-  return static_cast<std::int64_t>(names.size());
-}
-
 }  // namespace
-
-std::string client_address(Instance& server, SessionId session) {
-  return server.process().host().client_address(session);
-}
 
 std::string own_address(Instance& server) {
   return "127.0.0.1:" + std::to_string(server.process().options().port);
@@ -133,13 +123,13 @@ std::string describe_client(Instance& server, SessionId id) {
   const bool in_multi = session.is(kInMulti);
   constexpr Duration kSecond = std::chrono::seconds(1);
   Line line;
-  line.add("id", id).add("addr", client_address(server, id)).add("laddr", own_address(server));
-  line.add("fd", id + 7).add("name", session.name);
+  line.add("id", id).add("addr", server.process().host().client_address(id));
+  line.add("laddr", own_address(server)).add("fd", id + 7).add("name", session.name);
   line.add("age", (now - session.opened) / kSecond).add("idle", (now - session.active) / kSecond);
   line.add("flags", flags_of(session)).add("db", session.database);
-  line.add("sub", subscription_count(session, ChannelKind::channel));
-  line.add("psub", subscription_count(session, ChannelKind::pattern));
-  line.add("ssub", subscription_count(session, ChannelKind::shard));
+  line.add("sub", session.subscriptions(ChannelKind::channel));
+  line.add("psub", session.subscriptions(ChannelKind::pattern));
+  line.add("ssub", session.subscriptions(ChannelKind::shard));
   const std::size_t queued = in_multi && session.extras ? session.extras->queue.size() : 0;
   line.add("multi", in_multi ? static_cast<std::int64_t>(queued) : -1);
   const std::int64_t buffer = now - session.active > kQueryBufferIdleTime

@@ -16,8 +16,7 @@ struct Session;
 // Returns the session's CLIENT LIST line, without a newline.
 std::string describe_client(Instance& server, SessionId session);
 
-// Return the `addr` and `laddr` fields, such as "127.0.0.1:40001".
-std::string client_address(Instance& server, SessionId session);
+// Returns the `laddr` field, such as "127.0.0.1:6379".
 std::string own_address(Instance& server);
 
 // Returns "normal" or "pubsub".

@@ -37,7 +37,7 @@ std::int64_t kill(Execution& run, const Filter& filter) {
   }
   run.server.sessions().each([&](Session& session) {
     const SessionId id = session.id;
-    if (!filter.matches(client_address(run.server, id), own_address(run.server),
+    if (!filter.matches(run.process.host().client_address(id), own_address(run.server),
                         client_type(session), id)) {
       return;
     }

@@ -4,7 +4,6 @@
 #include <utility>
 
 #include "sim/redis/clients/wall_timeout.h"
-#include "sim/redis/server/event_kinds.h"
 #include "sim/redis/server/instance.h"
 
 namespace holdfast::sim::redis {
@@ -12,8 +11,7 @@ namespace holdfast::sim::redis {
 void ClientPause::reset() {
   kind_ = Kind::none;
   held_.clear();
-  timer_ = {};
-  ++generation_;
+  timer_.forget();
 }
 
 void ClientPause::begin(Kind kind, std::int64_t for_ms) {
@@ -27,25 +25,19 @@ void ClientPause::begin(Kind kind, std::int64_t for_ms) {
 
 void ClientPause::arm() {
   if (kind_ == Kind::none) return;
-  Kernel& kernel = process_.kernel();
-  kernel.cancel(timer_);
-  const auto end = server_.data().wall().when(until_, kernel.now());
-  if (end) timer_ = kernel.at(*end, {&ClientPause::on_end, this, generation_, kPauseEnds});
-}
-
-void ClientPause::on_end(void* self, std::uint64_t generation) {
-  auto& pause = *static_cast<ClientPause*>(self);
-  if (generation == pause.generation_ && !pause.process_.busy()) pause.check();
+  timer_.stop();
+  const auto end = server_.data().wall().when(until_, process_.kernel().now());
+  if (end) timer_.arm(*end);
 }
 
 void ClientPause::check() {
-  if (kind_ != Kind::none && server_.data().wall_now() >= until_) end();
+  if (kind_ != Kind::none && !process_.busy() && server_.data().wall_now() >= until_) end();
 }
 
 void ClientPause::end() {
   if (kind_ == Kind::none) return;
   kind_ = Kind::none;
-  process_.kernel().cancel(timer_);
+  timer_.stop();
   server_.data().pause_expiry(false);
   for (const SessionId session : std::exchange(held_, {})) server_.dispatcher().release(session);
   server_.replication().arm_inbox();
@@ -55,7 +47,5 @@ void ClientPause::hold(SessionId session) {
   server_.sessions()[session].blocked = true;
   held_.push_back(session);
 }
-
-void ClientPause::forget(SessionId session) { std::erase(held_, session); }
 
 }  // namespace holdfast::sim::redis

@@ -22,23 +22,21 @@ class ClientPause {
   void begin(Kind kind, std::int64_t for_ms);
   void end();
   void hold(SessionId session);  // Blocks the session until the pause ends.
-  void forget(SessionId session);
+  void forget(SessionId session) { std::erase(held_, session); }
   std::size_t held() const { return held_.size(); }
 
   void clock_changed() { arm(); }
-  void check();  // Ends the pause if its deadline has passed.
+  void check();  // Ends the pause if its deadline has passed, unless the server is busy.
 
  private:
   void arm();
-  static void on_end(void* self, std::uint64_t generation);
 
   Instance& server_;
   ServerProcess& process_;
   Kind kind_ = Kind::none;
   Duration until_{};  // The deadline on the wall clock.
-  EventId timer_;
+  Timer timer_{process_.kernel(), kPauseEnds, [this] { check(); }};
   std::vector<SessionId> held_;  // In the order in which their commands arrived.
-  std::uint64_t generation_ = 0;
 };
 
 }  // namespace holdfast::sim::redis

@@ -5,17 +5,12 @@
 
 namespace holdfast::sim::redis {
 
-void IdleClients::reset() {
-  timer_.forget();
-  ++generation_;
-}
-
 // Like Redis, a full server accepts the connection, sends an error and then closes it.
 void IdleClients::opened(SessionId session) {
   const std::int64_t limit = server_.config().number(Setting::maxclients);
   if (server_.sessions().open_count() > limit) {
     server_.sessions()[session].blocked = true;
-    const std::uint64_t packed = generation_ << 32 | session;
+    const std::uint64_t packed = process_.generation() << 32 | session;
     process_.kernel().after({}, {&IdleClients::on_too_many, this, packed, kTooManyClients});
   }
   schedule_check();
@@ -23,7 +18,7 @@ void IdleClients::opened(SessionId session) {
 
 void IdleClients::on_too_many(void* self, std::uint64_t packed) {
   auto& clients = *static_cast<IdleClients*>(self);
-  if (packed >> 32 != (clients.generation_ & 0xffffffff)) return;
+  if (packed >> 32 != (clients.process_.generation() & 0xffffffff)) return;
   const auto session = static_cast<SessionId>(packed);
   clients.server_.replies().send(session, Reply::error("ERR max number of clients reached"));
   clients.server_.dispatcher().disconnect(session);
@@ -33,16 +28,12 @@ void IdleClients::schedule_check() {
   if (server_.config().number(Setting::timeout) == 0 || server_.sessions().open_count() == 0) {
     return;
   }
-  const SimTime next = process_.next_cron_tick(process_.kernel().now());
-  timer_.arm(process_.kernel(), next, {&IdleClients::on_check, this, generation_, kIdleClients});
+  timer_.arm(process_.next_cron_tick(process_.kernel().now()));
 }
 
-void IdleClients::on_check(void* self, std::uint64_t generation) {
-  auto& clients = *static_cast<IdleClients*>(self);
-  if (generation != clients.generation_) return;
-  clients.timer_.fired();
-  if (!clients.process_.busy()) clients.close_idle();
-  clients.schedule_check();
+void IdleClients::on_check() {
+  if (!process_.busy()) close_idle();
+  schedule_check();
 }
 
 // Measures idle time in whole wall clock seconds. Blocked and subscribed clients are exempt.

@@ -12,20 +12,19 @@ class Instance;
 class IdleClients {
  public:
   IdleClients(Instance& server, ServerProcess& process) : server_(server), process_(process) {}
-  void reset();
+  void reset() { timer_.forget(); }
 
   void opened(SessionId session);
   void schedule_check();  // Call this after the configuration or the wall clock changes.
 
  private:
   void close_idle();
-  static void on_check(void* self, std::uint64_t generation);
+  void on_check();
   static void on_too_many(void* self, std::uint64_t session);
 
   Instance& server_;
   ServerProcess& process_;
-  Timer timer_;
-  std::uint64_t generation_ = 0;
+  Timer timer_{process_.kernel(), kIdleClients, [this] { on_check(); }};
 };
 
 }  // namespace holdfast::sim::redis

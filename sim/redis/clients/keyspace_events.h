@@ -15,7 +15,6 @@ class PubSub;
 class KeyspaceEvents {
  public:
   explicit KeyspaceEvents(PubSub& pubsub) : pubsub_(pubsub) {}
-  void reset() { classes_ = 0; }
 
   // Normalizes a notify-keyspace-events value: sorts the letters and uses "A" where possible.
   // Returns nullopt if a letter is invalid.

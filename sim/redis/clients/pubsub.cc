@@ -10,22 +10,12 @@ void PubSub::reset() {
   for (Listeners& each : listeners_) each.clear();
 }
 
-void PubSub::changed(SessionId id) {
-  Session& session = sessions_[id];
-  const bool any = std::any_of(session.extras->channels.begin(), session.extras->channels.end(),
-                               [](const auto& names) { return !names.empty(); });
-  any ? session.modes |= kSubscribed : session.modes &= ~kSubscribed;
-}
-
 void PubSub::subscribe(SessionId id, ChannelKind kind, std::string_view name) {
   auto& own = sessions_[id].ensure_extras().channels[static_cast<std::size_t>(kind)];
   if (std::find(own.begin(), own.end(), name) != own.end()) return;
   own.emplace_back(name);
-  Listeners& all = of(kind);
-  auto it = all.find(name);
-  if (it == all.end()) it = all.emplace(name, std::vector<SessionId>()).first;
-  it->second.push_back(id);
-  changed(id);
+  of(kind)[own.back()].push_back(id);
+  sessions_[id].modes |= kSubscribed;
 }
 
 void PubSub::unsubscribe(SessionId id, ChannelKind kind, std::string_view name) {
@@ -36,7 +26,9 @@ void PubSub::unsubscribe(SessionId id, ChannelKind kind, std::string_view name) 
   std::erase(it->second, id);
   if (it->second.empty()) of(kind).erase(it);
   own.erase(mine);
-  changed(id);
+  if (count(id, ChannelKind::channel) + count(id, ChannelKind::shard) == 0) {
+    sessions_[id].modes &= ~kSubscribed;
+  }
 }
 
 void PubSub::forget(SessionId id) {
@@ -50,26 +42,12 @@ void PubSub::forget(SessionId id) {
 
 std::int64_t PubSub::count(SessionId id, ChannelKind kind) const {
   const Session& session = sessions_[id];
-  if (!session.extras) return 0;
-  const auto size = [&session](ChannelKind of_kind) {
-    return session.extras->channels[static_cast<std::size_t>(of_kind)].size();
-  };
-  const std::size_t count = kind == ChannelKind::shard
-                                ? size(ChannelKind::shard)
-                                : size(ChannelKind::channel) + size(ChannelKind::pattern);
-  return static_cast<std::int64_t>(count);
+  if (kind == ChannelKind::shard) return session.subscriptions(kind);
+  return session.subscriptions(ChannelKind::channel) + session.subscriptions(ChannelKind::pattern);
 }
 
 std::int64_t PubSub::publish(std::string_view channel, std::string_view message) {
-  std::int64_t receivers = 0;
-  const Listeners& channels = of(ChannelKind::channel);
-  if (const auto it = channels.find(channel); it != channels.end()) {
-    for (const SessionId session : it->second) {
-      replies_.push(
-          session, make_push({Reply::bulk("message"), Reply::bulk(channel), Reply::bulk(message)}));
-      ++receivers;
-    }
-  }
+  std::int64_t receivers = deliver(ChannelKind::channel, channel, message);
   for (const auto& [pattern, sessions] : of(ChannelKind::pattern)) {
     if (!matches_glob(pattern, channel)) continue;
     for (const SessionId session : sessions) {
@@ -82,12 +60,16 @@ std::int64_t PubSub::publish(std::string_view channel, std::string_view message)
 }
 
 std::int64_t PubSub::publish_to_shard(std::string_view channel, std::string_view message) {
-  const Listeners& shards = of(ChannelKind::shard);
-  const auto it = shards.find(channel);
-  if (it == shards.end()) return 0;
+  return deliver(ChannelKind::shard, channel, message);
+}
+
+// Sends a message to the subscribers of exactly this channel, and returns their number.
+std::int64_t PubSub::deliver(ChannelKind kind, std::string_view channel, std::string_view message) {
+  const auto it = of(kind).find(channel);
+  if (it == of(kind).end()) return 0;
+  const Reply type = Reply::bulk(kind == ChannelKind::shard ? "smessage" : "message");
   for (const SessionId session : it->second) {
-    replies_.push(session,
-                  make_push({Reply::bulk("smessage"), Reply::bulk(channel), Reply::bulk(message)}));
+    replies_.push(session, make_push({type, Reply::bulk(channel), Reply::bulk(message)}));
   }
   return static_cast<std::int64_t>(it->second.size());
 }

@@ -35,7 +35,7 @@ class PubSub {
  private:
   Listeners& of(ChannelKind kind) { return listeners_[static_cast<std::size_t>(kind)]; }
   const Listeners& of(ChannelKind kind) const { return listeners_[static_cast<std::size_t>(kind)]; }
-  void changed(SessionId session);
+  std::int64_t deliver(ChannelKind kind, std::string_view channel, std::string_view message);
 
   Sessions& sessions_;
   Replies& replies_;
@@ -44,10 +44,7 @@ class PubSub {
 
 // Builds a push reply, as used for pub/sub messages and tracking invalidations.
 inline Reply make_push(std::vector<Reply> parts) {
-  Reply message;
-  message.type = Reply::Type::push;
-  message.elements = std::move(parts);
-  return message;
+  return {.type = Reply::Type::push, .elements = std::move(parts)};
 }
 
 }  // namespace holdfast::sim::redis

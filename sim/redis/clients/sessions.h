@@ -5,6 +5,7 @@
 #include <array>
 #include <cstddef>
 #include <cstdint>
+#include <deque>
 #include <limits>
 #include <memory>
 #include <string>
@@ -107,6 +108,9 @@ struct Session {
     if (!extras) extras = std::make_unique<SessionExtras>();
     return *extras;
   }
+  std::int64_t subscriptions(ChannelKind kind) const {
+    return extras ? std::ssize(extras->channels[static_cast<std::size_t>(kind)]) : 0;
+  }
   bool is(std::uint32_t mode) const { return (modes & mode) != 0; }
 };
 
@@ -198,21 +202,16 @@ class Sessions {
 
   // Appends a command to the queue that all sessions share while the server is busy.
   void queue(Arrival arrival) { arrivals_.push_back(std::move(arrival)); }
-  bool has_arrivals() const { return next_ < arrivals_.size(); }
-  std::size_t arrivals() const { return arrivals_.size() - next_; }
+  bool has_arrivals() const { return !arrivals_.empty(); }
+  std::size_t arrivals() const { return arrivals_.size(); }
   Arrival take_arrival() {
-    Arrival arrival = std::move(arrivals_[next_++]);
-    if (next_ == arrivals_.size()) clear_arrivals();
+    Arrival arrival = std::move(arrivals_.front());
+    arrivals_.pop_front();
     return arrival;
   }
-  void clear_arrivals() {
-    arrivals_.clear();
-    next_ = 0;
-  }
+  void clear_arrivals() { arrivals_.clear(); }
   void drop_arrivals_of(SessionId session) {
-    const auto waiting = arrivals_.begin() + static_cast<std::ptrdiff_t>(next_);
-    const auto is_its = [session](const Arrival& one) { return one.session == session; };
-    arrivals_.erase(std::remove_if(waiting, arrivals_.end(), is_its), arrivals_.end());
+    std::erase_if(arrivals_, [session](const Arrival& one) { return one.session == session; });
   }
 
  private:
@@ -220,22 +219,13 @@ class Sessions {
   std::size_t index_of(SessionId id) const {
     const std::size_t guess = static_cast<std::size_t>(id) - 1;
     if (guess < known_.size() && known_[guess]->id == id) return guess;
-    const auto found = std::lower_bound(
-        known_.begin(), known_.end(), id,
-        [](const auto& session, SessionId wanted) { return session->id < wanted; });
+    const auto found = std::ranges::lower_bound(known_, id, {}, &Session::id);
     const bool is_it = found != known_.end() && (*found)->id == id;
     return is_it ? static_cast<std::size_t>(found - known_.begin()) : known_.size();
   }
-  // Clears the last session and moves it to spare_, keeping its buffers allocated.
+  // Clears the last session and moves it to spare_.
   void recycle_last() {
-    Session& session = *known_.back();
-    std::string name = std::move(session.name);
-    std::vector<Arrival> queued_commands = std::move(session.queued_commands);
-    name.clear();
-    queued_commands.clear();
-    session = Session();
-    session.name = std::move(name);
-    session.queued_commands = std::move(queued_commands);
+    *known_.back() = Session();
     spare_.push_back(std::move(known_.back()));
     known_.pop_back();
   }
@@ -248,8 +238,7 @@ class Sessions {
   std::int64_t open_ = 0;
   CurrentCommand current_;
   int batch_depth_ = 0;
-  std::vector<Arrival> arrivals_;
-  std::size_t next_ = 0;
+  std::deque<Arrival> arrivals_;
 };
 
 }  // namespace holdfast::sim::redis

@@ -3,6 +3,7 @@
 
 #include <chrono>
 #include <cstdint>
+#include <optional>
 #include <vector>
 
 #include "sim/core/node.h"
@@ -10,15 +11,17 @@
 
 namespace holdfast::sim::redis {
 
-// Returns true for 0, and for timeouts that would overflow Duration (over 200 years).
-inline bool is_infinite_timeout(std::int64_t timeout_ms) {
-  return timeout_ms <= 0 || timeout_ms >= 7'000'000'000'000;
-}
-
 // Returns the wall clock reading at which the timeout fires.
 inline Duration timeout_deadline(Duration wall_now, std::int64_t timeout_ms) {
   const auto now = std::chrono::floor<std::chrono::milliseconds>(wall_now);
   return now + std::chrono::milliseconds(timeout_ms + 1);
+}
+
+// Returns the deadline of a blocking command. There is none for 0, or for a timeout that would
+// overflow Duration (over 200 years).
+inline std::optional<Duration> blocking_deadline(Duration wall_now, std::int64_t timeout_ms) {
+  if (timeout_ms <= 0 || timeout_ms >= 7'000'000'000'000) return std::nullopt;
+  return timeout_deadline(wall_now, timeout_ms);
 }
 
 // A blocked client whose timeout expired at wall clock time `end`.

@@ -1,6 +1,7 @@
 #include "sim/redis/clients/watches.h"
 
 #include <algorithm>
+#include <utility>
 
 namespace holdfast::sim::redis {
 
@@ -18,14 +19,8 @@ void Watches::add(SessionId id, KeyView key) {
   Session& session = sessions_[id];
   std::vector<WatchedKey>& watched = session.ensure_extras().watched;
   if (find(watched, key) != nullptr) return;
-  const Entry* entry = data_.databases()[key.database].find(key.name);
-  const bool dead = entry != nullptr && entry->present() && data_.is_expired(*entry);
-  watched.push_back({{key.database, std::string(key.name)}, dead});
-  auto it = watchers_.find(key);
-  if (it == watchers_.end()) {
-    it = watchers_.emplace(watched.back().key, std::vector<SessionId>()).first;
-  }
-  it->second.push_back(id);
+  watched.push_back({{key.database, std::string(key.name)}, is_expired(key)});
+  watchers_[watched.back().key].push_back(id);
 }
 
 void Watches::forget(SessionId id) {
@@ -42,59 +37,39 @@ void Watches::forget(SessionId id) {
 bool Watches::has_expired(SessionId id) const {
   const Session& session = sessions_[id];
   if (!session.extras) return false;
-  const Databases& all = data_.databases();
-  return std::any_of(session.extras->watched.begin(), session.extras->watched.end(),
-                     [&](const WatchedKey& watched) {
-                       if (watched.was_expired) return false;
-                       const Entry* entry = all[watched.key.database].find(watched.key.name);
-                       return entry != nullptr && entry->present() && data_.is_expired(*entry);
-                     });
+  return std::ranges::any_of(session.extras->watched, [this](const WatchedKey& watched) {
+    return !watched.was_expired && is_expired(watched.key);
+  });
 }
 
-bool Watches::exists(KeyView key) const {
+bool Watches::is_expired(KeyView key) const {
   const Entry* entry = data_.databases()[key.database].find(key.name);
-  return entry != nullptr && entry->present();
+  return entry != nullptr && entry->present() && data_.is_expired(*entry);
 }
 
-// Aborts the transaction of each watching session for which `changed` returns true.
-template <class Changed>
-void Watches::touch(const std::vector<SessionId>& watching, KeyView key, Changed changed) {
+// Aborts the transactions that watch `key`. Removing a key that was expired at WATCH is no change.
+void Watches::touch(KeyView key, bool is_removed) {
+  const auto it = watchers_.find(key);
+  if (it == watchers_.end()) return;
+
   // Iterate over a copy, because forget() modifies the list.
-  for (const SessionId id : std::vector<SessionId>(watching)) {
+  for (const SessionId id : std::vector<SessionId>(it->second)) {
     Session& session = sessions_[id];
     WatchedKey* watched = find(session.extras->watched, key);
-    if (!changed(*watched)) continue;
+    if (is_removed && std::exchange(watched->was_expired, false)) continue;
     session.modes |= kDirtyCas;
     forget(id);
   }
 }
 
-void Watches::key_modified(const Entry& entry) {
-  const KeyView key(entry.database, entry.name);
-  const auto it = watchers_.find(key);
-  if (it == watchers_.end()) return;
-  touch(it->second, key, [&entry](WatchedKey& watched) {
-    const bool removed_expired = watched.was_expired && !entry.present();
-    if (removed_expired) watched.was_expired = false;
-    return !removed_expired;
-  });
-}
-
 void Watches::before_flush(int database) {
   std::vector<KeyName> keys;
   for (const auto& [key, watching] : watchers_) {
-    const bool concerned = database == kAllDatabases || key.database == database;
-    if (concerned && exists(key)) keys.push_back(key);
+    if (database != kAllDatabases && key.database != database) continue;
+    const Entry* entry = data_.databases()[key.database].find(key.name);
+    if (entry != nullptr && entry->present()) keys.push_back(key);
   }
-  for (const KeyName& key : keys) {
-    const auto it = watchers_.find(KeyView(key));
-    if (it == watchers_.end()) continue;
-    touch(it->second, key, [](WatchedKey& watched) {
-      const bool was_expired = watched.was_expired;
-      watched.was_expired = false;
-      return !was_expired;
-    });
-  }
+  for (const KeyName& key : keys) touch(key, true);
 }
 
 }  // namespace holdfast::sim::redis

@@ -19,13 +19,12 @@ class Watches {
   void forget(SessionId session);             // Unwatches all keys of the session.
   bool has_expired(SessionId session) const;  // Returns true if a key has expired since WATCH.
 
-  void key_modified(const Entry& entry);
+  void key_modified(const Entry& entry) { touch({entry.database, entry.name}, !entry.present()); }
   void before_flush(int database);
 
  private:
-  template <class Changed>
-  void touch(const std::vector<SessionId>& watching, KeyView key, Changed changed);
-  bool exists(KeyView key) const;
+  void touch(KeyView key, bool is_removed);
+  bool is_expired(KeyView key) const;
 
   Sessions& sessions_;
   const Dataset& data_;

@@ -1,8 +1,8 @@
-// Cluster bus messages. They are encoded as space-separated numbers, not in Redis's binary format.
+// Cluster bus messages. Only simulated nodes exchange them, so they are encoded as the bytes of
+// their fields, not in Redis's format.
 #pragma once
 
 #include <cstdint>
-#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -10,6 +10,9 @@
 #include "sim/redis/cluster/layout.h"
 
 namespace holdfast::sim::redis {
+
+// The command name that carries bus messages. The server accepts it only from other nodes.
+inline constexpr std::string_view kBusCommand = "\001bus";
 
 enum class BusKind : std::uint8_t {
   ping,
@@ -31,7 +34,7 @@ struct Gossip {
   std::int64_t pong_s = 0;  // The time of the last PONG, in seconds on the sender's wall clock.
 };
 
-struct BusMessage {
+struct BusHeader {
   BusKind kind = BusKind::ping;
   MemberId sender = kNoMember;
   std::uint64_t epoch = 0;
@@ -41,13 +44,15 @@ struct BusMessage {
   bool is_paused = false;          // The sender has paused writes for a manual failover.
   bool is_forced = false;          // Requests a vote even though the master has not failed.
   MemberId about = kNoMember;
+};
+
+struct BusMessage : BusHeader {
   std::vector<SlotRange> slots = {};
   std::vector<Gossip> gossip = {};
   std::string channel = {}, text = {};  // The payload of a forwarded PUBLISH.
 
-  bool is_publish() const { return kind >= BusKind::publish; }
   std::string serialize() const;
-  static std::optional<BusMessage> read(std::string_view text);
+  static BusMessage deserialize(std::string_view bytes);  // Takes a result of serialize().
 };
 
 }  // namespace holdfast::sim::redis

@@ -36,7 +36,9 @@ void Cluster::reset(const ClusterLayout& layout) {
   sent_ = received_ = 0;
   links_.clear();
   for (std::size_t i = 0; i < map_.size(); ++i) {
-    links_.push_back(std::make_unique<BusLink>(*this, static_cast<MemberId>(i)));
+    const auto id = static_cast<MemberId>(i);
+    const auto handler = [this, id](const Response& response) { handle_response(id, response); };
+    links_.push_back(std::make_unique<NodeConnection>(process_, handler));
   }
   timer_.forget();
   begin();
@@ -45,16 +47,14 @@ void Cluster::reset(const ClusterLayout& layout) {
 
 // Starts the timer at a random phase, because real nodes do not start at the same instant.
 void Cluster::begin() {
-  ++generation_;
   ticks_ = 0;
   to_do_ = 0;
   tick_is_due_ = false;
-  arm(kMaxStartDelay * draw_ms(1000) / 1000);
+  timer_.arm(process_.kernel().now() + kMaxStartDelay * draw_ms(1000) / 1000);
 }
 
 void Cluster::crash() {
-  ++generation_;
-  timer_.stop(process_.kernel());
+  timer_.stop();
   for (const auto& link : links_) link->close();
   if (manual_.replica != kNoMember) {
     process_.observer().refuses_writes(process_.options().node, false);

@@ -10,11 +10,11 @@
 #include <vector>
 
 #include "sim/core/random.h"
-#include "sim/redis/cluster/bus_link.h"
 #include "sim/redis/cluster/bus_message.h"
 #include "sim/redis/cluster/cluster_map.h"
 #include "sim/redis/commands/command.h"
-#include "sim/redis/server/timer.h"
+#include "sim/redis/server/node_connection.h"
+#include "sim/redis/server/server_process.h"
 
 namespace holdfast::sim::redis {
 
@@ -63,16 +63,14 @@ class Cluster {
   void publish(std::string_view channel, std::string_view text, bool to_shard);
   // Processes a command from another node. Returns false if it is not a bus message.
   bool handle_bus_request(SessionId session, const Command& command);
-  void receive(std::string_view text, bool is_reply);
-  void link_is_up(MemberId to);
-  bool is_linked(MemberId to) const;
+  bool is_linked(MemberId to) const { return links_[to]->is_up(); }
   std::uint64_t messages_sent() const { return sent_; }
   std::uint64_t messages_received() const { return received_; }
 
  private:
   struct RouteRequest;
   enum class Route : std::uint8_t;
-  Route route(const RouteRequest& votes_requested, MemberId& where, Slot& slot);
+  Route route(const RouteRequest& request, MemberId& where, Slot& slot);
   bool script_crosses_slots(Slot slot);
 
   std::int64_t timeout_ms() const;  // cluster-node-timeout
@@ -83,10 +81,10 @@ class Cluster {
   void begin();
 
   // -- clusterCron (heartbeat.cc)
-  void arm(Duration delay);
-  static void on_tick(void* self, std::uint64_t generation);
+  void on_tick();
   void tick();
   void reconnect(MemberId to);
+  void handle_response(MemberId from, const Response& response);
   void ping_one_at_random();
   bool check_member(MemberId id);  // Returns true if the member has just entered PFAIL.
   void before_sleep();
@@ -99,6 +97,7 @@ class Cluster {
   void broadcast(const BusMessage& message);
   void ping(MemberId to);
   void add_gossip(BusMessage& message);
+  void receive(const BusMessage& message, bool is_reply);
   void process_message(const BusMessage& message, bool is_reply);
   void process_heartbeat(const BusMessage& message, bool is_reply);
   void process_update(const BusMessage& message);
@@ -114,7 +113,6 @@ class Cluster {
   void process_pong(MemberId id);
   void update_failure_report(ClusterMember& member, MemberId by, bool failing);
   void mark_down_if_agreed(MemberId id);
-  void process_failure(const BusMessage& message);
   void mark_down(MemberId id);
 
   // -- Failover (election.cc)
@@ -128,7 +126,6 @@ class Cluster {
   void take_over();
   void pause_writes_for(MemberId replica);
   void step_manual_failover();
-  void check_manual_failover();
   void end_manual_failover();
 
   struct Election {
@@ -158,13 +155,12 @@ class Cluster {
   std::int64_t connected_ms_ = 0;  // When the replication link was last seen up.
   Random random_;
   std::uint32_t ticks_ = 0;
-  Timer timer_;
+  Timer timer_{process_.kernel(), kClusterTick, [this] { on_tick(); }};
   bool tick_is_due_ = false;  // A tick was missed while the server was busy.
-  std::uint64_t generation_ = 0;
   std::uint32_t to_do_ = 0;
   Election election_;
   ManualFailover manual_;
-  std::vector<std::unique_ptr<BusLink>> links_;  // Indexed by member id.
+  std::vector<std::unique_ptr<NodeConnection>> links_;  // Indexed by member id.
   std::uint64_t sent_ = 0;
   std::uint64_t received_ = 0;
 };

@@ -34,8 +34,7 @@ std::vector<OwnedRange> owned_ranges(const ClusterMap& map) {
   map.each_known([&](MemberId id) {
     for (const SlotRange& range : map.ranges(id)) all.push_back({range, id});
   });
-  std::sort(all.begin(), all.end(),
-            [](const OwnedRange& a, const OwnedRange& b) { return a.slots.first < b.slots.first; });
+  std::ranges::sort(all, {}, [](const OwnedRange& range) { return range.slots.first; });
   return all;
 }
 
@@ -51,8 +50,7 @@ Reply address_of(const Cluster& cluster, MemberId id) {
   std::vector<Reply> fields = {Reply::bulk(member.host), Reply::number(member.port),
                                Reply::bulk(member.id)};
   if (!cluster.process().version().legacy_error_texts) {
-    fields.emplace_back();
-    fields.back().type = Reply::Type::map;
+    fields.push_back({.type = Reply::Type::map});
   }
   return Reply::array(std::move(fields));
 }
@@ -61,8 +59,7 @@ Reply describe_shard_node(const Cluster& cluster, MemberId id) {
   const ClusterMember& member = cluster.map()[id];
   const std::int64_t offset =
       id == cluster.map().self() ? cluster.server().replication().offset() : member.offset;
-  Reply node;
-  node.type = Reply::Type::map;
+  Reply node{.type = Reply::Type::map};
   const auto add = [&node](std::string_view name, Reply value) {
     node.elements.push_back(Reply::bulk(name));
     node.elements.push_back(std::move(value));
@@ -135,8 +132,7 @@ Reply describe_shards(Cluster& cluster) {
     Reply nodes = Reply::array({describe_shard_node(cluster, master)});
     each_replica(map, master,
                  [&](MemberId id) { nodes.elements.push_back(describe_shard_node(cluster, id)); });
-    Reply shard;
-    shard.type = Reply::Type::map;
+    Reply shard{.type = Reply::Type::map};
     shard.elements = {Reply::bulk("slots"), std::move(slots), Reply::bulk("nodes"),
                       std::move(nodes)};
     all.elements.push_back(std::move(shard));

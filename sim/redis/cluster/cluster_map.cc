@@ -14,7 +14,7 @@ constexpr std::uint32_t kMemberIds = 0x20000;  // Keeps node ids distinct from r
 
 void ClusterMap::reset(const ClusterLayout& layout, history::NodeId own_node) {
   members_.assign(layout.nodes.size(), ClusterMember());
-  ranges_.assign(layout.nodes.size(), Ranges());
+  ranges_.assign(layout.nodes.size(), std::nullopt);
   owners_.fill(kNoMember);
   clear_migrations();
   epoch = vote_epoch = 0;
@@ -55,9 +55,9 @@ void ClusterMap::assign(Slot slot, MemberId to) {
 }
 
 const std::vector<SlotRange>& ClusterMap::ranges(MemberId of) const {
-  std::vector<SlotRange>& found = ranges_[of].all;
-  if (std::exchange(ranges_[of].is_known, true)) return found;
-  found.clear();
+  if (ranges_[of]) return *ranges_[of];
+
+  std::vector<SlotRange>& found = ranges_[of].emplace();
   if (members_[of].slots == 0) return found;
   for (std::size_t slot = 0; slot < kSlots; ++slot) {
     if (owners_[slot] != of) continue;
@@ -69,7 +69,6 @@ const std::vector<SlotRange>& ClusterMap::ranges(MemberId of) const {
 }
 
 MemberId ClusterMap::find(const Migrations& migrations, Slot slot) {
-  if (migrations.empty()) return kNoMember;
   const auto found = migrations.find(slot);
   return found == migrations.end() ? kNoMember : found->second;
 }
@@ -84,13 +83,9 @@ void ClusterMap::clear_migrations() {
   importing_.clear();
 }
 
-void ClusterMap::make_master(MemberId id) { members_[id].master = kNoMember; }
-
 void ClusterMap::make_replica(MemberId id, MemberId of) {
   if (members_[id].slots > 0) {
-    for (MemberId& owner : owners_) {
-      if (owner == id) owner = kNoMember;
-    }
+    std::ranges::replace(owners_, id, kNoMember);
     members_[id].slots = 0;
     invalidate_ranges(id);
   }

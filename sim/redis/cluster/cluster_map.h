@@ -4,6 +4,7 @@
 #include <array>
 #include <cstdint>
 #include <map>
+#include <optional>
 #include <string>
 #include <utility>
 #include <vector>
@@ -36,6 +37,7 @@ struct ClusterMember {
 
   std::int64_t ping_sent_ms = 0;  // When the pending PING was sent, or 0 if none is pending.
   std::int64_t pong_ms = 0;
+  std::int64_t link_opened_ms = 0;
   std::int64_t data_received_ms = 0;
 
   bool is_master() const { return master == kNoMember; }
@@ -77,7 +79,7 @@ class ClusterMap {
   const Migrations& importing() const { return importing_; }
   void clear_migrations();
 
-  void make_master(MemberId id);
+  void make_master(MemberId id) { members_[id].master = kNoMember; }
   void make_replica(MemberId id, MemberId of);  // Also unassigns the slots of `id`.
   std::size_t masters_with_slots() const;
 
@@ -88,16 +90,13 @@ class ClusterMap {
   static MemberId find(const Migrations& migrations, Slot slot);
   static void set(Migrations& migrations, Slot slot, MemberId member);
   void invalidate_ranges(MemberId of) {
-    if (of != kNoMember) ranges_[of].is_known = false;
+    if (of != kNoMember) ranges_[of].reset();
   }
 
   MemberId self_ = 0;
   std::vector<ClusterMember> members_;
-  struct Ranges {
-    bool is_known = false;
-    std::vector<SlotRange> all = {};
-  };
-  mutable std::vector<Ranges> ranges_;  // A cache for ranges(), indexed by member id.
+  // A cache for ranges(), indexed by member id.
+  mutable std::vector<std::optional<std::vector<SlotRange>>> ranges_;
   std::array<MemberId, kSlots> owners_{};
   Migrations migrating_;
   Migrations importing_;

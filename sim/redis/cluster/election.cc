@@ -169,10 +169,6 @@ void Cluster::step_manual_failover() {
   }
 }
 
-void Cluster::check_manual_failover() {
-  if (manual_.end_ms != 0 && manual_.end_ms < now_ms()) end_manual_failover();
-}
-
 void Cluster::end_manual_failover() {
   if (manual_.replica != kNoMember) {
     process_.observer().refuses_writes(process_.options().node, false);

@@ -3,7 +3,6 @@
 #include <utility>
 
 #include "sim/redis/cluster/cluster.h"
-#include "sim/redis/server/event_kinds.h"
 #include "sim/redis/server/instance.h"
 
 namespace holdfast::sim::redis {
@@ -19,31 +18,20 @@ constexpr std::int64_t kUndoAfter = 2;  // Node timeouts before an unreplaced ma
 
 }  // namespace
 
-void Cluster::arm(Duration delay) {
-  Kernel& kernel = process_.kernel();
-  timer_.arm(kernel, kernel.now() + delay, {&Cluster::on_tick, this, generation_, kClusterTick});
-}
-
-void Cluster::on_tick(void* self, std::uint64_t generation) {
-  auto& cluster = *static_cast<Cluster*>(self);
-  if (generation != cluster.generation_) return;
-  cluster.timer_.fired();
-  if (cluster.process_.busy()) {
-    cluster.tick_is_due_ = true;
-    return;
-  }
-  cluster.tick();
+void Cluster::on_tick() {
+  tick_is_due_ = process_.busy();
+  if (!tick_is_due_) tick();
 }
 
 void Cluster::tick() {
   tick_is_due_ = false;
-  arm(kClusterCronInterval);
+  timer_.arm(process_.kernel().now() + kClusterCronInterval);
   if (process_.host().network() == nullptr) return;
   map_.each_known([this](MemberId id) { reconnect(id); });
   if (ticks_++ % kTicksPerSecond == 0) ping_one_at_random();
   bool newly_pfail = false;
   map_.each_known([&](MemberId id) { newly_pfail = check_member(id) || newly_pfail; });
-  check_manual_failover();
+  if (manual_failover_active() && manual_.end_ms < now_ms()) end_manual_failover();
   if (server_.replication().connected()) connected_ms_ = now_ms();
   if (!map_.own().is_master()) {
     step_manual_failover();
@@ -54,16 +42,20 @@ void Cluster::tick() {
 }
 
 void Cluster::reconnect(MemberId to) {
-  if (to != map_.self() && !links_[to]->is_open()) links_[to]->open();
+  if (to == map_.self() || links_[to]->is_open()) return;
+  map_[to].link_opened_ms = now_ms();
+  links_[to]->open(map_[to].node);
 }
 
-bool Cluster::is_linked(MemberId to) const { return links_[to]->is_up(); }
-
-// Pings after a reconnect. A pending PING keeps its original time, so the timeout does not restart.
-void Cluster::link_is_up(MemberId to) {
-  const std::int64_t before = map_[to].ping_sent_ms;
-  ping(to);
-  if (before != 0) map_[to].ping_sent_ms = before;
+void Cluster::handle_response(MemberId from, const Response& response) {
+  if (response.kind == Response::Kind::accepted) {
+    // A pending PING keeps its original time, so that reconnecting does not restart the timeout.
+    const std::int64_t before = map_[from].ping_sent_ms;
+    ping(from);
+    if (before != 0) map_[from].ping_sent_ms = before;
+  } else if (response.kind == Response::Kind::reply && !response.reply.is_error()) {
+    receive(BusMessage::deserialize(response.reply.text), true);
+  }
 }
 
 void Cluster::ping_one_at_random() {
@@ -80,14 +72,14 @@ void Cluster::ping_one_at_random() {
 bool Cluster::check_member(MemberId id) {
   if (id == map_.self()) return false;
   ClusterMember& member = map_[id];
-  BusLink& link = *links_[id];
+  NodeConnection& link = *links_[id];
   const std::int64_t now = now_ms();
   const std::int64_t half = timeout_ms() / 2;
   const std::int64_t ping_delay = now - member.ping_sent_ms;
   const std::int64_t data_delay = now - member.data_received_ms;
   const bool waits = member.ping_sent_ms != 0;
   // Reconnect after half the timeout, in case only the connection has failed.
-  if (link.is_open() && now - link.opened_ms() > timeout_ms() && waits && ping_delay > half &&
+  if (link.is_open() && now - member.link_opened_ms > timeout_ms() && waits && ping_delay > half &&
       data_delay > half) {
     link.close();
   }
@@ -155,12 +147,6 @@ void Cluster::mark_down(MemberId id) {
   member.down = true;
   member.down_since_ms = now_ms();
   to_do_ |= kUpdateState;
-}
-
-void Cluster::process_failure(const BusMessage& message) {
-  const bool is_new =
-      message.about < map_.size() && message.about != map_.self() && !map_[message.about].down;
-  if (is_new) mark_down(message.about);
 }
 
 }  // namespace holdfast::sim::redis

@@ -26,7 +26,7 @@ BusMessage Cluster::message(BusKind kind) const {
 void Cluster::send(MemberId to, const BusMessage& message) {
   if (to == map_.self() || !links_[to]->is_open()) return;
   ++sent_;
-  links_[to]->send(message.serialize());
+  links_[to]->send(Command{kBusCommand, message.serialize()});
 }
 
 void Cluster::broadcast(const BusMessage& message) {
@@ -79,24 +79,21 @@ void Cluster::add_gossip(BusMessage& message) {
 bool Cluster::handle_bus_request(SessionId session, const Command& command) {
   if (command[0] != kBusCommand || command.size() != 2) return false;
   if (!is_node_actor(server_.sessions()[session].client)) return false;
-  const auto message = BusMessage::read(command[1]);
-  if (!message) return true;
-  if (message->kind == BusKind::ping) {
+  const BusMessage message = BusMessage::deserialize(command[1]);
+  if (message.kind == BusKind::ping) {
     BusMessage pong = this->message(BusKind::pong);
     add_gossip(pong);
     ++sent_;
     server_.replies().send(session, Reply::bulk(pong.serialize()));
   }
-  receive(command[1], false);
+  receive(message, false);
   return true;
 }
 
-void Cluster::receive(std::string_view text, bool is_reply) {
-  const auto message = BusMessage::read(text);
-  if (!message || message->sender >= map_.size() || message->sender == map_.self()) return;
-  if (!map_[message->sender].known) return;
+void Cluster::receive(const BusMessage& message, bool is_reply) {
+  if (message.sender == map_.self() || !map_[message.sender].known) return;
   ++received_;
-  process_message(*message, is_reply);
+  process_message(message, is_reply);
   before_sleep();
 }
 
@@ -121,7 +118,8 @@ void Cluster::process_message(const BusMessage& message, bool is_reply) {
     case BusKind::pong:
       return process_heartbeat(message, is_reply);
     case BusKind::failed:
-      return process_failure(message);
+      if (message.about != map_.self() && !map_[message.about].down) mark_down(message.about);
+      return;
     case BusKind::vote_request:
       return consider_vote(message);
     case BusKind::vote:
@@ -222,7 +220,6 @@ void Cluster::send_update_if_stale(const BusMessage& message) {
 }
 
 void Cluster::process_update(const BusMessage& message) {
-  if (message.about >= map_.size()) return;
   ClusterMember& owner = map_[message.about];
   if (owner.config_epoch >= message.config_epoch) return;
   if (!owner.is_master()) map_.make_master(message.about);
@@ -242,7 +239,6 @@ void Cluster::process_gossip(const BusMessage& message) {
   const bool from_master = map_[message.sender].is_master();
   const std::int64_t now = now_ms();
   for (const Gossip& entry : message.gossip) {
-    if (entry.about >= map_.size()) continue;
     if (!map_[entry.about].known && !entry.pfail && !entry.down) meet(entry.about);
     if (!map_[entry.about].known) continue;
     ClusterMember& member = map_[entry.about];

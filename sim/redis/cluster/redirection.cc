@@ -1,4 +1,5 @@
 // Decides which node must run a command. The checks follow Redis's getNodeByQuery().
+#include <algorithm>
 #include <array>
 #include <utility>
 
@@ -62,10 +63,8 @@ bool is_present(Dataset& data, std::string_view key) {
 }  // namespace
 
 bool is_redirection(std::string_view error) {
-  for (const std::string_view code : kCodes) {
-    if (error.starts_with(code)) return true;
-  }
-  return false;
+  return std::ranges::any_of(kCodes,
+                             [&](std::string_view code) { return error.starts_with(code); });
 }
 
 Cluster::Route Cluster::route(const RouteRequest& request, MemberId& where, Slot& slot) {

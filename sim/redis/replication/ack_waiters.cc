@@ -12,7 +12,6 @@ void AckWaiters::reset() {
   waiters_.clear();
   needs_getack_ = false;
   cron_.forget();
-  ++generation_;
 }
 
 bool AckWaiters::is_met(const Condition& condition) {
@@ -37,8 +36,7 @@ Reply AckWaiters::conclude(const Condition& condition) {
 }
 
 void AckWaiters::add(SessionId session, const Condition& condition, std::int64_t timeout_ms) {
-  Waiter waiter{session, condition, {}, !is_infinite_timeout(timeout_ms), {}};
-  if (waiter.timed) waiter.until = timeout_deadline(server_.data().wall_now(), timeout_ms);
+  Waiter waiter{session, condition, blocking_deadline(server_.data().wall_now(), timeout_ms), {}};
   arm(waiter);
   waiters_.push_back(waiter);
   server_.sessions()[session].blocked = true;
@@ -51,34 +49,28 @@ void AckWaiters::request_acks() {
 }
 
 // Schedules a check at the next cron tick, when the server notices completed background fsyncs.
-void AckWaiters::arm_cron() {
-  Kernel& kernel = process_.kernel();
-  cron_.arm(kernel, process_.next_cron_tick(kernel.now()),
-            {&AckWaiters::on_cron, this, generation_, kWaitEnds});
-}
+void AckWaiters::arm_cron() { cron_.arm(process_.next_cron_tick(process_.kernel().now())); }
 
-void AckWaiters::on_cron(void* self, std::uint64_t generation) {
-  auto& waiting = *static_cast<AckWaiters*>(self);
-  if (generation != waiting.generation_) return;
-  waiting.cron_.fired();
-  if (!waiting.process_.busy()) waiting.check();
+void AckWaiters::on_cron() {
+  if (!process_.busy()) check();
   const auto waits = [](const Waiter& waiter) { return waiter.condition.local_fsync; };
-  if (std::any_of(waiting.waiters_.begin(), waiting.waiters_.end(), waits)) waiting.arm_cron();
+  if (std::any_of(waiters_.begin(), waiters_.end(), waits)) arm_cron();
 }
 
 void AckWaiters::arm(Waiter& waiter) {
-  if (!waiter.timed) return;
+  if (!waiter.until) return;
   Kernel& kernel = process_.kernel();
   kernel.cancel(waiter.timeout);
-  const auto end = server_.data().wall().when(waiter.until, kernel.now());
+  const auto end = server_.data().wall().when(*waiter.until, kernel.now());
   if (end) {
-    waiter.timeout = kernel.at(*end, {&AckWaiters::on_timeout, this, generation_, kWaitEnds});
+    waiter.timeout =
+        kernel.at(*end, {&AckWaiters::on_timeout, this, process_.generation(), kWaitEnds});
   }
 }
 
 void AckWaiters::on_timeout(void* self, std::uint64_t generation) {
   auto& waiting = *static_cast<AckWaiters*>(self);
-  if (generation == waiting.generation_ && !waiting.process_.busy()) {
+  if (generation == waiting.process_.generation() && !waiting.process_.busy()) {
     waiting.server_.dispatcher().end_overdue_waits();
   }
 }
@@ -98,7 +90,7 @@ void AckWaiters::check() {
 
 void AckWaiters::add_overdue(Duration wall, std::vector<OverdueWait>& waits) const {
   for (const Waiter& waiter : waiters_) {
-    if (waiter.timed && wall >= waiter.until) waits.push_back({waiter.until, waiter.session});
+    if (waiter.until && wall >= *waiter.until) waits.push_back({*waiter.until, waiter.session});
   }
 }
 

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <string_view>
 #include <vector>
 
@@ -49,21 +50,20 @@ class AckWaiters {
   struct Waiter {
     SessionId session = 0;
     Condition condition;
-    Duration until{};  // The deadline on the wall clock.
-    bool timed = false;
+    std::optional<Duration> until;  // The deadline on the wall clock.
     EventId timeout;
   };
   void arm(Waiter& waiter);
   static void on_timeout(void* self, std::uint64_t generation);
   void arm_cron();
-  static void on_cron(void* self, std::uint64_t generation);
+  void on_cron();
 
   Instance& server_;
   ServerProcess& process_;
   std::vector<Waiter> waiters_;
   bool needs_getack_ = false;
-  Timer cron_;  // Armed while a client waits for a local fsync.
-  std::uint64_t generation_ = 0;
+  // Armed while a client waits for a local fsync.
+  Timer cron_{process_.kernel(), kWaitEnds, [this] { on_cron(); }};
 };
 
 }  // namespace holdfast::sim::redis

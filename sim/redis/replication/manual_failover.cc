@@ -2,14 +2,13 @@
 
 #include <limits>
 
-#include "sim/redis/server/event_kinds.h"
 #include "sim/redis/server/instance.h"
 
 namespace holdfast::sim::redis {
 
 void ManualFailover::reset() {
   on_ = false;
-  ++generation_;
+  poll_.forget();
 }
 
 void ManualFailover::begin(const Plan& plan) {
@@ -27,17 +26,11 @@ void ManualFailover::abort() {
 
 // Polls every millisecond. Real Redis checks in each iteration of its event loop.
 void ManualFailover::schedule_check() {
-  process_.kernel().after(std::chrono::milliseconds(1),
-                          {&ManualFailover::on_check, this, generation_, kFailoverPoll});
-}
-
-void ManualFailover::on_check(void* self, std::uint64_t generation) {
-  auto& failover = *static_cast<ManualFailover*>(self);
-  if (generation != failover.generation_) return;
-  failover.process_.busy() ? failover.schedule_check() : failover.check();
+  poll_.arm(process_.kernel().now() + std::chrono::milliseconds(1));
 }
 
 void ManualFailover::check() {
+  if (process_.busy()) return schedule_check();
   if (RedisServer* const to = ready()) return swap_roles(*to);
   const bool late = plan_.timeout_ms && server_.data().wall_ms() >= end_ms_;
   if (!late) return schedule_check();

@@ -26,7 +26,6 @@ class ManualFailover {
 
  private:
   void schedule_check();
-  static void on_check(void* self, std::uint64_t generation);
   void check();
   RedisServer* ready() const;
   void swap_roles(RedisServer& to);
@@ -36,7 +35,7 @@ class ManualFailover {
   bool on_ = false;
   Plan plan_;
   std::int64_t end_ms_ = 0;
-  std::uint64_t generation_ = 0;
+  Timer poll_{process_.kernel(), kFailoverPoll, [this] { check(); }};
 };
 
 }  // namespace holdfast::sim::redis

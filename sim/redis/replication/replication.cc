@@ -1,7 +1,8 @@
 #include "sim/redis/replication/replication.h"
 
+#include <utility>
+
 #include "sim/redis/server/instance.h"
-#include "sim/redis/server/random_id.h"
 
 namespace holdfast::sim::redis {
 
@@ -39,7 +40,6 @@ void Replication::clear_volatile_state() {
 void Replication::reset() {
   detach();
   clear_volatile_state();
-  ++generation_;
   ++epoch_;
   ids_ = 0;
   replicas_.clear();
@@ -69,13 +69,12 @@ void Replication::reset() {
 void Replication::catch_up() {
   read_stream();
   arm_ack();
-  accept_pending();
+  for (Replication* replica : std::exchange(pending_syncs_, {})) accept(*replica);
   const std::vector<ReplicaState> replicas = replicas_;
   for (const ReplicaState& state : replicas) state.replica->deliver_acks();
 }
 
 void Replication::crash() {
-  ++generation_;
   const std::vector<Replication*> replicas = configured_;
   for (Replication* replica : replicas) {
     if (replica->link_ != Link::none) replica->lose_link(true);
@@ -83,23 +82,22 @@ void Replication::crash() {
   replicas_.clear();
   pending_syncs_.clear();
   if (master_ != nullptr) lose_link(false);
-  inbox_timer_.stop(process_.kernel());
-  timeout_timer_.stop(process_.kernel());
-  sync_due_.stop(process_.kernel());
-  ping_due_.stop(process_.kernel());
-  min_replicas_timer_.stop(process_.kernel());
+  inbox_timer_.stop();
+  timeout_timer_.stop();
+  sync_due_.stop();
+  ping_due_.stop();
+  min_replicas_timer_.stop();
   report_too_few_replicas(false);
   clear_volatile_state();
 }
 
 void Replication::loaded() {
-  if (link_ != Link::syncing) return restart();
-  link_is_up();
-  read_stream();
-}
+  if (link_ == Link::syncing) {
+    link_is_up();
+    return read_stream();
+  }
 
-// Reconnects to the master and lets the replicas reconnect. A restart always causes a full resync.
-void Replication::restart() {
+  // The server has restarted. It and its replicas reconnect, which always causes a full resync.
   if (master_ != nullptr) connect();
   for (Replication* replica : configured_) replica->connect_later();
 }

@@ -43,7 +43,7 @@ class Replication : public EffectListener {
   void before_pause();
   void after_resume();
   void before_clock_change();
-  void clock_changed();
+  void clock_changed() { schedule_timeout_check(); }
   void crash();
 
   // -- Master side (replication_master.cc)
@@ -113,12 +113,10 @@ class Replication : public EffectListener {
   void clear_volatile_state();
 
   // -- Master side
-  void create_backlog();
   void select(int database);
   void send(const Command& command);
   void start_feeding();
   void accept(Replication& replica);
-  void accept_pending();
   void send_partial_resync(ReplicaState& state);
   void send_full_resync(ReplicaState& state);
   void start_due_syncs();
@@ -132,13 +130,12 @@ class Replication : public EffectListener {
   void count_good(SimTime at);
   void refresh_good();
   void report_too_few_replicas(bool too_few);
-  static void on_min_replicas_check(void* self, std::uint64_t generation);
   void on_acks_stopped(Replication& replica);
   void drop_timed_out_replicas();
   Duration ping_period() const;
   SimTime ping_before(SimTime at) const;
   void arm_ping();
-  static void on_ping_due(void* self, std::uint64_t generation);
+  void on_ping_due();
   void ping();
 
   // -- Timeouts (replication_heartbeat.cc)
@@ -146,7 +143,7 @@ class Replication : public EffectListener {
   SimTime tick_before(SimTime at) const;
   void arm_timeout(const LastContact& since);
   void schedule_timeout_check();
-  static void on_timeout_check(void* self, std::uint64_t generation);
+  void on_timeout_check();
 
   // -- Replica side
   bool sends_heartbeats() const;
@@ -154,10 +151,10 @@ class Replication : public EffectListener {
   void update_master_contact();
   void on_pings_stopped();
   void drop_timed_out_master();
-  void restart();
   void connect();
   void connect_later();
   void refused();
+  Duration draw_delay_to_master();
   void lose_link(bool keep_in_flight);
   void read_stream();
   bool is_postponed(const Message& message);
@@ -170,10 +167,8 @@ class Replication : public EffectListener {
   void arm_ack();
   void link_is_up();
   void leave_master();
-  static void on_stream(void* self, std::uint64_t generation);
-  static void on_ack(void* self, std::uint64_t generation);
-  static void on_ack_due(void* self, std::uint64_t generation);
-  static void on_sync_due(void* self, std::uint64_t generation);
+  void on_ack_due();
+  void on_sync_due();
   static void on_sync(void* self, std::uint64_t epoch);
   static void on_reconnect(void* self, std::uint64_t epoch);
 
@@ -185,7 +180,6 @@ class Replication : public EffectListener {
 
   Instance& server_;
   ServerProcess& process_;
-  std::uint64_t generation_ = 0;
   std::uint32_t ids_ = 0;  // The number of replication ids generated so far.
   Backlog& backlog_;       // The Disk also reads its offset.
   bool has_backlog_ = false;
@@ -201,10 +195,11 @@ class Replication : public EffectListener {
   std::int64_t good_ = 0;
   SimTime good_as_of_{};
   bool too_few_replicas_ = false;  // The state last reported to the observer.
-  Timer min_replicas_timer_;
-  Timer sync_due_;
-  Timer ping_due_;
-  Timer timeout_timer_;  // Checks repl-timeout, in either role.
+  Timer min_replicas_timer_{process_.kernel(), kLacksReplicas, [this] { refuses_writes(); }};
+  Timer sync_due_{process_.kernel(), kSyncDue, [this] { on_sync_due(); }};
+  Timer ping_due_{process_.kernel(), kPingDue, [this] { on_ping_due(); }};
+  // Checks repl-timeout, in either role.
+  Timer timeout_timer_{process_.kernel(), kReplicationTimeout, [this] { on_timeout_check(); }};
 
   Replication* master_ = nullptr;
   Link link_ = Link::none;
@@ -224,9 +219,9 @@ class Replication : public EffectListener {
   std::optional<LastContact> initial_contact_;
   SimTime link_changed_{};  // When the link last came up or went down.
   Inbox inbox_;
-  Timer inbox_timer_;
-  Timer ack_timer_;
-  Timer ack_due_;
+  Timer inbox_timer_{process_.kernel(), kStreamArrives, [this] { read_stream(); }};
+  Timer ack_timer_{process_.kernel(), kAckArrives, [this] { deliver_acks(); }};
+  Timer ack_due_{process_.kernel(), kAckDue, [this] { on_ack_due(); }};
   std::vector<Ack> acks_;  // ACKs in flight to the master.
   std::int64_t ack_sent_ = -1;
   std::int64_t fsync_sent_ = -1;

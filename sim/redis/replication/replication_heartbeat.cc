@@ -6,7 +6,6 @@
 
 #include "sim/redis/cluster/cluster.h"
 #include "sim/redis/replication/replication.h"
-#include "sim/redis/server/event_kinds.h"
 #include "sim/redis/server/instance.h"
 
 namespace holdfast::sim::redis {
@@ -84,15 +83,7 @@ void Replication::report_too_few_replicas(bool too_few) {
     process_.observer().refuses_writes(process_.options().node, too_few);
   }
   if (!too_few) return;
-  min_replicas_timer_.arm(process_.kernel(), tick_before(process_.kernel().now()) + kCronPeriod,
-                          {&Replication::on_min_replicas_check, this, generation_, kLacksReplicas});
-}
-
-void Replication::on_min_replicas_check(void* self, std::uint64_t generation) {
-  auto& replication = *static_cast<Replication*>(self);
-  if (generation != replication.generation_) return;
-  replication.min_replicas_timer_.fired();
-  replication.refuses_writes();
+  min_replicas_timer_.arm(tick_before(process_.kernel().now()) + kCronPeriod);
 }
 
 void Replication::recount() {
@@ -155,16 +146,13 @@ SimTime Replication::ping_before(SimTime at) const {
 // Schedules the next PING to the replicas. Like any command, it advances the replication offset.
 void Replication::arm_ping() {
   const SimTime next = ping_before(process_.kernel().now() + Duration(1)) + ping_period();
-  ping_due_.arm(process_.kernel(), next, {&Replication::on_ping_due, this, generation_, kPingDue});
+  ping_due_.arm(next);
 }
 
-void Replication::on_ping_due(void* self, std::uint64_t generation) {
-  auto& replication = *static_cast<Replication*>(self);
-  if (generation != replication.generation_) return;
-  replication.ping_due_.fired();
-  if (replication.replicas_.empty()) return;
-  replication.ping();
-  replication.arm_ping();
+void Replication::on_ping_due() {
+  if (replicas_.empty()) return;
+  ping();
+  arm_ping();
 }
 
 // Sends a PING, except during a manual failover, when the offset must not move.
@@ -261,13 +249,10 @@ void Replication::before_clock_change() {
   for (ReplicaState& state : replicas_) update_replica_contact(state, process_.kernel().now());
 }
 
-void Replication::clock_changed() { schedule_timeout_check(); }
-
 // Checks repl-timeout at the next cron tick, because a pause or clock jump may have exceeded it.
 void Replication::schedule_timeout_check() {
   if (!process_.running() || (master_ == nullptr && replicas_.empty())) return;
-  timeout_timer_.arm(process_.kernel(), tick_before(process_.kernel().now()) + kCronPeriod,
-                     {&Replication::on_timeout_check, this, generation_, kReplicationTimeout});
+  timeout_timer_.arm(tick_before(process_.kernel().now()) + kCronPeriod);
 }
 
 // Schedules a check for the first cron tick at which repl-timeout has passed since `since`.
@@ -276,19 +261,15 @@ void Replication::arm_timeout(const LastContact& since) {
   const Duration end = std::chrono::seconds(since.second + timeout + 1);
   const auto over = server_.data().wall().when(end, process_.kernel().now());
   if (!over) return;
-  timeout_timer_.arm(process_.kernel(), tick_before(*over - Duration(1)) + kCronPeriod,
-                     {&Replication::on_timeout_check, this, generation_, kReplicationTimeout});
+  timeout_timer_.arm(tick_before(*over - Duration(1)) + kCronPeriod);
 }
 
-void Replication::on_timeout_check(void* self, std::uint64_t generation) {
-  auto& replication = *static_cast<Replication*>(self);
-  if (generation != replication.generation_) return;
-  replication.timeout_timer_.fired();
-  if (replication.process_.paused()) return;  // after_resume() schedules another check.
-  replication.refresh_good();
-  replication.drop_timed_out_master();
-  replication.drop_timed_out_replicas();
-  replication.start_due_syncs();
+void Replication::on_timeout_check() {
+  if (process_.paused()) return;  // after_resume() schedules another check.
+  refresh_good();
+  drop_timed_out_master();
+  drop_timed_out_replicas();
+  start_due_syncs();
 }
 
 }  // namespace holdfast::sim::redis

@@ -4,20 +4,11 @@
 #include <utility>
 
 #include "sim/redis/replication/replication.h"
-#include "sim/redis/server/event_kinds.h"
 #include "sim/redis/server/instance.h"
 #include "sim/redis/server/random_id.h"
 #include "sim/redis/text/integer_text.h"
 
 namespace holdfast::sim::redis {
-
-// Creates the backlog and a new replication id when the first replica connects.
-void Replication::create_backlog() {
-  if (has_backlog_) return;
-  has_backlog_ = true;
-  backlog_.restart(backlog_.offset());
-  change_id();
-}
 
 std::string Replication::reported_replid() const {
   std::string id = replid_;
@@ -77,7 +68,11 @@ Message& Replication::message_to(ReplicaState& state, Message::Kind kind) {
 }
 
 void Replication::start_feeding() {
-  create_backlog();
+  // The first replica creates the backlog and a new replication id.
+  if (!std::exchange(has_backlog_, true)) {
+    backlog_.restart(backlog_.offset());
+    change_id();
+  }
   if (server_.data().is_master()) server_.data().propagation().set_replicas(this);
   server_.data().set_expiry_consumer(ExpiryConsumer::replicas, true);
   arm_ping();
@@ -119,8 +114,7 @@ void Replication::start_due_syncs() {
       diskless ? server_.config().number(Setting::repl_diskless_sync_delay) : 0;
   const bool is_over = wall_second(now) - first->last_contact.second >= delay;
   if (delay > 0 && !(is_over && tick_before(now) == now)) {
-    sync_due_.arm(process_.kernel(), tick_before(now) + std::chrono::seconds(1),
-                  {&Replication::on_sync_due, this, generation_, kSyncDue});
+    sync_due_.arm(tick_before(now) + std::chrono::seconds(1));
     return;
   }
   for (ReplicaState& state : replicas_) {
@@ -130,11 +124,8 @@ void Replication::start_due_syncs() {
   }
 }
 
-void Replication::on_sync_due(void* self, std::uint64_t generation) {
-  auto& replication = *static_cast<Replication*>(self);
-  if (generation != replication.generation_) return;
-  replication.sync_due_.fired();
-  if (!replication.process_.paused()) replication.start_due_syncs();
+void Replication::on_sync_due() {
+  if (!process_.paused()) start_due_syncs();
 }
 
 void Replication::send_partial_resync(ReplicaState& state) {
@@ -155,10 +146,6 @@ void Replication::send_full_resync(ReplicaState& state) {
   selected_ = kAnyDatabase;
 }
 
-void Replication::accept_pending() {
-  for (Replication* replica : std::exchange(pending_syncs_, {})) accept(*replica);
-}
-
 Replication::ReplicaState* Replication::find(const Replication& replica) {
   for (ReplicaState& state : replicas_) {
     if (state.replica == &replica) return &state;
@@ -177,8 +164,7 @@ void Replication::remove_replica(Replication& replica) {
 
 // Disconnects all replicas, so that they reconnect and learn the new replication id.
 void Replication::disconnect_replicas() {
-  std::vector<ReplicaState> replicas;
-  replicas.swap(replicas_);
+  const std::vector<ReplicaState> replicas = std::exchange(replicas_, {});
   server_.data().set_expiry_consumer(ExpiryConsumer::replicas, false);
   recount();
   for (const ReplicaState& state : replicas) {

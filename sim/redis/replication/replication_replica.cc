@@ -13,9 +13,9 @@ namespace holdfast::sim::redis {
 
 void Replication::follow(Replication& master) {
   if (master_ == &master) return;
-  const bool was_master = master_ == nullptr;
-  if (!was_master) leave_master();
-  if (was_master) {
+  if (master_ != nullptr) {
+    leave_master();
+  } else {
     server_.data().propagation().set_replicas(nullptr);  // Also skips the current MULTI's effects.
     server_.dispatcher().disconnect_waiting_clients();
     server_.data().set_master(false);
@@ -59,6 +59,11 @@ void Replication::promote() {
 
 Duration Replication::down_for() const { return process_.kernel().now() - link_changed_; }
 
+Duration Replication::draw_delay_to_master() {
+  return process_.host().replication_delay(process_.options().node,
+                                           master_->process_.options().node);
+}
+
 void Replication::connect() {
   if (!process_.running() || process_.paused() || is_link_broken() ||
       !master_->process_.running()) {
@@ -69,8 +74,7 @@ void Replication::connect() {
   inbox_.clear();
   link_ = Link::syncing;
   Kernel& kernel = process_.kernel();
-  const Duration delay =
-      process_.host().replication_delay(process_.options().node, master_->process_.options().node);
+  const Duration delay = draw_delay_to_master();
   // A replica that was attached before the run began gets every write as a command. A snapshot
   // would turn a relative TTL into an absolute one.
   const bool attached = initial_contact_ && kernel.now() == SimTime{};
@@ -110,12 +114,12 @@ void Replication::lose_link(bool keep_in_flight) {
   link_ = Link::down;
   link_changed_ = process_.kernel().now();
   acks_.clear();
-  ack_due_.stop(process_.kernel());
-  ack_timer_.stop(process_.kernel());
+  ack_due_.stop();
+  ack_timer_.stop();
   inbox_.drop_unsent(process_.kernel().now());
   if (keep_in_flight && !inbox_.empty() && !inbox_.has_handshake()) return;
   inbox_.clear();
-  inbox_timer_.stop(process_.kernel());
+  inbox_timer_.stop();
 }
 
 NodeAddress Replication::announced() const {
@@ -154,16 +158,7 @@ void Replication::set_link_broken(bool broken, const Replication* master) {
 }
 
 void Replication::arm_inbox() {
-  if (inbox_.empty()) return;
-  inbox_timer_.arm(process_.kernel(), inbox_.front().arrival,
-                   {&Replication::on_stream, this, generation_, kStreamArrives});
-}
-
-void Replication::on_stream(void* self, std::uint64_t generation) {
-  auto& replica = *static_cast<Replication*>(self);
-  if (generation != replica.generation_) return;
-  replica.inbox_timer_.fired();
-  replica.read_stream();
+  if (!inbox_.empty()) inbox_timer_.arm(inbox_.front().arrival);
 }
 
 void Replication::read_stream() {
@@ -191,17 +186,11 @@ bool Replication::is_postponed(const Message& message) {
 void Replication::apply(Message& message) {
   if (message.log != nullptr) message.log->arrived(message.log_id);
   master_contact_ = {process_.kernel().now(), wall_second(process_.kernel().now())};
-  switch (message.kind) {
-    case Message::Kind::effects:
-      apply_commands(message);
-      break;
-    case Message::Kind::resume:
-      adopt(message.replid);
-      apply_commands(message);
-      break;
-    case Message::Kind::snapshot:
-      load(message);
-      break;
+  if (message.kind == Message::Kind::snapshot) {
+    load(message);
+  } else {
+    if (message.kind == Message::Kind::resume) adopt(message.replid);
+    apply_commands(message);
   }
   if (message.kind != Message::Kind::effects && !process_.loading()) return link_is_up();
   arm_ack();
@@ -258,20 +247,11 @@ void Replication::send_ack(std::int64_t offset) {
   if (master_ == nullptr || link_ != Link::connected) return;
   ack_sent_ = offset;
   fsync_sent_ = server_.disk().known_synced_offset();
-  const Duration delay =
-      process_.host().replication_delay(process_.options().node, master_->process_.options().node);
+  const Duration delay = draw_delay_to_master();
   SimTime arrival = process_.kernel().now() + server_.disk().pending_fsync_time() + delay;
   if (!acks_.empty()) arrival = std::max(arrival, acks_.back().arrival);
   acks_.push_back({arrival, offset, fsync_sent_});
-  ack_timer_.arm(process_.kernel(), acks_.front().arrival,
-                 {&Replication::on_ack, this, generation_, kAckArrives});
-}
-
-void Replication::on_ack(void* self, std::uint64_t generation) {
-  auto& replica = *static_cast<Replication*>(self);
-  if (generation != replica.generation_) return;
-  replica.ack_timer_.fired();
-  replica.deliver_acks();
+  ack_timer_.arm(acks_.front().arrival);
 }
 
 // Delivers the ACKs that have arrived. If the master is busy, its catch_up() delivers them later.
@@ -283,9 +263,7 @@ void Replication::deliver_acks() {
     acks_.erase(acks_.begin());
     master_->handle_ack(*this, ack.offset, ack.fsynced);
   }
-  if (acks_.empty()) return;
-  ack_timer_.arm(process_.kernel(), acks_.front().arrival,
-                 {&Replication::on_ack, this, generation_, kAckArrives});
+  if (!acks_.empty()) ack_timer_.arm(acks_.front().arrival);
 }
 
 bool Replication::has_unacked_progress() const {
@@ -298,16 +276,13 @@ bool Replication::has_unacked_progress() const {
 void Replication::arm_ack() {
   if (link_ != Link::connected || !has_unacked_progress()) return;
   const SimTime at = next_tick(link_changed_, std::chrono::seconds(1), process_.kernel().now());
-  ack_due_.arm(process_.kernel(), at, {&Replication::on_ack_due, this, generation_, kAckDue});
+  ack_due_.arm(at);
 }
 
-void Replication::on_ack_due(void* self, std::uint64_t generation) {
-  auto& replica = *static_cast<Replication*>(self);
-  if (generation != replica.generation_) return;
-  replica.ack_due_.fired();
-  if (replica.process_.busy()) return;
-  replica.send_ack(replica.backlog_.offset());
-  replica.arm_ack();
+void Replication::on_ack_due() {
+  if (process_.busy()) return;
+  send_ack(backlog_.offset());
+  arm_ack();
 }
 
 }  // namespace holdfast::sim::redis

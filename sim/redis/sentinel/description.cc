@@ -8,7 +8,6 @@ namespace {
 
 class Fields {
  public:
-  Fields() { map_.type = Reply::Type::map; }
   void add(std::string_view name, std::string_view value) {
     map_.elements.push_back(Reply::bulk(name));
     map_.elements.push_back(Reply::bulk(value));
@@ -17,15 +16,11 @@ class Fields {
   Reply take() { return std::move(map_); }
 
  private:
-  Reply map_;
+  Reply map_{.type = Reply::Type::map};
 };
 
 std::string flags_of(const Monitored& instance) {
-  struct FlagWord {
-    bool is_set;
-    std::string_view text;
-  };
-  const FlagWord words[] = {
+  const std::pair<bool, std::string_view> words[] = {
       {instance.is(kSubjectivelyDown), "s_down"},
       {instance.is(kObjectivelyDown), "o_down"},
       {true, kind_name(instance.kind)},
@@ -39,8 +34,8 @@ std::string flags_of(const Monitored& instance) {
       {instance.is(kForced), "force_failover"},
   };
   std::string text;
-  for (const FlagWord& word : words) {
-    if (word.is_set) text.append(text.empty() ? "" : ",").append(word.text);
+  for (const auto& [is_set, word] : words) {
+    if (is_set) text.append(text.empty() ? "" : ",").append(word);
   }
   return text;
 }

@@ -41,7 +41,7 @@ bool Sentinel::start_failover_if_needed(MasterSet& set) {
 void Sentinel::start_failover(MasterSet& set) {
   set.master.flags |= kFailingOver;
   set.failover_epoch = ++epoch_;
-  publish_event("+new-epoch", std::to_string(epoch_));
+  pubsub_.publish("+new-epoch", std::to_string(epoch_));
   emit("+try-failover", set.master);
   set.failover_started = now() + desync();
   enter(set, FailoverState::wait_start);
@@ -111,13 +111,12 @@ void Sentinel::wait_for_promotion(MasterSet& set) {
 // Sends SLAVEOF (NO ONE for null), and disconnects clients so that they rediscover the master.
 void Sentinel::send_replica_of(Monitored& instance, const NodeAddress* master) {
   const std::string port = master == nullptr ? "ONE" : std::to_string(master->port);
-  send_command(instance, Command{"MULTI"}, ReplyHandler::other);
-  send_command(instance, Command{"SLAVEOF", master == nullptr ? "NO" : master->host, port},
-               ReplyHandler::other);
-  send_command(instance, Command{"CONFIG", "REWRITE"}, ReplyHandler::other);
-  send_command(instance, Command{"CLIENT", "KILL", "TYPE", "normal"}, ReplyHandler::other);
-  send_command(instance, Command{"CLIENT", "KILL", "TYPE", "pubsub"}, ReplyHandler::other);
-  send_command(instance, Command{"EXEC"}, ReplyHandler::other);
+  send_command(instance, Command{"MULTI"});
+  send_command(instance, Command{"SLAVEOF", master == nullptr ? "NO" : master->host, port});
+  send_command(instance, Command{"CONFIG", "REWRITE"});
+  send_command(instance, Command{"CLIENT", "KILL", "TYPE", "normal"});
+  send_command(instance, Command{"CLIENT", "KILL", "TYPE", "pubsub"});
+  send_command(instance, Command{"EXEC"});
 }
 
 // Points the replicas at the new master, at most parallel-syncs at a time.
@@ -173,8 +172,8 @@ void Sentinel::abort_failover(MasterSet& set) {
 // Starts monitoring `to` as the master and the old master as a replica. Keeps the known sentinels.
 void Sentinel::switch_master(MasterSet& set, const NodeAddress& to) {
   const NodeAddress from = set.master.address;
-  publish_event("+switch-master",
-                set.options.name + " " + format_address(from) + " " + format_address(to));
+  pubsub_.publish("+switch-master",
+                  set.options.name + " " + format_address(from) + " " + format_address(to));
   std::vector<NodeAddress> replicas;
   for (const auto& replica : set.replicas) {
     if (replica->address != to) replicas.push_back(replica->address);
@@ -212,19 +211,16 @@ void Sentinel::reset_master(MasterSet& set) {
 
 // -- Leader election
 
-const std::string& Sentinel::vote(MasterSet& set, std::uint64_t epoch, std::string_view candidate,
-                                  std::uint64_t& vote_epoch) {
+void Sentinel::vote(MasterSet& set, std::uint64_t epoch, std::string_view candidate) {
   learn_epoch(epoch);
   Monitored& master = set.master;
   if (master.leader_epoch < epoch && epoch_ <= epoch) {
     master.leader = candidate;
     master.leader_epoch = epoch_;
-    publish_event("+vote-for-leader", master.leader + " " + std::to_string(epoch_));
+    pubsub_.publish("+vote-for-leader", master.leader + " " + std::to_string(epoch_));
     // After voting for another sentinel, delay this sentinel's own failover attempt.
     if (master.leader != id_) set.failover_started = now() + desync();
   }
-  vote_epoch = master.leader_epoch;
-  return master.leader;
 }
 
 // Returns a random delay of under a second, so that sentinels do not start failovers together.
@@ -245,9 +241,9 @@ std::string Sentinel::elect_leader(MasterSet& set, std::uint64_t epoch) {
     }
   }
   // Vote for the leading candidate, or for this sentinel if there is none.
-  std::uint64_t vote_epoch = 0;
-  const std::string own = vote(set, epoch, winner.empty() ? id_ : winner, vote_epoch);
-  if (!own.empty() && vote_epoch == epoch && ++votes[own] > max_votes) {
+  vote(set, epoch, winner.empty() ? id_ : winner);
+  const std::string& own = set.master.leader;
+  if (!own.empty() && set.master.leader_epoch == epoch && ++votes[own] > max_votes) {
     winner = own;
     max_votes = votes[own];
   }

@@ -4,8 +4,12 @@
 #include <string>
 #include <utility>
 
+#include <holdfast/detail/assert.h>
+
 #include "sim/redis/sentinel/sentinel.h"
 #include "sim/redis/text/integer_text.h"
+#include "sim/redis/text/letter_case.h"
+#include "sim/redis/text/take_field.h"
 
 namespace holdfast::sim::redis {
 
@@ -17,26 +21,15 @@ constexpr WallMs kUrgentInfoPeriod = 1000;
 constexpr WallMs kHelloPeriod = 2000;
 constexpr int kMaxPendingCommands = 100;
 
-void send_auth(const Monitored& instance, SentinelConnection& connection) {
-  const MonitorOptions& options = instance.set.options;
-  if (instance.is_sentinel() || options.password.empty()) return;
-  Command login{"AUTH"};
-  if (!options.user.empty()) login.add(options.user);
-  connection.send(std::move(login.add(options.password)), ReplyHandler::none);
-}
-
-// The sender's host, port, id and epoch, then the master's name, host, port and config epoch.
-using HelloFields = std::array<std::string_view, 8>;
-
-bool split_hello(std::string_view message, HelloFields& fields) {
-  for (std::size_t i = 0; i < fields.size(); ++i) {
-    const std::size_t comma = message.find(',');
-    const bool last = i + 1 == fields.size();
-    if ((comma == std::string_view::npos) != last) return false;
-    fields[i] = message.substr(0, comma);
-    if (!last) message.remove_prefix(comma + 1);
+// Applies the rename-command settings.
+Command renamed_for(const Monitored& instance, Command command) {
+  for (const auto& [from, to] : instance.set.options.renamed) {
+    if (!equals_lowercase(command[0], from)) continue;
+    Command renamed{to};
+    for (std::size_t i = 1; i < command.size(); ++i) renamed.add(command[i]);
+    return renamed;
   }
-  return true;
+  return command;
 }
 
 NodeAddress address_of(std::string_view host, std::string_view port) {
@@ -67,37 +60,47 @@ void Sentinel::reconnect(Monitored& instance) {
   if (!link.disconnected || time - link.last_reconnect < kPingPeriod) return;
   link.last_reconnect = time;
   if (!link.commands.is_open()) {
-    link.commands.open();
-    if (link.commands.is_open()) {
+    link.handlers.clear();
+    if (connect(instance, link.commands, "cmd")) {
       link.pending = 0;
       link.commands_opened = time;
-      send_auth(instance, link.commands);
-      link.commands.send(Command{"CLIENT", "SETNAME", "sentinel-" + id_.substr(0, 8) + "-cmd"},
-                         ReplyHandler::none);
       ping(instance);
     }
   }
+
   const bool wants_events = !instance.is_sentinel();
-  if (wants_events && !link.events.is_open()) {
-    link.events.open();
-    if (link.events.is_open()) {
-      link.events_opened = time;
-      send_auth(instance, link.events);
-      link.events.send(Command{"CLIENT", "SETNAME", "sentinel-" + id_.substr(0, 8) + "-pubsub"},
-                       ReplyHandler::none);
-      link.events.send(Command{"SUBSCRIBE", kHelloChannel}, ReplyHandler::none);
-    }
+  if (wants_events && !link.events.is_open() && connect(instance, link.events, "pubsub")) {
+    link.events_opened = time;
+    link.events.send(renamed_for(instance, Command{"SUBSCRIBE", kHelloChannel}));
   }
   link.disconnected = !link.commands.is_open() || (wants_events && !link.events.is_open());
 }
 
-void Sentinel::link_lost(Monitored& at, const SentinelConnection& connection) {
-  at.link.disconnected = true;
-  if (&connection == &at.link.commands) at.link.pending = 0;
+// Opens, authenticates and names a connection. Returns false if no server has the address.
+bool Sentinel::connect(Monitored& instance, NodeConnection& connection, const char* purpose) {
+  const auto node = process_.host().find_node(instance.address);
+  if (process_.host().network() == nullptr || !node) return false;
+  connection.open(*node);
+
+  const auto send = [&](const Command& command) {
+    if (&connection == &instance.link.commands) {
+      instance.link.handlers.push_back(ReplyHandler::none);
+    }
+    connection.send(renamed_for(instance, command));
+  };
+  const MonitorOptions& options = instance.set.options;
+  if (!instance.is_sentinel() && !options.password.empty()) {
+    Command login{"AUTH"};
+    if (!options.user.empty()) login.add(options.user);
+    send(login.add(options.password));
+  }
+  send(Command{"CLIENT", "SETNAME", "sentinel-" + id_.substr(0, 8) + "-" + purpose});
+  return true;
 }
 
 void Sentinel::send_command(Monitored& instance, Command command, ReplyHandler handler) {
-  instance.link.commands.send(std::move(command), handler);
+  instance.link.handlers.push_back(handler);
+  instance.link.commands.send(renamed_for(instance, std::move(command)));
   ++instance.link.pending;
 }
 
@@ -128,9 +131,17 @@ void Sentinel::send_periodic_commands(Monitored& instance) {
   if (time - instance.published > kHelloPeriod) send_hello(instance);
 }
 
-void Sentinel::handle_reply(Monitored& from, ReplyHandler handler, const Reply& reply) {
-  if (handler == ReplyHandler::none) return;
-  --from.link.pending;
+void Sentinel::handle_response(Monitored& from, const Response& response) {
+  if (!from.link.commands.is_open()) {
+    from.link.disconnected = true;
+    from.link.pending = 0;
+  }
+  if (response.kind != Response::Kind::reply) return;
+
+  HOLDFAST_CHECK(!from.link.handlers.empty());
+  const ReplyHandler handler = from.link.handlers.pop_front();
+  if (handler != ReplyHandler::none) --from.link.pending;
+  const Reply& reply = response.reply;
   switch (handler) {
     case ReplyHandler::ping:
       return process_pong(from, reply);
@@ -160,15 +171,16 @@ void Sentinel::process_pong(Monitored& instance, const Reply& reply) {
   link.last_pong = now();
 }
 
-void Sentinel::handle_push(Monitored& from, const Reply& message) {
+void Sentinel::handle_pubsub_response(Monitored& from, const Response& response) {
+  if (!from.link.events.is_open()) from.link.disconnected = true;
+  if (response.kind != Response::Kind::push) return;
+
   from.link.last_pubsub_activity = now();
-  if (message.elements.size() == 3 && message.elements[0].text == "message") {
-    process_hello(message.elements[2].text);
-  }
+  const std::vector<Reply>& parts = response.reply.elements;
+  if (parts.size() == 3 && parts[0].text == "message") process_hello(parts[2].text);
 }
 
 void Sentinel::send_hello(Monitored& instance) {
-  if (instance.link.disconnected) return;
   const MasterSet& set = instance.set;
   const NodeAddress self = process_.options().address();
   const NodeAddress& master = set.current();
@@ -189,12 +201,15 @@ void Sentinel::force_hello_update(MasterSet& set) {
 // -- Incoming hello messages, which announce other sentinels and newer configurations
 
 void Sentinel::process_hello(std::string_view message) {
-  HelloFields field;
-  if (!split_hello(message, field) || field[2] == id_) return;
+  // The sender's host, port, id and epoch, then the master's name, host, port and config epoch.
+  std::array<std::string_view, 8> field;
+  if (std::ranges::count(message, ',') + 1 != std::ssize(field)) return;
+  for (std::string_view& each : field) each = take_field(message, ",");
+
+  if (field[2] == id_) return;
   MasterSet* const set = find(field[4]);
   if (set == nullptr) return;
-  const auto it = std::find_if(set->sentinels.begin(), set->sentinels.end(),
-                               [&](const auto& one) { return one->run_id == field[2]; });
+  const auto it = std::ranges::find(set->sentinels, field[2], &Monitored::run_id);
   Monitored& sender = it != set->sentinels.end()
                           ? **it
                           : add_sentinel(*set, address_of(field[0], field[1]), field[2]);
@@ -222,13 +237,7 @@ Monitored& Sentinel::add_sentinel(MasterSet& set, NodeAddress address, std::stri
 void Sentinel::learn_epoch(std::uint64_t epoch) {
   if (epoch <= epoch_) return;
   epoch_ = epoch;
-  publish_event("+new-epoch", std::to_string(epoch));
-}
-
-int Sentinel::usable_sentinels(const MasterSet& set) const {
-  return 1 + static_cast<int>(
-                 std::count_if(set.sentinels.begin(), set.sentinels.end(),
-                               [](const auto& one) { return !one->is(kSubjectivelyDown); }));
+  pubsub_.publish("+new-epoch", std::to_string(epoch));
 }
 
 }  // namespace holdfast::sim::redis

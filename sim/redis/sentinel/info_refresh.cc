@@ -4,6 +4,7 @@
 
 #include "sim/redis/sentinel/sentinel.h"
 #include "sim/redis/text/integer_text.h"
+#include "sim/redis/text/take_field.h"
 
 namespace holdfast::sim::redis {
 
@@ -12,27 +13,11 @@ namespace {
 constexpr WallMs kRoleChangeWait = 8000;  // Leaves time for a newer configuration to arrive.
 constexpr WallMs kMaxInfoAge = 20'000;
 
-// Calls visit(name, value) for each "name:value" line.
-template <class Visitor>
-void each_line(std::string_view text, Visitor visit) {
-  while (!text.empty()) {
-    const std::size_t end = std::min(text.find("\r\n"), text.size());
-    const std::string_view line = text.substr(0, end);
-    text.remove_prefix(std::min(end + 2, text.size()));
-    const std::size_t colon = line.find(':');
-    if (colon != std::string_view::npos) visit(line.substr(0, colon), line.substr(colon + 1));
-  }
-}
-
 // Returns field `name` of a list such as "ip=n2,port=6379,state=online".
 std::string_view part(std::string_view value, std::string_view name) {
   while (!value.empty()) {
-    const std::size_t end = std::min(value.find(','), value.size());
-    const std::string_view pair = value.substr(0, end);
-    value.remove_prefix(std::min(end + 1, value.size()));
-    if (pair.starts_with(name) && pair.substr(name.size()).starts_with('=')) {
-      return pair.substr(name.size() + 1);
-    }
+    std::string_view pair = take_field(value, ",");
+    if (take_field(pair, "=") == name) return pair;
   }
   return {};
 }
@@ -49,7 +34,9 @@ void Sentinel::process_info(Monitored& instance, std::string_view text) {
   instance.master_link_down = 0;
   bool is_master = instance.reports_master;
   NodeAddress reported_master = instance.reported_master;
-  each_line(text, [&](std::string_view name, std::string_view value) {
+  while (!text.empty()) {
+    std::string_view value = take_field(text, "\r\n");
+    const std::string_view name = take_field(value, ":");
     if (name == "run_id" && instance.run_id != value) {
       if (!instance.run_id.empty()) note_reboot(instance);
       instance.run_id = value;
@@ -72,14 +59,18 @@ void Sentinel::process_info(Monitored& instance, std::string_view text) {
     } else if (name == "slave_repl_offset") {
       instance.offset = number(value);
     }
-  });
+  }
   instance.refreshed = now();
   if (!is_master && reported_master != instance.reported_master) {
     instance.reported_master = std::move(reported_master);
     instance.reported_master_changed = now();
   }
   note_role(instance, is_master);
-  if (!tilted_) act_on_role(instance);
+
+  if (tilted_ || !instance.is_replica()) return;
+  if (instance.reports_master) return replica_became_master(instance);
+  check_reported_master(instance);
+  check_reconfiguration(instance);
 }
 
 void Sentinel::note_reboot(Monitored& instance) {
@@ -90,9 +81,7 @@ void Sentinel::note_reboot(Monitored& instance) {
 }
 
 void Sentinel::add_replica(MasterSet& set, NodeAddress address) {
-  const bool known = std::any_of(set.replicas.begin(), set.replicas.end(),
-                                 [&](const auto& one) { return one->address == address; });
-  if (known) return;
+  if (std::ranges::count(set.replicas, address, &Monitored::address) > 0) return;
   set.replicas.push_back(
       std::make_unique<Monitored>(*this, set, MonitoredKind::replica, std::move(address), now()));
   emit("+slave", *set.replicas.back());
@@ -106,13 +95,6 @@ void Sentinel::note_role(Monitored& instance, bool is_master) {
   const bool expected = is_master == instance.is_master();
   emit(expected ? "+role-change" : "-role-change", instance,
        is_master ? " new reported role is master" : " new reported role is slave");
-}
-
-void Sentinel::act_on_role(Monitored& instance) {
-  if (!instance.is_replica()) return;
-  if (instance.reports_master) return replica_became_master(instance);
-  check_reported_master(instance);
-  check_reconfiguration(instance);
 }
 
 void Sentinel::replica_became_master(Monitored& instance) {

@@ -7,13 +7,15 @@
 #include <vector>
 
 #include "sim/redis/sentinel/options.h"
-#include "sim/redis/sentinel/sentinel_connection.h"
+#include "sim/redis/server/node_connection.h"
 
 namespace holdfast::sim::redis {
 
 using WallMs = std::int64_t;
 
+class Sentinel;
 struct MasterSet;
+struct Monitored;
 
 enum class MonitoredKind : std::uint8_t { master, replica, sentinel };
 
@@ -30,15 +32,18 @@ enum MonitoredFlags : std::uint32_t {
   kRebooted = 1 << 9,  // The master has restarted and not yet replied PONG.
 };
 
+// Selects how a reply is handled. `other` is only counted as pending; `none` is ignored.
+enum class ReplyHandler : std::uint8_t { none, other, ping, info, publish, master_down };
+
 // The two connections to an instance and their activity, like Redis's instanceLink.
 struct InstanceLink {
-  InstanceLink(Sentinel& sentinel, Monitored& target)
-      : commands(sentinel, target), events(sentinel, target) {}
+  InstanceLink(Sentinel& sentinel, Monitored& target);
 
-  SentinelConnection commands;
-  SentinelConnection events;  // The pub/sub connection; unused for peer sentinels.
-  bool disconnected = true;   // At least one required connection is closed.
-  int pending = 0;            // The number of commands that await a reply.
+  NodeConnection commands;
+  NodeConnection events;        // The pub/sub connection; unused for peer sentinels.
+  Ring<ReplyHandler> handlers;  // One for each unanswered request on `commands`.
+  bool disconnected = true;     // At least one required connection is closed.
+  int pending = 0;              // The number of commands that await a reply.
   WallMs last_reconnect = 0;
   WallMs commands_opened = 0;
   WallMs events_opened = 0;

@@ -3,9 +3,7 @@
 #include <string>
 #include <utility>
 
-#include "sim/redis/clients/pubsub.h"
 #include "sim/redis/sentinel/description.h"
-#include "sim/redis/server/event_kinds.h"
 #include "sim/redis/store/dataset.h"
 
 namespace holdfast::sim::redis {
@@ -16,6 +14,13 @@ constexpr WallMs kTiltTrigger = 2000;
 constexpr WallMs kTiltPeriod = 30'000;
 
 }  // namespace
+
+InstanceLink::InstanceLink(Sentinel& sentinel, Monitored& target)
+    : commands(sentinel.process(),
+               [&](const Response& response) { sentinel.handle_response(target, response); }),
+      events(sentinel.process(),
+             [&](const Response& response) { sentinel.handle_pubsub_response(target, response); }) {
+}
 
 Monitored::Monitored(Sentinel& sentinel, MasterSet& of, MonitoredKind what, NodeAddress where,
                      WallMs now)
@@ -38,7 +43,6 @@ MasterSet::MasterSet(Sentinel& sentinel, const MonitorOptions& monitor, WallMs n
 WallMs Sentinel::now() const { return data_.wall_ms(); }
 
 void Sentinel::reset(const SentinelOptions& options) {
-  ++generation_;
   timer_.forget();
   sets_.clear();
   retired_.clear();
@@ -63,8 +67,7 @@ void Sentinel::begin() {
 }
 
 void Sentinel::crash() {
-  ++generation_;
-  timer_.stop(process_.kernel());
+  timer_.stop();
   for (const auto& set : sets_) {
     drop_connections(*set);
     for (const auto& sentinel : set->sentinels) close(sentinel->link);
@@ -73,8 +76,7 @@ void Sentinel::crash() {
 
 // Keeps the epochs and the addresses of masters, replicas and peers. Resets everything else.
 void Sentinel::restart() {
-  Sets before = std::exchange(sets_, {});
-  for (const auto& old : before) {
+  for (const auto& old : std::exchange(sets_, {})) {
     MasterSet& set = *sets_.emplace_back(std::make_unique<MasterSet>(*this, old->options, now()));
     set.config_epoch = old->config_epoch;
     set.master.address = old->current();
@@ -85,7 +87,6 @@ void Sentinel::restart() {
     if (old->master.address != set.master.address) add_replica(set, old->master.address);
     for (const auto& other : old->sentinels) add_sentinel(set, other->address, other->run_id);
   }
-  before.clear();
   retired_.clear();
   begin();
 }
@@ -103,20 +104,11 @@ void Sentinel::catch_up() {
   if (std::exchange(tick_is_due_, false)) tick();
 }
 
-void Sentinel::arm(Duration delay) {
-  timer_.arm(process_.kernel(), process_.kernel().now() + delay,
-             {&Sentinel::on_tick, this, generation_, kSentinelTick});
-}
+void Sentinel::arm(Duration delay) { timer_.arm(process_.kernel().now() + delay); }
 
-void Sentinel::on_tick(void* self, std::uint64_t generation) {
-  auto& sentinel = *static_cast<Sentinel*>(self);
-  if (generation != sentinel.generation_) return;
-  sentinel.timer_.fired();
-  if (sentinel.process_.busy()) {
-    sentinel.tick_is_due_ = true;
-  } else {
-    sentinel.tick();
-  }
+void Sentinel::on_tick() {
+  tick_is_due_ = process_.busy();
+  if (!tick_is_due_) tick();
 }
 
 // Runs like sentinelTimer(), at a random 10 to 19 Hz, which avoids repeated split votes.
@@ -136,11 +128,17 @@ void Sentinel::check_tilt() {
   if (passed >= 0 && passed <= kTiltTrigger) return;
   tilted_ = true;
   tilted_since_ = time;
-  publish_event("+tilt", "#tilt mode entered");
+  pubsub_.publish("+tilt", "#tilt mode entered");
 }
 
 void Sentinel::handle_set(MasterSet& set) {
-  if (handle_instance(set.master)) handle_master(set);
+  if (handle_instance(set.master)) {
+    check_objectively_down(set);
+    if (start_failover_if_needed(set)) ask_other_sentinels(set, true);
+    step_failover(set);
+    ask_other_sentinels(set, false);
+  }
+
   for (const auto& replica : set.replicas) handle_instance(*replica);
   for (const auto& sentinel : set.sentinels) handle_instance(*sentinel);
   if (set.failover == FailoverState::update_config) {
@@ -155,17 +153,10 @@ bool Sentinel::handle_instance(Monitored& instance) {
   if (tilted_) {
     if (now() - tilted_since_ < kTiltPeriod) return false;
     tilted_ = false;
-    publish_event("-tilt", "#tilt mode exited");
+    pubsub_.publish("-tilt", "#tilt mode exited");
   }
   check_subjectively_down(instance);
   return true;
-}
-
-void Sentinel::handle_master(MasterSet& set) {
-  check_objectively_down(set);
-  if (start_failover_if_needed(set)) ask_other_sentinels(set, true);
-  step_failover(set);
-  ask_other_sentinels(set, false);
 }
 
 void Sentinel::retire(std::vector<std::unique_ptr<Monitored>>& instances) {
@@ -210,17 +201,9 @@ void Sentinel::emit(std::string_view event, const Monitored& about, std::string_
   std::string text(kind_name(about.kind));
   text.append(" ").append(name_of(about)).append(" ").append(format_address(about.address));
   if (!about.is_master()) {
-    const MasterSet& set = about.set;
-    text.append(" @ ")
-        .append(set.options.name)
-        .append(" ")
-        .append(format_address(set.master.address));
+    text += " @ " + about.set.options.name + " " + format_address(about.set.master.address);
   }
-  publish_event(event, text.append(more));
-}
-
-void Sentinel::publish_event(std::string_view event, std::string_view text) {
-  pubsub_.publish(event, text);
+  pubsub_.publish(event, text.append(more));
 }
 
 void Sentinel::announce_master(const MasterSet& set) {

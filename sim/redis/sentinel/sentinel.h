@@ -10,13 +10,13 @@
 #include <vector>
 
 #include "sim/core/random.h"
+#include "sim/redis/clients/pubsub.h"
 #include "sim/redis/sentinel/monitored.h"
 #include "sim/redis/server/server_process.h"
 
 namespace holdfast::sim::redis {
 
 class Dataset;
-class PubSub;
 
 inline constexpr std::string_view kHelloChannel = "__sentinel__:hello";
 
@@ -33,30 +33,26 @@ class Sentinel {
   void restart();   // Keeps only the state that Redis stores in sentinel.conf.
   void catch_up();  // After a pause, processes received messages and then the overdue tick.
 
-  // -- Called by SentinelConnection
+  // -- Called by InstanceLink
   const ServerProcess& process() const { return process_; }
-  void handle_reply(Monitored& from, ReplyHandler handler, const Reply& reply);
-  void handle_push(Monitored& from, const Reply& message);
-  void link_lost(Monitored& at, const SentinelConnection& connection);
+  void handle_response(Monitored& from, const Response& response);
+  void handle_pubsub_response(Monitored& from, const Response& response);
 
   // -- Called by command handlers
   using Sets = std::vector<std::unique_ptr<MasterSet>>;
   const std::string& id() const { return id_; }
   const Sets& sets() const { return sets_; }
-  std::uint64_t epoch() const { return epoch_; }
   bool tilted() const { return tilted_; }
   WallMs tilted_since() const { return tilted_since_; }
   WallMs now() const;
   MasterSet* find(std::string_view name) const;
   MasterSet* find_by_master(const NodeAddress& address) const;
   void process_hello(std::string_view message);
-  // Votes for `candidate` unless already voted in `epoch`. Returns the latest vote and its epoch.
-  const std::string& vote(MasterSet& set, std::uint64_t epoch, std::string_view candidate,
-                          std::uint64_t& vote_epoch);
+  // Votes for `candidate` unless already voted in `epoch`. The vote is set.master.leader.
+  void vote(MasterSet& set, std::uint64_t epoch, std::string_view candidate);
   Monitored* choose_replica(MasterSet& set) const;
   void start_failover(MasterSet& set);
-  void reset_master(MasterSet& set);  // SENTINEL RESET
-  int usable_sentinels(const MasterSet& set) const;
+  void reset_master(MasterSet& set);            // SENTINEL RESET
   void monitor(const MonitorOptions& options);  // The master's name must not be in use.
   void remove(MasterSet& set);
   void drop_connections(MasterSet& set);  // Forces a reconnect to the master and its replicas.
@@ -65,22 +61,23 @@ class Sentinel {
  private:
   // -- Timer (sentinel.cc)
   void begin();
-  static void on_tick(void* self, std::uint64_t generation);
+  void on_tick();
   void tick();
   void arm(Duration delay);
   void check_tilt();
   void handle_set(MasterSet& set);
   bool handle_instance(Monitored& instance);  // Returns false in TILT mode.
-  void handle_master(MasterSet& set);
 
   // -- Heartbeats (heartbeat.cc)
   void reconnect(Monitored& instance);
+  bool connect(Monitored& instance, NodeConnection& connection, const char* purpose);
   void send_periodic_commands(Monitored& instance);
   void ping(Monitored& instance);
   void send_hello(Monitored& instance);
   void force_hello_update(MasterSet& set);
   void process_pong(Monitored& instance, const Reply& reply);
-  void send_command(Monitored& instance, Command command, ReplyHandler handler);
+  void send_command(Monitored& instance, Command command,
+                    ReplyHandler handler = ReplyHandler::other);
   static void close(InstanceLink& link);
 
   // -- SDOWN and ODOWN (failure_detection.cc)
@@ -111,7 +108,6 @@ class Sentinel {
   void note_reboot(Monitored& instance);
   void add_replica(MasterSet& set, NodeAddress address);
   void note_role(Monitored& instance, bool is_master);
-  void act_on_role(Monitored& instance);
   void replica_became_master(Monitored& instance);
   void check_reported_master(Monitored& instance);
   void check_reconfiguration(Monitored& instance);
@@ -119,7 +115,6 @@ class Sentinel {
   bool has_been_up_for(const Monitored& instance, WallMs time) const;
 
   // -- Events and membership
-  void publish_event(std::string_view event, std::string_view text);
   void learn_epoch(std::uint64_t epoch);
   void announce_master(const MasterSet& set);  // Reports the current master to the observer.
   Monitored& add_sentinel(MasterSet& set, NodeAddress address, std::string_view id);
@@ -135,9 +130,8 @@ class Sentinel {
   WallMs tilted_since_ = 0;
   WallMs last_tick_ = 0;
   Random random_;
-  Timer timer_;
+  Timer timer_{process_.kernel(), kSentinelTick, [this] { on_tick(); }};
   bool tick_is_due_ = false;  // A tick was missed while the server was busy.
-  std::uint64_t generation_ = 0;
   // Removed instances. They are freed at the next tick, because a handler may still be using them.
   std::vector<std::unique_ptr<Monitored>> retired_;
 };

@@ -64,7 +64,9 @@ void sentinel_master_down(Execution& run) {
   std::string leader;
   std::uint64_t vote_epoch = 0;
   if (set != nullptr && run[5] != "*") {
-    leader = sentinel.vote(*set, static_cast<std::uint64_t>(epoch), run[5], vote_epoch);
+    sentinel.vote(*set, static_cast<std::uint64_t>(epoch), run[5]);
+    leader = set->master.leader;
+    vote_epoch = set->master.leader_epoch;
   }
   run.reply = Reply::array({Reply::number(down ? 1 : 0),
                             Reply::bulk(leader.empty() ? "*" : std::string_view(leader)),
@@ -86,7 +88,8 @@ void sentinel_failover(Execution& run) {
 void check_quorum(Execution& run) {
   const MasterSet* const set = named_master(run);
   const auto voters = static_cast<int>(set->sentinels.size()) + 1;
-  const int usable = run.server.sentinel()->usable_sentinels(*set);
+  const auto is_down = [](const auto& peer) { return peer->is(kSubjectivelyDown); };
+  const auto usable = voters - std::ranges::count_if(set->sentinels, is_down);
   const bool quorum = usable >= set->options.quorum;
   const bool majority = usable >= voters / 2 + 1;
   if (quorum && majority) {
@@ -230,10 +233,9 @@ void set_number(OptionChange& change, const NumberOption& option) {
 void apply(OptionChange& change) {
   change.size = 2;
   MonitorOptions& options = change.set.options;
-  const auto* const number =
-      std::find_if(std::begin(kNumberOptions), std::end(kNumberOptions),
-                   [&change](const NumberOption& option) { return change.is(option.name); });
-  if (number != std::end(kNumberOptions)) return set_number(change, *number);
+  for (const NumberOption& option : kNumberOptions) {
+    if (change.is(option.name)) return set_number(change, option);
+  }
   if (change.is("notification-script") || change.is("client-reconfig-script")) {
     throw CommandError(
         "ERR Reconfiguration of scripts path is denied for security reasons. Check the "
@@ -269,9 +271,7 @@ void monitor_master(Execution& run) {
 }
 
 void remove_master(Execution& run) {
-  Sentinel& sentinel = *run.server.sentinel();
-  MasterSet* const set = named_master(run);
-  sentinel.remove(*set);
+  run.server.sentinel()->remove(*named_master(run));
   run.ok();
 }
 
@@ -319,10 +319,10 @@ constexpr std::string_view kSentinelShared[] = {
     "quit", "subscribe", "unsubscribe", "psubscribe", "punsubscribe", "shutdown"};
 
 const CommandSpec* find_sentinel_own(std::string_view name) {
-  const auto* const it =
-      std::find_if(std::begin(kSentinelOwn), std::end(kSentinelOwn),
-                   [name](const auto& spec) { return equals_lowercase(name, spec.name); });
-  return it == std::end(kSentinelOwn) ? nullptr : it;
+  for (const CommandSpec& spec : kSentinelOwn) {
+    if (equals_lowercase(name, spec.name)) return &spec;
+  }
+  return nullptr;
 }
 
 bool is_sentinel_shared(std::string_view name) {

@@ -1,6 +1,5 @@
 #include "sim/redis/server/admission.h"
 
-#include <array>
 #include <string>
 
 #include "sim/redis/cluster/cluster.h"
@@ -11,18 +10,13 @@ namespace holdfast::sim::redis {
 
 namespace {
 
-// The command to check. For EXEC, `flags` combines the flags of the queued commands.
-struct AdmissionRequest {
-  Instance& server;
-  const Session& session;
-  const CommandSpec& spec;
-  const Command& command;
-  std::uint32_t flags;
+constexpr const char* kOomError = "OOM command not allowed when used memory > 'maxmemory'.";
+constexpr const char* kNoReplicasError = "NOREPLICAS Not enough good replicas to write.";
+constexpr const char* kReadOnlyError = "READONLY You can't write against a read only replica.";
+constexpr const char* kMasterDownError =
+    "MASTERDOWN Link with MASTER is down and replica-serve-stale-data is set to 'no'.";
 
-  bool is(std::uint32_t flag) const { return (flags & flag) != 0; }
-  bool in_multi() const { return session.is(kInMulti); }
-};
-
+// Returns the flags of a command. For EXEC, they combine the flags of the queued commands.
 std::uint32_t flags_with_queue(Instance& server, const Session& session, const CommandSpec& spec,
                                const Command& command) {
   std::uint32_t flags = server.scripts().command_flags(spec.flags, command);
@@ -36,99 +30,6 @@ std::uint32_t flags_with_queue(Instance& server, const Session& session, const C
   }
   return flags;
 }
-
-std::string protected_command(const AdmissionRequest& request) {
-  if (!request.is(kProtected) ||
-      request.server.config().text(Setting::enable_debug_command) != "no") {
-    return {};
-  }
-  return "ERR DEBUG command not allowed. If the enable-debug-command option is set to \"local\", "
-         "you can run it from a local connection, otherwise you need to set this option in the "
-         "configuration file, and then restart the server.";
-}
-
-std::string not_authenticated(const AdmissionRequest& request) {
-  if (!request.session.is(kNotAuthenticated) || request.is(kNoAuth)) return {};
-  if (request.server.config().text(Setting::requirepass).empty()) return {};
-  return "NOAUTH Authentication required.";
-}
-
-std::string not_in_multi(const AdmissionRequest& request) {
-  if (!request.in_multi() || !request.is(kNoMulti)) return {};
-  return "ERR Command not allowed inside a transaction";
-}
-
-// Returns the error that a fault has injected for this client, if any.
-std::string injected(const AdmissionRequest& request) {
-  const std::string* text = request.server.admission().injected_errors().find(
-      request.session.client, request.is(kWrites));
-  return text == nullptr ? std::string() : *text;
-}
-
-std::string cluster_redirect(const AdmissionRequest& request) {
-  Cluster* const cluster = request.server.cluster();
-  return cluster == nullptr ? std::string()
-                            : cluster->redirection(request.session, request.spec, request.command);
-}
-
-// Evicts keys if needed. Inside MULTI even reads can fail with OOM, because queueing uses memory.
-std::string out_of_memory(const AdmissionRequest& request) {
-  request.server.evict_if_needed();
-  const bool grows = request.is(kDenyOom) || (request.in_multi() && !request.is(kNotQueued));
-  if (!request.server.memory().is_full()) return {};
-  return grows ? "OOM command not allowed when used memory > 'maxmemory'." : "";
-}
-
-std::string saves_failed(const AdmissionRequest& request) {
-  if (!request.is(kWrites) && request.spec.name != "ping") return {};
-  return std::string(request.server.admission().disk_error());
-}
-
-std::string too_few_replicas(const AdmissionRequest& request) {
-  if (!request.is(kWrites) || !request.server.admission().lacks_replicas()) return {};
-  return "NOREPLICAS Not enough good replicas to write.";
-}
-
-std::string read_only(const AdmissionRequest& request) {
-  if (!request.is(kWrites) || !request.server.admission().is_read_only()) return {};
-  return "READONLY You can't write against a read only replica.";
-}
-
-std::string only_pubsub(const AdmissionRequest& request) {
-  if (!request.session.is(kSubscribed) || request.session.resp3 || request.is(kAllowSubscribed)) {
-    return {};
-  }
-  return "ERR Can't execute '" + std::string(request.spec.name) +
-         "': only (P|S)SUBSCRIBE / (P|S)UNSUBSCRIBE / PING / QUIT / RESET are allowed in this "
-         "context";
-}
-
-std::string master_down(const AdmissionRequest& request) {
-  if (request.is(kStale) || !request.server.admission().is_stale()) return {};
-  return "MASTERDOWN Link with MASTER is down and replica-serve-stale-data is set to 'no'.";
-}
-
-std::string still_loading(const AdmissionRequest& request) {
-  if (!request.server.process().loading() || request.is(kLoading)) return {};
-  return "LOADING Redis is loading the dataset in memory";
-}
-
-std::string busy_script(const AdmissionRequest& request) {
-  if (!request.server.scripts().is_busy() || request.is(kAllowBusy)) return {};
-  return std::string(request.server.scripts().busy_error());
-}
-
-std::string only_monitors(const AdmissionRequest& request) {
-  if (!request.session.is(kMonitors) || !request.is(kWrites | kReads | kMayReplicate)) return {};
-  return "ERR Replica can't interact with the keyspace";
-}
-
-// The checks are in the order of Redis's processCommand().
-using Check = std::string (*)(const AdmissionRequest& request);  // Returns an error, or "" to pass.
-constexpr std::array<Check, 14> kAdmissionChecks = {
-    protected_command, not_authenticated, not_in_multi,     injected,     cluster_redirect,
-    out_of_memory,     saves_failed,      too_few_replicas, read_only,    only_pubsub,
-    master_down,       still_loading,     busy_script,      only_monitors};
 
 // Returns true for commands that scripts must see as forbidden, even if they are not simulated.
 bool barred_from_scripts(std::string_view name) {
@@ -184,19 +85,67 @@ Reply Admission::reject(SessionId id, const CommandSpec* spec, std::string_view 
   return Reply::error("EXECABORT Transaction discarded because of: " + std::string(error));
 }
 
+// Returns an error, or "" to pass. The checks are in the order of Redis's processCommand().
+std::string Admission::check_command(const Session& session, const CommandSpec& spec,
+                                     const Command& command, std::uint32_t flags) {
+  const auto is = [flags](std::uint32_t flag) { return (flags & flag) != 0; };
+  const Configuration& config = server_.config();
+
+  if (is(kProtected) && config.text(Setting::enable_debug_command) == "no") {
+    return "ERR DEBUG command not allowed. If the enable-debug-command option is set to \"local\", "
+           "you can run it from a local connection, otherwise you need to set this option in the "
+           "configuration file, and then restart the server.";
+  }
+  if (session.is(kNotAuthenticated) && !is(kNoAuth) && !config.text(Setting::requirepass).empty()) {
+    return "NOAUTH Authentication required.";
+  }
+  if (session.is(kInMulti) && is(kNoMulti)) return "ERR Command not allowed inside a transaction";
+
+  if (const std::string* text = injected_errors_.find(session.client, is(kWrites))) return *text;
+  if (Cluster* const cluster = server_.cluster()) {
+    std::string redirection = cluster->redirection(session, spec, command);
+    if (!redirection.empty()) return redirection;
+  }
+
+  // Inside MULTI even reads can fail with OOM, because queueing uses memory.
+  server_.evict_if_needed();
+  const bool grows = is(kDenyOom) || (session.is(kInMulti) && !is(kNotQueued));
+  if (server_.memory().is_full() && grows) return kOomError;
+
+  if (is(kWrites) || spec.name == "ping") {
+    if (const std::string_view error = disk_error(); !error.empty()) return std::string(error);
+  }
+  if (is(kWrites) && lacks_replicas()) return kNoReplicasError;
+  if (is(kWrites) && is_read_only()) return kReadOnlyError;
+
+  if (session.is(kSubscribed) && !session.resp3 && !is(kAllowSubscribed)) {
+    return "ERR Can't execute '" + std::string(spec.name) +
+           "': only (P|S)SUBSCRIBE / (P|S)UNSUBSCRIBE / PING / QUIT / RESET are allowed in this "
+           "context";
+  }
+  if (!is(kStale) && is_stale()) return kMasterDownError;
+  if (server_.process().loading() && !is(kLoading)) {
+    return "LOADING Redis is loading the dataset in memory";
+  }
+  if (server_.scripts().is_busy() && !is(kAllowBusy)) {
+    return std::string(server_.scripts().busy_error());
+  }
+  if (session.is(kMonitors) && is(kWrites | kReads | kMayReplicate)) {
+    return "ERR Replica can't interact with the keyspace";
+  }
+  return {};
+}
+
 Admission::Outcome Admission::admit(SessionId id, const CommandSpec& spec, const Command& command,
                                     Reply& result) {
   Session& session = server_.sessions()[id];
-  const AdmissionRequest request{server_, session, spec, command,
-                                 flags_with_queue(server_, session, spec, command)};
-  for (const Check check : kAdmissionChecks) {
-    const std::string error = check(request);
-    if (error.empty()) continue;
+  const std::uint32_t flags = flags_with_queue(server_, session, spec, command);
+  if (const std::string error = check_command(session, spec, command, flags); !error.empty()) {
     result = reject(id, &spec, error);
     return Outcome::replied;
   }
 
-  if (is_held(server_.client_pause().kind(), request.flags)) {
+  if (is_held(server_.client_pause().kind(), flags)) {
     session.queued_commands.insert(session.queued_commands.begin(), {id, command, session.sent});
     server_.client_pause().hold(id);
     return Outcome::held;
@@ -215,11 +164,7 @@ Admission::Outcome Admission::admit(SessionId id, const CommandSpec& spec, const
 
 std::string_view Admission::check_script(std::uint32_t flags, bool read_only) {
   const bool stale = is_stale();
-  const bool has_shebang = (flags & kHasShebang) != 0;
-  if (stale && !has_shebang) {
-    return "MASTERDOWN Link with MASTER is down and replica-serve-stale-data is set to 'no'.";
-  }
-  if (!has_shebang) return {};
+  if ((flags & kHasShebang) == 0) return stale ? kMasterDownError : "";
 
   if ((flags & kNoCluster) != 0 && server_.cluster() != nullptr) {
     return "ERR Can not run script on cluster, 'no-cluster' flag is set.";
@@ -234,7 +179,7 @@ std::string_view Admission::check_script(std::uint32_t flags, bool read_only) {
       return "READONLY You can not run script with write flag on readonly replica.";
     }
     if (read_only) return "ERR Can not execute a script with write flag using *_ro command.";
-    if (lacks_replicas()) return "NOREPLICAS Not enough good replicas to write.";
+    if (lacks_replicas()) return kNoReplicasError;
   }
 
   if ((flags & (kNoWrites | kAllowsOom)) == 0 && server_.memory().is_full()) {
@@ -280,11 +225,11 @@ std::string_view Admission::script_write_error(const CommandSpec& spec) {
   if ((spec.flags & kWrites) == 0) return {};
   if (const std::string* text = injected_errors_.find(server_.data().actor(), true)) return *text;
   if (server_.scripts().has_written()) return {};  // Failing after a write would break atomicity.
-  if (is_read_only()) return "READONLY You can't write against a read only replica.";
+  if (is_read_only()) return kReadOnlyError;
   if (const std::string_view error = disk_error(); !error.empty()) return error;
-  if (lacks_replicas()) return "NOREPLICAS Not enough good replicas to write.";
+  if (lacks_replicas()) return kNoReplicasError;
   const bool full = (spec.flags & kDenyOom) != 0 && server_.scripts().denies_oom();
-  return full ? "OOM command not allowed when used memory > 'maxmemory'." : std::string_view();
+  return full ? kOomError : std::string_view();
 }
 
 std::string_view Admission::disk_error() {

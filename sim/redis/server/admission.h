@@ -42,6 +42,8 @@ class Admission {
   std::string_view disk_error();  // Returns the MISCONF error after a failed save, otherwise "".
 
  private:
+  std::string check_command(const Session& session, const CommandSpec& spec, const Command& command,
+                            std::uint32_t flags);
   std::string_view script_write_error(const CommandSpec& spec);
 
   Instance& server_;

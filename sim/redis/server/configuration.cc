@@ -9,6 +9,7 @@
 #include "sim/redis/cluster/layout.h"
 #include "sim/redis/text/integer_text.h"
 #include "sim/redis/text/letter_case.h"
+#include "sim/redis/text/take_field.h"
 
 namespace holdfast::sim::redis {
 
@@ -17,9 +18,8 @@ namespace {
 std::vector<std::string_view> split_words(std::string_view text, std::string_view between) {
   std::vector<std::string_view> found;
   while (!text.empty()) {
-    const std::size_t end = std::min(text.find(between), text.size());
-    if (end > 0) found.push_back(text.substr(0, end));
-    text.remove_prefix(std::min(end + between.size(), text.size()));
+    const std::string_view word = take_field(text, between);
+    if (!word.empty()) found.push_back(word);
   }
   return found;
 }
@@ -130,18 +130,11 @@ std::string validate_value(const Parameter& parameter, std::string_view value, s
 
 // Avoids allocation, because it is called at the start of every run.
 OutputBufferLimit parse_output_limit(std::string_view output_limits, std::string_view clients) {
-  const std::size_t found = output_limits.find(clients);
-  if (found == std::string_view::npos) return {};
-  std::string_view rest = output_limits.substr(found + clients.size());
-  const auto number = [&rest] {
-    rest.remove_prefix(std::min<std::size_t>(1, rest.size()));
-    const std::string_view word = rest.substr(0, rest.find(' '));
-    rest.remove_prefix(word.size());
-    return parse_integer(word).value_or(0);
-  };
-  const std::int64_t maximum = number();
-  const std::int64_t soft = number();
-  return {maximum, soft, number()};
+  const auto number = [&] { return parse_integer(take_field(output_limits, " ")).value_or(0); };
+  while (!output_limits.empty()) {
+    if (take_field(output_limits, " ") == clients) return {number(), number(), number()};
+  }
+  return {};
 }
 
 std::optional<std::int64_t> parse_bytes(std::string_view text) {
@@ -149,18 +142,14 @@ std::optional<std::int64_t> parse_bytes(std::string_view text) {
   const auto number = parse_integer(text.substr(0, digits));
   if (!number) return std::nullopt;
   const std::string unit = to_lower(text.substr(digits));
-  struct Unit {
-    std::string_view name;
-    std::int64_t bytes;
-  };
   constexpr std::int64_t kK = 1024;
-  constexpr Unit kUnits[] = {
+  constexpr std::pair<std::string_view, std::int64_t> kUnits[] = {
       {"", 1},          {"b", 1},        {"k", 1000},          {"kb", kK},
       {"m", 1'000'000}, {"mb", kK * kK}, {"g", 1'000'000'000}, {"gb", kK * kK * kK}};
-  for (const Unit& each : kUnits) {
-    if (unit != each.name) continue;
-    if (*number > std::numeric_limits<std::int64_t>::max() / each.bytes) return std::nullopt;
-    return *number * each.bytes;
+  for (const auto& [name, bytes] : kUnits) {
+    if (unit != name) continue;
+    if (*number > std::numeric_limits<std::int64_t>::max() / bytes) return std::nullopt;
+    return *number * bytes;
   }
   return std::nullopt;
 }

@@ -254,7 +254,7 @@ void Dispatcher::drain() {
 
   if (!process_.busy()) server_.replication().catch_up();
   if (!process_.busy()) end_overdue_waits();
-  if (!process_.busy()) server_.client_pause().check();
+  server_.client_pause().check();
   if (!process_.busy() && server_.cluster() != nullptr) server_.cluster()->catch_up();
   if (!process_.busy() && server_.sentinel() != nullptr) server_.sentinel()->catch_up();
 }

@@ -4,7 +4,6 @@
 #include <limits>
 #include <utility>
 
-#include "sim/redis/server/event_kinds.h"
 #include "sim/redis/server/instance.h"
 
 namespace holdfast::sim::redis {
@@ -13,7 +12,6 @@ void Shutdown::reset() {
   pending_ = false;
   session_ = 0;
   tick_.forget();
-  ++generation_;
 }
 
 bool Shutdown::replicas_caught_up() const {
@@ -37,19 +35,13 @@ bool Shutdown::begin(SessionId session, const Plan& plan) {
   return true;
 }
 
-void Shutdown::arm() {
-  const SimTime next = process_.next_cron_tick(process_.kernel().now());
-  tick_.arm(process_.kernel(), next, {&Shutdown::on_tick, this, generation_, kShutdownTick});
-}
+void Shutdown::arm() { tick_.arm(process_.next_cron_tick(process_.kernel().now())); }
 
-void Shutdown::on_tick(void* self, std::uint64_t generation) {
-  auto& shutdown = *static_cast<Shutdown*>(self);
-  if (generation != shutdown.generation_ || !shutdown.pending_) return;
-  shutdown.tick_.fired();
-  const bool over = shutdown.server_.data().wall_now() >= shutdown.until_;
-  const bool ends = !shutdown.process_.busy() && (over || shutdown.replicas_caught_up());
-  if (!ends) return shutdown.arm();
-  if (!shutdown.finish()) shutdown.cancel_wait();
+void Shutdown::on_tick() {
+  const bool over = server_.data().wall_now() >= until_;
+  const bool ends = !process_.busy() && (over || replicas_caught_up());
+  if (!ends) return arm();
+  if (!finish()) cancel_wait();
 }
 
 bool Shutdown::finish() {
@@ -64,7 +56,7 @@ bool Shutdown::finish() {
 // Abandons the shutdown, resumes writes and sends an error to the client that requested it.
 void Shutdown::cancel_wait() {
   pending_ = false;
-  tick_.stop(process_.kernel());
+  tick_.stop();
   server_.client_pause().end();
   const SessionId session = std::exchange(session_, 0);
   if (session == 0) return;

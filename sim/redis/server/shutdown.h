@@ -31,7 +31,7 @@ class Shutdown {
   bool finish();
   void arm();
   void cancel_wait();
-  static void on_tick(void* self, std::uint64_t generation);
+  void on_tick();
 
   Instance& server_;
   ServerProcess& process_;
@@ -39,8 +39,7 @@ class Shutdown {
   bool pending_ = false;
   SessionId session_ = 0;
   Duration until_{};  // The deadline on the wall clock.
-  Timer tick_;
-  std::uint64_t generation_ = 0;
+  Timer tick_{process_.kernel(), kShutdownTick, [this] { on_tick(); }};
 };
 
 }  // namespace holdfast::sim::redis
