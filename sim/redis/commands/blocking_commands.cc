@@ -71,7 +71,7 @@ void pop_scored(Execution& run, bool highest) {
     pop_members(run, entry, highest, 1, [&run](const SortedSet::Member& member) {
       reply_member(run, member, true, false);
     });
-    if (Command* effect = run.propagate_as()) effect->add(pop_command_name(highest)).add(key);
+    if (Command* effect = run.propagate_as()) effect->add(highest ? "ZPOPMAX" : "ZPOPMIN").add(key);
   });
 }
 void bzpopmin(Execution& run) { pop_scored(run, false); }

@@ -128,13 +128,10 @@ void no_touch(Execution& run) {
 }
 
 void unblock(Execution& run) {
-  bool error = false;
   if (run.size() > 4) return run.wrong_arity();
-  if (run.size() == 4) {
-    error = equals_lowercase(run[3], "error");
-    if (!error && !equals_lowercase(run[3], "timeout")) {
-      return run.error("ERR CLIENT UNBLOCK reason should be TIMEOUT or ERROR");
-    }
+  const bool error = run.size() == 4 && equals_lowercase(run[3], "error");
+  if (run.size() == 4 && !error && !equals_lowercase(run[3], "timeout")) {
+    return run.error("ERR CLIENT UNBLOCK reason should be TIMEOUT or ERROR");
   }
   const std::int64_t number = run.integer(2);
   const Reply result =

@@ -23,15 +23,11 @@ struct Session;
 // Each function returns one group of commands. Add a command only if a lock library or a job queue
 // needs it, and name it in a comment.
 std::span<const CommandSpec> string_commands();
-std::span<const CommandSpec> string_extra_commands();
-std::span<const CommandSpec> conditional_delete_commands();
-std::span<const CommandSpec> database_commands();
 std::span<const CommandSpec> key_commands();
 std::span<const CommandSpec> ttl_commands();
 std::span<const CommandSpec> hash_commands();
 std::span<const CommandSpec> field_ttl_commands();
 std::span<const CommandSpec> list_commands();
-std::span<const CommandSpec> list_move_commands();
 std::span<const CommandSpec> set_commands();
 std::span<const CommandSpec> sorted_set_commands();
 std::span<const CommandSpec> sorted_set_range_commands();
@@ -150,8 +146,6 @@ struct Execution {
   void set() { reply.type = Reply::Type::set; }
   void map() { reply.type = Reply::Type::map; }
   Reply score_reply(double score) const;
-  void real(double value) { reply = score_reply(value); }
-  void real_element(double value) { reply.elements.push_back(score_reply(value)); }
   bool resp3() const;  // Returns true if the calling client or script uses RESP3.
   void element(std::string_view text) { reply.elements.push_back(Reply::bulk(text)); }
   void error(std::string_view text);  // `text` starts with the error code.
@@ -173,6 +167,9 @@ struct Execution {
   std::int64_t deadline_ms(std::size_t index, std::int64_t base_ms, std::int64_t unit_ms,
                            bool positive) const;
   std::size_t script_key_count(std::string_view message = {}) const;  // Parses argument 2.
+
+  // Returns true if the arguments from `index` on are SYNC, ASYNC or nothing.
+  bool has_valid_flush_mode(std::size_t index) const;
 
   // Returns the key, or null if it is missing or expired. Throws WRONGTYPE for another type.
   Entry* find(std::string_view key, ValueType type);

@@ -1,4 +1,5 @@
 // COMMAND and its subcommands.
+#include <utility>
 #include <vector>
 
 #include "sim/redis/commands/command.h"
@@ -7,34 +8,30 @@ namespace holdfast::sim::redis {
 
 namespace {
 
-struct CommandFlagName {
-  std::uint32_t flag;
-  std::string_view name;
-};
 // The flags are in the order in which Redis lists them.
-constexpr CommandFlagName kCommandFlagNames[] = {{kWrites, "write"},
-                                                 {kReads, "readonly"},
-                                                 {kDenyOom, "denyoom"},
-                                                 {kAdmin, "admin"},
-                                                 {kPubSub, "pubsub"},
-                                                 {kNoScript, "noscript"},
-                                                 {kBlocking, "blocking"},
-                                                 {kLoading, "loading"},
-                                                 {kStale, "stale"},
-                                                 {kSkipsMonitor, "skip_monitor"},
-                                                 {kExec, "skip_slowlog"},
-                                                 {kFast, "fast"},
-                                                 {kNoAuth, "no_auth"},
-                                                 {kScript, "no_mandatory_keys"},
-                                                 {kNoMulti, "no_multi"},
-                                                 {kAllowBusy, "allow_busy"},
-                                                 {kMovableKeys, "movablekeys"}};
+constexpr std::pair<std::uint32_t, std::string_view> kCommandFlagNames[] = {
+    {kWrites, "write"},
+    {kReads, "readonly"},
+    {kDenyOom, "denyoom"},
+    {kAdmin, "admin"},
+    {kPubSub, "pubsub"},
+    {kNoScript, "noscript"},
+    {kBlocking, "blocking"},
+    {kLoading, "loading"},
+    {kStale, "stale"},
+    {kSkipsMonitor, "skip_monitor"},
+    {kExec, "skip_slowlog"},
+    {kFast, "fast"},
+    {kNoAuth, "no_auth"},
+    {kScript, "no_mandatory_keys"},
+    {kNoMulti, "no_multi"},
+    {kAllowBusy, "allow_busy"},
+    {kMovableKeys, "movablekeys"}};
 
 // Returns the six fields that every Redis version has and that cluster clients use for routing.
 // ACL categories, tips, key specifications and subcommands are omitted.
 Reply describe(const CommandSpec& spec) {
-  Reply flags;
-  flags.type = Reply::Type::set;
+  Reply flags{.type = Reply::Type::set};
   for (const auto& [flag, name] : kCommandFlagNames) {
     if ((spec.flags & flag) != 0) flags.elements.push_back(Reply::status(name));
   }
@@ -72,7 +69,7 @@ void command_info(Execution& run) {
 }
 
 // Replies with an empty map: the simulator has no command documentation.
-void docs(Execution& run) { run.reply.type = Reply::Type::map; }
+void docs(Execution& run) { run.map(); }
 
 void command_list(Execution& run) {
   if (run.size() > 2) run.reject_unsimulated("COMMAND LIST FILTERBY");

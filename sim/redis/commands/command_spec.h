@@ -9,7 +9,6 @@ namespace holdfast::sim::redis {
 struct Execution;
 
 enum CommandFlags : std::uint32_t {
-  kNoFlags = 0,
   kWrites = 1,         // Rejected on a read-only replica. Propagated if it changes data.
   kNoScript = 1 << 1,  // Scripts may not call the command.
   kScript = 1 << 2,    // Runs a script: EVAL, EVALSHA, FCALL and their _RO variants.

@@ -14,15 +14,36 @@ namespace holdfast::sim::redis {
 namespace {
 
 constexpr std::array kTables = {
-    string_commands,      key_commands,      string_extra_commands, conditional_delete_commands,
-    list_move_commands,   set_commands,      sorted_set_commands,   sorted_set_range_commands,
-    zinterstore_commands, ttl_commands,      hash_commands,         list_commands,
-    database_commands,    blocking_commands, connection_commands,   client_commands,
-    client_kill_commands, tracking_commands, transaction_commands,  pubsub_commands,
-    config_commands,      command_commands,  server_commands,       script_commands,
-    function_commands,    dump_commands,     debug_commands,        persistence_commands,
-    info_commands,        cluster_commands,  replication_commands,  stream_commands,
-    field_ttl_commands};
+    blocking_commands,
+    client_commands,
+    client_kill_commands,
+    cluster_commands,
+    command_commands,
+    config_commands,
+    connection_commands,
+    debug_commands,
+    dump_commands,
+    field_ttl_commands,
+    function_commands,
+    hash_commands,
+    info_commands,
+    key_commands,
+    list_commands,
+    persistence_commands,
+    pubsub_commands,
+    replication_commands,
+    script_commands,
+    server_commands,
+    set_commands,
+    sorted_set_commands,
+    sorted_set_range_commands,
+    stream_commands,
+    string_commands,
+    tracking_commands,
+    transaction_commands,
+    ttl_commands,
+    zinterstore_commands,
+};
 
 class CommandTable {
  public:

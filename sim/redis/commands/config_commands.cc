@@ -17,7 +17,7 @@ bool is_pattern(std::string_view text) { return text.find_first_of("[*?") != tex
 
 // Echoes a plain name as the client spelled it. Pattern matches use their canonical names.
 void config_get(Execution& run) {
-  run.reply.type = Reply::Type::map;
+  run.map();
   std::vector<std::string> emitted;
   const auto emit = [&](std::string_view name, std::size_t row) {
     if (std::find(emitted.begin(), emitted.end(), to_lower(name)) != emitted.end()) return;

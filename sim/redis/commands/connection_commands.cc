@@ -84,7 +84,7 @@ HelloOptions read_hello(Execution& run) {
 }
 
 void describe_server(Execution& run) {
-  run.reply.type = Reply::Type::map;
+  run.map();
   run.element("server");
   const VersionTraits& version = run.process.version();
   const bool valkey = !version.valkey_version.empty();

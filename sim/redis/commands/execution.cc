@@ -57,8 +57,7 @@ void Execution::bulk(std::string_view text) {
 }
 
 Reply Execution::score_reply(double score) const {
-  const ScoreText text(score, process.version().shortest_floats);
-  return {Reply::Type::real, 0, std::string(text.view())};
+  return {Reply::Type::real, 0, format_score(score, process.version().shortest_floats)};
 }
 
 bool Execution::resp3() const {
@@ -120,6 +119,11 @@ std::size_t Execution::script_key_count(std::string_view message) const {
   if (count < 0) throw CommandError("ERR Number of keys can't be negative");
   if (count <= static_cast<std::int64_t>(size()) - 3) return static_cast<std::size_t>(count);
   throw CommandError("ERR Number of keys can't be greater than number of args");
+}
+
+bool Execution::has_valid_flush_mode(std::size_t index) const {
+  if (size() != index + 1) return size() == index;
+  return equals_lowercase(command[index], "async") || equals_lowercase(command[index], "sync");
 }
 
 Entry* Execution::find(std::string_view key, ValueType type) {

@@ -4,7 +4,6 @@
 #include <vector>
 
 #include "sim/redis/commands/command.h"
-#include "sim/redis/commands/hash_fields.h"
 #include "sim/redis/commands/set_options.h"
 #include "sim/redis/text/letter_case.h"
 
@@ -77,7 +76,7 @@ class FieldChanges {
         deletes_(deletes_field(run, deadline_ms)) {}
 
   FieldResult apply(std::string_view name, const ExpireOptions& condition = {}) {
-    if (field_of(run_, hash_, name) == nullptr) return kNoField;
+    if (run_.data.field_of(hash_, name) == nullptr) return kNoField;
     if (!condition.allow(hash_->field_deadline_ms(name), deadline_ms_)) return kSkipped;
 
     Value& value = hash_->value;
@@ -164,7 +163,7 @@ void httl(Execution& run) {
   const Entry* hash = run.read(run[1], ValueType::hash);
   const SetOptions unit{.flags = Unit};
   const auto time_of = [&](std::string_view name) -> std::int64_t {
-    if (field_of(run, hash, name) == nullptr) return kNoField;
+    if (run.data.field_of(hash, name) == nullptr) return kNoField;
     const std::int64_t deadline_ms = hash->field_deadline_ms(name);
     if (deadline_ms == kNoDeadline) return kNoFieldTtl;
     const std::int64_t time_ms = deadline_ms - (unit.absolute() ? 0 : run.data.command_ms());
@@ -183,7 +182,7 @@ void get_fields(Execution& run, const FieldNames& names, std::optional<std::int6
   FieldChanges changes(run, hash, deadline_ms.value_or(kNoDeadline));
   run.array();
   for (const std::string_view name : names) {
-    const std::string* value = field_of(run, hash, name);
+    const std::string* value = run.data.field_of(hash, name);
     run.reply.elements.push_back(value == nullptr ? Reply() : Reply::bulk(*value));
     if (deadline_ms) changes.apply(name);
   }
@@ -192,8 +191,7 @@ void get_fields(Execution& run, const FieldNames& names, std::optional<std::int6
 
 void hgetex(Execution& run) {
   const FieldList list = read_field_list(run, 2);
-  SetOptions options;
-  if (!parse_options(run, 2, list.at, kGetexOptions, options)) return run.syntax_error();
+  const SetOptions options = parse_options(run, 2, list.at, kGetexOptions);
   if (options.flags == 0) return get_fields(run, list.names, std::nullopt);
   get_fields(run, list.names, read_field_deadline(run, options));
 }
@@ -206,7 +204,8 @@ bool may_set_fields(Execution& run, const SetOptions& options, const FieldNames&
   const Entry* hash = run.find(run[1], ValueType::hash);
   if (options.is(hash == nullptr ? SetOptions::kXx : SetOptions::kNx)) return false;
   return std::ranges::none_of(names, [&](std::string_view name) {
-    return options.is(field_of(run, hash, name) == nullptr ? SetOptions::kFxx : SetOptions::kFnx);
+    return options.is(run.data.field_of(hash, name) == nullptr ? SetOptions::kFxx
+                                                               : SetOptions::kFnx);
   });
 }
 
@@ -216,15 +215,14 @@ void hsetex(Execution& run) {
   unsigned accepted =
       SetOptions::kTimes | SetOptions::kKeepTtl | SetOptions::kFnx | SetOptions::kFxx;
   if (valkey) accepted |= SetOptions::kNx | SetOptions::kXx;
-  SetOptions options;
-  if (!parse_options(run, 2, list.at, accepted, options)) return run.syntax_error();
+  const SetOptions options = parse_options(run, 2, list.at, accepted);
   const std::int64_t deadline_ms = read_field_deadline(run, options);
   if (!may_set_fields(run, options, list.names)) return run.number(0);
 
   Entry& hash = run.data.find_or_create(run[1], ValueType::hash);
   const bool keeps_ttl = options.is(SetOptions::kKeepTtl);
   for (std::size_t i = list.at + 2; i < run.size(); i += 2) {
-    set_field(run, hash, run[i], run[i + 1]);
+    set_field(hash.value, run[i], run[i + 1], run.data.limits());
     if (!keeps_ttl) hash.value.field_deadlines.erase(run[i]);
   }
   run.data.collection_modified(hash, EventClass::hash, "hset");

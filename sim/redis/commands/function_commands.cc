@@ -37,9 +37,7 @@ void flush(Execution& run) {
     return run.error("ERR unknown subcommand or wrong number of arguments for '" +
                      std::string(run[1]) + "'. Try FUNCTION HELP.");
   }
-  const bool mode =
-      run.size() == 3 && (equals_lowercase(run[2], "async") || equals_lowercase(run[2], "sync"));
-  if (run.size() > 2 && !mode) {
+  if (!run.has_valid_flush_mode(2)) {
     return run.error("ERR FUNCTION FLUSH only supports SYNC|ASYNC option");
   }
   run.server.scripts().clear_libraries();
@@ -48,14 +46,11 @@ void flush(Execution& run) {
 }
 
 Reply map_of(std::vector<Reply> elements) {
-  Reply map = Reply::array(std::move(elements));
-  map.type = Reply::Type::map;
-  return map;
+  return {.type = Reply::Type::map, .elements = std::move(elements)};
 }
 
 Reply describe(const Script& function) {
-  Reply flags;
-  flags.type = Reply::Type::set;
+  Reply flags{.type = Reply::Type::set};
   for (const std::string_view name : script_flag_names(function.flags)) {
     flags.elements.push_back(Reply::status(name));
   }

@@ -2,28 +2,11 @@
 #include <cmath>
 
 #include "sim/redis/commands/command.h"
-#include "sim/redis/commands/hash_fields.h"
 #include "sim/redis/commands/scan.h"
 #include "sim/redis/text/float_text.h"
 #include "sim/redis/text/integer_text.h"
 
 namespace holdfast::sim::redis {
-
-bool set_field(Execution& run, Entry& hash, std::string_view name, std::string_view value) {
-  const EncodingLimits& limits = run.data.limits();
-  const bool is_new = hash.value.fields.set(name, value);
-  if (name.size() > limits.hash_value || value.size() > limits.hash_value ||
-      hash.value.fields.size() > limits.hash_entries) {
-    hash.value.large = true;
-  }
-  return is_new;
-}
-
-const std::string* field_of(const Execution& run, const Entry* hash, std::string_view name) {
-  if (hash == nullptr) return nullptr;
-  const bool hidden = !run.data.replaying() && run.data.has_passed(hash->field_deadline_ms(name));
-  return hidden ? nullptr : hash->value.fields.find(name);
-}
 
 namespace {
 
@@ -33,7 +16,7 @@ void hset(Execution& run) {
   Entry& hash = run.find_or_create(run[1], ValueType::hash);
   std::int64_t added = 0;
   for (std::size_t i = 2; i + 1 < run.size(); i += 2) {
-    added += set_field(run, hash, run[i], run[i + 1]) ? 1 : 0;
+    added += set_field(hash.value, run[i], run[i + 1], run.data.limits()) ? 1 : 0;
     hash.value.field_deadlines.erase(run[i]);
   }
   run.data.collection_modified(hash, EventClass::hash, "hset");
@@ -43,8 +26,8 @@ void hset(Execution& run) {
 
 void hsetnx(Execution& run) {
   Entry& hash = run.find_or_create(run[1], ValueType::hash);
-  if (field_of(run, &hash, run[2]) != nullptr) return run.number(0);
-  set_field(run, hash, run[2], run[3]);
+  if (run.data.field_of(&hash, run[2]) != nullptr) return run.number(0);
+  set_field(hash.value, run[2], run[3], run.data.limits());
   run.data.collection_modified(hash, EventClass::hash, "hset");
   run.propagate_verbatim();
   run.number(1);
@@ -52,14 +35,14 @@ void hsetnx(Execution& run) {
 
 void hget(Execution& run) {
   const Entry* entry = run.read(run[1], ValueType::hash);
-  if (const std::string* value = field_of(run, entry, run[2])) run.bulk(*value);
+  if (const std::string* value = run.data.field_of(entry, run[2])) run.bulk(*value);
 }
 
 void hmget(Execution& run) {
   const Entry* entry = run.read(run[1], ValueType::hash);
   run.array();
   for (std::size_t i = 2; i < run.size(); ++i) {
-    const std::string* value = field_of(run, entry, run[i]);
+    const std::string* value = run.data.field_of(entry, run[i]);
     run.reply.elements.push_back(value == nullptr ? Reply() : Reply::bulk(*value));
   }
 }
@@ -68,12 +51,12 @@ constexpr auto hdel = remove_members<ValueType::hash, EventClass::hash, &Value::
 
 void hexists(Execution& run) {
   const Entry* entry = run.read(run[1], ValueType::hash);
-  run.number(field_of(run, entry, run[2]) != nullptr ? 1 : 0);
+  run.number(run.data.field_of(entry, run[2]) != nullptr ? 1 : 0);
 }
 
 void hstrlen(Execution& run) {
   const Entry* entry = run.read(run[1], ValueType::hash);
-  const std::string* value = field_of(run, entry, run[2]);
+  const std::string* value = run.data.field_of(entry, run[2]);
   run.number(value == nullptr ? 0 : static_cast<std::int64_t>(value->size()));
 }
 
@@ -96,7 +79,7 @@ void hincrby(Execution& run) {
   const std::int64_t by = run.integer(3);
   Entry* entry = run.find(run[1], ValueType::hash);
   std::int64_t value = 0;
-  if (const std::string* old = field_of(run, entry, run[2])) {
+  if (const std::string* old = run.data.field_of(entry, run[2])) {
     const auto parsed = parse_integer(*old);
     if (!parsed) return run.error("ERR hash value is not an integer");
     value = *parsed;
@@ -105,7 +88,7 @@ void hincrby(Execution& run) {
     return run.error("ERR increment or decrement would overflow");
   }
   Entry& hash = run.data.find_or_create(run[1], ValueType::hash);
-  set_field(run, hash, run[2], IntegerText(value).view());
+  set_field(hash.value, run[2], IntegerText(value).view(), run.data.limits());
   run.data.collection_modified(hash, EventClass::hash, "hincrby");
   run.propagate_verbatim();
   run.number(value);
@@ -117,7 +100,7 @@ void hincrbyfloat(Execution& run) {
   if (std::isinf(*by)) return run.error("ERR value is NaN or Infinity");
   Entry* entry = run.find(run[1], ValueType::hash);
   long double value = *by;
-  if (const std::string* old = field_of(run, entry, run[2])) {
+  if (const std::string* old = run.data.field_of(entry, run[2])) {
     const auto parsed = parse_long_double(*old);
     if (!parsed) return run.error("ERR hash value is not a float");
     value += *parsed;
@@ -125,7 +108,7 @@ void hincrbyfloat(Execution& run) {
   if (!std::isfinite(value)) return run.error("ERR increment would produce NaN or Infinity");
   const std::string text = format_long_double(value);
   Entry& hash = run.data.find_or_create(run[1], ValueType::hash);
-  set_field(run, hash, run[2], text);
+  set_field(hash.value, run[2], text, run.data.limits());
   run.data.collection_modified(hash, EventClass::hash, "hincrbyfloat");
   if (Command* effect = run.propagate_as()) {
     *effect = hash.field_deadline_ms(run[2]) == kNoDeadline

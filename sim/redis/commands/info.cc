@@ -30,11 +30,7 @@ class InfoText {
     end[0] = '\r';
     end[1] = '\n';
   }
-  void line(std::string_view name, std::int64_t value) {
-    std::array<char, 24> digits;
-    const auto end = std::to_chars(digits.data(), digits.data() + digits.size(), value).ptr;
-    line(name, std::string_view(digits.data(), end));
-  }
+  void line(std::string_view name, std::int64_t value) { line(name, IntegerText(value).view()); }
   std::string take() { return std::move(text_); }
 
  private:
@@ -42,7 +38,6 @@ class InfoText {
 };
 
 void server_section(Execution& run, InfoText& info) {
-  info.section("Server");
   info.line("redis_version", run.process.version().redis_version);
   if (const auto valkey = run.process.version().valkey_version; !valkey.empty()) {
     info.line("server_name", "valkey");
@@ -68,7 +63,6 @@ void server_section(Execution& run, InfoText& info) {
 void clients_section(Execution& run, InfoText& info) {
   std::int64_t blocked = 0;
   run.server.sessions().each([&](const Session& session) { blocked += session.blocked ? 1 : 0; });
-  info.section("Clients");
   info.line("connected_clients", run.server.sessions().open_count());
   info.line("cluster_connections", std::int64_t{0});
   info.line("maxclients", run.server.config().text(Setting::maxclients));
@@ -99,7 +93,6 @@ std::string human_size(std::int64_t bytes) {
 }
 
 void memory_section(Execution& run, InfoText& info) {
-  info.section("Memory");
   const std::int64_t used = run.server.memory().used();
   info.line("used_memory", used);
   info.line("used_memory_human", human_size(used));
@@ -118,7 +111,6 @@ void memory_section(Execution& run, InfoText& info) {
 }
 
 void persistence_section(Execution& run, InfoText& info) {
-  info.section("Persistence");
   Disk& disk = run.server.disk();
   const bool saving = disk.poll_background_save();
   info.line("loading", std::int64_t{run.process.loading() ? 1 : 0});
@@ -139,7 +131,6 @@ void stats_section(Execution& run, InfoText& info) {
   const auto subscribed = [&run](ChannelKind kind) {
     return static_cast<std::int64_t>(run.server.pubsub().listeners(kind).size());
   };
-  info.section("Stats");
   info.line("total_connections_received", run.server.sessions().received());
   const Replication::Syncs& syncs = run.server.replication().syncs();
   info.line("sync_full", syncs.full);
@@ -161,7 +152,6 @@ void stats_section(Execution& run, InfoText& info) {
 
 // The lock library reads these fields. A simulated server uses no CPU time.
 void cpu_section(Execution&, InfoText& info) {
-  info.section("CPU");
   for (const std::string_view name :
        {"used_cpu_sys", "used_cpu_user", "used_cpu_sys_children", "used_cpu_user_children",
         "used_cpu_sys_main_thread", "used_cpu_user_main_thread"}) {
@@ -169,16 +159,14 @@ void cpu_section(Execution&, InfoText& info) {
   }
 }
 
-void modules_section(Execution&, InfoText& info) { info.section("Modules"); }
+void modules_section(Execution&, InfoText&) {}
 
 void cluster_section(Execution& run, InfoText& info) {
-  info.section("Cluster");
   info.line("cluster_enabled", std::int64_t{run.server.cluster() != nullptr ? 1 : 0});
 }
 
 void replication_section(Execution& run, InfoText& info) {
   Replication& replication = run.server.replication();
-  info.section("Replication");
   info.line("role", run.data.is_master() ? "master" : "slave");
   if (Replication* master = replication.master()) {
     const NodeAddress address = master->server().process().options().address();
@@ -222,7 +210,6 @@ void replication_section(Execution& run, InfoText& info) {
 }
 
 void keyspace_section(Execution& run, InfoText& info) {
-  info.section("Keyspace");
   run.data.run_due_expiry_cycles();
   const Databases& all = run.data.databases();
   for (int i = 0; i < all.in_use(); ++i) {
@@ -243,16 +230,16 @@ struct Section {
   void (*write)(Execution& run, InfoText& info);
 };
 constexpr Section kSections[] = {
-    {"server", server_section},   {"clients", clients_section},
-    {"memory", memory_section},   {"persistence", persistence_section},
-    {"stats", stats_section},     {"replication", replication_section},
-    {"cpu", cpu_section},         {"modules", modules_section},
-    {"cluster", cluster_section}, {"keyspace", keyspace_section},
+    {"Server", server_section},   {"Clients", clients_section},
+    {"Memory", memory_section},   {"Persistence", persistence_section},
+    {"Stats", stats_section},     {"Replication", replication_section},
+    {"CPU", cpu_section},         {"Modules", modules_section},
+    {"Cluster", cluster_section}, {"Keyspace", keyspace_section},
 };
 
 bool requests_section(const Execution& run, std::string_view word) {
   for (std::size_t i = 1; i < run.size(); ++i) {
-    if (equals_lowercase(run[i], word)) return true;
+    if (equals_ignore_case(run[i], word)) return true;
   }
   return false;
 }
@@ -265,7 +252,9 @@ void info(Execution& run) {
                    requests_section(run, "all") || requests_section(run, "everything");
   InfoText text;
   for (const Section& section : kSections) {
-    if (all || requests_section(run, section.name)) section.write(run, text);
+    if (!all && !requests_section(run, section.name)) continue;
+    text.section(section.name);
+    section.write(run, text);
   }
   run.reply.type = Reply::Type::verbatim;
   run.reply.text = text.take();

@@ -1,8 +1,9 @@
-// Commands on keys of any type.
+// Commands that find, rename and delete keys.
 #include <utility>
 
 #include "sim/redis/commands/command.h"
 #include "sim/redis/commands/scan.h"
+#include "sim/redis/store/dataset.h"
 #include "sim/redis/text/glob.h"
 #include "sim/redis/text/letter_case.h"
 
@@ -53,13 +54,11 @@ void scan(Execution& run) {
     if (!all[slot].present()) return false;
     if (!options.matches(all[slot].name)) return true;
     const std::string& name = all[slot].name;
-    const Entry* entry =
-        options.has_type ? run.data.read_no_touch(name) : run.data.find_no_touch(name);
+    const Entry* entry = options.type ? run.data.read_no_touch(name) : run.data.find_no_touch(name);
     if (entry == nullptr) return true;
-    if (options.has_type && !equals_lowercase(options.type, type_name(entry->value.type))) {
-      return true;
+    if (!options.type || equals_lowercase(*options.type, type_name(entry->value.type))) {
+      found.elements.push_back(Reply::bulk(entry->name));
     }
-    found.elements.push_back(Reply::bulk(entry->name));
     return true;
   };
   set_next_cursor(run, scan_slots(
@@ -87,6 +86,35 @@ void rename(Execution& run) { rename_generic(run, false); }
 
 void renamenx(Execution& run) { rename_generic(run, true); }
 
+// -- Compare-and-delete without a script: DELEX (Redis 8.4) and DELIFEQ (Valkey 9)
+
+void delifeq(Execution& run) {
+  Entry* entry = run.find(run[1], ValueType::string);
+  if (entry == nullptr || entry->value.text != run[2]) return run.number(0);
+  run.delete_key(*entry);
+  run.number(1);
+}
+
+void delex(Execution& run) {
+  const bool equal = run.size() == 4 && equals_lowercase(run[2], "ifeq");
+  const bool unequal = run.size() == 4 && equals_lowercase(run[2], "ifne");
+  if (run.size() != 2 && run.size() != 4) return run.wrong_arity();
+  if (run.size() == 4 && !equal && !unequal) {
+    run.reject_if_digest_comparison(2);
+    return run.syntax_error();
+  }
+  Entry* entry = run.data.find(run[1]);
+  if (entry == nullptr) return run.number(0);
+  if (equal || unequal) {
+    if (entry->value.type != ValueType::string) {
+      return run.error("ERR Key should be of string type if conditions are specified");
+    }
+    if ((entry->value.text == run[3]) != equal) return run.number(0);
+  }
+  run.delete_key(*entry);
+  run.number(1);
+}
+
 constexpr CommandSpec kKeyCommands[] = {
     {"rename", 3, kWrites, 1, 2, 1, rename},
     {"renamenx", 3, kWrites | kFast, 1, 2, 1, renamenx},
@@ -96,6 +124,8 @@ constexpr CommandSpec kKeyCommands[] = {
     {"type", 2, kReads | kFast, 1, 1, 1, type},
     {"keys", 2, kReads, 0, 0, 0, keys},
     {"scan", -2, kReads, 0, 0, 0, scan},
+    {"delex", -2, kWrites | kFast | kSince84, 1, 1, 1, delex},
+    {"delifeq", 3, kWrites | kFast | kValkey9, 1, 1, 1, delifeq},
 };
 
 }  // namespace

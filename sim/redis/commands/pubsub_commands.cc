@@ -11,63 +11,46 @@ namespace holdfast::sim::redis {
 
 namespace {
 
-// Sends one confirmation per channel: the last as the command's reply, the earlier ones as pushes.
+// Confirms one channel. The last confirmation is the command's reply, and earlier ones are pushes.
 // Inside a transaction they are collected in one push, which EXEC unpacks.
-class Confirmations {
- public:
-  Confirmations(Execution& run, std::string_view verb, ChannelKind kind)
-      : run_(run), verb_(verb), kind_(kind) {}
-  void add(Reply name) {
-    const std::int64_t count = run_.server.pubsub().count(run_.session, kind_);
-    Reply confirmation = make_push({Reply::bulk(verb_), std::move(name), Reply::number(count)});
-    if (run_.in_transaction) {
-      run_.reply.type = Reply::Type::push;
-      run_.reply.elements.push_back(std::move(confirmation));
-      return;
-    }
-    if (!run_.reply.elements.empty()) {
-      run_.server.replies().push(run_.session, std::move(run_.reply));
-    }
-    run_.reply = std::move(confirmation);
+void confirm_channel(Execution& run, ChannelKind kind, Reply name) {
+  const std::int64_t count = run.server.pubsub().count(run.session, kind);
+  Reply push = make_push({Reply::bulk(run.spec.name), std::move(name), Reply::number(count)});
+  if (run.in_transaction) {
+    run.reply.type = Reply::Type::push;
+    run.reply.elements.push_back(std::move(push));
+    return;
   }
+  if (!run.reply.elements.empty()) run.server.replies().push(run.session, std::move(run.reply));
+  run.reply = std::move(push);
+}
 
- private:
-  Execution& run_;
-  std::string_view verb_;
-  ChannelKind kind_;
-};
-
-void subscribe_to(Execution& run, ChannelKind kind) {
-  Confirmations confirmations(run, run.spec.name, kind);
+template <ChannelKind Kind>
+void subscribe_to(Execution& run) {
   for (std::size_t i = 1; i < run.size(); ++i) {
-    run.server.pubsub().subscribe(run.session, kind, run[i]);
-    confirmations.add(Reply::bulk(run[i]));
+    run.server.pubsub().subscribe(run.session, Kind, run[i]);
+    confirm_channel(run, Kind, Reply::bulk(run[i]));
   }
 }
 
-void unsubscribe_from(Execution& run, ChannelKind kind) {
-  Confirmations confirmations(run, run.spec.name, kind);
+template <ChannelKind Kind>
+void unsubscribe_from(Execution& run) {
   std::vector<std::string> names;
   for (std::size_t i = 1; i < run.size(); ++i) names.emplace_back(run[i]);
-  if (names.empty()) names = run.client().ensure_extras().channels[static_cast<std::size_t>(kind)];
+  if (names.empty()) names = run.client().ensure_extras().channels[static_cast<std::size_t>(Kind)];
   for (const std::string& name : names) {
-    run.server.pubsub().unsubscribe(run.session, kind, name);
-    confirmations.add(Reply::bulk(name));
+    run.server.pubsub().unsubscribe(run.session, Kind, name);
+    confirm_channel(run, Kind, Reply::bulk(name));
   }
-  if (names.empty()) confirmations.add(Reply());
+  if (names.empty()) confirm_channel(run, Kind, Reply());
 }
 
-void subscribe(Execution& run) { subscribe_to(run, ChannelKind::channel); }
-void psubscribe(Execution& run) { subscribe_to(run, ChannelKind::pattern); }
 void ssubscribe(Execution& run) {
   if (run.in_transaction) {
     return run.error("ERR SSUBSCRIBE isn't allowed for a DENY BLOCKING client");
   }
-  subscribe_to(run, ChannelKind::shard);
+  subscribe_to<ChannelKind::shard>(run);
 }
-void unsubscribe(Execution& run) { unsubscribe_from(run, ChannelKind::channel); }
-void punsubscribe(Execution& run) { unsubscribe_from(run, ChannelKind::pattern); }
-void sunsubscribe(Execution& run) { unsubscribe_from(run, ChannelKind::shard); }
 
 // Forwards a message through the replication stream or, in a cluster, over the cluster bus.
 void propagate_message(Execution& run, bool to_shard) {
@@ -77,33 +60,31 @@ void propagate_message(Execution& run, bool to_shard) {
 }
 
 void publish(Execution& run) {
-  const std::int64_t receivers = run.server.pubsub().publish(run[1], run[2]);
+  run.number(run.server.pubsub().publish(run[1], run[2]));
   propagate_message(run, false);
-  run.number(receivers);
 }
 
 void spublish(Execution& run) {
-  const std::int64_t receivers = run.server.pubsub().publish_to_shard(run[1], run[2]);
+  run.number(run.server.pubsub().publish_to_shard(run[1], run[2]));
   propagate_message(run, true);
-  run.number(receivers);
 }
 
-void subcommand_syntax_error(Execution& run, std::string_view subcommand) {
-  run.error("ERR unknown subcommand or wrong number of arguments for '" +
-            std::string(truncate_argument(subcommand, 128)) + "'. Try PUBSUB HELP.");
-}
-
-void list_channels(Execution& run, ChannelKind kind) {
-  if (run.size() > 3) return subcommand_syntax_error(run, run[1]);
+template <ChannelKind Kind>
+void list_channels(Execution& run) {
+  if (run.size() > 3) {
+    return run.error("ERR unknown subcommand or wrong number of arguments for '" +
+                     std::string(run[1]) + "'. Try PUBSUB HELP.");
+  }
   run.array();
-  for (const auto& [name, sessions] : run.server.pubsub().listeners(kind)) {
+  for (const auto& [name, sessions] : run.server.pubsub().listeners(Kind)) {
     if (run.size() == 2 || matches_glob(run[2], name)) run.element(name);
   }
 }
 
-void count_listeners(Execution& run, ChannelKind kind) {
+template <ChannelKind Kind>
+void count_listeners(Execution& run) {
   run.array();
-  const PubSub::Listeners& all = run.server.pubsub().listeners(kind);
+  const PubSub::Listeners& all = run.server.pubsub().listeners(Kind);
   for (std::size_t i = 2; i < run.size(); ++i) {
     const auto it = all.find(run[i]);
     const std::size_t count = it == all.end() ? 0 : it->second.size();
@@ -112,10 +93,6 @@ void count_listeners(Execution& run, ChannelKind kind) {
   }
 }
 
-void channels(Execution& run) { list_channels(run, ChannelKind::channel); }
-void shardchannels(Execution& run) { list_channels(run, ChannelKind::shard); }
-void numsub(Execution& run) { count_listeners(run, ChannelKind::channel); }
-void shardnumsub(Execution& run) { count_listeners(run, ChannelKind::shard); }
 void numpat(Execution& run) {
   const auto& patterns = run.server.pubsub().listeners(ChannelKind::pattern);
   run.number(static_cast<std::int64_t>(patterns.size()));
@@ -126,20 +103,23 @@ constexpr std::uint32_t kSubscribeFlags =
 constexpr std::uint32_t kPublishFlags = kPubSub | kLoading | kStale | kFast | kMayReplicate;
 constexpr std::uint32_t kPubsubQueryFlags = kPubSub | kLoading | kStale;
 constexpr CommandSpec kPubsubCommands[] = {
-    {"subscribe", -2, kSubscribeFlags, 0, 0, 0, subscribe},
-    {"unsubscribe", -1, kSubscribeFlags, 0, 0, 0, unsubscribe},
-    {"psubscribe", -2, kSubscribeFlags, 0, 0, 0, psubscribe},
-    {"punsubscribe", -1, kSubscribeFlags, 0, 0, 0, punsubscribe},
+    {"subscribe", -2, kSubscribeFlags, 0, 0, 0, subscribe_to<ChannelKind::channel>},
+    {"unsubscribe", -1, kSubscribeFlags, 0, 0, 0, unsubscribe_from<ChannelKind::channel>},
+    {"psubscribe", -2, kSubscribeFlags, 0, 0, 0, subscribe_to<ChannelKind::pattern>},
+    {"punsubscribe", -1, kSubscribeFlags, 0, 0, 0, unsubscribe_from<ChannelKind::pattern>},
     {"ssubscribe", -2, kSubscribeFlags | kSince70, 1, -1, 1, ssubscribe},
-    {"sunsubscribe", -1, kSubscribeFlags | kSince70, 1, -1, 1, sunsubscribe},
+    {"sunsubscribe", -1, kSubscribeFlags | kSince70, 1, -1, 1,
+     unsubscribe_from<ChannelKind::shard>},
     {"publish", 3, kPublishFlags, 0, 0, 0, publish},
     {"spublish", 3, kPublishFlags | kSince70, 1, 1, 1, spublish},
     {"pubsub", -2, kContainer, 0, 0, 0, nullptr},
-    {"pubsub|channels", -2, kPubsubQueryFlags, 0, 0, 0, channels},
-    {"pubsub|numsub", -2, kPubsubQueryFlags, 0, 0, 0, numsub},
+    {"pubsub|channels", -2, kPubsubQueryFlags, 0, 0, 0, list_channels<ChannelKind::channel>},
+    {"pubsub|numsub", -2, kPubsubQueryFlags, 0, 0, 0, count_listeners<ChannelKind::channel>},
     {"pubsub|numpat", 2, kPubsubQueryFlags, 0, 0, 0, numpat},
-    {"pubsub|shardchannels", -2, kPubsubQueryFlags | kSince70, 0, 0, 0, shardchannels},
-    {"pubsub|shardnumsub", -2, kPubsubQueryFlags | kSince70, 0, 0, 0, shardnumsub},
+    {"pubsub|shardchannels", -2, kPubsubQueryFlags | kSince70, 0, 0, 0,
+     list_channels<ChannelKind::shard>},
+    {"pubsub|shardnumsub", -2, kPubsubQueryFlags | kSince70, 0, 0, 0,
+     count_listeners<ChannelKind::shard>},
 };
 
 }  // namespace

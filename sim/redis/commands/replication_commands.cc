@@ -4,7 +4,6 @@
 
 #include "sim/redis/commands/command.h"
 #include "sim/redis/server/instance.h"
-#include "sim/redis/text/integer_text.h"
 #include "sim/redis/text/letter_case.h"
 
 namespace holdfast::sim::redis {

@@ -31,7 +31,6 @@ void read_scan_options(Execution& run, std::size_t first, bool is_keys, ScanOpti
       options.pattern = run[i + 1];
     } else if (is_keys && equals_lowercase(run[i], "type")) {
       options.type = run[i + 1];
-      options.has_type = true;
     } else {
       throw CommandError(kSyntaxError);
     }

@@ -4,6 +4,7 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <string_view>
 
 #include "sim/redis/commands/command.h"
@@ -15,8 +16,7 @@ struct ScanOptions {
   std::uint64_t cursor = 0;
   std::int64_t count = 10;
   std::string_view pattern = "*";
-  std::string_view type = {};  // Only SCAN has the TYPE option.
-  bool has_type = false;
+  std::optional<std::string_view> type = {};  // Only SCAN has the TYPE option.
 
   bool matches(std::string_view name) const;
 };

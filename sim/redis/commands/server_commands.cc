@@ -1,4 +1,4 @@
-// TIME, ROLE, MONITOR and MEMORY USAGE.
+// TIME, ROLE, MONITOR, MEMORY USAGE, and the commands on whole databases.
 #include <string>
 
 #include "sim/redis/commands/command.h"
@@ -59,6 +59,38 @@ void monitor(Execution& run) {
   run.ok();
 }
 
+// -- Databases
+
+// A SELECT in a script or in the replication stream affects only that script or stream.
+void select(Execution& run) {
+  const std::int64_t number = run.integer32(1);
+  if (number != 0 && run.server.cluster() != nullptr) {
+    return run.error("ERR SELECT is not allowed in cluster mode");
+  }
+  if (!Databases::has(number)) return run.error("ERR DB index is out of range");
+  run.data.select(static_cast<int>(number));
+  if (run.session != 0) run.server.sessions()[run.session].database = run.data.selected();
+  run.ok();
+}
+
+void dbsize(Execution& run) {
+  run.data.run_due_expiry_cycles();
+  run.number(static_cast<std::int64_t>(run.data.keys().present()));
+}
+
+void flush(Execution& run, int database) {
+  if (!run.has_valid_flush_mode(1)) return run.syntax_error();
+  run.data.run_due_expiry_cycles();
+  const Databases& all = run.data.databases();
+  const std::size_t keys = database == kAllDatabases ? all.present() : all[database].present();
+  run.data.drop_all(database, history::DropCause::flush);
+  run.propagate_verbatim(static_cast<std::int64_t>(keys));
+  if (database == kAllDatabases) run.server.disk().emptied();
+  run.ok();
+}
+void flushall(Execution& run) { flush(run, kAllDatabases); }
+void flushdb(Execution& run) { flush(run, run.data.selected()); }
+
 constexpr std::uint32_t kServerFlags = kLoading | kStale | kFast;
 constexpr CommandSpec kServerCommands[] = {
     {"time", 1, kServerFlags, 0, 0, 0, time},
@@ -66,6 +98,10 @@ constexpr CommandSpec kServerCommands[] = {
     {"monitor", 1, kAdmin | kLoading | kStale | kNoScript, 0, 0, 0, monitor},
     {"memory", -2, kContainer, 0, 0, 0, nullptr},
     {"memory|usage", -3, kReads, 2, 2, 1, memory_usage},
+    {"select", 2, kLoading | kStale | kFast, 0, 0, 0, select},
+    {"dbsize", 1, kReads | kFast, 0, 0, 0, dbsize},
+    {"flushall", -1, kWrites, 0, 0, 0, flushall},
+    {"flushdb", -1, kWrites, 0, 0, 0, flushdb},
 };
 
 }  // namespace

@@ -5,7 +5,6 @@
 
 #include "sim/redis/commands/command.h"
 #include "sim/redis/commands/scan.h"
-#include "sim/redis/store/set_members.h"
 
 namespace holdfast::sim::redis {
 

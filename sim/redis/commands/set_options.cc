@@ -57,20 +57,22 @@ const SetOptionSpec* find_set_option(std::string_view text) {
 
 }  // namespace
 
-bool parse_options(const Execution& run, std::size_t first, std::size_t end, unsigned accepted,
-                   SetOptions& options) {
+SetOptions parse_options(const Execution& run, std::size_t first, std::size_t end,
+                         unsigned accepted) {
+  SetOptions options;
   for (std::size_t i = first; i < end; ++i) {
     const SetOptionSpec* option = find_set_option(run[i]);
     if (option == nullptr && (accepted & SetOptions::kIfEq) != 0)
       run.reject_if_digest_comparison(i);
-    if (option == nullptr || options.is(option->excludes)) return false;
-    if ((accepted & option->flag) == 0) return false;
+    if (option == nullptr || options.is(option->excludes)) throw CommandError(kSyntaxError);
+    if ((accepted & option->flag) == 0) throw CommandError(kSyntaxError);
     options.flags = static_cast<std::uint16_t>(options.flags | option->flag);
     if (!option->takes_value) continue;
-    if (++i == end) return false;
+    if (++i == end) throw CommandError(kSyntaxError);
     (options.is(kConditions & option->flag) ? options.comparison_index : options.ttl_index) = i;
   }
-  return is_supported(run.process.version(), options);
+  if (!is_supported(run.process.version(), options)) throw CommandError(kSyntaxError);
+  return options;
 }
 
 std::int64_t expire_time(const Execution& run, const SetOptions& options, bool positive) {

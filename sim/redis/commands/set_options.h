@@ -37,10 +37,10 @@ struct SetOptions {
 
 inline constexpr unsigned kGetexOptions = SetOptions::kTimes | SetOptions::kPersist;
 
-// Parses the arguments in [first, end), which may be the options in the mask `accepted`. Returns
-// false on a syntax error, without replying.
-bool parse_options(const Execution& run, std::size_t first, std::size_t end, unsigned accepted,
-                   SetOptions& options);
+// Parses the arguments in [first, end), which may be the options in the mask `accepted`. Throws
+// CommandError on a syntax error.
+SetOptions parse_options(const Execution& run, std::size_t first, std::size_t end,
+                         unsigned accepted);
 
 // Computes the deadline in Unix milliseconds. Returns kNoDeadline without an expire time. If
 // `positive`, rejects times below 1.

@@ -2,6 +2,7 @@
 #include <algorithm>
 #include <cmath>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "sim/redis/commands/command.h"
@@ -19,24 +20,15 @@ struct AddOptions {
   std::size_t first = 2;  // Index of the first score argument.
 };
 
-AddOptions read_add_options(const Execution& run) {
-  using Flag = bool AddOptions::*;
-  AddOptions options;
-  struct OptionName {
-    std::string_view name;
-    Flag option;
-  };
-  constexpr OptionName kOptionNames[] = {{"nx", &AddOptions::nx}, {"xx", &AddOptions::xx},
-                                         {"gt", &AddOptions::gt}, {"lt", &AddOptions::lt},
-                                         {"ch", &AddOptions::ch}, {"incr", &AddOptions::incr}};
-  for (; options.first < run.size(); ++options.first) {
-    const auto* const word = std::find_if(
-        std::begin(kOptionNames), std::end(kOptionNames),
-        [&](const OptionName& w) { return equals_lowercase(run[options.first], w.name); });
-    if (word == std::end(kOptionNames)) break;
-    options.*(word->option) = true;
-  }
-  return options;
+// Returns the flag that `word` names, or null.
+bool* find_add_flag(AddOptions& options, std::string_view word) {
+  if (equals_lowercase(word, "nx")) return &options.nx;
+  if (equals_lowercase(word, "xx")) return &options.xx;
+  if (equals_lowercase(word, "gt")) return &options.gt;
+  if (equals_lowercase(word, "lt")) return &options.lt;
+  if (equals_lowercase(word, "ch")) return &options.ch;
+  if (equals_lowercase(word, "incr")) return &options.incr;
+  return nullptr;
 }
 
 struct AddResult {
@@ -80,7 +72,7 @@ void add(Execution& run, const AddOptions& options) {
     add_one(run, set.value, options, scores[i], run[options.first + 2 * i + 1], result);
   }
   if (options.incr) {
-    if (!result.skipped) run.real(result.score);
+    if (!result.skipped) run.reply = run.score_reply(result.score);
   } else {
     run.number(result.added + (options.ch ? result.updated : 0));
   }
@@ -90,7 +82,13 @@ void add(Execution& run, const AddOptions& options) {
 }
 
 void zadd(Execution& run) {
-  const AddOptions options = read_add_options(run);
+  AddOptions options;
+  for (; options.first < run.size(); ++options.first) {
+    bool* const flag = find_add_flag(options, run[options.first]);
+    if (flag == nullptr) break;
+    *flag = true;
+  }
+
   const std::size_t rest = run.size() - options.first;
   if (rest == 0 || rest % 2 != 0) {
     run.syntax_error();
@@ -112,7 +110,7 @@ constexpr auto zrem = remove_members<ValueType::sorted_set, EventClass::sorted_s
 void zscore(Execution& run) {
   const Entry* entry = run.read(run[1], ValueType::sorted_set);
   if (entry == nullptr) return;
-  if (const double* score = entry->value.sorted.score(run[2])) run.real(*score);
+  if (const double* score = entry->value.sorted.score(run[2])) run.reply = run.score_reply(*score);
 }
 
 void zmscore(Execution& run) {
@@ -120,11 +118,7 @@ void zmscore(Execution& run) {
   run.array();
   for (std::size_t i = 2; i < run.size(); ++i) {
     const double* score = entry == nullptr ? nullptr : entry->value.sorted.score(run[i]);
-    if (score == nullptr) {
-      run.reply.elements.emplace_back();
-    } else {
-      run.real_element(*score);
-    }
+    run.reply.elements.push_back(score == nullptr ? Reply() : run.score_reply(*score));
   }
 }
 
@@ -199,6 +193,26 @@ constexpr CommandSpec kSortedSetCommands[] = {
 };
 
 }  // namespace
+
+void set_score(Value& set, std::string_view name, double score, const EncodingLimits& limits) {
+  const bool is_new = set.sorted.score(name) == nullptr;
+  if (is_new &&
+      (name.size() > limits.sorted_set_value || set.sorted.size() >= limits.sorted_set_entries)) {
+    set.large = true;
+  }
+  // A listpack stores whole numbers as integers, which turns -0 into 0.
+  set.sorted.set(name, set.large ? score : score + 0.0);
+}
+
+void reply_member(Execution& run, const SortedSet::Member& member, bool with_score, bool paired) {
+  if (!with_score || !paired || !run.resp3()) {
+    run.element(member.name);
+    if (with_score) run.reply.elements.push_back(run.score_reply(member.value));
+    return;
+  }
+  Reply score = run.score_reply(member.value);
+  run.reply.elements.push_back(Reply::array({Reply::bulk(member.name), std::move(score)}));
+}
 
 std::span<const CommandSpec> sorted_set_commands() { return kSortedSetCommands; }
 

@@ -25,6 +25,5 @@ void pop_members(Execution& run, Entry& entry, bool highest, std::size_t count, 
   set.erase_ranks(first, count);
   run.data.collection_modified(entry, EventClass::sorted_set, highest ? "zpopmax" : "zpopmin");
 }
-inline std::string_view pop_command_name(bool highest) { return highest ? "ZPOPMAX" : "ZPOPMIN"; }
 
 }  // namespace holdfast::sim::redis

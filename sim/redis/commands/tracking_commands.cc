@@ -45,51 +45,47 @@ TrackingOptions read_options(Execution& run) {
   return options;
 }
 
-bool overlap(std::string_view one, std::string_view other) {
-  return one.starts_with(other) || other.starts_with(one);
-}
-
-// Returns an error if two prefixes overlap, or an empty string.
-std::string prefix_collision(const TrackingOptions& now, const TrackingOptions& options) {
-  const auto error = [](std::string_view prefix, std::string_view how, std::string_view other) {
-    return "ERR Prefix '" + std::string(prefix) + "' overlaps with " + std::string(how) +
-           " prefix '" + std::string(other) + "'. Prefixes for a single client must not overlap.";
+// Throws CommandError if two prefixes overlap.
+void check_prefixes(const TrackingOptions& now, const TrackingOptions& options) {
+  const auto check = [](const std::string& prefix, const char* kind, const std::string& other) {
+    if (!prefix.starts_with(other) && !other.starts_with(prefix)) return;
+    throw CommandError("ERR Prefix '" + prefix + "' overlaps with " + kind + " prefix '" + other +
+                       "'. Prefixes for a single client must not overlap.");
   };
   for (std::size_t i = 0; i < options.prefixes.size(); ++i) {
     const std::string& prefix = options.prefixes[i];
-    for (const std::string& other : now.prefixes) {
-      if (overlap(prefix, other)) return error(prefix, "an existing", other);
-    }
+    for (const std::string& other : now.prefixes) check(prefix, "an existing", other);
     for (std::size_t j = i + 1; j < options.prefixes.size(); ++j) {
-      if (!overlap(prefix, options.prefixes[j])) continue;
-      return error(prefix, "another provided", options.prefixes[j]);
+      check(prefix, "another provided", options.prefixes[j]);
     }
   }
-  return {};
 }
 
-std::string conflict(const Session& session, const TrackingOptions& options) {
+// Throws CommandError if the options conflict with each other or with those in effect.
+void check_tracking_options(const Session& session, const TrackingOptions& options) {
   static const TrackingOptions kNone;
   const bool is_on = session.is(kTracking);
   const TrackingOptions& now = is_on ? session.extras->tracking : kNone;
   if (!options.broadcast && !options.prefixes.empty()) {
-    return "ERR PREFIX option requires BCAST mode to be enabled";
+    throw CommandError("ERR PREFIX option requires BCAST mode to be enabled");
   }
   if (is_on && options.broadcast != now.broadcast) {
-    return "ERR You can't switch BCAST mode on/off before disabling tracking for this client, and "
-           "then re-enabling it with a different mode.";
+    throw CommandError(
+        "ERR You can't switch BCAST mode on/off before disabling tracking for this client, and "
+        "then re-enabling it with a different mode.");
   }
   if (options.broadcast && (options.opt_in || options.opt_out)) {
-    return "ERR OPTIN and OPTOUT are not compatible with BCAST";
+    throw CommandError("ERR OPTIN and OPTOUT are not compatible with BCAST");
   }
   if (options.opt_in && options.opt_out) {
-    return "ERR You can't specify both OPTIN mode and OPTOUT mode";
+    throw CommandError("ERR You can't specify both OPTIN mode and OPTOUT mode");
   }
   if ((options.opt_in && now.opt_out) || (options.opt_out && now.opt_in)) {
-    return "ERR You can't switch OPTIN/OPTOUT mode before disabling tracking for this client, and "
-           "then re-enabling it with a different mode.";
+    throw CommandError(
+        "ERR You can't switch OPTIN/OPTOUT mode before disabling tracking for this client, and "
+        "then re-enabling it with a different mode.");
   }
-  return options.broadcast ? prefix_collision(now, options) : std::string();
+  check_prefixes(now, options);
 }
 
 void tracking(Execution& run) {
@@ -97,8 +93,7 @@ void tracking(Execution& run) {
   if (equals_lowercase(run[2], "off")) {
     run.server.tracking().disable(run.session);
   } else if (equals_lowercase(run[2], "on")) {
-    const std::string error = conflict(run.client(), options);
-    if (!error.empty()) return run.error(error);
+    check_tracking_options(run.client(), options);
     run.server.tracking().enable(run.session, options);
   } else {
     return run.syntax_error();
@@ -133,8 +128,7 @@ void trackinginfo(Execution& run) {
   static const TrackingOptions kNone;
   const bool on = run.client().is(kTracking);
   const TrackingOptions& options = on ? run.client().extras->tracking : kNone;
-  Reply flags;
-  flags.type = Reply::Type::set;
+  Reply flags{.type = Reply::Type::set};
   const auto flag = [&flags](bool is_set, std::string_view name) {
     if (is_set) flags.elements.push_back(Reply::bulk(name));
   };
@@ -150,7 +144,7 @@ void trackinginfo(Execution& run) {
   for (const std::string& prefix : options.prefixes) {
     prefixes.elements.push_back(Reply::bulk(prefix));
   }
-  run.reply.type = Reply::Type::map;
+  run.map();
   run.element("flags");
   run.reply.elements.push_back(std::move(flags));
   run.element("redirect");

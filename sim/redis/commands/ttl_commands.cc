@@ -8,8 +8,6 @@ namespace holdfast::sim::redis {
 
 namespace {
 
-enum class Unit : std::uint8_t { seconds, milliseconds };
-
 void propagate_deadline(Execution& run, std::int64_t when) {
   Command* effect = run.propagate_as();
   if (effect == nullptr) return;
@@ -17,11 +15,12 @@ void propagate_deadline(Execution& run, std::int64_t when) {
   for (std::size_t i = 3; i < run.size(); ++i) effect->add(run[i]);
 }
 
-void expire_generic(Execution& run, std::int64_t base, Unit unit) {
+// `Unit` is the option of SET that reads its time in the same way.
+template <std::uint16_t Unit>
+void expire(Execution& run) {
   if (run.size() > 3 && !run.process.version().conditional_expire) return run.wrong_arity();
   const ExpireOptions options = parse_expire_options(run, 3, run.size());
-  const std::int64_t when =
-      run.deadline_ms(2, base, unit == Unit::seconds ? 1000 : 1, /*positive=*/false);
+  const std::int64_t when = expire_time(run, {.flags = Unit, .ttl_index = 2}, /*positive=*/false);
   Entry* entry = run.data.find(run[1]);
   if (entry == nullptr || !options.allow(entry->deadline_ms, when)) return run.number(0);
   // A master deletes the key if the deadline has passed. A replica waits for the master's DEL.
@@ -37,25 +36,19 @@ void expire_generic(Execution& run, std::int64_t base, Unit unit) {
   }
   run.number(1);
 }
-void expire(Execution& run) { expire_generic(run, run.data.command_ms(), Unit::seconds); }
-void pexpire(Execution& run) { expire_generic(run, run.data.command_ms(), Unit::milliseconds); }
-void expireat(Execution& run) { expire_generic(run, 0, Unit::seconds); }
-void pexpireat(Execution& run) { expire_generic(run, 0, Unit::milliseconds); }
 
-// Rounds to the nearest second if `unit` is seconds (conformance case E12).
-void ttl_generic(Execution& run, Unit unit, bool absolute) {
+// Rounds seconds to the nearest (conformance case E12).
+template <std::uint16_t Unit>
+void ttl(Execution& run) {
   const Entry* entry = run.data.read_no_touch(run[1]);
   if (entry == nullptr) return run.number(-2);
   if (entry->deadline_ms == kNoDeadline) return run.number(-1);
+  const SetOptions unit{.flags = Unit};
   std::int64_t time_ms = entry->deadline_ms;
-  if (!absolute) time_ms -= run.data.command_ms();
+  if (!unit.absolute()) time_ms -= run.data.command_ms();
   if (time_ms < 0) time_ms = 0;
-  run.number(unit == Unit::milliseconds ? time_ms : (time_ms + 500) / 1000);
+  run.number(unit.is(SetOptions::kPx | SetOptions::kPxat) ? time_ms : (time_ms + 500) / 1000);
 }
-void ttl(Execution& run) { ttl_generic(run, Unit::seconds, false); }
-void pttl(Execution& run) { ttl_generic(run, Unit::milliseconds, false); }
-void expiretime(Execution& run) { ttl_generic(run, Unit::seconds, true); }
-void pexpiretime(Execution& run) { ttl_generic(run, Unit::milliseconds, true); }
 
 void persist(Execution& run) {
   Entry* entry = run.data.find(run[1]);
@@ -67,14 +60,14 @@ void persist(Execution& run) {
 }
 
 constexpr CommandSpec kTtlCommands[] = {
-    {"expire", -3, kWrites | kFast, 1, 1, 1, expire},
-    {"pexpire", -3, kWrites | kFast, 1, 1, 1, pexpire},
-    {"expireat", -3, kWrites | kFast, 1, 1, 1, expireat},
-    {"pexpireat", -3, kWrites | kFast, 1, 1, 1, pexpireat},
-    {"ttl", 2, kReads | kFast, 1, 1, 1, ttl},
-    {"pttl", 2, kReads | kFast, 1, 1, 1, pttl},
-    {"expiretime", 2, kReads | kFast | kSince70, 1, 1, 1, expiretime},
-    {"pexpiretime", 2, kReads | kFast | kSince70, 1, 1, 1, pexpiretime},
+    {"expire", -3, kWrites | kFast, 1, 1, 1, expire<SetOptions::kEx>},
+    {"pexpire", -3, kWrites | kFast, 1, 1, 1, expire<SetOptions::kPx>},
+    {"expireat", -3, kWrites | kFast, 1, 1, 1, expire<SetOptions::kExat>},
+    {"pexpireat", -3, kWrites | kFast, 1, 1, 1, expire<SetOptions::kPxat>},
+    {"ttl", 2, kReads | kFast, 1, 1, 1, ttl<SetOptions::kEx>},
+    {"pttl", 2, kReads | kFast, 1, 1, 1, ttl<SetOptions::kPx>},
+    {"expiretime", 2, kReads | kFast | kSince70, 1, 1, 1, ttl<SetOptions::kExat>},
+    {"pexpiretime", 2, kReads | kFast | kSince70, 1, 1, 1, ttl<SetOptions::kPxat>},
     {"persist", 2, kWrites | kFast, 1, 1, 1, persist},
 };
 

@@ -76,12 +76,12 @@ void Disk::configure() {
     if (when == "no") mode = Persistence::aof_no;
   }
   if (mode == mode_) return;
-  const bool appended = aof_enabled();
+  const bool had_aof = aof_enabled();
   watch_cycles(mode, fsync_time_);
   mode_ = mode;
-  if (aof_enabled() && !appended) start_aof();
-  if (aof_enabled() == appended) return;
-  if (!aof_enabled()) written_ = synced_ = appended_;
+  if (aof_enabled() == had_aof) return;
+  if (aof_enabled()) start_aof();
+  written_ = synced_ = appended_;
   data_.propagation().set_aof(aof_enabled() ? this : nullptr);
 }
 

@@ -1,25 +1,19 @@
 #include "sim/redis/persistence/dump_payload.h"
 
-#include <algorithm>
 #include <bit>
 #include <cmath>
 #include <cstdint>
 #include <string_view>
 #include <utility>
 
-#include "sim/redis/store/set_members.h"
-
 namespace holdfast::sim::redis {
 
 namespace {
 
-// Value types from Redis's rdb.h.
-enum RdbType : std::uint8_t {
-  kString = 0,
-  kList = 1,
-  kSet = 2,
-  kHash = 4,
-  kSortedSet = 5,  // RDB_TYPE_ZSET_2, with binary scores.
+// The type codes in Redis's rdb.h. Code 5 is RDB_TYPE_ZSET_2, with binary scores.
+constexpr std::pair<ValueType, unsigned> kRdbTypes[] = {
+    {ValueType::string, 0}, {ValueType::list, 1},       {ValueType::set, 2},
+    {ValueType::hash, 4},   {ValueType::sorted_set, 5},
 };
 
 class RdbWriter {
@@ -45,26 +39,11 @@ class RdbWriter {
     size(value.size());
     text_.append(value);
   }
-  std::string take() { return std::move(text_); }
+  const std::string& text() const { return text_; }
 
  private:
   std::string text_;
 };
-
-RdbType rdb_type_of(ValueType type) {
-  switch (type) {
-    case ValueType::list:
-      return kList;
-    case ValueType::set:
-      return kSet;
-    case ValueType::hash:
-      return kHash;
-    case ValueType::sorted_set:
-      return kSortedSet;
-    default:
-      return kString;
-  }
-}
 
 void write_value(RdbWriter& file, const Value& value) {
   if (value.type == ValueType::string) return file.string(value.text);
@@ -160,34 +139,27 @@ class RdbReader {
 };
 
 ValueType type_of(std::uint64_t code) {
-  for (const ValueType type : {ValueType::string, ValueType::list, ValueType::set, ValueType::hash,
-                               ValueType::sorted_set}) {
-    if (rdb_type_of(type) == code) return type;
+  for (const auto& [type, known] : kRdbTypes) {
+    if (known == code) return type;
   }
   return ValueType::none;
 }
 
 void read_element(RdbReader& file, const EncodingLimits& limits, Value& value) {
   const std::string name = file.string();
-  std::size_t longest = name.size();
   switch (value.type) {
     case ValueType::list:
       return value.list.push_back(name);
     case ValueType::set:
       add_member(value, name, limits);
       return;
-    case ValueType::hash: {
-      const std::string text = file.string();
-      longest = std::max(longest, text.size());
-      value.fields.set(name, text);
-      if (longest > limits.hash_value || value.fields.size() > limits.hash_entries) {
-        value.large = true;
-      }
+    case ValueType::hash:
+      set_field(value, name, file.string(), limits);
       return;
-    }
     default:
       value.sorted.set(name, file.score());
-      if (longest > limits.sorted_set_value || value.sorted.size() > limits.sorted_set_entries) {
+      if (name.size() > limits.sorted_set_value ||
+          value.sorted.size() > limits.sorted_set_entries) {
         value.large = true;
       }
   }
@@ -197,14 +169,14 @@ void read_element(RdbReader& file, const EncodingLimits& limits, Value& value) {
 
 std::string dump_value(const Value& value) {
   RdbWriter payload;
-  payload.byte(rdb_type_of(value.type));
+  for (const auto& [type, code] : kRdbTypes) {
+    if (type == value.type) payload.byte(code);
+  }
   write_value(payload, value);
   payload.byte(kVersion);
   payload.byte(0);
-  std::string text = payload.take();
-  RdbWriter sum;
-  sum.little_endian(checksum(text));
-  return text.append(sum.take());
+  payload.little_endian(checksum(payload.text()));
+  return payload.text();
 }
 
 RestoreResult restore_value(std::string_view payload, const EncodingLimits& limits, Value& value) {

@@ -2,7 +2,6 @@
 
 #include <algorithm>
 #include <lua.hpp>
-#include <optional>
 #include <utility>
 
 #include "sim/redis/scripting/lua_conversion.h"
@@ -46,16 +45,8 @@ std::string parse_library_shebang(std::string_view line, std::string& name) {
   return {};
 }
 
-// The arguments of redis.register_function.
-struct Registration {
-  std::string name;
-  std::optional<std::string> description = {};
-  std::uint32_t flags = kHasShebang;
-};
-
 // Parses the table of flag names on top of the stack. Returns false if a name is unknown.
 bool read_flags(lua_State* lua, std::uint32_t& flags) {
-  if (!lua_istable(lua, -1)) return false;
   for (int i = 1;; ++i) {
     lua_rawgeti(lua, -1, i);
     const char* word = lua_type(lua, -1) == LUA_TSTRING ? lua_tostring(lua, -1) : nullptr;
@@ -68,15 +59,8 @@ bool read_flags(lua_State* lua, std::uint32_t& flags) {
   }
 }
 
-// Returns the string at `index`, including embedded NUL bytes.
-std::string string_at(lua_State* lua, int index) {
-  std::size_t size = 0;
-  const char* const text = lua_tolstring(lua, index, &size);
-  return {text, size};
-}
-
 // Parses named arguments and pushes the callback. Returns an error, or an empty string.
-std::string_view read_named(lua_State* lua, Registration& registration) {
+std::string_view read_named(lua_State* lua, Script& function) {
   int callback = 0;
   lua_pushnil(lua);
   while (lua_next(lua, 1) != 0) {
@@ -86,7 +70,7 @@ std::string_view read_named(lua_State* lua, Registration& registration) {
       if (lua_isstring(lua, -1) == 0) {
         return "function_name argument given to redis.register_function must be a string";
       }
-      registration.name = string_at(lua, -1);
+      function.sha = text_at(lua, -1);
     } else if (field == "callback") {
       if (!lua_isfunction(lua, -1)) {
         return "callback argument given to redis.register_function must be a function";
@@ -98,29 +82,29 @@ std::string_view read_named(lua_State* lua, Registration& registration) {
         return "flags argument to redis.register_function must be a table representing function "
                "flags";
       }
-      if (!read_flags(lua, registration.flags)) return "unknown flag given";
+      if (!read_flags(lua, function.flags)) return "unknown flag given";
     } else if (field == "description") {
       if (lua_isstring(lua, -1) == 0) {
         return "description argument given to redis.register_function must be a string";
       }
-      registration.description = string_at(lua, -1);
+      function.description = text_at(lua, -1);
     } else {
       return "unknown argument given to redis.register_function";
     }
     lua_pop(lua, 1);
   }
-  if (registration.name.empty()) return "redis.register_function must get a function name argument";
+  if (function.sha.empty()) return "redis.register_function must get a function name argument";
   if (callback == 0) return "redis.register_function must get a callback argument";
   lua_rawgeti(lua, LUA_REGISTRYINDEX, callback);
   luaL_unref(lua, LUA_REGISTRYINDEX, callback);
   return {};
 }
 
-std::string_view read_registration(lua_State* lua, Registration& registration) {
+std::string_view read_registration(lua_State* lua, Script& function) {
   const int count = lua_gettop(lua);
   if (count < 1 || count > 2) return "wrong number of arguments to redis.register_function";
   if (count == 1) {
-    if (lua_istable(lua, 1)) return read_named(lua, registration);
+    if (lua_istable(lua, 1)) return read_named(lua, function);
     return "calling redis.register_function with a single argument is only applicable to Lua table "
            "(representing named arguments).";
   }
@@ -130,7 +114,7 @@ std::string_view read_registration(lua_State* lua, Registration& registration) {
   if (!lua_isfunction(lua, 2)) {
     return "second argument to redis.register_function must be a function";
   }
-  registration.name = string_at(lua, 1);
+  function.sha = text_at(lua, 1);
   return {};
 }
 
@@ -181,36 +165,33 @@ int FunctionLibraries::register_function(lua_State* lua) {
   if (loading_ == nullptr) {
     return raise_error(lua, "redis.register_function can only be called on FUNCTION LOAD command");
   }
-  Registration registration;
-  if (const std::string_view reason = read_registration(lua, registration); !reason.empty()) {
+  Script function;
+  function.flags = kHasShebang;
+  if (const std::string_view reason = read_registration(lua, function); !reason.empty()) {
     return raise_error(lua, reason);
   }
-  if (!is_name(registration.name)) {
+  if (!is_name(function.sha)) {
     return raise_error(lua,
                        "Library names can only contain letters, numbers, or underscores(_) and "
                        "must be at least one character long");
   }
-  if (loading_->functions.contains(registration.name)) {
+  if (loading_->functions.contains(function.sha)) {
     return raise_error(lua, "Function already exists in the library");
   }
-  Script function;
-  function.sha = registration.name;
-  function.description = std::move(registration.description);
   function.function = luaL_ref(lua, LUA_REGISTRYINDEX);
-  function.flags = registration.flags;
   function.may_run_long = true;
   function.is_function = true;
-  loading_->functions.emplace(registration.name, std::move(function));
+  loading_->functions.emplace(function.sha, function);
   return 0;
 }
 
-std::string FunctionLibraries::install(lua_State* lua, FunctionLibrary library, bool replace,
+std::string FunctionLibraries::install(lua_State* lua, FunctionLibrary library,
                                        const std::string& name) {
+  if (library.functions.empty()) return "ERR No functions registered";
   std::string error;
-  if (library.functions.empty()) error = "ERR No functions registered";
   for (const auto& [function, script] : library.functions) {
     for (const auto& [other, existing] : libraries_) {
-      if (replace && other == name) continue;
+      if (other == name) continue;
       for (const auto& [existing_name, existing_script] : existing.functions) {
         if (equals_ignore_case(existing_name, function)) {
           error = "ERR Function " + function + " already exists";
@@ -250,7 +231,7 @@ std::string FunctionLibraries::load(lua_State* lua, std::string_view code, bool 
   const int status = call_with_memory_limit(lua, 0, 0);
   select_globals(lua, Globals::all);
   loading_ = nullptr;
-  if (status == 0) return install(lua, std::move(library), replace, name);
+  if (status == 0) return install(lua, std::move(library), name);
   release(lua, library);
   return failure(lua);
 }

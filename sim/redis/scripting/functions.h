@@ -36,8 +36,7 @@ class FunctionLibraries {
   int register_function(lua_State* lua);  // Implements redis.register_function.
 
  private:
-  std::string install(lua_State* lua, FunctionLibrary library, bool replace,
-                      const std::string& name);
+  std::string install(lua_State* lua, FunctionLibrary library, const std::string& name);
 
   Libraries libraries_;
   FunctionLibrary* loading_ = nullptr;

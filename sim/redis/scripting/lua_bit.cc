@@ -4,6 +4,7 @@
 #include <cstdint>
 #include <functional>
 
+#include "sim/redis/scripting/lua_conversion.h"
 #include "sim/redis/scripting/lua_sandbox.h"
 
 namespace holdfast::sim::redis {
@@ -88,10 +89,7 @@ constexpr luaL_Reg kBitFunctions[] = {{"band", fold<std::bit_and<>>},
 
 void push_bit_library(lua_State* lua) {
   lua_newtable(lua);
-  for (const luaL_Reg& function : kBitFunctions) {
-    lua_pushcfunction(lua, function.func);
-    lua_setfield(lua, -2, function.name);
-  }
+  set_functions(lua, kBitFunctions);
 }
 
 }  // namespace holdfast::sim::redis

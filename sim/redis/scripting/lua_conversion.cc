@@ -32,12 +32,6 @@ struct ReplyLevel {
 
 struct ReplyTooLarge {};
 
-std::string_view text_at(lua_State* lua, int index) {
-  std::size_t length = 0;
-  const char* text = lua_tolstring(lua, index, &length);
-  return {text, length};
-}
-
 // Truncates toward zero. A number out of range becomes INT64_MIN, as on x86-64.
 std::int64_t truncated(lua_Number number) {
   constexpr lua_Number kLimit = 9223372036854775808.0;
@@ -73,7 +67,7 @@ struct ReplyField {
 
 bool take_double(lua_State* lua, Reply& reply, ReplyLevel) {
   reply.type = Reply::Type::real;
-  reply.text.assign(ScoreText(lua_tonumber(lua, -1), has_shortest_floats(lua)).view());
+  reply.text.assign(format_score(lua_tonumber(lua, -1), has_shortest_floats(lua)));
   return true;
 }
 
@@ -149,13 +143,8 @@ void make_reply_at(lua_State* lua, Reply& reply, ReplyLevel level) {
       take_text(lua, Reply::Type::bulk, reply);
       break;
     case LUA_TBOOLEAN:
-      if (engine_of(lua).resp3()) {
-        reply.type = Reply::Type::boolean;
-      } else if (lua_toboolean(lua, -1) == 0) {
-        break;
-      } else {
-        reply.type = Reply::Type::integer;
-      }
+      if (!engine_of(lua).resp3() && lua_toboolean(lua, -1) == 0) break;  // In RESP2, false is nil.
+      reply.type = engine_of(lua).resp3() ? Reply::Type::boolean : Reply::Type::integer;
       reply.integer = lua_toboolean(lua, -1);
       break;
     case LUA_TNUMBER:
@@ -211,14 +200,35 @@ void push_set(lua_State* lua, const Reply& reply) {
 
 void push_verbatim(lua_State* lua, const Reply& reply) {
   lua_createtable(lua, 0, 2);
-  lua_pushlstring(lua, reply.text.data(), reply.text.size());
-  lua_setfield(lua, -2, "string");
-  lua_pushliteral(lua, "txt");
-  lua_setfield(lua, -2, "format");
+  set_text(lua, "string", reply.text);
+  set_text(lua, "format", "txt");
   wrap_reply(lua, "verbatim_string");
 }
 
 }  // namespace
+
+std::string_view text_at(lua_State* lua, int index) {
+  std::size_t length = 0;
+  const char* text = lua_tolstring(lua, index, &length);
+  return {text, length};
+}
+
+std::string_view text_argument(lua_State* lua, int index) {
+  luaL_checkstring(lua, index);
+  return text_at(lua, index);
+}
+
+void set_text(lua_State* lua, const char* name, std::string_view text) {
+  lua_pushlstring(lua, text.data(), text.size());
+  lua_setfield(lua, -2, name);
+}
+
+void set_functions(lua_State* lua, std::span<const luaL_Reg> functions) {
+  for (const luaL_Reg& function : functions) {
+    lua_pushcfunction(lua, function.func);
+    lua_setfield(lua, -2, function.name);
+  }
+}
 
 void push_reply(lua_State* lua, const Reply& reply) {
   luaL_checkstack(lua, 8, "reply too deep");
@@ -297,7 +307,7 @@ bool add_argument(lua_State* lua, int index, Command& command) {
     command.add(IntegerText(static_cast<std::int64_t>(number)).view());
     return true;
   }
-  command.add(ScoreText(number, has_shortest_floats(lua)).view());
+  command.add(format_score(number, has_shortest_floats(lua)));
   return true;
 }
 

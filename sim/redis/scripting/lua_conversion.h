@@ -2,11 +2,21 @@
 #pragma once
 
 #include <lua.hpp>
+#include <span>
 #include <string_view>
 
 #include <holdfast/redis_client.h>
 
 namespace holdfast::sim::redis {
+
+// Returns the string or number at `index`, including NUL bytes. For other types, data() is null.
+std::string_view text_at(lua_State* lua, int index);
+// Like text_at(), but raises an error for other types.
+std::string_view text_argument(lua_State* lua, int index);
+
+// These two functions set fields of the table on top of the stack.
+void set_text(lua_State* lua, const char* name, std::string_view text);
+void set_functions(lua_State* lua, std::span<const luaL_Reg> functions);
 
 // Pushes the Lua value for a reply. An error becomes a table with an `err` field.
 void push_reply(lua_State* lua, const Reply& reply);

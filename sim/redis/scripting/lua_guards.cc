@@ -6,6 +6,7 @@
 #include <limits>
 #include <string_view>
 
+#include "sim/redis/scripting/lua_conversion.h"
 #include "sim/redis/scripting/lua_memory.h"
 #include "sim/redis/scripting/lua_sandbox.h"
 #include "sim/redis/scripting/pattern_search.h"
@@ -89,16 +90,13 @@ int find_text(lua_State* lua, std::string_view subject, std::string_view text) {
 int match_pattern(lua_State* lua) {
   constexpr std::ptrdiff_t kMaxRepetitions = 10'000;
   constexpr double kMaxUnchargedSteps = 1'000'000;  // This takes a few milliseconds.
-  std::size_t subject_length = 0;
-  std::size_t length = 0;
-  const char* const subject = lua_tolstring(lua, 1, &subject_length);
-  const char* const text = lua_tolstring(lua, 2, &length);
-  const std::string_view pattern(text, length);
+  const std::string_view subject = text_at(lua, 1);
+  const std::string_view pattern = text_at(lua, 2);
   const auto repeats = [](char letter) {
     return letter == '*' || letter == '+' || letter == '-' || letter == '?';
   };
-  if (length > kMaxRepetitions &&
-      std::count_if(pattern.begin(), pattern.end(), repeats) > kMaxRepetitions) {
+  if (pattern.size() > kMaxRepetitions &&
+      std::ranges::count_if(pattern, repeats) > kMaxRepetitions) {
     return luaL_error(lua, "pattern too complex");
   }
   const auto what = static_cast<Search>(lua_tointeger(lua, lua_upvalueindex(2)));
@@ -107,13 +105,13 @@ int match_pattern(lua_State* lua) {
   const bool is_plain =
       what == Search::find &&
       (lua_toboolean(lua, 4) != 0 || pattern.find_first_of("^$*+?.([%-") == pattern.npos);
-  if (is_plain && subject != nullptr && length > kLongNeedle) {
-    return find_text(lua, {subject, subject_length}, pattern);
+  if (is_plain && subject.data() != nullptr && pattern.size() > kLongNeedle) {
+    return find_text(lua, subject, pattern);
   }
-  if (length > kMaxPatternLength) return luaL_error(lua, "pattern too complex");
-  if (subject != nullptr && text != nullptr && !is_plain &&
-      PatternSearch::may_exceed({subject, subject_length}, pattern, kMaxUnchargedSteps)) {
-    charge_search_time(lua, {subject, subject_length}, pattern, what);
+  if (pattern.size() > kMaxPatternLength) return luaL_error(lua, "pattern too complex");
+  if (subject.data() != nullptr && pattern.data() != nullptr && !is_plain &&
+      PatternSearch::may_exceed(subject, pattern, kMaxUnchargedSteps)) {
+    charge_search_time(lua, subject, pattern, what);
   }
   // Call the original directly, so that its errors name the right function.
   return lua_tocfunction(lua, lua_upvalueindex(1))(lua);
@@ -121,9 +119,7 @@ int match_pattern(lua_State* lua) {
 
 // Wraps string.rep, which would loop up to 2^31 times even for an empty string.
 int repeat_text(lua_State* lua) {
-  std::size_t length = 0;
-  luaL_checklstring(lua, 1, &length);
-  if (length == 0) {
+  if (text_argument(lua, 1).empty()) {
     luaL_checkint(lua, 2);
     lua_pushliteral(lua, "");
     return 1;
@@ -139,9 +135,7 @@ int repeat_text(lua_State* lua) {
 // Charges time for upper, lower and reverse, which allocate nothing if the result is interned.
 int charged_string_function(lua_State* lua) {
   constexpr std::int64_t kBytesPerInstruction = 8;
-  std::size_t length = 0;
-  luaL_checklstring(lua, 1, &length);
-  engine_of(lua).count_work(lua, static_cast<std::int64_t>(length) / kBytesPerInstruction);
+  engine_of(lua).count_work(lua, std::ssize(text_argument(lua, 1)) / kBytesPerInstruction);
   return lua_tocfunction(lua, lua_upvalueindex(1))(lua);
 }
 

@@ -1,9 +1,9 @@
 // The Lua `redis` library.
+#include <algorithm>
 #include <span>
 #include <string>
 #include <string_view>
 
-#include "sim/redis/scripting/command_cost.h"
 #include "sim/redis/scripting/functions.h"
 #include "sim/redis/scripting/lua_conversion.h"
 #include "sim/redis/scripting/lua_sandbox.h"
@@ -14,6 +14,57 @@
 namespace holdfast::sim::redis {
 
 namespace {
+
+// -- The cost of a command, excluding the fixed cost of redis.call
+// The unit is Lua instructions, of which 100,000 take one millisecond.
+
+constexpr std::int64_t kInstructionsPerElement = 25;
+constexpr std::int64_t kBytesCopiedPerInstruction = 10;
+
+std::int64_t byte_cost(std::size_t bytes) {
+  return static_cast<std::int64_t>(bytes) / kBytesCopiedPerInstruction;
+}
+
+// These commands visit every key in the database.
+constexpr std::string_view kKeyspaceScans[] = {"keys", "scan", "flushdb", "flushall"};
+
+// These commands may traverse a whole value. For all others the reply size reflects the cost.
+constexpr std::string_view kValueScans[] = {"zinterstore", "lrem",        "linsert", "lpos",
+                                            "lindex",      "lset",        "ltrim",   "del",
+                                            "dump",        "rename",      "getdel",  "sinter",
+                                            "sinterstore", "sunionstore", "sdiff",   "sdiffstore"};
+
+bool is_one_of(std::string_view name, std::span<const std::string_view> names) {
+  return std::ranges::find(names, name) != names.end();
+}
+
+// Returns the cost of reading keys and values. Call it before the command, which may delete them.
+std::int64_t cost_of(const Command& command, const Dataset& data) {
+  std::int64_t work = 1;
+  for (std::size_t i = 1; i < command.size(); ++i) work += byte_cost(command[i].size());
+  const CommandSpec* const spec = find_command(command);
+  if (spec == nullptr || !has_valid_arity(*spec, command.size())) return work;
+  if (is_one_of(spec->name, kKeyspaceScans)) {
+    return work + static_cast<std::int64_t>(data.keys().size()) * kInstructionsPerElement;
+  }
+  if (!is_one_of(spec->name, kValueScans)) return work;
+  for_each_key(*spec, command, [&](std::string_view key) {
+    const Entry* const entry = data.keys().find(key);
+    if (entry == nullptr) return;
+    work += static_cast<std::int64_t>(entry->value.elements()) * kInstructionsPerElement +
+            byte_cost(entry->value.text.size());
+  });
+  return work;
+}
+
+// Returns the cost of building a reply and converting it to Lua.
+std::int64_t cost_of(const Reply& reply) {
+  std::int64_t work = byte_cost(reply.text.size());
+  for (const Reply& element : reply.elements) work += kInstructionsPerElement + cost_of(element);
+  return work;
+}
+
+// -- Lua functions
 
 const ScriptErrorTexts& texts_of(lua_State* lua) { return *engine_of(lua).version().script_texts; }
 
@@ -78,9 +129,7 @@ int redis_pcall(lua_State* lua) {
 
 int redis_sha1hex(lua_State* lua) {
   if (lua_gettop(lua) != 1) return raise_error(lua, "wrong number of arguments");
-  std::size_t length = 0;
-  const char* text = lua_tolstring(lua, 1, &length);
-  const std::string hex = sha1_hex({text == nullptr ? "" : text, length});
+  const std::string hex = sha1_hex(lua_isstring(lua, 1) != 0 ? text_at(lua, 1) : "");
   lua_pushlstring(lua, hex.data(), hex.size());
   return 1;
 }
@@ -208,13 +257,6 @@ constexpr Constant kLogLevels[] = {
 constexpr Constant kTargets[] = {
     {"REPL_NONE", 0}, {"REPL_AOF", 1}, {"REPL_SLAVE", 2}, {"REPL_REPLICA", 2}, {"REPL_ALL", 3}};
 
-void set_functions(lua_State* lua, std::span<const luaL_Reg> functions) {
-  for (const luaL_Reg& function : functions) {
-    lua_pushcfunction(lua, function.func);
-    lua_setfield(lua, -2, function.name);
-  }
-}
-
 void set_constants(lua_State* lua, std::span<const Constant> constants) {
   for (const Constant& constant : constants) {
     lua_pushinteger(lua, constant.value);
@@ -240,8 +282,7 @@ int version_number(std::string_view text) {
 void set_version(lua_State* lua, const std::string& name, std::string_view version) {
   lua_pushinteger(lua, version_number(version));
   lua_setfield(lua, -2, (name + "_NUM").c_str());
-  lua_pushlstring(lua, version.data(), version.size());
-  lua_setfield(lua, -2, name.c_str());
+  set_text(lua, name.c_str(), version);
 }
 
 // Sets the version constants, which Redis 6.2 does not have.
@@ -250,8 +291,7 @@ void set_versions(lua_State* lua, const VersionTraits& version) {
   set_version(lua, "REDIS_VERSION", version.redis_version);
   if (!version.is_valkey()) return;
   set_version(lua, "VALKEY_VERSION", version.valkey_version);
-  lua_pushliteral(lua, "valkey");
-  lua_setfield(lua, -2, "SERVER_NAME");
+  set_text(lua, "SERVER_NAME", "valkey");
 }
 
 }  // namespace

@@ -31,8 +31,7 @@ int raise_strict_error(lua_State* lua, int line, const char* what) {
   lua_createtable(lua, 0, 3);
   lua_insert(lua, -2);
   lua_setfield(lua, -2, "err");
-  lua_pushliteral(lua, "@enable_strict_lua");
-  lua_setfield(lua, -2, "source");
+  set_text(lua, "source", "@enable_strict_lua");
   lua_pushinteger(lua, line);
   lua_setfield(lua, -2, "line");
   return lua_error(lua);
@@ -276,10 +275,9 @@ int load_results(lua_State* lua, bool compiled) {
 }
 
 int load_string(lua_State* lua) {
-  std::size_t length = 0;
-  const char* text = luaL_checklstring(lua, 1, &length);
-  charge_parsing(lua, length);
-  return load_results(lua, parse_text(lua, {text, length}, luaL_optstring(lua, 2, text)));
+  const std::string_view text = text_argument(lua, 1);
+  charge_parsing(lua, text.size());
+  return load_results(lua, parse_text(lua, text, luaL_optstring(lua, 2, text.data())));
 }
 
 constexpr int kPiece = 3;  // The stack slot that keeps the current piece of load() alive.
@@ -364,18 +362,10 @@ void open_library(lua_State* lua, const char* name, lua_CFunction open) {
   lua_call(lua, 1, 0);
 }
 
-// Copies the global `name` into the table at index `into`. Tables become read-only.
-void expose_global(lua_State* lua, int into, const char* name) {
-  lua_getglobal(lua, name);
-  if (lua_istable(lua, -1)) protect(lua);
-  lua_setfield(lua, into, name);
-}
-
 void replace_functions(lua_State* lua) {
   lua_newtable(lua);  // A weak table that maps objects to their tostring ids.
   lua_newtable(lua);
-  lua_pushliteral(lua, "k");
-  lua_setfield(lua, -2, "__mode");
+  set_text(lua, "__mode", "k");
   lua_setmetatable(lua, -2);
   lua_pushcclosure(lua, to_string, 1);
   lua_setglobal(lua, "tostring");
@@ -397,10 +387,8 @@ void replace_functions(lua_State* lua) {
   lua_setfield(lua, -2, "insert");
   lua_pop(lua, 1);
   lua_getglobal(lua, "math");
-  lua_pushcfunction(lua, math_random);
-  lua_setfield(lua, -2, "random");
-  lua_pushcfunction(lua, math_randomseed);
-  lua_setfield(lua, -2, "randomseed");
+  constexpr luaL_Reg kRandom[] = {{"random", math_random}, {"randomseed", math_randomseed}};
+  set_functions(lua, kRandom);
   lua_pop(lua, 1);
 }
 
@@ -482,7 +470,11 @@ void open_sandbox(lua_State* lua) {
   lua_settop(lua, 0);
   lua_pushcfunction(lua, handle_error);
   lua_newtable(lua);
-  for (const char* name : kAllowedGlobals) expose_global(lua, kGlobals, name);
+  for (const char* name : kAllowedGlobals) {
+    lua_getglobal(lua, name);
+    if (lua_istable(lua, -1)) protect(lua);
+    lua_setfield(lua, kGlobals, name);
+  }
   for (const RedisLibrary& library : kRedisLibraries) {
     library.push(lua);
     protect(lua);

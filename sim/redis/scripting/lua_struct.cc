@@ -10,6 +10,7 @@
 #include <string>
 #include <string_view>
 
+#include "sim/redis/scripting/lua_conversion.h"
 #include "sim/redis/scripting/lua_sandbox.h"
 
 namespace holdfast::sim::redis {
@@ -145,12 +146,11 @@ lua_Number struct_number(std::string_view bytes, bool little, bool is_signed) {
 }
 
 void pack_struct_text(lua_State* lua, const StructFormat& format, int argument, std::string& text) {
-  std::size_t length = 0;
-  const char* begin = luaL_checklstring(lua, argument, &length);
-  const std::size_t size = format.size() == 0 ? length : format.size();
-  luaL_argcheck(lua, length >= size, argument + 1, "string too short");
+  const std::string_view value = text_argument(lua, argument);
+  const std::size_t size = format.size() == 0 ? value.size() : format.size();
+  luaL_argcheck(lua, value.size() >= size, argument + 1, "string too short");
   check_buffer_size(lua, text.size() + size);
-  text.append(begin, size);
+  text.append(value, 0, size);
   if (format.option() == 's') text += '\0';
 }
 
@@ -256,13 +256,12 @@ class StructReader {
 
 int struct_unpack(lua_State* lua) {
   StructFormat format(lua, luaL_checkstring(lua, 1));
-  std::size_t length = 0;
-  const char* data = luaL_checklstring(lua, 2, &length);
+  const std::string_view data = text_argument(lua, 2);
   const auto position = static_cast<std::size_t>(luaL_optinteger(lua, 3, 1));
   luaL_argcheck(lua, position > 0, 3, "offset must be 1 or greater");
   // Drop extra arguments, so that only results follow the data on the stack.
   lua_settop(lua, 2);
-  StructReader unpacker(lua, {data, length}, position - 1);
+  StructReader unpacker(lua, data, position - 1);
   // Even an option of size zero must lie within the data.
   while (format.next(unpacker.position())) unpacker.take(format);
   lua_pushinteger(lua, static_cast<lua_Integer>(unpacker.position() + 1));
@@ -289,12 +288,9 @@ int struct_size(lua_State* lua) {
 
 void push_struct_library(lua_State* lua) {
   lua_createtable(lua, 0, 3);
-  lua_pushcfunction(lua, struct_pack);
-  lua_setfield(lua, -2, "pack");
-  lua_pushcfunction(lua, struct_unpack);
-  lua_setfield(lua, -2, "unpack");
-  lua_pushcfunction(lua, struct_size);
-  lua_setfield(lua, -2, "size");
+  constexpr luaL_Reg kFunctions[] = {
+      {"pack", struct_pack}, {"unpack", struct_unpack}, {"size", struct_size}};
+  set_functions(lua, kFunctions);
 }
 
 }  // namespace holdfast::sim::redis

@@ -27,9 +27,8 @@ void count_hook(lua_State* lua, lua_Debug*) { engine_of(lua).on_hook(lua); }
 bool may_loop(std::string_view body) {
   constexpr std::string_view kWords[] = {"while", "for",  "repeat", "function", "load",
                                          "match", "find", "gsub",   "sort"};
-  return std::any_of(std::begin(kWords), std::end(kWords), [body](std::string_view word) {
-    return body.find(word) != std::string_view::npos;
-  });
+  return std::ranges::any_of(
+      kWords, [body](std::string_view word) { return body.find(word) != std::string_view::npos; });
 }
 
 }  // namespace
@@ -55,17 +54,8 @@ void ScriptEngine::recreate_state() {
   const std::vector<std::string> codes = libraries();
   close_state();
   open_state();
-  std::string name;
-  for (const std::string& code : codes) load_library(code, true, name);
+  add_libraries(codes);
 }
-
-// Cleans up after the script's result has been converted.
-void ScriptEngine::finish_script() {
-  lua_settop(lua_, kStackBase);
-  if (memory_->used() > kMaxRetainedMemory) recreate_state();
-}
-
-const ScriptErrorTexts& ScriptEngine::texts() const { return *version().script_texts; }
 
 void ScriptEngine::open_state() {
   memory_ = std::make_unique<LuaMemory>(*this);
@@ -80,7 +70,7 @@ void ScriptEngine::reset() {
     scripts_.clear();
   }
   version_ = &version();
-  invalidate_cache();
+  ++generation_;
   clear_libraries();
   // The ids that tostring gave to library functions must not reach the next run.
   if (last_object_id_ != 0 && lua_ != nullptr) recreate_state();
@@ -94,10 +84,8 @@ std::int64_t ScriptEngine::cached_count() const {
   });
 }
 
-void ScriptEngine::invalidate_cache() { ++generation_; }
-
 void ScriptEngine::flush() {
-  invalidate_cache();
+  ++generation_;
   scripts_.clear();
   if (lua_ != nullptr) recreate_state();
 }
@@ -257,22 +245,18 @@ bool ScriptEngine::compile(Script& script) {
   return true;
 }
 
-Script* ScriptEngine::load(std::string_view body, LoadedBy by, std::string& error) {
+Script& ScriptEngine::load(std::string_view body, LoadedBy by) {
   Script* script = find_body(body);
   if (script == nullptr) {
     if (lua_ == nullptr) open_state();
     const Shebang shebang = parse_shebang(body);
-    if (!shebang.error.empty()) {
-      error = shebang.error;
-      return nullptr;
-    }
+    if (!shebang.error.empty()) throw CommandError(shebang.error);
     auto made = std::make_unique<Script>(
         Script{sha1_hex(body), std::string(body), 0, shebang.flags, may_loop(body)});
     if (!compile(*made)) {
-      error = "ERR Error compiling script (new function): ";
-      error += lua_tostring(lua_, -1);
+      const std::string error = lua_tostring(lua_, -1);
       lua_settop(lua_, kStackBase);
-      return nullptr;
+      throw CommandError("ERR Error compiling script (new function): " + error);
     }
     scripts_.push_back(std::move(made));
     script = scripts_.back().get();
@@ -285,7 +269,7 @@ Script* ScriptEngine::load(std::string_view body, LoadedBy by, std::string& erro
     script->used = ++uses_;
   }
   script->evictable = script->evictable && by_eval;
-  return script;
+  return *script;
 }
 
 void ScriptEngine::push_list(const Command& command, std::size_t first, std::size_t end) {
@@ -341,7 +325,8 @@ void ScriptEngine::run(Script& script, Execution& caller, std::size_t keys, bool
     make_error_reply(script, caller.reply);
   }
   data_.propagation().set_targets(kToAll);
-  finish_script();
+  lua_settop(lua_, kStackBase);
+  if (memory_->used() > kMaxRetainedMemory) recreate_state();
 }
 
 void ScriptEngine::begin(const Script& script, bool read_only) {
@@ -375,8 +360,9 @@ void ScriptEngine::make_error_reply(const Script& script, Reply& reply) {
       text.append(":").append(line).append(".");
     }
   } else if (const char* message = lua_tostring(lua_, -1)) {
-    text = texts().prefix_location ? "ERR Error running script (call to f_" + script.sha + "): "
-                                   : "ERR Error running script " + script.sha + ", ";
+    text = version().script_texts->prefix_location
+               ? "ERR Error running script (call to f_" + script.sha + "): "
+               : "ERR Error running script " + script.sha + ", ";
     text += message;
   }
   reply = Reply::error(text);

@@ -60,9 +60,9 @@ class ScriptEngine {
   void flush();                       // Implements SCRIPT FLUSH.
 
   enum class LoadedBy : std::uint8_t { eval, script_load };
-  // Compiles and caches a script. On failure, sets `error` and returns null. In versions that limit
+  // Compiles and caches a script. Throws CommandError if it is invalid. In versions that limit
   // the cache, loading by EVAL may evict the least recently used script.
-  Script* load(std::string_view body, LoadedBy by, std::string& error);
+  Script& load(std::string_view body, LoadedBy by);
   // Looks up a cached script by SHA-1, ignoring case. Returns null if it is not cached.
   Script* find(std::string_view sha);
 
@@ -136,10 +136,7 @@ class ScriptEngine {
   void open_state();
   void close_state();
   void recreate_state();
-  void finish_script();
-  void invalidate_cache();
   bool compile(Script& script);
-  const ScriptErrorTexts& texts() const;
   void evict_oldest_script();
   void push_list(const Command& command, std::size_t first, std::size_t end);
   void begin(const Script& script, bool read_only);

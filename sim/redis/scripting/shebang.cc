@@ -40,9 +40,10 @@ bool parse_shebang_flags(std::string_view list, Shebang& shebang) {
 }  // namespace
 
 std::uint32_t script_flag(std::string_view name) {
-  const auto known = std::find_if(std::begin(kScriptFlagNames), std::end(kScriptFlagNames),
-                                  [name](const ScriptFlagName& flag) { return flag.name == name; });
-  return known == std::end(kScriptFlagNames) ? 0 : known->flag;
+  for (const ScriptFlagName& known : kScriptFlagNames) {
+    if (known.name == name) return known.flag;
+  }
+  return 0;
 }
 
 std::vector<std::string_view> script_flag_names(std::uint32_t flags) {
@@ -58,24 +59,20 @@ Shebang parse_shebang(std::string_view body) {
   if (!body.starts_with("#!")) return shebang;
   shebang.length = body.find('\n');
   if (shebang.length == std::string_view::npos) {
-    shebang.error = "ERR Invalid script shebang";
-    return shebang;
+    return {.error = "ERR Invalid script shebang"};
   }
   Command words;
   if (!split_words(body.substr(0, shebang.length), words)) {
-    shebang.error = "ERR Invalid engine in script shebang";
-    return shebang;
+    return {.error = "ERR Invalid engine in script shebang"};
   }
   if (words[0] != "#!lua") {
-    shebang.error = "ERR Unexpected engine in script shebang: " + std::string(words[0]);
-    return shebang;
+    return {.error = "ERR Unexpected engine in script shebang: " + std::string(words[0])};
   }
   shebang.flags = kHasShebang;
   constexpr std::string_view kFlags = "flags=";
   for (std::size_t i = 1; i < words.size(); ++i) {
     if (!words[i].starts_with(kFlags)) {
-      shebang.error = "ERR Unknown lua shebang option: " + std::string(words[i]);
-      return shebang;
+      return {.error = "ERR Unknown lua shebang option: " + std::string(words[i])};
     }
     if (!parse_shebang_flags(words[i].substr(kFlags.size()), shebang)) return shebang;
   }

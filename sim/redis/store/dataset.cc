@@ -8,8 +8,6 @@
 namespace holdfast::sim::redis {
 
 namespace {
-// Returns the value that the observer sees, which is empty for collections.
-std::string_view text_of(const Entry& entry) { return entry.value.text; }
 
 // Releases a large, mostly unused buffer. Small buffers are kept for reuse.
 void shrink_if_oversized(std::string& text) {
@@ -33,7 +31,6 @@ void Dataset::reset(history::NodeId node, Clock wall, int hz) {
   sender_ = {};
   command_ = commands_ = 0;
   suspended_ = false;
-  ++run_;
   master_ = true;
   replaying_ = false;
   silent_ = false;
@@ -67,7 +64,8 @@ void Dataset::resume_command(const SuspendedCommand& suspended) {
   select(suspended.database);
 }
 
-ServerObserver::Key Dataset::describe(const Entry& entry, std::string_view value) const {
+ServerObserver::Key Dataset::describe(const Entry& entry) const {
+  const std::string_view value = entry.value.text;  // Empty for collections.
   ServerObserver::Key key{node_, entry.watch, value, sender_.actor, -1, entry.name, entry.database};
   key.content = &entry.value;
   key.session = sender_.session;
@@ -102,10 +100,8 @@ Entry* Dataset::find_no_touch(std::string_view key) {
 }
 
 bool Dataset::holds(std::string_view key, std::string_view text) const {
-  const Entry* entry = databases_[0].find(key);
-  if (entry == nullptr || entry->value.type != ValueType::string) return false;
-  if (entry->deadline_ms != kNoDeadline && wall_ms() > entry->deadline_ms) return false;
-  return entry->value.text == text;
+  const Entry* entry = find_unexpired(0, key);
+  return entry != nullptr && entry->value.type == ValueType::string && entry->value.text == text;
 }
 
 const Entry* Dataset::find_unexpired(int database, std::string_view key) const {
@@ -115,15 +111,20 @@ const Entry* Dataset::find_unexpired(int database, std::string_view key) const {
 
 std::size_t Dataset::count_unexpired() const {
   std::size_t count = 0;
-  databases_.each(
-      [&](const Entry& entry) { count += entry.present() && !is_expired_now(entry) ? 1 : 0; });
+  databases_.each([&](const Entry& entry) { count += is_expired_now(entry) ? 0 : 1; });
   return count;
+}
+
+const std::string* Dataset::field_of(const Entry* hash, std::string_view name) const {
+  if (hash == nullptr) return nullptr;
+  const bool hidden = !replaying_ && has_passed(hash->field_deadline_ms(name));
+  return hidden ? nullptr : hash->value.fields.find(name);
 }
 
 void Dataset::report_expired(Entry& entry) {
   if (!is_observed(entry) || entry.expiry_reported) return;
   entry.expiry_reported = true;
-  ServerObserver::Key key = describe(entry, text_of(entry));
+  ServerObserver::Key key = describe(entry);
   key.actor = 0;
   observer_.key_expired(key);
 }
@@ -182,7 +183,7 @@ Entry& Dataset::prepare_overwrite(std::string_view key) {
 }
 
 void Dataset::finish_overwrite(Entry& entry) {
-  if (is_observed(entry)) observer_.key_set(describe(entry, text_of(entry)), previous_value_);
+  if (is_observed(entry)) observer_.key_set(describe(entry), previous_value_);
   schedule_expiry(entry);
 }
 
@@ -230,8 +231,7 @@ void Dataset::update_string(Entry& entry, std::string_view text) {
   entry.value.text.assign(text);
   shrink_if_oversized(entry.value.text);
   entry.changed_by = command_;
-  if (is_observed(entry)) observer_.key_set(describe(entry, text_of(entry)), previous_value_);
-  schedule_expiry(entry);
+  finish_overwrite(entry);
 }
 
 void Dataset::set_deadline(Entry& entry, std::int64_t deadline_ms) {
@@ -240,7 +240,7 @@ void Dataset::set_deadline(Entry& entry, std::int64_t deadline_ms) {
   entry.changed_by = command_;
   entry.expiry_reported = false;
   if (is_observed(entry)) {
-    const ServerObserver::Key key = describe(entry, text_of(entry));
+    const ServerObserver::Key key = describe(entry);
     if (was_expired && !is_expired(entry)) observer_.key_revived(key);
     observer_.key_ttl_changed(key);
   }
@@ -249,25 +249,15 @@ void Dataset::set_deadline(Entry& entry, std::int64_t deadline_ms) {
 
 void Dataset::remove(Entry& entry) {
   entry.changed_by = command_;
-  if (is_observed(entry) && !entry.expiry_reported) {
-    if (is_expired(entry)) {
-      report_expired(entry);
-    } else {
-      observer_.key_deleted(describe(entry, text_of(entry)));
-    }
-  }
+  if (is_expired(entry)) report_expired(entry);
+  if (is_observed(entry) && !entry.expiry_reported) observer_.key_deleted(describe(entry));
   erase(entry);
 }
 
 void Dataset::drop(Entry& entry, history::DropCause cause) {
   entry.changed_by = command_;
-  if (is_observed(entry) && !entry.expiry_reported) {
-    if (is_expired(entry)) {
-      report_expired(entry);
-    } else {
-      observer_.key_dropped(describe(entry, text_of(entry)), cause);
-    }
-  }
+  if (is_expired(entry)) report_expired(entry);
+  if (is_observed(entry) && !entry.expiry_reported) observer_.key_dropped(describe(entry), cause);
   erase(entry);
 }
 
@@ -296,7 +286,7 @@ void Dataset::collection_modified(Entry& entry, EventClass kind, std::string_vie
     remove(entry);
     notify_event(entry, EventClass::generic, "del");
   } else if (is_observed(entry)) {
-    observer_.key_set(describe(entry, text_of(entry)), {});
+    observer_.key_set(describe(entry), {});
   }
   // The change may have removed the last field without a TTL.
   if (entry.value.field_deadlines.size() > 0) schedule_expiry(entry);
@@ -304,7 +294,7 @@ void Dataset::collection_modified(Entry& entry, EventClass kind, std::string_vie
 
 void Dataset::list_appended(Entry& entry, std::string_view element) {
   entry.changed_by = command_;
-  if (is_observed(entry)) observer_.list_appended(describe(entry, text_of(entry)), element);
+  if (is_observed(entry)) observer_.list_appended(describe(entry), element);
 }
 
 void Dataset::lose_all(history::DropCause cause) {
@@ -312,8 +302,8 @@ void Dataset::lose_all(history::DropCause cause) {
   listener_ = nullptr;
   drop_all(kAllDatabases, cause);
   databases_.clear();
-  expiry_timer_.stop(kernel_);
-  cycle_timer_.stop(kernel_);
+  expiry_timer_.stop();
+  cycle_timer_.stop();
 }
 
 void Dataset::load(const Databases& all) {
@@ -340,7 +330,7 @@ void Dataset::report_loaded_keys() {
     if (is_expired(entry)) {
       entry.expiry_reported = true;  // The key expired before the load, so there is no report.
     } else if (is_observed(entry)) {
-      observer_.key_set(describe(entry, text_of(entry)), {});
+      observer_.key_set(describe(entry), {});
     }
     schedule_expiry(entry);
   });
@@ -365,7 +355,7 @@ void Dataset::replace(const Databases& all, history::DropCause cause) {
     entry.deadline_ms = fresh.deadline_ms;
     entry.expiry_reported = is_expired(entry);
     if (is_observed(entry) && !entry.expiry_reported) {
-      observer_.key_set(describe(entry, text_of(entry)), {});
+      observer_.key_set(describe(entry), {});
     }
     schedule_expiry(entry);
   });

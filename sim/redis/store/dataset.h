@@ -132,6 +132,9 @@ class Dataset {
   // Returns null if the key is missing or expired. Has no side effects.
   const Entry* find_unexpired(int database, std::string_view key) const;
   std::size_t count_unexpired() const;
+  // Returns null if the hash or the field is missing. Hides an expired field that a replica still
+  // has.
+  const std::string* field_of(const Entry* hash, std::string_view name) const;
   // Counts the keys of all databases, including expired keys that active expiry has not removed.
   std::size_t count_keys();
   // Removes the key if it has expired, like Redis's expireIfNeeded(). Call it between commands.
@@ -193,7 +196,7 @@ class Dataset {
   // Returns the simulation time at which a deadline passes at the clock's current rate, if ever.
   std::optional<SimTime> expiry_time(std::int64_t deadline_ms) const;
 
-  ServerObserver::Key describe(const Entry& entry, std::string_view value) const;
+  ServerObserver::Key describe(const Entry& entry) const;
 
  private:
   Entry* record_read(std::string_view key, Entry* found) {
@@ -216,8 +219,8 @@ class Dataset {
   void schedule_cycle(std::int64_t deadline_ms);
   void reschedule_expiry_timer();
   void reschedule_cycle();
-  static void on_expiry_timer(void* self, std::uint64_t run);
-  static void on_cycle_timer(void* self, std::uint64_t run);
+  void on_expiry_timer();
+  void on_cycle_timer();
   bool runs_expiry_cycles() const {
     return master_ && cycles_running_ && active_expiry_ && !expiry_paused_;
   }
@@ -239,7 +242,6 @@ class Dataset {
   std::uint32_t command_ = 0;   // Sequence number of the running command.
   std::uint32_t commands_ = 0;  // Number of commands started.
   bool suspended_ = false;      // A suspended command holds entries, so compaction must wait.
-  std::uint64_t run_ = 0;       // Incremented by reset(), to ignore timers of an earlier run.
   Duration start_time_{};       // Wall time at which the client's command started.
   std::int64_t now_ms_ = 0;
   bool frozen_time_ = false;
@@ -263,8 +265,8 @@ class Dataset {
   std::vector<ExpiredKey> expired_candidates_;
   std::size_t volatile_keys_ = 0;
   std::size_t expiry_cursor_ = 0;
-  Timer expiry_timer_;
-  Timer cycle_timer_;
+  Timer expiry_timer_{kernel_, kKeyExpires, [this] { on_expiry_timer(); }};
+  Timer cycle_timer_{kernel_, kActiveExpiry, [this] { on_cycle_timer(); }};
   std::string previous_value_;
 };
 

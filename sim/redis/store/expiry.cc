@@ -5,18 +5,12 @@
 #include <limits>
 #include <optional>
 
-#include "sim/redis/server/event_kinds.h"
 #include "sim/redis/store/dataset.h"
 
 namespace holdfast::sim::redis {
 
-namespace {
-
-constexpr std::int64_t kNanosPerMs = 1'000'000;
-
-}  // namespace
-
 std::optional<SimTime> Dataset::expiry_time(std::int64_t deadline_ms) const {
+  constexpr std::int64_t kNanosPerMs = 1'000'000;
   // A later deadline would overflow 64-bit nanoseconds. Such a key outlives every run.
   constexpr std::int64_t kMaxDeadlineMs =
       std::numeric_limits<std::int64_t>::max() / kNanosPerMs / 2;
@@ -36,7 +30,7 @@ void Dataset::schedule_expiry(Entry& entry) {
     if (is_expired_now(entry)) {
       report_expired(entry);
     } else if (const auto end = expiry_time(entry.end_ms())) {
-      expiry_timer_.arm(kernel_, *end, {&Dataset::on_expiry_timer, this, run_, kKeyExpires});
+      expiry_timer_.arm(*end);
     }
   }
   schedule_cycle(entry.next_deadline_ms());
@@ -52,7 +46,7 @@ void Dataset::schedule_cycle(std::int64_t deadline_ms) {
   const auto end = expiry_time(deadline_ms);
   if (!end) return;
   const SimTime cycle = std::max(next_cycle(*end), next_cycle(last_cycle_ + Duration(1)));
-  cycle_timer_.arm(kernel_, cycle, {&Dataset::on_cycle_timer, this, run_, kActiveExpiry});
+  cycle_timer_.arm(cycle);
 }
 
 void Dataset::reschedule_expiry_timer() {
@@ -63,7 +57,7 @@ void Dataset::reschedule_expiry_timer() {
   });
   if (!first) return;
   if (const auto end = expiry_time(*first)) {
-    expiry_timer_.arm(kernel_, *end, {&Dataset::on_expiry_timer, this, run_, kKeyExpires});
+    expiry_timer_.arm(*end);
   }
 }
 
@@ -76,25 +70,19 @@ void Dataset::reschedule_cycle() {
   if (first) schedule_cycle(*first);
 }
 
-void Dataset::on_expiry_timer(void* self, std::uint64_t run) {
-  auto& data = *static_cast<Dataset*>(self);
-  if (run != data.run_) return;
-  data.expiry_timer_.fired();
-  data.begin();
-  data.databases_.each([&data](Entry& entry) {
-    if (data.is_expired(entry)) data.report_expired(entry);
+void Dataset::on_expiry_timer() {
+  begin();
+  databases_.each([this](Entry& entry) {
+    if (is_expired(entry)) report_expired(entry);
   });
-  data.reschedule_expiry_timer();
+  reschedule_expiry_timer();
 }
 
-void Dataset::on_cycle_timer(void* self, std::uint64_t run) {
-  auto& data = *static_cast<Dataset*>(self);
-  if (run != data.run_) return;
-  data.cycle_timer_.fired();
-  data.begin();
-  data.flush_due_expiries();
-  data.reschedule_cycle();
-  data.after_cycle_.run(data.after_cycle_.self, data.after_cycle_.argument);
+void Dataset::on_cycle_timer() {
+  begin();
+  flush_due_expiries();
+  reschedule_cycle();
+  after_cycle_.run(after_cycle_.self, after_cycle_.argument);
 }
 
 void Dataset::run_due_expiry_cycles() {
@@ -172,7 +160,7 @@ void Dataset::set_expiry_consumer(ExpiryConsumer consumer, bool enabled) {
   const bool same = (now == 0) == (expiry_consumers_ == 0);
   expiry_consumers_ = now;
   if (same) return;
-  if (now == 0) return cycle_timer_.stop(kernel_);
+  if (now == 0) return cycle_timer_.stop();
   flush_due_expiries();
   reschedule_cycle();
 }
@@ -181,20 +169,20 @@ void Dataset::pause_expiry(bool paused) {
   flush_due_expiries();
   expiry_paused_ = paused;
   last_cycle_ = kernel_.now();
-  paused ? cycle_timer_.stop(kernel_) : reschedule_cycle();
+  paused ? cycle_timer_.stop() : reschedule_cycle();
 }
 
 void Dataset::set_active_expiry(bool active) {
   flush_due_expiries();
   active_expiry_ = active;
   last_cycle_ = kernel_.now();
-  active ? reschedule_cycle() : cycle_timer_.stop(kernel_);
+  active ? reschedule_cycle() : cycle_timer_.stop();
 }
 
 void Dataset::stop_expiry_cycles() {
   flush_due_expiries();
   cycles_running_ = false;
-  cycle_timer_.stop(kernel_);
+  cycle_timer_.stop();
 }
 
 void Dataset::start_expiry_cycles() {
@@ -208,7 +196,7 @@ void Dataset::set_master(bool master) {
   if (master == master_) return;
   if (!master) flush_due_expiries();
   master_ = master;
-  if (!master) return cycle_timer_.stop(kernel_);
+  if (!master) return cycle_timer_.stop();
   last_cycle_ = kernel_.now();
   reschedule_cycle();
 }
@@ -237,7 +225,7 @@ void Dataset::clock_changed() {
   databases_.each([this](Entry& entry) {
     if (entry.end_ms() == kNoDeadline || !is_observed(entry)) return;
     if (is_expired(entry)) return report_expired(entry);
-    const ServerObserver::Key key = describe(entry, entry.value.text);
+    const ServerObserver::Key key = describe(entry);
     if (entry.expiry_reported) {
       entry.expiry_reported = false;
       observer_.key_revived(key);
@@ -245,8 +233,8 @@ void Dataset::clock_changed() {
       observer_.key_ttl_changed(key);
     }
   });
-  expiry_timer_.stop(kernel_);
-  cycle_timer_.stop(kernel_);
+  expiry_timer_.stop();
+  cycle_timer_.stop();
   reschedule_expiry_timer();
   reschedule_cycle();
 }

@@ -20,11 +20,10 @@ Entry* Keyspace::find(std::string_view name) {
 
 Entry& Keyspace::intern(std::string_view name, bool& is_new) {
   const std::uint64_t hash = hash_of(name);
-  if (const Entry* found = std::as_const(*this).find(name, hash)) {
-    is_new = false;
-    return const_cast<Entry&>(*found);
-  }
-  is_new = true;
+  const Entry* const found = find(name, hash);
+  is_new = found == nullptr;
+  if (!is_new) return const_cast<Entry&>(*found);
+
   if (used_ == entries_.size()) entries_.push_back(std::make_unique<Entry>());
   Entry& entry = *entries_[used_++];
   entry.name.assign(name);
@@ -64,14 +63,12 @@ void Keyspace::compact() {
 
 void Keyspace::copy_from(const Keyspace& other) {
   clear();
-  for (std::size_t i = 0; i < other.size(); ++i) {
-    const Entry& source = other[i];
-    if (!source.present()) continue;
+  other.each([this](const Entry& source) {
     bool is_new = false;
     Entry& entry = intern(source.name, is_new);
     entry.value.copy_from(source.value);
     entry.deadline_ms = source.deadline_ms;
-  }
+  });
 }
 
 }  // namespace holdfast::sim::redis

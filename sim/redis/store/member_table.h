@@ -52,14 +52,9 @@ class MemberTable {
   }
   // Returns the slots of up to `count` distinct random members.
   std::vector<std::size_t> pick_slots(Random& random, std::size_t count) const;
-  T& find_or_insert(std::string_view name, bool& is_new);
   template <class Value>
-  bool set(std::string_view name, const Value& value) {  // Returns true if the name is new.
-    bool is_new = false;
-    find_or_insert(name, is_new) = value;
-    return is_new;
-  }
-  bool erase(std::string_view name);  // May move other members to new slots.
+  bool set(std::string_view name, const Value& value);  // Returns true if the name is new.
+  bool erase(std::string_view name);                    // May move other members to new slots.
   void clear() {
     used_ = size_ = 0;
     last_sequence_ = 0;
@@ -108,20 +103,23 @@ std::vector<std::size_t> MemberTable<T>::pick_slots(Random& random, std::size_t 
 }
 
 template <class T>
-T& MemberTable<T>::find_or_insert(std::string_view name, bool& is_new) {
+template <class Value>
+bool MemberTable<T>::set(std::string_view name, const Value& value) {
   const std::uint64_t hash = hash_of(name);
-  const std::size_t slot = slot_of(name, hash);
-  is_new = slot == NameIndex::kNone;
-  if (!is_new) return members_[slot].value;
+  if (const std::size_t slot = slot_of(name, hash); slot != NameIndex::kNone) {
+    members_[slot].value = value;
+    return false;
+  }
   if (used_ == members_.size()) members_.emplace_back();
   Member& member = members_[used_++];
   ++size_;
   member.name.assign(name);
+  member.value = value;
   member.hash = hash;
   member.sequence = ++last_sequence_;
   member.occupied = true;
   index_.add(used_, [this](std::size_t at) { return members_[at].hash; });
-  return member.value;
+  return true;
 }
 
 template <class T>

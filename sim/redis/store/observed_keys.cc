@@ -19,14 +19,15 @@ void ObservedKeys::capture(Dataset& data, std::string_view key) {
 
   if (!entry.present() || data.is_expired(entry)) return;
   before.value.assign(entry.value.text);
-  before.deadline = data.describe(entry, {}).deadline;
+  before.deadline = data.describe(entry).deadline;
 }
 
 void ObservedKeys::report(const Dataset& data, const Command& command,
                           ServerObserver& observer) const {
   for (std::size_t i = 0; i < count_; ++i) {
     const Before& before = keys_[i];
-    ServerObserver::Key key = data.describe(*before.entry, before.value);
+    ServerObserver::Key key = data.describe(*before.entry);
+    key.value = before.value;
     key.deadline = before.deadline;
     observer.command_executed(key, command, before.entry->changed_by == data.command());
   }

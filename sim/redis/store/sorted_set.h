@@ -1,6 +1,7 @@
 // A set ordered by score. Members with equal scores are ordered bytewise by name.
 #pragma once
 
+#include <algorithm>
 #include <cstddef>
 #include <cstdint>
 #include <string_view>
@@ -23,13 +24,9 @@ class SortedSet {
   // Returns the rank of the first member for which before(member) is false, by binary search.
   template <class Before>
   std::size_t count_before(Before before) const {
-    std::size_t low = 0;
-    std::size_t high = order_.size();
-    while (low < high) {
-      const std::size_t middle = low + (high - low) / 2;
-      before((*this)[middle]) ? low = middle + 1 : high = middle;
-    }
-    return low;
+    const auto at = std::partition_point(
+        order_.begin(), order_.end(), [&](std::uint32_t slot) { return before(members_[slot]); });
+    return static_cast<std::size_t>(at - order_.begin());
   }
 
   void set(std::string_view name, double score);

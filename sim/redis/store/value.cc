@@ -1,6 +1,9 @@
 #include "sim/redis/store/value.h"
 
+#include <algorithm>
 #include <array>
+
+#include "sim/redis/text/integer_text.h"
 
 namespace holdfast::sim::redis {
 
@@ -61,6 +64,33 @@ bool Value::equals(const Value& other) const {
   }
   return fields.equals(other.fields) && set.equals(other.set) && sorted.equals(other.sorted) &&
          stream == other.stream && field_deadlines.equals(other.field_deadlines);
+}
+
+bool set_field(Value& hash, std::string_view name, std::string_view value,
+               const EncodingLimits& limits) {
+  const bool is_new = hash.fields.set(name, value);
+  const bool too_long = std::max(name.size(), value.size()) > limits.hash_value;
+  if (too_long || hash.fields.size() > limits.hash_entries) hash.large = true;
+  return is_new;
+}
+
+bool add_member(Value& set, std::string_view member, const EncodingLimits& limits) {
+  if (!set.set.set(member, true)) return false;
+  set.large = set.large || set.set.size() > limits.set_integers || !parse_integer(member);
+  return true;
+}
+
+std::vector<std::string_view> members_in_order(const Value& set) {
+  std::vector<std::string_view> members;
+  members.reserve(set.set.size());
+  for (std::size_t at = 0; const StringSet::Member* member = set.set.next(at);) {
+    members.push_back(member->name);
+  }
+  if (set.large) return members;
+  std::sort(members.begin(), members.end(), [](std::string_view left, std::string_view right) {
+    return *parse_integer(left) < *parse_integer(right);
+  });
+  return members;
 }
 
 }  // namespace holdfast::sim::redis

@@ -68,4 +68,13 @@ struct EncodingLimits {
   std::size_t sorted_set_value = 64;
 };
 
+// Sets a field and keeps its TTL. Returns true if the field is new.
+bool set_field(Value& hash, std::string_view name, std::string_view value,
+               const EncodingLimits& limits);
+
+// Adds a member to a set. Returns true if it is new.
+bool add_member(Value& set, std::string_view member, const EncodingLimits& limits);
+// Returns the members, in ascending order for an intset. The views last until the set changes.
+std::vector<std::string_view> members_in_order(const Value& set);
+
 }  // namespace holdfast::sim::redis

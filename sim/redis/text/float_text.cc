@@ -1,5 +1,6 @@
 #include "sim/redis/text/float_text.h"
 
+#include <array>
 #include <cerrno>
 #include <charconv>
 #include <cmath>
@@ -68,23 +69,17 @@ std::optional<long double> parse_long_double(std::string_view text) {
   return parse(text, &std::strtold);
 }
 
-ScoreText::ScoreText(double score, bool shortest) {
+std::string format_score(double score, bool shortest) {
   if (shortest && std::isfinite(score) && score != 0) {
-    const std::string text = is_small_integer(score)
-                                 ? std::to_string(static_cast<std::int64_t>(score))
-                                 : (score < 0 ? "-" : "") + shortest_text(std::abs(score));
-    size_ = text.copy(text_.data(), text_.size());
-    return;
+    if (is_small_integer(score)) return std::to_string(static_cast<std::int64_t>(score));
+    return (score < 0 ? "-" : "") + shortest_text(std::abs(score));
   }
-
-  const int size = std::isinf(score)
-                       ? std::snprintf(text_.data(), text_.size(), score > 0 ? "inf" : "-inf")
-                       : std::snprintf(text_.data(), text_.size(), "%.17g", score);
-  size_ = static_cast<std::size_t>(size);
+  std::array<char, 40> text{};
+  std::snprintf(text.data(), text.size(), "%.17g", score);
+  return text.data();
 }
 
 std::string format_long_double(long double value) {
-  if (std::isinf(value)) return value > 0 ? "inf" : "-inf";
   const int size = std::snprintf(nullptr, 0, "%.17Lf", value);
   std::string text(static_cast<std::size_t>(size) + 1, '\0');
   std::snprintf(text.data(), text.size(), "%.17Lf", value);

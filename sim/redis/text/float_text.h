@@ -2,7 +2,6 @@
 // long doubles.
 #pragma once
 
-#include <array>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -18,22 +17,12 @@ std::optional<long double> parse_long_double(std::string_view text);
 
 // Formats a score with up to 17 significant digits, or as "inf" or "-inf". `shortest` selects the
 // format of Redis 7.2 and later: the fewest digits that read back as the same number.
-class ScoreText {
- public:
-  ScoreText(double score, bool shortest);
-  ScoreText(const ScoreText&) = delete;
-  ScoreText& operator=(const ScoreText&) = delete;
-  std::string_view view() const { return {text_.data(), size_}; }
-
- private:
-  std::array<char, 40> text_;
-  std::size_t size_ = 0;
-};
+std::string format_score(double score, bool shortest);
 
 // Returns true for a whole number up to 2^62 in magnitude, which Redis treats as an integer.
 bool is_small_integer(double number);
 
-// Formats a number with up to 17 decimals, without an exponent or trailing zeros.
+// Formats a finite number with up to 17 decimals, without an exponent or trailing zeros.
 std::string format_long_double(long double value);
 
 }  // namespace holdfast::sim::redis
