@@ -44,12 +44,18 @@ class Case(unittest.TestCase):
         (self.folder / "app.json").write_text(json.dumps(scenario))
         return self.holdfast(code, "run", "app.json", "--allow-exec", "--explain", "--trace", **variables)
 
+    def assert_label(self, label, name, output):
+        """Checks the report of the latest `run`, which printed `output`."""
+        (report,) = json.loads((self.folder / "reports-out/report.json").read_text())["scenarios"]
+        found = [(one["label"], one["name"]) for run in report["violations"] for one in run["labels"]]
+        self.assertIn((label, name), found, output)
+
     def fingerprint(self):
         (report,) = json.loads((self.folder / "reports-out/report.json").read_text())["scenarios"]
         return report["traces"][0]["fingerprint"]
 
 
-class Applications(Case):
+class Walkthroughs(Case):
     def test_starter_is_red_and_then_green(self):
         self.holdfast(0, "new", "--app")
         (self.folder / "myapp.json").write_text((self.folder / "myapp.json").read_text().replace('"5s"', '"2s"'))
@@ -70,7 +76,7 @@ class Applications(Case):
         slow = ["--set", 'faults=[{"delay": ["shop1", "db"], "by": "10ms", "at": "0s"}]', "--set", "until=2s"]
         options = ["--seeds=1", "--jobs=1", "--allow-exec", "--explain", *slow]
         output = self.holdfast(1, "run", "shop/broken.json", *options)
-        self.assertIn("bug (commit-after-unlock)", output)
+        self.assert_label("bug", "commit-after-unlock", output)
         self.assertRegex(output, r"shop.py:21 select n from stock -> (\d+) .* > \S+ shop1 #\d+ shop.py:31 COMMIT.* -> \1")
         crash = ["--set", 'faults.1={"crash": "db", "at": "1s", "restart_after": "100ms"}']
         self.holdfast(0, "run", "shop/fixed.json", *options, *crash)
@@ -81,13 +87,15 @@ class Applications(Case):
             time.sleep(0.1)
         self.assertEqual((left, pathlib.Path("/proc/sysvipc/shm").read_text()), (set(), segments))
 
+
+class Applications(Case):
     def test_label_depends_on_the_fault_that_a_violation_needs(self):
         app = {"job": "job", "check": COUNTS_MATCH}
         apart = {"A": shell(COUNTER), "B": shell(COUNTER, start="1s")}
         self.run_file(0, apart, app)
-        self.assertIn("bug (no-lock)", self.run_file(1, {"w": shell(COUNTER, count=2)}, app))
+        self.assert_label("bug", "no-lock", self.run_file(1, {"w": shell(COUNTER, count=2)}, app))
         pause = {"pause": "A", "on": {"client": "A", "point": "line_printed"}, "after": "50ms", "for": "2s"}
-        self.assertIn("weakness (breaks-after-pause)", self.run_file(1, apart, app, faults=[pause]))
+        self.assert_label("weakness", "breaks-after-pause", self.run_file(1, apart, app, faults=[pause]))
         steps = {"clock": "n1", "step": "100ms", "every": "10ms"}
         keeps = {"A": shell("echo job; redis-cli SET k v EX 20")}, {"job": "job", "check": "return redis.call('EXISTS', 'k')"}
         self.assertIn("breaks-after-clock", self.run_file(1, *keeps, faults=[steps]))
@@ -112,15 +120,15 @@ class Applications(Case):
 
     def test_overlap_of_lines_is_only_a_warning(self):
         clients, app = {"w": shell("echo in; sleep 1; echo out", count=2)}, {"begin": "in", "end": "out"}
-        self.assertIn("weakness (printed-overlap)", self.run_file(0, clients, app))
+        self.assert_label("weakness", "printed-overlap", self.run_file(0, clients, app))
         crashed = {"A": shell("echo in; sleep 9"), "B": shell("echo in; echo out", start="1s")}
         self.assertIn("no violation", self.run_file(0, crashed, app, faults=[{"crash": "A", "at": "500ms"}]))
 
     def test_harmless_foreign_unlock_is_a_bug_only_with_a_key(self):
         clients = {"A": shell("echo job 1; redis-cli SET k a NX PX 500; sleep 1.2; redis-cli DEL k"),
                    "B": shell("redis-cli SET k b NX PX 500", start="1s")}
-        self.assertIn("weakness (deleted-by-non-owner)", self.run_file(0, clients, {"job": r"job (\d)"}))
-        self.assertIn("bug (deleted-by-non-owner)", self.run_file(1, clients, {"job": r"job (\d)", "key": "k"}))
+        self.assert_label("weakness", "deleted-by-non-owner", self.run_file(0, clients, {"job": r"job (\d)"}))
+        self.assert_label("bug", "deleted-by-non-owner", self.run_file(1, clients, {"job": r"job (\d)", "key": "k"}))
 
     def test_run_without_a_job_is_not_ok(self):
         self.assertIn("no job ran", self.run_file(1, {"A": shell("sleep 9")}, {"job": "job", "check": "return true"}))
@@ -199,11 +207,13 @@ class Patterns(Case):
                 ("different-keys", "B locks k2", correct, "other " + correct),
                 ("no-lock", "B SET n 1", correct, "read write")]:
             with self.subTest(name):
-                self.assertRegex(self.collide(1, first, second), rf"bug \({name}\).* > [\d.]+ {step}")
+                output = self.collide(1, first, second)
+                self.assert_label("bug", name, output)
+                self.assertRegex(output, rf" > [\d.]+ {step}")
 
     def test_job_that_the_next_holder_repeats(self):
         output = self.collide(1, "lock write unlock", "lock write unlock", {"job": r"job (\d)"})
-        self.assertIn("bug (early-unlock)", output)
+        self.assert_label("bug", "early-unlock", output)
 
     def test_failed_check_without_a_gap_gets_no_remedy(self):
         script = "redis-cli GET n; redis-cli SET n 1; redis-cli DEL n; echo job"
@@ -219,10 +229,10 @@ class Patterns(Case):
                 "on": {"client": "A", "point": "command_sent", "nth": 3}}
         keys = {"services": {"bank": bank}, "faults": [slow]}
         self.collide(0, *programs, limit=0.3, **keys)
-        self.assertIn("bug (call-outlasts-ttl)", self.collide(1, *programs, **keys))
+        self.assert_label("bug", "call-outlasts-ttl", self.collide(1, *programs, **keys))
         self.assertIn("BUG: call-outlasts-ttl", self.holdfast(1, "test", "app.json"))
         slow["delay"][1], slow["on"]["nth"] = "n1", 2
-        self.assertIn("weakness (breaks-after-delay)", self.collide(1, *programs, **keys))
+        self.assert_label("weakness", "breaks-after-delay", self.collide(1, *programs, **keys))
 
     def test_gap_without_harm_is_a_weakness_and_the_set_up_is_simulated(self):
         (self.folder / "a.sql").write_text("create table t as select 1 n, now() due;")
@@ -231,7 +241,7 @@ class Patterns(Case):
         check = ["psql", "-XAtc", "select (due between now() - interval '2 min' and now())::int from t, migrated"]
         database = {"postgresql": "a.sql", "setup": ["sh", "-c", 'psql -c "$SQL"'], "env": {"SQL": "select 1 into migrated"}}
         output = self.run_file(0, {"A": shell(script)}, {"job": "job", "check": check}, services={"db": database})
-        self.assertIn("weakness (read-before-lock)", output)
+        self.assert_label("weakness", "read-before-lock", output)
 
 
 class NoFalsePass(Case):
@@ -246,17 +256,22 @@ class NoFalsePass(Case):
             return {"A": shell(f"while sleep 0.4; do {acquire} && {self.WORK} && redis-cli DEL k; done")}
 
         broken = loop("[ $(redis-cli SETNX k 1) = 1 ] && redis-cli EXPIRE k 1")
-        self.assertIn("bug (key-without-ttl)", self.run_file(1, broken, self.JOB, faults=self.crash_after(5)))
+        self.assert_label("bug", "key-without-ttl", self.run_file(1, broken, self.JOB, faults=self.crash_after(5)))
         self.run_file(0, loop("[ $(redis-cli SET k 1 NX EX 9) ]"), self.JOB, faults=self.crash_after(10))
 
     def test_lock_with_a_key_for_each_item_needs_a_ttl_too(self):
         lock = "k=k$(redis-cli GET jobs)0; [ $(redis-cli SETNX $k 1) = 1 ] && redis-cli EXPIRE $k 1"
         clients = {"A": shell(f"while sleep 0.4; do {lock} && {self.WORK} && redis-cli DEL $k; done")}
-        self.assertIn("bug (key-without-ttl)", self.run_file(1, clients, self.JOB, faults=self.crash_after(7)))
+        self.assert_label("bug", "key-without-ttl", self.run_file(1, clients, self.JOB, faults=self.crash_after(7)))
 
     def test_mark_of_a_finished_job_needs_no_ttl(self):
         clients = {"A": shell("while sleep 0.4; do [ $(redis-cli SETNX done 1) = 1 ] && echo job 1; done")}
         self.run_file(0, clients, {**self.JOB, "key": "done"}, faults=self.crash_after(2))
+
+    def test_mark_that_would_still_refuse_with_its_ttl_has_harmed_nobody(self):
+        mark = "[ $(redis-cli SETNX done$i 1) = 1 ] && redis-cli EXPIRE done$i 999 && echo job $i"
+        clients = {"A": shell(f"while sleep 0.4; do for i in 1 2; do {mark}; done; done")}
+        self.run_file(0, clients, self.JOB, faults=self.crash_after(3))
 
     def test_copy_that_starts_late_sees_no_earlier_time(self):
         clients = {"w": python("import time; t = time.time(); time.sleep(0.1); print('job', round(t))", count=2)}
@@ -269,14 +284,14 @@ class NoFalsePass(Case):
     def test_work_must_resume_unless_it_was_finished(self):
         outage = [{"crash": "n1", "at": "1s", "restart_after": "500ms"}]
         gives_up = shell("while redis-cli PING; do echo job $((i += 1)); sleep 0.3; done; sleep 9")
-        self.assertIn("weakness (work-stops)", self.run_file(1, {"A": gives_up}, self.JOB, faults=outage))
+        self.assert_label("weakness", "work-stops", self.run_file(1, {"A": gives_up}, self.JOB, faults=outage))
         self.run_file(0, {"A": shell("echo job 1; echo job 2; echo job 3; sleep 9")}, self.JOB, faults=[{**outage[0], "at": "1.2s"}])
 
     def test_death_is_a_bug_only_under_ordinary_conditions(self):
         clients = {"A": shell("sleep 0.1; (sleep 0.015; kill $$) & redis-cli PING; kill $!; echo job 1")}
         for delay, label in ("10ms", "bug"), ("1s", "weakness"):
             faults = [{"delay": ["A", "n1"], "by": delay, "at": "0s"}]
-            self.assertIn(f"{label} (program-dies)", self.run_file(1, clients, self.JOB, faults=faults))
+            self.assert_label(label, "program-dies", self.run_file(1, clients, self.JOB, faults=faults))
 
     def test_late_start_is_ordinary(self):
         clients = {"w": shell("sleep 0.1; [ $(redis-cli SET k 1 NX PX 300) ] && echo job 1; true", count=2)}

@@ -27,21 +27,24 @@ std::optional<Misuse> find_stuck_lock(const history::History& history, const Tra
     });
     if (death == history.events.end()) continue;
 
-    // A mark that a job is done is meant to stay. A lock's other holders set a TTL, or release it
-    // at a point that this holder has not reached.
-    const auto is_temporary = [&](const Span* other) {
-      const bool is_released_later =
-          other->release != nullptr && other->end - other->begin >= death->at - lock->begin;
-      return other->acquire->shape == lock->acquire->shape && (other->ttl > 0 || is_released_later);
-    };
-    if (std::ranges::none_of(traffic.locks, is_temporary)) continue;
-
     std::vector<const Call*> later;
     for (const Call& call : traffic.calls) {
       const bool is_later = call.sent > std::max(death->at, lock->begin) && call.done != kNever;
       if (is_later && std::ranges::count(call.words, lock->key) > 0) later.push_back(&call);
     }
     if (std::ssize(later) < kLeastRefusals || !std::ranges::all_of(later, &Call::refused)) continue;
+
+    // A mark that a job is done is meant to refuse. It takes another key from the same command to
+    // show that this one should be gone: that key had a TTL, or was released at a point that this
+    // holder has not reached.
+    const auto has_ended_sooner = [&](const Span* other) {
+      const Nanos lifetime = other->end - other->begin;
+      const bool is_released_later = other->release != nullptr && lifetime >= death->at - lock->begin;
+      return other->acquire->shape == lock->acquire->shape && (other->ttl > 0 || is_released_later) &&
+             lifetime < later.back()->sent - lock->begin;
+    };
+    if (std::ranges::none_of(traffic.locks, has_ended_sooner)) continue;
+
     return Misuse{history::Pattern::no_ttl,
                   lock->acquire,
                   fmt::format("After its holder's crash, {} refused all {} attempts.", lock->key,
