@@ -239,9 +239,14 @@ std::multiset<Frames> read_stacks(const std::string& printed, const model::Drive
   return {stacks.begin(), stacks.end()};
 }
 
-}  // namespace
+bool talks_to_redis(const Frame& frame) {
+  static const RE2 client("(?i)redis|redigo|rueidis|valkey|lettuce");
+  return RE2::PartialMatch(short_path(frame.file), client);
+}
 
-static report::SourceLocation locate_call(const model::Scenario& scenario, std::uint64_t seed,
+// Returns the user's line that made the call or, if a framework made it alone, the line that entered
+// the Redis client. Returns nothing if several lines could have.
+report::SourceLocation locate_call(const model::Scenario& scenario, std::uint64_t seed,
                                           const traffic::Call& call) {
   const model::DriverSpec& program = scenario.clients[call.request->actor - 1U].program->launch;
   const auto stacks_at = [&](history::Nanos at) {
@@ -256,11 +261,8 @@ static report::SourceLocation locate_call(const model::Scenario& scenario, std::
 
   std::multiset<Frames> after = stacks_at(call.sent);
   std::erase_if(after, [&](const Frames& stack) {
-    static const RE2 client("(?i)redis|redigo|rueidis|valkey|lettuce");
-    const bool is_in_redis = std::any_of(stack.begin(), stack.end() - 1, [](const Frame& frame) {
-      return RE2::PartialMatch(short_path(frame.file), client);
-    });
-    return is_in_redis != (call.kind == traffic::Call::Kind::redis);
+        const bool is_in_redis = std::any_of(stack.begin(), stack.end() - 1, talks_to_redis);
+return is_in_redis != (call.kind == traffic::Call::Kind::redis);
   });
 
   // A sender has not moved if its previous message came from the same line.
@@ -272,9 +274,15 @@ static report::SourceLocation locate_call(const model::Scenario& scenario, std::
   for (const Frames& stack : senders) {
     if (is_in_project(stack.back(), program)) lines.insert(stack.back());
   }
+  if (lines.empty() && senders.size() == 1 && call.kind == traffic::Call::Kind::redis) {
+    const Frames& stack = senders.front();
+    lines.insert(*std::find_if(stack.rbegin() + 1, stack.rend(), talks_to_redis).base());
+  }
   return lines.size() == 1 ? describe_location({*lines.begin()}, program)
                            : report::SourceLocation();
 }
+
+}  // namespace
 
 void locate_source(const model::Scenario& scenario, report::ViolationRun& run) {
   report::FaultyCommand& command = run.explanation.command;
