@@ -1,7 +1,9 @@
 cmake_minimum_required(VERSION 3.25)
 # version.h is the single source of the version number.
-file(STRINGS lockcore/include/holdfast/version.h version_line REGEX "HOLDFAST_VERSION \"")
-string(REGEX MATCH "[0-9]+\\.[0-9]+\\.[0-9]+" holdfast_version "${version_line}")
+file(STRINGS lockcore/include/holdfast/version.h version_lines REGEX "^#define HOLDFAST_VERSION_[A-Z]+ [0-9]+$")
+string(REGEX MATCHALL "[0-9]+" version_numbers "${version_lines}")
+list(JOIN version_numbers . holdfast_version)
+set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS lockcore/include/holdfast/version.h)
 project(holdfast VERSION ${holdfast_version} LANGUAGES C CXX
   DESCRIPTION "Deterministic simulation and fault injection for Redis locks")
 
@@ -16,12 +18,13 @@ option(HOLDFAST_HIREDIS "Build the client for real Redis servers (needs hiredis)
 option(HOLDFAST_TESTS "Build the tests" OFF)
 option(HOLDFAST_BENCH "Build the benchmarks" OFF)
 option(HOLDFAST_FUZZ "Build the libFuzzer targets (preset fuzz)" OFF)
+option(HOLDFAST_WERROR "Treat warnings as errors; a newer compiler may then fail" OFF)
 set(HOLDFAST_SANITIZE "" CACHE STRING "Sanitizers, e.g. address,undefined or thread")
 
 # Warning and sanitizer flags are not exported to users of the library.
 add_library(holdfast_warnings INTERFACE)
 target_compile_options(holdfast_warnings INTERFACE
-  -Wall -Wextra -Wpedantic -Wconversion -Wshadow $<$<BOOL:${PROJECT_IS_TOP_LEVEL}>:-Werror>)
+  -Wall -Wextra -Wpedantic -Wconversion -Wshadow $<$<BOOL:${HOLDFAST_WERROR}>:-Werror>)
 # With -O2 or sanitizers, GCC 12 reports false positives in coroutine frames and std::string
 # (GCC PR 105562, PR 105329).
 if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU")

@@ -9,8 +9,6 @@ endfunction()
 file(GLOB sources CONFIGURE_DEPENDS src/lock/*.cc src/metrics/*.cc src/redis/*.cc)
 holdfast_library(holdfast_lockcore ${sources})
 add_library(holdfast::lockcore ALIAS holdfast_lockcore)
-# A mutant (tests/system/mutants) replaces single object files, so sources are compiled separately.
-set_target_properties(holdfast_lockcore PROPERTIES UNITY_BUILD OFF)
 holdfast_precompile(holdfast_lockcore)
 holdfast_public_headers(holdfast_lockcore acquire_all.h env.h histogram.h holder.h lock.h metrics.h observer.h
   redis_client.h reentrant_lock.h scope.h server_load.h task.h time.h version.h

@@ -45,7 +45,8 @@ target_link_libraries(holdfast_live PUBLIC holdfast_simulated holdfast_hiredis
 # LD_PRELOAD libraries that skew clocks, slow down disks and route connections through the proxy.
 foreach(shim clock host)
   add_library(holdfast_${shim}_shim MODULE worlds/live/shim/${shim}_shim.c)
-  target_compile_options(holdfast_${shim}_shim PRIVATE -Wall -Wextra -Werror -O2 -fno-sanitize=all)
+  target_compile_options(holdfast_${shim}_shim PRIVATE -Wall -Wextra $<$<BOOL:${HOLDFAST_WERROR}>:-Werror>
+    -O2 -fno-sanitize=all)
   target_link_options(holdfast_${shim}_shim PRIVATE -fno-sanitize=all)
   set_target_properties(holdfast_${shim}_shim PROPERTIES PREFIX ""
     OUTPUT_NAME holdfast-${shim}-shim LIBRARY_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR})
@@ -74,7 +75,6 @@ holdfast_group_sources(holdfast)
 set_target_properties(holdfast PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR})
 target_link_libraries(holdfast PRIVATE holdfast_warnings holdfast_live_analysis holdfast_serve
   holdfast_compare holdfast_explore holdfast_sweep Boost::program_options nlohmann_json::nlohmann_json fmt::fmt)
-target_compile_definitions(holdfast PRIVATE HOLDFAST_VERSION="${PROJECT_VERSION}")
 
 # A simulated run spends its time in these libraries. Only the first three are position-independent,
 # so they need their own precompiled headers.
@@ -93,6 +93,10 @@ holdfast_reuse_headers(holdfast_headers ${others})
 foreach(target holdfast_headers ${others})
   target_link_libraries(${target} PRIVATE fmt::fmt nlohmann_json::nlohmann_json)
   target_compile_options(${target} PRIVATE $<$<CONFIG:Release>:-O1>)
+endforeach()
+# These only plan runs, print results or wait for servers.
+foreach(target holdfast_live holdfast_live_analysis holdfast_explore holdfast_compare holdfast_traffic holdfast)
+  target_compile_options(${target} PRIVATE $<$<CONFIG:Release>:-Og>)
 endforeach()
 
 set(man_page ${CMAKE_BINARY_DIR}/holdfast.1)
