@@ -1,8 +1,9 @@
 # Every test has one label, by which tests/run.sh selects it:
-#   unit  runs in one process, in simulated time, and is never retried
-#   live  starts real servers or other programs
-#   long  is too slow for the default run
-#   drivers  needs the packages of scenarios/drivers/install.sh, and is never retried
+#   unit       runs in simulated time
+#   live       depends on real time, as with real servers; only such tests are retried
+#   long       is too slow for the default run
+#   long-live  is both
+#   drivers    needs the packages of scenarios/drivers/install.sh
 if(HOLDFAST_BENCH)
   add_subdirectory(bench)
 endif()
@@ -18,6 +19,13 @@ find_package(fmt REQUIRED)
 include(GoogleTest)
 set(python /usr/bin/python3 -B)  # The system interpreter sees modules from Debian packages.
 
+# The default linker takes three times as long for each test program.
+include(CheckLinkerFlag)
+check_linker_flag(CXX -fuse-ld=gold has_gold)
+if(has_gold AND NOT HOLDFAST_SANITIZE AND NOT CMAKE_CROSSCOMPILING)
+  add_link_options(-fuse-ld=gold)
+endif()
+
 # To save build time, test code is not optimized and shares one precompiled header. Adding gmock and
 # nlohmann/json to that header costs more than their few users gain.
 add_library(holdfast_test_headers OBJECT support/precompiled.cc)
@@ -28,13 +36,14 @@ target_precompile_headers(holdfast_test_headers PUBLIC
   <gtest/gtest.h> <algorithm> <chrono> <filesystem> <functional> <map> <memory> <string> <vector>)
 
 # Builds everything that the unit and live tests need.
-add_custom_target(holdfast_fast_tests DEPENDS holdfast holdfast_conformance_test holdfast_mutants)
+add_custom_target(holdfast_fast_tests DEPENDS holdfast holdfast_conformance_test)
 
-# holdfast_tests(FOLDER LABEL libraries... [LONG patterns...])
+# holdfast_tests(FOLDER LABEL libraries... [LIVE patterns...] [LONG patterns...] [LONG-LIVE patterns...])
 # Builds FOLDER/*_test.cc into holdfast_NAME_test, where NAME is the last component of FOLDER. Tests
-# that match one of the GoogleTest patterns are labeled "long" instead of LABEL.
+# that match one of the GoogleTest patterns get that label instead of LABEL.
 function(holdfast_tests folder label)
-  cmake_parse_arguments(arg "" "" LONG ${ARGN})
+  set(keywords LIVE LONG LONG-LIVE)
+  cmake_parse_arguments(arg "" "" "${keywords}" ${ARGN})
   cmake_path(GET folder FILENAME name)
   set(target holdfast_${name}_test)
   file(GLOB sources CONFIGURE_DEPENDS ${folder}/*_test.cc)
@@ -47,7 +56,7 @@ function(holdfast_tests folder label)
   target_compile_definitions(${target} PRIVATE
     HOLDFAST_SOURCE_DIR="${PROJECT_SOURCE_DIR}" HOLDFAST_BINARY_DIR="${CMAKE_BINARY_DIR}")
   set(timeout 1800)
-  if(label MATCHES "unit|live")
+  if(label MATCHES "^(unit|live)$")
     set(timeout 120)
     add_dependencies(holdfast_fast_tests ${target})
   endif()
@@ -61,13 +70,18 @@ function(holdfast_tests folder label)
     endforeach()
     return()
   endif()
-  list(JOIN arg_LONG ":" long_filter)
+  set(excluded "")
+  foreach(keyword IN LISTS keywords)
+    if(arg_${keyword})
+      list(JOIN arg_${keyword} ":" filter)
+      string(APPEND excluded ":${filter}")
+      string(TOLOWER ${keyword} other_label)
+      gtest_discover_tests(${target} DISCOVERY_MODE PRE_TEST TEST_PREFIX "${name}: "
+        TEST_FILTER "${filter}" PROPERTIES TIMEOUT 300 LABELS ${other_label})
+    endif()
+  endforeach()
   gtest_discover_tests(${target} DISCOVERY_MODE PRE_TEST TEST_PREFIX "${name}: "
-    TEST_FILTER "*-${long_filter}" PROPERTIES TIMEOUT ${timeout} LABELS ${label})
-  if(arg_LONG)
-    gtest_discover_tests(${target} DISCOVERY_MODE PRE_TEST TEST_PREFIX "${name}: "
-      TEST_FILTER "${long_filter}" PROPERTIES TIMEOUT 300 LABELS long)
-  endif()
+    TEST_FILTER "*-${excluded}" PROPERTIES TIMEOUT ${timeout} LABELS ${label})
 endfunction()
 
 # holdfast_command_test(NAME LABEL command...) adds a test that runs in the project's root folder.
@@ -81,8 +95,8 @@ holdfast_tests(lockcore unit holdfast_sim)
 holdfast_command_test("lockcore: the README's SQL rejects stale fencing tokens" unit
   ${python} tests/lockcore/fenced_sql_test.py lockcore/README.md)
 holdfast_tests(lockcore/io live holdfast_hiredis
-  LONG DeadHost.* LockTimeouts.* RefusedChannels.* *.LockGivesUp*)
-holdfast_tests(lockcore/cluster live holdfast_live LONG RealClusterFaults.*)
+  LONG-LIVE DeadHost.* LockTimeouts.* RefusedChannels.* *.LockGivesUp*)
+holdfast_tests(lockcore/cluster live holdfast_live LONG-LIVE RealClusterFaults.*)
 holdfast_tests(lockcore/transports live holdfast_live)
 get_target_property(has_tls holdfast_hiredis HOLDFAST_TLS)
 if(has_tls)
@@ -91,7 +105,7 @@ if(has_tls)
   add_dependencies(holdfast_io_test holdfast_tls_test)  # tests/run.sh runs them together.
 endif()
 if(TARGET holdfast_prometheus)
-  holdfast_tests(lockcore/prometheus long holdfast_prometheus holdfast_hiredis prometheus-cpp::pull)
+  holdfast_tests(lockcore/prometheus long-live holdfast_prometheus holdfast_hiredis prometheus-cpp::pull)
 endif()
 
 # The simulator, the checker and the reports.
@@ -99,7 +113,7 @@ holdfast_tests(sim unit holdfast_sim
   LONG LuaSandbox.BuffersOutsideLuaAreLimited LuaSandbox.LongStringDelimiterIsLimitedByMemory)
 add_subdirectory(conformance)
 holdfast_tests(reports unit holdfast_reports)
-holdfast_command_test("browser: the HTML pages work in Chromium" long
+holdfast_command_test("browser: the HTML pages work in Chromium" long-live
   bash tests/reports/browser/run.sh $<TARGET_FILE:holdfast> ${CMAKE_CURRENT_BINARY_DIR}/browser)
 
 # Scenarios and the program.
@@ -116,11 +130,14 @@ holdfast_command_test("analysis: every cause that needs a driver has an example"
 holdfast_tests(scenarios/commands/compare unit holdfast_compare)
 holdfast_tests(scenarios/commands/sweep unit holdfast_sweep LONG *BoostedAccuracy*)
 holdfast_tests(scenarios/commands/explore unit holdfast_explore)
-holdfast_tests(scenarios/clients/external live holdfast_explore)
+holdfast_tests(scenarios/clients/external unit holdfast_explore)
 holdfast_tests(scenarios/faults live holdfast_serve holdfast_live)
-holdfast_tests(scenarios/worlds/live live holdfast_live_analysis LONG LiveSentinels.* RoleWatcherTest.*)
+holdfast_tests(scenarios/worlds/live live holdfast_live_analysis LONG-LIVE LiveSentinels.* RoleWatcherTest.*)
 holdfast_tests(scenarios/worlds/serve live holdfast_serve holdfast_live Hiredis::Hiredis)
-holdfast_tests(scenarios/cli live holdfast_live LONG LiveRun.* TestCommand.Confirms* *.EndsTheCommandAfterAMinute)
+holdfast_tests(scenarios/cli unit holdfast_live
+  LIVE *CtrlC* *TimeBudget* *.Interrupted* *.ReachesLive* *.HangingProcess* *.CompilerIs* *.IsThreeOnRedis*
+    HostileFile.ProtocolCannot* HostileFile.*Server HostileFile.*Servers HostileFile.Denial*
+  LONG-LIVE LiveRun.* TestCommand.Confirms* *.EndsTheCommandAfterAMinute)
 foreach(name faults live serve cli)
   add_dependencies(holdfast_${name}_test holdfast)
 endforeach()
@@ -129,7 +146,7 @@ holdfast_command_test("catalogue: a sample meets its expectations on real Redis"
     --world live --out ${CMAKE_CURRENT_BINARY_DIR}/live-sample)
 holdfast_command_test("regressions: every scenario meets its expectations in simulation" unit
   holdfast run tests/scenarios/regressions --seeds 20 --out ${CMAKE_CURRENT_BINARY_DIR}/regressions)
-holdfast_command_test("regressions: every scenario meets its expectations on real Redis" long
+holdfast_command_test("regressions: every scenario meets its expectations on real Redis" long-live
   holdfast run tests/scenarios/regressions --world live --out ${CMAKE_CURRENT_BINARY_DIR}/live-regressions)
 holdfast_command_test("cli: --redis accepts URLs and never reveals the password" live
   bash tests/scenarios/cli/redis_url_test.sh $<TARGET_FILE:holdfast> $<IF:$<BOOL:${has_tls}>,rediss,redis>)
@@ -139,7 +156,7 @@ holdfast_command_test(${name} long
   holdfast run scenarios/catalogue --out ${CMAKE_CURRENT_BINARY_DIR}/sim-catalogue)
 set_tests_properties(${name} PROPERTIES PROCESSORS 2)
 set(name "catalogue: every scenario meets its expectations on real Redis")
-holdfast_command_test(${name} long
+holdfast_command_test(${name} long-live
   holdfast run scenarios/catalogue --world live --out ${CMAKE_CURRENT_BINARY_DIR}/live-catalogue)
 set_tests_properties(${name} PROPERTIES PROCESSORS 2 COST 1000)  # The longest test starts first.
 add_executable(holdfast_fingerprints scenarios/analysis/fingerprints.cc)
@@ -151,19 +168,21 @@ if(CMAKE_SYSTEM_PROCESSOR MATCHES "^(x86_64|aarch64)$")
 endif()
 
 foreach(suite Excuses Renewals Findings Guesses)
-  holdfast_command_test("verdicts: ${suite}" live
+  holdfast_command_test("verdicts: ${suite}" unit
     ${python} tests/drivers/verdicts/verdicts_test.py $<TARGET_FILE:holdfast> ${suite})
 endforeach()
 foreach(suite Clauses Search)
   holdfast_command_test("contract: ${suite}" unit
     ${python} tests/drivers/verdicts/contract_test.py $<TARGET_FILE:holdfast> ${suite})
 endforeach()
-foreach(suite Protocols Drivers Workloads)
-  holdfast_command_test("fixes: ${suite}" live
+holdfast_command_test("fixes: Protocols" unit
+  ${python} tests/drivers/verdicts/fixes_test.py $<TARGET_FILE:holdfast> Protocols)
+foreach(suite Drivers Workloads)
+  holdfast_command_test("fixes: ${suite}" drivers
     ${python} tests/drivers/verdicts/fixes_test.py $<TARGET_FILE:holdfast> ${suite})
 endforeach()
 
-holdfast_command_test("own code: Python" live
+holdfast_command_test("own code: Python" drivers
   ${python} tests/drivers/verdicts/own_code_test.py $<TARGET_FILE:holdfast> Python)
 holdfast_command_test("own code: other languages" drivers
   ${python} tests/drivers/verdicts/own_code_test.py $<TARGET_FILE:holdfast> OtherLanguages)
@@ -172,16 +191,14 @@ foreach(suite Maven SpringBoot Composer)
     ${python} tests/drivers/verdicts/own_project_test.py $<TARGET_FILE:holdfast> ${suite})
 endforeach()
 
-holdfast_command_test("applications: small programs and PostgreSQL" live
-  ${python} tests/applications/applications_test.py $<TARGET_FILE:holdfast> Applications)
-holdfast_command_test("applications: patterns are named, and nothing passes falsely" live
-  ${python} tests/applications/applications_test.py $<TARGET_FILE:holdfast> Patterns NoFalsePass)
-holdfast_command_test("applications: ordinary calls work, also in containers" live
-  ${python} tests/applications/applications_test.py $<TARGET_FILE:holdfast> OrdinaryCalls Containers)
-# The first test looks for leftover folders, and would see those of the others.
-set_tests_properties("applications: small programs and PostgreSQL"
-  "applications: patterns are named, and nothing passes falsely"
-  "applications: ordinary calls work, also in containers" PROPERTIES RESOURCE_LOCK applications)
+foreach(suite Applications Patterns NoFalsePass OrdinaryCalls Containers)
+  holdfast_command_test("applications: ${suite}" unit
+    ${python} tests/applications/applications_test.py $<TARGET_FILE:holdfast> ${suite})
+endforeach()
+holdfast_command_test("applications: Walkthroughs" long
+  ${python} tests/applications/applications_test.py $<TARGET_FILE:holdfast> Walkthroughs)
+# It looks for leftover folders, and would see those of other tests.
+set_tests_properties("applications: Walkthroughs" PROPERTIES RUN_SERIAL ON)
 
 # Real lock libraries.
 holdfast_tests(drivers drivers holdfast_random_runs)
@@ -209,7 +226,7 @@ file(GLOB random_sources CONFIGURE_DEPENDS system/random/*.cc)
 list(FILTER random_sources EXCLUDE REGEX "_(test|main)\\.cc$")
 holdfast_library(holdfast_random_runs ${random_sources})
 target_link_libraries(holdfast_random_runs PUBLIC holdfast_explore)
-holdfast_tests(system/random unit holdfast_random_runs LONG *.EveryOmittedGuarantee*)
+holdfast_tests(system/random unit holdfast_random_runs LONG *.EveryOmittedGuarantee* *.DocumentedGuaranteesHold)
 add_executable(holdfast_random system/random/random_main.cc)
 target_link_libraries(holdfast_random PRIVATE holdfast_warnings holdfast_random_runs)
 
@@ -217,7 +234,7 @@ target_link_libraries(holdfast_random PRIVATE holdfast_warnings holdfast_random_
 add_subdirectory(system/mutants)
 add_subdirectory(system/suites)
 add_subdirectory(system/soak)
-holdfast_tests(system/soak long holdfast_live fmt::fmt)
+holdfast_tests(system/soak long-live holdfast_live fmt::fmt)
 target_sources(holdfast_soak_test PRIVATE
   system/soak/verdict.cc system/soak/grant_record.cc system/soak/replica_progress.cc)
 add_dependencies(holdfast_soak_test holdfast_soak)
@@ -225,17 +242,17 @@ if(NOT HOLDFAST_SANITIZE)  # An unsanitized project cannot link sanitized librar
   holdfast_command_test("package: another project can install, find and link the library" long
     bash tests/system/package/package_test.sh ${PROJECT_BINARY_DIR} ${PROJECT_SOURCE_DIR}
       ${CMAKE_CURRENT_BINARY_DIR}/package ${CMAKE_CXX_COMPILER})
-  holdfast_command_test("workflow: a finding fails CI in another checkout" live
+  holdfast_command_test("workflow: a finding fails CI in another checkout" unit
     bash tests/system/package/workflow_test.sh ${PROJECT_BINARY_DIR})
 endif()
 
 holdfast_command_test("package: without apt, the set-up script lists what it needs" unit
   bash tests/system/package/without_apt_test.sh)
-holdfast_command_test("docs: the commands of the README and the tutorial print what is shown" live
+holdfast_command_test("docs: the commands of the README print what is shown" unit
   ${python} tests/system/docs/commands_test.py $<TARGET_FILE:holdfast>)
-holdfast_command_test("docs: the tutorial's test runners and the README's finding in redsync work as shown" drivers
+holdfast_command_test("docs: the tutorial and the README's finding in redsync work as shown" drivers
   ${python} tests/system/docs/commands_test.py $<TARGET_FILE:holdfast> --drivers)
-set_tests_properties("docs: the tutorial's test runners and the README's finding in redsync work as shown"
+set_tests_properties("docs: the tutorial and the README's finding in redsync work as shown"
   PROPERTIES TIMEOUT 1800)
 
 # The source rules and the test script.

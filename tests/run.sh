@@ -9,22 +9,21 @@ usage() {
 usage: tests/run.sh [STAGE...] [--filter REGEX]
 
   --fast        unit tests, simulated tests and short live tests (the default)
-  --long        the live catalogue, soak, third-party clients, packaging and other slow tests
-  --sanitizers  unit tests under ASan and UBSan (GCC and clang); the lock library under TSan
-  --determinism compare simulation fingerprints across compilers, optimization levels and threads
-  --tidy        clang-format and clang-tidy
+  --format      clang-format
+  --long        mutants, the live catalogue, soak, third-party clients and other slow tests
+  --sanitizers  ASan, UBSan and TSan; TLS; equal fingerprints with GCC and clang
+  --tidy        clang-tidy
   --servers     the live catalogue and the command fuzzer on Redis 8 and Valkey 9 (needs micromamba)
   --drivers     the hosts of all languages, and real lock libraries (needs Go)
   --applications
                 the example applications, and public reports about job frameworks (needs Go)
-  --benchmark   real bugs in published libraries, and planted ones (needs Go and Rust)
+  --benchmark   the scenarios of real bugs in published libraries, and planted bugs (needs Go and Rust)
   --alternatives
                 etcd, ZooKeeper and PostgreSQL locks; HOLDFAST_REPEAT=5 requires five equal tables
   --arm64       the simulation runtime and one library per language on emulated arm64 (needs Go)
-  --tls         the lock library with hiredis 1.x and TLS
   --slurm       sharded commands on a private Slurm cluster (needs root or sudo)
   --fuzz        each libFuzzer target for ten seconds
-  --builds      build the benchmarks, and compile each source file separately
+  --builds      the benchmarks compile, and so does each source file by itself
   --ci          actionlint, and the shell steps of the GitHub workflows (needs micromamba)
   --package     the Debian package, as an ordinary user in a clean Debian 12 root (needs root or sudo)
   --archive     the relocatable archive, in a clean Debian 12 root with Python (needs root or sudo)
@@ -37,19 +36,32 @@ TEXT
 
 build() {  # preset, targets...
   echo "building preset $1"
-  quietly cmake --preset "$1" -DHOLDFAST_TESTS=ON
+  # A user's earlier build keeps its flags, because new ones would make all of it compile again.
+  local options=(-DHOLDFAST_TESTS=ON)
+  [ -e "build/$1/CMakeCache.txt" ] || options+=(-DHOLDFAST_WERROR=ON)
+  quietly cmake --preset "$1" "${options[@]}"
   quietly cmake --build --preset "$1" --target "${@:2}"
 }
 
 run_tests() { bash tests/support/run_ctest.sh "build/$1" "${@:2}" "${filter[@]}"; }  # preset, label, ctest options
 
+run_simulated_and_live() {  # the two labels
+  [ "${#filter[@]}" -eq 0 ] || { run_tests release "$1|$2"; return; }
+  local status=0
+  run_tests release "$1" || status=1
+  run_tests release "$2" || status=1
+  return "$status"
+}
+
 stage_fast() {
   build release holdfast_fast_tests
-  [ "${#filter[@]}" -eq 0 ] || { run_tests release 'unit|live'; return; }
-  local status=0
-  run_tests release unit || status=1
-  run_tests release live || status=1
-  return "$status"
+  run_simulated_and_live unit live
+}
+
+stage_format() {
+  install_missing clang-format-19
+  find lockcore sim scenarios/src reports tests -name node_modules -prune -o \( -name '*.h' -o -name '*.cc' \) \
+    -exec clang-format-19 --dry-run --Werror {} +
 }
 
 stage_long() {
@@ -57,21 +69,34 @@ stage_long() {
   command -v node >/dev/null || install_missing nodejs
   command -v npm >/dev/null || install_missing npm
   build release all
-  run_tests release long
+  run_simulated_and_live long long-live
   quietly bash scenarios/run.sh
 }
 
 stage_sanitizers() {
   install_missing clang-19 libclang-rt-19-dev llvm-19  # llvm-19 symbolizes the reports.
-  local preset
-  for preset in gcc-asan clang-asan; do
-    build "$preset" holdfast_{lockcore,io,transports,cluster,sim,reports,model}_test
-    run_tests "$preset" unit -R '^(lockcore|sim|reports|model): shard'
-    run_tests "$preset" 'live|long' -R '^(io|tls|transports|cluster):'
+  build clang-asan holdfast_fingerprints holdfast_{lockcore,io,transports,cluster,sim,reports,model}_test
+  run_tests clang-asan unit -R '^(lockcore|sim|reports|model): shard'
+  run_tests clang-asan 'live|long-live' -R '^(io|transports|cluster):'
+
+  # GCC has miscompiled coroutines, so it repeats the code that has them. It also gets hiredis 1.x.
+  local hiredis=$PWD/build/hiredis-tls
+  bash tests/lockcore/io/tls/build_hiredis.sh "$hiredis"
+  quietly cmake --preset gcc-asan -DHOLDFAST_TLS=ON -DHIREDIS_INCLUDE_DIR="$hiredis/include" \
+    -DHIREDIS_LIBRARY="$hiredis/lib/libhiredis.a"
+  build gcc-asan holdfast holdfast_fingerprints holdfast_{lockcore,io}_test
+  run_tests gcc-asan unit -R '^lockcore: shard'
+  run_tests gcc-asan 'live|long-live' -R '^(io|tls):|^cli: --redis'
+
+  build tsan holdfast_io_test  # The other code of the lock library has no threads.
+  run_tests tsan 'live|long-live' -R '^(io|tls):'
+
+  build release holdfast_fingerprints
+  local variant
+  build/release/tests/holdfast_fingerprints 20 1 >build/fingerprints  # 20 seeds on one thread
+  for variant in release gcc-asan clang-asan; do
+    "build/$variant/tests/holdfast_fingerprints" 20 2 | diff build/fingerprints -
   done
-  build tsan holdfast_{lockcore,io}_test
-  run_tests tsan unit -R '^lockcore: shard'
-  run_tests tsan 'live|long' -R '^(io|tls):'
 }
 
 stage_servers() {
@@ -113,8 +138,10 @@ stage_applications() {
   python3 tests/applications/examples_test.py build/release/holdfast
 }
 
+# The searches of the real libraries are a measurement, which run.py --publish makes.
 stage_benchmark() {
-  tests/bug_benchmark/run.py
+  tests/bug_benchmark/run.py --only scenario
+  tests/bug_benchmark/run.py --group planted
   tests/bug_benchmark/run.py --live --group current
 }
 
@@ -126,9 +153,7 @@ stage_alternatives() {
   bash tests/scenarios/backends/alternatives_test.sh build/release/holdfast "${HOLDFAST_REPEAT:-1}"
 }
 
-stage_determinism() { bash tests/scenarios/analysis/fingerprint_matrix.sh; }
 stage_tidy() { bash tests/lint/clang_tidy.sh; }
-stage_tls() { bash tests/lockcore/io/tls/run.sh; }
 stage_fuzz() { bash tests/system/fuzz/run.sh 10; }
 
 stage_arm64() {
@@ -169,9 +194,16 @@ stage_readme() { bash tests/system/package/clean_root.sh readme; }
 
 stage_builds() {
   install_missing libbenchmark-dev libns3-dev
+  build release holdfast_lockcore
   quietly cmake --preset release -DHOLDFAST_BENCH=ON
   build release holdfast_bench holdfast_lock_bench
-  build dev all  # The unity builds of the other presets can hide a missing #include.
+
+  # Unity builds can hide a missing #include. Nothing is linked, so no code needs to be generated.
+  local objects
+  quietly cmake --preset dev -B build/separate -DCMAKE_CXX_LINKER_LAUNCHER=true \
+    -DCMAKE_CXX_COMPILER_LAUNCHER="bash;$PWD/tests/lint/syntax_only_launcher.sh"
+  mapfile -t objects < <(ninja -C build/separate -t targets all | grep -v /mutants/ | sed -n 's/: CXX_COMPILER.*//p')
+  quietly ninja -C build/separate --quiet -k 0 -j "$(nproc)" "${objects[@]}"
 }
 
 stages=() filter=()
@@ -182,7 +214,7 @@ while [ $# -gt 0 ]; do
     filter=(-R "${1:?--filter needs a regular expression}")
     shift
   elif [ "$option" = --all ]; then
-    stages+=(fast long sanitizers determinism servers drivers applications benchmark alternatives arm64 tls slurm fuzz builds tidy ci package archive readme)
+    stages+=(fast format long sanitizers servers drivers applications benchmark alternatives arm64 slurm fuzz builds tidy ci package archive readme)
   elif [[ $option == --* ]] && declare -F "stage_${option#--}" >/dev/null; then
     stages+=("${option#--}")
   elif [ "$option" = --help ]; then

@@ -20,9 +20,10 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        stage: [sanitizers, all] # --all stops at its first failure, so the sanitizers also run alone.
+        stage: [fast, format, long, sanitizers, servers, drivers, applications, benchmark, alternatives,
+          arm64, slurm, fuzz, builds, tidy, ci, package, archive, readme]
     runs-on: ubuntu-latest
-    timeout-minutes: 360
+    timeout-minutes: 120
     container:
       image: buildpack-deps:bookworm-scm
       options: --init --privileged # Some stages create namespaces.

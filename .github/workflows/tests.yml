@@ -22,7 +22,7 @@ jobs:
       options: --init --cap-add SYS_PTRACE # The simulation runtime traces drivers.
     steps:
       - uses: actions/checkout@v4
-      - run: bash tests/run.sh
+      - run: bash tests/run.sh --format --fast
       - uses: ./.github/actions/run
         with:
           command: run
@@ -34,3 +34,17 @@ jobs:
         with:
           name: test-logs-${{ matrix.runner }}
           path: build/*/ctest-*.log
+
+  drivers:
+    runs-on: ubuntu-latest
+    timeout-minutes: 120
+    container:
+      image: buildpack-deps:bookworm-scm
+      options: --init --cap-add SYS_PTRACE
+    steps:
+      - uses: actions/checkout@v4
+      - uses: actions/setup-go@v5
+        with:
+          go-version: stable
+      - run: git config --global --add safe.directory "$PWD"
+      - run: bash tests/run.sh --drivers

@@ -18,45 +18,45 @@ command -v node >/dev/null || packages="$packages nodejs"
 command -v npm >/dev/null || packages="$packages npm"
 # shellcheck disable=SC2086
 install_missing $packages
-quietly cmake -S . -B build/bench -G Ninja -DCMAKE_BUILD_TYPE=Release -DCMAKE_UNITY_BUILD=ON -DHOLDFAST_BENCH=ON
+quietly cmake --preset release -DHOLDFAST_BENCH=ON  # It measures the build that users get.
 
 status=0  # A missed goal sets this to 1, but the remaining benchmarks still run.
 for part in "${parts[@]}"; do
   echo "== $part"
   case "$part" in
     kernel)
-      quietly cmake --build build/bench --target holdfast_bench
-      build/bench/tests/bench/holdfast_bench
+      quietly cmake --build build/release --target holdfast_bench
+      build/release/tests/bench/holdfast_bench
       ;;
     locks)
-      quietly cmake --build build/bench --target holdfast_lock_bench
-      build/bench/tests/bench/holdfast_lock_bench || status=1
+      quietly cmake --build build/release --target holdfast_lock_bench
+      build/release/tests/bench/holdfast_lock_bench || status=1
       ;;
     explore)
-      quietly cmake --build build/bench --target holdfast
-      python3 tests/bench/explore_scaling.py build/bench/holdfast || status=1
+      quietly cmake --build build/release --target holdfast
+      python3 tests/bench/explore_scaling.py build/release/holdfast || status=1
       ;;
     sweep)
-      quietly cmake --build build/bench --target holdfast
-      python3 tests/bench/sweep_speedup.py build/bench/holdfast || status=1
+      quietly cmake --build build/release --target holdfast
+      python3 tests/bench/sweep_speedup.py build/release/holdfast || status=1
       ;;
     check)
-      quietly cmake --build build/bench --target holdfast
-      python3 tests/bench/check_scaling.py build/bench/holdfast || status=1
+      quietly cmake --build build/release --target holdfast
+      python3 tests/bench/check_scaling.py build/release/holdfast || status=1
       ;;
     serve)
-      quietly cmake --build build/bench --target holdfast
-      bash tests/bench/serve_throughput.sh build/bench/holdfast
+      quietly cmake --build build/release --target holdfast
+      bash tests/bench/serve_throughput.sh build/release/holdfast
       ;;
     drivers)
       bash scenarios/drivers/install.sh
-      quietly cmake --build build/bench --target holdfast
-      python3 tests/bench/driver_runs.py build/bench/holdfast || status=1
+      quietly cmake --build build/release --target holdfast
+      python3 tests/bench/driver_runs.py build/release/holdfast || status=1
       ;;
     search)
       bash scenarios/drivers/install.sh
-      quietly cmake --build build/bench --target holdfast
-      python3 tests/bench/search_cost.py build/bench/holdfast ${HOLDFAST_BASELINE:+"$HOLDFAST_BASELINE"} || status=1
+      quietly cmake --build build/release --target holdfast
+      python3 tests/bench/search_cost.py build/release/holdfast ${HOLDFAST_BASELINE:+"$HOLDFAST_BASELINE"} || status=1
       ;;
   esac
 done

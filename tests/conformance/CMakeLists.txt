@@ -9,7 +9,7 @@ holdfast_group_sources(holdfast_conformance)
 target_include_directories(holdfast_conformance PUBLIC ${PROJECT_SOURCE_DIR})
 target_link_libraries(holdfast_conformance PRIVATE holdfast_warnings
   PUBLIC holdfast_sim holdfast_live)
-target_compile_options(holdfast_conformance PRIVATE -O1)  # It mostly waits for real servers.
+target_compile_options(holdfast_conformance PRIVATE -O0)  # It mostly waits for real servers.
 
 file(GLOB_RECURSE test_sources CONFIGURE_DEPENDS *_test.cc)
 add_executable(holdfast_conformance_test ${test_sources})
@@ -26,7 +26,7 @@ gtest_discover_tests(holdfast_conformance_test DISCOVERY_MODE PRE_TEST TEST_PREF
   TEST_FILTER "-SlowReal.*:${real}" TEST_LIST simulated_conformance
   PROPERTIES TIMEOUT 120 LABELS unit)
 gtest_discover_tests(holdfast_conformance_test DISCOVERY_MODE PRE_TEST TEST_PREFIX "conformance: "
-  TEST_FILTER "${real}" TEST_LIST real_conformance PROPERTIES TIMEOUT 120 LABELS long)
+  TEST_FILTER "${real}" TEST_LIST real_conformance PROPERTIES TIMEOUT 120 LABELS long-live)
 
 # CTest runs a few thousand sequences. For a longer run, use holdfast_fuzz --commands 1000000.
 add_executable(holdfast_fuzz differential/fuzz_main.cc)
@@ -42,6 +42,6 @@ add_test(NAME "conformance: the commands of job queues match real Redis"
   COMMAND holdfast_fuzz --seed 1 --sequences 300 --queues 7.0)
 set_tests_properties("conformance: random commands match real Redis"
   "conformance: the commands of job queues match real Redis"
-  "conformance: random commands match real Redis across role changes" PROPERTIES TIMEOUT 300 LABELS long)
+  "conformance: random commands match real Redis across role changes" PROPERTIES TIMEOUT 300 LABELS long-live)
 # Start this long test early, even in a fresh build where CTest has no timing data.
 set_tests_properties("conformance: random commands match real Redis" PROPERTIES COST 60)

@@ -2,7 +2,7 @@
 # usage: run_ctest.sh BUILD_DIR LABEL [CTEST_OPTION...]
 #
 # Runs the tests whose label matches the regular expression LABEL. Prints the output of failed
-# tests, and a summary. Live and long tests get three attempts, because a busy machine can make
+# tests, and a summary. Live tests get three attempts, because a busy machine can make
 # them time out. A retry never hides a safety violation, a crash or a memory error.
 set -uo pipefail
 build=$1 label=$2
@@ -21,7 +21,7 @@ fatal_patterns=(
 
 options=(-j "$(nproc)")
 # Live tests mostly wait, so more of them can run at once.
-[[ $label =~ ^(unit|drivers)$ ]] || options=(-j $(($(nproc) + 1)) --repeat until-pass:3)
+[[ ! $label =~ ^((long-)?live\|?)+$ ]] || options=(-j $(($(nproc) + 1)) --repeat until-pass:3)
 ctest --test-dir "$build" --label-regex "^($label)\$" --output-on-failure --no-tests=error \
   "${options[@]}" "${@:3}" >"$log" 2>&1
 status=$?

@@ -32,6 +32,6 @@ expect fail 'free(): invalid pointer' 'kill -ABRT $$'
 expect fail '' 'kill -SEGV $$'
 expect fail '' 'kill -ABRT $$'
 
-# A unit test is not retried, and its output is shown.
-label=unit summary='wrong value.*0 passed, 1 failed.*FAILED: flaky'
-expect fail 'wrong value'
+# Other tests are not retried, and their output is shown.
+summary='wrong value.*0 passed, 1 failed.*FAILED: flaky'
+for label in unit long drivers; do expect fail 'wrong value'; done

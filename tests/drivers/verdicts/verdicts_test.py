@@ -75,6 +75,10 @@ class Case(unittest.TestCase):
     def assert_passes(self, result):
         self.assertEqual((result.status, result.labels), (0, set()), result.text)
 
+    def assert_no_bug(self, result):
+        self.assertIn(result.status, (0, 1), result.text)
+        self.assertEqual(result.bugs, set(), result.text)
+
     def assert_label(self, result, label, *phrases):
         self.assertIn(label, result.labels, result.text)
         for phrase in phrases:
@@ -110,7 +114,7 @@ class Excuses(Case):
             result = run(lock, clients={"A": turn("0s", "0s", {"work": "2s"}), "B": turn("500ms", "1500ms"),
                                         "C": turn("2100ms", "20s")},
                          faults=[{"partition": ["B", "n1"], "mode": "refuse", "at": "1900ms", "for": "2s"}])
-            self.assertNotIn("bug (", result.text)
+            self.assert_no_bug(result)
 
     def test_ordinary_drift_hides_no_bug(self):
         result = Result("test --budget 300runs", protocol(claim="deadline_from_reply"),
@@ -212,12 +216,12 @@ class Guesses(Case):
         pause = {"pause": "A", "on": {"client": "A", "point": "command_sent"}, "for": "2.6s"}
         clients = {"A": turn(), "B": {"process": "A", "steps": turn()}, "C": {"process": "A", "steps": turn("200ms")}}
         result = run(flawed(hide_token=True), clients=clients, faults=[pause])
-        self.assertNotIn("bug (", result.text)
+        self.assert_no_bug(result)
 
     def test_key_of_a_cancelled_caller_is_not_held_against_another(self):
         result = run(flawed(), servers=THREE_MASTERS, clients={"A": turn(), "B": {"process": "A", "steps": turn()}},
                      faults=[{"cancel": "A", "on": {"client": "A", "point": "command_sent"}}])
-        self.assertNotIn("bug (", result.text)
+        self.assert_no_bug(result)
 
     def test_expired_key_of_a_cancelled_caller_explains_no_stall(self):  # walrus 0.8.0
         result = run(flawed(mistake="waiter-oversleeps", hide_token=True),

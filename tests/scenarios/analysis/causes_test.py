@@ -25,13 +25,24 @@ def section(work, start="0s", wait="8s"):
 
 def scenario(protocol=None, work="4s", faults=(), lock=None, ttl="2s", **keys):
     """Returns a scenario in which A holds a lock with a TTL of 2 s, and B waits for it."""
-    complete = {"holdfast-protocol": 1, "name": "p", "claim": "until_lost",
-                "acquire": [{"send": SET, "expect": "OK"}],
-                "release": [{"script": IF_OWNER % "'DEL', KEYS[1]"}], **(protocol or {})}
-    return {"holdfast": 1, "name": "example", "description": "An example", "servers": {"n1": {}},
-            "lock": {"ttl": ttl, **(lock or {"protocol": complete, "request_timeout": "10s"})},
-            "clients": {"A": section(work), "B": section("2s", "500ms"), "Z": [{"sleep": "3s"}]},
-            "faults": list(faults), **keys}
+    complete = {
+        "holdfast-protocol": 1,
+        "name": "p",
+        "claim": "until_lost",
+        "acquire": [{"send": SET, "expect": "OK"}],
+        "release": [{"script": IF_OWNER % "'DEL', KEYS[1]"}],
+        **(protocol or {}),
+    }
+    return {
+        "holdfast": 1,
+        "name": "example",
+        "description": "An example",
+        "servers": {"n1": {}},
+        "lock": {"ttl": ttl, **(lock or {"protocol": complete, "request_timeout": "10s"})},
+        "clients": {"A": section(work), "B": section("2s", "500ms"), "Z": [{"sleep": "3s"}]},
+        "faults": list(faults),
+        **keys,
+    }
 
 
 def driver(file, **keys):
@@ -55,30 +66,41 @@ EXAMPLES = {
     "shared-token": "constant-value-late-release",
     "overwritten-by-non-owner": scenario(
         {"renew": [{"send": ["SET", "$key", "$token", "PX", "$lease_ms"]}], "every": "600ms"},
-        faults=[{"flush": "n1", "at": "100ms"}]),
+        faults=[{"flush": "n1", "at": "100ms"}],
+    ),
     "deleted-by-non-owner": "bare-del",
     "extended-by-non-owner": "get-then-expire-race",
     "key-without-ttl": "setnx-expire-crash",
-    "short-ttl": scenario({"acquire": [{"send": SET[:-1] + ["$lease_s"], "expect": "OK"}]}, "1s", [OTHER_CLOCK]),
-    "long-ttl": scenario({"acquire": [{"send": SET[:-2] + ["EX", "$lease_ms"], "expect": "OK"}]}, "1s", [OTHER_CLOCK]),
+    "short-ttl": scenario(
+        {"acquire": [{"send": SET[:-1] + ["$lease_s"], "expect": "OK"}]}, "1s", [OTHER_CLOCK]
+    ),
+    "long-ttl": scenario(
+        {"acquire": [{"send": SET[:-2] + ["EX", "$lease_ms"], "expect": "OK"}]}, "1s", [OTHER_CLOCK]
+    ),
     "acquire-ran-twice": "acquire-runs-twice",
     "deleted-by-owner": "release-races-retry-one-token",
     "granted-without-quorum": scenario({"acquire": [{"send": SET}]}, "1s", [OTHER_CLOCK]),
     "two-holders": "semaphore-count-then-add",
     "renewal-recreates-key": "renewal-recreates-evicted-key",
-    "wrong-deadline": scenario({"claim": "deadline_from_reply"}, "3s", [{**LATE_REPLY, "for": "400ms"}, OTHER_KEY]),
+    "wrong-deadline": scenario(
+        {"claim": "deadline_from_reply"}, "3s", [{**LATE_REPLY, "for": "400ms"}, OTHER_KEY]
+    ),
     "false-renewal": scenario({**RENEWS, "renew": [{"send": ["GET", "$key"]}]}, network=SLOW_NETWORK),
     "not-renewed": scenario({**RENEWS, "every": "3s"}),
     "key-left-behind": "transfer-wrong-release-token",
     "stalled-waiter": "split-vote-livelock",
     "wait-ignored": scenario(
-        {"acquire": [{"send": SET, "expect": "OK"}, {"send": ["WAIT", "1", "50"]}]}, "1s",
+        {"acquire": [{"send": SET, "expect": "OK"}, {"send": ["WAIT", "1", "50"]}]},
+        "1s",
         [{"partition": ["n1", "r"], "at": "0s"}, {"promote": "r", "at": "300ms"}],
-        servers={"n1": {}, "r": {"replica_of": "n1"}}),
+        servers={"n1": {}, "r": {"replica_of": "n1"}},
+    ),
     "wall-clock": "pxat-client-clock",
     "unchecked-validity": scenario({}, "1s", [LATE_REPLY]),
-    "watchdog-gives-up": scenario({**RENEWS, "renew_after_error": False},
-                                  faults=[{"error": "n1", "text": "OOM", "client": "A", "at": "500ms", "for": "200ms"}]),
+    "watchdog-gives-up": scenario(
+        {**RENEWS, "renew_after_error": False},
+        faults=[{"error": "n1", "text": "OOM", "client": "A", "at": "500ms", "for": "200ms"}],
+    ),
     "pause": "gc-pause",
     "long-work": "expiry-during-outage",
     "outage": scenario(RENEWS, faults=[{"partition": ["A", "n1"], "at": "100ms", "for": "5s"}]),
@@ -87,73 +109,144 @@ EXAMPLES = {
     "restart": "redlock-amnesia",
     "eviction": "flushed-twice",
     "server-clock": "fast-server-clock",
-    "client-clock": scenario({"claim": "deadline"}, "1s", [{"clock": "A", "freeze": True, "at": "100ms", "for": "3s"}]),
+    "client-clock": scenario(
+        {"claim": "deadline"}, "1s", [{"clock": "A", "freeze": True, "at": "100ms", "for": "3s"}]
+    ),
     "split-vote": "split-vote-livelock --set lock.retry=400ms",
 }
 # Further examples, which once got another cause.
 REGRESSIONS = [
     ("unchecked-validity", scenario({"claim": "deadline"}, "1s", [LATE_REPLY, SHORT_PAUSE])),
     # The sender's own token is not a value that means "free", even if its release writes it.
-    ("overwritten-by-non-owner", scenario(
-        {"release": [{"send": ["SET", "$key", "$token", "XX", "PX", "$lease_ms"]}, {"script": IF_OWNER % "'DEL', KEYS[1]"}]},
-        "3s", expect={"mutual-exclusion": "violated"})),
+    (
+        "overwritten-by-non-owner",
+        scenario(
+            {
+                "release": [
+                    {"send": ["SET", "$key", "$token", "XX", "PX", "$lease_ms"]},
+                    {"script": IF_OWNER % "'DEL', KEYS[1]"},
+                ]
+            },
+            "3s",
+            expect={"mutual-exclusion": "violated"},
+        ),
+    ),
     # A protocol that stores no timestamps cannot misjudge one.
-    ("overwritten-by-non-owner", scenario(
-        {"acquire": [{"send": ["SET", "$key", "$token", "PX", "$lease_ms"]}]}, "1s",
-        [{"clock": "B", "rate_ppm": 500000, "at": "100ms"}])),
+    (
+        "overwritten-by-non-owner",
+        scenario(
+            {"acquire": [{"send": ["SET", "$key", "$token", "PX", "$lease_ms"]}]},
+            "1s",
+            [{"clock": "B", "rate_ppm": 500000, "at": "100ms"}],
+        ),
+    ),
 ]
 # These examples once got a further cause, or a worse one.
 ONLY_CAUSE = [
     # SET XX cannot create a key, so the holder gets its token back only by overwriting another's.
-    (["eviction", "overwritten-by-non-owner"], scenario(
-        {"renew": [{"send": ["SET", "$key", "$token", "XX", "PX", "$lease_ms"]}], "every": "600ms"},
-        faults=[{"flush": "n1", "at": "100ms"}])),
+    (
+        ["eviction", "overwritten-by-non-owner"],
+        scenario(
+            {"renew": [{"send": ["SET", "$key", "$token", "XX", "PX", "$lease_ms"]}], "every": "600ms"},
+            faults=[{"flush": "n1", "at": "100ms"}],
+        ),
+    ),
     # After the pause, the expiry time has passed, and setting it removes the key.
-    (["pause"], scenario(
-        {"acquire": [{"send": ["SETNX", "$key", "$token"], "expect": 1}, {"send": ["PEXPIREAT", "$key", "1700000002000"]}]},
-        "1s", [{"pause": "A", "on": {"client": "A", "point": "protocol_step"}, "for": "3s"}],
-        clients={"A": section("1s")})),
+    (
+        ["pause"],
+        scenario(
+            {
+                "acquire": [
+                    {"send": ["SETNX", "$key", "$token"], "expect": 1},
+                    {"send": ["PEXPIREAT", "$key", "1700000002000"]},
+                ]
+            },
+            "1s",
+            [{"pause": "A", "on": {"client": "A", "point": "protocol_step"}, "for": "3s"}],
+            clients={"A": section("1s")},
+        ),
+    ),
 ]
 DRIVER_EXAMPLES = {
     "zombie-renewal": "cancelled-watchdog",
     "loss-not-reported": "redlock5-partitioned-holder",
-    "unordered-tokens": driver("regressions/clock-as-fencing-token.js", clients={"A": section("1ms"), "B": section("1ms", "100ms")}),
-    "unchecked-write": driver("regressions/unconditional-store.py", guarded={"n": {"checked_by": ["lost-update"]}},
-                              clients={"w": {"count": 2, "steps": [{"read": "n"}, {"work": "1s"}, {"write": "n", "add": 1}]}}),
+    "unordered-tokens": driver(
+        "regressions/clock-as-fencing-token.js", clients={"A": section("1ms"), "B": section("1ms", "100ms")}
+    ),
+    "unchecked-write": driver(
+        "regressions/unconditional-store.py",
+        guarded={"n": {"checked_by": ["lost-update"]}},
+        clients={"w": {"count": 2, "steps": [{"read": "n"}, {"work": "1s"}, {"write": "n", "add": 1}]}},
+    ),
     "gives-up-early": "gives-up-early",
-    "unbounded-call": driver("regressions/clock-as-fencing-token.js", clients={"A": section("1s"), "B": section("1s", "500ms", "0s")}),
+    "unbounded-call": driver(
+        "regressions/clock-as-fencing-token.js",
+        clients={"A": section("1s"), "B": section("1s", "500ms", "0s")},
+    ),
     "library-crash": "redis-semaphore-no-replicas",
-    "slow-handover": driver("locks/bug-js-missed-wakeup.js", work="550ms", expect={"handover": "violated"},
-                            faults=[{"pause": "B", "on": {"client": "B", "point": "command_sent"}, "for": "90ms"}]),
+    "slow-handover": driver(
+        "locks/bug-js-missed-wakeup.js",
+        work="550ms",
+        expect={"handover": "violated"},
+        faults=[{"pause": "B", "on": {"client": "B", "point": "command_sent"}, "for": "90ms"}],
+    ),
     "no-timeout": "redlock4-dead-node",
-    "slow-recovery": flawed({"cool_down": 30.0}, clients={"A": section("1ms") + section("1ms", "1s", "60s")},
-                            faults=[{"error": "n1", "text": "OOM", "at": "500ms", "for": "2s"}]),
+    "slow-recovery": flawed(
+        {"cool_down": 30.0},
+        clients={"A": section("1ms") + section("1ms", "1s", "60s")},
+        faults=[{"error": "n1", "text": "OOM", "at": "500ms", "for": "2s"}],
+    ),
     "busy-loop": flawed({"mistake": "renewal-spins"}, watchdog=True),
-    "throws-on-loss": scenario(lock={"driver": str(ROOT / "tests/drivers/regressions/throws-on-loss.js"), "watchdog": True},
-                               faults=[{"flush": "n1", "at": "100ms"}]),
+    "throws-on-loss": scenario(
+        lock={"driver": str(ROOT / "tests/drivers/regressions/throws-on-loss.js"), "watchdog": True},
+        faults=[{"flush": "n1", "at": "100ms"}],
+    ),
     "abandoned-key": "redis-py-interrupted-acquire",
 }
 # A finding has these names only if no command shows a cause. The two contract tests check the clauses.
-CLAUSES = {"unconfirmed", "extended-after-loss", "granted-after-expiry", "lost-undisturbed", "extend-failed",
-           "release-failed", "refused"}
+CLAUSES = {
+    "unconfirmed",
+    "extended-after-loss",
+    "granted-after-expiry",
+    "lost-undisturbed",
+    "extend-failed",
+    "release-failed",
+    "refused",
+}
 # tests/applications checks these.
-APPLICATION_CAUSES = {"race", "breaks-after", "printed-overlap", "call-outlasts-ttl", "expired-under-holder",
-                      "ignored-refusal", "commit-after-unlock", "read-before-lock", "different-keys", "early-unlock",
-                      "no-lock", "program-dies", "work-stops"}
+APPLICATION_CAUSES = {
+    "race",
+    "breaks-after",
+    "printed-overlap",
+    "call-outlasts-ttl",
+    "expired-under-holder",
+    "ignored-refusal",
+    "commit-after-unlock",
+    "read-before-lock",
+    "different-keys",
+    "early-unlock",
+    "no-lock",
+    "program-dies",
+    "work-stops",
+}
 
 
 def negligible_faults(document):
     """Returns lists of faults, none of which can explain anything."""
     servers = list(document.get("servers", {"n1": {}}))
     clients = [f"{name}1" if "count" in steps else name for name, steps in document["clients"].items()]
-    drifts = [[{"clock": name, "rate_ppm": 1, "at": "0s"} for name in servers],
-              [{"clock": name, "rate_ppm": -1, "at": "0s"} for name in clients]]
+    drifts = [
+        [{"clock": name, "rate_ppm": 1, "at": "0s"} for name in servers],
+        [{"clock": name, "rate_ppm": -1, "at": "0s"} for name in clients],
+    ]
     # A drift would replace the example's own.
     if re.search(r'"rate_ppm": -?\d\d', json.dumps(document)):
         drifts = []
-    return [*drifts,
-            [{"pause": name, "at": "250ms", "for": "1ms"} for name in clients],
-            [{"evict": servers[0], "key": "unrelated", "at": "100ms"}]]
+    return [
+        *drifts,
+        [{"pause": name, "at": "250ms", "for": "1ms"} for name in clients],
+        [{"evict": servers[0], "key": "unrelated", "at": "100ms"}],
+    ]
 
 
 def locate(example, folder):
@@ -163,16 +256,23 @@ def locate(example, folder):
         return folder / "example.json", example, []
 
     name, *options = example.split()
-    places = ["scenarios/catalogue", "scenarios/comparisons/libraries", "tests/scenarios/regressions",
-              "tests/drivers/regressions"]
+    places = [
+        "scenarios/catalogue",
+        "scenarios/comparisons/libraries",
+        "tests/scenarios/regressions",
+        "tests/drivers/regressions",
+    ]
     file = next(found for place in places for found in (ROOT / place).rglob(name + ".json"))
     without_comments = re.sub(r'("(?:\\.|[^"\\])*")|//.*', lambda match: match[1] or "", file.read_text())
     return file, json.loads(without_comments), options
 
 
 def causes_of(file, options, folder):
-    result = subprocess.run([sys.argv[1], "run", file, "--seeds=1", "--allow-exec", "--out", folder, *options],
-                            capture_output=True, text=True)
+    result = subprocess.run(
+        [sys.argv[1], "run", file, "--seeds=1", "--allow-exec", "--out", folder, *options],
+        capture_output=True,
+        text=True,
+    )
     if result.returncode > 1:
         return [result.stderr]
     runs = json.loads((folder / "report.json").read_text())["scenarios"][0]["violations"]
@@ -193,11 +293,17 @@ def check(name, example, folder):
 
 
 def main():
-    table = re.findall(r'\{\w+::\w+,\s+"([\w-]+)"', (ROOT / "reports/explain/diagnosis/causes.cc").read_text())
-    problems = [f"{name} needs both a row and an example"
-                for name in set(table) ^ {*EXAMPLES, *DRIVER_EXAMPLES, *CLAUSES, *APPLICATION_CAUSES}]
+    table = re.findall(
+        r'\{\w+::\w+,\s+"([\w-]+)"', (ROOT / "reports/explain/diagnosis/causes.cc").read_text()
+    )
+    problems = [
+        f"{name} needs both a row and an example"
+        for name in set(table) ^ {*EXAMPLES, *DRIVER_EXAMPLES, *CLAUSES, *APPLICATION_CAUSES}
+    ]
 
-    for name, example in DRIVER_EXAMPLES.items() if "--drivers" in sys.argv else [*EXAMPLES.items(), *REGRESSIONS]:
+    for name, example in (
+        DRIVER_EXAMPLES.items() if "--drivers" in sys.argv else [*EXAMPLES.items(), *REGRESSIONS]
+    ):
         with tempfile.TemporaryDirectory() as folder:
             problems += check(name, example, pathlib.Path(folder))
     for names, example in [] if "--drivers" in sys.argv else ONLY_CAUSE:

@@ -171,6 +171,11 @@ class Workflows(unittest.TestCase):
         for runner in ("ubuntu-latest", "ubuntu-24.04-arm"):
             self.assertTrue((self.store / f"reports-{runner}/index.html").exists())
 
+    def test_nightly_has_a_job_for_each_stage(self):
+        job = load(ROOT / ".github/workflows/nightly.yml")["jobs"]["test"]
+        stages = re.findall(r"^stage_(\w+)\(\)", (ROOT / "tests/run.sh").read_text(), re.M)
+        self.assertCountEqual(job["strategy"]["matrix"]["stage"], stages)
+
     def test_nightly_merges_the_shards_into_findings(self):
         self.run_workflow("nightly.yml")
         self.assertTrue(list(self.store.glob("findings-*/test/findings.json")))

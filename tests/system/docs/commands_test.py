@@ -2,7 +2,7 @@
 
 usage: commands_test.py HOLDFAST [--drivers | TEST...]
 
-Without options, this follows the Python steps, which need only Debian's redis module. --drivers follows the
+Without options, this follows the README's Python steps, which need only Debian's redis module. --drivers follows the
 rest, and needs Go, Java, Node.js and the test runners.
 The `bash` commands build the project, so clean_root.sh and the workflow test run those.
 """
@@ -114,9 +114,6 @@ class Default(Reader):
     def test_readme_goes_from_red_to_green(self):
         self.follow(README.replace(LIBRARY_SECTION, ""), commands=5)
 
-    def test_tutorial_goes_from_red_to_green(self):
-        self.follow(TUTORIAL, commands=6)
-
     def test_page_of_findings_has_real_output_and_every_name(self):
         page = (ROOT / "scenarios/docs/findings.md").read_text()
         self.follow(page, commands=1)
@@ -126,6 +123,8 @@ class Default(Reader):
 
 
 class Drivers(Reader):
+    def test_tutorial_goes_from_red_to_green(self):
+        self.follow(TUTORIAL, commands=6)
 
     def test_readme_finds_the_bug_in_redsync(self):
         self.follow(LIBRARY_SECTION, commands=1)

@@ -8,9 +8,15 @@
 #   the replacement
 # and the last line is "--- end".
 #
-# The patched sources are linked ahead of the library and so replace its object files. The rest of
-# the library is not recompiled: a patched header may add inline functions, but no data members.
+# A mutant links its patched sources with the object files of the other sources, which are not
+# recompiled: a patched header may add inline functions, but no data members.
 file(GLOB mutants CONFIGURE_DEPENDS *.mutant)
+
+get_target_property(lock_sources holdfast_lockcore SOURCES)
+add_library(holdfast_lock_objects OBJECT ${lock_sources})
+target_include_directories(holdfast_lock_objects PRIVATE ${PROJECT_SOURCE_DIR} ${PROJECT_SOURCE_DIR}/lockcore/include)
+set_target_properties(holdfast_lock_objects PROPERTIES UNITY_BUILD OFF)
+holdfast_precompile(holdfast_lock_objects)
 
 add_library(holdfast_mutant_main OBJECT mutant_test_main.cc first_bug.cc)
 target_link_libraries(holdfast_mutant_main PUBLIC holdfast_random_runs
@@ -40,7 +46,9 @@ function(holdfast_add_mutant name mutant)
   add_custom_command(OUTPUT ${patched} DEPENDS ${mutant} ${script} ${originals} VERBATIM
     COMMAND ${CMAKE_COMMAND} -DMUTANT=${mutant} -DSOURCE_DIR=${PROJECT_SOURCE_DIR}
       -DOUTPUT_DIR=${folder} -P ${script})
-  add_executable(${target} ${patched})
+  list(TRANSFORM files REPLACE "^--- " "")
+  list(JOIN files "|" replaced)
+  add_executable(${target} ${patched} "$<FILTER:$<TARGET_OBJECTS:holdfast_lock_objects>,EXCLUDE,${replaced}>")
   target_include_directories(${target} BEFORE PRIVATE ${folder} ${folder}/lockcore/include)
   target_link_libraries(${target} PRIVATE holdfast_mutant_main)
   target_precompile_headers(${target} REUSE_FROM holdfast_mutant_main)
@@ -68,4 +76,4 @@ add_test(NAME "mutants: the search reaches a missing validity check"
 set_tests_properties("mutants: the search reaches a missing validity check"
   PROPERTIES PASS_REGULAR_EXPRESSION "rules .validity")  # To the contract, it looks like a pause.
 get_property(tests DIRECTORY PROPERTY TESTS)
-set_tests_properties(${tests} PROPERTIES TIMEOUT 120 LABELS unit)
+set_tests_properties(${tests} PROPERTIES TIMEOUT 120 LABELS long)

@@ -6,7 +6,7 @@ set(suites_packages ${CMAKE_CURRENT_BINARY_DIR}/npm)
 # holdfast_suite(NAME seconds command...)
 function(holdfast_suite name seconds)
   add_test(NAME "suites: ${name}" COMMAND ${ARGN})
-  set_tests_properties("suites: ${name}" PROPERTIES TIMEOUT ${seconds} LABELS long
+  set_tests_properties("suites: ${name}" PROPERTIES TIMEOUT ${seconds} LABELS long-live
     ENVIRONMENT NODE_PATH=${suites_packages}/node_modules)
 endfunction()
 # holdfast_served_suite(NAME seconds scenario command...)
