@@ -1,9 +1,6 @@
 // Helpers for workload invariants, which inspect the accesses that a guarded resource accepted.
 #pragma once
 
-#include <cstdint>
-#include <string_view>
-
 #include "reports/check/context.h"
 
 namespace holdfast::check {

@@ -1,8 +1,6 @@
 // Who waited for a lock, for how long, and against whom.
 #pragma once
 
-#include <optional>
-
 #include "reports/check/context.h"
 
 namespace holdfast::check {

@@ -1,12 +1,10 @@
 #include "reports/check/context.h"
 
-#include <algorithm>
 #include <tuple>
 #include <utility>
 
 #include "reports/check/contract/leases.h"
 #include "reports/check/contract_input.h"
-#include "reports/check/thresholds.h"
 
 namespace holdfast::check {
 namespace {

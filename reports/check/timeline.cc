@@ -1,7 +1,5 @@
 #include "reports/check/timeline.h"
 
-#include <algorithm>
-
 namespace holdfast::check {
 
 ResourceId common_resource(const history::LockSetup& a, const history::LockSetup& b) {

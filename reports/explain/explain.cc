@@ -14,7 +14,6 @@
 #include "reports/explain/record.h"
 #include "reports/explain/text.h"
 #include "reports/explain/tracing.h"
-#include "reports/report.h"
 
 namespace holdfast::report {
 namespace {

@@ -1,7 +1,5 @@
 #include "reports/explain/record.h"
 
-#include <algorithm>
-
 #include "reports/check/contract_input.h"
 #include "reports/check/timeline_builder.h"
 

@@ -5,7 +5,6 @@
 #include <algorithm>
 #include <string>
 
-#include "reports/explain/chain.h"
 #include "reports/explain/effects.h"
 #include "reports/explain/failover.h"
 #include "reports/explain/key_loss.h"

@@ -1,6 +1,5 @@
 #include "reports/history/history.h"
 
-#include <algorithm>
 #include <utility>
 
 namespace holdfast::history {

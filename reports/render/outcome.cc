@@ -7,7 +7,6 @@
 #include <filesystem>
 #include <map>
 #include <tuple>
-#include <utility>
 
 #include "reports/render/wrap.h"
 #include "reports/text/plain_text.h"

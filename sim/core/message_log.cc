@@ -6,7 +6,6 @@
 #include <cctype>
 #include <cstdlib>
 #include <sstream>
-#include <utility>
 
 namespace holdfast::sim {
 namespace {

@@ -1,6 +1,5 @@
 #include "sim/runtime/tracee.h"
 
-#include <sys/uio.h>
 #include <sys/wait.h>
 
 #include <array>

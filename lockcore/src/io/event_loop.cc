@@ -1,7 +1,6 @@
 #include <sys/random.h>
 #include <time.h>
 
-#include <algorithm>
 #include <cerrno>
 #include <cstdio>
 #include <cstdlib>

@@ -6,7 +6,6 @@
 #include <charconv>
 #include <cstdint>
 #include <stdexcept>
-#include <string_view>
 #include <utility>
 
 #include <holdfast/lock_error.h>

@@ -11,10 +11,8 @@
 #include <algorithm>
 #include <cerrno>
 #include <chrono>
-#include <cstdint>
 #include <system_error>
 #include <utility>
-#include <vector>
 
 #include <holdfast/detail/assert.h>
 

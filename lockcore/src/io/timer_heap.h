@@ -2,7 +2,6 @@
 // holds a handle in which the heap stores the timer's position, so cancellation takes O(log n).
 #pragma once
 
-#include <algorithm>
 #include <cstddef>
 #include <cstdint>
 #include <utility>

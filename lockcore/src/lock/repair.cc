@@ -1,6 +1,5 @@
 #include "lockcore/src/lock/repair.h"
 
-#include <string>
 #include <utility>
 
 #include "lockcore/src/lock/release.h"

@@ -9,7 +9,6 @@
 // rare, because a former master usually has no replicas left to acknowledge them.
 #pragma once
 
-#include <cstddef>
 #include <cstdint>
 #include <list>
 #include <memory>

@@ -1,7 +1,6 @@
 // One pub/sub connection to a node, shared by all waiters of a LockClient.
 #pragma once
 
-#include <cstdint>
 #include <functional>
 #include <map>
 #include <memory>

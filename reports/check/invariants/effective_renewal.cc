@@ -5,7 +5,6 @@
 // counts. So does the key on a deposed master, because the holder cannot know of the failover.
 //
 // Not checked if no renewal reported success or extended a key.
-#include <algorithm>
 #include <cmath>
 #include <map>
 #include <set>

@@ -7,7 +7,6 @@
 // none after it has called release, been notified of the loss or crashed.
 //
 // Not checked if no client renewed a lease, or without the servers' keys.
-#include <algorithm>
 
 #include "reports/check/context.h"
 #include "reports/check/stray_writes.h"

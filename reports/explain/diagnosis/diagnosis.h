@@ -4,7 +4,6 @@
 
 #include <string>
 #include <string_view>
-#include <vector>
 
 #include "reports/check/timeline.h"
 #include "reports/explain/diagnosis/causes.h"

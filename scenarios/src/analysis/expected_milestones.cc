@@ -1,6 +1,5 @@
 #include "scenarios/src/analysis/expected_milestones.h"
 
-#include <algorithm>
 #include <array>
 #include <map>
 #include <set>

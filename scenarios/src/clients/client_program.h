@@ -2,7 +2,6 @@
 // runs.
 #pragma once
 
-#include <cstdint>
 #include <memory>
 #include <vector>
 

@@ -1,7 +1,6 @@
 #include "scenarios/src/clients/guarded_resource.h"
 
 #include <charconv>
-#include <memory>
 #include <utility>
 
 #include "scenarios/src/clients/recorder.h"

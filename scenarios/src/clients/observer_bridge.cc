@@ -1,7 +1,6 @@
 #include "scenarios/src/clients/observer_bridge.h"
 
 #include <algorithm>
-#include <utility>
 
 namespace holdfast::clients {
 

@@ -1,11 +1,8 @@
 #include "scenarios/src/clients/protocol_steps.h"
 
-#include <algorithm>
 #include <optional>
 #include <string_view>
 #include <utility>
-
-#include <holdfast/redis_client.h>
 
 #include "lockcore/src/async/quorum.h"
 #include "lockcore/src/redis/scripts.h"

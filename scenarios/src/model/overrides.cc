@@ -2,8 +2,6 @@
 
 #include <algorithm>
 #include <cctype>
-#include <string_view>
-#include <utility>
 #include <vector>
 
 #include "scenarios/src/model/duration.h"

@@ -1,7 +1,6 @@
 // Sends executed commands to the clients that have issued MONITOR.
 #pragma once
 
-#include <string>
 #include <string_view>
 #include <vector>
 

@@ -1,7 +1,6 @@
 // Implements CLIENT TRACKING: records which sessions cache which keys, and sends invalidations.
 #pragma once
 
-#include <cstdint>
 #include <map>
 #include <string>
 #include <string_view>

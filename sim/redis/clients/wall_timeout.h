@@ -4,7 +4,6 @@
 #include <chrono>
 #include <cstdint>
 #include <optional>
-#include <vector>
 
 #include "sim/core/node.h"
 #include "sim/core/sim_time.h"

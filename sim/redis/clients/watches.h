@@ -1,7 +1,6 @@
 // Implements WATCH: makes a session's EXEC fail if a watched key changes.
 #pragma once
 
-#include <string_view>
 #include <vector>
 
 #include "sim/redis/clients/sessions.h"

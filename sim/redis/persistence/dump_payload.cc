@@ -2,8 +2,6 @@
 
 #include <bit>
 #include <cmath>
-#include <cstdint>
-#include <string_view>
 #include <utility>
 
 namespace holdfast::sim::redis {

@@ -2,7 +2,6 @@
 #include <algorithm>
 #include <bit>
 #include <cstdint>
-#include <functional>
 
 #include "sim/redis/scripting/lua_conversion.h"
 #include "sim/redis/scripting/lua_sandbox.h"

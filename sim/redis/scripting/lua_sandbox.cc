@@ -1,7 +1,6 @@
 #include "sim/redis/scripting/lua_sandbox.h"
 
 #include <cstdio>
-#include <string_view>
 #include <utility>
 
 #include "sim/redis/scripting/lua_conversion.h"

@@ -1,6 +1,5 @@
 #include "sim/redis/scripting/script_engine.h"
 
-#include <algorithm>
 #include <lua.hpp>
 #include <utility>
 

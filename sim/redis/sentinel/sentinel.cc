@@ -1,6 +1,5 @@
 #include "sim/redis/sentinel/sentinel.h"
 
-#include <string>
 #include <utility>
 
 #include "sim/redis/sentinel/description.h"

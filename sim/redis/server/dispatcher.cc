@@ -7,7 +7,6 @@
 #include "sim/redis/sentinel/sentinel.h"
 #include "sim/redis/server/event_kinds.h"
 #include "sim/redis/server/instance.h"
-#include "sim/redis/server/server_process.h"
 #include "sim/redis/text/letter_case.h"
 
 namespace holdfast::sim::redis {

@@ -1,8 +1,6 @@
 // The execution of a command, which may come from a client, a script, the master or the AOF.
 #include "sim/redis/server/instance.h"
 
-#include <utility>
-
 #include "sim/core/message_log.h"
 #include "sim/redis/text/resp.h"
 

@@ -1,7 +1,6 @@
 // The interface through which Dataset signals key changes, in the same order as Redis.
 #pragma once
 
-#include <cstdint>
 #include <string_view>
 
 #include "sim/redis/store/keyspace.h"

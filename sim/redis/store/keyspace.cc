@@ -1,7 +1,6 @@
 #include "sim/redis/store/keyspace.h"
 
 #include <algorithm>
-#include <utility>
 
 namespace holdfast::sim::redis {
 

@@ -1,7 +1,5 @@
 #include "sim/redis/store/observed_keys.h"
 
-#include <utility>
-
 namespace holdfast::sim::redis {
 
 void ObservedKeys::capture(Dataset& data, std::string_view key) {

@@ -1,6 +1,5 @@
 #include "sim/redis/store/sorted_set.h"
 
-#include <algorithm>
 #include <string>
 
 #include <holdfast/detail/assert.h>

@@ -1,7 +1,5 @@
 #include "scenarios/src/commands/explore/application_trials.h"
 
-#include <fmt/format.h>
-
 #include <algorithm>
 #include <map>
 

@@ -2,7 +2,6 @@
 // does not apply to the scenario.
 #include "scenarios/src/commands/explore/random_faults.h"
 
-#include <algorithm>
 #include <array>
 
 #include "scenarios/src/commands/explore/fault_list.h"

@@ -6,7 +6,6 @@
 #include <atomic>
 #include <exception>
 #include <mutex>
-#include <vector>
 
 #include "scenarios/src/commands/explore/application_trials.h"
 #include "scenarios/src/commands/explore/leads.h"

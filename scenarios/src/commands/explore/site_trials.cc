@@ -5,7 +5,6 @@
 #include <algorithm>
 #include <array>
 
-#include "scenarios/src/commands/explore/sites.h"
 #include "scenarios/src/worlds/common/lock_claims.h"
 
 namespace holdfast::explore {

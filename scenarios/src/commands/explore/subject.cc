@@ -1,7 +1,5 @@
 #include "scenarios/src/commands/explore/subject.h"
 
-#include <fmt/format.h>
-
 #include <nlohmann/json.hpp>
 #include <utility>
 

@@ -1,7 +1,6 @@
 // Translates a scenario into the ids and the Setup that a history uses.
 #pragma once
 
-#include <string>
 #include <vector>
 
 #include <holdfast/env.h>

@@ -5,7 +5,6 @@
 #include <memory>
 #include <string>
 #include <string_view>
-#include <vector>
 
 #include "reports/history/history.h"
 #include "scenarios/src/model/model.h"

@@ -2,8 +2,6 @@
 // History, ordered by host time.
 #pragma once
 
-#include <cstdint>
-#include <string>
 #include <vector>
 
 #include <holdfast/time.h>

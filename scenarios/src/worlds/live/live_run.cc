@@ -9,7 +9,6 @@
 #include <memory>
 #include <optional>
 #include <thread>
-#include <vector>
 
 #include "scenarios/src/clients/external/description.h"
 #include "scenarios/src/clients/external/simulated_driver.h"

@@ -6,7 +6,6 @@
 #include <algorithm>
 #include <fstream>
 #include <limits>
-#include <string>
 
 #include "lockcore/src/io/loop_core.h"
 

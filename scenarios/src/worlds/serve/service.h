@@ -2,7 +2,6 @@
 // and the traffic record.
 #pragma once
 
-#include <cstdint>
 #include <functional>
 #include <map>
 #include <memory>

@@ -2,14 +2,10 @@
 
 #include <fmt/format.h>
 
-#include <map>
 #include <mutex>
 #include <optional>
 #include <set>
-#include <string>
 #include <utility>
-#include <variant>
-#include <vector>
 
 #include "scenarios/src/clients/client_program.h"
 #include "scenarios/src/clients/external/driver_process.h"

@@ -5,7 +5,6 @@
 
 #include <array>
 #include <cerrno>
-#include <utility>
 
 #include "scenarios/src/model/file_text.h"
 #include "sim/os/environment_failure.h"

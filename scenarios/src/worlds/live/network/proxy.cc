@@ -12,7 +12,6 @@
 #include <future>
 #include <set>
 #include <thread>
-#include <utility>
 
 #include "lockcore/src/io/sigpipe_guard.h"
 #include "scenarios/src/util/uv_loop.h"

@@ -4,7 +4,6 @@
 #include <time.h>
 
 #include <algorithm>
-#include <string>
 
 #include "scenarios/src/worlds/live/process/shim_support.h"
 #include "scenarios/src/worlds/live/shim/clock_page.h"

@@ -2,7 +2,6 @@
 // clocks. If the lock uses another backend, it runs only the server of the guarded resources.
 #pragma once
 
-#include <map>
 #include <memory>
 #include <optional>
 #include <string>
