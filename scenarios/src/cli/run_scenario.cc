@@ -34,7 +34,8 @@ std::string live_rerun_command(const Scenario& scenario, const RunOptions& optio
     server.password.clear();  // The reader supplies it through REDISCLI_AUTH.
     text += (i == 0 ? " --redis " : ",") + live::to_url(server);
   }
-  if (!options.redis_server.empty()) text += " --redis-server " + options.redis_server;
+  if (!options.redis_server.empty())
+    text += " --redis-server " + model::shell_word(options.redis_server);
   return text + " --explain";
 }
 

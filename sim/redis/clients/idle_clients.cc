@@ -40,6 +40,7 @@ void IdleClients::on_check() {
 void IdleClients::close_idle() {
   constexpr Duration kSecond = std::chrono::seconds(1);
   const std::int64_t timeout = server_.config().number(Setting::timeout);
+  if (timeout == 0) return;  // CONFIG SET has turned it off since the check was scheduled.
   const SimTime now = process_.kernel().now();
   const std::int64_t second = server_.data().wall_now() / kSecond;
   server_.sessions().each([&](const Session& session) {

@@ -139,7 +139,9 @@ class Link final : public ProxyLink {
     if (result != 0) return result;
     sockaddr_in address{};
     int length = sizeof address;
-    uv_tcp_getsockname(listener_, reinterpret_cast<sockaddr*>(&address), &length);
+    // libuv reports only here that the port is in use.
+    const int error = uv_tcp_getsockname(listener_, reinterpret_cast<sockaddr*>(&address), &length);
+    if (error != 0) return error;
     port_ = ntohs(address.sin_port);
     probe_target();
     return 0;
