@@ -20,7 +20,6 @@
 
 #include <holdfast/detail/assert.h>
 
-#include "sim/runtime/environment.h"
 #include "sim/runtime/files.h"
 
 namespace holdfast::runtime {
@@ -308,10 +307,16 @@ Outcome get_random(System& system, Thread& thread) {
 
 // -- Descriptors
 
+// Waits for up to `span`, unless one of the descriptors is already ready or is invalid.
 Outcome wait_for_events(System& system, Thread& thread, std::vector<pollfd> watched, Nanos span) {
   if (span == 0) return Proceed{};
-  return thread.wait_unless_ready(
-      {.deadline = system.after(span), .timeout_result = 0, .watched = std::move(watched)});
+  Wait wait{.deadline = system.after(span), .timeout_result = 0, .watched = std::move(watched)};
+  thread.borrow_watched(wait);
+  for (std::size_t i = 0; i < wait.copies.size(); ++i) {
+    const Descriptor& copy = wait.copies[i];
+    if (!copy.is_open() || copy.is_ready(wait.watched[i].events)) return Proceed{};
+  }
+  return wait;
 }
 
 Outcome poll_list(System& system, Thread& thread) {

@@ -68,7 +68,7 @@ bool is_interruption(const Thread& thread, int status) {
 // Returns a hash of everything that the thread can change, apart from its general registers.
 std::size_t hash_of_state(const Thread& thread) {
   std::size_t hash = boost::hash_value(thread.other_registers());
-  std::ifstream mappings("/proc/" + std::to_string(thread.tid) + "/maps");
+  std::ifstream mappings(proc_folder(thread.tid) / "maps");
   std::string bytes;
   for (std::string range, access, rest; mappings >> range >> access && getline(mappings, rest);) {
     if (access[1] != 'w') continue;

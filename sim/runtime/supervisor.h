@@ -16,6 +16,7 @@
 // Bytes are in base64.
 #pragma once
 
+#include <memory>
 #include <nlohmann/json.hpp>
 #include <optional>
 #include <string>
@@ -46,7 +47,7 @@ class Supervisor {
   // Sets machine_ and origin_ for a run. `seed` differs between all processes and runs.
   virtual void start(Json& message, std::uint64_t seed) = 0;
   // Handles a message that is neither a timer nor about a socket.
-  virtual void receive(const Json& /*message*/) {}
+  virtual void receive(const Json& message) = 0;
   // Lets the program run, and adds what it does to output_.
   virtual void advance(ClockPage clocks) = 0;
   // Returns the program's monotonic time at which advance() has something to do, or kNever.
@@ -69,5 +70,9 @@ class Supervisor {
 
   std::optional<os::Pinned> pinned_;
 };
+
+// These return the two subclasses: for a driver, and for a program of an application.
+std::unique_ptr<Supervisor> supervise_driver(char* const* command);
+std::unique_ptr<Supervisor> supervise_program(char* const* command);
 
 }  // namespace holdfast::runtime

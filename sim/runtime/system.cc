@@ -28,7 +28,6 @@ void System::fill_random(const Thread& thread, Word address, std::size_t size) {
   thread.write(address, words.data(), size);
 }
 
-// A `process` of 0 stands for all processes.
 std::int64_t System::wake_futex(pid_t process, Word futex, std::uint32_t bits, std::int64_t limit) {
   std::map<std::uint64_t, Wait*> queue;
   for (Thread& thread : threads) {

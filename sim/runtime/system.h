@@ -39,6 +39,7 @@ struct System {
   // Writes random bytes into the thread's memory.
   void fill_random(const Thread& thread, Word address, std::size_t size);
   // Wakes up to `limit` threads of the process that wait on the futex. Returns their number.
+  // A `process` of 0 stands for all processes.
   std::int64_t wake_futex(pid_t process, Word futex, std::uint32_t bits, std::int64_t limit);
   // Sends a signal, which the kernel delivers when the thread continues. Returns 0 or -errno.
   static std::int64_t signal(Thread& target, int number);

@@ -21,15 +21,6 @@ void Thread::borrow_watched(Wait& of) const {
   for (const pollfd& entry : of.watched) of.copies.push_back(borrow(entry.fd));
 }
 
-Outcome Thread::wait_unless_ready(Wait pending) const {
-  borrow_watched(pending);
-  for (std::size_t i = 0; i < pending.copies.size(); ++i) {
-    const Descriptor& copy = pending.copies[i];
-    if (!copy.is_open() || copy.is_ready(pending.watched[i].events)) return Proceed{};
-  }
-  return pending;
-}
-
 Word Thread::scratch() const {
   HOLDFAST_CHECK(process.vdso != 0);  // Only the supervisor's own code runs before execve().
   return process.vdso + 2 * kPageSize - kScratchSize;

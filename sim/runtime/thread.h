@@ -66,8 +66,6 @@ struct Thread : Tracee {
   Descriptor borrow(int number) const;
   // Fills in `copies` of the wait.
   void borrow_watched(Wait& of) const;
-  // Returns `pending`, or Proceed if one of its descriptors is already ready or is invalid.
-  Outcome wait_unless_ready(Wait pending) const;
   // Returns the address of kScratchSize bytes that the program does not use.
   Word scratch() const;
   // Returns the absolute form of a path that is relative to the descriptor `folder`, or to the

@@ -6,7 +6,6 @@
 #include <set>
 
 #include "reports/text/plain_text.h"
-#include "scenarios/src/traffic/calls.h"
 #include "scenarios/src/traffic/secrets.h"
 
 namespace holdfast::traffic {
