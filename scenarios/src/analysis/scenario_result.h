@@ -6,7 +6,9 @@
 #include <cstdint>
 #include <functional>
 #include <string>
+#include <vector>
 
+#include "reports/report.h"
 #include "scenarios/src/analysis/batch.h"
 
 namespace holdfast::analysis {
@@ -36,5 +38,17 @@ report::ViolationRun as_trace(report::ViolationRun run);
 // result if one of the negative controls is not caught.
 void check_completeness(const model::Scenario& scenario, const RunPlan& plan,
                         const std::atomic<bool>& stop, report::ScenarioResult& result);
+
+// The maximum number of explained runs per scenario.
+inline constexpr std::size_t kMaxWitnessRuns = 5;
+
+// Returns explained runs that together cover each kind of overlap and each violated invariant.
+// Unexpected violations come first, then the most severe. `record` returns the full record of a
+// seed. The optional `redundant` returns the faults that a violation does not depend on.
+std::vector<report::ViolationRun> witness_runs(
+    const report::ScenarioResult& result,
+    const std::function<report::ViolationRun(std::uint64_t seed)>& record,
+    const std::function<report::RedundantFaults(const report::ViolationRun&, check::Invariant)>&
+        redundant = {});
 
 }  // namespace holdfast::analysis

@@ -14,7 +14,6 @@
 #include "reports/render/escape.h"
 #include "reports/render/write.h"
 #include "scenarios/src/cli/parse_arguments.h"
-#include "scenarios/src/cli/print_report.h"
 #include "scenarios/src/model/duration.h"
 
 namespace holdfast::cli {
@@ -103,15 +102,14 @@ int check_command(const Arguments& arguments) {
   result.name = files[0] == "-" ? "stdin" : std::filesystem::path(files[0]).stem();
   const auto problem = report::write_reports(report, out);
 
-  print(report::escape_terminal(fmt::format("{}: {} ({})", fmt::join(files, ", "),
-                                            result.verdict_text, result.description)) +
-        "\n");
+  print_escaped_line(
+      fmt::format("{}: {} ({})", fmt::join(files, ", "), result.verdict_text, result.description));
   for (const report::InvariantCount& count : result.invariants) {
     print(fmt::format("  {:<18} {}{}\n", check::name(count.invariant), state_text(count),
                       report::escape_terminal(count.not_checked_reason)));
   }
   print("\n");
-  for (const std::string& line : result.listing) print(report::escape_terminal(line) + "\n");
+  for (const std::string& line : result.listing) print_escaped_line(line);
   if (!result.listing.empty()) print("\n");
   print_violations(result);
   if (problem) throw std::runtime_error(*problem);

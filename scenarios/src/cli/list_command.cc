@@ -4,7 +4,6 @@
 #include <filesystem>
 #include <map>
 
-#include "reports/render/escape.h"
 #include "scenarios/src/cli/command_line.h"
 #include "scenarios/src/model/nearest_name.h"
 #include "scenarios/src/model/parse.h"
@@ -30,8 +29,6 @@ source prefixes (scenarios/catalogue/README.md lists every id):
     F           a bug reported in a lock library or in code that uses one
     conformance measured behaviour of Redis 7.0.15 (a case in tests/conformance)
     A           a claim or example from one of three tutorials on Redis locks)";
-
-void print_escaped_line(const std::string& line) { print(report::escape_terminal(line) + "\n"); }
 
 // Prints the scenario's expectations, sources, worlds and file.
 void print_details(const Scenario& scenario) {

@@ -94,13 +94,12 @@ int merge_command(const Arguments& arguments) {
   }
 
   // The command reads the saved results, so only it can find them malformed or false.
-  constexpr const char* kDamaged = "merge: the results in the shards are damaged; rerun the shards";
   try {
     return std::get<ShardedCommand>(row->run)(parsed.options, sharding);
   } catch (const nlohmann::json::exception&) {
-    bad_input(kDamaged);
+    bad_input(kDamagedShards);
   } catch (const explore::NotReproducible&) {
-    bad_input(kDamaged);
+    bad_input(kDamagedShards);
   }
 }
 

@@ -1,14 +1,21 @@
 #include "scenarios/src/cli/print.h"
 
+#include <sys/ioctl.h>
 #include <unistd.h>
 
 #include <algorithm>
 #include <atomic>
 #include <cerrno>
 #include <cstdio>
+#include <cstdlib>
+#include <fstream>
 #include <system_error>
 
 #include "reports/render/escape.h"
+#include "reports/render/output_files.h"
+#include "reports/render/terminal.h"
+#include "scenarios/src/model/duration.h"
+#include "scenarios/src/model/trust.h"
 
 namespace holdfast::cli {
 namespace {
@@ -35,12 +42,30 @@ std::string escape_lines(std::string_view text, bool colour) {
   return escaped;
 }
 
+// Returns the terminal's width, which COLUMNS overrides. Redirected output has a fixed width.
+std::size_t terminal_columns() {
+  if (isatty(STDOUT_FILENO) == 0) return report::kTerminalColumns;
+  if (const char* text = std::getenv("COLUMNS")) {  // NOLINT(concurrency-mt-unsafe): one thread
+    if (const auto columns = model::parse_number<std::size_t>(text); columns > 0U) return *columns;
+  }
+  winsize size{};
+  if (ioctl(STDOUT_FILENO, TIOCGWINSZ, &size) == 0 && size.ws_col > 0) return size.ws_col;
+  return report::kTerminalColumns;
+}
+
+bool use_colour() {
+  // NOLINTNEXTLINE(concurrency-mt-unsafe): one thread
+  return isatty(STDOUT_FILENO) != 0 && std::getenv("NO_COLOR") == nullptr;
+}
+
 }  // namespace
 
 void print(std::string_view text) {
   const std::string escaped = escape_lines(text, isatty(STDOUT_FILENO) != 0);
   if (std::fputs(escaped.c_str(), stdout) < 0 || std::fflush(stdout) != 0) stdout_errno = errno;
 }
+
+void print_escaped_line(std::string_view text) { print(report::escape_terminal(text) + "\n"); }
 
 void print_note(std::string_view text) {
   std::fprintf(stderr, "%s\n", escape_lines(text, /*colour=*/false).c_str());
@@ -91,6 +116,49 @@ std::optional<std::string> output_error() {
   const int reason = stdout_errno;
   if (reason == 0 || reason == EPIPE) return std::nullopt;
   return "cannot write to standard output: " + std::generic_category().message(reason);
+}
+
+void print_line(const report::ScenarioResult& result, std::size_t name_width) {
+  print(render_line(result, name_width, use_colour()));
+}
+
+void print_violations(const report::ScenarioResult& result) {
+  for (const auto& violation : result.violations) {
+    print(render_violation(result, violation, use_colour(), terminal_columns()) + "\n");
+  }
+}
+
+void print_report(const report::Report& report, bool explain) {
+  print("\n" + render_details(report, use_colour()));
+  for (const auto& result : report.scenarios) {
+    if (explain) print_violations(result);
+    for (const report::ViolationRun& trace : result.traces) {
+      const bool was_printed = explain && std::ranges::count(result.violations, trace.seed,
+                                                             &report::ViolationRun::seed) > 0;
+      if (!was_printed && !trace.output.empty()) print(render_output(trace) + "\n");
+    }
+  }
+  print(render_summary(report));
+}
+
+std::optional<std::string> write_copy(const std::string& path, const std::string& text,
+                                      std::ios::openmode mode) {
+  std::ofstream file(path, std::ios::binary | mode);
+  file << text;
+  file.close();
+  if (file) return std::nullopt;
+  return "cannot write " + path + ": " + std::generic_category().message(errno);
+}
+
+std::optional<std::string> check_copy_path(const std::filesystem::path& path,
+                                           const std::filesystem::path& out) {
+  std::filesystem::path folder;
+  for (const auto& part : absolute(path)) {
+    auto problem = report::check_no_links(folder, part);
+    if (problem && model::is_below(folder, out)) return problem;
+    folder /= part;
+  }
+  return write_copy(path, "", std::ios::app);
 }
 
 }  // namespace holdfast::cli

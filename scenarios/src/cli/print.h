@@ -1,21 +1,28 @@
-// All terminal output of the program. Any text may quote a scenario, a history or a driver, so
-// every line is escaped with report::escape_terminal(). tests/lint forbids other ways to print.
+// All terminal output of the program, and the files of --junit and --json. Any text may quote a
+// scenario, a history or a driver, so every printed line is escaped with report::escape_terminal().
+// tests/lint forbids other ways to print.
 #pragma once
 
 #include <chrono>
+#include <filesystem>
 #include <functional>
+#include <ios>
 #include <mutex>
 #include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
 
+#include "reports/report.h"
 #include "scenarios/src/model/model.h"
 
 namespace holdfast::cli {
 
 // Prints `text` to stdout and flushes it. If stdout is a terminal, keeps the colours of painted().
 void print(std::string_view text);
+
+// Prints `text` to stdout as one line, even if it contains line breaks.
+void print_escaped_line(std::string_view text);
 
 // Prints a line, or the lines of a stack trace, to stderr.
 void print_note(std::string_view text);
@@ -47,5 +54,23 @@ void print_warnings(const model::Scenario& scenario);
 // Returns why stdout could not be written, or nullopt. A closed pipe, as in `holdfast list | head`,
 // is not an error.
 std::optional<std::string> output_error();
+
+// Prints and flushes the one-line result of a scenario, padding its name to `name_width`.
+// On a terminal, results are coloured unless NO_COLOR is set.
+void print_line(const report::ScenarioResult& result, std::size_t name_width);
+
+// Prints what follows those lines: details, explanations if `explain` is set, and the summary.
+void print_report(const report::Report& report, bool explain);
+void print_violations(const report::ScenarioResult& result);  // Only the explanations.
+
+// Writes the file of --junit or --json in place, because it may be a device such as /dev/stdout.
+// Returns an error message, or nullopt.
+std::optional<std::string> write_copy(const std::string& path, const std::string& text,
+                                      std::ios::openmode mode = std::ios::trunc);
+
+// Checks that write_copy() will succeed, and will follow no link below the output folder `out`.
+// Returns an error message, or nullopt.
+std::optional<std::string> check_copy_path(const std::filesystem::path& path,
+                                           const std::filesystem::path& out);
 
 }  // namespace holdfast::cli

@@ -4,7 +4,6 @@
 #include "reports/read/read_report.h"
 #include "reports/render/write.h"
 #include "scenarios/src/cli/parse_arguments.h"
-#include "scenarios/src/cli/print_report.h"
 
 namespace holdfast::cli {
 

@@ -66,11 +66,6 @@ bool is_unchanged(const ShardInput& input) {
          hash_of(model::read_text_file(input.path).value_or("")) == input.hash;
 }
 
-[[noreturn]] void reject_changed_inputs() {
-  bad_input(
-      "merge: the input files have changed since the shards ran; restore them or rerun the shards");
-}
-
 // Parses K/N. Shard K gets every Nth run, starting with run K - 1.
 analysis::Share read_shard_option(std::string_view text) {
   const std::size_t slash = text.find('/');
@@ -232,8 +227,9 @@ std::size_t Sharding::inputs_hash(std::span<const model::Scenario> inputs) {
   return hash_of(all);
 }
 
-void Sharding::require_same_inputs(std::size_t hash) const {
-  if (hash != saved_inputs_) reject_changed_inputs();
+void Sharding::reject_changed_inputs() {
+  bad_input(
+      "merge: the input files have changed since the shards ran; restore them or rerun the shards");
 }
 
 void Sharding::save_and_exit(nlohmann::json results, std::size_t inputs,

@@ -22,6 +22,8 @@
 namespace holdfast::cli {
 
 inline constexpr const char* kShardHelp = "K/N: do part K (1 to N) of the runs; see holdfast merge";
+inline constexpr const char* kDamagedShards =
+    "merge: the results in the shards are damaged; rerun the shards";
 
 // Defines the JSON form of a struct in shard files. List all members in the order of their
 // declaration. The structured binding does not compile if one is missing.
@@ -70,7 +72,7 @@ class Sharding {
     std::vector<Result> results(inputs.size());
 
     if (is_merging()) {
-      require_same_inputs(hash);
+      if (hash != saved_inputs_) reject_changed_inputs();
       for (const nlohmann::json& shard : saved_results_) {
         for (std::size_t i = 0; i < results.size(); ++i) results[i].add(shard.at(i).get<Result>());
       }
@@ -91,7 +93,7 @@ class Sharding {
  private:
   // Returns a hash of the scenarios and of the files that they include.
   static std::size_t inputs_hash(std::span<const model::Scenario> inputs);
-  void require_same_inputs(std::size_t hash) const;
+  [[noreturn]] static void reject_changed_inputs();
   [[noreturn]] void save_and_exit(nlohmann::json results, std::size_t inputs,
                                   const std::string& out) const;
 

@@ -243,7 +243,7 @@ std::vector<sweep::Evidence> collect_evidence(const sweep::Sweep& sweep, const S
 
   for (std::size_t row = 0; row < evidence.size(); ++row) {
     if (evidence[row].tallies.size() != sweep.boostings[row].variants.size()) {
-      bad_input("merge: the results in the shards are damaged; rerun the shards");
+      bad_input(kDamagedShards);
     }
   }
   return evidence;

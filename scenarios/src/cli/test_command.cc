@@ -9,11 +9,8 @@
 #include <map>
 #include <set>
 
-#include "reports/render/escape.h"
 #include "reports/render/output_files.h"
 #include "reports/text/plain_text.h"
-#include "scenarios/src/cli/output_copy.h"
-#include "scenarios/src/cli/print_report.h"
 #include "scenarios/src/cli/run_scenario.h"
 #include "scenarios/src/cli/sharding.h"
 #include "scenarios/src/cli/test_options.h"
@@ -292,14 +289,13 @@ std::string environment_text(const model::Scenario& scenario) {
 // Says what the search will do, and warns about settings that are wrong or make it slow.
 void print_search_plan(const TestOptions& options, const explore::Subject& subject) {
   if (&subject != &options.subjects.front()) print("\n");
-  print(report::escape_terminal(fmt::format(
-            "Testing {}{}{}", subject.scenario.file,
-            subject.workload && !subject.scenario.application ? " with its own clients" : "",
-            environment_text(subject.scenario))) +
-        "\n");
+  print_escaped_line(
+      fmt::format("Testing {}{}{}", subject.scenario.file,
+                  subject.workload && !subject.scenario.application ? " with its own clients" : "",
+                  environment_text(subject.scenario)));
   if (subject.scenario.lock.driver() != nullptr) {
     for (const std::string& sentence : explore::find_contradictions(subject.scenario)) {
-      print(report::escape_terminal(sentence) + "\n");
+      print_escaped_line(sentence);
     }
   }
   if (!subject.ignored.empty()) {

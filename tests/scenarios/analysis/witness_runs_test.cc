@@ -1,10 +1,10 @@
 // Tests the selection and order of the runs that a report explains.
-#include "scenarios/src/analysis/witness_runs.h"
-
 #include <gtest/gtest.h>
 
 #include <algorithm>
 #include <map>
+
+#include "scenarios/src/analysis/scenario_result.h"
 
 namespace holdfast::analysis {
 namespace {

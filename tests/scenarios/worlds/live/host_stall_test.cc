@@ -1,11 +1,10 @@
 // Tests which violations a host stall can explain.
-#include "scenarios/src/analysis/live/host_stall.h"
-
 #include <gtest/gtest.h>
 
 #include <chrono>
 #include <variant>
 
+#include "scenarios/src/analysis/live/live_result.h"
 #include "scenarios/src/model/parse.h"
 
 namespace holdfast::live {
