@@ -331,5 +331,118 @@ TEST(Contract, NewServersMayRefuseDuringTheirRestartDelay) {
   EXPECT_EQ(calls.verdict(), "");
 }
 
+TEST(Contract, WatchdogMustStopMovingTheDeadlineOfALostLock) {
+  Calls calls = rival_at(20'000).with(FaultType::eviction, 19'000, 19'000, 0, 1);
+  Turn& holder = calls.run.turns[0];
+  holder.watchdog = true;
+  EXPECT_EQ(calls.verdict(), "");
+  holder.deadline = in_ms(32'000);
+  EXPECT_EQ(calls.verdict(), "");
+  holder.deadline = in_ms(33'000);
+  EXPECT_EQ(calls.verdict(), "loss-not-reported");
+  holder.watchdog = false;
+  EXPECT_EQ(calls.verdict(), "");
+}
+
+TEST(Contract, SoleHoldersReleaseMakesUpForTheRepliesThatItsAcquireLost) {
+  Calls calls;
+  calls.holds(kA, 1'000, 2'000).acquire.begin = 0;
+  calls.fails(kB, 3'000, 3'001);
+  EXPECT_EQ(calls.with(FaultType::cut, 500, 600, kA, 1).verdict(), "refused");
+  EXPECT_EQ(calls.with(FaultType::cut, 500, 1'500, kA, 1).verdict(), "");
+  EXPECT_EQ(calls.with(FaultType::cut, 500, 600, kC, 1).verdict(), "");
+  EXPECT_EQ(calls.with(FaultType::silence, 500, 600, kA, 1).verdict(), "");
+
+  calls.run.locks[0].permits = 2;
+  EXPECT_EQ(calls.with(FaultType::cut, 500, 600, kA, 1).verdict(), "");
+  calls.run.locks[0].permits = 1;
+  calls.run.turns[0].reads = true;
+  EXPECT_EQ(calls.with(FaultType::cut, 500, 600, kA, 1).verdict(), "");
+}
+
+TEST(Contract, OldestHolderIsForgottenAfterTenOverlaps) {
+  Calls calls;
+  for (ActorId client = 1; client <= 12; ++client) calls.holds(client, client * 100, 5'000);
+  const std::vector<Breach> found = judge(calls.run);
+  ASSERT_EQ(found.size(), 11U);
+  EXPECT_EQ(found[9].turn->client, kA);
+  EXPECT_EQ(found[10].turn->client, kB);
+}
+
+TEST(Contract, CancelledAcquireMayFailAtAnyTime) {
+  for (const Nanos wait : {0, 8'000}) {
+    Calls calls;
+    Turn& waiter = calls.fails(kA, 100, 1'100);
+    waiter.wait = in_ms(wait);
+    EXPECT_EQ(calls.verdict(), wait == 0 ? "refused" : "gives-up-early");
+    waiter.was_cancelled = true;
+    EXPECT_EQ(calls.verdict(), "");
+  }
+}
+
+TEST(Contract, WatchdogNeedNotRenewACancelledHold) {
+  for (const Nanos at : {5'000, 30'000}) {
+    Calls calls = rival_at(at);
+    calls.run.turns[0].watchdog = true;
+    EXPECT_EQ(calls.verdict(), "two-holders");
+    calls.run.turns[0].was_cancelled = true;
+    EXPECT_EQ(calls.verdict(), at == 5'000 ? "two-holders" : "");
+  }
+}
+
+TEST(Contract, CancelledHoldMayBeReportedAsLost) {
+  Calls calls;
+  Turn& holder = calls.holds(kA, 0, 5'000);
+  holder.told = in_ms(1'000);
+  EXPECT_EQ(calls.verdict(), "lost-undisturbed");
+  holder.was_cancelled = true;
+  EXPECT_EQ(calls.verdict(), "");
+}
+
+TEST(Contract, LateCopyOfAnAcquireMayGiveALostLockBack) {
+  Calls calls = rival_at(20'000);
+  calls.run.turns[0].extends = {{in_ms(21'000), in_ms(21'001), true}};
+  for (const FaultType type : {FaultType::silence, FaultType::cut}) {
+    EXPECT_EQ(calls.with(type, 0, 200, kA, 1).verdict(), "");
+    EXPECT_EQ(calls.with(type, 100, 200, kA, 1).verdict(), "extended-after-loss");
+    EXPECT_EQ(calls.with(type, 0, 200, kC, 1).verdict(), "extended-after-loss");
+  }
+}
+
+TEST(Contract, ReplacedHolderMayKeepOthersOutOnceAnExtendSucceeds) {
+  Calls calls = rival_at(20'000);
+  calls.fails(kC, 21'000, 59'000);
+  calls.run.turns[0].extends = {{in_ms(5'000), in_ms(20'500), true}};
+  EXPECT_EQ(calls.verdict(), "");
+  calls.run.turns[0].extends = {{in_ms(5'000), in_ms(20'500), false}};
+  EXPECT_EQ(calls.verdict(), "stalled-waiter");
+  calls.run.turns[0].extends = {{in_ms(5'000), in_ms(5'001), true}};
+  EXPECT_EQ(calls.verdict(), "stalled-waiter");
+}
+
+TEST(Contract, ConsecutiveTriesOfOneCallerCountAsOneWait) {
+  const auto tries_again = [](ActorId client, Nanos gap) {
+    Calls calls;
+    calls.fails(kA, 0, 15'000);
+    calls.fails(client, 15'000 + gap, 30'000);
+    // The crash may have left a key, which excuses the refusal of the first try.
+    return calls.with(FaultType::crash, 0, 0, kC);
+  };
+  EXPECT_EQ(tries_again(kA, 150).verdict(), "stalled-waiter");
+  EXPECT_EQ(tries_again(kA, 151).verdict(), "");
+  EXPECT_EQ(tries_again(kB, 150).verdict(), "");
+}
+
+TEST(Contract, ExtendAndHeldMustReturnWithinTheirBounds) {
+  for (const auto kind : {&Turn::extends, &Turn::checks}) {
+    Calls calls;
+    Turn& holder = calls.holds(kA, 0, 5'000);
+    holder.*kind = {{in_ms(1'000), in_ms(1'515), true, in_ms(500)}};  // 1 % and 10 ms late.
+    EXPECT_EQ(calls.verdict(), "");
+    holder.*kind = {{in_ms(1'000), in_ms(1'516), true, in_ms(500)}};
+    EXPECT_EQ(calls.verdict(), "unbounded-call");
+  }
+}
+
 }  // namespace
 }  // namespace holdfast::contract
