@@ -53,8 +53,8 @@ std::string no_effect_reason(const CheckContext& context, std::size_t fault) {
     return " was injected at " + format_instant(fired.at) + ", after the last client was done at " +
            format_instant(over);
   }
-  const bool simulated =
-      context.history.setup.world == history::World::sim;  // The simulator observes every effect.
+  // The simulator observes every effect.
+  const bool simulated = context.history.setup.world == history::World::sim;
   return simulated ? " had no effect" : " could not be verified to have taken effect";
 }
 

@@ -9,13 +9,6 @@
 namespace holdfast::check {
 namespace {
 
-void clear(Witness& witness) {
-  std::vector<std::uint32_t> events = std::move(witness.events);
-  events.clear();
-  witness = Witness();
-  witness.events = std::move(events);
-}
-
 // Returns the invariant under which reports list a breach.
 Invariant invariant_of(const contract::Breach& breach) {
   using enum contract::Clause;
@@ -156,11 +149,12 @@ Witness& CheckContext::add_violation() {
   if (!witnesses.empty()) violators_.push_back(witnesses.back().first_grant);
   if (witnesses.size() >= 2 * kMaxWitnesses) keep_earliest(witnesses);
 
-  if (spare_.empty()) return witnesses.emplace_back();
-  witnesses.push_back(std::move(spare_.back()));
+  Witness& witness = witnesses.emplace_back();
+  if (spare_.empty()) return witness;
+  witness.events = std::move(spare_.back().events);
+  witness.events.clear();
   spare_.pop_back();
-  clear(witnesses.back());
-  return witnesses.back();
+  return witness;
 }
 
 // Appends a witness that names the clients, the lock and the acquire events of the grants.
@@ -186,6 +180,14 @@ Witness& CheckContext::add_violation_at(EventIndex index, GrantIndex first, Gran
   witness.overlap = {event(index).at, event(index).at};
   add_event(witness, index);
   return witness;
+}
+
+void CheckContext::add_false_result(GrantIndex caller, Moment called, Moment returned) {
+  Witness& witness = add_violation(caller, 0);
+  witness.first = {called.at, returned.at};
+  witness.overlap = {returned.at, returned.at};
+  add_event(witness, called.event);
+  add_event(witness, returned.event);
 }
 
 // Sets the state of the current finding: violated if it has a witness, and otherwise held or, given
@@ -222,7 +224,7 @@ void CheckContext::skip() {
   Finding& finding = result[current_->id];
   std::erase_if(breaches_, [this](const auto& one) { return invariant_of(one) == current_->id; });
   finish("not declared");
-  finding.applies = finding.state == State::violated;
+  finding.applies = false;
 }
 
 bool CheckContext::is_disturbed(const Grant& of, Interval time) const {

@@ -59,6 +59,8 @@ class CheckContext {
   Witness& add_violation(GrantIndex first, GrantIndex second);
   // Reports a violation at the instant of one event, by that event's client. The grants may be 0.
   Witness& add_violation_at(EventIndex index, GrantIndex first = 0, GrantIndex second = 0);
+  // Reports a call whose result was not true.
+  void add_false_result(GrantIndex caller, Moment called, Moment returned);
   // Returns true if there are enough witnesses, so that a grant need not be reported twice.
   bool has_enough_witnesses() const {
     return result[current_->id].witnesses.size() >= kMaxWitnesses;
@@ -69,8 +71,6 @@ class CheckContext {
   // Ends the check. Without a violation, the invariant held if `reason` is empty. Otherwise it
   // counts as not checked for that reason.
   void finish(std::string_view reason);
-  // Ends the check of an invariant that does not apply to the scenario.
-  void skip();
 
   const Event& event(EventIndex index) const { return history.events[index]; }
   const history::LockSetup& lock(LockIndex index) const { return history.setup.locks[index]; }
@@ -89,6 +89,9 @@ class CheckContext {
   Workspace& workspace;
 
  private:
+  // Ends the check of an invariant that does not apply to the scenario.
+  void skip();
+
   void keep_earliest(std::vector<Witness>& witnesses);
 
   void add_breach(const contract::Breach& breach);

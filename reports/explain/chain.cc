@@ -235,17 +235,15 @@ void Chain::add_remaining_faults(EventIndex violation, EventIndex end) {
 }
 
 // Appends the responsible faults to a step's text: "(F1: pause A for 15 s)" or "(F1 and F2)".
-std::string Chain::full_text(const Step& step) const {
-  if (!step.names_faults || step.faults.empty()) return step.text;
-  if (step.faults.size() == 1) {
-    return fmt::format("{} ({})", step.text, fault_name(record_.history, *step.faults.begin()));
-  }
-  return fmt::format("{} ({})", step.text, numbered(step.faults));
-}
-
 CausalStep Chain::cause(const Step& step) const {
   const std::uint32_t fault = step.faults.empty() ? 0 : *step.faults.begin();
-  return {record_.event(step.event).at, full_text(step), step.event, fault};
+  std::string text = step.text;
+  if (step.names_faults && !step.faults.empty()) {
+    const bool is_one = step.faults.size() == 1;
+    text +=
+        fmt::format(" ({})", is_one ? fault_name(record_.history, fault) : numbered(step.faults));
+  }
+  return {record_.event(step.event).at, std::move(text), step.event, fault};
 }
 
 // Makes `first` also cover the target and the faults of `next`.

@@ -108,7 +108,6 @@ class Chain {
   void limit_repetitions(const history::Event& added);
   void absorb(Step& first, Step& next) const;
   std::vector<Step> merged() const;
-  std::string full_text(const Step& step) const;
   CausalStep cause(const Step& step) const;
   std::string other_faults(const std::vector<Step>& dropped, const std::vector<Step>& kept) const;
 

@@ -199,8 +199,8 @@ void trace_lost_quorum(Chain& chain, const Record& record, const Witness& witnes
 
 // Blames the last command that the witness's first grant sent before the violation.
 void trace_last_command(Chain& chain, const Record& record, const Witness& witness) {
-  const bool follows_call =
-      witness.clause == Clause::extended_after_loss;  // The next may begin at once.
+  // The next call may begin in the instant in which an extend returns.
+  const bool follows_call = witness.clause == Clause::extended_after_loss;
   chain.culprit = {record.grant(witness.first_grant),
                    witness.overlap.begin - (follows_call ? 1 : 0)};
 }

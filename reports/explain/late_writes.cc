@@ -14,9 +14,9 @@ bool was_refused(const Record& record, EventIndex written) {
   const Event& sent = record.event(written);
   for (EventIndex i = written; i < record.history.events.size(); ++i) {
     const Event& e = record.event(i);
-    const bool its = e.kind == Kind::access_executed && e.actor == sent.actor &&
-                     e.resource == sent.resource && e.value() == sent.value();
-    if (its) return !e.is_accepted();
+    const bool is_same = e.kind == Kind::access_executed && e.actor == sent.actor &&
+                         e.resource == sent.resource && e.value() == sent.value();
+    if (is_same) return !e.is_accepted();
   }
   return false;
 }

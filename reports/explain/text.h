@@ -32,8 +32,7 @@ std::string_view loss_reason_name(history::LossReason reason);
 // Describes an event in one sentence, without its time.
 std::string describe(const history::History& history, const history::Event& event);
 // Describes the same pause, crash, link failure, replication stall or clock change on several
-// `targets`, as in
-// "n1 and n2 crashed". `event` is one of them.
+// `targets`, as in "n1 and n2 crashed". `event` is one of them.
 std::string describe_several(const history::History& history, const history::Event& event,
                              const std::vector<std::string>& targets);
 

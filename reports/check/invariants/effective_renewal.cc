@@ -5,7 +5,6 @@
 // counts. So does the key on a deposed master, because the holder cannot know of the failover.
 //
 // Not checked if no renewal reported success or extended a key.
-#include <cmath>
 #include <map>
 #include <set>
 
@@ -33,11 +32,7 @@ void check_result(CheckContext& context, const Grant& grant, const Renewal& rene
     if (addresses.size() >= grant.setup->quorum) return;
   }
 
-  Witness& witness = context.add_violation(grant.index, 0);
-  witness.first = {renewal.called.at, renewal.returned.at};
-  witness.overlap = {renewal.returned.at, renewal.returned.at};
-  add_event(witness, renewal.called.event);
-  add_event(witness, renewal.returned.event);
+  context.add_false_result(grant.index, renewal.called, renewal.returned);
 }
 
 // Checks all renewals. Returns true if a renewal succeeded.

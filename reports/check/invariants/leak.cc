@@ -46,10 +46,6 @@ Witness& report_leak(CheckContext& context, const KeySpan& span, Interval leaked
   return witness;
 }
 
-Nanos grace_period(const CheckContext& context, LockIndex lock) {
-  return context.lock(lock).request_timeout + context.history.setup.slack;
-}
-
 // Tracks whether the run lasted long enough to see leftover keys disappear.
 struct Leftovers {
   bool any = false;        // At least one key disappeared during the run.
@@ -190,8 +186,8 @@ bool check_idle_interval(CheckContext& context, const KeySpan& span, Moment sinc
   // A successful acquire on a single node leaves no command in flight that a busy host could delay.
   const history::LockSetup& lock = context.lock(span.lock);
   const bool settled = context.grant(span.grant).acquired && lock.nodes.size() == 1;
-  const Nanos from = std::max(span.from, since.at) +
-                     (settled ? lock.request_timeout : grace_period(context, span.lock));
+  const Nanos slack = settled ? 0 : context.history.setup.slack;
+  const Nanos from = std::max(span.from, since.at) + lock.request_timeout + slack;
   if (from >= to) return false;
   report_leak(context, span, {from, to}, since.event);
   return true;

@@ -29,10 +29,8 @@ Account balance(const CheckContext& context, const history::Workload& workload) 
 // Adds the last few writes to the witness. They usually include the incomplete transfer.
 void add_writes(const CheckContext& context, Witness& witness) {
   constexpr std::size_t kShown = 6;
-  const auto& accesses = context.timeline.accesses;
-  for (auto index = accesses.rbegin(); index != accesses.rend(); ++index) {
-    const Event& event = context.event(*index);
-    if (event.is_accepted_write()) add_event(witness, *index);
+  for (const EventIndex index : context.timeline.accesses | std::views::reverse) {
+    if (context.event(index).is_accepted_write()) add_event(witness, index);
     if (witness.events.size() >= kShown) return;
   }
 }
@@ -59,13 +57,14 @@ void check_sum(CheckContext& context) {
   }
 
   // A client that is still running may be in the middle of a transfer.
-  const bool over = context.timeline.clients_done_at >= 0;
-  if (over && start != end && last.written.happened()) {
-    Witness& witness = report_access(context, resource, last.written, last.writer, 0);
-    add_writes(context, witness);
+  if (context.timeline.clients_done_at < 0) {
+    return context.finish("a client was still running at the end");
   }
-  if (!over) return context.finish("a client was still running at the end");
-  context.finish(last.written.happened() ? "" : "nothing was written");
+  if (!last.written.happened()) return context.finish("nothing was written");
+  if (start != end) {
+    add_writes(context, report_access(context, resource, last.written, last.writer, 0));
+  }
+  context.finish("");
 }
 
 }  // namespace holdfast::check

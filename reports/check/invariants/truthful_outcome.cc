@@ -36,7 +36,7 @@ class Outcomes {
     const std::size_t spare = nodes - context_.lock(grant.lock).quorum;
     const bool taken = grant.acquire_outcome == AcquireOutcome::taken;
     if ((taken && !held_by_others(index, call, spare + 1)) || should_have_succeeded(index, call)) {
-      witness(index, grant.called, grant.returned);
+      context_.add_false_result(index, grant.called, grant.returned);
     }
     return taken || context_.history.setup.low_latency;
   }
@@ -65,7 +65,7 @@ class Outcomes {
       default:
         return false;
     }
-    if (!truth) witness(index, grant.release_called, grant.release_returned);
+    if (!truth) context_.add_false_result(index, grant.release_called, grant.release_returned);
     return true;
   }
 
@@ -138,22 +138,13 @@ class Outcomes {
     if (calls_.empty()) {
       for (const GrantIndex each : context_.timeline.calls) {
         const Grant& other = context_.grant(each);
-        const Moment& over = other.acquired ? other.release_returned : other.returned;
-        calls_.add(other.lock, {other.called.event, over.event}, each);
+        calls_.add(other.lock, {other.called.event, other.finished().event}, each);
       }
       calls_.build();
     }
 
     const Grant& grant = context_.grant(index);
     return calls_.overlaps(grant.lock, {grant.called.event, grant.returned.event}, index);
-  }
-
-  void witness(GrantIndex index, const Moment& called, const Moment& returned) {
-    Witness& witness = context_.add_violation(index, 0);
-    witness.first = {called.at, returned.at};
-    witness.overlap = {returned.at, returned.at};
-    add_event(witness, called.event);
-    add_event(witness, returned.event);
   }
 
   CheckContext& context_;
