@@ -12,7 +12,6 @@
 #include "reports/explain/invariants.h"
 #include "reports/explain/late_writes.h"
 #include "reports/explain/record.h"
-#include "reports/explain/text.h"
 #include "reports/explain/tracing.h"
 
 namespace holdfast::report {

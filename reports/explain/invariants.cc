@@ -6,7 +6,6 @@
 #include <map>
 #include <set>
 
-#include "reports/check/contract/leases.h"
 #include "reports/explain/commands.h"
 #include "reports/explain/effects.h"
 #include "reports/explain/key_loss.h"

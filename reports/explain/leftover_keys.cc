@@ -4,7 +4,6 @@
 
 #include "reports/explain/commands.h"
 #include "reports/explain/effects.h"
-#include "reports/explain/text.h"
 #include "reports/explain/tracing.h"
 
 namespace holdfast::report {

@@ -12,7 +12,6 @@
 #include "reports/explain/explain.h"
 #include "reports/explain/failover.h"
 #include "reports/explain/invariants.h"
-#include "reports/explain/tracing.h"
 #include "reports/render/wrap.h"
 #include "reports/text/plain_text.h"
 

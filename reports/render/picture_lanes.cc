@@ -9,7 +9,6 @@
 #include "reports/explain/effects.h"
 #include "reports/explain/failover.h"
 #include "reports/explain/text.h"
-#include "reports/explain/tracing.h"
 #include "reports/render/picture.h"
 #include "reports/render/wrap.h"
 

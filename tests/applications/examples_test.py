@@ -8,7 +8,7 @@ import json
 import os
 import pathlib
 import re
-import shutil
+import resource
 import subprocess
 import sys
 import tempfile
@@ -27,6 +27,11 @@ def with_packages(*requirements):
         subprocess.run([folder / "bin/pip", "install", "--quiet", *requirements], check=True)
         (folder / "complete").touch()
     return {"PATH": f"{folder}/bin:/usr/bin:/bin"}
+
+
+def cpu_seconds():
+    usage = resource.getrusage(resource.RUSAGE_CHILDREN)
+    return usage.ru_utime + usage.ru_stime
 
 
 class Case(unittest.TestCase):
@@ -50,13 +55,15 @@ class Case(unittest.TestCase):
         return {label["name"] for run in report["violations"] for label in run["labels"]}
 
     def search(self, code, file):
-        """Returns the output of a test. Only a complete search exits with 0."""
-        self.addCleanup(shutil.rmtree, file.with_suffix(".findings"), ignore_errors=True)
-        out = self.enterContext(tempfile.TemporaryDirectory())
-        result = subprocess.run([HOLDFAST, "test", file, "--out", out], text=True,
+        """Returns the names of the findings, and the output. Only a complete search exits with 0."""
+        out = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
+        before = cpu_seconds()
+        result = subprocess.run([HOLDFAST, "test", file, "--out", out, "--save-in", out], text=True,
                                 env={**os.environ, **self.variables}, capture_output=True)
+        print(f"{file.parent.name}/{file.name}: {cpu_seconds() - before:.0f} CPU s", flush=True)
         self.assertEqual(result.returncode, code, result.stdout + result.stderr)
-        return result.stdout
+        (search,) = json.loads((out / "test/findings.json").read_text())["searches"]
+        return [(one["label"], one["cause"]) for one in search["findings"]], result.stdout
 
     def bugs(self, file, budget):
         out = self.holdfast("test", file, f"--budget={budget}")
@@ -77,30 +84,31 @@ class Examples(Case):
             self.variables = with_packages(*(folder / "requirements.txt").read_text().split())
 
     def check(self, folder, pattern, line):
-        """`line` is None if a framework makes all calls."""
         self.install(folder)
-        output = self.search(1, folder / "broken.json")
-        self.assertRegex(output, rf"BUG: {pattern} ")
-        self.assertRegex(output, rf"\n +line +\S*{line}\b" if line else r"\n +requests ")
-        self.assertNotIn(pattern, self.search(0, folder / "fixed.json"))
+        findings, output = self.search(1, folder / "broken.json")
+        self.assertIn(("bug", pattern), findings, output)
+        self.assertRegex(output, rf"\n +line +\S*{line}\b")
+
+        findings, output = self.search(0, folder / "fixed.json")
+        self.assertNotIn(("weakness", pattern), findings, output)
 
     def test_stock_in_python(self):
         self.check(EXAMPLES / "stock-python", "commit-after-unlock", "shop.py:31")
 
     def test_stock_in_spring(self):
-        self.check(EXAMPLES / "stock-spring", "commit-after-unlock", "Shop.java:46")
+        self.check(EXAMPLES / "stock-spring", "commit-after-unlock", "Shop.java:47")
 
     def test_mysql(self):
         self.check(EXAMPLES / "mysql-coupons", "deleted-by-non-owner", "server.js:22")
 
     def test_shedlock(self):
-        self.check(EXAMPLES / "shedlock", "early-unlock", None)
+        self.check(EXAMPLES / "shedlock", "early-unlock", r"shedlock/\S+Lock.java:\d+")
 
     def test_bullmq(self):
         self.check(EXAMPLES / "bullmq", "expired-under-holder", "worker.js:15")
 
     def test_redbeat(self):
-        self.check(EXAMPLES / "redbeat", "no-lock", None)
+        self.check(EXAMPLES / "redbeat", "no-lock", r"redbeat/schedulers.py:\d+")
 
     def test_django(self):
         self.check(PROGRAMS / "django-wallet", "read-before-lock", "views.py:18")

@@ -4,7 +4,6 @@
 #include <chrono>
 #include <utility>
 
-#include "reports/explain/explain.h"
 #include "scenarios/src/analysis/classify.h"
 #include "scenarios/src/analysis/expectations.h"
 #include "scenarios/src/analysis/fixes.h"

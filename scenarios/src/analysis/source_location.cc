@@ -302,7 +302,9 @@ std::string step_text(const traffic::Call& call) {
   std::string text = call.text;
   RE2::Replace(&text, columns, R"(\1 ... \2 )");
   text = report::shortened(text, kTextWidth);
-  if (call.kind == traffic::Call::Kind::line) return "prints: " + text;
+  if (call.kind == traffic::Call::Kind::line)
+    return call.result.empty() ? "prints: " + text
+                               : "runs the job " + report::shortened(call.result, kTextWidth);
   if (call.done == traffic::kNever) return text + ", no reply";
   if (call.kind == traffic::Call::Kind::redis && call.commit != &call) return text;  // In a MULTI.
   if (!call.reads.empty()) {

@@ -2,7 +2,6 @@
 
 #include "scenarios/src/clients/guarded_resource.h"
 #include "scenarios/src/traffic/secrets.h"
-#include "sim/redis/store/value.h"
 
 namespace holdfast::simulated {
 

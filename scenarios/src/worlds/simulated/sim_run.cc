@@ -8,10 +8,8 @@
 #include <utility>
 
 #include "scenarios/src/clients/client_program.h"
-#include "scenarios/src/clients/external/driver_process.h"
 #include "scenarios/src/clients/external/simulated_application.h"
 #include "scenarios/src/clients/external/simulated_driver.h"
-#include "scenarios/src/clients/guarded_resource.h"
 #include "scenarios/src/clients/observer_bridge.h"
 #include "scenarios/src/faults/fault_scheduler.h"
 #include "scenarios/src/model/distribution.h"

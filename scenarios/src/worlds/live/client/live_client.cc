@@ -16,7 +16,6 @@
 
 #include "lockcore/src/io/node_list.h"
 #include "scenarios/src/clients/client_program.h"
-#include "scenarios/src/clients/guarded_resource.h"
 #include "scenarios/src/clients/observer_bridge.h"
 #include "scenarios/src/model/parse.h"
 #include "scenarios/src/model/scale.h"

@@ -16,10 +16,8 @@
 #include "scenarios/src/worlds/live/backends/redis/monitor.h"
 #include "scenarios/src/worlds/live/backends/redis/redis_process.h"
 #include "scenarios/src/worlds/live/backends/redis/sentinels.h"
-#include "scenarios/src/worlds/live/backends/redis/server_clock.h"
 #include "scenarios/src/worlds/live/live_history.h"
 #include "scenarios/src/worlds/live/network/mesh.h"
-#include "scenarios/src/worlds/live/process/host_shim.h"
 
 namespace holdfast::live {
 

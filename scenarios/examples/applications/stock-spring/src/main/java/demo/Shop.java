@@ -22,7 +22,8 @@ public class Shop {
   Shop(JdbcTemplate sql, TransactionTemplate transaction) {
     this.sql = sql;
     this.transaction = transaction;
-    Config config = new Config();
+    // Each run repeats what follows the first connection, and a long fault lasts for one TTL.
+    Config config = new Config().setLazyInitialization(true).setLockWatchdogTimeout(3000);
     config.useSingleServer().setAddress(System.getenv("REDIS_URL"));
     lock = Redisson.create(config).getLock("lock:stock");
   }
