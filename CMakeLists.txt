@@ -30,6 +30,9 @@ target_compile_options(holdfast_warnings INTERFACE
 if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
   target_compile_options(holdfast_warnings INTERFACE
     -Wno-maybe-uninitialized -Wno-restrict -Wno-array-bounds -Wno-stringop-overflow -Wno-stringop-overread)
+else()
+  # clang warns about a deprecated function inside libstdc++ 12's own stable_sort.
+  target_compile_options(holdfast_warnings INTERFACE -Wno-deprecated-declarations)
 endif()
 if(CMAKE_UNITY_BUILD AND CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
   # In a unity build, GCC treats source files as headers and warns about their anonymous namespaces.

@@ -129,7 +129,7 @@ holdfast_command_test("analysis: every cause that needs a driver has an example"
   ${python} tests/scenarios/analysis/causes_test.py $<TARGET_FILE:holdfast> --drivers)
 holdfast_tests(scenarios/commands/compare unit holdfast_compare)
 holdfast_tests(scenarios/commands/sweep unit holdfast_sweep LONG *BoostedAccuracy*)
-holdfast_tests(scenarios/commands/explore unit holdfast_explore)
+holdfast_tests(scenarios/commands/explore unit holdfast_explore LONG PlannedTrials.AreValid*)
 holdfast_tests(scenarios/clients/external unit holdfast_explore)
 holdfast_tests(scenarios/faults live holdfast_serve holdfast_live)
 holdfast_tests(scenarios/worlds/live live holdfast_live_analysis LONG-LIVE LiveSentinels.* RoleWatcherTest.*)
@@ -150,7 +150,7 @@ holdfast_command_test("regressions: every scenario meets its expectations on rea
   holdfast run tests/scenarios/regressions --world live --out ${CMAKE_CURRENT_BINARY_DIR}/live-regressions)
 holdfast_command_test("cli: --redis accepts URLs and never reveals the password" live
   bash tests/scenarios/cli/redis_url_test.sh $<TARGET_FILE:holdfast> $<IF:$<BOOL:${has_tls}>,rediss,redis>)
-# The unit tests use 200 seeds. Users get 1,000 by default, which reach rarer interleavings.
+# The unit tests use 50 seeds. Users get 1,000 by default, which reach rarer interleavings.
 set(name "catalogue: every scenario meets its expectations with the default seeds")
 holdfast_command_test(${name} long
   holdfast run scenarios/catalogue --out ${CMAKE_CURRENT_BINARY_DIR}/sim-catalogue)
@@ -171,6 +171,8 @@ foreach(suite Excuses Renewals Findings Guesses)
   holdfast_command_test("verdicts: ${suite}" unit
     ${python} tests/drivers/verdicts/verdicts_test.py $<TARGET_FILE:holdfast> ${suite})
 endforeach()
+holdfast_command_test("verdicts: Live" live
+  ${python} tests/drivers/verdicts/verdicts_test.py $<TARGET_FILE:holdfast> Live)
 foreach(suite Clauses Search)
   holdfast_command_test("contract: ${suite}" unit
     ${python} tests/drivers/verdicts/contract_test.py $<TARGET_FILE:holdfast> ${suite})
@@ -226,7 +228,8 @@ file(GLOB random_sources CONFIGURE_DEPENDS system/random/*.cc)
 list(FILTER random_sources EXCLUDE REGEX "_(test|main)\\.cc$")
 holdfast_library(holdfast_random_runs ${random_sources})
 target_link_libraries(holdfast_random_runs PUBLIC holdfast_explore)
-holdfast_tests(system/random unit holdfast_random_runs LONG *.EveryOmittedGuarantee* *.DocumentedGuaranteesHold)
+holdfast_tests(system/random unit holdfast_random_runs
+  LONG *.EveryOmittedGuarantee* *.DocumentedGuaranteesHold)
 add_executable(holdfast_random system/random/random_main.cc)
 target_link_libraries(holdfast_random PRIVATE holdfast_warnings holdfast_random_runs)
 

@@ -99,8 +99,9 @@ class FaultReader {
         number < timeline_.first_verified.size() && timeline_.first_verified[number].happened();
     const Symptom symptom = event.symptom();
     if (symptom == Symptom::none && took_effect) add(Type::eviction, event);
-    if (symptom == Symptom::promoted || symptom == Symptom::failed_replies)
+    if (symptom == Symptom::promoted || symptom == Symptom::failed_replies) {
       add(Type::errors, event);
+    }
     if (symptom == Symptom::partitioned ||
         (symptom == Symptom::slow_replies && event.peer() != 0)) {
       begin(Type::replication, event, event.fault_number());
@@ -109,8 +110,9 @@ class FaultReader {
 
   // Two masters, a client that uses the old one, or too few replicas may remain for good.
   void read_role(const Event& event) {
-    if (std::ranges::count(faults_, Type::failover, &Fault::type) == 0)
+    if (std::ranges::count(faults_, Type::failover, &Fault::type) == 0) {
       begin(Type::failover, event);
+    }
   }
 
   void read_clock(const Event& event) {
@@ -185,8 +187,9 @@ void read_lease_event(const Event& event, const Grant& grant, Turn& turn) {
     turn.extends.back().ok = event.is(renewed);
   }
 
-  if (event.is(held_called) && !grant.records_requests)
+  if (event.is(held_called) && !grant.records_requests) {
     turn.checks.push_back({.begin = at, .bound = turn.acquire.bound});
+  }
   if (event.is(held_returned) && !turn.checks.empty()) turn.checks.back().end = at;
 
   // A frozen clock never reaches its deadline.
@@ -195,8 +198,9 @@ void read_lease_event(const Event& event, const Grant& grant, Turn& turn) {
     if (at <= turn.acquire.end) turn.first_deadline = turn.deadline;
   }
 
-  if (event.is(held_returned) && !event.held())
+  if (event.is(held_returned) && !event.held()) {
     turn.told = std::min(turn.told, limited(event.called_at()));
+  }
   if (event.is(valid_until_reached)) turn.told = std::min(turn.told, at);
   if (event.is(loss_notified) && event.loss_reason() != history::LossReason::released) {
     turn.told = std::min(turn.told, at);

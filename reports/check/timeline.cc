@@ -38,8 +38,8 @@ GrantIndex Timeline::latest_before(ActorId actor, LockIndex lock, EventIndex eve
 std::optional<Renewal> Timeline::renewal_at(const Grant& grant, Nanos at) const {
   const auto time_of = [this](EventIndex index) { return history_->events[index].at; };
   auto next = std::ranges::upper_bound(renewals, at, {}, time_of);
-  while (next != renewals.begin() && *--next > grant.called.event) {
-    if (history_->events[*next].grant == grant.id) return renewal_from(*next);
+  for (; next != renewals.begin() && next[-1] > grant.called.event; --next) {
+    if (history_->events[next[-1]].grant == grant.id) return renewal_from(next[-1]);
   }
   return std::nullopt;
 }

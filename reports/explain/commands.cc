@@ -329,8 +329,9 @@ FaultyCommand faulty_command(const Record& record, const check::Witness& witness
   if (harmful.text.empty()) return stuck;
 
   // A renewal that was never sent has no line.
-  if (chain.blames(Cause::not_renewed, Excuse::watchdog_gives_up) && harmful.is_in_call)
+  if (chain.blames(Cause::not_renewed, Excuse::watchdog_gives_up) && harmful.is_in_call) {
     harmful.message.reset();
+  }
   if (chain.diagnosis.cause == Cause::none && chain.diagnosis.clause != Clause::none &&
       witness.second_grant != 0) {
     const bool is_first = culprit->grant->id == witness.first_grant;

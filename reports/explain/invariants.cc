@@ -528,8 +528,9 @@ Summary summarize_progress(const Record& record, const Witness& witness) {
   const bool has_failed = witness.clause != Clause::stalled_waiter && !grant->acquired &&
                           grant->returned.at == wait.end;
   if (has_failed) summary.headline = failed_acquire_text(record, *grant, witness.clause);
-  if (!record.history.setup.evidence.server_keys || witness.clause == Clause::gives_up_early)
+  if (!record.history.setup.evidence.server_keys || witness.clause == Clause::gives_up_early) {
     return summary;
+  }
 
   // Find the masters that a key blocked, and those that were free but had just restarted.
   const history::LockSetup& lock = *grant->setup;
@@ -572,8 +573,9 @@ Summary summarize_progress(const Record& record, const Witness& witness) {
   if (const std::string missing = missing_servers(record, *grant, wait); !missing.empty()) {
     summary.details.push_back(missing);
   }
-  if (grant->acquired)
+  if (grant->acquired) {
     summary.details.push_back("it got the lock at " + seconds(grant->returned.at));
+  }
   if (!restarted.empty()) {
     summary.details.push_back(
         fmt::format("free, but excluded from the quorum for {} after a restart: {}",

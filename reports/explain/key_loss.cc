@@ -86,8 +86,9 @@ std::vector<KeyLoss> key_losses(const Record& record, const Grant& grant,
     const StoredKey* key = record.last_own_key(node, grant, index);
     if (blamed < index && record.event(blamed).changes_key() && record.event(blamed).node == node) {
       const StoredKey* const named = record.changed_by(blamed);
-      if (named != nullptr && named->grant == grant.index && grant.setup->keys.size() > 1)
+      if (named != nullptr && named->grant == grant.index && grant.setup->keys.size() > 1) {
         key = named;
+      }
     }
     const bool still_held = key != nullptr && key->removed.event > index;
     if (still_held) continue;
@@ -137,8 +138,9 @@ Nanos expired_early(const Record& record, const Grant& grant, const KeyLoss& los
   const KeySpan& last = record.key_spans[loss.keys.front()->last_span];
   // A replica may only have missed the last renewal.
   const bool is_copy = record.event(last.opened).actor == 0;
-  if (is_copy && wrong_clock(record.contract_input, last.to, check::kRounding) == Excuse::none)
+  if (is_copy && wrong_clock(record.contract_input, last.to, check::kRounding) == Excuse::none) {
     return 0;
+  }
 
   const Nanos early = shortfall_of(record, grant, last, record.event(loss.event).at);
   return early > check::harmless_drift(grant.lease) / 2 + check::kRounding ? early : 0;
@@ -149,12 +151,14 @@ EventIndex pause_before_expiry(const Record& record, const Grant& grant, const K
   const Nanos written = record.key_spans[loss.keys.front()->last_span].from;
   for (const EventIndex index : record.disruptions | std::views::reverse) {
     const Event& event = record.event(index);
-    if (index > loss.event || !event.is(Kind::process_paused) || event.actor != grant.actor)
+    if (index > loss.event || !event.is(Kind::process_paused) || event.actor != grant.actor) {
       continue;
+    }
     if (grant.watchdog && event.pause_scope() == history::PauseScope::caller) continue;
     if (record.running_from(grant.actor, event.at, 0) >
-        std::max(written, event.at + check::kSchedulingDelay))
+        std::max(written, event.at + check::kSchedulingDelay)) {
       return index;
+    }
   }
   return kNoEvent;
 }
@@ -243,8 +247,9 @@ void add_faults_before_expiry(Chain& chain, const Record& record, const Grant& g
 // Tells how a key expired, in the terms of its diagnosis.
 void add_expiry(Chain& chain, const Record& record, const Grant& grant, const KeyLoss& loss) {
   const Diagnosis why = why_expired(chain, record, grant, loss);
-  if (why.is(Excuse::pause))
+  if (why.is(Excuse::pause)) {
     chain.add_effect(pause_before_expiry(record, grant, loss), weight::kFault);
+  }
 
   const std::string key = record.key_of(grant);
   const std::string where = listed_nodes(record.history, loss.nodes);
@@ -283,8 +288,9 @@ void add_own_removal(Chain& chain, const Record& record, const Grant& grant, con
   }
 
   // After a release call, the removal is normal. A renewal may be reacting to a server's fault.
-  if (grant.release_called.event < loss.event)
+  if (grant.release_called.event < loss.event) {
     chain.add(grant.release_called.event, weight::kIndirect);
+  }
   if (chain.blames(Cause::deleted_by_owner)) {
     add_effects(chain, record,
                 {.actors = {grant.actor}, .nodes = grant.setup->nodes, .to = loss.event},

@@ -204,8 +204,9 @@ void add_shared_holders(Chain& chain, const Record& record, const Witness& witne
     if (holder != &second) add_acquired(chain, record, *holder, weight::kAccess);
   }
   if (!chain.blames(Clause::two_holders) || chain.diagnosis.grant != second.index ||
-      voters(record, second).empty())
+      voters(record, second).empty()) {
     return;
+  }
 
   const NodeId node = voters(record, second).front();
   const EventIndex stored = record.last_own_key(node, second, second.returned.event)->set.event;

@@ -55,8 +55,9 @@ Html location_items(SourceLocation location) {
   for (const std::string& line : step_lines(std::exchange(location.steps, {}))) {
     out += html("<{0}>{1}</{0}>", line.starts_with('>') ? "mark" : "span", line);
   }
-  if (!out.markup.empty())
+  if (!out.markup.empty()) {
     out = html("<dt>Requests</dt><dd><pre class=\"excerpt\">{}</pre></dd>\n", out);
+  }
 
   for (const auto& [part, text] : location_rows(location)) {
     if (!part.empty()) {

@@ -133,8 +133,9 @@ void mark_output(Picture& picture, const Record& record, const ViolationRun& run
   constexpr std::size_t kLabelWidth = 24;
   std::vector<OutputLine> lines = run.output;
   if (!run.location.steps.empty() && !run.is_trace) lines.clear();
-  for (const RequestStep& step : run.location.steps)
+  for (const RequestStep& step : run.location.steps) {
     lines.push_back({step.at, step.client, step.text});
+  }
 
   for (Lane& lane : picture.lanes) {
     for (const OutputLine& line : lines) {

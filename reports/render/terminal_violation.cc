@@ -137,8 +137,9 @@ std::string render_violation(const ScenarioResult& scenario, const ViolationRun&
 
   heading = "remedy";
   for (const LabelledCause& cause : run.labels) {
-    if (!cause.remedy.empty())
+    if (!cause.remedy.empty()) {
       append_labelled(lines, std::exchange(heading, ""), cause.remedy, columns);
+    }
   }
   for (const TestedFix& fix : by_usefulness(run.fixes)) {
     append_labelled(lines, std::exchange(heading, ""), fix.text(), columns);

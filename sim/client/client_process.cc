@@ -3,8 +3,6 @@
 #include <algorithm>
 #include <utility>
 
-#include <holdfast/detail/assert.h>
-
 #include "lockcore/src/redis/server_connection.h"
 #include "sim/client/sim_transport.h"
 

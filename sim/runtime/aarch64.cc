@@ -101,8 +101,9 @@ bool Tracee::emulate_cycle_counter(Word cycles) {
   if (read != kFrequency && read != kCount && read != kOrderedCount) return false;
 
   // A cycle is a nanosecond.
-  if (target != kZeroRegister)
+  if (target != kZeroRegister) {
     registers_.regs[target] = read == kFrequency ? 1'000'000'000 : cycles;
+  }
   registers_.pc += kInstructionSize;
   store();
   return true;

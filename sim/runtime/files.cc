@@ -178,8 +178,9 @@ Outcome open_file(System& system, Thread& thread) {
   }
 
   const int flags = thread.int_argument(path_index(thread) + 1);
-  if ((flags & (O_ACCMODE | O_CREAT)) != O_RDONLY)
+  if ((flags & (O_ACCMODE | O_CREAT)) != O_RDONLY) {
     system.note_change(absolute_path_argument(thread));
+  }
   if ((flags & O_CREAT) == 0 || !path.starts_with("/dev/shm/") || fs::exists(path)) {
     return path.starts_with("/proc/") ? inspect_file(system, thread) : Proceed{};
   }

@@ -45,8 +45,9 @@ bool is_channel(int number) {
 [[noreturn]] void become_program(const Descriptor& channel, char* const* command,
                                  pid_t supervisor) {
   prctl(PR_SET_PDEATHSIG, SIGKILL);
-  if (getppid() != supervisor)
+  if (getppid() != supervisor) {
     _exit(ESRCH);  // It died first, so nobody would continue this process.
+  }
   // A launch script may have redirected the standard streams to the channel.
   for (int number = 0; number <= kChannel; ++number) {
     if (is_channel(number)) dup2(channel.number(), number);
@@ -168,8 +169,9 @@ void prepare_program(System& system, Thread& thread) {
     const Word type = thread.get<Word>(at);
     const Word value = at + sizeof(Word);
     if (type == AT_SYSINFO_EHDR) thread.put(value, vdso);
-    if (type == AT_HWCAP2)
+    if (type == AT_HWCAP2) {
       thread.put(value, thread.get<Word>(value) & ~Tracee::kProcessor.hidden_features);
+    }
     if (type == AT_RANDOM) system.fill_random(thread, thread.get<Word>(value), 16);
   }
 }

@@ -116,8 +116,9 @@ class ProgramSupervisor final : public Supervisor {
 
     run_until(program_.at("wall").get<Nanos>() * kMicrosecond - kLongestSetup,
               [this](Nanos sleep) { return sleep > kLongestSetup - boot_time_; });
-    if (!machine_->exit_status())
+    if (!machine_->exit_status()) {
       throw std::runtime_error("its set-up did not end in a simulated minute");
+    }
     if (machine_->exit_status() != 0) throw std::runtime_error("its data could not be set up");
     machine_.reset();
     discard_output();

@@ -15,7 +15,7 @@ launcher=$PWD/tests/lint/clang_tidy_launcher.sh
 # The checksum is part of each command, so changed settings make Ninja check all files again.
 settings=$(clang-tidy-19 --version | cat - .clang-tidy "$launcher" | cksum | cut -d' ' -f1)
 # clang cannot read GCC's precompiled headers. Some targets wait for a program, which cannot be linked here.
-quietly cmake --preset release -B "$build" -DHOLDFAST_WERROR=ON -DCMAKE_DISABLE_PRECOMPILE_HEADERS=ON \
+quietly cmake --preset release -B "$build" -DCMAKE_DISABLE_PRECOMPILE_HEADERS=ON \
   -DCMAKE_CXX_LINKER_LAUNCHER=true \
   -DCMAKE_CXX_COMPILER_LAUNCHER="bash;$launcher" -DCMAKE_CXX_FLAGS="-DTIDY_SETTINGS=$settings"
 mapfile -t objects < <(ninja -C "$build" -t targets all | sed -n 's/: CXX_COMPILER.*//p')

@@ -19,9 +19,8 @@ fatal_patterns=(
   '(double free|corrupted|free\(\): |malloc\(\): |stack smashing)'
 )
 
-options=(-j "$(nproc)")
-# Live tests mostly wait, so more of them can run at once.
-[[ ! $label =~ ^((long-)?live\|?)+$ ]] || options=(-j $(($(nproc) + 1)) --repeat until-pass:3)
+options=(-j $(($(nproc) + 1)))  # Some tests wait, and would leave a core idle.
+[[ ! $label =~ ^((long-)?live\|?)+$ ]] || options+=(--repeat until-pass:3)
 ctest --test-dir "$build" --label-regex "^($label)\$" --output-on-failure --no-tests=error \
   "${options[@]}" "${@:3}" >"$log" 2>&1
 status=$?

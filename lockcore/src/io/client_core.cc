@@ -26,7 +26,10 @@ Instant earliest_expiry(const std::vector<std::shared_ptr<Lease>>& leases) {
 
 Task<void> end_lease(std::shared_ptr<Lease> lease) { co_await lease->release(); }
 
-Task<void> store_holder(Task<HolderResult> query, HolderResult& result) { result = co_await query; }
+Task<void> store_holder(Task<HolderResult> query, HolderResult& result) {
+  HolderResult found = co_await query;
+  result = std::move(found);
+}
 
 Task<void> start_load_polling(LockClient& client, Duration every) {
   watch_load(client, every);

@@ -61,10 +61,12 @@ std::optional<ServerInfo> parse_server_info(std::string_view server, std::string
   const auto role = info_field(replication, "role");
   if (!run_id || run_id->empty() || !uptime || !role) return std::nullopt;
   std::int64_t seconds = 0;
-  const char* const end = uptime->data() + uptime->size();
-  const auto [stop, error] = std::from_chars(uptime->data(), end, seconds);
+  const auto [stop, error] =
+      std::from_chars(uptime->data(), uptime->data() + uptime->size(), seconds);
   constexpr std::int64_t kMaxSeconds = 100LL * 365 * 24 * 3600;  // Prevents Duration overflow.
-  if (error != std::errc() || stop != end || seconds > kMaxSeconds) return std::nullopt;
+  if (error != std::errc() || stop != uptime->data() + uptime->size() || seconds > kMaxSeconds) {
+    return std::nullopt;
+  }
   // Valkey renamed redis_mode to server_mode.
   const bool cluster = server.find("_mode:cluster") != server.npos;
   return ServerInfo{std::string(*run_id), *role == "master", std::chrono::seconds(seconds),

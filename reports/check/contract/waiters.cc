@@ -31,8 +31,9 @@ std::vector<Vacancy> find_vacancies(const Run& run, const std::vector<Hold>& hol
   std::vector<std::tuple<std::uint32_t, Nanos, bool, const Turn*>> changes;
   changes.reserve(2 * (holds.size() + run.locks.size()));
   for (const Lock& lock : run.locks) {
-    for (const Nanos at : {Nanos{-1}, run.end + 1})
+    for (const Nanos at : {Nanos{-1}, run.end + 1}) {
       changes.emplace_back(lock.group, at, true, nullptr);
+    }
   }
   for (const auto& [turn, successor] : holds) {
     // A holder that has lost the lock keeps nobody out, unless an extend has taken it again.
@@ -126,8 +127,9 @@ class Waiter {
           fault.end - fault.begin < std::min(lock_.request_timeout, kBackgroundGrace);
       return fault.begin <= time.end && !is_short && !fault.is(Fault::Type::drift);
     };
-    if (since > time.begin || time.end >= end_ || vacancy_.abandoned + stall_ > time.begin)
+    if (since > time.begin || time.end >= end_ || vacancy_.abandoned + stall_ > time.begin) {
       return {};
+    }
     if (std::ranges::any_of(run_.faults, excuses)) return std::nullopt;
     return breach(Clause::stalled_waiter, time, Excuse::slow_handover);
   }

@@ -109,11 +109,13 @@ bool survived_release(const CheckContext& context, const Grant& grant, NodeId no
   if (grant.release_outcome != history::ReleaseOutcome::released) return false;
   for (EventIndex i = grant.release_called.event; i < grant.release_returned.event; ++i) {
     const Event& command = context.event(i);
-    if (!command.is(Kind::command_executed) || command.node != node || command.grant != grant.id)
+    if (!command.is(Kind::command_executed) || command.node != node || command.grant != grant.id) {
       continue;
+    }
     if (command.call() == history::Call::release &&
-        (grant.records_requests || command.changed_key()))
+        (grant.records_requests || command.changed_key())) {
       return true;
+    }
   }
   return false;
 }
@@ -204,8 +206,9 @@ bool check_long_ttl(CheckContext& context, const KeySpan& span) {
     const auto is_clock = [&](EventIndex index) { return context.event(index).changes_clock(); };
     const bool is_deliberate = span.ttl_excess > harmless_drift(grant.lease) + kRounding + slack &&
                                std::ranges::none_of(context.timeline.disruptions, is_clock);
-    if (is_deliberate)
+    if (is_deliberate) {
       context.result.ttl_margin = std::max(context.result.ttl_margin, span.ttl_excess);
+    }
     return false;
   }
   if (!span.exceeds_lease) return false;

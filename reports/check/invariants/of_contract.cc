@@ -16,8 +16,9 @@ std::string_view why_waits_are_unchecked(const CheckContext& context) {
     if (lock.ttl == 0) return "the lock's TTL is unknown";
     if (lock.nodes.empty()) return "the lock's servers are unknown";
     if (setup.slowest_round_trip >
-        std::min(setup.drivers.empty() ? lock.request_timeout : kSecond, lock.ttl / 2))
+        std::min(setup.drivers.empty() ? lock.request_timeout : kSecond, lock.ttl / 2)) {
       return "ordinary latency can make any request time out";
+    }
   }
   return context.timeline.acquired.empty() ? "no client acquired the lock" : "";
 }

@@ -135,13 +135,15 @@ Diagnosis diagnose_blocked_waiter(const Record& record, const Grant& waiter, che
       const Grant& owner = record.grants[key->grant];
       const bool is_in_use = owner.section.end >= time.end && key->set.at <= owner.returned.at &&
                              owner.returned.at < time.end;
-      if (key->grant == 0 || is_in_use || key->set.at > std::midpoint(time.begin, time.end))
+      if (key->grant == 0 || is_in_use || key->set.at > std::midpoint(time.begin, time.end)) {
         continue;
+      }
 
       // Counters have no TTL either. One that appeared during the wait has not caused it.
       if (key->set.at > time.begin + record.contract_input.transit &&
-          record.deadline_before(*key, end).deadline == history::kNoTtl)
+          record.deadline_before(*key, end).deadline == history::kNoTtl) {
         continue;
+      }
       if (oldest == nullptr || key->set.before(oldest->set)) oldest = key;
     }
   }
@@ -151,8 +153,9 @@ Diagnosis diagnose_blocked_waiter(const Record& record, const Grant& waiter, che
   const Event& creation = record.event(oldest->set.event);
   if (creation.is_command() && creation.call() == Call::lease &&
       record.grants[oldest->grant].section.end >= time.end) {
-    if (record.changed_by(oldest->set.event) != nullptr)
+    if (record.changed_by(oldest->set.event) != nullptr) {
       return diagnose_foreign_write(record, oldest->set.event);
+    }
     return {Cause::renewal_recreates_key, oldest->set.event, oldest->grant};
   }
   return leftover_key(record, record.deadline_before(*oldest, end), time.end);

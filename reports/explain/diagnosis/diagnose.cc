@@ -116,13 +116,15 @@ std::optional<Diagnosis> find_blind_renewal(const Record& record, const Grant& h
   for (EventIndex i = index_after(record, time.begin); i < index_after(record, time.end); ++i) {
     const Event& write = record.event(i);
     if (!write.is(Kind::key_set, Kind::key_ttl_changed) ||
-        !record.same_process(write.actor, holder.actor))
+        !record.same_process(write.actor, holder.actor)) {
       continue;
+    }
 
     // A new key may be credited to a waiter in the holder's process.
     const bool is_of_lease = write.grant == holder.id && write.call() == history::Call::lease;
-    if (!is_of_lease && (write.token != holder.token || write.sent_at() <= holder.returned.at))
+    if (!is_of_lease && (write.token != holder.token || write.sent_at() <= holder.returned.at)) {
       continue;
+    }
     const StoredKey* const key = record.changed_by(i);
     if (key == nullptr) return Diagnosis{Cause::renewal_recreates_key, i, holder.index};
     if (is_of_lease && key->grant != holder.index) return diagnose_foreign_write(record, i);
@@ -134,11 +136,13 @@ std::optional<Diagnosis> find_blind_renewal(const Record& record, const Grant& h
 Diagnosis diagnose_unreported_loss(const Record& record, const Grant& holder,
                                    const Witness& witness) {
   const Nanos lost = witness.clause == Clause::none ? witness.first.end : witness.second.begin;
-  if (auto blind = find_blind_renewal(record, holder, {lost - 1, witness.overlap.end}))
+  if (auto blind = find_blind_renewal(record, holder, {lost - 1, witness.overlap.end})) {
     return *blind;
+  }
   const bool is_unbacked = diagnose_lost_lock(record, holder, witness.overlap.begin).has_value();
-  if (witness.clause == Clause::extended_after_loss && is_unbacked)
+  if (witness.clause == Clause::extended_after_loss && is_unbacked) {
     return {Cause::false_renewal, kNoEvent, holder.index};
+  }
   if (witness.clause != Clause::none || holder.tracks_lease()) return {.grant = holder.index};
   return diagnose_holder(record, holder, witness.overlap.begin);
 }
@@ -168,8 +172,9 @@ Diagnosis diagnose_deadline(const Record& record, const Grant& holder, const Wit
   const Nanos at = witness.overlap.begin;
   if (witness.clause != Clause::none) return {Cause::unchecked_validity, kNoEvent, holder.index};
   if (witness.rule == Rule::late_grant) return diagnose_holder(record, holder, at);
-  if (auto loss = diagnose_lost_lock(record, holder, at); loss && !loss->is(Cause::none))
+  if (auto loss = diagnose_lost_lock(record, holder, at); loss && !loss->is(Cause::none)) {
     return *loss;
+  }
 
   // Ask what would have taken the lock from the holder if it had stayed.
   const KeySpan* first_to_expire = nullptr;
@@ -177,8 +182,9 @@ Diagnosis diagnose_deadline(const Record& record, const Grant& holder, const Wit
     if (key.grant != holder.index || key.set.at > at || key.removed.at < at) continue;
     const KeySpan& span = record.deadline_before(key, index_after(record, at));
     if (span.deadline < 0) continue;
-    if (first_to_expire == nullptr || span.deadline < first_to_expire->deadline)
+    if (first_to_expire == nullptr || span.deadline < first_to_expire->deadline) {
       first_to_expire = &span;
+    }
   }
   if (first_to_expire == nullptr) return misleading_fault(record, at);
 
@@ -194,8 +200,9 @@ Diagnosis diagnose_deadline(const Record& record, const Grant& holder, const Wit
     return fault.is(contract::Fault::Type::drift) && fault.node != 0 && fault.touches({at, at}) &&
            fault.size > gap / 2 / std::max<Nanos>(1, holder.lease / 1'000'000);
   };
-  if (std::ranges::any_of(record.contract_input.faults, explains_gap))
+  if (std::ranges::any_of(record.contract_input.faults, explains_gap)) {
     return {.grant = holder.index, .excuse = Excuse::server_clock};
+  }
 
   // A replica's copy does not show which renewal it comes from.
   const bool is_short = record.event(first_to_expire->opened).actor != 0 &&
@@ -260,8 +267,7 @@ Diagnosis find_cause(const Record& record, Invariant invariant, const Witness& w
 
 // Returns the witness with the contract's verdict. Wrong data and overlapping leases share that of
 // the same two holders.
-const Witness& judged(const check::CheckResult& result, Invariant invariant,
-                      const Witness& witness) {
+Witness judged(const check::CheckResult& result, Invariant invariant, const Witness& witness) {
   if (witness.clause != Clause::none || invariant == Invariant::non_owner_write) return witness;
   for (const Witness& overlap : result[Invariant::mutual_exclusion].witnesses) {
     const bool is_same_pair = std::minmax(overlap.first_grant, overlap.second_grant) ==
@@ -288,12 +294,13 @@ Diagnosis diagnose(const Record& record, const check::CheckResult& result, Invar
   Diagnosis found =
       is_store ? Diagnosis{.excuse = data_loss(record.contract_input, {0, witness.overlap.end})}
                : find_cause(record, invariant, witness);
-  if (is_store && found.is(Cause::none))
+  if (is_store && found.is(Cause::none)) {
     return {.cause = Cause::unchecked_write, .label = Label::bug};
+  }
 
   // The contract decides the label. An excuse that the keys suggest counts only if no clause is
   // broken and no command shows a mistake.
-  const Witness& verdict = judged(result, invariant, witness);
+  const Witness verdict = judged(result, invariant, witness);
   found.clause = verdict.clause;
   if (found.clause != Clause::none || found.cause != Cause::none) found.excuse = verdict.excuse;
   found.label = label_of(found.clause, found.excuse);

@@ -79,8 +79,9 @@ std::vector<LostLock::Loss> LostLock::losses(EventIndex end) const {
 
     // Assume that the change ends the backing, and take that back if enough keys remain.
     for (const check::KeySpanIndex span : visible.in(change.cell)) {
-      if (cell.event == kNoEvent && is_replaced(span) && is_owned(span))
+      if (cell.event == kNoEvent && is_replaced(span) && is_owned(span)) {
         cell = {change.event, span};
+      }
     }
     visible.apply(change);
     std::uint32_t count = 0;
@@ -121,8 +122,9 @@ std::optional<Diagnosis> LostLock::at(Nanos time) const {
   const Loss decisive = losses(index_after(record_, time))[quorum - 1];
   if (decisive.event == kNoEvent) return std::nullopt;
   Diagnosis found = cause_of(decisive);
-  if (found.excuse == Excuse::failover)
+  if (found.excuse == Excuse::failover) {
     found = {.cause = ignored_wait() ? Cause::wait_ignored : Cause::none, .excuse = found.excuse};
+  }
   found.grant = holder_.index;
   return found;
 }
@@ -348,8 +350,9 @@ LockCall call_behind(const Record& record, const Event& command) {
            command.sent_at() <= holder.time_of(holder.release_returned, record.end);
   };
   if (!command.is(Kind::key_deleted, Kind::command_executed) &&
-      std::ranges::any_of(record.all_grants(), is_renewing))
+      std::ranges::any_of(record.all_grants(), is_renewing)) {
     return LockCall::renewal;
+  }
 
   const Grant* const grant = record.grant(command.grant);
   if (command.call() == Call::release) return LockCall::release;

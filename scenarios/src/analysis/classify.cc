@@ -82,8 +82,9 @@ Violation violation_of(const model::Scenario& scenario, const report::Record& re
   if (one.diagnosis.is(report::Clause::library_crash, report::Excuse::throws_on_loss)) {
     one.error = error_words(scenario, record.history, witness);
   }
-  if (one.diagnosis.is(Cause::breaks_after))
+  if (one.diagnosis.is(Cause::breaks_after)) {
     one.error = fault_words(scenario, record, witness, redundant);
+  }
   return one;
 }
 
@@ -93,8 +94,9 @@ std::string Violation::title() const {
   const report::TopicInfo& usual = report::info(topic());
   std::string text = std::string(usual.name) + error;
   const bool names_call = diagnosis.cause != Cause::none && diagnosis.cause < Cause::wrong_deadline;
-  if (names_call && diagnosis.call != usual.usual_call)
+  if (names_call && diagnosis.call != usual.usual_call) {
     text.append("-in-").append(name(diagnosis.call));
+  }
   return text;
 }
 
@@ -103,8 +105,9 @@ std::optional<report::Topic> topic_of_title(std::string_view title) {
       report::Clause::library_crash, report::Excuse::throws_on_loss, Cause::breaks_after};
   for (const report::TopicInfo& row : report::all_topics()) {
     const bool has_error = std::ranges::count(kWithError, row.topic) > 0;
-    if (title.substr(0, has_error ? row.name.size() : title.find("-in-")) == row.name)
+    if (title.substr(0, has_error ? row.name.size() : title.find("-in-")) == row.name) {
       return row.topic;
+    }
   }
   return std::nullopt;
 }

@@ -206,8 +206,9 @@ report::SourceLocation locate_command(const model::Scenario& scenario,
     const std::string name = message.text.substr(0, message.text.find(' '));
     frames = frames_of_sender(probed(message.sent, name), command.is_in_call);
     const auto caller = std::ranges::find_if_not(frames, is_script_wrapper);
-    if (boost::istarts_with(name, "EVAL") && caller != frames.end())
+    if (boost::istarts_with(name, "EVAL") && caller != frames.end()) {
       frames.erase(frames.begin(), caller);
+    }
   }
   report::SourceLocation location = describe_location(std::move(frames), *driver);
   location.is_wait = is_wait;
@@ -273,8 +274,9 @@ report::SourceLocation locate_call(const model::Scenario& scenario, std::uint64_
 
   // A sender has not moved if its previous message came from the same line.
   std::vector<Frames> senders;
-  if (after.size() > 1)
+  if (after.size() > 1) {
     std::ranges::set_difference(after, stacks_at(call.sent - 2), std::back_inserter(senders));
+  }
   if (senders.empty()) senders.assign(after.begin(), after.end());
   std::set<Frame> lines;
   for (const Frames& stack : senders) {
@@ -302,9 +304,10 @@ std::string step_text(const traffic::Call& call) {
   std::string text = call.text;
   RE2::Replace(&text, columns, R"(\1 ... \2 )");
   text = report::shortened(text, kTextWidth);
-  if (call.kind == traffic::Call::Kind::line)
+  if (call.kind == traffic::Call::Kind::line) {
     return call.result.empty() ? "prints: " + text
                                : "runs the job " + report::shortened(call.result, kTextWidth);
+  }
   if (call.done == traffic::kNever) return text + ", no reply";
   if (call.kind == traffic::Call::Kind::redis && call.commit != &call) return text;  // In a MULTI.
   if (!call.reads.empty()) {
@@ -352,8 +355,9 @@ void show_collision(const model::Scenario& scenario, report::ViolationRun& run) 
       if (call->thread != 0 && (step.is_faulty || run.labels.front().label == report::Label::bug)) {
         const report::SourceLocation place =
             locate_call(spared_at(scenario, run, *call), run.seed, *call);
-        for (const report::Frame& frame : place.stack)
+        for (const report::Frame& frame : place.stack) {
           step.line = frame.text().substr(frame.file.rfind('/') + 1);
+        }
 
         // A framework may commit by itself, as for @Transactional. The unlock then stands in.
         const bool stands_in =

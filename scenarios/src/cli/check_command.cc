@@ -79,8 +79,9 @@ int check_command(const Arguments& arguments) {
   if (files.empty()) bad_input("check: expected a file, or - for standard input");
   report::LogOptions options{.clock_skew = read_clock_skew(parsed.values), .first_name = files[0]};
   for (const char* field : kLogFields) {
-    if (parsed.values.contains(field))
+    if (parsed.values.contains(field)) {
       options.fields[field] = parsed.values[field].as<std::string>();
+    }
   }
 
   std::deque<std::ifstream> inputs;

@@ -162,8 +162,9 @@ int new_command(const Arguments& arguments) {
   auto [values, names, given] = parse_arguments("new", arguments, options);
   if (names.empty() && values.contains("driver")) names = {"mylock"};
   if (names.empty() && values.contains("app")) names = {"myapp"};
-  if (names.size() != 1 || (values.contains("app") && values.contains("driver")))
+  if (names.size() != 1 || (values.contains("app") && values.contains("driver"))) {
     bad_input(kNewUsage);
+  }
 
   // The name becomes part of file names and of suggested commands.
   const std::string& name = names[0];

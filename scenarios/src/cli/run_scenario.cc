@@ -34,8 +34,9 @@ std::string live_rerun_command(const Scenario& scenario, const RunOptions& optio
     server.password.clear();  // The reader supplies it through REDISCLI_AUTH.
     text += (i == 0 ? " --redis " : ",") + live::to_url(server);
   }
-  if (!options.redis_server.empty())
+  if (!options.redis_server.empty()) {
     text += " --redis-server " + model::shell_word(options.redis_server);
+  }
   return text + " --explain";
 }
 

@@ -85,8 +85,9 @@ void load_scenarios(const std::string& file, const po::variables_map& values, sw
       throw Exit{kBadInput};
     }
     auto& scenario = sweep.scenarios.emplace_back(std::get<model::Scenario>(std::move(parsed)));
-    if (scenario.application)
+    if (scenario.application) {
       bad_input(file + ": sweep measures locks; use run for an application");
+    }
     if (!scenario.sim) bad_input(file + ": sweep only simulates; add \"sim\" to \"worlds\"");
     scenario.max_events = max_events.value_or(scenario.max_events);
 
@@ -189,8 +190,9 @@ void print_resolution(const sweep::Sweep& sweep, double seconds, unsigned jobs) 
 void print_built_in_command(const sweep::Sweep& sweep, const ParsedArguments& parsed) {
   const model::Scenario& scenario = sweep.scenarios.front();
   if (scenario.lock.driver() == nullptr || sweep.parameter.path.starts_with("lock.driver") ||
-      sweep.parameter.path.starts_with("lock.options"))
+      sweep.parameter.path.starts_with("lock.options")) {
     return;
+  }
 
   std::string command = fmt::format("{} sweep {}", program_name, model::shell_word(scenario.file));
   for (const std::string& option : parsed.options) {
@@ -202,8 +204,9 @@ void print_built_in_command(const sweep::Sweep& sweep, const ParsedArguments& pa
   const model::Value document = model::read_document(scenario.text, scenario.file, ignored).value();
   for (const char* key : {"driver", "options"}) {
     const model::Value* const lock = document.find("lock");
-    if (lock != nullptr && lock->find(key) != nullptr)
+    if (lock != nullptr && lock->find(key) != nullptr) {
       command += fmt::format(" --set lock.{}=null", key);
+    }
   }
   print_note("The built-in lock with the same settings is far faster to simulate:\n  " +
              report::escape_terminal(command));

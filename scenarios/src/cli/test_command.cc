@@ -102,8 +102,9 @@ void print_exploration(const TestOptions& options, const explore::Subject& subje
     const auto has_title = [&, wanted = title](const auto& example) {
       return example.first.ends_with("-" + wanted);
     };
-    if (!done.why_failed().empty() || std::ranges::any_of(done.result.examples, has_title))
+    if (!done.why_failed().empty() || std::ranges::any_of(done.result.examples, has_title)) {
       continue;
+    }
     text += fmt::format("{} was not found; you can remove it from \"accept\".\n", title);
   }
   print(text + render_findings(done.findings, options.is_verbose));
@@ -130,8 +131,9 @@ class LockTest {
         status_(status),
         saved_(subject, options.save_in, options.finding) {
     if (const auto problem =
-            report::check_no_links(saved_.folder.parent_path(), saved_.folder.filename()))
+            report::check_no_links(saved_.folder.parent_path(), saved_.folder.filename())) {
       bad_input(*problem);
+    }
     if (print_all(saved_.errors)) throw Exit{kBadInput};
   }
 
@@ -211,8 +213,9 @@ class LockTest {
   // A finding that the user asks for by name fails for as long as it reproduces. The name of its
   // scenario ends with its group.
   bool fails(const analysis::Violation& one) const {
-    if (!options_.finding.empty() && saved_.scenarios.at(0).name.ends_with("-" + one.group()))
+    if (!options_.finding.empty() && saved_.scenarios.at(0).name.ends_with("-" + one.group())) {
       return true;
+    }
     return (one.is_bug() || options_.strict) && !subject_.accepted.contains(one.title());
   }
 
@@ -281,8 +284,9 @@ std::string environment_text(const model::Scenario& scenario) {
   if (scenario.lock.driver() == nullptr) return "";
   const external::Description& driver = external::describe(scenario, *scenario.lock.driver());
   std::string text = driver.interpreter.empty() ? "" : ", " + driver.interpreter;
-  for (const auto& [package, version] : driver.versions)
+  for (const auto& [package, version] : driver.versions) {
     text += fmt::format(", {} {}", package, version);
+  }
   return text;
 }
 
@@ -317,8 +321,9 @@ void prepare_output(const TestOptions& options) {
     bad_input("--out: " + *problem);
   }
   if (!options.junit.empty()) exit_on_error(check_copy_path(options.junit, options.out));
-  if (options.out == "reports-out")
+  if (options.out == "reports-out") {
     exit_on_error(report::write_file("reports-out/.gitignore", "*\n"));
+  }
 }
 
 // Prints the last line, which starts with "passed" or "failed". Returns true if all files passed.
@@ -332,8 +337,9 @@ bool print_verdict(const TestOptions& options, const std::vector<explore::Explor
         !one.result.stopped_at_bug &&
         (!one.result.was_planned || one.result.count(explore::PlannedRun::State::not_run) > 0);
     if (was_cut && !one.was_interrupted) failures.emplace_back("raise or remove --budget");
-    for (const explore::Finding& finding : one.findings)
+    for (const explore::Finding& finding : one.findings) {
       has_accepted_bug |= finding.violation.is_bug();
+    }
   }
   if (all.back().was_interrupted) failures.emplace_back("the test was interrupted");
   if (has_environment_failure) failures.emplace_back("see the error above");
@@ -381,9 +387,10 @@ int test_command(const Arguments& arguments, Sharding& sharding) {
   }
 
   const bool is_unwritten = print_error(write_pages(options, done));
-  if (!is_unwritten)
+  if (!is_unwritten) {
     print((options.finding.empty() ? "\nreport: " : "report: ") +
           (std::filesystem::path(options.out) / "test/index.html").string() + "\n");
+  }
   const bool has_environment_failure =
       is_unwritten || std::ranges::any_of(tests, &LockTest::has_environment_failure);
   const bool has_passed = print_verdict(options, done, has_environment_failure);

@@ -98,8 +98,9 @@ std::optional<model::FindingSource> source_of_finding(const std::string& file) {
 
 // Rejects the arguments that the replay of one finding would ignore.
 void check_replay_arguments(const ParsedArguments& parsed, const std::string& finding) {
-  if (parsed.positional.size() > 1)
+  if (parsed.positional.size() > 1) {
     bad_input(finding + " is a finding; pass it alone, or its lock file to replay all");
+  }
   for (const char* name : {"budget", "keep-going", "faults", "max-faults", "shard"}) {
     if (!parsed.values.contains(name) || parsed.values[name].defaulted()) continue;
     bad_input(fmt::format("--{} has no effect on the replay of a finding; remove it", name));
@@ -117,8 +118,9 @@ auto parse_within_budget(const std::string& text, const std::string& file,
   const auto parse = [&] {
     result = explore::parse_subject(text, file, set);
     const auto* const subject = std::get_if<explore::Subject>(&result);
-    if (subject != nullptr && subject->scenario.lock.driver() != nullptr)
+    if (subject != nullptr && subject->scenario.lock.driver() != nullptr) {
       explore::require_working_calls(subject->scenario);
+    }
   };
   if (util::run_unless(is_late, parse)) return result;
   if (!is_late()) throw Exit{kInterrupted};
@@ -221,8 +223,9 @@ TestOptions parse_test_options(const Arguments& arguments, Sharding& sharding) {
   read_subjects(parsed, options);
   if (values.contains("faults")) read_fault_filter(values["faults"].as<std::string>(), options);
 
-  if (options.strict || options.confirm_live || !options.finding.empty())
+  if (options.strict || options.confirm_live || !options.finding.empty()) {
     options.depth = explore::Depth::design_limits;
+  }
   if (values["explain"].as<bool>()) options.depth = explore::Depth::all_fixes;
   return options;
 }

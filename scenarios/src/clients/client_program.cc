@@ -255,8 +255,9 @@ class ClientProgram::Interpreter {
     for (;;) {
       attempt.wait = std::max(Duration::zero(), end - env_.now());
       const Flow flow = co_await run_step(attempt);
-      if (flow != Flow::skip_release || cancelled_ || env_.now() + options.retry > end)
+      if (flow != Flow::skip_release || cancelled_ || env_.now() + options.retry > end) {
         co_return flow;
+      }
 
       acquiring_ = false;
       co_await run_step(pause);

@@ -1,11 +1,9 @@
-// Parses one entry of "requires". The grammar is documented in scenarios/docs/format.md.
+// One entry of "requires". requires.h has the grammar.
 #pragma once
 
 #include <cstdint>
 #include <optional>
 #include <string>
-#include <string_view>
-#include <variant>
 #include <vector>
 
 #include <holdfast/time.h>
@@ -52,8 +50,5 @@ struct Fact {
   std::optional<Duration> time = {};          // Set for "before/after DURATION".
   std::optional<FactPattern> reference = {};  // Set for "before/after NAME EVENT".
 };
-
-// Returns the parsed fact or an error message. Does not check that the names exist.
-std::variant<Fact, std::string> parse_fact(std::string_view text);
 
 }  // namespace holdfast::model

@@ -30,8 +30,9 @@ std::optional<std::string> LinePattern::find_in(const std::string& line) const {
   if (!compiled_->Match(line, 0, line.size(), RE2::UNANCHORED, match.data(), count)) return {};
 
   std::string groups;
-  for (std::size_t i = 1; i < match.size(); ++i)
+  for (std::size_t i = 1; i < match.size(); ++i) {
     groups += (i == 1 ? "" : " ") + std::string(match[i]);
+  }
   return groups;
 }
 

@@ -280,8 +280,9 @@ ParseResult parse_text(std::string_view text, const std::string& file,
     read_head(fields, scenario);
     if (!read_backend(fields, scenario, worlds)) return errors.sorted();
     read_sections(fields, scenario, errors);
-    if (uses_drivers(scenario) && !fields.has("seeds"))
+    if (uses_drivers(scenario) && !fields.has("seeds")) {
       scenario.seeds = scenario.application ? kApplicationSeeds : kDriverSeeds;
+    }
     if (errors.empty()) check_backend(*document, scenario, errors);
     if (errors.empty()) check_cluster(scenario, errors);
     if (worlds != Worlds::as_written) {

@@ -68,8 +68,10 @@ void read_data(Fields& fields, std::string_view key, bool is_file, ProgramSpec& 
   if (!fields.has(key)) return;
   program.data = std::filesystem::path(program.launch.folder) / name;
   std::error_code missing;
-  if (is_file ? model::is_file(program.data) : std::filesystem::is_directory(program.data, missing))
+  if (is_file ? model::is_file(program.data)
+              : std::filesystem::is_directory(program.data, missing)) {
     return;
+  }
   fields.error(key, R"(there is no {} "{}"; correct "{}")", is_file ? "file" : "folder",
                program.data, key);
 }
@@ -92,8 +94,9 @@ ProgramSpec read_database(Fields fields, const std::string& kind, const Scenario
 }
 
 ProgramSpec read_service(const Value& value, const Scenario& scenario, Errors& errors) {
-  if (value.find("postgresql"))
+  if (value.find("postgresql")) {
     return read_database({value, keys::postgresql, errors}, "postgresql", scenario);
+  }
   if (value.find("mysql")) return read_database({value, keys::mysql, errors}, "mysql", scenario);
 
   Fields fields(value, keys::service, errors);

@@ -150,12 +150,6 @@ void read_reader_steps(Fields& fields, Protocol& protocol, Errors& errors) {
 Protocol read_protocol(const Value& value, Errors& errors) {
   Protocol protocol;
   protocol.origin = value.origin;
-  if (const Value* const old = value.find("believes")) {
-    errors.add(old->origin,
-               R"("believes" is now "claim"; write "until_lost" for until_release, "deadline" for )"
-               R"(ttl_from_send, or "deadline_from_reply" for ttl_from_reply)");
-    return protocol;
-  }
   Fields fields(value, keys::protocol, errors);
 
   // Of these keys, only the name is kept. The others are only validated.

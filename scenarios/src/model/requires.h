@@ -1,4 +1,4 @@
-// Validates and evaluates "requires": the facts that must occur for a run to count.
+// Parses and evaluates "requires": the facts that must occur for a run to count.
 //
 //   fact     := NAME event [at least N times] [relation] | NAME never event [relation]
 //   relation := while NAME is STATE | (before | after) (NAME event | DURATION)
@@ -8,12 +8,16 @@
 
 #include <optional>
 #include <string>
+#include <variant>
 
 #include "reports/history/history.h"
 #include "scenarios/src/model/fact.h"
 #include "scenarios/src/model/model.h"
 
 namespace holdfast::model {
+
+// Returns the parsed fact or an error message. Does not check that the names exist.
+std::variant<Fact, std::string> parse_fact(std::string_view text);
 
 // Returns an error message if the fact is malformed or does not fit the names in `scenario`.
 std::optional<std::string> validate_fact(const std::string& text, const Scenario& scenario);

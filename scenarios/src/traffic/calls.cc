@@ -65,8 +65,9 @@ Call redis_call(const Command& command) {
   static const RE2 housekeeping("AUTH|CLIENT|CLUSTER|COMMAND|HELLO|INFO|MULTI|PING|SCRIPT|SELECT");
   static const RE2 read("H?GET|HMGET|HGETALL|H?EXISTS|SISMEMBER"), write("SET|P?SETEX|HM?SET|SADD");
   Call call{.text = masked(sim::message_text(command))};
-  for (std::size_t i = 0; i < command.size(); ++i)
+  for (std::size_t i = 0; i < command.size(); ++i) {
     call.words.push_back(masked(std::string(command[i])));
+  }
   boost::to_upper(call.words.at(0));
   const std::string& verb = call.words[0];
   if (RE2::FullMatch(verb, housekeeping)) return call;

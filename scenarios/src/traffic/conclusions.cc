@@ -38,9 +38,10 @@ std::optional<Misuse> find_stuck_lock(const history::History& history, const Tra
     // holder has not reached.
     const auto has_ended_sooner = [&](const Span* other) {
       const Nanos lifetime = other->end - other->begin;
-      const bool is_released_later = other->release != nullptr && lifetime >= death->at - lock->begin;
-      return other->acquire->shape == lock->acquire->shape && (other->ttl > 0 || is_released_later) &&
-             lifetime < later.back()->sent - lock->begin;
+      const bool is_released_later =
+          other->release != nullptr && lifetime >= death->at - lock->begin;
+      return other->acquire->shape == lock->acquire->shape &&
+             (other->ttl > 0 || is_released_later) && lifetime < later.back()->sent - lock->begin;
     };
     if (std::ranges::none_of(traffic.locks, has_ended_sooner)) continue;
 
@@ -73,8 +74,9 @@ std::optional<Misuse> find_stall(const model::Scenario& scenario, const history:
 
   Nanos unlocked = healed;
   for (const Span* const lock : traffic.locks) {
-    if (lock->begin <= healed)
+    if (lock->begin <= healed) {
       unlocked = std::max(unlocked, std::min(lock->end, healed + lock->ttl));
+    }
   }
   if (scenario.until.count() - unlocked < patience) return {};
   return Misuse{.detail = fmt::format("No job ran in the {} after the faults had healed.",
@@ -107,8 +109,9 @@ std::vector<Conclusion> conclude(const model::Scenario& scenario, const history:
   }
 
   std::vector<Conclusion> all;
-  for (const Misuse& lead : find_leads(traffic, had_faults))
+  for (const Misuse& lead : find_leads(traffic, had_faults)) {
     all.push_back({Kind::pattern_seen, lead});
+  }
   if (const auto collision = had_harm ? find_collision(traffic) : std::nullopt) {
     all.push_back({Kind::requests_collided, *collision});
   }
@@ -121,8 +124,9 @@ std::vector<Conclusion> conclude(const model::Scenario& scenario, const history:
 void describe_messages(const model::Scenario& scenario, const Traffic& traffic,
                        history::History& history) {
   for (history::Message& message : history.messages) {
-    for (std::string* text : {&message.text, &message.reply, &message.script})
+    for (std::string* text : {&message.text, &message.reply, &message.script}) {
       *text = masked(*text);
+    }
     for (std::string& call : message.calls) call = masked(call);
     const std::string& host = history.nodes[message.node];
     if (!is_service(scenario, host)) continue;

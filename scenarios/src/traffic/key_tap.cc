@@ -37,8 +37,9 @@ void KeyTap::changed(Traffic& traffic, history::Kind change, const sim::ServerOb
 
   if (change == key_set || change == key_ttl_changed) {
     constexpr Nanos kGrace = 1'000'000;  // Redis expires a key in the millisecond after its TTL.
-    if (span->ttl == 0 && key.deadline > now)
+    if (span->ttl == 0 && key.deadline > now) {
       span->ttl = (key.deadline - now - 1) / kGrace * kGrace;
+    }
     return;
   }
   span->end = now;
@@ -58,8 +59,9 @@ void KeyTap::finish(Traffic& traffic, const std::string& declared_key) {
     if (span.ttl > 0) unlocks.insert(span.release);
     if (span.acquire == nullptr) continue;
     if (is_script(*span.acquire)) uses[span.key] += span.release != nullptr ? 2 : 1;
-    if (sets_if_absent(*span.acquire) && span.release != nullptr)
+    if (sets_if_absent(*span.acquire) && span.release != nullptr) {
       released_shapes.insert(span.acquire->shape);
+    }
   }
 
   std::map<std::string, const Span*> by_key;
@@ -79,8 +81,9 @@ void KeyTap::finish(Traffic& traffic, const std::string& declared_key) {
     if (call.acquired != nullptr || call.commit == nullptr || !call.writes.empty()) continue;
     for (const std::string& word : call.words) {
       const auto lock = by_key.find(word);
-      if (lock != by_key.end() && lock->second->acquire->shape == call.shape)
+      if (lock != by_key.end() && lock->second->acquire->shape == call.shape) {
         call.refused = lock->second;
+      }
     }
   }
 }

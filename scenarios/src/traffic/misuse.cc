@@ -39,8 +39,9 @@ Work with_lock(const Traffic& traffic, Work work) {
     const bool is_over = lock->release != nullptr && lock->release->request == holder &&
                          lock->release->sent < work.read->sent;
     const bool has_better = work.lock != nullptr && covers(*work.lock, work);
-    if (covers(*lock, work) || (holder == request && !has_better))
+    if (covers(*lock, work) || (holder == request && !has_better)) {
       work.lock = is_over ? nullptr : lock;
+    }
   }
   return work;
 }
@@ -80,8 +81,9 @@ bool write_same_rows(const Work& one, const Work& other) {
 // program that never wanted the lock may have been handed it.
 Misuse foreign_unlock(const Span& lock) {
   const Call* const unlock = lock.release;
-  if (unlock == nullptr || unlock->request == lock.acquire->request || is_script(*unlock))
+  if (unlock == nullptr || unlock->request == lock.acquire->request || is_script(*unlock)) {
     return {};
+  }
   const Call* const attempt = last_call(*unlock->request, unlock->sent, [&](const Call* one) {
     return one->shape == lock.acquire->shape && std::ranges::count(one->words, lock.key) > 0;
   });
@@ -137,7 +139,7 @@ Misuse different_keys(const Work& first, const Work& second) {
 
 // Explains two updates of which neither saw the other. `first` wrote first.
 Misuse lost_update(const Work& first, const Work& second) {
-  const Misuse earlier = gap_of(first), later = gap_of(second);
+  Misuse earlier = gap_of(first), later = gap_of(second);
   if (earlier.pattern == Pattern::none && later.pattern == Pattern::none) {
     return different_keys(first, second);
   }
@@ -204,8 +206,9 @@ std::vector<Misuse> find_leads(const Traffic& traffic, bool had_faults) {
     lead.parts.push_back(work);
     if (std::ranges::count(leads, lead.pattern, &Misuse::pattern) == 0) leads.push_back(lead);
   };
-  for (const Span* lock : traffic.locks)
+  for (const Span* lock : traffic.locks) {
     add(foreign_unlock(*lock), {lock->acquire, lock->acquire, lock});
+  }
   if (had_faults) return leads;
 
   // Job queues keep their own state in Redis, and change it outside of their locks.
@@ -236,8 +239,9 @@ std::optional<Misuse> find_collision(const Traffic& traffic) {
     for (const Work& first : rivals) {
       const Bond bond = bond_between(first, second);
       Misuse found;
-      if (bond == Bond::lost_update || bond == Bond::same_decision)
+      if (bond == Bond::lost_update || bond == Bond::same_decision) {
         found = lost_update(first, second);
+      }
       if (bond == Bond::same_job || bond == Bond::same_write) found = repeated_job(first, second);
 
       // Many writes need no lock, such as that of a session's last use.

@@ -75,8 +75,9 @@ void ProcessTap::answer(Link& link, const Answer& reply) {
 }
 
 void ProcessTap::request_read(int number, int thread) {
-  for (const Request* other : open_)
+  for (const Request* other : open_) {
     has_event_loop_ |= other->number != 0 && other->thread == thread;
+  }
   cause_ = open_.emplace_back(&traffic_.requests.emplace_back(Request{actor_, number, thread}));
 }
 

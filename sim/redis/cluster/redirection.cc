@@ -5,7 +5,6 @@
 
 #include "sim/redis/cluster/cluster.h"
 #include "sim/redis/server/instance.h"
-#include "sim/redis/text/letter_case.h"
 
 namespace holdfast::sim::redis {
 

@@ -172,8 +172,9 @@ void httl(Execution& run) {
   };
 
   run.array();
-  for (const std::string_view name : names)
+  for (const std::string_view name : names) {
     run.reply.elements.push_back(Reply::number(time_of(name)));
+  }
 }
 
 // Replies with the values of the fields, and sets their deadline if there is one.
@@ -233,8 +234,9 @@ void hsetex(Execution& run) {
 
   run.number(1);
   if (deadline_ms == kNoDeadline) return;
-  if (valkey && deletes_field(run, deadline_ms))
+  if (valkey && deletes_field(run, deadline_ms)) {
     run.data.notify_event(hash, EventClass::hash, "hexpire");
+  }
   FieldChanges changes(run, &hash, deadline_ms);
   for (const std::string_view name : list.names) changes.apply(name);
   changes.finish();

@@ -3,7 +3,6 @@
 
 #include "sim/redis/commands/command.h"
 #include "sim/redis/commands/scan.h"
-#include "sim/redis/store/dataset.h"
 #include "sim/redis/text/glob.h"
 #include "sim/redis/text/letter_case.h"
 

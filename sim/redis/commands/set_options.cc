@@ -62,8 +62,9 @@ SetOptions parse_options(const Execution& run, std::size_t first, std::size_t en
   SetOptions options;
   for (std::size_t i = first; i < end; ++i) {
     const SetOptionSpec* option = find_set_option(run[i]);
-    if (option == nullptr && (accepted & SetOptions::kIfEq) != 0)
+    if (option == nullptr && (accepted & SetOptions::kIfEq) != 0) {
       run.reject_if_digest_comparison(i);
+    }
     if (option == nullptr || options.is(option->excludes)) throw CommandError(kSyntaxError);
     if ((accepted & option->flag) == 0) throw CommandError(kSyntaxError);
     options.flags = static_cast<std::uint16_t>(options.flags | option->flag);

@@ -44,8 +44,9 @@ void read_threshold(const Execution& run, StreamOptions& options) {
 
   std::size_t& at = options.end;
   const bool by_length = equals_lowercase(run[at++], "maxlen");
-  if (at + 1 < run.size() && (run[at] == "~" || run[at] == "="))
+  if (at + 1 < run.size() && (run[at] == "~" || run[at] == "=")) {
     options.approximate = run[at++] == "~";
+  }
   if (by_length) {
     options.max_length = run.integer(at);
     if (*options.max_length < 0) throw CommandError("ERR The MAXLEN argument must be >= 0.");
@@ -78,8 +79,9 @@ StreamOptions read_stream_options(const Execution& run) {
 
 void check_limit(const StreamOptions& options) {
   const std::string error = "ERR syntax error, LIMIT cannot be used without ";
-  if (options.limit > 0 && !options.trims())
+  if (options.limit > 0 && !options.trims()) {
     throw CommandError(error + "specifying a trimming strategy");
+  }
   if (options.limit && !options.approximate) throw CommandError(error + "the special ~ option");
 }
 

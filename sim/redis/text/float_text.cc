@@ -40,8 +40,9 @@ std::string shortest_text(double number) {
   std::erase(digits, '.');
 
   const int decimals = static_cast<int>(digits.size()) - 1 - exponent;
-  if (decimals <= 0 && decimals > -8)
+  if (decimals <= 0 && decimals > -8) {
     return digits.append(static_cast<std::size_t>(-decimals), '0');
+  }
   if (decimals > 0 && (decimals < 7 || std::abs(exponent) < 4)) {
     if (exponent < 0) digits.insert(0, static_cast<std::size_t>(-exponent), '0');
     return digits.insert(digits.size() - static_cast<std::size_t>(decimals), ".");

@@ -276,7 +276,7 @@ void RealTestbed::promote(std::string_view name) {
 void RealTestbed::follow(std::string_view name, std::string_view master) {
   node(name).master = master;
   stream(name);
-  node(name).redis->follow({"127.0.0.1", port(master)});
+  node(name).redis->call({"REPLICAOF", "127.0.0.1", std::to_string(port(master))});
 }
 
 void RealTestbed::hold_stream(std::string_view replica, bool held) {
@@ -304,7 +304,15 @@ void RealTestbed::slow_fsync(std::string_view name, Duration by) {
 }
 
 void RealTestbed::isolate(std::string_view name, bool isolated) {
-  network_.isolate(name, isolated);
+  for (const auto& [other, unused] : nodes_) {
+    for (live::ProxyLink* const link : network_.links_between(name, other)) {
+      if (isolated) {
+        link->hold(live::Direction::both);
+      } else {
+        link->release(live::Direction::both);
+      }
+    }
+  }
 }
 
 std::uint16_t RealTestbed::port(std::string_view name) {

@@ -245,10 +245,12 @@ class Guesses(Case):
                 self.assertEqual(result.status, 3, result.text)
                 self.assertIn(name, result.text)
 
+
+class Live(Case):
     def test_what_is_not_simulated_runs_live(self):
         audit = {"script": "redis.call('PFADD', 'audit', 'a')"}
-        self.assert_passes(Result("run --world live", protocol(release=[audit, DELETE]), clients=self.CLIENTS,
-                                  worlds=["sim", "live"]))
+        lock = {**protocol(release=[audit, DELETE]), "request_timeout": "500ms"}  # Clients linger for four of these.
+        self.assert_passes(Result("run --world live", lock, clients=Guesses.CLIENTS, worlds=["sim", "live"]))
 
 
 if __name__ == "__main__":

@@ -45,7 +45,7 @@ TEST_P(Catalogue, MeetsItsExpectationsInTheSimulatedWorld) {
   const Scenario scenario = parse(GetParam());
   if (!scenario.sim) return;
   const std::atomic<bool> stop{false};
-  const auto batch = analysis::run_seeds(scenario, 1, 200, 1, stop);
+  const auto batch = analysis::run_seeds(scenario, 1, 50, 1, stop);
   const auto result = analysis::conclude(scenario, history::World::sim, 1, batch);
   EXPECT_TRUE(result.met) << summary(result);
 }

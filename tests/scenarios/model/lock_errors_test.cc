@@ -257,8 +257,6 @@ TEST(Protocols, RejectInvalidDefinitions) {
             "set /lock:1:1: \"every\" requires \"renew\"");
   EXPECT_EQ(message("[ { \"send\": [\"DEL\", \"$key\"] } ]", "[]"),
             "set /lock:1:1: \"release\" must be an array of at least one step, not an empty one");
-  EXPECT_TRUE(message("\"claim\"", "\"believes\"")
-                  .starts_with("set /lock:1:1: \"believes\" is now \"claim\""));
   EXPECT_EQ(message("\"claim\": \"deadline\"", "\"claim\": \"always\""),
             "set /lock:1:1: \"claim\" must be one of \"none\", \"deadline\", \"until_lost\", "
             "\"deadline_from_reply\", not \"always\"");

@@ -56,8 +56,9 @@ Duration longest_ttl(const model::Scenario& scenario, const traffic::Traffic& tr
   Duration longest{};
   for (const traffic::Span* const lock : traffic.locks) {
     const Duration ttl(lock->ttl);
-    if (ttl <= kLongestUndeclared || lock->key == scenario.application->key)
+    if (ttl <= kLongestUndeclared || lock->key == scenario.application->key) {
       longest = std::max(longest, ttl);
+    }
   }
   return std::max<Duration>(Ms(10), longest > Duration() ? longest : scenario.until);
 }
@@ -143,8 +144,9 @@ std::vector<PlannedTrial> application_trials(const Subject& subject) {
   std::vector<PlannedTrial> plan{{"", "", "no fault", {*subject.workload}}};
   simulated::SimRun run(subject.scenario);
   if (run.run(kTrialSeed).jobs == 0) return plan;
-  for (const traffic::Misuse& lead : find_leads(run.traffic(), /*had_faults=*/false))
+  for (const traffic::Misuse& lead : find_leads(run.traffic(), /*had_faults=*/false)) {
     add_lead(subject, lead, plan);
+  }
   add_ordinary_conditions(subject, plan);
 
   TrialParts parts(subject);

@@ -269,10 +269,12 @@ bool supersedes(const Subject& subject, const SearchResult& result,
 
   // Harm without a known cause may come from a bug that fails the test anyway: from one of the same
   // run, or from any if the keys could not be followed.
-  if (repeated.diagnosis.cause != report::Cause::none || subject.accepted.contains(known.title()))
+  if (repeated.diagnosis.cause != report::Cause::none || subject.accepted.contains(known.title())) {
     return false;
-  if ((result.stopped_at_bug || result.is_replay) && repeated.is_bug())
+  }
+  if ((result.stopped_at_bug || result.is_replay) && repeated.is_bug()) {
     return known.topic() < repeated.topic();
+  }
   const bool needs_keys = repeated.invariant != check::Invariant::bounded_calls &&
                           repeated.invariant != check::Invariant::library_crash;
   return needs_keys && known.diagnosis.cause != report::Cause::none &&

@@ -32,14 +32,16 @@ void require_working_calls(const model::Scenario& scenario) {
     simulated::SimRun run(*probe);
     const std::vector<report::OutputLine> output = run.record_messages(kTrialSeed, 0);
     for (const history::Event& event : run.history().events) {
-      if (event.note == 0 || !event.is(acquire_returned, release_returned, renewal_failed))
+      if (event.note == 0 || !event.is(acquire_returned, release_returned, renewal_failed)) {
         continue;
+      }
       const char* const second = event.is(renewal_failed) ? "extend" : "release";
       std::string text = fmt::format("fails without any fault; its {} throws: {}",
                                      event.is(acquire_returned) ? "acquire" : second,
                                      report::escape_terminal(run.history().notes[event.note]));
-      for (const report::OutputLine& line : output)
+      for (const report::OutputLine& line : output) {
         text += "\n  " + report::escape_terminal(line.text);
+      }
       throw external::Failure(driver, external::Failure::kBroken, text);
     }
   }
@@ -71,8 +73,9 @@ std::vector<std::string> find_contradictions(const model::Scenario& scenario) {
   // The requests to the slower nodes of a quorum leave just after the acquire has returned.
   for (const report::SentCommand& sent : report::lock_commands(record)) {
     const history::Nanos after = sent.message->sent - holder.returned.at;
-    if (holder.watchdog || sent.events.empty() || after < check::lease_margin(holder.lease))
+    if (holder.watchdog || sent.events.empty() || after < check::lease_margin(holder.lease)) {
       continue;
+    }
     sentences.push_back(fmt::format(R"(The lock sent a command ({}) by itself, {} into a hold. )"
                                     R"(If that is a renewal, set "watchdog": true in {}.)",
                                     sent.name(), report::span(after), scenario.file));

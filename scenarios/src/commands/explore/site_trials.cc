@@ -194,8 +194,9 @@ Workload releasing_at(const TrialParts& parts, const Site& site) {
 // lock that polls seldom would come too late.
 void add_punctual_contender(const TrialParts& parts, const Site& site, Entry entry,
                             Workload& workload) {
-  if (entry != Entry::long_pause && entry != Entry::late_reply && entry != Entry::late_request)
+  if (entry != Entry::long_pause && entry != Entry::late_reply && entry != Entry::late_request) {
     return;
+  }
   const Ms start = std::chrono::ceil<Ms>(site.at) + parts.percent(110);
   workload.clients.push_back(
       parts.client("N", start, parts.percent(15), parts.percent(kContendersWork)));
@@ -272,8 +273,9 @@ std::vector<PlannedTrial> site_trials(const Subject& subject, const TrialParts& 
     trials.push_back({"", "", base.name, {base.workload}, /*has_sites=*/true, Duration::max()});
     const auto scenario = subject.scenario_of({base.workload});
     const bool has_warm_up = generates && (base.menu.empty() || base.is_warmed_up);
-    if (scenario)
+    if (scenario) {
       base.sites = find_sites(*scenario, base.detail, has_warm_up ? kAfterWarmUp : Ms());
+    }
   }
 
   add_menu_trials(subject, parts, bases, generates, trials);

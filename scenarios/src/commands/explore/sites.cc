@@ -161,8 +161,9 @@ std::vector<Site> sites_of(const model::Scenario& scenario, const traffic::Traff
   for (const traffic::Call& call : traffic.calls) {
     const model::ProgramSpec& program = *scenario.clients[call.request->actor - 1U].program;
     if (call.name.empty() || program.role != model::ProgramSpec::Role::copy ||
-        call.sent > scenario.until.count())
+        call.sent > scenario.until.count()) {
       continue;
+    }
     places[{program.launch.name, call.name + call.shape, call.acquired != nullptr}].push_back(
         &call);
   }

@@ -131,15 +131,17 @@ std::string render_finding(const Finding& finding) {
   text += row("result", finding.explanation.summary.headline) + row("reason", cause.reason);
   std::vector<std::string> others(finding.same_line.size());
   std::ranges::transform(finding.same_line, others.begin(), &analysis::Violation::title);
-  if (!others.empty())
+  if (!others.empty()) {
     text += row("", "The same command also shows " + report::listed(others) + ".");
+  }
   if (finding.violation.diagnosis.cause == report::Cause::none && finding.violation.is_bug() &&
       !finding.explanation.command.text.empty()) {
     text += row("", "The cause is not known. These commands came last before the harm.");
   }
 
-  for (const auto& [part, line] : report::location_rows(finding.run.location))
+  for (const auto& [part, line] : report::location_rows(finding.run.location)) {
     text += row(part, line);
+  }
   if (!finding.violation.is_limit()) {
     text += row("command", finding.explanation.command.text) +
             row("script", finding.explanation.command.script) +
@@ -340,11 +342,13 @@ std::string Exploration::why_untested() const {
   if (std::ranges::any_of(findings, &Finding::fails) || result.is_replay) return "";
   if (!result.was_planned) return result.why_incomplete();
   if (result.unfinished == result.runs) return "no run finished";
-  if (result.grants + result.jobs == 0)
+  if (result.grants + result.jobs == 0) {
     return "no client acquired the lock or ran a job; `run --trace` shows why";
+  }
   if (result.contended_grants + result.jobs == 0) return "no two clients wanted the lock at once";
-  if (result.lacks_sites && result.unfinished == 0)
+  if (result.lacks_sites && result.unfinished == 0) {
     return "no command for the lock reached a server";
+  }
   return result.checked.empty() ? "no run could check any invariant" : "";
 }
 

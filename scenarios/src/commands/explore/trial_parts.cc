@@ -16,8 +16,9 @@ TrialParts::TrialParts(const Subject& subject)
       key(subject.workload && !subject.workload->keys.empty() ? subject.workload->keys.front()
                                                               : "job"),
       writes(!subject.workload && !scenario.guarded.empty()) {
-  if (scenario.cluster && !scenario.application)
+  if (scenario.cluster && !scenario.application) {
     masters = {worlds::server_of(scenario, subject.stored_key(key)).name};
+  }
 }
 
 ClientSpec TrialParts::client(const char* name, Ms start, Ms wait, Duration length) const {

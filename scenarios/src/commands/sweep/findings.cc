@@ -92,8 +92,9 @@ std::string describe(const Estimate& estimate) {
     text = rate->estimate > 0 ? "about " + frequency_in_words(rate->estimate)
                               : "none seen, at most " + frequency_in_words(rate->high, true);
   }
-  if (!estimate.is_boosted())
+  if (!estimate.is_boosted()) {
     return text + ". Counted in plain runs only, because " + estimate.refusal + ".";
+  }
 
   std::vector<std::string> causes;
   for (const auto& [name, rate, boost] : estimate.causes) {

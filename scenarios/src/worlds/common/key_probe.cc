@@ -24,8 +24,9 @@ std::string key_probe_id(const model::Scenario& scenario) {
   if (const model::Protocol* const protocol = lock.protocol()) {
     if (!protocol->stored_at.empty()) return "";
     for (const auto* const steps : {&protocol->acquire, &protocol->release}) {
-      for (const model::ProtocolStep& step : *steps)
+      for (const model::ProtocolStep& step : *steps) {
         id += fmt::to_string(fmt::join(step.send, " "));
+      }
     }
     return id;
   }

@@ -61,8 +61,9 @@ class KeyResolver {
     for (const auto& [resource, lock] : locks_) choose_unacquired_key(resource);
     for (const Win& win : wins_) settle_token(win);
     for (const auto& [event, id] : translated_) {
-      if (id != 0 && (event.is(Kind::key_expired) || existing_.contains(id)))
+      if (id != 0 && (event.is(Kind::key_expired) || existing_.contains(id))) {
         check_owner(entries_[id]);
+      }
     }
     write_events();
   }

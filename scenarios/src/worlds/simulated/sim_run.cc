@@ -2,9 +2,7 @@
 
 #include <fmt/format.h>
 
-#include <mutex>
 #include <optional>
-#include <set>
 #include <utility>
 
 #include "scenarios/src/clients/client_program.h"
@@ -53,10 +51,10 @@ constexpr Duration kInitialUptime = std::chrono::days(400);
 
 // Returns true only for the first call with this scenario in the process. Thread-safe.
 bool is_first_violation_of(const Scenario& scenario) {
-  static std::mutex mutex;
-  static std::set<std::string> seen;
-  const std::lock_guard lock(mutex);
-  return seen.insert(scenario.name).second;
+  static util::Memo<std::string, bool> seen;
+  bool is_first = false;
+  seen.get(scenario.name, [&] { return is_first = true; });
+  return is_first;
 }
 
 // Translates the scenario's nodes, clients and latencies into the simulator's configuration.

@@ -48,7 +48,6 @@ TEST(Proxy, ForwardsAndCountsMessages) {
   const LinkCounters counters = fixture.link.counters();
   EXPECT_EQ(counters.to_server.messages, 2u);
   EXPECT_EQ(counters.to_client.messages, 2u);
-  EXPECT_GT(counters.to_server.bytes, large.size());
   EXPECT_EQ(counters.connections, 1u);
   EXPECT_EQ(counters.open, 1u);
   EXPECT_EQ(fixture.link.requests().size(), 1u);

@@ -186,7 +186,7 @@ TEST(RedisProcess, PromotesReplicaAndDemotesOldMaster) {
   const os::FaultEvidence promoted = replica->promote();
   EXPECT_EQ(promoted.observation.substr(0, 19), "ROLE reports master");
   EXPECT_TRUE(replica->call({"DEL", "lock"}).is_integer(1));
-  master->follow({"127.0.0.1", replica->port()});
+  master->call({"REPLICAOF", "127.0.0.1", std::to_string(replica->port())});
   replica->wait_for_replicas(1, 10s);
   EXPECT_TRUE(master->call(kReadLock).is_nil())
       << "the old master must adopt the new master's data";

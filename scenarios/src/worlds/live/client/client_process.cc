@@ -89,8 +89,9 @@ std::vector<ClientLine> ClientProcess::lines() {
       if (--unfinished_ == 0) done_at_ = os::host_now();
       holds_locks_ = holds_locks_ || line->event.renewed_locks() > 0;
     }
-    if (line->event.kind == history::Kind::process_crashed)
+    if (line->event.kind == history::Kind::process_crashed) {
       expect_kill();  // Its library has crashed.
+    }
     lines.push_back(*line);
     begin = end + 1;
   }

@@ -48,15 +48,4 @@ void Network::link_all() {
   }
 }
 
-void Network::isolate(std::string_view name, bool isolated) {
-  for (const Route& route : routes_) {
-    if (route.from != name && route.to != name) continue;
-    if (isolated) {
-      route.link->hold(Direction::both);
-    } else {
-      route.link->release(Direction::both);
-    }
-  }
-}
-
 }  // namespace holdfast::live

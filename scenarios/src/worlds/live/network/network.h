@@ -26,8 +26,6 @@ class Network {
   // Returns the existing links between two processes, in both directions and to all ports.
   std::vector<ProxyLink*> links_between(std::string_view one, std::string_view other) const;
   void link_all();  // Links every process to every port of every other process.
-  // Holds all traffic to and from `name`. With `isolated` false, delivers the held traffic.
-  void isolate(std::string_view name, bool isolated);
 
  private:
   struct Node {

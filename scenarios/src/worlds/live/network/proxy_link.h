@@ -28,7 +28,6 @@ using model::Direction;
 struct LinkCounters {
   struct Flow {
     std::uint64_t messages = 0;  // Messages delivered. On a replication link, chunks of bytes.
-    std::uint64_t bytes = 0;     // Bytes delivered.
     std::uint64_t held = 0;      // Total messages that arrived during a hold().
     std::uint64_t queued = 0;    // Messages currently held or delayed.
     std::uint64_t queued_bytes = 0;

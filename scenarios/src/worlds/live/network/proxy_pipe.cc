@@ -212,7 +212,6 @@ void ProxyPipe::deliver(Stream& stream, Message message) {
   }
 
   ++stream.counters->messages;
-  stream.counters->bytes += message.bytes.size();
   if (&stream == &to_server_ && stream.framed && log_ != nullptr) {
     log_->push_back({message.arrived, os::host_now(), message.bytes});
   }

@@ -233,26 +233,15 @@ os::FaultEvidence RedisProcess::restart(Persistence persistence,
   return {begun, os::host_now(), "run id " + info("server", "run_id") + keys};
 }
 
-void RedisProcess::expect_role(const std::string& role, const std::string& after) {
-  const Reply reply = call({"ROLE"});
-  if (reply.elements.empty() || reply.elements.front().text != role) {
-    fail("is not a " + role + " after " + after);
-  }
-}
-
 os::FaultEvidence RedisProcess::promote() {
   const Instant begun = os::host_now();
   call({"REPLICAOF", "NO", "ONE"});
-  expect_role("master", "REPLICAOF NO ONE");
+  const Reply role = call({"ROLE"});
+  if (role.elements.empty() || role.elements.front().text != "master") {
+    fail("is not a master after REPLICAOF NO ONE");
+  }
   return {begun, os::host_now(),
           "ROLE reports master, offset " + std::to_string(replication_offset())};
-}
-
-os::FaultEvidence RedisProcess::follow(const MasterAddress& master) {
-  const Instant begun = os::host_now();
-  call({"REPLICAOF", master.host, std::to_string(master.port)});
-  expect_role("slave", "REPLICAOF");
-  return {begun, os::host_now(), "ROLE reports replica of port " + std::to_string(master.port)};
 }
 
 void RedisProcess::wait_for_replicas(int count, Duration timeout) {

@@ -66,8 +66,6 @@ class RedisProcess final : public ServerProcess {
                             std::optional<MasterAddress> replica_of);
   // Sends REPLICAOF NO ONE and verifies the result with ROLE.
   os::FaultEvidence promote() override;
-  // Sends REPLICAOF and verifies the result with ROLE. Does not wait for synchronization.
-  os::FaultEvidence follow(const MasterAddress& master);
 
   // Uses WAIT until `count` replicas have acknowledged all writes so far. master_link_status is not
   // enough: it is "up" as much as a second before the command stream starts.
@@ -90,7 +88,6 @@ class RedisProcess final : public ServerProcess {
   std::vector<std::string> arguments() const;
   std::string last_log_errors() const;  // Each error is preceded by "; ".
   std::string describe(const std::string& problem) const override;
-  void expect_role(const std::string& role, const std::string& after);
 
   ServerBinary binary_;
   RedisOptions options_;
