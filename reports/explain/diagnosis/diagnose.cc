@@ -170,11 +170,13 @@ Diagnosis diagnose_renewal(const Record& record, const Grant& holder, const Witn
 // Diagnoses a deadline that had passed at the grant, or that is later than the expiry of the keys.
 Diagnosis diagnose_deadline(const Record& record, const Grant& holder, const Witness& witness) {
   const Nanos at = witness.overlap.begin;
-  if (witness.clause != Clause::none) return {Cause::unchecked_validity, kNoEvent, holder.index};
-  if (witness.rule == Rule::late_grant) return diagnose_holder(record, holder, at);
-  if (auto loss = diagnose_lost_lock(record, holder, at); loss && !loss->is(Cause::none)) {
-    return *loss;
+  const auto loss = diagnose_lost_lock(record, holder, at);
+  if (witness.clause != Clause::none) {
+    // If the key is still there, the lock may just have miscalculated its deadline.
+    return {loss ? Cause::unchecked_validity : Cause::none, kNoEvent, holder.index};
   }
+  if (witness.rule == Rule::late_grant) return diagnose_holder(record, holder, at);
+  if (loss && !loss->is(Cause::none)) return *loss;
 
   // Ask what would have taken the lock from the holder if it had stayed.
   const KeySpan* first_to_expire = nullptr;

@@ -49,6 +49,10 @@ class Clauses(unittest.TestCase):
         late = {"partition": ["A", "n1"], "direction": "to_client", "at": "0s", "for": "3s"}
         self.check("accepts-late-reply", "unchecked-validity", "was granted job", [late], A=turn())
 
+    def test_expired_deadline_of_a_fresh_key_is_no_late_reply(self):  # redlock 5.0.0-beta.2
+        self.check("counts-from-first-try", "granted-after-expiry", "was granted job",
+                   A=works("1.5s", EXTEND, {"work": "1.5s"}), B=turn("100ms"))
+
     def test_loss_not_reported(self):
         self.check("ignores-refusal", "loss-not-reported", "loss-notification", [LONG_PAUSE], watchdog=True,
                    A=works("4s"), B=turn("1s"))

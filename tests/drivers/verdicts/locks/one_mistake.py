@@ -24,6 +24,8 @@ class Lock:
         self.deadline = time.monotonic() + self.request.ttl
         number = self.client.eval(TAKE, 2, self.request.key, "counter", self.token, self.ttl_ms)
         in_time = time.monotonic() < self.deadline or self.mistake == "accepts-late-reply"
+        if self.mistake == "counts-from-first-try":
+            self.deadline = vars(self).setdefault("first_deadline", self.deadline)
         return number if in_time else None
 
     def extend(self, ttl):
