@@ -230,13 +230,12 @@ void CheckContext::skip() {
 bool CheckContext::is_disturbed(const Grant& of, Interval time) const {
   const contract::Run& calls = workspace.calls;
   const contract::Turn* const turn = find_turn(calls, of);
-  return turn == nullptr || std::ranges::any_of(calls.faults, [&](const contract::Fault& fault) {
-           // Without Sentinel or Cluster, a replica that lags keeps no client from its master.
-           const bool is_far =
-               fault.is(contract::Fault::Type::replication) && history.setup.low_latency;
-           return hinders(fault, *turn) && !is_far &&
-                  fault.touches({time.begin - calls.reconnect, time.end});
-         });
+  if (turn == nullptr) return true;
+  return std::ranges::any_of(calls.faults, [&](const contract::Fault& fault) {
+    // low_latency rules out Sentinel and Cluster. A replica that lags then hinders no client.
+    if (fault.is(contract::Fault::Type::replication) && history.setup.low_latency) return false;
+    return hinders(fault, *turn) && fault.touches({time.begin - calls.reconnect, time.end});
+  });
 }
 
 bool CheckContext::is_in_use(ActorId client, LockIndex index, Nanos at, Nanos grace) {

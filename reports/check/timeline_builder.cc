@@ -398,6 +398,7 @@ void TimelineBuilder::on_key(const Event& event, Moment now) {
   last_entry_[lock] = std::max(last_entry_[lock], place.entry);
   KeyState& state = state_of(place);
 
+  // Record a client's write to an existing key.
   if (event.is_command() && state.span != 0 && actors_[event.actor].client) {
     const auto next = static_cast<KeySpanIndex>(key_spans.size());  // Opened below.
     key_writes.push_back({now.event, state.span, event.is(Kind::key_deleted) ? 0 : next});
@@ -412,7 +413,7 @@ void TimelineBuilder::on_key(const Event& event, Moment now) {
   } else if (lost_in_crash && down_[event.node] != 0) {
     state.lost_at_restart = true;  // The span lasts until the node has restarted.
   } else {
-    close(place, now);
+    close(place, now);  // It was deleted, has expired or was dropped.
   }
 
   update_stored_key(event, now, state);

@@ -78,6 +78,8 @@ Outcome create_timer(System& system, Thread& thread) {
   return result;
 }
 
+// Handles timerfd_settime(), and discards unread expirations. Unlike Linux, it always reports the
+// old setting as disarmed.
 Outcome set_timer(System& system, Thread& thread) {
   const auto found = system.timers.find({thread.process.id, thread.int_argument(0)});
   if (found == system.timers.end()) reject("a duplicated timerfd");

@@ -14,7 +14,7 @@ struct Breach {
   Clause clause = Clause::none;
   const Turn* turn = nullptr;    // The harmed caller. It is null for a crash before any call.
   Interval time;                 // When the harm occurred. It may be an instant.
-  Excuse excuse = Excuse::none;  // Never a design limit, which breaks no clause.
+  Excuse excuse = Excuse::none;  // judge() drops the breach if this is a design limit.
   const Turn* rival = nullptr;   // The later holder, if the clause is about two.
   const Call* call = nullptr;    // The call of `turn` that failed or was late, if one was.
 };

@@ -236,7 +236,8 @@ void check_durations(const Run& run, const Turn& turn, std::vector<Breach>& foun
   for (const Call& check : turn.checks) check_bound(run, turn, check, found);
   check_bound(run, turn, turn.release, found);
 
-  // If a driver does not say how it waits, a short call counts as a single try.
+  // If a driver does not say how it waits, a short call counts as a single try. A try that took
+  // half of the TTL would leave too little of it, so a longer call has been waiting.
   const Interval call{turn.acquire.begin, turn.acquire.end};
   const Nanos took = call.end - call.begin;
   const bool tries_once =

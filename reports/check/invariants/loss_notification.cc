@@ -165,7 +165,8 @@ bool check_gap(CheckContext& context, const Unbacked& gap) {
 
   const bool recreated = is_silently_recreated(context, gap);
   const Nanos due = recreated ? gap.until.at : report_due(context, gap);
-  if (!recreated && (!must_report || unaware_until <= due)) return must_report;
+  const bool is_late = must_report && unaware_until > due;
+  if (!recreated && !is_late) return must_report;
 
   Witness& witness = context.add_violation(gap.grant, 0);
   witness.first = {grant.returned.at, gap.since.at};

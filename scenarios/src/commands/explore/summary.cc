@@ -385,9 +385,7 @@ std::string render_coverage(const SearchResult& result) {
   text += row("faults there", fmt::format("{}", fmt::join(tried.faults, ", ")));
   text += row("other trials", fmt::format("{}", fmt::join(tried.others, ", ")));
 
-  std::vector<std::string> kinds;
-  kinds.reserve(result.faults.size());
-  for (const auto& [kind, count] : result.faults) kinds.push_back(kind);
+  const auto kinds = std::views::keys(result.faults);
   const std::uint64_t planned = result.planned.size() - result.count(PlannedRun::State::not_run);
   text +=
       row("random runs", result.runs > planned ? report::grouped(result.runs - planned) : "none");
