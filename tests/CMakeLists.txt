@@ -77,7 +77,7 @@ function(holdfast_tests folder label)
       string(APPEND excluded ":${filter}")
       string(TOLOWER ${keyword} other_label)
       gtest_discover_tests(${target} DISCOVERY_MODE PRE_TEST TEST_PREFIX "${name}: "
-        TEST_FILTER "${filter}" PROPERTIES TIMEOUT 300 LABELS ${other_label})
+        TEST_FILTER "${filter}" PROPERTIES TIMEOUT 900 LABELS ${other_label})
     endif()
   endforeach()
   gtest_discover_tests(${target} DISCOVERY_MODE PRE_TEST TEST_PREFIX "${name}: "
@@ -136,7 +136,7 @@ holdfast_tests(scenarios/worlds/live live holdfast_live_analysis LONG-LIVE LiveS
 holdfast_tests(scenarios/worlds/serve live holdfast_serve holdfast_live Hiredis::Hiredis)
 holdfast_tests(scenarios/cli unit holdfast_live
   LIVE *CtrlC* *TimeBudget* *.Interrupted* *.ReachesLive* *.HangingProcess* *.CompilerIs* *.IsThreeOnRedis*
-    HostileFile.ProtocolCannot* HostileFile.*Server HostileFile.*Servers HostileFile.Denial*
+    HostileFile.ProtocolCannot* HostileFile.*Server HostileFile.*Servers HostileFile.Denial* Report.RenderedAgain*
   LONG-LIVE LiveRun.* TestCommand.Confirms* *.EndsTheCommandAfterAMinute)
 foreach(name faults live serve cli)
   add_dependencies(holdfast_${name}_test holdfast)

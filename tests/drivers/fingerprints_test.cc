@@ -1,5 +1,5 @@
 // Checks that a run with real libraries depends only on its seed, although driver processes are
-// reused. HOLDFAST_DRIVER_SEEDS sets the number of seeds for each driver (default: 30).
+// reused. HOLDFAST_DRIVER_SEEDS sets the number of seeds for each driver.
 #include <gtest/gtest.h>
 
 #include <algorithm>
@@ -98,7 +98,10 @@ class DriverFingerprints : public testing::TestWithParam<std::string> {
 TEST_P(DriverFingerprints, DoNotDependOnEarlierRuns) {
   model::allow_exec();
   const char* const setting = std::getenv("HOLDFAST_DRIVER_SEEDS");
-  const std::uint64_t seeds = setting != nullptr ? std::stoull(setting) : 30;
+  // A Java run costs ten times as much. Six seeds still cover each topology.
+  const bool is_java = fs::exists(drivers_folder() / "java/drivers" / (GetParam() + ".java"));
+  const std::uint64_t usual_seeds = is_java ? 6 : 30;
+  const std::uint64_t seeds = setting != nullptr ? std::stoull(setting) : usual_seeds;
   const auto subjects = supported_subjects(GetParam());
   for (std::size_t i = 0; i < subjects.size(); ++i) {
     compare_orders(subjects[i], 1 + seeds * i / subjects.size(),

@@ -23,7 +23,7 @@ std::string group_with(const nlohmann::json& options,
         "clients": {
           "A": [ { "repeat": 2, "steps": [ { "acquire": "k", "wait": "9s" }, { "work": "1s" },
                                            { "release": "k" } ] } ],
-          "B": [ { "sleep": "100ms" }, { "acquire": "k", "wait": "9s" }, { "work": "1500ms" },
+          "B": [ { "sleep": "600ms" }, { "acquire": "k", "wait": "9s" }, { "work": "1500ms" },
                  { "release": "k" } ] } })",
       HOLDFAST_SOURCE_DIR "/tests/drivers/explore/own.json", {{"/lock/options", options.dump()}}));
   const auto scenario = subject.scenario_of({subject.workload.value(), faults}).value();
@@ -42,6 +42,7 @@ TEST(OwnLock, ReusedTokenIsBlamedOnlyWhenAnotherClientsKeyIsDeleted) {
 }
 
 TEST(OwnLock, VerdictAfterAFlushDoesNotNeedTheToken) {
+  // It precedes B's acquire, and so cannot excuse the loss of B's key.
   const model::FaultSpec flush{.effect = model::Flush{}, .target = "n1", .when = {.at = Ms(500)}};
   for (const bool hide : {false, true}) {
     EXPECT_EQ(group_with({{"value", "worker-{}"}, {"hide_token", hide}}, {flush}),
@@ -54,7 +55,8 @@ TEST(OwnLock, VerdictAfterAFlushDoesNotNeedTheToken) {
 TEST(OwnLock, ReconnectBackoffAfterAResetIsNotABug) {
   model::allow_exec();
   const auto subject = std::get<Subject>(parse_subject(
-      R"({ "servers": { "n1": {} }, "clients": { "A": [ { "acquire": "k", "wait": "0s" } ] },
+      R"({ "servers": { "n1": {} },
+        "clients": { "A": [ { "acquire": "k", "wait": "0s" }, { "release": "k" } ] },
         "lock": { "driver": "reused_token.py", "ttl": "200ms", "retry": "100ms",
                   "options": { "value": "{}" } } })",
       HOLDFAST_SOURCE_DIR "/tests/drivers/explore/own.json"));

@@ -32,7 +32,8 @@ void expect_rediscovery(const std::string& name, const std::string& group,
 }
 
 TEST(Rediscovery, RedlockMutexWaitsForOneNodeUntilItsKeysExpire) {
-  expect_rediscovery("redis-semaphore-redlock", "bug-granted-after-expiry");
+  // It states no deadline, so the contract cannot tell this from a pause of its caller.
+  expect_rediscovery("redis-semaphore-redlock", "weakness-unchecked-validity");
 }
 
 TEST(Rediscovery, Redlock5ReturnsAnExpiredLock) {

@@ -1,7 +1,7 @@
 """Usage: runtime_test.py HOLDFAST RUNTIME PROBE_DRIVER DENY_CALL [unittest options]
 
 Tests the simulation runtime with the experiments of probe_driver.cc. Most tests play Holdfast's
-side of the simulation protocol. The last class runs the whole program.
+side of the simulation protocol. The last classes run the whole program.
 """
 
 import base64
@@ -307,7 +307,7 @@ class Platform(unittest.TestCase):
         self.assertEqual(supervisor.token("old-thread"), "5")
 
 
-class Program(unittest.TestCase):
+class ProgramCase(unittest.TestCase):
     def setUp(self):
         self.folder = Path(self.enterContext(tempfile.TemporaryDirectory())).resolve()
 
@@ -348,6 +348,8 @@ class Program(unittest.TestCase):
             time.sleep(0.01 + waited / 10)  # Fast polling would take up an emulated processor.
         self.assertTrue(condition(), self.processes())
 
+
+class Program(ProgramCase):
     def test_clients_and_restarts_come_from_different_boots(self):
         faults = [{"crash": "A", "at": "200ms", "restart_after": "100ms"}]
         result = self.run_program(self.command("boot-token", faults=faults))
@@ -395,6 +397,8 @@ class Program(unittest.TestCase):
         reports = "".join(path.read_text() for path in self.folder.rglob("*.json"))
         self.assertEqual(len(set(re.findall(r"seeded 0\.\d+", reports))), 1)
 
+
+class RealTime(ProgramCase):
     def test_driver_that_uses_localhost_does_not_run_live(self):
         (self.folder / "local.py").write_text(
             PYTHON_DRIVER + "def Lease(*_): socket.create_connection(('localhost', 6379))")

@@ -167,7 +167,11 @@ TEST(LiveRun, RetriesUnmetRequiresUnlessViolationIsUnexpected) {
     const Sandbox sandbox;
     const std::string more = R"("requires": [ "A acquired" ], "expect": {)" + expected + "}";
     sandbox.write("short.json", short_live("short", "", more));
-    run_program(sandbox, {"run", "short.json", "--world", "live", "--json", "all.json"},
+    // A rival would excuse the failure, and so would a call that is long enough to time out.
+    const std::string alone =
+        R"(clients={"A": [{"acquire": "k", "wait": "0s"}, {"release": "k"}]})";
+    run_program(sandbox,
+                {"run", "short.json", "--world", "live", "--set", alone, "--json", "all.json"},
                 path_with_server(sandbox, "more='--maxmemory 1'"));
     const Json all = Json::parse(contents(sandbox.work() / "all.json"));
     return all.at("scenarios").at(0).at("retry_reason").get<std::string>();

@@ -33,7 +33,7 @@ exits_with 0 holdfast compare set-nx-px --fault holder-pause --seeds 2
 
 echo "== a driver without its packages names the installed script"
 exits_with 0 holdfast new mine --driver python
-XDG_DATA_HOME=$work exits_with 3 holdfast run mine.json --allow-exec
+XDG_DATA_HOME=$work exits_with 3 holdfast run mine.json --set lock.driver=pottery
 grep -qF "$data/drivers/install.sh python" log
 [ -x "$data/drivers/install.sh" ]
 
