@@ -220,7 +220,8 @@ holdfast_command_test("libraries: the documented matrix is current" drivers
   bash scenarios/comparisons/update_docs.sh $<TARGET_FILE:holdfast> --check)
 set_tests_properties("libraries: the documented matrix is current"
   "libraries: every sim scenario meets its expectations"
-  "libraries: every live scenario meets its expectations" PROPERTIES TIMEOUT 1800)
+  "regressions: every sim scenario with a driver meets its expectations"
+  "libraries: every live scenario meets its expectations" PROPERTIES TIMEOUT 3600)
 set_tests_properties("libraries: every live scenario meets its expectations" PROPERTIES RUN_SERIAL ON)
 
 # The lock core under random faults.

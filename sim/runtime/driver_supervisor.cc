@@ -125,7 +125,11 @@ class DriverSupervisor final : public Supervisor {
     ClockPage clocks = machine_->clocks();
     for (const Nanos limit = clocks.monotonic + kHandshakeLimit;;) {
       const std::vector<Traffic> traffic = run(clocks);
-      if (auto reply = take_line(from_channel_)) return *reply;
+      while (const auto line = take_line(from_channel_)) {
+        // The driver's command may be a launch script, which first announces its compiler.
+        const Json message = Json::parse(*line, nullptr, /*allow_exceptions=*/false);
+        if (!has_type(message, "compiling") && !has_type(message, "compiled")) return *line;
+      }
       if (machine_->waits_for_network()) return "";
       if (const auto status = machine_->exit_status()) {
         throw std::runtime_error("the process ended with " + exit_text(*status) +

@@ -280,6 +280,10 @@ class Platform(unittest.TestCase):
         tokens = [Supervisor(self, "snapshot", command=command).token("race") for _ in range(2)]
         self.assertEqual(tokens, [Supervisor(self, "snapshot").token("race")] * 2)
 
+    def test_launch_script_may_announce_its_compiler(self):
+        script = """printf '{"type":"%s"}\\n' compiling compiled >&3; exec "$0" """
+        self.assertEqual(Supervisor(self, command=(RUNTIME, "sh", "-c", script, PROBE)).token("count"), "1")
+
     def test_native_asynchronous_io_is_refused(self):
         self.assertEqual(Supervisor(self).token("asynchronous-io"), "ENOSYS")
 
