@@ -15,7 +15,7 @@ if [ -z "$python" ]; then
   export PYTHONPATH="${PYTHONPATH:+$PYTHONPATH:}$state/python/packages"
 fi
 if ! command -v "$python" >/dev/null; then
-  echo "$python was not found; activate a virtual environment, or set HOLDFAST_PYTHON" >&2
+  echo "$python was not found; activate a virtual environment, set HOLDFAST_PYTHON, or run $drivers/install.sh python" >&2
   exit 127
 fi
 # The order of a set of strings must be the same in every process. Output must not wait in a buffer.
