@@ -58,11 +58,11 @@ start_cluster() {
   await node_is_idle
 }
 
-# Removes the wall-clock times from the reports of `run`. Nothing else may differ.
+# Removes the wall-clock times from the reports of `run` and `test`. Nothing else may differ.
 remove_times() {  # folder
-  sed -Ei 's/"seconds": [0-9.e-]+//' "$1/report.json"
-  sed -Ei 's/ time="[0-9.]+"//' "$1/junit.xml"
-  sed -Ei 's/[0-9.]+ s( \|$|<\/li>)//' "$1/report.md" "$1/index.html"
+  find "$1" \( -name report.json -o -name findings.json \) -exec sed -Ei 's/"seconds\w*": [0-9.e-]+//' {} +
+  find "$1" -name junit.xml -exec sed -Ei 's/ time="[0-9.]+"//' {} +
+  find "$1" \( -name report.md -o -name index.html \) -exec sed -Ei 's/[0-9.]+ s( \|$|<\/li>)//' {} +
 }
 
 compare() {  # holdfast arguments...
@@ -85,7 +85,7 @@ compare() {  # holdfast arguments...
   scontrol show job "$(grep -oP '^job \K\d+(?=: merge)' submit.log)" >job.log
   grep -q "ExitCode=$code:0" job.log
 
-  if [ "$1" = run ]; then
+  if [ "$1" != sweep ]; then
     remove_times out
     remove_times unsharded
   fi
