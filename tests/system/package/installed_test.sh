@@ -50,7 +50,7 @@ completions() {
 [ "$(completions test --str)" = --strict ]
 [ "$(completions run --world l)" = live ]
 [ "$(completions run --explain failover-loses-l)" = failover-loses-lock ]
-[ "$(completions run lock.)" = lock.json ]
+[ "$(completions run lock.j)" = lock.json ]
 [ "$(completions run --out gc-)" = "" ]
 for command in $(completions ""); do
   [[ $command != -* ]] || continue
