@@ -28,7 +28,7 @@ po::options_description serve_options_description() {
       "path of the Unix socket for `holdfast fault` (default: in the user's runtime directory)");
   add("scale", po::value<double>()->default_value(1.0),
       "multiply the scenario's durations by this factor (0.1 injects faults ten times sooner)");
-  add("seed", po::value<int>()->default_value(1), "random seed");
+  add("seed", po::value<Count>()->default_value({1}, "1"), "random seed");
   add("out", po::value<std::string>()->default_value(""),
       "folder for traffic.jsonl, a log of all commands and replies");
   return options;
@@ -109,7 +109,7 @@ int serve_file(const std::string& file, const po::variables_map& values) {
   }
 
   options.frontend.port = static_cast<std::uint16_t>(port);
-  options.frontend.seed = static_cast<std::uint64_t>(values["seed"].as<int>());
+  options.frontend.seed = *read_count(values, "seed");
   options.out = values["out"].as<std::string>();
   return serve(scenario, options);
 }

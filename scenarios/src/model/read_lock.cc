@@ -117,7 +117,7 @@ void read_nodes(Fields& fields, Scenario& scenario) {
   for (std::size_t i = 0; i < names.size(); ++i) {
     const Origin& origin = value->items[i].origin;
     const ServerSpec* server = find_server(scenario, names[i]);
-    if (server == nullptr) {
+    if (server == nullptr || server == &scenario.guarded_server) {
       check_known(names[i], server_names(scenario), "server", origin, fields.errors());
     } else if (!server->replica_of.empty()) {
       fields.errors().add(origin, "\"{}\" is a replica; \"nodes\" must list masters", names[i]);

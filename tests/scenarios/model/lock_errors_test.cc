@@ -98,6 +98,8 @@ TEST(LockOptions, RequiresOneNodeWithoutQuorum) {
 TEST(LockOptions, NodesMustBeDistinctMasters) {
   EXPECT_EQ(with_lock(R"({ "nodes": ["n1r"] })"),
             at_lock("\"n1r\" is a replica; \"nodes\" must list masters"));
+  EXPECT_THAT(with_lock(R"({ "nodes": ["guarded"] })"),
+              testing::ElementsAre(testing::HasSubstr("no server is named \"guarded\"")));
   EXPECT_EQ(with_lock(R"({ "algorithm": "redlock", "nodes": ["n1", "n2", "n1"] })"),
             at_lock("\"n1\" appears twice in \"nodes\"; remove the duplicate"));
 }

@@ -239,6 +239,7 @@ TEST_F(ServeProgram, RejectsInvalidArguments) {
       {{"serve", "nothing.json"}, "nothing.json"},
       {{"serve", catalogue("gc-pause"), "--port", "70000"}, "--port"},
       {{"serve", catalogue("gc-pause"), "--scale", "2"}, "--scale"},
+      {{"serve", catalogue("gc-pause"), "--seed=-1"}, "--seed"},
       {{"serve", catalogue("gc-pause"), "--speed", "2"}, "--speed"},
       {{"serve", "gc-pause", "--keys", "lock:*"}, "`holdfast new --app`"},
       {{"fault"}, "no fault given"},
