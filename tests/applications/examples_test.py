@@ -55,7 +55,7 @@ class Case(unittest.TestCase):
         return {label["name"] for run in report["violations"] for label in run["labels"]}
 
     def search(self, code, file):
-        """Returns the names of the findings, and the output. Only a complete search exits with 0."""
+        """Returns the findings and the output. Only a complete search exits with 0."""
         out = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
         before = cpu_seconds()
         result = subprocess.run([HOLDFAST, "test", file, "--out", out, "--save-in", out], text=True,
@@ -63,7 +63,7 @@ class Case(unittest.TestCase):
         print(f"{file.parent.name}/{file.name}: {cpu_seconds() - before:.0f} CPU s", flush=True)
         self.assertEqual(result.returncode, code, result.stdout + result.stderr)
         (search,) = json.loads((out / "test/findings.json").read_text())["searches"]
-        return [(one["label"], one["cause"]) for one in search["findings"]], result.stdout
+        return {(one["label"], one["cause"]): one for one in search["findings"]}, result.stdout
 
     def bugs(self, file, budget):
         out = self.holdfast("test", file, f"--budget={budget}")
@@ -83,12 +83,18 @@ class Examples(Case):
         if (folder / "requirements.txt").exists():
             self.variables = with_packages(*(folder / "requirements.txt").read_text().split())
 
-    def check(self, folder, pattern, line):
+    def check(self, folder, pattern, line, completely=True):
+        """Expects the bug in broken.json, and none in fixed.json. Unless `completely`, the second search
+        has twice the runs that found the bug, and at least ten."""
         self.install(folder)
         findings, output = self.search(1, folder / "broken.json")
         self.assertIn(("bug", pattern), findings, output)
         self.assertRegex(output, rf"\n +line +\S*{line}\b")
 
+        if not completely:
+            runs = max(10, 2 * findings["bug", pattern]["first_run"])
+            self.assertEqual(self.bugs(folder / "fixed.json", f"{runs}runs"), [])
+            return
         findings, output = self.search(0, folder / "fixed.json")
         self.assertNotIn(("weakness", pattern), findings, output)
 
@@ -110,14 +116,15 @@ class Examples(Case):
     def test_redbeat(self):
         self.check(EXAMPLES / "redbeat", "no-lock", r"redbeat/schedulers.py:\d+")
 
+    # The complete searches of these three would repeat the trials of the two web examples above.
     def test_django(self):
-        self.check(PROGRAMS / "django-wallet", "read-before-lock", "views.py:18")
+        self.check(PROGRAMS / "django-wallet", "read-before-lock", "views.py:18", completely=False)
 
     def test_express(self):
-        self.check(PROGRAMS / "express-seats", "commit-after-unlock", "server.js:17")
+        self.check(PROGRAMS / "express-seats", "commit-after-unlock", "server.js:17", completely=False)
 
     def test_fastapi(self):
-        self.check(PROGRAMS / "fastapi-payout", "call-outlasts-ttl", "main.py:30")
+        self.check(PROGRAMS / "fastapi-payout", "call-outlasts-ttl", "main.py:30", completely=False)
 
     def test_go(self):
         self.check(PROGRAMS / "go-report", "early-unlock", "main.go:20")
