@@ -125,8 +125,6 @@ holdfast_tests(scenarios/worlds/simulated unit holdfast_simulated fmt::fmt)
 holdfast_tests(scenarios/analysis unit holdfast_analysis fmt::fmt)
 holdfast_command_test("analysis: every cause has an example" unit
   ${python} tests/scenarios/analysis/causes_test.py $<TARGET_FILE:holdfast>)
-holdfast_command_test("analysis: every cause that needs a driver has an example" drivers
-  ${python} tests/scenarios/analysis/causes_test.py $<TARGET_FILE:holdfast> --drivers)
 holdfast_tests(scenarios/commands/compare unit holdfast_compare)
 holdfast_tests(scenarios/commands/sweep unit holdfast_sweep LONG *BoostedAccuracy*)
 holdfast_tests(scenarios/commands/explore unit holdfast_explore LONG PlannedTrials.AreValid*)

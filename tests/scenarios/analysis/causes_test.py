@@ -1,11 +1,11 @@
-"""Usage: causes_test.py HOLDFAST [--drivers]
+"""Usage: causes_test.py HOLDFAST
 
 Checks that each cause of reports/explain/diagnosis/causes.cc has an example, and that `holdfast run`
-gives the example that cause, also after a negligible drift, pause or eviction has been added. With
---drivers, runs the examples that need a driver instead.
+gives the example that cause, also after a negligible drift, pause or eviction has been added.
 """
 
 import json
+import os
 import pathlib
 import re
 import subprocess
@@ -13,6 +13,7 @@ import sys
 import tempfile
 
 ROOT = pathlib.Path(__file__).resolve().parents[3]
+os.environ["HOLDFAST_PYTHON"] = "/usr/bin/python3"  # Debian's redis module, whatever else is installed.
 SET = ["SET", "$key", "$token", "NX", "PX", "$lease_ms"]
 IF_OWNER = "if redis.call('GET', KEYS[1]) == ARGV[1] then return redis.call(%s) end return 0"
 RENEW = {"script": IF_OWNER % "'PEXPIRE', KEYS[1], ARGV[2]", "args": ["$token", "$lease_ms"], "expect": 1}
@@ -45,15 +46,15 @@ def scenario(protocol=None, work="4s", faults=(), lock=None, ttl="2s", **keys):
     }
 
 
-def driver(file, **keys):
-    return scenario(lock={"driver": str(ROOT / "tests/drivers" / file)}, **keys)
+def driver(file, watchdog=False, **options):
+    return {"driver": str(ROOT / "tests/drivers" / file), "watchdog": watchdog, "options": options}
 
 
-def flawed(options, watchdog=False, **keys):
-    path = str(ROOT / "tests/drivers/verdicts/flawed_lock.py")
-    return scenario(lock={"driver": path, "options": options, "watchdog": watchdog}, **keys)
+def mistaken(mistake, watchdog=False):
+    return driver("verdicts/locks/one_mistake.py", watchdog, mistake=mistake)
 
 
+GIVES_UP = {"acquire": "job", "wait": "0s", "on_failure": "skip"}
 LATE_REPLY = {"partition": ["A", "n1"], "direction": "to_client", "at": "0s", "for": "3s"}
 # These faults have no bearing on the bugs beside which they appear, and must not excuse them.
 OTHER_CLOCK = {"clock": "Z", "rate_ppm": 1, "at": "0s", "for": "1ms"}
@@ -113,6 +114,56 @@ EXAMPLES = {
         {"claim": "deadline"}, "1s", [{"clock": "A", "freeze": True, "at": "100ms", "for": "3s"}]
     ),
     "split-vote": "split-vote-livelock --set lock.retry=400ms",
+    # No protocol can make the following mistakes.
+    "zombie-renewal": scenario(
+        lock=driver("locks/bug-py-orphan-renewed.py", watchdog=True),
+        clients={"A": [GIVES_UP, {"release": "job"}, {"sleep": "20s"}], "B": section("1s", "1s")},
+        faults=[{**LATE_REPLY, "for": "400ms"}],
+    ),
+    "loss-not-reported": scenario(
+        lock=mistaken("ignores-refusal", watchdog=True),
+        faults=[{"pause": "A", "at": "100ms", "for": "3s"}],
+    ),
+    "unordered-tokens": scenario(lock=mistaken("constant-number"), work="1s"),
+    "unchecked-write": scenario(
+        lock=driver("regressions/unconditional-store.py"),
+        guarded={"n": {"checked_by": ["lost-update"]}},
+        clients={"w": {"count": 2, "steps": [{"read": "n"}, {"work": "1s"}, {"write": "n", "add": 1}]}},
+    ),
+    "gives-up-early": "gives-up-early",
+    "unbounded-call": scenario(
+        lock=mistaken("endless-wait", watchdog=True),
+        clients={"A": section("5s"), "B": section("1s", "1s", "1s")},
+    ),
+    "library-crash": scenario(
+        lock=mistaken("exits-on-error", watchdog=True),
+        faults=[{"error": "n1", "text": "OOM", "client": "A", "at": "500ms", "for": "300ms"}],
+    ),
+    "throws-on-loss": scenario(
+        lock=mistaken("exits-on-loss", watchdog=True), faults=[{"flush": "n1", "at": "100ms"}]
+    ),
+    "slow-handover": scenario(
+        lock=mistaken("sleeps-for-one-ttl"), work="550ms", expect={"handover": "violated"}
+    ),
+    "no-timeout": scenario(
+        lock=mistaken(""),
+        clients={"A": section("1s", "500ms", "1s")},
+        faults=[{"pause": "n1", "at": "100ms", "for": "20s"}],
+    ),
+    "slow-recovery": scenario(
+        lock=driver("verdicts/flawed_lock.py", cool_down=30.0),
+        clients={"A": section("1ms") + section("1ms", "1s", "60s")},
+        faults=[{"error": "n1", "text": "OOM", "at": "500ms", "for": "2s"}],
+    ),
+    "busy-loop": scenario(
+        lock=driver("verdicts/flawed_lock.py", watchdog=True, mistake="renewal-spins"), work="1s"
+    ),
+    "abandoned-key": scenario(
+        lock=driver("verdicts/locks/receipt_key.py"),
+        clients={"A": [GIVES_UP, {"release": "job"}, {"sleep": "5s"}], "B": section("1s", "1s")},
+        faults=[{"cancel": "A", "on": {"client": "A", "point": "command_sent"}}],
+        expect={"leak": "violated"},
+    ),
 }
 # Further examples, which once got another cause.
 REGRESSIONS = [
@@ -167,42 +218,6 @@ ONLY_CAUSE = [
         ),
     ),
 ]
-DRIVER_EXAMPLES = {
-    "zombie-renewal": "cancelled-watchdog",
-    "loss-not-reported": "redlock5-partitioned-holder",
-    "unordered-tokens": driver(
-        "regressions/clock-as-fencing-token.js", clients={"A": section("1ms"), "B": section("1ms", "100ms")}
-    ),
-    "unchecked-write": driver(
-        "regressions/unconditional-store.py",
-        guarded={"n": {"checked_by": ["lost-update"]}},
-        clients={"w": {"count": 2, "steps": [{"read": "n"}, {"work": "1s"}, {"write": "n", "add": 1}]}},
-    ),
-    "gives-up-early": "gives-up-early",
-    "unbounded-call": driver(
-        "regressions/clock-as-fencing-token.js",
-        clients={"A": section("1s"), "B": section("1s", "500ms", "0s")},
-    ),
-    "library-crash": "redis-semaphore-no-replicas",
-    "slow-handover": driver(
-        "locks/bug-js-missed-wakeup.js",
-        work="550ms",
-        expect={"handover": "violated"},
-        faults=[{"pause": "B", "on": {"client": "B", "point": "command_sent"}, "for": "90ms"}],
-    ),
-    "no-timeout": "redlock4-dead-node",
-    "slow-recovery": flawed(
-        {"cool_down": 30.0},
-        clients={"A": section("1ms") + section("1ms", "1s", "60s")},
-        faults=[{"error": "n1", "text": "OOM", "at": "500ms", "for": "2s"}],
-    ),
-    "busy-loop": flawed({"mistake": "renewal-spins"}, watchdog=True),
-    "throws-on-loss": scenario(
-        lock={"driver": str(ROOT / "tests/drivers/regressions/throws-on-loss.js"), "watchdog": True},
-        faults=[{"flush": "n1", "at": "100ms"}],
-    ),
-    "abandoned-key": "redis-py-interrupted-acquire",
-}
 # A finding has these names only if no command shows a cause. The two contract tests check the clauses.
 CLAUSES = {
     "unconfirmed",
@@ -258,7 +273,6 @@ def locate(example, folder):
     name, *options = example.split()
     places = [
         "scenarios/catalogue",
-        "scenarios/comparisons/libraries",
         "tests/scenarios/regressions",
         "tests/drivers/regressions",
     ]
@@ -298,15 +312,13 @@ def main():
     )
     problems = [
         f"{name} needs both a row and an example"
-        for name in set(table) ^ {*EXAMPLES, *DRIVER_EXAMPLES, *CLAUSES, *APPLICATION_CAUSES}
+        for name in set(table) ^ {*EXAMPLES, *CLAUSES, *APPLICATION_CAUSES}
     ]
 
-    for name, example in (
-        DRIVER_EXAMPLES.items() if "--drivers" in sys.argv else [*EXAMPLES.items(), *REGRESSIONS]
-    ):
+    for name, example in [*EXAMPLES.items(), *REGRESSIONS]:
         with tempfile.TemporaryDirectory() as folder:
             problems += check(name, example, pathlib.Path(folder))
-    for names, example in [] if "--drivers" in sys.argv else ONLY_CAUSE:
+    for names, example in ONLY_CAUSE:
         with tempfile.TemporaryDirectory() as folder:
             file, _, options = locate(example, pathlib.Path(folder))
             if (found := causes_of(file, options, pathlib.Path(folder))) != names:

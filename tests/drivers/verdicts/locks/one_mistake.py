@@ -1,6 +1,7 @@
 """A correct lock that reports all that a lock can. The option "mistake" makes it break one clause."""
 
 import contextlib
+import os
 import threading
 import time
 import uuid
@@ -44,9 +45,12 @@ class Lock:
         while self.mistake != "never-renews" and not self.released.wait(self.request.ttl / 3):
             try:
                 if not self.extend(self.request.ttl):
+                    if self.mistake == "exits-on-loss":
+                        os._exit(1)
                     return self.request.on_lost()
             except redis.RedisError:
-                pass
+                if self.mistake == "exits-on-error":
+                    os._exit(1)
 
     def release(self):
         self.released.set()
@@ -81,7 +85,8 @@ def connect(config):
         while not (number := lock.take()):
             if time.monotonic() >= end:
                 return None
-            time.sleep(end - time.monotonic() if mistake == "oversleeps" else config.retry)
+            sleeps = {"oversleeps": end - time.monotonic(), "sleeps-for-one-ttl": request.ttl}
+            time.sleep(sleeps.get(mistake, config.retry))
 
         if config.watchdog:
             threading.Thread(target=lock.watch, daemon=True).start()
