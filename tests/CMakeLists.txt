@@ -200,6 +200,10 @@ holdfast_command_test("applications: Walkthroughs" long
 # It looks for leftover folders, and would see those of other tests.
 set_tests_properties("applications: Walkthroughs" PROPERTIES RUN_SERIAL ON)
 
+# The longest tests of the default run start first, so that no core is idle at its end.
+set_tests_properties("analysis: every cause has an example" "contract: Clauses" "contract: Search"
+  "applications: Patterns" PROPERTIES COST 100)
+
 # Real lock libraries.
 holdfast_tests(drivers drivers holdfast_random_runs)
 holdfast_command_test("libraries: the matrix warns of an option that makes a library crash" drivers bash -c

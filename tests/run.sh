@@ -45,17 +45,14 @@ build() {  # preset, targets...
 
 run_tests() { bash tests/support/run_ctest.sh "build/$1" "${@:2}" "${filter[@]}"; }  # preset, label, ctest options
 
-run_simulated_and_live() {  # the two labels
-  [ "${#filter[@]}" -eq 0 ] || { run_tests release "$1|$2"; return; }
-  local status=0
-  run_tests release "$1" || status=1
-  run_tests release "$2" || status=1
-  return "$status"
-}
-
 stage_fast() {
   build release holdfast_fast_tests
-  run_simulated_and_live unit live
+  [ "${#filter[@]}" -eq 0 ] || { run_tests release 'unit|live'; return; }
+  quietly ctest --test-dir build/release --show-only  # Two ctests must not discover the tests at once.
+
+  # Live tests mostly wait, so the simulated ones run beside them with the lowest priority. Unlike `&`,
+  # a pipeline lets Ctrl-C reach both.
+  { nice -n 19 bash tests/support/run_ctest.sh build/release unit >&3 | run_tests release live; } 3>&1
 }
 
 stage_format() {
@@ -69,8 +66,12 @@ stage_long() {
   command -v node >/dev/null || install_missing nodejs
   command -v npm >/dev/null || install_missing npm
   build release all
-  run_simulated_and_live long long-live
+  [ "${#filter[@]}" -eq 0 ] || { run_tests release 'long|long-live'; return; }
+  local status=0
+  run_tests release long || status=1
+  run_tests release long-live || status=1
   quietly bash scenarios/run.sh
+  return "$status"
 }
 
 stage_sanitizers() {
