@@ -101,8 +101,9 @@ class Examples(Case):
     def test_stock_in_python(self):
         self.check(EXAMPLES / "stock-python", "commit-after-unlock", "shop.py:31")
 
+    # A complete search takes 12 CPU minutes. The Python shop has its trials, and ShedLock has a JVM.
     def test_stock_in_spring(self):
-        self.check(EXAMPLES / "stock-spring", "commit-after-unlock", "Shop.java:47")
+        self.check(EXAMPLES / "stock-spring", "commit-after-unlock", "Shop.java:47", completely=False)
 
     def test_mysql(self):
         self.check(EXAMPLES / "mysql-coupons", "deleted-by-non-owner", "server.js:22")
