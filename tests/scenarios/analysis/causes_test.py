@@ -1,7 +1,7 @@
 """Usage: causes_test.py HOLDFAST
 
 Checks that each cause of reports/explain/diagnosis/causes.cc has an example, and that `holdfast run`
-gives the example that cause, also after a negligible drift, pause or eviction has been added.
+gives the example that cause, also after a negligible drift, pause and eviction have been added.
 """
 
 import json
@@ -247,20 +247,20 @@ APPLICATION_CAUSES = {
 
 
 def negligible_faults(document):
-    """Returns lists of faults, none of which can explain anything."""
+    """Returns faults of which none can explain anything."""
     servers = list(document.get("servers", {"n1": {}}))
     clients = [f"{name}1" if "count" in steps else name for name, steps in document["clients"].items()]
     drifts = [
-        [{"clock": name, "rate_ppm": 1, "at": "0s"} for name in servers],
-        [{"clock": name, "rate_ppm": -1, "at": "0s"} for name in clients],
+        *({"clock": name, "rate_ppm": 1, "at": "0s"} for name in servers),
+        *({"clock": name, "rate_ppm": -1, "at": "0s"} for name in clients),
     ]
     # A drift would replace the example's own.
     if re.search(r'"rate_ppm": -?\d\d', json.dumps(document)):
         drifts = []
     return [
         *drifts,
-        [{"pause": name, "at": "250ms", "for": "1ms"} for name in clients],
-        [{"evict": servers[0], "key": "unrelated", "at": "100ms"}],
+        *({"pause": name, "at": "250ms", "for": "1ms"} for name in clients),
+        {"evict": servers[0], "key": "unrelated", "at": "100ms"},
     ]
 
 
@@ -294,16 +294,16 @@ def causes_of(file, options, folder):
 
 
 def check(name, example, folder):
-    """Yields what is wrong with the labels of the example and its variants."""
+    """Yields what is wrong with the labels of the example, without and with negligible faults."""
     file, document, options = locate(example, folder)
     labels = causes_of(file, options, folder)
     if not any(label.startswith(name) for label in labels):
         yield f"the example of {name} has {labels}"
 
-    for faults in negligible_faults(document):
-        changed = ["--set", "faults=" + json.dumps(document.get("faults", []) + faults)]
-        if (found := causes_of(file, options + changed, folder)) != labels:
-            yield f"with {faults}, the example of {name} has {found} instead of {labels}"
+    faults = negligible_faults(document)
+    changed = ["--set", "faults=" + json.dumps(document.get("faults", []) + faults)]
+    if (found := causes_of(file, options + changed, folder)) != labels:
+        yield f"with {faults}, the example of {name} has {found} instead of {labels}"
 
 
 def main():
