@@ -110,7 +110,8 @@ endif()
 
 # The simulator, the checker and the reports.
 holdfast_tests(sim unit holdfast_sim
-  LONG LuaSandbox.BuffersOutsideLuaAreLimited LuaSandbox.LongStringDelimiterIsLimitedByMemory)
+  LONG LuaSandbox.BuffersOutsideLuaAreLimited LuaSandbox.LongStringDelimiterIsLimitedByMemory
+    *.ResumingWithoutMemory* *.MemoryIsReclaimedAfter* *.ExponentialEncoding* *.CatastrophicBacktracking*)
 add_subdirectory(conformance)
 holdfast_tests(reports unit holdfast_reports)
 holdfast_command_test("browser: the HTML pages work in Chromium" long-live
@@ -122,11 +123,11 @@ holdfast_command_test("model: shipped files match the JSON schemas" unit
   ${python} tests/scenarios/model/schema_validation_test.py)
 holdfast_tests(scenarios/traffic unit holdfast_traffic)
 holdfast_tests(scenarios/worlds/simulated unit holdfast_simulated fmt::fmt)
-holdfast_tests(scenarios/analysis unit holdfast_analysis fmt::fmt)
+holdfast_tests(scenarios/analysis unit holdfast_analysis fmt::fmt LONG *.ReportOfTenThousand*)
 holdfast_command_test("analysis: every cause has an example" unit
   ${python} tests/scenarios/analysis/causes_test.py $<TARGET_FILE:holdfast>)
 holdfast_tests(scenarios/commands/compare unit holdfast_compare)
-holdfast_tests(scenarios/commands/sweep unit holdfast_sweep LONG *BoostedAccuracy*)
+holdfast_tests(scenarios/commands/sweep unit holdfast_sweep LONG *BoostedAccuracy* *.IntervalCoversCorrelated*)
 holdfast_tests(scenarios/commands/explore unit holdfast_explore LONG PlannedTrials.AreValid*)
 holdfast_tests(scenarios/clients/external unit holdfast_explore)
 holdfast_tests(scenarios/faults live holdfast_serve holdfast_live)
@@ -135,6 +136,7 @@ holdfast_tests(scenarios/worlds/serve live holdfast_serve holdfast_live Hiredis:
 holdfast_tests(scenarios/cli unit holdfast_live
   LIVE *CtrlC* *TimeBudget* *.Interrupted* *.ReachesLive* *.HangingProcess* *.CompilerIs* *.IsThreeOnRedis*
     HostileFile.ProtocolCannot* HostileFile.*Server HostileFile.*Servers HostileFile.Denial* Report.RenderedAgain*
+  LONG ExpensiveScript.CountsTowards* SweepCommand.RunBudgetGives*
   LONG-LIVE LiveRun.* TestCommand.Confirms* *.EndsTheCommandAfterAMinute)
 foreach(name faults live serve cli)
   add_dependencies(holdfast_${name}_test holdfast)
