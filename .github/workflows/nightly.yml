@@ -23,7 +23,7 @@ jobs:
         stage: [fast, format, long, sanitizers, servers, drivers, applications, benchmark, alternatives,
           arm64, slurm, fuzz, builds, tidy, ci, package, archive, readme]
     runs-on: ubuntu-latest
-    timeout-minutes: 120
+    timeout-minutes: 180
     container:
       image: buildpack-deps:bookworm-scm
       options: --init --privileged # Some stages create namespaces.
