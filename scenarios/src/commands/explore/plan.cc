@@ -2,12 +2,12 @@
 
 #include <algorithm>
 #include <array>
+#include <ranges>
 
 #include "reports/check/thresholds.h"
 #include "scenarios/src/commands/explore/application_trials.h"
 #include "scenarios/src/commands/explore/site_trials.h"
 #include "scenarios/src/model/parse.h"
-#include "scenarios/src/worlds/common/lock_claims.h"
 #include "scenarios/src/worlds/simulated/sim_run.h"
 
 namespace holdfast::explore {

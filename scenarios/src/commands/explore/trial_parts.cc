@@ -2,7 +2,6 @@
 
 #include <algorithm>
 
-#include "scenarios/src/worlds/common/lock_claims.h"
 #include "scenarios/src/worlds/common/topology.h"
 
 namespace holdfast::explore {

@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "scenarios/src/commands/explore/subject.h"
+#include "scenarios/src/worlds/common/lock_claims.h"
 
 namespace holdfast::explore {
 
