@@ -203,6 +203,7 @@ stage_builds() {
   local objects
   quietly cmake --preset dev -B build/separate -DCMAKE_CXX_LINKER_LAUNCHER=true \
     -DCMAKE_CXX_COMPILER_LAUNCHER="bash;$PWD/tests/lint/syntax_only_launcher.sh"
+  ln -sf /bin/true build/separate/holdfast  # The build runs this program to make its manual page.
   mapfile -t objects < <(ninja -C build/separate -t targets all | grep -v /mutants/ | sed -n 's/: CXX_COMPILER.*//p')
   quietly ninja -C build/separate --quiet -k 0 -j "$(nproc)" "${objects[@]}"
 }

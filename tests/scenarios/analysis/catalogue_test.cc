@@ -11,7 +11,6 @@
 #include "scenarios/src/analysis/batch.h"
 #include "scenarios/src/analysis/expectations.h"
 #include "scenarios/src/analysis/negative_controls.h"
-#include "scenarios/src/model/catalogue_files.h"
 #include "scenarios/src/model/parse.h"
 #include "scenarios/src/worlds/simulated/sim_run.h"
 
@@ -20,8 +19,15 @@ namespace {
 
 using model::Scenario;
 
+// Lists the files without reading them, because each of the hundreds of test processes calls it.
 std::vector<std::string> catalogue() {
-  return model::catalogue_files(HOLDFAST_SOURCE_DIR "/scenarios/catalogue");
+  std::vector<std::string> files;
+  for (const auto& entry :
+       std::filesystem::recursive_directory_iterator(HOLDFAST_SOURCE_DIR "/scenarios/catalogue")) {
+    if (entry.path().extension() == ".json") files.push_back(entry.path());
+  }
+  std::sort(files.begin(), files.end());
+  return files;
 }
 
 Scenario parse(const std::string& file) {
