@@ -38,21 +38,26 @@ target_precompile_headers(holdfast_test_headers PUBLIC
 # Builds everything that the unit and live tests need.
 add_custom_target(holdfast_fast_tests DEPENDS holdfast holdfast_conformance_test)
 
-# holdfast_tests(FOLDER LABEL libraries... [LIVE patterns...] [LONG patterns...] [LONG-LIVE patterns...])
-# Builds FOLDER/*_test.cc into holdfast_NAME_test, where NAME is the last component of FOLDER. Tests
-# that match one of the GoogleTest patterns get that label instead of LABEL.
+# holdfast_tests(FOLDER LABEL libraries... [AND folders...]
+#                [LIVE patterns...] [LONG patterns...] [LONG-LIVE patterns...])
+# Builds *_test.cc of the folders into holdfast_NAME_test, where NAME is the last component of FOLDER.
+# Tests that match one of the GoogleTest patterns get that label instead of LABEL.
+#
+# Every unit instantiates the same templates, which takes about nine seconds. So a program is one
+# unity group, and small folders share a program.
 function(holdfast_tests folder label)
   set(keywords LIVE LONG LONG-LIVE)
-  cmake_parse_arguments(arg "" "" "${keywords}" ${ARGN})
+  cmake_parse_arguments(arg "" "" "AND;${keywords}" ${ARGN})
   cmake_path(GET folder FILENAME name)
   set(target holdfast_${name}_test)
-  file(GLOB sources CONFIGURE_DEPENDS ${folder}/*_test.cc)
+  list(TRANSFORM arg_AND APPEND /*_test.cc)
+  file(GLOB sources CONFIGURE_DEPENDS ${folder}/*_test.cc ${arg_AND})
   add_executable(${target} ${sources})
   target_link_libraries(${target} PRIVATE holdfast_warnings holdfast_test_headers GTest::gtest_main
     ${arg_UNPARSED_ARGUMENTS})
   target_include_directories(${target} PRIVATE ${PROJECT_SOURCE_DIR})
   target_precompile_headers(${target} REUSE_FROM holdfast_test_headers)
-  holdfast_group_sources(${target})
+  set_target_properties(${target} PROPERTIES UNITY_BUILD_BATCH_SIZE 0)
   target_compile_definitions(${target} PRIVATE
     HOLDFAST_SOURCE_DIR="${PROJECT_SOURCE_DIR}" HOLDFAST_BINARY_DIR="${CMAKE_BINARY_DIR}")
   set(timeout 1800)
@@ -121,24 +126,23 @@ holdfast_command_test("browser: the HTML pages work in Chromium" long-live
 holdfast_tests(scenarios/model unit holdfast_model)
 holdfast_command_test("model: shipped files match the JSON schemas" unit
   ${python} tests/scenarios/model/schema_validation_test.py)
-holdfast_tests(scenarios/traffic unit holdfast_traffic)
-holdfast_tests(scenarios/worlds/simulated unit holdfast_simulated fmt::fmt)
-holdfast_tests(scenarios/analysis unit holdfast_analysis fmt::fmt LONG *.ReportOfTenThousand*)
+holdfast_tests(scenarios/worlds/simulated unit holdfast_analysis fmt::fmt
+  AND scenarios/analysis scenarios/traffic
+  LONG *.ReportOfTenThousand*)
 holdfast_command_test("analysis: every cause has an example" unit
   ${python} tests/scenarios/analysis/causes_test.py $<TARGET_FILE:holdfast>)
-holdfast_tests(scenarios/commands/compare unit holdfast_compare)
-holdfast_tests(scenarios/commands/sweep unit holdfast_sweep LONG *BoostedAccuracy* *.IntervalCoversCorrelated*)
-holdfast_tests(scenarios/commands/explore unit holdfast_explore LONG PlannedTrials.AreValid*)
-holdfast_tests(scenarios/clients/external unit holdfast_explore)
-holdfast_tests(scenarios/faults live holdfast_serve holdfast_live)
-holdfast_tests(scenarios/worlds/live live holdfast_live_analysis LONG-LIVE LiveSentinels.* RoleWatcherTest.*)
-holdfast_tests(scenarios/worlds/serve live holdfast_serve holdfast_live Hiredis::Hiredis)
+holdfast_tests(scenarios/commands unit holdfast_compare holdfast_sweep holdfast_explore
+  AND scenarios/commands/* scenarios/clients/external
+  LONG *BoostedAccuracy* *.IntervalCoversCorrelated* PlannedTrials.AreValid*)
+holdfast_tests(scenarios/worlds/live live holdfast_live_analysis holdfast_serve Hiredis::Hiredis
+  AND scenarios/worlds/serve scenarios/faults
+  LONG-LIVE LiveSentinels.* RoleWatcherTest.*)
 holdfast_tests(scenarios/cli unit holdfast_live
   LIVE *CtrlC* *TimeBudget* *.Interrupted* *.ReachesLive* *.HangingProcess* *.CompilerIs* *.IsThreeOnRedis*
     HostileFile.ProtocolCannot* HostileFile.*Server HostileFile.*Servers HostileFile.Denial* Report.RenderedAgain*
   LONG ExpensiveScript.CountsTowards* SweepCommand.RunBudgetGives*
   LONG-LIVE LiveRun.* TestCommand.Confirms* *.EndsTheCommandAfterAMinute)
-foreach(name faults live serve cli)
+foreach(name live cli)
   add_dependencies(holdfast_${name}_test holdfast)
 endforeach()
 holdfast_command_test("catalogue: a sample meets its expectations on real Redis" live
@@ -233,6 +237,7 @@ file(GLOB random_sources CONFIGURE_DEPENDS system/random/*.cc)
 list(FILTER random_sources EXCLUDE REGEX "_(test|main)\\.cc$")
 holdfast_library(holdfast_random_runs ${random_sources})
 target_link_libraries(holdfast_random_runs PUBLIC holdfast_explore)
+target_compile_options(holdfast_random_runs PRIVATE -O0)  # A run spends its time in the simulator.
 holdfast_tests(system/random unit holdfast_random_runs
   LONG *.EveryOmittedGuarantee* *.DocumentedGuaranteesHold)
 add_executable(holdfast_random system/random/random_main.cc)

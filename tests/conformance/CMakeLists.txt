@@ -5,7 +5,7 @@
 file(GLOB_RECURSE harness_sources CONFIGURE_DEPENDS *.cc)
 list(FILTER harness_sources EXCLUDE REGEX "_test\\.cc$|/fuzz_main\\.cc$")
 add_library(holdfast_conformance STATIC ${harness_sources})
-holdfast_group_sources(holdfast_conformance)
+set_target_properties(holdfast_conformance PROPERTIES UNITY_BUILD_BATCH_SIZE 0)
 target_include_directories(holdfast_conformance PUBLIC ${PROJECT_SOURCE_DIR})
 target_link_libraries(holdfast_conformance PRIVATE holdfast_warnings
   PUBLIC holdfast_sim holdfast_live)

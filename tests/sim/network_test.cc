@@ -14,10 +14,6 @@ namespace {
 
 using namespace std::chrono_literals;
 
-const Command kSetA{"SET", "k", "a", "NX", "PX", "10000"};
-const Command kSetB{"SET", "k", "b", "NX", "PX", "10000"};
-const Command kGet{"GET", "k"};
-
 TEST(LatencyTable, MatchesConfiguredMedianAndP99) {
   const LatencyTable table({200us, 1ms});
   Random random(1, Purpose::latency);

@@ -13,10 +13,6 @@ struct Instants {
   std::int64_t down, elected, writable, promoted, first_switch, last_switch;
 };
 
-bool has_new_master(SentinelFixture& fixture) {
-  return fixture.server("n2").is_master() || fixture.server("n3").is_master();
-}
-
 Instants crash_master(Duration down_after, std::uint64_t seed) {
   SentinelFixture fixture({.down_after = down_after, .seed = seed});
   fixture.run_to(seconds(20) + milliseconds(137) * seed);
@@ -49,10 +45,10 @@ constexpr Row kTable[] = {
 
 TEST(SentinelFailover, TimingMatchesRealSentinel) {
   constexpr std::int64_t kTolerance = 150;
-  constexpr std::size_t kRuns = 9;
+  constexpr std::size_t kSeeds = 9;
   for (const Row& row : kTable) {
     std::vector<Instants> runs;
-    for (std::uint64_t seed = 1; seed <= kRuns; ++seed) {
+    for (std::uint64_t seed = 1; seed <= kSeeds; ++seed) {
       runs.push_back(crash_master(milliseconds(row.down_after), seed));
     }
     for (const auto field :
@@ -62,7 +58,7 @@ TEST(SentinelFailover, TimingMatchesRealSentinel) {
         return run.*field >= row.low.*field - kTolerance &&
                run.*field <= row.high.*field + kTolerance;
       };
-      EXPECT_GE(std::count_if(runs.begin(), runs.end(), is_in), kRuns - 1)
+      EXPECT_GE(std::count_if(runs.begin(), runs.end(), is_in), kSeeds - 1)
           << row.down_after << " " << row.low.*field;
     }
   }

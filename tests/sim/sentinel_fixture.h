@@ -219,4 +219,8 @@ class SentinelFixture {
   int written = 0;
 };
 
+inline bool has_new_master(SentinelFixture& fixture) {
+  return fixture.server("n2").is_master() || fixture.server("n3").is_master();
+}
+
 }  // namespace holdfast::sim

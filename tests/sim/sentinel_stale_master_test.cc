@@ -6,10 +6,6 @@
 namespace holdfast::sim {
 namespace {
 
-bool has_new_master(SentinelFixture& fixture) {
-  return fixture.server("n2").is_master() || fixture.server("n3").is_master();
-}
-
 // Writes to `node` every millisecond for `time`. Returns how long it kept accepting writes.
 Duration accepts_writes_for(SentinelFixture& fixture, const std::string& node, Duration time) {
   const Duration start = fixture.now();

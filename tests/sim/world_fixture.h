@@ -107,4 +107,8 @@ struct WorldFixture : ServerObserver, ProcessHooks {
 
 using Log = std::vector<std::string>;
 
+inline const Command kSetA{"SET", "k", "a", "NX", "PX", "10000"};
+inline const Command kSetB{"SET", "k", "b", "NX", "PX", "10000"};
+inline const Command kGet{"GET", "k"};
+
 }  // namespace holdfast::sim

@@ -15,9 +15,6 @@ namespace {
 
 using namespace std::chrono_literals;
 
-const Command kSetA{"SET", "k", "a", "NX", "PX", "10000"};
-const Command kSetB{"SET", "k", "b", "NX", "PX", "10000"};
-const Command kGet{"GET", "k"};
 const Command kPing{"PING"};
 
 // Runs a call whose reply and deadline both arrive while the process is paused.
