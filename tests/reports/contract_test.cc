@@ -399,6 +399,16 @@ TEST(Contract, CancelledHoldMayBeReportedAsLost) {
   EXPECT_EQ(calls.verdict(), "");
 }
 
+TEST(Contract, FaultDuringACallOfHeldMayMakeItFalse) {
+  Calls calls;
+  Turn& holder = calls.holds(kA, 0, 14'000);
+  holder.told = in_ms(1'000);
+  holder.checks = {{in_ms(1'000), in_ms(1'010)}};
+  EXPECT_EQ(calls.with(FaultType::silence, 2'000, 14'000, kA, 1).verdict(), "lost-undisturbed");
+  holder.checks = {{in_ms(1'000), in_ms(14'000)}};
+  EXPECT_EQ(calls.with(FaultType::silence, 2'000, 14'000, kA, 1).verdict(), "");
+}
+
 TEST(Contract, LateCopyOfAnAcquireMayGiveALostLockBack) {
   Calls calls = rival_at(20'000);
   calls.run.turns[0].extends = {{in_ms(21'000), in_ms(21'001), true}};

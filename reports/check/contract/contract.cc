@@ -146,9 +146,16 @@ class HolderClauses {
 
   // Reports the first failure of a hold, if nothing had hindered the holder until then.
   void check_undisturbed_hold(const Turn& holder) {
-    // Find the earliest of a reported loss, a failed release and a failed extend. Its clause is
-    // `none` if that failure is allowed.
+    // `told` is the start of a call of held(), but its answer may be about any time until it
+    // returns.
     Breach first{Clause::lost_undisturbed, &holder, {holder.told, holder.told}};
+    for (const Call& check : holder.checks) {
+      const bool may_have_told = check.begin - run_.slack <= holder.told && check.end != kNever;
+      if (may_have_told) first.time.end = std::max(first.time.end, check.end);
+    }
+
+    // Find the earliest of that report, a failed release and a failed extend. Its clause is `none`
+    // if that failure is allowed.
     const auto consider = [&](const Call& call, Clause clause) {
       if (call.ok || call.end == kNever || call.begin > first.time.begin) return;
       first.clause = has_failed(run_, holder, call) ? clause : Clause::none;
