@@ -14,7 +14,6 @@ namespace holdfast::report {
 namespace {
 
 using check::Invariant;
-using check::Rule;
 using check::Witness;
 
 // Returns the write by which an acquire took over a key, because this holder and another had the
@@ -32,8 +31,13 @@ EventIndex find_takeover(const Record& record, const Grant& holder, Nanos at) {
     const KeySpan& before = record.key_spans[write.previous];
     const bool is_in_time =
         command.at >= std::max(holder.called.at, twin->called.at) && command.at <= at;
-    if (is_in_time && command.call() == history::Call::acquire && write.next != 0 &&
-        before.token == holder.token && before.deadline != history::kNoTtl) {
+
+    // Within one process, a write of the same value is credited to the caller that holds the key.
+    const bool is_of_acquire =
+        command.call() == history::Call::acquire ||
+        (command.is(Kind::key_set) && call_behind(record, command) == LockCall::acquire);
+    if (is_in_time && is_of_acquire && write.next != 0 && before.token == holder.token &&
+        before.deadline != history::kNoTtl) {
       return write.event;
     }
   }
@@ -175,7 +179,7 @@ Diagnosis diagnose_deadline(const Record& record, const Grant& holder, const Wit
     // If the key is still there, the lock may just have miscalculated its deadline.
     return {loss ? Cause::unchecked_validity : Cause::none, kNoEvent, holder.index};
   }
-  if (witness.rule == Rule::late_grant) return diagnose_holder(record, holder, at);
+  if (witness.rule == check::Rule::late_grant) return diagnose_holder(record, holder, at);
   if (loss && !loss->is(Cause::none)) return *loss;
 
   // Ask what would have taken the lock from the holder if it had stayed.

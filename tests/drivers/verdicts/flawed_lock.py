@@ -47,6 +47,8 @@ class Lock:
 
     def set_key(self, server, key):
         was_set = server.set(key, self.token, nx=True, px=round(self.ttl * 1000))
+        if self.makes("reenters-by-token") and not was_set and self.is_owner(server, key):
+            return server.set(key, self.token, px=round(self.ttl * 1000))
         return was_set and (not self.options.get("replicas") or server.wait(self.options["replicas"], 100))
 
     def attempt(self):

@@ -203,6 +203,11 @@ class Findings(Case):
                      faults=[{"error": "n1", "text": "OOM", "client": "B", "at": "400ms", "for": "200ms"}])
         self.assert_label(result, "granted-without-quorum")
 
+    def test_callers_of_one_process_may_share_a_token(self):
+        clients = {"A": turn("0s", "0s", {"work": "1s"}), "B": {"process": "A", "steps": turn("500ms")}}
+        result = run(flawed(mistake="reenters-by-token", constant_token=True), clients=clients)
+        self.assertEqual(result.bugs, {"shared-token"}, result.text)
+
 
 class Guesses(Case):
     CLIENTS = {"A": turn(), "B": turn("200ms") + [{"sleep": "1s"}]}
