@@ -12,14 +12,13 @@
 namespace holdfast::clients {
 
 using model::Protocol;
-using model::ProtocolClock;
 using model::TokenKind;
 
 namespace {
 
 // Reads the clock that the protocol uses to measure elapsed time.
 Duration clock_of(ProtocolContext& context) {
-  if (context.protocol.clock == ProtocolClock::wall) {
+  if (context.protocol.clock == model::ProtocolClock::wall) {
     return context.env.wall_now().time_since_epoch();
   }
   return context.env.now().time_since_epoch();

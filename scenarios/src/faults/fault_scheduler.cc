@@ -8,10 +8,8 @@
 
 namespace holdfast::faults {
 
-using history::Kind;
 using model::Crash;
 using model::FaultSpec;
-using model::Pause;
 using model::Restart;
 
 namespace {
@@ -142,7 +140,7 @@ Triggered FaultScheduler::on_failpoint(history::ActorId client, Failpoint point,
     if (!on || on->point != point || on->nth != nth) continue;
     if (on->client != names_.actors[client] || !is_enabled(fault)) continue;
 
-    history::Event hit{.kind = Kind::failpoint_hit, .actor = client};
+    history::Event hit{.kind = history::Kind::failpoint_hit, .actor = client};
     host_.record(hit.set_failpoint(static_cast<std::int64_t>(point)).set_hit_count(nth), at, {});
     host_.fault_scheduled();
 
@@ -162,7 +160,7 @@ Triggered FaultScheduler::on_failpoint(history::ActorId client, Failpoint point,
     // A delay, a cancellation, or a pause of one of this client's threads, must apply before the
     // client goes on.
     const bool urgent = fault.is<model::Delay, model::Cancel>() ||
-                        (fault.is<Pause>() && fault.target_client == client);
+                        (fault.is<model::Pause>() && fault.target_client == client);
     if (urgent && fault.when.after == Duration::zero()) {
       fire(fault);
     } else {

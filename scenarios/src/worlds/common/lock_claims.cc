@@ -7,7 +7,6 @@
 
 namespace holdfast::worlds {
 
-using history::Claim;
 using history::LockClaims;
 
 LockClaims claims_of(const model::Scenario& scenario, const model::ClientSpec& client) {
@@ -38,7 +37,7 @@ LockClaims claims_of(const model::Scenario& scenario, const model::ClientSpec& c
   }
 
   const LockOptions& options = scenario.lock.options;
-  claims.claim = Claim::handle;
+  claims.claim = history::Claim::handle;
   claims.cleans_up = claims.signals_loss = claims.can_extend = claims.can_fence = true;
   claims.plain_keys = claims.survives_clock_steps = true;
   claims.tolerated_drift_ppm = options.drift_ppm;

@@ -7,7 +7,6 @@
 #include <fstream>
 #include <system_error>
 #include <thread>
-#include <tuple>
 #include <utility>
 
 #include "scenarios/src/model/duration.h"
