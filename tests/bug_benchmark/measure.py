@@ -7,8 +7,9 @@ from install import install, install_host
 from program import Result
 from score import Outcome, Score, score_scenario, score_search
 
-# The planted locks also get random runs, about 50 with a driver. The real libraries get none.
-DRIVER_RUNS, OTHER_RUNS = 300, 1000
+# The planted locks also get random runs. The real libraries get none. A budget must exceed the
+# planned runs, of which a driver on three servers has about 380.
+DRIVER_RUNS, OTHER_RUNS = 400, 1000
 
 
 @dataclasses.dataclass

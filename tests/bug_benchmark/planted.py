@@ -44,6 +44,7 @@ LATE_CLEANUP = ["bug deleted-by-owner", "bug deleted-by-non-owner"]
 FURTHER_BUGS = {
     "redlock-wall-clock": LATE_CLEANUP,
     "one-token-for-retries": LATE_CLEANUP,
+    "redlock-unchecked": ["bug unchecked-validity"],  # The same mistake, if the lease is used up.
     # A late release deletes the client's own next key.
     "bare-del": ["bug deleted-by-owner"],
     "constant-value": ["bug deleted-by-owner"],
