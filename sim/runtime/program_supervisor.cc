@@ -196,7 +196,10 @@ class ProgramSupervisor final : public Supervisor {
     // A restart finds the files of the process before it, and must not repeat its random values.
     const bool is_restart = message.at("is_restart");
     if (!is_restart) workspace_.restore();
-    Nanos delay = 0;
+
+    // Without a snapshot, a copy boots a moment later, so that a pause from its start precedes
+    // that.
+    Nanos delay = program_.at("is_copy") ? kMicrosecond : 0;
     next_output_ = printed_at_.end();
     if (snapshot_ && !is_restart) {
       machine_.emplace(*snapshot_, seed);

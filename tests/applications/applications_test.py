@@ -274,8 +274,9 @@ class NoFalsePass(Case):
         self.run_file(0, clients, self.JOB, faults=self.crash_after(3))
 
     def test_copy_that_starts_late_sees_no_earlier_time(self):
-        clients = {"w": python("import time; t = time.time(); time.sleep(0.1); print('job', round(t))", count=2)}
-        self.run_file(0, clients, self.JOB, faults=[{"pause": "w2", "at": "0s", "for": "2s"}])
+        for then in ("sleep 9", "exit"):  # A program that ends within its boot has no snapshot.
+            clients = {"w": shell(f"t=$(date +%s); sleep 0.1; echo job $t; {then}", count=2)}
+            self.run_file(0, clients, self.JOB, faults=[{"pause": "w2", "at": "0s", "for": "2s"}])
 
     def test_secrets_and_invalid_utf8_merge_no_ids(self):
         clients = {"A": shell(r"echo job $QA; echo job $QB; printf 'job \351 1\njob \351 2\n'")}
