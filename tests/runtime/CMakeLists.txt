@@ -18,3 +18,4 @@ set(command ${python} tests/runtime/runtime_test.py $<TARGET_FILE:holdfast> $<TA
 holdfast_command_test("runtime: an unmodified program runs deterministically and in isolation" unit
   ${command} Threads Entropy Snapshots Network Platform Program)
 holdfast_command_test("runtime: calls behave as on Linux, and a run can be ended" live ${command} SameAsLinux RealTime)
+set_tests_properties("runtime: an unmodified program runs deterministically and in isolation" PROPERTIES COST 100)
