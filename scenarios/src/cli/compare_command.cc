@@ -191,7 +191,7 @@ int compare_command(const Arguments& arguments) {
 
   const std::filesystem::path root = read_out(values);
   const std::string out = root / "compare/";
-  if (const auto problem = report::create_folder(root, "compare")) bad_input(*problem);
+  exit_on_error(report::create_folder(root, "compare"));
 
   for (compare::LockRow& row : matrix.locks) {
     print_note("running " + row.name);

@@ -260,7 +260,7 @@ int sweep_command(const Arguments& arguments, Sharding& sharding) {
   const std::string out = read_out(values);
   const unsigned jobs = read_jobs(values);
   sweep::Sweep sweep = plan_sweep(parsed, sharding.is_sharded());
-  if (const auto problem = report::create_folder(out)) bad_input("--out: " + *problem);
+  exit_on_error(report::create_folder(out));
   print_built_in_command(sweep, parsed);
   sweep.evidence = collect_evidence(sweep, sharding, jobs, out);
 

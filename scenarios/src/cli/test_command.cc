@@ -317,9 +317,7 @@ void print_search_plan(const TestOptions& options, const explore::Subject& subje
 
 // Finds unwritable outputs before the search.
 void prepare_output(const TestOptions& options) {
-  if (const auto problem = report::create_folder(options.out, "test")) {
-    bad_input("--out: " + *problem);
-  }
+  exit_on_error(report::create_folder(options.out, "test"));
   if (!options.junit.empty()) exit_on_error(check_copy_path(options.junit, options.out));
   if (options.out == "reports-out") {
     exit_on_error(report::write_file("reports-out/.gitignore", "*\n"));

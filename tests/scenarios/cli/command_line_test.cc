@@ -241,6 +241,11 @@ TEST(ExitCode, IsThreeImmediatelyIfOutputIsNotWritable) {
   refused({"--out", "folder", "--junit", "missing/junit.xml"},
           "cannot write missing/junit.xml: No such file or directory");
   refused({"--out", "folder", "--json", "folder"}, "cannot write folder: Is a directory");
+  for (Args command : {Args{"test", "gc-pause"}, Args{"sweep", "gc-pause", "--vary=lock.ttl=9s"},
+                       Args{"compare", "set-nx-px"}}) {
+    command.push_back("--out=taken");
+    EXPECT_EQ(run_program(sandbox, command).code, 3) << command[0];
+  }
   EXPECT_EQ(sandbox.files(), files);
   EXPECT_TRUE(fs::is_empty(sandbox.work() / "folder"));
   EXPECT_EQ(contents(sandbox.work() / "taken"), "a file in place of the folder");

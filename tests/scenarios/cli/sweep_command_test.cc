@@ -124,7 +124,6 @@ TEST(SweepCommand, BadInputGivesOneErrorBeforeAnythingRuns) {
   refused("lock.ttl=2s,3s", "--budget=3runs", "--budget 3runs: expected 4 to");
   refused("lock.ttl=2s", "--invariant=laek", "no such invariant");
   refused("lock.ttl=2s", "--set=lock.ttl=3s", "both --set and --vary");
-  refused("lock.ttl=2s", "--out=bad.txt", "--out: cannot create");
   refused("lock.ttl=2s", "--set=seeds=5", "use --seeds");
   refused("lock.ttl=2s", R"(--set=faults.0.every={"samples":["0s"]})", "is always zero");
   refused("lock.ttl=2s", "--set=until", "expected PATH=VALUE");

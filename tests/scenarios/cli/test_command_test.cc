@@ -168,7 +168,6 @@ TEST_F(TestCommand, BadInputGetsOneErrorBeforeAnythingRuns) {
       {"--faults slow_fsync", "\"slow_fsync\" is not a fault that this search can inject"},
       {"--max-faults 51", "expected 0 to 50"},
       {"--seed 2", "add --budget"},
-      {"--out lock.json", "--out: cannot create"},
       {"--set servers=null", "lock.json:1:1: "},
       {"lock.json", "would have the same names"}};
   for (const auto& [options, message] : errors) {
