@@ -6,10 +6,12 @@
 
 #include <chrono>
 #include <filesystem>
+#include <future>
 #include <memory>
 #include <optional>
 #include <stdexcept>
 #include <string>
+#include <thread>
 
 #include "scenarios/src/worlds/live/backends/redis/command_connection.h"
 #include "sim/os/environment_failure.h"
@@ -177,9 +179,10 @@ TEST(RedisProcess, PromotesReplicaAndDemotesOldMaster) {
   options.replica_of = MasterAddress{"127.0.0.1", master->port()};
   const auto replica = servers.start(options);
   ASSERT_TRUE(master->call(kTakeLock).is_ok());
+  const auto before_wait = master->replication_offset();
   master->wait_for_replicas(1, 10s);
   EXPECT_EQ(replica->call(kReadLock), Reply::bulk("A"));
-  EXPECT_EQ(replica->replication_offset(), master->replication_offset());
+  EXPECT_GT(replica->replication_offset(), before_wait);
   EXPECT_EQ(replica->call({"DEL", "lock"}).text,
             "READONLY You can't write against a read only replica.");
 
@@ -190,6 +193,21 @@ TEST(RedisProcess, PromotesReplicaAndDemotesOldMaster) {
   replica->wait_for_replicas(1, 10s);
   EXPECT_TRUE(master->call(kReadLock).is_nil())
       << "the old master must adopt the new master's data";
+}
+
+TEST(RedisProcess, WaitsForTheCommandStreamOfAReplicaThatConnectsLate) {
+  Servers servers;
+  const auto master = servers.start("n1");
+  const auto replica = servers.start("n1r");
+  auto connected = std::async(std::launch::async, [&] {
+    std::this_thread::sleep_for(200ms);
+    replica->call({"REPLICAOF", "127.0.0.1", std::to_string(master->port())});
+  });
+
+  master->wait_for_replicas(1, 10s);
+  connected.get();
+  EXPECT_NE(replica->info("commandstats", "cmdstat_publish"), "")
+      << "the replica must have run a command from the stream, not only loaded the snapshot";
 }
 
 TEST(RedisProcess, WaitingForMoreReplicasThanThereAreIsAnError) {

@@ -244,6 +244,10 @@ os::FaultEvidence RedisProcess::promote() {
 }
 
 void RedisProcess::wait_for_replicas(int count, Duration timeout) {
+  const Command wait = {"WAIT", std::to_string(count), std::to_string(timeout / 1ms)};
+  // Wait for the snapshots first. A replica's stream has only the commands after its snapshot.
+  call(wait, timeout + 2s);
+
   // Put a command into the replication stream. Otherwise a replica's acknowledgement of the
   // snapshot would satisfy WAIT before the stream has started.
   call({"PUBLISH", "holdfast:in-step", ""});
@@ -254,8 +258,7 @@ void RedisProcess::wait_for_replicas(int count, Duration timeout) {
   }
   call({"PING"});  // WAIT uses the replication offset as of this connection's last command.
 
-  const Reply reply =
-      call({"WAIT", std::to_string(count), std::to_string(timeout / 1ms)}, timeout + 2s);
+  const Reply reply = call(wait, timeout + 2s);
   if (reply.is_error() || reply.integer < count) {
     fail("has " + std::to_string(reply.integer) + " synchronized replicas, expected " +
          std::to_string(count) + " " + reply.text);

@@ -68,7 +68,8 @@ class RedisProcess final : public ServerProcess {
   os::FaultEvidence promote() override;
 
   // Uses WAIT until `count` replicas have acknowledged all writes so far. master_link_status is not
-  // enough: it is "up" as much as a second before the command stream starts.
+  // enough: it is "up" as much as a second before the command stream starts. `timeout` applies
+  // once to the snapshot and once to the stream.
   void wait_for_replicas(int count, Duration timeout);
 
   // Sends `command` and returns the reply, which may be an error reply. Throws on timeout.
