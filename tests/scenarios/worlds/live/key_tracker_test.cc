@@ -47,8 +47,7 @@ class KeyTrackerTest : public testing::Test {
   std::vector<std::string> events_until(Duration end) {
     LiveHistory live(history_, Instant());
     worlds::LockKeys ids(history_);
-    const std::map<std::uint16_t, ClientConnection> connections{{1, {1, {}}}, {2, {2, {}}}};
-    KeyTracker keys({1, sim::RedisVersion::redis_8_4, notifies_, times_, connections}, ids,
+    KeyTracker keys({1, sim::RedisVersion::redis_8_4, notifies_, times_, connections_}, ids,
                     history_.setup.evidence, live);
     keys.replay(lines_, snapshot_);
     keys.expire_until(Instant(end));
@@ -74,6 +73,7 @@ class KeyTrackerTest : public testing::Test {
   ClockTimeline times_{kServerWallMinusHost};
   std::vector<MonitorLine> lines_;
   std::optional<KeySnapshot> snapshot_;
+  ClientConnections connections_{{{1, Instant()}, {1, {}}}, {{2, Instant()}, {2, {}}}};
   bool notifies_ = false;
 };
 
@@ -84,6 +84,14 @@ TEST_F(KeyTrackerTest, SetNxOnUnexpiredKeyChangesNothing) {
   see("b", 1400ms, {"SET", "lock", "tb", "NX", "PX", "500"});
   EXPECT_EQ(events_until(1450ms),
             (Words{"set A ta @1000", "executed A  @1000", "executed B  @1400"}));
+}
+
+TEST_F(KeyTrackerTest, ReusedPortBelongsToItsLatestConnection) {
+  connections_[{1, Instant(2s)}].client = 2;  // B gets the port that A had.
+  see("a", 1s, {"SET", "lock", "ta"});
+  see("a", 3s, {"SET", "lock", "tb"});
+  EXPECT_EQ(events_until(4s),
+            (Words{"set A ta @1000", "executed A  @1000", "set B tb @3000", "executed B  @3000"}));
 }
 
 TEST_F(KeyTrackerTest, SetNxOnExpiredKeySucceeds) {
@@ -140,7 +148,7 @@ TEST_F(KeyTrackerTest, SnapshotOfRealServerIsOrderedAmongCommands) {
   server->call({"HINCRBY", "lock", "ta", "1"});
   server->call({"PEXPIRE", "lock", "0"});
   ASSERT_TRUE(monitor.catch_up(*server, 5s));
-  lines_ = monitor.lines();
+  lines_ = monitor.take();
   for (MonitorLine& line : lines_) {
     if (!line.in_script()) line.client = "host:1";
   }

@@ -61,7 +61,7 @@ TEST(Monitor, RecordsCommandsAndScriptCallsInOrder) {
   redis->call({"DEL", "k"});
   ASSERT_TRUE(monitor.catch_up(*redis, 10s));
   const Instant end = os::host_now();
-  const auto lines = monitor.lines();
+  const auto lines = monitor.take();
   EXPECT_EQ(words_of(lines), (std::vector<Words>{{"SET", "k", "v", "NX", "PX", "10000"},
                                                  {"EVAL", script, "1", "k"},
                                                  {"get", "k"},
@@ -89,7 +89,7 @@ TEST(Monitor, RecordsServerTime) {
   redis->call({"GET", "k"});
   const WallInstant after = clock.now();
   ASSERT_TRUE(monitor.catch_up(*redis, 10s));
-  const auto lines = monitor.lines();
+  const auto lines = monitor.take();
   ASSERT_EQ(lines.size(), 1u);
   EXPECT_GE(lines[0].server_time, before - 1us);
   EXPECT_LE(lines[0].server_time, after);
@@ -102,7 +102,7 @@ TEST(Monitor, LosesNoCommandsUnderLoad) {
   constexpr int kCommands = 5000;
   for (int i = 0; i < kCommands; ++i) redis->call({"SET", "k", std::to_string(i)});
   ASSERT_TRUE(monitor.catch_up(*redis, 10s));
-  const auto lines = monitor.lines();
+  const auto lines = monitor.take();
   ASSERT_EQ(lines.size(), static_cast<std::size_t>(kCommands));
   for (std::size_t i = 0; i < lines.size(); ++i) {
     EXPECT_EQ(lines[i].arguments[2], std::to_string(i));
@@ -130,6 +130,15 @@ TEST(Monitor, ThrowsIfServerIsDown) {
   const auto redis = servers.start("n1");
   redis->kill_hard();
   EXPECT_THROW(Monitor monitor(*redis), os::EnvironmentFailure);
+}
+
+TEST(Monitor, StopReturnsTheLastCommandsOfAKilledServer) {
+  test::Servers servers;
+  const auto redis = servers.start("n1");
+  Monitor monitor(*redis);
+  redis->call({"EVAL", "for i = 1, 1000 do redis.call('GET', 'k') end", "0"});
+  redis->kill_hard();
+  EXPECT_EQ(std::ranges::count_if(monitor.stop(), &MonitorLine::in_script), 1000);
 }
 
 }  // namespace

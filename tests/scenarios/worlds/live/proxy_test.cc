@@ -50,7 +50,7 @@ TEST(Proxy, ForwardsAndCountsMessages) {
   EXPECT_EQ(counters.to_client.messages, 2u);
   EXPECT_EQ(counters.connections, 1u);
   EXPECT_EQ(counters.open, 1u);
-  EXPECT_EQ(fixture.link.requests().size(), 1u);
+  EXPECT_EQ(fixture.link.requests(SocketAddress::loopback(fixture.redis->port())).size(), 1u);
 }
 
 TEST(Proxy, AliasReplacesTheHostOnlyInRepliesThatNameAServer) {
@@ -170,6 +170,9 @@ TEST(Proxy, RetargetForwardsToTheNewServer) {
   fixture.link.retarget(other->port());
   EXPECT_EQ(fixture.call({"GET", "k"}), std::nullopt) << "the old connection is reset";
   EXPECT_EQ(fixture.call({"GET", "k"}), Reply::bulk("second"));
+  for (const auto port : {fixture.redis->port(), other->port()}) {
+    EXPECT_EQ(fixture.link.requests(SocketAddress::loopback(port)).size(), 1u);
+  }
 }
 
 TEST(Proxy, RefusesConnectionsWhileTargetIsDown) {

@@ -107,9 +107,9 @@ class Link final : public ProxyLink {
       probe_target();
     });
   }
-  RequestLog requests() const override {
+  RequestLog requests(const SocketAddress& server) override {
     RequestLog result;
-    on_thread([this, &result] { result = state_.requests; });
+    on_thread([&] { result = state_.requests[server.bytes()]; });
     return result;
   }
   LinkCounters counters() const override {

@@ -13,6 +13,7 @@
 #include <vector>
 
 #include "scenarios/src/model/model.h"
+#include "scenarios/src/worlds/live/network/server_address.h"
 #include "sim/os/fault_evidence.h"
 
 namespace holdfast::live {
@@ -70,8 +71,12 @@ struct ForwardedRequest {
   Instant sent, forwarded;  // When it reached the proxy, and when it left.
   std::string bytes;
 };
-// The requests of each connection, oldest first, by the source port that the server sees.
-using RequestLog = std::map<std::uint16_t, std::vector<ForwardedRequest>>;
+// Identifies a connection to one server by the source port that the server sees, and the time at
+// which it opened. The kernel may give the same port to a later connection, and to connections to
+// other servers at the same time.
+using ConnectionId = std::pair<std::uint16_t, Instant>;
+// The requests of each connection to one server, oldest first.
+using RequestLog = std::map<ConnectionId, std::vector<ForwardedRequest>>;
 
 class ProxyLink {
  public:
@@ -104,8 +109,8 @@ class ProxyLink {
   virtual void set_gate(std::shared_ptr<RequestGate> gate) = 0;
 
   virtual LinkCounters counters() const = 0;
-  // Returns every connection so far. MONITOR shows their source ports as client ports.
-  virtual RequestLog requests() const = 0;
+  // Returns every connection to `server` so far. MONITOR shows their source ports as client ports.
+  virtual RequestLog requests(const SocketAddress& server) = 0;
 };
 
 }  // namespace holdfast::live

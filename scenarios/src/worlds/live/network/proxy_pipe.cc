@@ -89,7 +89,7 @@ void ProxyPipe::note_source_port() {
   sockaddr_in address{};
   int length = sizeof address;
   if (uv_tcp_getsockname(&server_, reinterpret_cast<sockaddr*>(&address), &length) == 0) {
-    log_ = &link_.requests[ntohs(address.sin_port)];
+    log_ = &link_.requests[link_.target.bytes()][{ntohs(address.sin_port), os::host_now()}];
   }
 }
 

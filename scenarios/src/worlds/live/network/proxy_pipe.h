@@ -15,7 +15,6 @@
 #include "scenarios/src/util/uv_loop.h"
 #include "scenarios/src/worlds/live/network/proxy_link.h"
 #include "scenarios/src/worlds/live/network/resp_scanner.h"
-#include "scenarios/src/worlds/live/network/server_address.h"
 
 namespace holdfast::live {
 
@@ -37,7 +36,7 @@ struct LinkState {
   LinkCounters counters;
   std::shared_ptr<RequestGate> gate;  // May be null.
   std::set<ProxyPipe*> pipes;
-  RequestLog requests;
+  std::map<std::string, RequestLog> requests;  // By the target's SocketAddress::bytes().
   // Called when a connection to the target fails or closes, since the target may be down.
   std::function<void()> on_target_error;
 };

@@ -91,10 +91,7 @@ bool same_address(const Endpoint& a, const Endpoint& b) {
   if (a.host == b.host) return true;
 
   try {
-    const SocketAddress first = resolve(a);
-    const SocketAddress second = resolve(b);
-    return first.length == second.length &&
-           std::memcmp(&first.storage, &second.storage, first.length) == 0;
+    return resolve(a).bytes() == resolve(b).bytes();
   } catch (const os::EnvironmentFailure&) {
     return false;
   }

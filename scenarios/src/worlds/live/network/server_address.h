@@ -27,6 +27,8 @@ struct SocketAddress {
   socklen_t length = 0;
 
   const sockaddr* get() const { return reinterpret_cast<const sockaddr*>(&storage); }
+  // Returns the address in a form that can be compared.
+  std::string bytes() const { return {reinterpret_cast<const char*>(&storage), length}; }
   static SocketAddress loopback(std::uint16_t port);
 };
 

@@ -192,13 +192,14 @@ void KeyTracker::apply(const MonitorLine& line, WallInstant started) {
 }
 
 // Finds the client, the connection and the send time of the command that ran at `at_`. The command
-// is the latest equal request that the proxy had forwarded on that connection.
+// is the latest equal request that the proxy had forwarded on the port's latest connection.
 void KeyTracker::identify_sender(const MonitorLine& line) {
   // The address is "127.0.0.1:5000".
   const std::string port = line.client.substr(line.client.rfind(':') + 1);
   port_ = model::parse_number<std::uint16_t>(port).value_or(0);
-  const auto connection = source_.connections.find(port_);
-  actor_ = connection == source_.connections.end() ? 0 : connection->second.client;
+  const auto connection = source_.connections.lower_bound({port_, line.arrived});
+  const bool found = connection != source_.connections.end() && connection->first.first == port_;
+  actor_ = found ? connection->second.client : 0;
   sent_ = at_;
   if (actor_ == 0) return;
 

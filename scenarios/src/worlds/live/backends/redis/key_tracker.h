@@ -37,6 +37,8 @@ struct ClientConnection {
   history::ActorId client = 0;
   std::vector<ForwardedRequest> requests;
 };
+// The clients' connections to one server. Of those with the same port, the newest comes first.
+using ClientConnections = std::map<ConnectionId, ClientConnection, std::greater<>>;
 
 class KeyTracker {
  public:
@@ -45,7 +47,7 @@ class KeyTracker {
     sim::RedisVersion version;
     bool notifies;  // Without keyspace notifications, timestamps decide whether a key has expired.
     const ClockTimeline& times;
-    const std::map<std::uint16_t, ClientConnection>& connections;  // By source port.
+    const ClientConnections& connections;
   };
 
   KeyTracker(Source source, worlds::LockKeys& ids, history::Evidence& evidence,

@@ -152,9 +152,9 @@ bool Monitor::wait_for(const std::string& marker, Duration timeout) {
   return changed_.wait_for(lock, timeout, finished) && last_marker_ == marker;
 }
 
-std::vector<MonitorLine> Monitor::lines() const {
-  const std::lock_guard lock(mutex_);
-  return lines_;
+std::vector<MonitorLine> Monitor::stop() {
+  reader_ = {};  // Stops and joins the thread, which first reads what the socket has received.
+  return take();
 }
 
 std::vector<MonitorLine> Monitor::take() {

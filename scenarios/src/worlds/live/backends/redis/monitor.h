@@ -53,15 +53,16 @@ class Monitor {
   // Monitors a shared server. Records only commands that use `key_prefix`, with the prefix removed.
   Monitor(const Endpoint& server, std::string key_prefix);
 
-  // Waits until lines() contains every command executed before this call, by sending ECHO and
+  // Waits until take() returns every command executed before this call, by sending ECHO and
   // waiting for it to appear. Returns false on timeout.
   bool catch_up(RedisProcess& server, Duration timeout);
   bool catch_up(CommandConnection& server, Duration timeout);
 
-  // Returns the recorded commands, oldest first, without catch_up()'s markers. Thread-safe.
-  std::vector<MonitorLine> lines() const;
-  // Like lines(), but also clears the recorded commands.
+  // Removes and returns the recorded commands, oldest first, without catch_up()'s markers.
+  // Thread-safe.
   std::vector<MonitorLine> take();
+  // Closes the connection and calls take(). Includes the last output of a server that was killed.
+  std::vector<MonitorLine> stop();
   // Returns when the connection was closed, or nothing if it is still open.
   std::optional<Instant> ended() const;
   // Returns the first line that could not be parsed, or an empty string.

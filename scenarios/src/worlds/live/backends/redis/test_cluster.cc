@@ -272,7 +272,7 @@ ProxyLink& TestCluster::replication_link(const std::string& replica) {
 void TestCluster::stop_monitor(const std::string& name) {
   Server& one = find(name);
   if (!one.monitor) return;
-  one.segments.push_back({one.monitor->lines(), {}});
+  one.segments.push_back({one.monitor->stop(), {}});
   one.monitor.reset();
 }
 
@@ -399,24 +399,23 @@ void TestCluster::record_server_events(LiveHistory& history, worlds::LockKeys& i
     complete = complete && caught_up && one->monitor->malformed().empty();
   }
 
-  // Servers see the proxy's source port, which identifies the link and so its client.
-  std::map<std::uint16_t, ClientConnection> connections;
-  for (const auto& one : links_) {
-    const auto client = static_cast<history::ActorId>(names_.actors.find(one.client));
-    if (client == 0) continue;
-    for (auto& [port, requests] : one.link->requests()) {
-      connections.try_emplace(port, ClientConnection{client, std::move(requests)});
-    }
-  }
-
   // Turn each server's commands into resource accesses or key changes.
   for (auto& one : servers_) {
-    if (one->monitor) one->segments.push_back({one->monitor->lines(), {}});
+    if (one->monitor) one->segments.push_back({one->monitor->take(), {}});
     if (one->name == clients::kGuardedServer) {
       for (const auto& segment : one->segments) {
         record_accesses(segment.lines, *one->times, history);
       }
       continue;
+    }
+
+    // The server sees the proxy's source port, which identifies the link and so its client.
+    ClientConnections connections;
+    for (const Link& link : links_) {
+      const auto client = static_cast<history::ActorId>(names_.actors.find(link.client));
+      for (auto& [id, requests] : link.link->requests(one->address)) {
+        connections[id] = {client, std::move(requests)};
+      }
     }
 
     const auto node = static_cast<history::NodeId>(names_.nodes.find(one->name));
