@@ -152,7 +152,7 @@ holdfast_command_test("regressions: every scenario meets its expectations in sim
   holdfast run tests/scenarios/regressions --seeds 20 --out ${CMAKE_CURRENT_BINARY_DIR}/regressions)
 holdfast_command_test("regressions: every scenario meets its expectations on real Redis" long-live
   holdfast run tests/scenarios/regressions --world live --out ${CMAKE_CURRENT_BINARY_DIR}/live-regressions)
-holdfast_command_test("live: clients may use the same source port for different servers" long-live
+holdfast_command_test("live: connections may use the same source port" long-live
   bash tests/scenarios/worlds/live/source_ports_test.sh $<TARGET_FILE:holdfast>)
 holdfast_command_test("cli: --redis accepts URLs and never reveals the password" live
   bash tests/scenarios/cli/redis_url_test.sh $<TARGET_FILE:holdfast> $<IF:$<BOOL:${has_tls}>,rediss,redis>)

@@ -147,7 +147,7 @@ TEST_F(KeyTrackerTest, SnapshotOfRealServerIsOrderedAmongCommands) {
   snapshot_ = take_snapshot(*server, history::DropCause::restart);
   server->call({"HINCRBY", "lock", "ta", "1"});
   server->call({"PEXPIRE", "lock", "0"});
-  ASSERT_TRUE(monitor.catch_up(*server, 5s));
+  ASSERT_TRUE(monitor.catch_up(server->commands(), 5s));
   lines_ = monitor.take();
   for (MonitorLine& line : lines_) {
     if (!line.in_script()) line.client = "host:1";

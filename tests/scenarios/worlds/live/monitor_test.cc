@@ -59,7 +59,7 @@ TEST(Monitor, RecordsCommandsAndScriptCallsInOrder) {
   redis->call({"SET", "k", "v", "NX", "PX", "10000"});
   redis->call({"EVAL", script, "1", "k"});
   redis->call({"DEL", "k"});
-  ASSERT_TRUE(monitor.catch_up(*redis, 10s));
+  ASSERT_TRUE(monitor.catch_up(redis->commands(), 10s));
   const Instant end = os::host_now();
   const auto lines = monitor.take();
   EXPECT_EQ(words_of(lines), (std::vector<Words>{{"SET", "k", "v", "NX", "PX", "10000"},
@@ -88,7 +88,7 @@ TEST(Monitor, RecordsServerTime) {
   const WallInstant before = clock.now();
   redis->call({"GET", "k"});
   const WallInstant after = clock.now();
-  ASSERT_TRUE(monitor.catch_up(*redis, 10s));
+  ASSERT_TRUE(monitor.catch_up(redis->commands(), 10s));
   const auto lines = monitor.take();
   ASSERT_EQ(lines.size(), 1u);
   EXPECT_GE(lines[0].server_time, before - 1us);
@@ -101,7 +101,7 @@ TEST(Monitor, LosesNoCommandsUnderLoad) {
   Monitor monitor(*redis);
   constexpr int kCommands = 5000;
   for (int i = 0; i < kCommands; ++i) redis->call({"SET", "k", std::to_string(i)});
-  ASSERT_TRUE(monitor.catch_up(*redis, 10s));
+  ASSERT_TRUE(monitor.catch_up(redis->commands(), 10s));
   const auto lines = monitor.take();
   ASSERT_EQ(lines.size(), static_cast<std::size_t>(kCommands));
   for (std::size_t i = 0; i < lines.size(); ++i) {
@@ -120,9 +120,9 @@ TEST(Monitor, DetectsServerExit) {
   }
   EXPECT_TRUE(monitor.ended());
   redis->restart(model::Persistence::none, std::nullopt);
-  EXPECT_FALSE(monitor.catch_up(*redis, 100ms)) << "a Monitor does not reconnect";
+  EXPECT_FALSE(monitor.catch_up(redis->commands(), 100ms)) << "a Monitor does not reconnect";
   Monitor again(*redis);
-  EXPECT_TRUE(again.catch_up(*redis, 10s));
+  EXPECT_TRUE(again.catch_up(redis->commands(), 10s));
 }
 
 TEST(Monitor, ThrowsIfServerIsDown) {

@@ -1,7 +1,5 @@
 #include "scenarios/src/worlds/live/network/proxy_pipe.h"
 
-#include <netinet/in.h>
-
 #include <algorithm>
 #include <memory>
 #include <utility>
@@ -86,11 +84,9 @@ void ProxyPipe::connect() {
 }
 
 void ProxyPipe::note_source_port() {
-  sockaddr_in address{};
-  int length = sizeof address;
-  if (uv_tcp_getsockname(&server_, reinterpret_cast<sockaddr*>(&address), &length) == 0) {
-    log_ = &link_.requests[link_.target.bytes()][{ntohs(address.sin_port), os::host_now()}];
-  }
+  uv_os_fd_t fd = -1;
+  uv_fileno(reinterpret_cast<uv_handle_t*>(&server_), &fd);
+  log_ = &link_.requests[link_.target.bytes()][{local_port(fd), os::host_now()}];
 }
 
 // Passes the data from the stream's source to received(), and its end or failure to ended().

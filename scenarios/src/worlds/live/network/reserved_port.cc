@@ -1,6 +1,5 @@
 #include "scenarios/src/worlds/live/network/reserved_port.h"
 
-#include <netinet/in.h>
 #include <sys/socket.h>
 
 #include "scenarios/src/worlds/live/network/server_address.h"
@@ -14,13 +13,10 @@ ReservedPort::ReservedPort() : socket_(socket(AF_INET, SOCK_STREAM | SOCK_CLOEXE
 
   // Binding to port 0 lets the kernel choose the port.
   const SocketAddress any = SocketAddress::loopback(0);
-  sockaddr_in chosen{};
-  socklen_t length = sizeof chosen;
-  if (!socket_.is_open() || bind(socket_.number(), any.get(), any.length) != 0 ||
-      getsockname(socket_.number(), reinterpret_cast<sockaddr*>(&chosen), &length) != 0) {
+  if (!socket_.is_open() || bind(socket_.number(), any.get(), any.length) != 0) {
     os::fail_with_errno("no free port on 127.0.0.1");
   }
-  port_ = ntohs(chosen.sin_port);
+  port_ = local_port(socket_.number());
 }
 
 }  // namespace holdfast::live

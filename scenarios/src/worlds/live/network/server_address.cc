@@ -68,6 +68,13 @@ SocketAddress SocketAddress::loopback(std::uint16_t port) {
   return result;
 }
 
+std::uint16_t local_port(int fd) {
+  sockaddr_in address{};  // An IPv6 address is truncated, but has its port at the same offset.
+  socklen_t length = sizeof address;
+  getsockname(fd, reinterpret_cast<sockaddr*>(&address), &length);
+  return ntohs(address.sin_port);
+}
+
 SocketAddress resolve(const Endpoint& address) {
   addrinfo wanted{};
   wanted.ai_family = AF_UNSPEC;

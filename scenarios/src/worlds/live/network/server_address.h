@@ -32,6 +32,9 @@ struct SocketAddress {
   static SocketAddress loopback(std::uint16_t port);
 };
 
+// Returns the port to which the socket `fd` is bound, or 0 if it has none.
+std::uint16_t local_port(int fd);
+
 // Resolves `address` with getaddrinfo(). Throws EnvironmentFailure if that fails.
 SocketAddress resolve(const Endpoint& address);
 

@@ -4,7 +4,6 @@
 
 #include <cerrno>
 #include <utility>
-#include <vector>
 
 #include "lockcore/src/io/reply_conversion.h"
 #include "lockcore/src/io/sigpipe_guard.h"
@@ -45,6 +44,7 @@ bool CommandConnection::connect(Duration timeout) {
     note_failure();
     return false;
   }
+  opened_.emplace_back(local_port(context_->fd), os::host_now());
   detail::set_socket_options(context_->fd);
   redisSetTimeout(context_.get(), limit);
 

@@ -7,10 +7,13 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include <holdfast/env.h>
 #include <holdfast/redis_client.h>
 #include <holdfast/time.h>
+
+#include "scenarios/src/worlds/live/network/proxy_link.h"
 
 struct redisContext;
 
@@ -36,6 +39,8 @@ class CommandConnection {
 
   // Returns the hiredis context, for reading pushed messages, or null if there is no connection.
   redisContext* context() const noexcept { return context_.get(); }
+  // Returns every connection that this object has opened, oldest first.
+  const std::vector<ConnectionId>& opened() const noexcept { return opened_; }
 
  private:
   void note_failure();
@@ -44,6 +49,7 @@ class CommandConnection {
 
   Endpoint server_;
   std::unique_ptr<redisContext, void (*)(redisContext*)> context_;
+  std::vector<ConnectionId> opened_;
   std::string last_error_;
   bool closed_by_server_ = false;
 };

@@ -32,12 +32,12 @@ struct KeySnapshot {
 };
 KeySnapshot take_snapshot(RedisProcess& server, history::DropCause drop_cause);
 
-// A connection from a scenario client. The runner's own connections and replication are not listed.
+// A connection to a server. Its `client` is 0 if the runner or a Sentinel opened it.
 struct ClientConnection {
   history::ActorId client = 0;
   std::vector<ForwardedRequest> requests;
 };
-// The clients' connections to one server. Of those with the same port, the newest comes first.
+// The connections to one server. Of those with the same port, the newest comes first.
 using ClientConnections = std::map<ConnectionId, ClientConnection, std::greater<>>;
 
 class KeyTracker {

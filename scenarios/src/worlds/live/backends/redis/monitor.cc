@@ -28,11 +28,6 @@ bool is_marker(const MonitorLine& line) {
          line.arguments[1].starts_with(kMarker);
 }
 
-std::string new_marker() {
-  static std::atomic<std::uint64_t> number{0};
-  return std::string(kMarker) + std::to_string(++number);
-}
-
 }  // namespace
 
 std::optional<MonitorLine> parse_monitor_line(std::string_view line) {
@@ -135,18 +130,11 @@ Monitor::Monitor(const Endpoint& server, std::string key_prefix)
   }
 }
 
-bool Monitor::catch_up(RedisProcess& server, Duration timeout) {
-  const std::string marker = new_marker();
-  server.call({"ECHO", marker}, timeout);
-  return wait_for(marker, timeout);
-}
-
 bool Monitor::catch_up(CommandConnection& server, Duration timeout) {
-  const std::string marker = new_marker();
-  return server.try_call({"ECHO", marker}, timeout) && wait_for(marker, timeout);
-}
+  static std::atomic<std::uint64_t> number{0};
+  const std::string marker = std::string(kMarker) + std::to_string(++number);
+  if (!server.try_call({"ECHO", marker}, timeout)) return false;
 
-bool Monitor::wait_for(const std::string& marker, Duration timeout) {
   std::unique_lock lock(mutex_);
   const auto finished = [this, &marker] { return last_marker_ == marker || ended_; };
   return changed_.wait_for(lock, timeout, finished) && last_marker_ == marker;

@@ -55,7 +55,6 @@ class Monitor {
 
   // Waits until take() returns every command executed before this call, by sending ECHO and
   // waiting for it to appear. Returns false on timeout.
-  bool catch_up(RedisProcess& server, Duration timeout);
   bool catch_up(CommandConnection& server, Duration timeout);
 
   // Removes and returns the recorded commands, oldest first, without catch_up()'s markers.
@@ -69,8 +68,6 @@ class Monitor {
   std::string malformed() const;
 
  private:
-  bool wait_for(const std::string& marker, Duration timeout);
-
   void read_all(const std::stop_token& stop);
   void store(const Reply& reply, Instant arrived);
 

@@ -71,6 +71,7 @@ RedisProcess::RedisProcess(const ServerBinary& binary, RedisOptions options)
   // Another process may take the free port before Redis binds it, so retry.
   for (int attempts = any_port ? 5 : 1; attempts > 0; --attempts) {
     if (any_port) options_.port = ReservedPort().port();
+    commands_ = std::make_unique<CommandConnection>(endpoint());
     launch();
     if (wait_until_ready()) return;
     if (last_log_errors().find("Address already in use") == std::string::npos) break;
@@ -148,7 +149,6 @@ std::vector<std::string> RedisProcess::arguments() const {
 void RedisProcess::launch() {
   os::SpawnOptions plan{binary_.path, arguments(), options_.environment};
   plan.output = options_.folder / "output";
-  commands_ = std::make_unique<CommandConnection>(endpoint());
   child_ = std::make_unique<os::ChildProcess>(plan);
   killed_ = false;
 }

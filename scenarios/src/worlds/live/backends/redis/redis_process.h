@@ -55,6 +55,8 @@ class RedisProcess final : public ServerProcess {
   std::uint16_t port() const override { return options_.port; }
   pid_t pid() const noexcept { return child_->pid(); }
   Endpoint endpoint() const;  // Includes the administrator's credentials.
+  // Returns the connection that call() uses. The same object reconnects after a restart.
+  CommandConnection& commands() { return *commands_; }
 
   os::FaultEvidence kill_hard() override;
   os::FaultEvidence restart() override {

@@ -72,7 +72,7 @@ struct TestCluster::Server {
   std::string name;
   std::optional<ServerClock> clock;
   std::unique_ptr<RedisProcess> process;  // Null for an existing server.
-  CommandConnection* commands = nullptr;  // Set only for an existing server.
+  CommandConnection* commands = nullptr;  // The runner's own connection.
   ClockReading clock_reading;             // An existing server's clock at the start of the run.
   SocketAddress address;
   std::unique_ptr<Monitor> monitor;
@@ -99,8 +99,7 @@ TestCluster::TestCluster(const model::Scenario& scenario, history::History& name
     server->address = one.socket;
     server->clock_reading = one.clock;
     server->notifies = has_notifications(*one.commands);
-    identify(*server,
-             one.commands->try_call({"INFO", "server"}, kSyncTimeout).value_or(Reply()).text);
+    identify(*server);
     server->times.emplace(one.clock.wall_minus_host);
     server->monitor = std::make_unique<Monitor>(one.address, servers.key_prefix());
     servers_.push_back(std::move(server));
@@ -162,8 +161,9 @@ void TestCluster::make_mesh() {
   mesh_->link_all();
 }
 
-void TestCluster::identify(Server& server, std::string_view info) {
-  const ServerVersion version = parse_server_version(info);
+void TestCluster::identify(Server& server) {
+  const auto info = server.commands->try_call({"INFO", "server"}, kSyncTimeout);
+  const ServerVersion version = parse_server_version(info.value_or(Reply()).text);
   server.version = static_cast<sim::RedisVersion>(version.family);
 
   // Reports name the versions of the lock servers, each one once.
@@ -217,7 +217,8 @@ void TestCluster::start_server(const ServerSpec& spec) {
 
   options.extra.insert(options.extra.end(), {"--notify-keyspace-events", "KA"});
   one->process = std::make_unique<RedisProcess>(binary_.value(), options);
-  identify(*one, one->process->call({"INFO", "server"}).text);
+  one->commands = &one->process->commands();
+  identify(*one);
   one->address = SocketAddress::loopback(one->process->port());
   one->monitor = std::make_unique<Monitor>(*one->process);
   servers_.push_back(std::move(one));
@@ -305,7 +306,7 @@ void TestCluster::snapshot_keys(const std::string& name, history::DropCause drop
   KeySnapshot snapshot = take_snapshot(*one.process, drop_cause);
   allow_reads_when_down("no");
 
-  one.monitor->catch_up(*one.process, kSyncTimeout);
+  one.monitor->catch_up(*one.commands, kSyncTimeout);
   one.segments.push_back({one.monitor->take(), std::move(snapshot)});
 }
 
@@ -388,15 +389,15 @@ void TestCluster::record_server_events(LiveHistory& history, worlds::LockKeys& i
   bool complete = all_seen_;
   for (auto& one : servers_) {
     if (!one->monitor) continue;
-    bool caught_up = false;
     if (one->process != nullptr) {
-      one->process->cont();  // A pause fault may still be active.
-      caught_up = one->monitor->catch_up(*one->process, kSyncTimeout);
-    } else {
-      caught_up = one->monitor->catch_up(*one->commands, kSyncTimeout) &&
-                  read_clock(*one->commands).agrees_with(one->clock_reading);
+      one->process->cont();                        // A pause fault may still be active.
+      one->process->call({"PING"}, kSyncTimeout);  // Reconnects if a fault closed the connection.
     }
+    const bool caught_up = one->monitor->catch_up(*one->commands, kSyncTimeout);
     complete = complete && caught_up && one->monitor->malformed().empty();
+    if (complete && one->process == nullptr) {
+      complete = read_clock(*one->commands).agrees_with(one->clock_reading);
+    }
   }
 
   // Turn each server's commands into resource accesses or key changes.
@@ -416,6 +417,13 @@ void TestCluster::record_server_events(LiveHistory& history, worlds::LockKeys& i
       for (auto& [id, requests] : link.link->requests(one->address)) {
         connections[id] = {client, std::move(requests)};
       }
+    }
+
+    // The runner and the Sentinels may get the port of a client's closed connection.
+    for (const ConnectionId& id : one->commands->opened()) connections[id] = {};
+    for (const std::string& sentinel : scenario_.sentinels) {
+      ProxyLink& link = mesh_->link(sentinel, one->name);
+      for (const auto& [id, requests] : link.requests(one->address)) connections[id] = {};
     }
 
     const auto node = static_cast<history::NodeId>(names_.nodes.find(one->name));

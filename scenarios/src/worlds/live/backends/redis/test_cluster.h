@@ -72,7 +72,7 @@ class TestCluster final : public Backend {
   void make_mesh();
   Server& find(const std::string& name);
   // Records the version in the reply to INFO server. Throws if the scenario requires another one.
-  void identify(Server& server, std::string_view info);
+  void identify(Server& server);
   void start_server(const model::ServerSpec& spec);
   void open_links(const std::string& client);
   void record_accesses(const std::vector<MonitorLine>& lines, const ClockTimeline& times,
