@@ -1,4 +1,5 @@
-// Commands for the TTLs of hash fields. huey lets its results expire with HEXPIRE.
+// Commands for the TTLs of hash fields. Applications need them: the Python task queue huey, for
+// example, expires task results with HEXPIRE.
 #include <algorithm>
 #include <optional>
 #include <vector>
