@@ -52,7 +52,7 @@ std::vector<report::OutputLine> output_around(history::Nanos focus,
 }  // namespace
 
 void BatchResult::add(const history::History& history, const check::CheckResult& result,
-                      std::optional<check::Invariant> outcome) {
+                      const Outcome& outcome) {
   statistics.add(history, result, outcome);
   ttl_margin = std::max(ttl_margin, result.ttl_margin);
 
@@ -92,13 +92,14 @@ void BatchResult::add(const BatchResult& other) {
 BatchResult run_seeds(const model::Scenario& scenario, std::uint64_t first, std::uint64_t count,
                       unsigned jobs, const std::atomic<bool>& stop, Share share) {
   const auto start = std::chrono::steady_clock::now();
+  const Outcome outcome = expected_outcome(scenario);
   BatchResult all = run_batch(count, share, jobs, [&](Share mine) {
     BatchResult batch;
     const auto run_share = [&] {
       simulated::SimRun run(scenario);
       for (std::uint64_t i = 0, size = mine.size(count); i < size; ++i) {
         const check::CheckResult& check_result = run.run(first + mine[i]);
-        batch.add(run.history(), check_result, expected_outcome(scenario));
+        batch.add(run.history(), check_result, outcome);
       }
     };
     util::run_unless([&] { return stop.load(); }, run_share);

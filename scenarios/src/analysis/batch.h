@@ -28,7 +28,7 @@ struct BatchResult {
   double seconds = 0;  // The wall-clock time of the runs. Adding batches adds their times.
 
   void add(const history::History& history, const check::CheckResult& result,
-           std::optional<check::Invariant> outcome = {});
+           const Outcome& outcome = {});
   void add(const BatchResult& other);
 };
 

@@ -74,7 +74,7 @@ void keep_lowest(Seed& first, Seed seed) {
 }  // namespace
 
 void RunStatistics::add(const history::History& history, const check::CheckResult& check_result,
-                        std::optional<check::Invariant> outcome) {
+                        const Outcome& outcome) {
   const std::uint64_t seed = history.setup.seed;
   ++runs;
   kernel_events += history.kernel_events;

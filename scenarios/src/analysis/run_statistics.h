@@ -10,6 +10,7 @@
 
 #include "reports/check/checker.h"
 #include "reports/history/history.h"
+#include "scenarios/src/analysis/related_violations.h"
 
 namespace holdfast::analysis {
 
@@ -49,9 +50,9 @@ struct RunStatistics {
   std::optional<std::uint64_t> first_vacuous_seed = {};  // Includes violated_vacuous runs.
   std::uint64_t fingerprints = 0;                        // An order-independent hash of all runs.
 
-  // `outcome` is the invariant whose harm the scenario expects, if any.
+  // `outcome` is the one that the scenario expects, if any.
   void add(const history::History& history, const check::CheckResult& check_result,
-           std::optional<check::Invariant> outcome = {});
+           const Outcome& outcome = {});
   void add(const RunStatistics& other);
 };
 

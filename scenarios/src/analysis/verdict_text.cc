@@ -80,15 +80,16 @@ std::string random_faults_text(const Scenario& scenario, const RunStatistics& st
 }  // namespace
 
 std::string expectation_text(const Scenario& scenario) {
+  std::vector<std::string> harms;
+  for (const Invariant one : expected_outcome(scenario)) harms.emplace_back(check::info(one).harm);
+  if (!harms.empty()) return report::listed(harms);
+
   std::string violated;
   std::string possible;
   for (std::size_t i = 0; i < check::kInvariants; ++i) {
     const std::string invariant(name(static_cast<Invariant>(i)));
     const auto found = scenario.expect.find(invariant);
     if (found == scenario.expect.end()) continue;
-    if (found->second == Expectation::outcome) {
-      return std::string(check::info(static_cast<Invariant>(i)).harm);
-    }
     std::string* list = nullptr;
     if (found->second == Expectation::violated) list = &violated;
     if (found->second == Expectation::can_be_violated) list = &possible;

@@ -428,7 +428,7 @@ enum class Expectation : std::uint8_t {
   holds,            // No checked run violates the invariant.
   violated,         // Every checked run violates the invariant.
   can_be_violated,  // At least one checked run violates the invariant.
-  outcome,  // Like `violated`, and its causes and effects are allowed. A file has at most one.
+  outcome,  // Like `violated`, and related violations are allowed. See related_violations.h.
 };
 
 // A variant of the scenario that must violate an invariant. It applies the overrides in `set` (see

@@ -1,6 +1,10 @@
 // Reads "requires", "expect", "negative_controls" and "finding".
+#include <fmt/ranges.h>
+
 #include <algorithm>
+#include <boost/algorithm/string/replace.hpp>
 #include <filesystem>
+#include <sstream>
 
 #include "reports/check/registry.h"
 #include "scenarios/src/model/checkout.h"
@@ -76,18 +80,35 @@ NegativeControl read_negative_control(const Value& value, const Scenario& scenar
   return control;
 }
 
-// Reads an outcome, which is the harm of an invariant that the application feels.
+// Reads an outcome in the words of a result line: "no violation", or the harms of some invariants,
+// as in "two holders, a lost update and a stale write".
 void read_outcome(const Value& outcome, Scenario& scenario, Errors& errors) {
-  std::vector<std::string> outcomes;
-  for (const check::InvariantInfo& invariant : check::kRegistry) {
-    if (invariant.is_felt) outcomes.emplace_back(invariant.harm);
-  }
-  if (!check_choice(outcome, "expect", outcomes, errors)) return;
+  constexpr const char* kNone = "no violation";
+  if (!string_of(outcome, "\"expect\"", errors) || outcome.text == kNone) return;
 
-  const std::string name(
-      std::ranges::find(check::kRegistry, outcome.text, &check::InvariantInfo::harm)->name);
-  if (check_invariant(name, scenario, outcome.origin, errors)) {
-    scenario.expect[name] = Expectation::outcome;
+  std::vector<std::string> usual{kNone};
+  for (const check::InvariantInfo& invariant : check::kRegistry) {
+    if (invariant.is_felt) usual.emplace_back(invariant.harm);
+  }
+
+  std::string list = boost::replace_all_copy(outcome.text, ", and ", ",");
+  boost::replace_all(list, " and ", ",");
+  boost::replace_all(list, "too many ", "two ");  // The wording for a semaphore.
+  std::istringstream harms(list + ",");
+  for (std::string harm; std::getline(harms >> std::ws, harm, ',');) {
+    const auto row = std::ranges::find(check::kRegistry, harm, &check::InvariantInfo::harm);
+    if (row == check::kRegistry.end()) {
+      errors.add(
+          outcome.origin,
+          R"(unknown outcome "{}" in "expect"; use the words of a result line, such as "{}")", harm,
+          fmt::join(usual, R"(", ")"));
+      return;
+    }
+
+    const std::string name(row->name);
+    if (check_invariant(name, scenario, outcome.origin, errors)) {
+      scenario.expect[name] = Expectation::outcome;
+    }
   }
 }
 

@@ -56,8 +56,8 @@ inline constexpr const char* kStarterScenario = R"({
   "until": "60s",
   "live_scale": 0.2,                  // Live runs take a fifth of the time.
 
-  // The outcome of every run. Any violation that is not its cause or effect fails the scenario.
-  "expect": "two holders"
+  // The outcome of every run. Any further harm fails the scenario.
+  "expect": "two holders and a stale write"
 }
 )";
 

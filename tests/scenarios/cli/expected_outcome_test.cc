@@ -33,7 +33,7 @@ class ExpectedOutcome : public testing::Test {
              { "release": "job" } ] },
     "faults": [ { "clock": "n1", "rate_ppm": 300000, "at": "0s" },
                 { "clock": "n2", "rate_ppm": 300000, "at": "0s" } ],
-    "expect": "two holders" })");
+    "expect": "two holders and a stale write" })");
 };
 
 TEST_F(ExpectedOutcome, CoversTheCausesAndEffectsOfClockDrift) {
@@ -48,6 +48,29 @@ TEST_F(ExpectedOutcome, CoversTheCausesAndEffectsOfASentinelFailover) {
                  "n3": null },
     "faults": [ { "partition": ["n1", "n2"], "at": "0s" }, { "crash": "n1", "at": "2s" } ] })");
   expect(0, "two holders and a stale write, as expected");
+}
+
+TEST_F(ExpectedOutcome, TwoHoldersFailsOnceFencingIsOff) {
+  patch(R"({ "servers": { "n2": null, "n3": null }, "expect": "two holders",
+    "lock": { "algorithm": "single", "fencing": true }, "guarded": { "stock": { "fencing": true } },
+    "faults": [ { "pause": "A", "at": "1s", "for": "5s" } ] })");
+  expect(0, "two holders, as expected");
+  patch(R"({ "guarded": { "stock": { "fencing": false } } })");
+  expect(1, "unexpected: a stale write");
+}
+
+TEST_F(ExpectedOutcome, MayBeNoViolation) {
+  scenario_["expect"] = "no violation";
+  expect(1, "unexpected: two holders");
+  patch(R"({ "faults": [] })");
+  expect(0, "no violation");
+}
+
+TEST_F(ExpectedOutcome, LesserHarmDoesNotCoverAWorseOne) {
+  scenario_["expect"] = "a lease without its key";
+  expect(1, "unexpected: two holders");
+  scenario_["clients"]["B"][0]["sleep"] = "20s";
+  expect(0, "a lease without its key, as expected");
 }
 
 TEST_F(ExpectedOutcome, DoesNotCoverTheSameInvariantOnAnotherLock) {
