@@ -289,7 +289,9 @@ class LiveRun final : faults::FaultHost {
       const auto recurs = [](const auto& timer) {
         return timer.second.kind == faults::kRecurrenceAction;
       };
-      if (all_done() && std::ranges::all_of(timers_, recurs)) return history::RunEnd::clients_done;
+      if (all_done() && std::ranges::all_of(timers_, recurs) && have_delayed_requests_arrived()) {
+        return history::RunEnd::clients_done;
+      }
       if (expired) return history::RunEnd::time_limit;
     }
     throw os::EnvironmentFailure("interrupted");
@@ -344,6 +346,13 @@ class LiveRun final : faults::FaultHost {
     return true;
   }
 
+  // Covers the requests that were under way at the first call. A watchdog may keep sending more.
+  bool have_delayed_requests_arrived() {
+    if (!last_arrival_)
+      last_arrival_ = std::max(cluster_.last_request_due(), locks_.last_request_due());
+    return now() >= *last_arrival_ + kSlack;
+  }
+
   const Scenario& original_;
   const Scenario& scenario_;
   const LiveOptions& options_;
@@ -355,6 +364,7 @@ class LiveRun final : faults::FaultHost {
   Backend& locks_ = scripted_ ? *scripted_ : cluster_;
   StallDetector host_;
   Duration stall_{};
+  std::optional<Instant> last_arrival_;
   std::vector<std::unique_ptr<ClientProcess>> clients_;
   std::map<history::ActorId, FailpointHits> failpoint_hits_;
   std::map<std::string, std::shared_ptr<RequestGate>> gates_;  // By client.

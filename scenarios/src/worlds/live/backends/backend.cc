@@ -34,6 +34,12 @@ ProxyLink& Backend::link(const std::string& client, const std::string& address) 
   return *find_link(client, address).link;
 }
 
+Instant Backend::last_request_due() const {
+  Instant last{};
+  for (const Link& one : links_) last = std::max(last, one.link->counters().to_server.last_due);
+  return last;
+}
+
 bool Backend::is_open(const Link& link) const {
   return !closed_.contains(link.target) && !link.refused &&
          !blocked_.contains({link.client, link.target});

@@ -59,6 +59,8 @@ class Backend {
 
   const std::filesystem::path& folder() const { return folder_.path(); }
   bool is_address(const std::string& name) const;
+  // Returns when the delay of the clients' queued requests ends. That is in the past if none waits.
+  Instant last_request_due() const;
   ProxyLink& link(const std::string& client, const std::string& address);
   // Resets the client's connections to `address` and refuses new ones until accept() is called.
   os::FaultEvidence refuse(const std::string& client, const std::string& address);

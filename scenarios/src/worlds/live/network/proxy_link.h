@@ -32,6 +32,7 @@ struct LinkCounters {
     std::uint64_t held = 0;      // Total messages that arrived during a hold().
     std::uint64_t queued = 0;    // Messages currently held or delayed.
     std::uint64_t queued_bytes = 0;
+    Instant last_due{};  // When the delay of the last queued message ends.
   };
   Flow to_server, to_client;
   std::uint64_t connections = 0;  // Total connections accepted.

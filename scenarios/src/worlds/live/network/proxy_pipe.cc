@@ -248,6 +248,7 @@ void ProxyPipe::count(LinkCounters& counters) const {
     for (const Message& message : stream->queue) {
       if (message.end) continue;
       ++flow->queued;
+      flow->last_due = std::max(flow->last_due, message.due);
       flow->queued_bytes += message.bytes.size();
     }
   }
