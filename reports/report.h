@@ -169,12 +169,20 @@ struct ScenarioResult {
   std::vector<ViolationRun> traces = {};  // The first run, if a trace was requested.
 };
 
+// A scenario that did not run in a requested world. It counts as neither passed nor failed.
+struct SkippedScenario {
+  std::string name, file;
+  history::World world = history::World::unknown;
+  std::string reason;
+};
+
 struct Report {
   std::string program_version;
   std::vector<ScenarioResult> scenarios;
   bool interrupted = false;
   std::size_t requested = 0;    // The number of (scenario, world) pairs that were requested.
   std::string index_path = {};  // Empty until index.html has been written.
+  std::vector<SkippedScenario> skipped = {};
 };
 
 }  // namespace holdfast::report

@@ -220,6 +220,14 @@ Report read_root(const Json& json, const fs::path& dir) {
   read_field(json, "requested", report.requested);
   for_each_object(json, "scenarios",
                   [&](const Json& one) { report.scenarios.push_back(read_scenario(one, dir)); });
+  if (!json.contains("skipped")) return report;
+
+  for_each_object(json, "skipped", [&](const Json& one) {
+    const auto world =
+        enum_of<history::World>(read_text(one, "world"), history::kWorldNames, "world");
+    report.skipped.push_back(
+        {read_text(one, "name"), read_text(one, "file"), world, read_text(one, "reason")});
+  });
   return report;
 }
 

@@ -133,6 +133,10 @@ std::string render_index(const Report& report) {
     options += html(R"(<option value="topic-{}">{}</option>)", file_name(topic), topic);
   }
 
+  Html& skipped = fields["skipped"];
+  for (const SkippedScenario& one : report.skipped)
+    skipped += html("<li>{}</li>", skipped_text(one));
+
   Html& bodies = fields["groups"];
   for (const auto& [group, members] : groups) {
     const auto& [is_met, topic] = group;

@@ -270,6 +270,12 @@ std::string render_json(const Report& report) {
   for (const ScenarioResult& scenario : report.scenarios) {
     json["scenarios"].push_back(scenario_json(scenario));
   }
+  for (const SkippedScenario& one : report.skipped) {
+    json["skipped"].push_back({{"name", one.name},
+                               {"file", one.file},
+                               {"world", world_name(one.world)},
+                               {"reason", one.reason}});
+  }
   return json.dump(1, ' ', false, OrderedJson::error_handler_t::replace) + "\n";
 }
 

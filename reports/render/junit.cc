@@ -1,7 +1,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <vector>
+#include <map>
 
 #include "reports/explain/explain.h"
 #include "reports/render/escape.h"
@@ -101,8 +101,16 @@ std::string test_case(const ScenarioResult& scenario) {
   return out + "    </testcase>\n";
 }
 
+std::string test_case(const SkippedScenario& scenario) {
+  return fmt::format(
+      "    <testcase name=\"{}\" classname=\"holdfast.{}\" file=\"{}\" time=\"0.000\">\n"
+      "      <skipped message=\"{}\"/>\n    </testcase>\n",
+      escape_markup(scenario.name), world_name(scenario.world), escape_markup(scenario.file),
+      escape_markup(scenario.reason));
+}
+
 struct Counts {
-  std::size_t tests = 0, failures = 0, errors = 0;
+  std::size_t tests = 0, failures = 0, errors = 0, skipped = 0;
   double seconds = 0;
   void add(const ScenarioResult& scenario) {
     ++tests;
@@ -110,31 +118,34 @@ struct Counts {
     errors += is_error(scenario) ? 1 : 0;
     seconds += scenario.seconds;
   }
+  void add(const SkippedScenario&) {
+    ++tests;
+    ++skipped;
+  }
   std::string attributes() const {
-    return fmt::format("tests=\"{}\" failures=\"{}\" errors=\"{}\" skipped=\"0\" time=\"{:.3f}\"",
-                       tests, failures, errors, seconds);
+    return fmt::format("tests=\"{}\" failures=\"{}\" errors=\"{}\" skipped=\"{}\" time=\"{:.3f}\"",
+                       tests, failures, errors, skipped, seconds);
   }
 };
 
 }  // namespace
 
 std::string render_junit(const Report& report) {
-  std::vector<history::World> worlds;
   Counts all;
-  for (const ScenarioResult& scenario : report.scenarios) {
+  std::map<history::World, std::pair<Counts, std::string>> suites;
+  const auto add = [&](const auto& scenario) {
+    auto& [counts, cases] = suites[scenario.world];
     all.add(scenario);
-    if (std::ranges::count(worlds, scenario.world) == 0) worlds.push_back(scenario.world);
-  }
+    counts.add(scenario);
+    cases += test_case(scenario);
+  };
+  std::ranges::for_each(report.scenarios, add);
+  std::ranges::for_each(report.skipped, add);
+
   std::string out = "<?xml version=\"1.0\" encoding=\"UTF-8\"?>\n";
   out += fmt::format("<testsuites name=\"holdfast\" {}>\n", all.attributes());
-  for (const history::World world : worlds) {
-    Counts counts;
-    std::string cases;
-    for (const ScenarioResult& scenario : report.scenarios) {
-      if (scenario.world != world) continue;
-      counts.add(scenario);
-      cases += test_case(scenario);
-    }
+  for (const auto& [world, suite] : suites) {
+    const auto& [counts, cases] = suite;
     out += fmt::format("  <testsuite name=\"holdfast.{}\" {}>\n{}  </testsuite>\n",
                        world_name(world), counts.attributes(), cases);
   }

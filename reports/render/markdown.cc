@@ -80,7 +80,9 @@ std::string render_markdown(const Report& report) {
                   report.program_version.empty() ? std::string()
                                                  : " (holdfast " + md(report.program_version) + ")",
                   report.interrupted ? " " + interruption(report) : "");
-  return out + table(report) + (violations.empty() ? "" : "\n## Violations\n\n" + violations);
+  out += table(report) + (report.skipped.empty() ? "" : "\n## Skipped\n\n");
+  for (const SkippedScenario& one : report.skipped) out += "- " + md(skipped_text(one)) + "\n";
+  return out + (violations.empty() ? "" : "\n## Violations\n\n" + violations);
 }
 
 }  // namespace holdfast::report

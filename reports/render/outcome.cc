@@ -60,7 +60,13 @@ std::string full_verdict(const ScenarioResult& scenario) {
 std::string headline(const Report& report) {
   const auto met = std::ranges::count(report.scenarios, true, &ScenarioResult::met);
   const auto all = std::ranges::count(report.scenarios, false, &ScenarioResult::interrupted);
-  return fmt::format("{} of {} expectations met", met, all);
+  return fmt::format(
+      "{} of {} expectations met{}", met, all,
+      report.skipped.empty() ? "" : fmt::format(", {} skipped", report.skipped.size()));
+}
+
+std::string skipped_text(const SkippedScenario& scenario) {
+  return fmt::format("{} ({}): {}", scenario.name, world_name(scenario.world), scenario.reason);
 }
 
 std::string interruption(const Report& report) {

@@ -32,6 +32,8 @@ std::string full_verdict(const ScenarioResult& scenario);
 
 // Returns, for example, "2 of 3 expectations met". Interrupted scenarios are not counted.
 std::string headline(const Report& report);
+// Returns the name, the world and the reason.
+std::string skipped_text(const SkippedScenario& scenario);
 
 // Returns, for example, "Interrupted: 1 of 3 scenarios run.", or "" if there was no interruption.
 std::string interruption(const Report& report);

@@ -84,7 +84,11 @@ std::string render_details(const Report& report, bool colour) {
 std::string render_summary(const Report& report) {
   std::uint64_t runs = 0;
   for (const ScenarioResult& scenario : report.scenarios) runs += scenario.runs;
-  std::string out = fmt::format("{}, {}.", headline(report), counted(runs, "run"));
+  std::string out;
+  for (const SkippedScenario& scenario : report.skipped) {
+    out += "skipped  " + escape_terminal(skipped_text(scenario)) + "\n";
+  }
+  out += fmt::format("{}, {}.", headline(report), counted(runs, "run"));
   if (report.interrupted) out += " " + interruption(report);
   out += "\n";
   if (!report.index_path.empty()) out += "report: " + escape_terminal(report.index_path) + "\n";

@@ -149,7 +149,7 @@ bool is_undeclared(const Scenario& scenario, Invariant invariant) {
 // Returns the invariant's row of the result. Adds it to `mismatches` if it missed its expectation
 // or was checked too rarely.
 InvariantCount count_of(const Scenario& scenario, Invariant invariant, const BatchResult& batch,
-                        Mismatches& mismatches) {
+                        history::World world, Mismatches& mismatches) {
   const RunStatistics& statistics = batch.statistics;
   const RunStatistics::Count& counted = statistics.invariants[static_cast<std::size_t>(invariant)];
   const auto found = scenario.expect.find(std::string(name(invariant)));
@@ -171,7 +171,10 @@ InvariantCount count_of(const Scenario& scenario, Invariant invariant, const Bat
   const bool is_warning =
       (invariant == Invariant::printed_overlap || invariant == Invariant::lock_use) &&
       found == scenario.expect.end();
-  count.met = is_warning || met(expected, counted, statistics);
+  // A file that was written for many seeds cannot require a rare violation of its one live run.
+  const bool is_optional = expected == Expectation::can_be_violated &&
+                           world == history::World::live && !scenario.lists_worlds;
+  count.met = is_warning || is_optional || met(expected, counted, statistics);
   if (!count.met) {
     mismatches.add(mismatch_of(expected), how_often_violated(expected, count, batch), invariant);
   } else if (must_be_checked(scenario, invariant, statistics) &&
@@ -238,7 +241,8 @@ void evaluate_expectations(const Scenario& scenario, const BatchResult& batch,
   Mismatches mismatches;
   for (std::size_t i = 0; i < check::kInvariants; ++i) {
     if (is_undeclared(scenario, static_cast<Invariant>(i))) continue;
-    result.invariants.push_back(count_of(scenario, static_cast<Invariant>(i), batch, mismatches));
+    result.invariants.push_back(
+        count_of(scenario, static_cast<Invariant>(i), batch, result.world, mismatches));
   }
   // If no run was checked, the reason above already explains every mismatch.
   const std::string text = mismatches.text();

@@ -94,7 +94,7 @@ Milestones sample_milestones(const Scenario& scenario) try {
 
 std::optional<std::string> milestone_lost_at_scale(const Scenario& scenario, double scale) {
   const Milestones original = sample_milestones(scenario);
-  Milestones shortened = sample_milestones(model::scaled(scenario, scale));
+  Milestones shortened = sample_milestones(model::for_live_run(scenario, scale));
 
   // A violation must neither disappear nor appear.
   for (const check::Invariant invariant : check::kBySeverity) {

@@ -9,7 +9,8 @@ namespace holdfast::analysis {
 
 model::ParseResult parse_control(const model::Scenario& scenario,
                                  const model::NegativeControl& control) {
-  auto parsed = model::parse_text(scenario.text, scenario.file, control.set);
+  auto parsed =
+      model::parse_text(scenario.text, scenario.file, control.set, model::Worlds::sim_only);
   if (auto* errors = std::get_if<std::vector<model::ParseError>>(&parsed)) {
     for (model::ParseError& error : *errors) {
       error = {control.origin,

@@ -9,6 +9,7 @@
 
 #include "reports/render/escape.h"
 #include "reports/render/formats.h"
+#include "reports/render/outcome.h"
 #include "reports/render/output_files.h"
 #include "reports/render/write.h"
 #include "scenarios/src/analysis/expectations.h"
@@ -185,6 +186,15 @@ std::vector<Scenario> parse_all(const RunOptions& options) {
   return scenarios;
 }
 
+// Says how long a live run will take, if the user might otherwise think that it hangs.
+void announce_if_long(const Scenario& scenario, double scale, Duration simulated) {
+  const auto length = std::chrono::round<std::chrono::seconds>(
+      simulated * scale + required_uptime(for_live_run(scenario, scale)));
+  if (length < std::chrono::minutes(1)) return;
+  print_note(fmt::format("{} takes about {} s on real Redis; --scale shortens it.",
+                         report::escape_terminal(scenario.file), length.count()));
+}
+
 // Returns an error if the requested time scale would change what a live run of the scenario tests,
 // or if the run would record too many events.
 std::optional<std::string> check_live_scale(const Scenario& scenario, const RunOptions& options) {
@@ -192,10 +202,12 @@ std::optional<std::string> check_live_scale(const Scenario& scenario, const RunO
   if (const auto refused = model::validate_scale(scenario, scale)) return refused->text();
   if (uses_drivers(scenario) && !scenario.sim) return std::nullopt;
   try {
-    if (simulated::SimRun(scenario).run(1).verdict == check::RunVerdict::out_of_budget) {
+    simulated::SimRun run(scenario);
+    if (run.run(1).verdict == check::RunVerdict::out_of_budget) {
       return scenario.file +
              ": the scenario exceeds the event budget; shorten its loops or raise --max-events";
     }
+    announce_if_long(scenario, scale, Duration(run.history().events.back().at));
   } catch (const simulated::NotSimulated&) {
     return std::nullopt;
   }
@@ -207,6 +219,33 @@ std::optional<std::string> check_live_scale(const Scenario& scenario, const RunO
       "{}: scale {} changes the outcome: at full scale {}, but not at this scale, because request "
       "timeouts and Sentinel timers are not scaled; use a larger --scale",
       scenario.file, scale, *lost);
+}
+
+// Takes the live run from a file that does not ask for one, if its driver refuses that run.
+void skip_live_if_refused(Scenario& scenario) try {
+  if (scenario.lists_worlds || !scenario.live || !uses_drivers(scenario)) return;
+  external::check_drivers(scenario);
+  simulated::SimRun(scenario).run(1);
+  if (external::user_of_localhost(scenario) == nullptr) return;
+  scenario.live = false;
+  scenario.why_not_live = fmt::format("its driver {}", external::kUsesLocalhost);
+} catch (const simulated::NotSimulated&) {
+  return;  // Only a live run can test this lock.
+}
+
+std::vector<report::SkippedScenario> skipped_scenarios(const std::vector<Scenario>& scenarios,
+                                                       const RunOptions& options) {
+  std::vector<report::SkippedScenario> skipped;
+  for (const Scenario& one : scenarios) {
+    if (options.sim && !one.sim) {
+      skipped.push_back(
+          {one.name, one.file, history::World::sim, R"("worlds" does not list "sim")"});
+    }
+    if (options.live && !one.live) {
+      skipped.push_back({one.name, one.file, history::World::live, one.why_not_live});
+    }
+  }
+  return skipped;
 }
 
 // Checks that the scenarios can run with these options. If not, prints the errors and returns
@@ -243,9 +282,10 @@ bool validate_scenarios(const std::vector<Scenario>& scenarios, const RunOptions
   }
 
   if (any_runs) return good;
-  bad_input(fmt::format(
-      "nothing to run: no scenario lists \"{}\" in \"worlds\"; add it, or use --world {}",
-      options.live ? "live" : "sim", options.live ? "sim" : "live"));
+  std::string reasons;
+  for (const auto& one : skipped_scenarios(scenarios, options)) reasons += skipped_text(one) + "; ";
+  bad_input(
+      fmt::format("nothing to run: {}use --world {}", reasons, options.live ? "sim" : "live"));
 }
 
 using Scenarios = std::vector<const Scenario*>;
@@ -299,6 +339,7 @@ report::Report run_all(const std::vector<Scenario>& scenarios, const RunOptions&
     name_width = std::max(name_width, scenario.name.size());
   }
   report.requested += live.size();
+  report.skipped = skipped_scenarios(scenarios, options);
 
   for (std::size_t i = 0; i < scenarios.size() && !interrupted; ++i) {
     if (!options.sim || !scenarios[i].sim) continue;
@@ -344,6 +385,7 @@ int run_command(const Arguments& arguments, Sharding& sharding) {
   const auto options = parse_run_options(arguments, sharding);
   auto scenarios = parse_all(options);
   for (Scenario& one : scenarios) one.max_events = options.max_events.value_or(one.max_events);
+  if (options.live) std::ranges::for_each(scenarios, skip_live_if_refused);
   if (!validate_scenarios(scenarios, options)) return kBadInput;
 
   // Find unwritable outputs before the runs, which can take hours.

@@ -15,7 +15,6 @@
 #include "scenarios/src/cli/sharding.h"
 #include "scenarios/src/cli/test_options.h"
 #include "scenarios/src/clients/external/description.h"
-#include "scenarios/src/clients/observer_bridge.h"
 #include "scenarios/src/commands/explore/first_calls.h"
 #include "scenarios/src/commands/explore/saved_findings.h"
 #include "scenarios/src/commands/explore/summary.h"
@@ -37,24 +36,9 @@ namespace {
 using std::chrono::steady_clock;
 
 // Replays a finding on real Redis and records the result. Returns false if the environment failed.
-bool confirm_live(const explore::Subject& subject, explore::Finding& finding) {
-  const model::LockSpec& lock = subject.scenario.lock;
+bool confirm_live(explore::Finding& finding) {
   std::map<std::string, std::string> set{{"/worlds", R"(["live"])"}};
   set["/expect"] = fmt::format(R"({{"{}": "can-be-violated"}})", name(finding.violation.invariant));
-
-  // A live run needs an explicit request timeout, so pass the one that the simulation used.
-  if (!lock.options.request_timeout && !lock.driver()) {
-    set["/lock/request_timeout"] =
-        fmt::format(R"("{}ns")", clients::request_timeout(lock.options).count());
-  }
-
-  // Freshly started nodes must be able to vote. That changes nothing else unless a node restarts.
-  const bool restarts = std::ranges::any_of(finding.faults, [](const model::FaultSpec& fault) {
-    return fault.is<model::Restart>() || fault.restart_after();
-  });
-  if (lock.algorithm == model::LockSpec::Algorithm::redlock && !restarts) {
-    set["/lock/durable_nodes"] = "true";
-  }
 
   const auto parsed = model::parse_text(finding.text, finding.name, set);
   if (const auto* errors = std::get_if<std::vector<model::ParseError>>(&parsed)) {
@@ -185,7 +169,7 @@ class LockTest {
     for (explore::Finding& finding : findings) {
       if (!options_.confirm_live || interrupted) break;
       status_.show([&] { return "replaying " + finding.name + " on real Redis"; });
-      has_environment_failure |= !confirm_live(subject_, finding);
+      has_environment_failure |= !confirm_live(finding);
     }
     show_status("");
 

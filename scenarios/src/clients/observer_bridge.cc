@@ -18,17 +18,13 @@ static_assert(static_cast<int>(LossReason::released) ==
 static_assert(static_cast<int>(Failpoint::before_write) == history::kBeforeWrite &&
               static_cast<int>(Failpoint::before_read) == history::kBeforeRead);
 
-Duration request_timeout(const LockOptions& options) {
-  return options.request_timeout.value_or(std::clamp<Duration>(options.ttl / 20, 5ms, 250ms));
-}
-
 // The last attempt may start just before the wait ends.
 Duration ObserverBridge::acquire_bound(Duration wait) const {
-  return wait + round_trips_.acquire * request_timeout(options_) + 20ms;
+  return wait + round_trips_.acquire * model::request_timeout(options_) + 20ms;
 }
 
 Duration ObserverBridge::release_bound() const {
-  return options_.min_hold + round_trips_.release * request_timeout(options_) + 20ms;
+  return options_.min_hold + round_trips_.release * model::request_timeout(options_) + 20ms;
 }
 
 void ObserverBridge::record(const LockEvent& source, Event entry) {

@@ -15,9 +15,6 @@
 
 namespace holdfast::clients {
 
-// Returns options.request_timeout, or the default that the lock core derives from the TTL.
-Duration request_timeout(const LockOptions& options);
-
 class ObserverBridge final : public Observer {
  public:
   // `caller` must outlive the bridge.

@@ -1,4 +1,4 @@
-// Rejects features that live runs do not support.
+// Finds the features that live runs do not support.
 #include "scenarios/src/model/distribution.h"
 #include "scenarios/src/model/fault_kinds.h"
 #include "scenarios/src/model/read.h"
@@ -32,10 +32,22 @@ void check_mesh_size(const Scenario& scenario, Errors& errors) {
   }
 }
 
-}  // namespace
+void check_driver_clocks(const Scenario& scenario, Errors& errors) {
+  for (const ClientSpec& client : scenario.clients) {
+    const bool is_skewed = client.clock_ppm != 0 || client.wall_offset != Duration::zero();
+    if (!is_skewed || !client.process.empty() || driver_of(scenario, client) == nullptr) continue;
+    errors.add({client.origin, R"(a client's "clock" in live mode is not supported with "driver")",
+                "remove one of them"});
+  }
+}
 
-void check_live(const Value& document, const Scenario& scenario, Errors& errors) {
-  if (!scenario.live) return;
+void check_live_features(const Value& document, const Scenario& scenario, Errors& errors) {
+  if (scenario.application) {
+    const Value* const worlds = document.find("worlds");
+    errors.add({(worlds != nullptr ? *worlds : document).origin, "an application cannot run live",
+                R"(remove "worlds")"});
+    return;
+  }
 
   if (scenario.replication_lag) {
     errors.add({scenario.replication_lag->origin,
@@ -51,13 +63,7 @@ void check_live(const Value& document, const Scenario& scenario, Errors& errors)
   }
   check_chains(scenario, errors);
   check_mesh_size(scenario, errors);
-
-  if (scenario.lock.algorithm == LockSpec::Algorithm::redlock &&
-      !scenario.lock.options.durable_nodes) {
-    errors.add({scenario.lock.origin, "a live Redlock run must set \"durable_nodes\"",
-                "use true, or false if the freshly "
-                "started servers should not vote until the longest TTL has passed"});
-  }
+  check_driver_clocks(scenario, errors);
 
   for (const FaultSpec& fault : scenario.faults) {
     const std::string why = live_limitation(scenario, fault);
@@ -69,6 +75,34 @@ void check_live(const Value& document, const Scenario& scenario, Errors& errors)
     errors.add(
         {scale == nullptr ? refused->origin : scale->origin, refused->message, refused->advice});
   }
+}
+
+// Returns why a scenario that does not ask for live runs gets none, or "" if it does get them.
+std::string why_not_live(const Value& document, const Scenario& scenario) {
+  Errors unsupported;
+  check_live_features(document, scenario, unsupported);
+  if (!unsupported.empty()) return unsupported.sorted().front().message;
+  if (scenario.lists_worlds) return R"("worlds" does not list "live")";
+
+  // These can run live, but that run might not test what the file describes.
+  const std::string advice = R"(; list "live" in "worlds" to run it anyway)";
+  const LatencySpec usual;
+  if (scenario.latency.median > usual.median || scenario.latency.p99 > usual.p99) {
+    return R"(a live run ignores "latency")" + advice;
+  }
+  for (const FaultSpec& fault : scenario.faults) {
+    if (fault.when.probability_ppm)
+      return R"(one run may miss a fault with "probability")" + advice;
+  }
+  return "";
+}
+
+}  // namespace
+
+void check_live(const Value& document, Scenario& scenario, Errors& errors) {
+  if (scenario.live) return check_live_features(document, scenario, errors);
+  scenario.why_not_live = why_not_live(document, scenario);
+  scenario.live = scenario.why_not_live.empty();
 }
 
 }  // namespace holdfast::model

@@ -56,6 +56,11 @@ std::vector<std::string> guarded_names(const Scenario& scenario) {
   return names_of(scenario.guarded);
 }
 
+Duration request_timeout(const LockOptions& options) {
+  using namespace std::chrono_literals;
+  return options.request_timeout.value_or(std::clamp<Duration>(options.ttl / 20, 5ms, 250ms));
+}
+
 const ServerSpec* find_server(const Scenario& scenario, std::string_view name) {
   for (const ServerSpec& server : scenario.servers) {
     if (server.name == name) return &server;

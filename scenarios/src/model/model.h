@@ -451,7 +451,10 @@ struct Scenario {
   std::string name;
   std::string description;
   std::vector<std::string> source;
+  // Where the scenario runs. A file without "worlds" runs wherever it can.
   bool sim = true, live = false;
+  bool lists_worlds = false;
+  std::string why_not_live = {};  // The reason, if the parser has not set `live`.
   std::string backend = "redis";  // What `servers` run. Also "etcd", "zookeeper" or "postgresql".
   std::vector<ServerSpec> servers;
   std::vector<std::string> sentinels = {};  // The names of all sentinels, without duplicates.
@@ -486,6 +489,9 @@ struct Scenario {
   bool is_redis() const { return backend == "redis"; }
   bool elects_leader() const { return backend == "etcd" || backend == "zookeeper"; }
 };
+
+// Returns the request timeout, or else the lock library's default for this TTL.
+Duration request_timeout(const LockOptions& options);
 
 // Returns the server with this name, which may be "guarded", or null.
 const ServerSpec* find_server(const Scenario& scenario, std::string_view name);

@@ -21,11 +21,12 @@ constexpr double kMinScale = 0.001;
 constexpr double kMaxScale = 1000;
 constexpr std::uint64_t kDriverSeeds = 100, kApplicationSeeds = 10;
 
-// Reads "worlds", which replaces the default of simulated runs only.
+// Reads "worlds". Without it, check_live() decides whether the scenario runs live.
 void read_worlds(Fields& fields, Scenario& scenario) {
   const Value* value = fields.find("worlds");
   if (value == nullptr) return;
 
+  scenario.lists_worlds = true;
   scenario.sim = scenario.live = false;
   const std::vector<std::string> worlds = strings_of(*value, "\"worlds\"", fields.errors());
   for (std::size_t i = 0; i < worlds.size(); ++i) {

@@ -49,7 +49,9 @@ void check_lock_options(Fields& lock, const Scenario& scenario);
 void check_modes(const Scenario& scenario, Errors& errors);  // Reports only the first error.
 void check_cluster(const Scenario& scenario, Errors& errors);
 void check_backend(const Value& document, const Scenario& scenario, Errors& errors);
-void check_live(const Value& document, const Scenario& scenario, Errors& errors);
+// Rejects what a live run cannot do, if "worlds" lists "live". Otherwise sets Scenario::live or
+// Scenario::why_not_live.
+void check_live(const Value& document, Scenario& scenario, Errors& errors);
 
 // Returns the warnings for a valid scenario.
 std::vector<ParseError> warnings_of(const Scenario& scenario);

@@ -174,7 +174,7 @@ void read_application(Fields& file, Scenario& scenario) {
   for (const char* key : {"guarded", "abort_on_loss", "requires", "backend", "live_scale"}) {
     file.reject(key, "does not apply to an application; remove it");
   }
-  if (scenario.live) file.error("worlds", R"(an application cannot run live; remove "worlds")");
+
   if (!file.has("until")) scenario.until = std::chrono::seconds(10);
 
   Fields fields(*file.find("app"), keys::app, errors);

@@ -131,9 +131,6 @@ void check_driver_features(Scenario& scenario, Errors& errors) {
     if (!client.process.empty()) continue;
 
     if (!driver->file.empty()) scenario.included_files.push_back(driver->file);
-    if (scenario.live && (client.clock_ppm != 0 || client.wall_offset != Duration::zero())) {
-      reject_for_driver(client.origin, "a client's \"clock\" in live mode", errors);
-    }
     if (processes++ == kMaxDriverClients) {
       errors.add(client.origin, "at most {} clients can use a driver; remove some",
                  kMaxDriverClients);

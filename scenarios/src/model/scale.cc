@@ -120,14 +120,33 @@ Scenario scaled(const Scenario& scenario, double scale) {
   return result;
 }
 
-std::optional<ParseError> validate_scale(const Scenario& scenario, double scale) {
+Scenario for_live_run(const Scenario& scenario, double scale) {
+  Scenario result = scaled(scenario, scale);
+  LockOptions& options = result.lock.options;
+  if (!scenario.lock.driver()) options.request_timeout = request_timeout(scenario.lock.options);
+
+  const bool restarts_server = std::ranges::any_of(scenario.faults, [&](const FaultSpec& fault) {
+    return (fault.is<Restart>() || fault.restart_after()) && !is_client(scenario, fault.target);
+  });
+  if (required_uptime(result) > Duration::zero() && !restarts_server) options.durable_nodes = true;
+  return result;
+}
+
+Duration required_uptime(const Scenario& scenario) {
   const LockSpec& lock = scenario.lock;
-  if (!lock.options.request_timeout && !lock.driver()) {
-    return ParseError{
-        lock.origin,
-        "a live run needs an explicit \"request_timeout\" in \"lock\", such as \"250ms\""};
+  if (!lock.is_built_in() || lock.nodes.size() == 1 || scenario.cluster ||
+      lock.options.durable_nodes.has_value()) {
+    return {};
   }
 
+  // INFO rounds the uptime to seconds, and the lock deducts another second for that.
+  const Duration ttl = lock.options.longest_ttl.value_or(lock.options.ttl);
+  const Duration drift = ttl / 1'000'000 * lock.options.drift_ppm + lock.options.drift_fixed;
+  return ttl + drift + std::chrono::seconds(2);
+}
+
+std::optional<ParseError> validate_scale(const Scenario& scenario, double scale) {
+  const LockSpec& lock = scenario.lock;
   Duration shortest = lock.options.ttl;
   for (const Step* step : all_steps(scenario)) {
     shortest = std::min(shortest, step->ttl.value_or(shortest));

@@ -12,9 +12,18 @@ namespace holdfast::model {
 // "restart_after" of at most 100 ms is also unchanged.
 Scenario scaled(const Scenario& scenario, double scale);
 
-// Returns an error if the scenario cannot run live at this scale: request_timeout is unset, a TTL
-// falls below 1 s, a step or fault falls below 100 ms, or $lease_s becomes fractional. The error
-// points at the offending lock, step or fault.
+// Returns the scaled scenario, with the defaults under which a live run tests the same as a
+// simulated one. The request timeout is that of the unscaled TTL. If no server restarts, Redlock
+// lets the freshly started servers vote.
+Scenario for_live_run(const Scenario& scenario, double scale);
+
+// Returns how long servers must have run before the built-in Redlock lets them vote by default.
+// Returns 0 for other locks, and if the scenario sets "durable_nodes".
+Duration required_uptime(const Scenario& scenario);
+
+// Returns an error if the scenario cannot run live at this scale: a TTL falls below 1 s, a step or
+// fault falls below 100 ms, or $lease_s becomes fractional. The error points at the offending lock,
+// step or fault.
 std::optional<ParseError> validate_scale(const Scenario& scenario, double scale);
 
 }  // namespace holdfast::model

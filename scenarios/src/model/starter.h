@@ -18,7 +18,7 @@ inline constexpr const char* kStarterScenario = R"({
   "guarded": { "stock": { "fencing": false } },
 
   "lock": {
-    "algorithm": "single",            // Or "redlock" (for live runs, add "durable_nodes": true).
+    "algorithm": "single",            // Or "redlock".
     "nodes": ["n1"],
     "ttl": "10s",                     // The lease duration.
     "watchdog": false,                // If true, the lease is renewed every ttl/3.

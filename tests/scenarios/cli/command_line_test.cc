@@ -111,7 +111,7 @@ TEST(BadInput, OptionsThatContradictEachOtherOrTheFile) {
   expect_refused(sandbox, {"run", good, "--world", "live", "--scale", "0.05"},
                  "gc-pause.json:13:11: at scale 0.05 the lease of 10s becomes 500ms");
   expect_refused(sandbox, {"run", "sim.json", "--world", "live"},
-                 "nothing to run: no scenario lists \"live\" in \"worlds\"; add it");
+                 R"((live): "worlds" does not list "live"; use --world sim)");
   sandbox.write("live.json", changed("gc-pause", "[\"sim\", \"live\"]", "[\"live\"]"));
   expect_refused(sandbox, {"run", "live.json"}, "use --world live");
 }

@@ -218,5 +218,26 @@ TEST_F(Workflow, TestSearchesEachLockOfAFolderButNoFinding) {
   expect("test .", 2, "would have the same names");
 }
 
+TEST_F(Workflow, ReachesLiveServersWithoutFurtherSettings) {
+  sandbox.write("s.json", R"({ "servers": { "n1": {}, "n2": {}, "n3": {} },
+    "lock": { "algorithm": "redlock" },
+    "clients": { "w": { "count": 2, "steps": [
+      { "acquire": "job", "wait": "5s" }, { "work": "300ms" }, { "release": "job" } ] } } })");
+  expect("run s.json --world both --seeds 2", 0, "2 of 2 expectations met, 3 runs");
+}
+
+TEST_F(Workflow, EveryReportSaysWhyALiveRunWasSkipped) {
+  sandbox.write("s.json", R"({ "servers": { "n1": {} }, "lock": {},
+    "faults": [ { "crash": "n1", "power_loss": true, "at": "1s" } ],
+    "expect": { "mutual-exclusion": "holds" } })");
+  const std::string reason = "power losses are not supported in live mode";
+  expect("run s.json --world both --seeds 2", 0, "skipped  s (live): " + reason);
+  expect("report reports-out", 0, "1 skipped");
+  for (const char* file : {"junit.xml", "report.md", "report.json", "index.html"}) {
+    EXPECT_TRUE(has_text(contents(sandbox.work() / "reports-out" / file), reason)) << file;
+  }
+  expect("run s.json --world live", 2, reason);
+}
+
 }  // namespace
 }  // namespace holdfast::test

@@ -12,12 +12,20 @@ std::map<std::string, std::string> live(std::map<std::string, std::string> set =
   return set;
 }
 
-TEST(LiveRuns, RequireRequestTimeout) {
-  EXPECT_EQ(errors_of(good_file(), live()), Texts{});
-  EXPECT_EQ(
-      errors_of(good_file(), {{"/worlds", R"(["live"])"}}),
-      Texts{
-          "4:9: a live run needs an explicit \"request_timeout\" in \"lock\", such as \"250ms\""});
+TEST(LiveRuns, KeepTheRequestTimeoutOfTheSimulation) {
+  const auto scenario = std::get<Scenario>(parse_text(good_file(), "f"));
+  EXPECT_EQ(for_live_run(scenario, 0.1).lock.options.request_timeout, 250ms);
+}
+
+TEST(LiveRuns, WaitForRedlockNodesOnlyIfOneRestarts) {
+  const auto wait = [](const std::string& faults) {
+    const auto parsed = parse_text(R"({ "servers": { "n1": {}, "n2": {}, "n3": {} },
+      "lock": { "algorithm": "redlock", "ttl": "10s" } })",
+                                   "f", {{"/faults", faults}});
+    return required_uptime(for_live_run(std::get<Scenario>(parsed), 1));
+  };
+  EXPECT_EQ(wait(R"([{ "crash": "n1", "at": "1s" }])"), 0s);
+  EXPECT_GT(wait(R"([{ "restart": "n1", "at": "1s" }])"), 12s);
 }
 
 TEST(LiveRuns, RefuseScalesThatAreTooSmall) {

@@ -12,7 +12,7 @@ TEST(Model, MatchesFileContents) {
   const Scenario scenario = scenario_of(good_file());
   EXPECT_EQ(scenario.name, "small");
   EXPECT_TRUE(scenario.sim);
-  EXPECT_FALSE(scenario.live);
+  EXPECT_TRUE(scenario.live);
   ASSERT_EQ(scenario.servers.size(), 3U);
   EXPECT_EQ(scenario.servers[1].replica_of, "n1");
   EXPECT_EQ(scenario.servers[1].version, std::nullopt);

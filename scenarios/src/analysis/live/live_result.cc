@@ -36,7 +36,7 @@ std::string missing_precondition(const model::Scenario& scenario, const history:
 CheckedRun run_and_check_live(const model::Scenario& scenario, const live::LiveOptions& options,
                               const std::atomic<bool>& interrupted) {
   CheckedRun result{live::run_live(scenario, options, interrupted)};
-  const model::Scenario scaled = model::scaled(scenario, options.scale);
+  const model::Scenario scaled = model::for_live_run(scenario, options.scale);
   const bool completed = result.environment_failure.empty();
   if (const std::string misfit = simulated::probe_keys(scenario); !misfit.empty()) {
     result.history.setup.evidence.add_key_gap(misfit);

@@ -8,7 +8,6 @@
 #include "reports/check/thresholds.h"
 #include "scenarios/src/clients/external/description.h"
 #include "scenarios/src/clients/guarded_resource.h"
-#include "scenarios/src/clients/observer_bridge.h"
 #include "scenarios/src/model/guarding_keys.h"
 #include "scenarios/src/worlds/common/lock_claims.h"
 #include "scenarios/src/worlds/common/topology.h"
@@ -74,7 +73,7 @@ history::LockSetup lock_setup(const Scenario& scenario, const std::string& key,
   lock.quorum = static_cast<std::uint32_t>(lock.nodes.size() / 2 + 1);
 
   lock.ttl = options.ttl.count();
-  lock.request_timeout = clients::request_timeout(options).count();
+  lock.request_timeout = model::request_timeout(options).count();
   const auto jitter_ppm = static_cast<std::int64_t>(options.retry_jitter * 1'000'000.0);
   lock.poll = options.retry.count() + options.retry.count() / 1'000'000 * jitter_ppm;
   lock.replicas = protocol != nullptr ? awaited_replicas(*protocol) : options.replicas;
@@ -97,7 +96,7 @@ history::LockSetup lock_setup(const Scenario& scenario, const std::string& key,
 bool has_low_latency(const Scenario& scenario, const history::Setup& setup) {
   return setup.world == history::World::sim && !scenario.replication_lag &&
          scenario.sentinels.empty() && !scenario.cluster &&
-         check::slowest_request(setup) < clients::request_timeout(scenario.lock.options).count();
+         check::slowest_request(setup) < model::request_timeout(scenario.lock.options).count();
 }
 
 // Assigns the node ids, and lists the nodes that store data.

@@ -12,7 +12,6 @@
 
 #include "scenarios/src/clients/external/description.h"
 #include "scenarios/src/clients/external/simulated_driver.h"
-#include "scenarios/src/clients/observer_bridge.h"
 #include "scenarios/src/faults/fault_scheduler.h"
 #include "scenarios/src/model/scale.h"
 #include "scenarios/src/worlds/common/callers.h"
@@ -64,7 +63,7 @@ class LiveRun final : faults::FaultHost {
                       : start_scripted_backend(scenario, history.setup, interrupted)),
         cluster_(existing == nullptr ? TestCluster(scenario, history, options.redis_server)
                                      : TestCluster(scenario, history, *existing)),
-        start_(load_drivers() + kWarmUp),
+        start_(load_drivers() + kWarmUp + required_uptime(scenario)),
         record_(history, start_),
         roles_(scenario, cluster_, record_, history),
         injector_(scenario, locks_, cluster_,
@@ -338,7 +337,7 @@ class LiveRun final : faults::FaultHost {
   // a lock that it never released.
   bool all_done() {
     // A client that holds no lock exits four request timeouts after its last step.
-    const Duration grace_period = 4 * clients::request_timeout(scenario_.lock.options) + 1s;
+    const Duration grace_period = 4 * model::request_timeout(scenario_.lock.options) + 1s;
     for (auto& client : clients_) {
       if (!client->process().running() && client->events() < 0) continue;
       if (!client->done() || os::host_now() < *client->done_at() + grace_period) return false;
@@ -389,10 +388,13 @@ void LiveRecording::fail(const std::string& why) {
 
 LiveRecording run_live(const Scenario& scenario, const LiveOptions& options,
                        const std::atomic<bool>& interrupted) {
-  external::refuse_users_of_localhost(scenario);
+  if (const model::DriverSpec* const driver = external::user_of_localhost(scenario)) {
+    throw external::Failure(*driver, external::Failure::kRejected, external::kUsesLocalhost);
+  }
+
   LiveRecording recording;
   history::History& history = recording.history;
-  const Scenario scaled = model::scaled(scenario, options.scale);
+  const Scenario scaled = model::for_live_run(scenario, options.scale);
   worlds::init_history(scaled, history::World::live, history);
   history.setup.seed = options.seed;
   history.setup.scale = options.scale;

@@ -16,7 +16,6 @@
 
 #include "lockcore/src/io/node_list.h"
 #include "scenarios/src/clients/client_program.h"
-#include "scenarios/src/clients/observer_bridge.h"
 #include "scenarios/src/model/parse.h"
 #include "scenarios/src/model/scale.h"
 #include "scenarios/src/model/trust.h"
@@ -222,8 +221,8 @@ int run_live_client(int events) {
   model::allow_exec();  // The runner has checked the permission.
   auto parsed = model::parse_text(config->scenario_text, config->scenario_file, config->overrides);
   if (!std::holds_alternative<Scenario>(parsed)) return 2;
-  const Scenario scenario =
-      with_key_prefix(model::scaled(std::get<Scenario>(parsed), config->scale), config->key_prefix);
+  const Scenario scenario = with_key_prefix(
+      model::for_live_run(std::get<Scenario>(parsed), config->scale), config->key_prefix);
 
   // These are declared before the loop, because suspended tasks use them until it is destroyed.
   std::optional<DriftingEnv> env;
@@ -266,7 +265,7 @@ int run_live_client(int events) {
     loop.spawn(poll_cancellations(loop, program, recorder), ThreadRole::caller);
   }
 
-  const Duration linger = 4 * clients::request_timeout(scenario.lock.options);
+  const Duration linger = 4 * model::request_timeout(scenario.lock.options);
   loop.run(start_on_time(loop, program, start, linger));
   return 0;
 }
