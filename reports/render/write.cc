@@ -151,4 +151,10 @@ std::optional<std::string> write_reports(Report& report, const std::string& dir)
   return files.problem();
 }
 
+void remove_reports(const std::string& dir) {
+  Files files(dir);
+  for (const std::string& name : violation_files(dir)) files.remove(name);
+  for (const Overview& one : kOverviews) files.remove(one.name);
+}
+
 }  // namespace holdfast::report

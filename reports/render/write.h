@@ -16,4 +16,7 @@ namespace holdfast::report {
 // returns the first error message. The path of a page that could not be written stays empty.
 std::optional<std::string> write_reports(Report& report, const std::string& dir);
 
+// Deletes the files that write_reports() has written to `dir`, as far as that is possible.
+void remove_reports(const std::string& dir);
+
 }  // namespace holdfast::report

@@ -13,6 +13,7 @@
 #include "reports/read/check_history.h"
 #include "reports/render/escape.h"
 #include "reports/render/write.h"
+#include "scenarios/src/cli/old_reports.h"
 #include "scenarios/src/cli/parse_arguments.h"
 #include "scenarios/src/model/duration.h"
 
@@ -58,15 +59,19 @@ const char* state_text(const report::InvariantCount& count) {
   return count.held > 0 ? "held" : "not checked: ";
 }
 
-// Opens a file, or standard input for "-". Throws Exit if the report would replace it.
-std::ifstream open_history(const std::string& name, const std::string& out) {
-  const std::filesystem::path path = name == "-" ? "/dev/stdin" : name;
-  std::ifstream file(path, std::ios::binary);
-  if (!file) bad_input("check: cannot open " + name);
+// Throws Exit if the report would replace the input file.
+void reject_input_in_output(const std::string& name, const std::string& out) {
   std::error_code missing;
-  if (name.ends_with(".history.jsonl") && equivalent(absolute(path).parent_path(), out, missing)) {
+  if (name.ends_with(".history.jsonl") &&
+      equivalent(std::filesystem::absolute(name).parent_path(), out, missing)) {
     bad_input("check: the new report would delete " + name + "; choose another --out");
   }
+}
+
+// Opens a file, or standard input for "-".
+std::ifstream open_history(const std::string& name) {
+  std::ifstream file(name == "-" ? "/dev/stdin" : name, std::ios::binary);
+  if (!file) bad_input("check: cannot open " + name);
   return file;
 }
 
@@ -76,6 +81,9 @@ int check_command(const Arguments& arguments) {
   const auto parsed = parse_arguments("check", arguments, check_options_description());
   const auto& files = parsed.positional;
   const std::string out = read_out(parsed.values);
+  for (const std::string& name : files) reject_input_in_output(name, out);
+  remove_old_reports("check", out, parsed.values);
+
   if (files.empty()) bad_input("check: expected a file, or - for standard input");
   report::LogOptions options{.clock_skew = read_clock_skew(parsed.values), .first_name = files[0]};
   for (const char* field : kLogFields) {
@@ -86,7 +94,7 @@ int check_command(const Arguments& arguments) {
 
   std::deque<std::ifstream> inputs;
   for (const std::string& name : files) {
-    inputs.push_back(open_history(name, out));
+    inputs.push_back(open_history(name));
     if (inputs.size() > 1) options.more.emplace_back(name, &inputs.back());
   }
 

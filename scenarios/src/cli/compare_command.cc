@@ -11,6 +11,7 @@
 #include "reports/render/escape.h"
 #include "reports/render/output_files.h"
 #include "reports/render/write.h"
+#include "scenarios/src/cli/old_reports.h"
 #include "scenarios/src/cli/parse_arguments.h"
 #include "scenarios/src/cli/run_scenario.h"
 #include "scenarios/src/clients/external/description.h"
@@ -179,6 +180,9 @@ void run_cell(const compare::Matrix& matrix, compare::LockRow& row, std::size_t 
 int compare_command(const Arguments& arguments) {
   const auto parsed = parse_arguments("compare", arguments, compare_options_description());
   const po::variables_map& values = parsed.values;
+  const std::filesystem::path root = read_out(values);
+  remove_old_reports("compare", root, values);
+
   auto matrix = plan_matrix(parsed.positional, values["fault"].as<Arguments>(),
                             values.contains("alternatives"));
   for (const std::string option : {"seeds", "jobs"}) {
@@ -189,7 +193,6 @@ int compare_command(const Arguments& arguments) {
   // The default is 1, because starting more driver processes costs more than a few seeds do.
   const unsigned jobs = read_jobs(values);
 
-  const std::filesystem::path root = read_out(values);
   const std::string out = root / "compare/";
   exit_on_error(report::create_folder(root, "compare"));
 

@@ -14,6 +14,7 @@
 #include <holdfast/version.h>
 
 #include "scenarios/src/cli/command_line.h"
+#include "scenarios/src/cli/old_reports.h"
 #include "scenarios/src/cli/parse_arguments.h"
 #include "scenarios/src/cli/sharding.h"
 #include "scenarios/src/clients/external/description.h"
@@ -68,6 +69,19 @@ constexpr std::array kCommands{
     CommandRow{"report", report_command, ""},
 };
 
+// Reads the shards of a merge. If they are unusable, their command is unknown, so the old reports
+// of every such command are removed.
+Sharding read_shards(const ParsedArguments& merge) try {
+  return Sharding::from_folders(merge.positional);
+} catch (const Exit&) {
+  if (merge.positional.empty()) throw;
+  const std::string out =
+      merge.values.contains("out") ? read_out(merge.values) : merge.positional[0];
+  for (const char* command : {"run", "test", "sweep"})
+    remove_old_reports(command, out, merge.values);
+  throw;
+}
+
 // Calls the command that wrote the shards again, with their results.
 int merge_command(const Arguments& arguments) {
   po::options_description options(
@@ -84,7 +98,7 @@ int merge_command(const Arguments& arguments) {
   add("allow-exec", "trust the shards and their scenarios, which may then run any program");
 
   ParsedArguments parsed = parse_arguments("merge", arguments, options);
-  auto sharding = Sharding::from_folders(parsed.positional);
+  auto sharding = read_shards(parsed);
   std::erase(parsed.options, "--allow-exec");  // It has taken effect.
   if (!parsed.values.contains("out")) parsed.options.push_back("--out=" + parsed.positional[0]);
 

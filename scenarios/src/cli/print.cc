@@ -158,7 +158,13 @@ std::optional<std::string> check_copy_path(const std::filesystem::path& path,
     if (problem && model::is_below(folder, out)) return problem;
     folder /= part;
   }
-  return write_copy(path, "", std::ios::app);
+
+  // An empty file would be an invalid report if the command fails.
+  std::error_code missing;
+  const bool is_new = !exists(symlink_status(path, missing));
+  auto problem = write_copy(path, "", std::ios::app);
+  if (is_new) unlink(path.c_str());
+  return problem;
 }
 
 }  // namespace holdfast::cli

@@ -11,6 +11,7 @@
 #include <holdfast/version.h>
 
 #include "reports/render/output_files.h"
+#include "scenarios/src/cli/old_reports.h"
 #include "scenarios/src/model/duration.h"
 #include "scenarios/src/model/file_text.h"
 
@@ -148,6 +149,7 @@ ParsedArguments Sharding::parse(const std::string& command, Arguments arguments,
   if (is_merging()) {
     arguments.insert(arguments.end(), command_.begin() + 1, command_.end());
     ParsedArguments parsed = parse_arguments(command, arguments, options);
+    remove_old_reports(command, read_out(parsed.values), parsed.values);
     for (const ShardInput& input : scenarios_) {
       if (!is_unchanged(input)) reject_changed_inputs();
       parsed.positional.push_back(input.path);
@@ -156,6 +158,7 @@ ParsedArguments Sharding::parse(const std::string& command, Arguments arguments,
   }
 
   ParsedArguments parsed = parse_arguments(command, arguments, options);
+  remove_old_reports(command, read_out(parsed.values), parsed.values);
   if (parsed.positional.empty() && command == "sweep") {
     bad_input("sweep needs one scenario; see holdfast sweep --help");
   }

@@ -273,11 +273,6 @@ int sweep_command(const Arguments& arguments, Sharding& sharding) {
   if (sweep.target) {
     exit_on_error(report::write_file(out + "/sweep-junit.xml",
                                      render_junit(table, sweep.scenarios.front(), interrupted)));
-  } else {
-    // CI must not read the verdict of an earlier sweep.
-    std::error_code error;
-    std::filesystem::remove(out + "/sweep-junit.xml", error);
-    if (error) bad_input("--out: cannot remove sweep-junit.xml: " + error.message());
   }
   print("report: " + out + "/sweep.html\n");
 

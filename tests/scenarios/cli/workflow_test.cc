@@ -2,6 +2,7 @@
 #include <gtest/gtest.h>
 
 #include <algorithm>
+#include <map>
 #include <sstream>
 
 #include "tests/scenarios/cli/started_program.h"
@@ -237,6 +238,44 @@ TEST_F(Workflow, EveryReportSaysWhyALiveRunWasSkipped) {
     EXPECT_TRUE(has_text(contents(sandbox.work() / "reports-out" / file), reason)) << file;
   }
   expect("run s.json --world live", 2, reason);
+}
+
+TEST_F(Workflow, NoOldReportSurvivesAFailedCommand) {
+  const std::map<std::string, std::vector<std::string>> reports{
+      {"test my-lock.json --max-faults 0 --junit copy",
+       {"out/test/junit.xml", "out/test/report.md", "out/test/index.html", "copy"}},
+      {"run my-lock.json --seeds 2 --json copy", {"out/junit.xml", "out/index.html", "copy"}},
+      {"sweep my-lock.json --vary lock.ttl=1s,2s --seeds 2", {"out/sweep.html"}},
+      {"compare my-lock.json --fault holder-pause --seeds 1", {"out/compare/matrix.md"}}};
+  const std::map<int, std::string> failures{
+      {2, "{"}, {3, R"({ "servers": { "n1": {} }, "lock": { "driver": ["false"] } })"}};
+
+  for (const auto& [start, files] : reports) {
+    const std::string command =
+        start + " --out out" + (start.starts_with("test") ? "" : " --allow-exec");
+    for (const auto& [code, broken_file] : failures) {
+      write_lock("set-nx-px");
+      expect(command, 0);
+      for (const auto& file : files) EXPECT_NE(contents(sandbox.work() / file), "") << file;
+      sandbox.write("my-lock.json", broken_file);
+      expect(command, code);
+      for (const auto& file : files) EXPECT_EQ(contents(sandbox.work() / file), "") << file;
+    }
+  }
+}
+
+TEST_F(Workflow, FailedCommandKeepsFilesThatAreNoReports) {
+  fs::create_directory(sandbox.work() / "test");
+  const auto files = {"index.html", "report.json", "test/index.html", "sweep.csv"};
+  for (const char* file : files) sandbox.write(file, "mine");
+  expect("run missing.json --out . --json index.html", 2);
+  expect("merge .", 2);
+  for (const char* file : files) EXPECT_EQ(contents(sandbox.work() / file), "mine") << file;
+}
+
+TEST_F(Workflow, CopyOfTheReportMayBeAmongTheScenarios) {
+  write_lock("set-nx-px");
+  for (int i = 0; i < 2; ++i) expect("run . --seeds 1 --json copy.json", 0);
 }
 
 }  // namespace
