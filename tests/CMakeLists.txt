@@ -133,7 +133,7 @@ holdfast_command_test("analysis: every cause has an example" unit
   ${python} tests/scenarios/analysis/causes_test.py $<TARGET_FILE:holdfast>)
 holdfast_tests(scenarios/commands unit holdfast_compare holdfast_sweep holdfast_explore
   AND scenarios/commands/* scenarios/clients/external
-  LONG *BoostedAccuracy* *.IntervalCoversCorrelated* PlannedTrials.AreValid*)
+  LONG *BoostedAccuracy* *.IntervalCoversCorrelated* PlannedTrials.AreValid* PlanGrid.EveryDeclaration*)
 holdfast_tests(scenarios/worlds/live live holdfast_live_analysis holdfast_serve Hiredis::Hiredis
   AND scenarios/worlds/serve scenarios/faults
   LONG-LIVE LiveSentinels.* RoleWatcherTest.*)
@@ -173,7 +173,7 @@ if(CMAKE_SYSTEM_PROCESSOR MATCHES "^(x86_64|aarch64)$")
   add_subdirectory(runtime)
 endif()
 
-foreach(suite Excuses Renewals Findings Guesses)
+foreach(suite Excuses Renewals Findings Guesses Timings)
   holdfast_command_test("verdicts: ${suite}" unit
     ${python} tests/drivers/verdicts/verdicts_test.py $<TARGET_FILE:holdfast> ${suite})
 endforeach()

@@ -79,6 +79,13 @@ inline constexpr Nanos kLongestRecovery = 300 * kSecond;
 // A waiter gets at least this many retry intervals, which vary by up to a factor of two.
 inline constexpr Nanos kPolls = 4;
 
+// Returns the longest pause between two failed calls of a caller that still counts as waiting. The
+// bounds below are half a TTL or more, so 25 calls per TTL give the lock at least 12 chances. That
+// is the rate of the starters, which retry after 200 ms with a TTL of 5 s.
+constexpr Nanos longest_pause_of_waiter(Nanos ttl, Nanos retry) {
+  return std::max(retry, ttl / 25 / kMillisecond * kMillisecond);
+}
+
 // Returns how long a lock may stay unheld while a client waits for it. A key of a failed
 // attempt may block the waiter for one TTL, and a waiter that expects a notification may sleep for
 // another. Correct locks were measured at up to 1.5 TTLs, so the limit is 2.5.

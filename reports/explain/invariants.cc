@@ -513,6 +513,13 @@ void trace_stall(Chain& chain, const Record& record, const Witness& witness) {
   }
 }
 
+// Returns a clause with the error that ended the acquire, or "" if there was none.
+std::string acquire_error_text(const Record& record, const Grant& grant) {
+  if (grant.acquired || !grant.returned.happened()) return "";
+  const std::string& error = record.history.notes[record.event(grant.returned.event).note];
+  return error.empty() ? "" : "; its acquire failed with: " + error.substr(0, error.find('\n'));
+}
+
 // Describes a wait that was too long, and what was in the way at its end: a leftover key, split
 // votes, or masters in their restart delay.
 Summary summarize_progress(const Record& record, const Witness& witness) {
@@ -528,6 +535,7 @@ Summary summarize_progress(const Record& record, const Witness& witness) {
   const bool has_failed = witness.clause != Clause::stalled_waiter && !grant->acquired &&
                           grant->returned.at == wait.end;
   if (has_failed) summary.headline = failed_acquire_text(record, *grant, witness.clause);
+  if (!has_failed) summary.headline += acquire_error_text(record, *grant);
   if (!record.history.setup.evidence.server_keys || witness.clause == Clause::gives_up_early) {
     return summary;
   }

@@ -438,9 +438,10 @@ TEST(Contract, ConsecutiveTriesOfOneCallerCountAsOneWait) {
     // The crash may have left a key, which excuses the refusal of the first try.
     return calls.with(FaultType::crash, 0, 0, kC);
   };
-  EXPECT_EQ(tries_again(kA, 150).verdict(), "stalled-waiter");
-  EXPECT_EQ(tries_again(kA, 151).verdict(), "");
-  EXPECT_EQ(tries_again(kB, 150).verdict(), "");
+  // A waiter may pause for a 25th of the TTL, and a message takes up to 50 ms.
+  EXPECT_EQ(tries_again(kA, 450).verdict(), "stalled-waiter");
+  EXPECT_EQ(tries_again(kA, 451).verdict(), "");
+  EXPECT_EQ(tries_again(kB, 450).verdict(), "");
 }
 
 TEST(Contract, ExtendAndHeldMustReturnWithinTheirBounds) {

@@ -306,7 +306,8 @@ void judge_waiters(const Run& run, const std::vector<Hold>& holds, std::vector<B
     if (lock.ttl == 0 || lock.masters == 0) continue;
 
     Interval& wait = tries.try_emplace({turn.client, lock.group}, call).first->second;
-    if (call.begin > wait.end + lock.retry + run.transit) wait.begin = call.begin;
+    const Nanos pause = check::longest_pause_of_waiter(lock.ttl, lock.retry);
+    if (call.begin > wait.end + pause + run.transit) wait.begin = call.begin;
     wait.end = turn.acquire.ok ? -kNever : call.end;
 
     const auto is_earlier = [&](const Vacancy& one) {

@@ -123,7 +123,8 @@ Diagnosis diagnose_blocked_waiter(const Record& record, const Grant& waiter, che
   if (!record.history.setup.evidence.server_keys) return {.grant = waiter.index};
 
   // A waiter that polls may not have noticed a key's removal at the very end.
-  time.end = std::max(std::midpoint(time.begin, time.end), time.end - waiter.setup->poll);
+  const Nanos pause = check::longest_pause_of_waiter(waiter.setup->ttl, waiter.setup->poll);
+  time.end = std::max(std::midpoint(time.begin, time.end), time.end - pause);
   const EventIndex end = index_after(record, time.end);
   std::size_t open_masters = waiter.setup->nodes.size();
   const StoredKey* oldest = nullptr;

@@ -21,6 +21,7 @@
 #include "scenarios/src/model/overrides.h"
 #include "scenarios/src/model/parse.h"
 #include "scenarios/src/model/trust.h"
+#include "scenarios/src/worlds/common/lock_claims.h"
 
 namespace holdfast::explore {
 HOLDFAST_SHARD_MEMBERS(Example, trial, invariant, rank, first_run, seed)
@@ -291,10 +292,12 @@ void print_search_plan(const TestOptions& options, const explore::Subject& subje
   }
 
   const LockOptions& lock = subject.scenario.lock.options;
-  if (const auto retries = lock.ttl / lock.retry; retries > 1'000) {
+  const bool may_poll = worlds::claims_of(subject.scenario).waiting != history::Waiting::once;
+  if (const auto retries = lock.ttl / lock.retry; may_poll && retries > 1'000) {
     print(fmt::format(
-        "Runs are slow, because a waiter retries {} times per TTL. Lower lock.ttl or raise "
-        "lock.retry with --set.\n",
+        "If the lock polls, runs are slow, because a waiter then retries {} times per TTL. Lower "
+        "lock.ttl "
+        "or raise lock.retry with --set. If it makes one attempt, leave the retries to Holdfast.\n",
         retries));
   }
 }

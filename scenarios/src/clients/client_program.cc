@@ -248,14 +248,14 @@ class ClientProgram::Interpreter {
   // Runs an acquire step with the rest of its wait, until it succeeds, is cancelled or has no time.
   Task<Flow> acquire_repeatedly(const Step& step) {
     const LockOptions& options = setup_.scenario.lock.options;
-    const Step pause{.kind = Step::Kind::sleep, .duration = options.retry};
+    const Step pause{.kind = Step::Kind::sleep, .duration = step.retry.value_or(options.retry)};
     const auto end = env_.now() + step.wait.value_or(options.wait);
     Step attempt = step;
     attempt.on_failure = Step::OnFailure::skip;
     for (;;) {
       attempt.wait = std::max(Duration::zero(), end - env_.now());
       const Flow flow = co_await run_step(attempt);
-      if (flow != Flow::skip_release || cancelled_ || env_.now() + options.retry > end) {
+      if (flow != Flow::skip_release || cancelled_ || env_.now() + pause.duration > end) {
         co_return flow;
       }
 

@@ -221,6 +221,7 @@ struct Step {
   std::optional<std::int64_t> add = {};
   std::optional<std::int64_t> if_above = {};  // Writes only if the value last read exceeds this.
   OnFailure on_failure = OnFailure::stop;
+  std::optional<Duration> retry = {};   // Overrides LockOptions::retry for OnFailure::retry.
   int times = 1;                        // Used by repeat steps.
   std::vector<Step> steps = {};         // Used by repeat steps.
   RandomDuration random_duration = {};  // If set, replaces `duration`, which holds its median.

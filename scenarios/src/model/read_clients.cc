@@ -16,6 +16,13 @@
 namespace holdfast::model {
 namespace {
 
+void read_on_failure(Step& step, Fields& fields) {
+  fields.read("on_failure", step.on_failure, kOnFailureNames);
+  fields.read("retry", step.retry, LowerBound::above_zero);
+  fields.reject_if(step.on_failure != Step::OnFailure::retry, "retry",
+                   R"(requires "on_failure": "retry")");
+}
+
 constexpr std::int64_t kMaxRepeats = 1'000'000;
 constexpr std::int64_t kMaxClients = 1000;
 
@@ -63,14 +70,14 @@ class StepReader {
         fields.read("wait", step.wait, LowerBound::zero);
         fields.read("ttl", step.ttl, LowerBound::above_zero);
         if (step.ttl) check_ttl(*step.ttl, fields);
-        fields.read("on_failure", step.on_failure, kOnFailureNames);
+        read_on_failure(step, fields);
         fields.read("mode", step.reads, EnumNames<bool>{"write", "read"});
         locks_.push_back(step.target);
         return;
       case Step::Kind::acquire_all:
         read_keys(step, fields, word);
         fields.read("wait", step.wait, LowerBound::zero);
-        fields.read("on_failure", step.on_failure, kOnFailureNames);
+        read_on_failure(step, fields);
         check_acquire_all_supported(fields, word);
         locks_.insert(locks_.end(), step.keys.begin(), step.keys.end());
         sets_.push_back(step.target);

@@ -146,7 +146,8 @@ struct StepWriter {
           {keys::steps[static_cast<std::size_t>(step.kind)].keys.front(), operand(step)},
           {"wait", written_time(step.wait)},
           {"ttl", written_time(step.ttl)},
-          {"on_failure", written_name(kOnFailureNames, step.on_failure, usual_on_failure)}};
+          {"on_failure", written_name(kOnFailureNames, step.on_failure, usual_on_failure)},
+          {"retry", written_time(step.retry)}};
       if (step.reads) one["mode"] = "read";
       if (step.throws) one["throws"] = true;
       if (step.value) one["value"] = Written::parse(*step.value);

@@ -71,6 +71,10 @@ def flawed(watchdog=False, **options):
     return {"driver": str(HERE / "flawed_lock.py"), "watchdog": watchdog, "options": options}
 
 
+def plain(**options):
+    return {"driver": str(HERE / "locks/plain_lock.py"), "options": options}
+
+
 class Case(unittest.TestCase):
     def assert_passes(self, result):
         self.assertEqual((result.status, result.labels), (0, set()), result.text)
@@ -249,6 +253,26 @@ class Guesses(Case):
                                 servers={"n1": {"version": "8.4"}})
                 self.assertEqual(result.status, 3, result.text)
                 self.assertIn(name, result.text)
+
+
+class Timings(Case):
+    def waiter(self, **options):
+        return [{"sleep": "1s"}, {"acquire": "job", "on_failure": "retry", **options}, {"release": "job"}]
+
+    def test_single_attempt_with_a_long_ttl_shows_its_bug(self):
+        result = Result("test", plain(wait="once", release="DEL") | {"ttl": "1h"}, keep_going=False)
+        self.assertEqual(result.bugs, {"deleted-by-non-owner"}, result.text)
+        self.assertNotIn("slow", result.text)
+
+    def test_caller_retries_at_its_own_interval_with_whole_milliseconds(self):
+        clients = {"A": turn("0s", "0s", {"work": "1500ms"}), "B": self.waiter(wait="9s", retry="3s")}
+        self.assert_passes(run(plain(wait="once"), clients=clients, requires=["B acquired after 4s"]))
+
+    def test_caller_that_retries_seldom_is_stalled_and_sees_the_error(self):
+        result = run(plain(wait="once", breaks=True) | {"ttl": "1h"}, until="5h",
+                     clients={"A": self.waiter(wait="4h", retry="144s"), "B": self.waiter(wait="4h", retry="144s")})
+        self.assertIn("stalled-waiter", result.bugs, result.text)
+        self.assertIn("its acquire failed with: ValueError: the pool is closed", result.text)
 
 
 class Live(Case):

@@ -28,7 +28,7 @@ TEST(Keys, UnknownKeySuggestsNearest) {
             Texts{"4:51: unknown key \"ttll\" in the lock; did you mean \"ttl\"?"});
   EXPECT_EQ(errors_of(changed("\"wait\"", "\"endurance\"")),
             Texts{"7:46: unknown key \"endurance\" in an acquire step; expected one of: acquire, "
-                  "wait, ttl, on_failure, mode"});
+                  "wait, ttl, on_failure, retry, mode"});
 }
 
 TEST(Keys, RejectsDuplicate) {
@@ -62,8 +62,9 @@ TEST(Keys, MisplacedKeyNamesCorrectObject) {
   EXPECT_EQ(errors_of(changed("\"ttl\": \"10s\"", "\"abort_on_loss\": true")),
             Texts{"4:51: unknown key \"abort_on_loss\" in the lock; it belongs in a scenario file "
                   "or a client"});
-  EXPECT_EQ(errors_of(changed("{ \"sleep\": \"1s\" }", "{ \"sleep\": \"1s\", \"retry\": \"1s\" }")),
-            Texts{"7:26: unknown key \"retry\" in a sleep step; it belongs in the lock"});
+  EXPECT_EQ(
+      errors_of(changed("{ \"sleep\": \"1s\" }", "{ \"sleep\": \"1s\", \"min_hold\": \"1s\" }")),
+      Texts{"7:26: unknown key \"min_hold\" in a sleep step; it belongs in the lock"});
 }
 
 TEST(Values, DurationErrorStatesLimit) {

@@ -37,7 +37,7 @@ class SeedScope {
                                                  int line) {
   std::fprintf(stderr, "holdfast: internal check failed at %s:%d: %s\n", file, line, condition);
   if (const std::uint64_t* seed = SeedScope::current()) {
-    std::fprintf(stderr, "holdfast: reproduce with --seed %llu --seeds 1\n",
+    std::fprintf(stderr, "holdfast: the simulated run had seed %llu; the same command repeats it\n",
                  static_cast<unsigned long long>(*seed));
   }
   std::abort();

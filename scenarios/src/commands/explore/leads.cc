@@ -44,10 +44,8 @@ std::optional<model::Scenario> with_rivals(const model::Scenario& scenario,
 
   Clients clients = scenario.clients;
   for (int permit = 1; permit <= scenario.lock.permits; ++permit) {
-    std::string name = permit == 1 ? "R" : "R" + std::to_string(permit);
-    while (record.history.actors.find(name) != 0 || record.history.nodes.find(name) != 0) {
-      name += "x";
-    }
+    const std::string name =
+        unused_name(scenario, clients, permit == 1 ? "R" : "R" + std::to_string(permit));
     clients.push_back(
         {.name = name,
          .steps = {{.kind = sleep, .duration = std::chrono::ceil<Ms>(from)},

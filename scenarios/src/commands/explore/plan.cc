@@ -233,7 +233,7 @@ class OtherTrials : TrialParts {
                   {.kind = sleep, .duration = outage + Duration(check::kLongestRecovery)}});
 
     // The last calls follow each other for longer than a stall may last.
-    const Duration retry = scenario.lock.options.retry;
+    const Duration retry = pause_between_calls(scenario);
     const std::vector<Step> again{
         turn.steps.front(), {release, key}, {.kind = sleep, .duration = retry}};
     const auto tries = 2 + check::longest_stall(ttl.count(), 2 * retry.count()) / retry.count();

@@ -297,14 +297,18 @@ class Shrinker {
         continue;
       }
 
+      if (key == "retry") continue;  // It belongs to "on_failure".
+
       const bool optional =
           is_one_of(key, {"abort_on_loss", "until", "on_failure", "ttl", "after", "nth", "count",
                           "thread", "power_loss", "restart_after", "direction", "mode", "reset",
                           "writes_only", "throws", "old_master_returns_after"});
       const bool is_lock_mode = key == "mode" && parent.contains("acquire");
-      if (optional && !is_lock_mode && attempt(path, [&](Json& object) { object.erase(key); })) {
-        continue;
-      }
+      const auto erase = [&](Json& object) {
+        object.erase(key);
+        if (key == "on_failure") object.erase("retry");
+      };
+      if (optional && !is_lock_mode && attempt(path, erase)) continue;
       for (const Json& simpler : simpler_values(key, item.value())) {
         if (attempt(path / key, [&](Json& value) { value = simpler; })) break;
       }

@@ -198,8 +198,9 @@ void add_punctual_contender(const TrialParts& parts, const Site& site, Entry ent
     return;
   }
   const Ms start = std::chrono::ceil<Ms>(site.at) + parts.percent(110);
+  const std::string name = unused_name(parts.scenario, workload.clients, "N");
   workload.clients.push_back(
-      parts.client("N", start, parts.percent(15), parts.percent(kContendersWork)));
+      parts.client(name.c_str(), start, parts.percent(15), parts.percent(kContendersWork)));
 }
 
 // Simulates a trial, and adds a pause or a crash at each command that is not among `known`.

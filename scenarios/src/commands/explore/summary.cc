@@ -341,7 +341,9 @@ std::string render_findings(const std::vector<Finding>& findings, bool is_verbos
 std::string Exploration::why_untested() const {
   if (std::ranges::any_of(findings, &Finding::fails) || result.is_replay) return "";
   if (!result.was_planned) return result.why_incomplete();
-  if (result.unfinished == result.runs) return "no run finished";
+  if (result.unfinished == result.runs)
+    return "no run finished; end any busy loop, or lower lock.ttl (a run lasts about 40 TTLs, and "
+           "at most a year)";
   if (result.grants + result.jobs == 0) {
     return "no client acquired the lock or ran a job; `run --trace` shows why";
   }

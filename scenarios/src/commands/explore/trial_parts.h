@@ -2,6 +2,7 @@
 // first, and the others want it. Lengths are in percent of the TTL.
 #pragma once
 
+#include <algorithm>
 #include <optional>
 #include <string>
 #include <vector>
@@ -21,7 +22,8 @@ struct TrialParts {
   // Throws like Subject::stored_key().
   explicit TrialParts(const Subject& subject);
 
-  Ms percent(std::int64_t share) const { return Ms(to_ms(ttl) * share / 100); }
+  // Returns at least 1 ms, because no file can have a fault without a length.
+  Ms percent(std::int64_t share) const { return std::max(Ms(1), Ms(to_ms(ttl) * share / 100)); }
 
   model::Step acquire_step(Ms wait) const { return explore::acquire_step(scenario, key, wait); }
   // Returns a client that takes the lock once, and writes at the end of its work.

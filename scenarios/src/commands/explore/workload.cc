@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "reports/check/thresholds.h"
 #include "scenarios/src/clients/external/description.h"
 #include "scenarios/src/model/guarding_keys.h"
 #include "scenarios/src/worlds/common/lock_claims.h"
@@ -15,6 +16,25 @@ using Steps = std::vector<Step>;
 using StepKind = Step::Kind;
 
 Step timed_step(StepKind kind, std::int64_t ms) { return {.kind = kind, .duration = Ms(ms)}; }
+
+// Makes the caller repeat a failed acquire until its wait has passed.
+Step with_retries(Step acquire, const Scenario& scenario) {
+  const Duration pause = pause_between_calls(scenario);
+  acquire.on_failure = Step::OnFailure::retry;
+  if (pause != scenario.lock.options.retry) acquire.retry = pause;
+  return acquire;
+}
+
+// Gives an acquire its wait. The caller itself retries a lock that may make only one attempt.
+Step with_wait(Step acquire, Ms wait, const Scenario& scenario) {
+  const history::Waiting waiting = worlds::claims_of(scenario).waiting;
+  const bool may_try_once =
+      waiting == history::Waiting::once || waiting == history::Waiting::undeclared;
+  acquire.wait = wait;
+  acquire.on_failure = Step::OnFailure::skip;
+  return may_try_once && wait > pause_between_calls(scenario) ? with_retries(acquire, scenario)
+                                                              : acquire;
+}
 
 // Appends a read or write of the first guarded resource, if there is one.
 void add_access(Steps& steps, StepKind kind, const Scenario& scenario) {
@@ -102,8 +122,7 @@ Steps random_steps(const Scenario& scenario, const Workload& workload, bool star
   std::int64_t work_ms = draw.coin() ? draw.span(ttl) : draw.between(ttl / 2, 2 * ttl);
   if (holds_long) work_ms = draw.between(ttl * 5 / 2, 4 * ttl);
   const Ms wait(draw.coin() ? draw.span(ttl) : draw.between(ttl, 4 * ttl));
-  section.enter.wait = wait;
-  section.enter.on_failure = on_failure_of(scenario, wait);
+  section.enter = with_wait(section.enter, wait, scenario);
   const std::int64_t rest_ms = draw.length(draw.one_in(4) ? workload.active_ms : ttl);
   const std::int64_t start_ms = start_at_once ? 0 : draw.length(2 * ttl);
 
@@ -155,17 +174,23 @@ bool has_read_mode(const Scenario& scenario) {
   return lock.protocol() && !lock.protocol()->read_acquire.empty();
 }
 
-Step::OnFailure on_failure_of(const Scenario& scenario, Ms wait) {
-  const history::Waiting waiting = worlds::claims_of(scenario).waiting;
-  const bool may_try_once = scenario.lock.driver() && (waiting == history::Waiting::once ||
-                                                       waiting == history::Waiting::undeclared);
-  const bool retries = may_try_once && wait > scenario.lock.options.retry;
-  return retries ? Step::OnFailure::retry : Step::OnFailure::skip;
+Duration pause_between_calls(const Scenario& scenario) {
+  const LockOptions& options = scenario.lock.options;
+  return Duration(check::longest_pause_of_waiter(options.ttl.count(), options.retry.count()));
 }
 
 Step acquire_step(const Scenario& scenario, const std::string& key, Ms wait) {
-  const Step::OnFailure on_failure = on_failure_of(scenario, wait);
-  return {.kind = StepKind::acquire, .target = key, .wait = wait, .on_failure = on_failure};
+  return with_wait({StepKind::acquire, key}, wait, scenario);
+}
+
+std::string unused_name(const Scenario& scenario, const std::vector<model::ClientSpec>& clients,
+                        std::string name) {
+  while (std::ranges::count(clients, name, &model::ClientSpec::name) > 0 ||
+         std::ranges::count(clients, name, &model::ClientSpec::group) > 0 ||
+         find_server(scenario, name) != nullptr || is_sentinel(scenario, name)) {
+    name += "x";
+  }
+  return name;
 }
 
 Workload random_workload(const Scenario& scenario, Draw& draw) {
@@ -216,12 +241,10 @@ void add_epilogue(Workload& workload, const Scenario& scenario) {
   const std::int64_t wait_ms = 4 * ttl + std::ssize(workload.clients) * work_ms;
 
   const std::string& key = workload.keys.front();
+  const Step acquire = with_retries(acquire_step(scenario, key, Ms(wait_ms)), scenario);
   for (model::ClientSpec& client : workload.clients) {
     client.steps.insert(client.steps.end(), {timed_step(StepKind::sleep, settle_ms),
-                                             {.kind = StepKind::acquire,
-                                              .target = key,
-                                              .wait = Ms(wait_ms),
-                                              .on_failure = Step::OnFailure::retry},
+                                             acquire,
                                              timed_step(StepKind::work, work_ms),
                                              {StepKind::release, key}});
   }

@@ -27,11 +27,15 @@ std::int64_t failover_ms(const model::Scenario& scenario);
 
 // Returns true if a workload may contain readers. They cannot use permits or fencing tokens.
 bool has_read_mode(const model::Scenario& scenario);
-// Returns what a generated client does if an acquire with this wait fails. It asks a lock again
-// that may make only one attempt.
-model::Step::OnFailure on_failure_of(const model::Scenario& scenario, Ms wait);
-// Returns a step that waits this long for `key`, and then does what on_failure_of() says.
+// Returns how long a generated client sleeps before it repeats a failed acquire. This grows with
+// the TTL, so that the number of calls in a run does not.
+Duration pause_between_calls(const model::Scenario& scenario);
+// Returns a step that waits this long for `key`. It repeats the call if the lock may make only one
+// attempt.
 model::Step acquire_step(const model::Scenario& scenario, const std::string& key, Ms wait);
+// Returns `name` for a further client, with a suffix if one of `clients` or a server has it.
+std::string unused_name(const model::Scenario& scenario,
+                        const std::vector<model::ClientSpec>& clients, std::string name);
 
 // Returns two to four contending clients that use the operations which the lock supports.
 Workload random_workload(const model::Scenario& scenario, Draw& draw);

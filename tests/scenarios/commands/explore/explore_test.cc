@@ -5,6 +5,7 @@
 
 #include <algorithm>
 #include <atomic>
+#include <cstdlib>
 #include <nlohmann/json.hpp>
 #include <set>
 
@@ -16,6 +17,7 @@
 #include "scenarios/src/model/duration.h"
 #include "scenarios/src/model/file_text.h"
 #include "scenarios/src/model/parse.h"
+#include "scenarios/src/model/trust.h"
 #include "scenarios/src/worlds/simulated/sim_run.h"
 
 namespace holdfast::explore {
@@ -171,6 +173,79 @@ TEST(PlannedTrials, AreValidFilesInWhichAClientGetsTheLock) {
       EXPECT_GT(run.run(kTrialSeed).grants, 0U) << trial_text(*scenario);
     }
   }
+}
+
+// Builds the trials of a lock on one server, including those for its error paths.
+void expect_valid_plan(const Json& lock) {
+  SCOPED_TRACE(lock.dump());
+  const Subject subject = example("single", {{"/lock", lock.dump()}});
+  const std::vector<PlannedTrial> plan = plan_trials(subject, {});
+  EXPECT_GT(plan.size(), 25U);
+  for (const PlannedTrial& one : plan) {
+    std::vector<Trial> trials = one.error_path ? one.error_path() : std::vector<Trial>();
+    trials.push_back(one.trial);
+    for (const Trial& trial : trials) {
+      const auto scenario = subject.scenario_of(trial);
+      if (!scenario) FAIL() << one.fault;
+      const std::vector<std::string> names = client_names(*scenario);
+      ASSERT_EQ(std::set(names.begin(), names.end()).size(), names.size()) << one.fault;
+      if (one.site.empty()) expect_round_trip(*scenario, /*simulate=*/false);
+    }
+  }
+}
+
+// Varies the TTL from 30 ms to a day, and the retry delay from a small part of it to a multiple.
+void expect_valid_plans(Json lock) {
+  for (const int ttl : {30, 30'000, 86'400'000}) {
+    for (const int retry : {ttl / 10, ttl / 3, 2 * ttl}) {
+      lock["ttl"] = std::to_string(ttl) + "ms";
+      lock["retry"] = std::to_string(retry) + "ms";
+      expect_valid_plan(lock);
+    }
+  }
+}
+
+Json plain_lock(const Json& options) {
+  model::allow_exec();
+  setenv("HOLDFAST_PYTHON", "/usr/bin/python3", 1);  // NOLINT(concurrency-mt-unsafe): one thread
+  return {{"driver", HOLDFAST_SOURCE_DIR "/tests/drivers/verdicts/locks/plain_lock.py"},
+          {"options", options}};
+}
+
+TEST(PlanGrid, EveryProtocolAndTimingGivesValidTrials) {
+  for (const char* lock :
+       {R"({ "reentrant": true })", R"({ "protocol": "get-then-del" })",
+        R"({ "protocol": "read-write" })", R"({ "protocol": "semaphore", "permits": 3 })"}) {
+    expect_valid_plans(Json::parse(lock));
+  }
+}
+
+TEST(PlanGrid, EveryDeclarationAndTimingGivesValidTrials) {
+  for (const char* options :
+       {"{}", R"({ "wait": "once", "extend": true })",
+        R"({ "wait": "limited", "read_mode": true })", R"({ "wait": "unlimited" })"}) {
+    expect_valid_plans(plain_lock(Json::parse(options)));
+  }
+}
+
+TEST(PlanGrid, SlowPollerWithAnErrorPathGivesValidTrials) {
+  Json lock = plain_lock(Json::object());
+  lock.update({{"ttl", "30s"}, {"retry", "10s"}});
+  expect_valid_plan(lock);
+}
+
+TEST(PlanGrid, SingleAttemptsDoNotMultiplyWithTheTtl) {
+  const auto commands = [](const char* ttl) {
+    Json lock = plain_lock({{"wait", "once"}});
+    lock["ttl"] = ttl;
+    const Subject subject = example("single", {{"/lock", lock.dump()}});
+    const Scenario crowd =
+        subject.scenario_of(plan_trials(subject, {}).front().trial).value_or(Scenario());
+    simulated::SimRun run(crowd);
+    run.run(kTrialSeed);
+    return run.client_commands();
+  };
+  EXPECT_LT(commands("1h"), 2 * commands("5s"));
 }
 
 TEST(Swarm, GivesAllMembersOfAGroupTheSameTiming) {

@@ -99,7 +99,7 @@ TEST(SimRunDeathTest, FailedCheckPrintsSeed) {
   auto invalid = std::get<model::Scenario>(model::parse_text(text, "small.json"));
   invalid.clients.at(0).steps.at(1).target = "undeclared";
   simulated::SimRun run(invalid);
-  EXPECT_DEATH(run.run(4711), "reproduce with --seed 4711 ");
+  EXPECT_DEATH(run.run(4711), "had seed 4711;");
 }
 
 TEST(SimRun, WaitsForRestartedClient) {
