@@ -13,12 +13,12 @@ constexpr history::ActorId kTest = 1;
 constexpr std::uint64_t kMaxEvents = 10'000'000;
 constexpr Duration kCallTimeout = std::chrono::minutes(1);
 
-WorldPlan plan(RedisVersion version) {
+WorldPlan plan(const ServerOptions& options) {
   WorldPlan plan;
   plan.nodes.resize(1);
+  plan.nodes[0].server = options;
   plan.nodes[0].server.name = FakeRedis::kName;
   plan.nodes[0].server.node = kNode;
-  plan.nodes[0].server.version = version;
   plan.clients.push_back({"test", kTest});
   plan.latency = {Duration::zero(), Duration::zero()};
   return plan;
@@ -39,8 +39,8 @@ Task<Reply> send_command(std::shared_ptr<RedisClient> client, Command command, I
 }  // namespace
 
 struct FakeRedis::State final : ServerObserver, ProcessHooks {
-  explicit State(RedisVersion version) : world(*this, *this) {
-    world.reset(plan(version), 1);
+  explicit State(const ServerOptions& options) : world(*this, *this) {
+    world.reset(plan(options), 1);
     world.process(kTest).start([](Env&) { return idle(); });
   }
 
@@ -54,7 +54,9 @@ struct FakeRedis::State final : ServerObserver, ProcessHooks {
   World world;
 };
 
-FakeRedis::FakeRedis(RedisVersion version) : state_(std::make_unique<State>(version)) {}
+FakeRedis::FakeRedis(RedisVersion version)
+    : FakeRedis(ServerOptions{.name = {}, .version = version}) {}
+FakeRedis::FakeRedis(const ServerOptions& options) : state_(std::make_unique<State>(options)) {}
 FakeRedis::~FakeRedis() = default;
 
 Env& FakeRedis::env() { return state_->world.process(kTest).env(); }

@@ -37,6 +37,9 @@ struct ServerOptions {
   // Also charges time for a script's allocations, so that one script cannot stall other servers.
   // Allocation depends on earlier runs, so leave this off for runs that must be reproducible.
   bool in_real_time = false;
+  // Unlike Redis, lets any user log in with any password while `requirepass` is empty. A program
+  // under test can then keep the credentials of its real server.
+  bool accepts_any_credentials = false;
   Duration initial_uptime{};  // The server's uptime at the start of the run.
 
   NodeAddress address() const { return {host.empty() ? name : host, port}; }

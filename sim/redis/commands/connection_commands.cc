@@ -38,14 +38,16 @@ void reset(Execution& run) {
 // Authenticates the client as "default", the only user. Throws WRONGPASS on failure.
 void authenticate(Execution& run, std::string_view user, std::string_view password) {
   const std::string& required = run.server.config().text(Setting::requirepass);
-  const bool valid = user == "default" && (required.empty() || password == required);
+  const bool is_open = required.empty() && run.process.options().accepts_any_credentials;
+  const bool valid = (is_open || user == "default") && (required.empty() || password == required);
   if (!valid) throw CommandError(kWrongPassword);
   run.client().modes &= ~kNotAuthenticated;
 }
 
 void auth(Execution& run) {
   if (run.size() > 3) return run.syntax_error();
-  if (run.size() == 2 && run.server.config().text(Setting::requirepass).empty()) {
+  if (run.size() == 2 && !run.process.options().accepts_any_credentials &&
+      run.server.config().text(Setting::requirepass).empty()) {
     return run.error(
         "ERR AUTH <password> called without any password configured for the default user. Are you "
         "sure your configuration is correct?");

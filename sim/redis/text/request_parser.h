@@ -13,6 +13,11 @@
 
 namespace holdfast::sim::redis {
 
+// The end of the error about a client for which RequestParser::is_tls_handshake() is true.
+inline constexpr const char* kUsesTls =
+    "began a TLS handshake with Redis, and TLS is not simulated; turn it off for the test, for "
+    "example with redis:// in place of rediss://";
+
 class RequestParser {
  public:
   static constexpr std::size_t kMaxLineLength = std::size_t{64} << 10;  // PROTO_INLINE_MAX_SIZE
@@ -24,6 +29,11 @@ class RequestParser {
     too_large,  // The request exceeds max_query_buffer. Close without a reply.
   };
 
+  // Returns true if `bytes`, as the next input, would start a TLS handshake record instead of a
+  // request (RFC 8446, section 5.1).
+  bool is_tls_handshake(std::string_view bytes) const {
+    return remaining_arguments_ == 0 && unread() == 0 && bytes.starts_with("\x16\x03");
+  }
   void append(std::string_view bytes) { buffer_.append(bytes); }
   // Parses the next request into `command`, skipping empty requests. Errors are permanent.
   Result next(Command& command, const ClientLimits& limits = {});

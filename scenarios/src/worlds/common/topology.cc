@@ -75,6 +75,7 @@ sim::ServerOptions node_options(const Scenario& scenario, const std::string& nam
   sim::ServerOptions options;
   options.name = name;
   options.node = node;
+  options.accepts_any_credentials = true;
   if (is_sentinel(scenario, name)) {
     options.sentinel = sentinel_options(scenario, name, address);
   } else if (const ServerSpec* const spec = find_server(scenario, name)) {

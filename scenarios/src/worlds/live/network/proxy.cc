@@ -94,6 +94,9 @@ class Link final : public ProxyLink {
   void set_gate(std::shared_ptr<RequestGate> gate) override {
     on_thread([this, &gate] { state_.gate = std::move(gate); });
   }
+  void accept_any_credentials() override {
+    on_thread([this] { state_.accepts_any_credentials = true; });
+  }
   void drop_replies(std::uint32_t count, bool then_reset) override {
     on_thread([this, count, then_reset] {
       state_.drop = count;

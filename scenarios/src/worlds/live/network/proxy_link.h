@@ -108,6 +108,9 @@ class ProxyLink {
   virtual os::FaultEvidence retarget(std::uint16_t port) = 0;
 
   virtual void set_gate(std::shared_ptr<RequestGate> gate) = 0;
+  // Turns every login into one of the user "default", for which a server without a password accepts
+  // any. The link must carry commands.
+  virtual void accept_any_credentials() = 0;
 
   virtual LinkCounters counters() const = 0;
   // Returns every connection to `server` so far. MONITOR shows their source ports as client ports.

@@ -1,8 +1,13 @@
 #include "scenarios/src/worlds/live/network/proxy_pipe.h"
 
+#include <fmt/format.h>
+
 #include <algorithm>
 #include <memory>
 #include <utility>
+
+#include "sim/redis/text/letter_case.h"
+#include "sim/redis/text/request_parser.h"
 
 namespace holdfast::live {
 namespace {
@@ -17,6 +22,28 @@ struct Write {
   uv_write_t request{};
   std::string bytes;
 };
+
+// Replaces the credentials in AUTH or HELLO. Leaves other requests as they are.
+void log_in_as_default_user(std::string& request) {
+  using sim::redis::equals_lowercase;
+  sim::redis::RequestParser parser;
+  parser.append(request);
+  Command command;
+  if (parser.next(command) != sim::redis::RequestParser::Result::command) return;
+  if (!equals_lowercase(command[0], "auth") && !equals_lowercase(command[0], "hello")) return;
+
+  std::vector<std::string_view> words;
+  for (std::size_t i = 0; i < command.size(); ++i) {
+    words.push_back(command[i]);
+    if (!equals_lowercase(command[i], "auth") || i + 1 == command.size()) continue;
+    words.insert(words.end(), {"default", "any"});
+    i += 2;
+  }
+
+  request = fmt::format("*{}\r\n", words.size());
+  for (const std::string_view word : words)
+    request += fmt::format("${}\r\n{}\r\n", word.size(), word);
+}
 
 }  // namespace
 
@@ -162,6 +189,9 @@ void ProxyPipe::enqueue(Stream& stream, Message message) {
   if (stream.rules->held && !message.end) ++stream.counters->held;
   if (stream.rules->held || stalled_ || message.due > message.arrived) ++link_.counters.impeded;
   if (&stream == &to_client_) link_.alias.rewrite(message.bytes);
+  if (&stream == &to_server_ && stream.framed && link_.accepts_any_credentials) {
+    log_in_as_default_user(message.bytes);
+  }
   stream.queue.push_back(std::move(message));
 }
 

@@ -33,6 +33,7 @@ struct LinkState {
   Flow to_server, to_client;
   std::uint32_t drop = 0;  // Replies that are still to be dropped.
   bool then_reset = false;
+  bool accepts_any_credentials = false;
   LinkCounters counters;
   std::shared_ptr<RequestGate> gate;  // May be null.
   std::set<ProxyPipe*> pipes;

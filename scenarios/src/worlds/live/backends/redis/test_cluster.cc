@@ -241,6 +241,12 @@ void TestCluster::open_links(const std::string& client) {
     ProxyLink& link = proxy_->open(client + "->" + name, find(name).address, Traffic::commands);
     links_.push_back({client, name, &link, name});
   }
+
+  // As in a simulation, a driver can keep its credentials. A user's own servers check them.
+  if (!binary_ || !has_driver(scenario_, client)) return;
+  for (const Link& one : links_) {
+    if (one.client == client) one.link->accept_any_credentials();
+  }
 }
 
 TestCluster::Server& TestCluster::find(const std::string& name) {
