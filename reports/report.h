@@ -150,6 +150,8 @@ struct ScenarioResult {
   std::string verdict_text;           // For example, "violated in 1,000 of 1,000".
   bool met = false;
   bool starved = false;  // No run had a violation, but a client starved in one.
+  bool has_warning =
+      false;  // `verdict_text` must be shown even after a pass. Saved reports omit it.
   // True if a signal ended the scenario early. It then counts as neither passed nor failed.
   bool interrupted = false;
   std::string not_met_reason = {};

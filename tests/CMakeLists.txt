@@ -173,7 +173,7 @@ if(CMAKE_SYSTEM_PROCESSOR MATCHES "^(x86_64|aarch64)$")
   add_subdirectory(runtime)
 endif()
 
-foreach(suite Excuses Renewals Findings Guesses Timings)
+foreach(suite Excuses Renewals Findings Guesses Timings Servers)
   holdfast_command_test("verdicts: ${suite}" unit
     ${python} tests/drivers/verdicts/verdicts_test.py $<TARGET_FILE:holdfast> ${suite})
 endforeach()

@@ -94,6 +94,7 @@ void History::clear_run() {
   notes.resize(1);
   fingerprint = 0;
   kernel_events = 0;
+  version_warnings.clear();
 }
 
 }  // namespace holdfast::history

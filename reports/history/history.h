@@ -268,6 +268,8 @@ struct History {
   std::vector<Message> messages = {};
   std::uint64_t fingerprint = 0;  // A hash of the simulated run. 0 for live runs.
   std::uint64_t kernel_events = 0;
+  // A sentence for each command that a simulated server rejected only because of its version.
+  std::set<std::string> version_warnings = {};
 
   void clear_run();  // Removes the events but keeps the setup, the names and the capacity.
 };

@@ -56,7 +56,7 @@ std::string render_details(const Report& report, bool colour) {
   });
   std::string out;
   for (const ScenarioResult& scenario : report.scenarios) {
-    if (!single && (scenario.met || scenario.interrupted)) continue;
+    if (!single && !scenario.has_warning && (scenario.met || scenario.interrupted)) continue;
     const auto title = fmt::format("{} ({}){}{}", scenario.name, world_text(scenario),
                                    scenario.description.empty() ? "" : ": ", scenario.description);
     out += painted(escape_terminal(title), scenario.met ? "1" : "1;31", colour) + "\n";

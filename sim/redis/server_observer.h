@@ -6,6 +6,7 @@
 
 #include "reports/history/event.h"
 #include "sim/core/node.h"
+#include "sim/redis/version.h"
 
 namespace holdfast::sim {
 
@@ -71,6 +72,9 @@ class ServerObserver {
   // Called when a client uses a command or an option that a real server of some version may have,
   // but the simulator does not. The client gets an error. `feature` is untrusted text.
   virtual void not_simulated(std::string_view /*feature*/) {}
+  // Called when the server rejects a command or an option that the simulator has for the version
+  // `needed`. The client may then fall back to code that it would not run against that version.
+  virtual void needs_version(std::string_view /*feature*/, RedisVersion /*needed*/) {}
   // Called after each kScriptReport instructions of a script, or equal work in a library function.
   // `continued` means that nothing else has run since the previous call. Returning false aborts
   // the script.

@@ -55,6 +55,7 @@ void BatchResult::add(const history::History& history, const check::CheckResult&
                       const Outcome& outcome) {
   statistics.add(history, result, outcome);
   ttl_margin = std::max(ttl_margin, result.ttl_margin);
+  version_warnings.insert(history.version_warnings.begin(), history.version_warnings.end());
 
   // Keep each reason of this run if no lower seed has one.
   const std::uint64_t seed = history.setup.seed;
@@ -74,6 +75,7 @@ void BatchResult::add(const BatchResult& other) {
   statistics.add(other.statistics);
   seconds += other.seconds;
   ttl_margin = std::max(ttl_margin, other.ttl_margin);
+  version_warnings.insert(other.version_warnings.begin(), other.version_warnings.end());
 
   // Take each reason from `other` if it has the lowest seed with such a reason.
   if (statistics.first_vacuous_seed == other.statistics.first_vacuous_seed) {

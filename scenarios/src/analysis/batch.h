@@ -5,6 +5,7 @@
 #include <atomic>
 #include <chrono>
 #include <cstdint>
+#include <set>
 #include <string>
 
 #include "reports/report.h"
@@ -23,8 +24,9 @@ struct BatchResult {
   std::array<std::string, check::kInvariants> not_checked_reasons = {};
   // Whether the run that supplied each of those reasons lacked evidence about the servers' keys.
   std::array<bool, check::kInvariants> had_key_gap = {};
-  std::string environment_failure = {};  // Set by the caller of a live run.
-  history::Nanos ttl_margin = 0;         // The largest CheckResult::ttl_margin.
+  std::string environment_failure = {};         // Set by the caller of a live run.
+  history::Nanos ttl_margin = 0;                // The largest CheckResult::ttl_margin.
+  std::set<std::string> version_warnings = {};  // See history::History.
   double seconds = 0;  // The wall-clock time of the runs. Adding batches adds their times.
 
   void add(const history::History& history, const check::CheckResult& result,

@@ -337,6 +337,8 @@ ScenarioResult conclude(const Scenario& scenario, history::World world, std::uin
     result.verdict_text += batch.not_checked_reasons[kBacked];
   }
   if (batch.ttl_margin > 0) result.verdict_text += "; " + ttl_margin_text(batch.ttl_margin);
+  for (const std::string& warning : batch.version_warnings) result.verdict_text += "; " + warning;
+  result.has_warning = !batch.version_warnings.empty();
   if (scenario.lock.protocol() && result.grants == 0 && result.checked > 0) {
     result.verdict_text += uncontended_failure_text(scenario);
   }

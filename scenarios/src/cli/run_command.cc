@@ -38,7 +38,8 @@ HOLDFAST_SHARD_MEMBERS(RunStatistics, runs, checked, vacuous, out_of_budget, env
                        promoted_with_key, random_faults, invariants, kinds, first_vacuous_seed,
                        fingerprints)
 HOLDFAST_SHARD_MEMBERS(BatchResult, statistics, vacuous_reason, unmet_requirement,
-                       not_checked_reasons, had_key_gap, environment_failure, ttl_margin, seconds)
+                       not_checked_reasons, had_key_gap, environment_failure, ttl_margin,
+                       version_warnings, seconds)
 
 }  // namespace holdfast::analysis
 

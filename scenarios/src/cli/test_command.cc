@@ -27,8 +27,8 @@ namespace holdfast::explore {
 HOLDFAST_SHARD_MEMBERS(Example, trial, invariant, rank, first_run, seed)
 HOLDFAST_SHARD_MEMBERS(PlannedRun, site, command, fault, state, worst)
 HOLDFAST_SHARD_MEMBERS(SearchResult, runs, unfinished, grants, contended_grants, jobs, faults,
-                       checked, examples, planned, ttl_margin, key_gap, was_planned, lacks_sites,
-                       stopped_at_bug, is_replay)
+                       checked, examples, planned, ttl_margin, version_warnings, key_gap,
+                       was_planned, lacks_sites, stopped_at_bug, is_replay)
 }  // namespace holdfast::explore
 
 namespace holdfast::cli {

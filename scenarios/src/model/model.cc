@@ -56,6 +56,14 @@ std::vector<std::string> guarded_names(const Scenario& scenario) {
   return names_of(scenario.guarded);
 }
 
+RedisVersion version_family(bool is_valkey, int major, int minor) {
+  using enum RedisVersion;
+  if (is_valkey && major >= 8) return major == 8 ? valkey_8 : valkey_9;
+  if (std::pair(major, minor) >= std::pair(8, 4)) return redis_8_4;
+  if (std::pair(major, minor) >= std::pair(7, 2)) return redis_7_2;
+  return major >= 7 ? redis_7_0 : redis_6_2;
+}
+
 Duration request_timeout(const LockOptions& options) {
   using namespace std::chrono_literals;
   return options.request_timeout.value_or(std::clamp<Duration>(options.ttl / 20, 5ms, 250ms));

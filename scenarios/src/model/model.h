@@ -53,6 +53,9 @@ enum class RedisVersion : std::uint8_t {
   valkey_9,
 };
 
+// Returns the latest simulated version that is not newer than a release, or else the oldest.
+RedisVersion version_family(bool is_valkey, int major, int minor);
+
 // The Sentinel configuration of one master. The server's name is also its Sentinel master name.
 struct MonitorSpec {
   std::vector<std::string> sentinels = {};  // Empty if the master is not monitored.

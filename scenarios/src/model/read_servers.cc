@@ -1,5 +1,6 @@
 // Reads the servers, their sentinels, the network and the guarded resources.
 #include <fmt/format.h>
+#include <re2/re2.h>
 
 #include <algorithm>
 
@@ -97,10 +98,30 @@ void read_min_replicas(Fields& fields, ServerSpec& server) {
                    "requires \"min_replicas_to_write\" on the same server");
 }
 
+// Reads a release, such as "8.8" or "valkey-9.1.2", and returns the version that simulates it.
+std::optional<RedisVersion> read_version(const Value& value, Errors& errors) {
+  static const RE2 redis(R"(([6-9])\.(\d{1,2})(?:\.\d+)?)"),
+      valkey(R"(valkey-([89])(?:\.\d+){0,2})");
+  if (!string_of(value, "\"version\"", errors)) return std::nullopt;
+
+  int major = 0, minor = 0;
+  const bool is_valkey = RE2::FullMatch(value.text, valkey, &major);
+  const bool is_release = is_valkey || RE2::FullMatch(value.text, redis, &major, &minor);
+  if (is_release && std::pair(major, minor) >= std::pair(6, 2)) {
+    return version_family(is_valkey, major, minor);
+  }
+  errors.add(
+      value.origin,
+      R"("version" must be Redis 6.2 to 9.x or Valkey 8 or 9, as in "8.4" or "valkey-9", not "{}")",
+      value.text);
+  return std::nullopt;
+}
+
 ServerSpec read_server(const Member& member, Errors& errors) {
   ServerSpec server{.name = member.key, .origin = member.origin};
   Fields fields(member.value, keys::server, errors);
-  fields.read("version", server.version, kVersionNames);
+  if (const Value* version = fields.find("version"))
+    server.version = read_version(*version, errors);
   fields.read("persistence", server.persistence, kPersistenceNames);
   fields.read("replica_of", server.replica_of);
   fields.read("synchronous", server.synchronous);

@@ -3,6 +3,7 @@
 
 #include <algorithm>
 #include <cstdint>
+#include <functional>
 #include <span>
 #include <string>
 #include <string_view>
@@ -72,9 +73,13 @@ std::string unknown_sentinel_command(const Command& command, const VersionTraits
 inline std::string not_simulated(std::string_view feature) {
   return "ERR the simulated Redis does not support " + std::string(feature);
 }
-// Tells the observer about a command that the server does not know, unless a real one would not
-// know it either, or clients only try it when they connect.
+// Tells the observer about a command that the server does not know, unless clients only try it when
+// they connect.
 void note_unknown_command(const Command& command, const ServerProcess& process);
+// Tells the observer the oldest version that has a feature which this server lacks. Prefers a
+// version of the same product, Redis or Valkey.
+void note_needed_version(std::string_view feature, const ServerProcess& process,
+                         const std::function<bool(const VersionTraits&)>& has_feature);
 
 inline bool has_valid_arity(const CommandSpec& spec, std::size_t size) {
   const auto count = static_cast<std::int64_t>(size);

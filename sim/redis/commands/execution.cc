@@ -1,4 +1,6 @@
 // Helpers for command handlers: replies, argument parsing, key lookup and propagation.
+#include <algorithm>
+#include <array>
 #include <limits>
 
 #include "sim/redis/commands/command.h"
@@ -26,15 +28,35 @@ void Execution::reject_unsimulated(std::string_view feature) const {
 void Execution::reject_if_digest_comparison(std::size_t index) const {
   const bool is_digest =
       equals_lowercase(command[index], "ifdeq") || equals_lowercase(command[index], "ifdne");
-  if (is_digest && process.version().set_ifne) reject_unsimulated("IFDEQ or IFDNE");
+  if (!is_digest) return;
+  if (process.version().set_ifne) reject_unsimulated("IFDEQ or IFDNE");
+  note_needed_version("SET IFDEQ or IFDNE", process, &VersionTraits::set_ifne);
+}
+
+void note_needed_version(std::string_view feature, const ServerProcess& process,
+                         const std::function<bool(const VersionTraits&)>& has_feature) {
+  using enum RedisVersion;
+  std::array versions{redis_7_0, redis_7_2, redis_8_4, valkey_8, valkey_9};
+  if (process.version().is_valkey())
+    std::ranges::rotate(versions, std::ranges::find(versions, valkey_8));
+  const auto needed = std::ranges::find_if(versions, has_feature, traits_of);
+  if (needed != versions.end()) process.observer().needs_version(feature, *needed);
 }
 
 void note_unknown_command(const Command& command, const ServerProcess& process) {
-  // A command in the table is missing only from this version, or only from a Sentinel.
   const CommandSpec* const container = find_command(command[0]);
-  if (find_command(command) != nullptr || (container != nullptr && container->name == "client")) {
-    return;
+  if (container != nullptr && container->name == "client") return;
+
+  if (const CommandSpec* const spec = find_command(command)) {
+    const auto has_command = [spec](const VersionTraits& version) {
+      return (spec->flags & version.missing_commands) == 0;
+    };
+    if (has_command(process.version())) return;  // Only a Sentinel lacks it.
+    std::string name = to_upper(spec->name);
+    std::ranges::replace(name, '|', ' ');
+    return note_needed_version(name, process, has_command);
   }
+
   const std::string name(truncate_argument(command[0], 32));
   process.observer().not_simulated(
       "the command " + name +

@@ -42,10 +42,18 @@ constexpr SetOptionSpec kSetOptionSpecs[] = {
     {"pxat", SetOptions::kPxat, other_ttl_options(SetOptions::kPxat), true},
 };
 
-bool is_supported(const VersionTraits& version, const SetOptions& options) {
-  if (options.is(SetOptions::kIfEq) && !version.set_ifeq) return false;
-  if (options.is(SetOptions::kIfNe) && !version.set_ifne) return false;
-  return version.set_nx_get || !options.is(SetOptions::kNx) || !options.is(SetOptions::kGet);
+// Throws a syntax error if the server's version lacks one of the options.
+void check_version(const ServerProcess& process, const SetOptions& options) {
+  const auto require = [&](bool VersionTraits::* trait, std::string_view feature) {
+    if (process.version().*trait) return;
+    note_needed_version(feature, process, trait);
+    throw CommandError(kSyntaxError);
+  };
+  if (options.is(SetOptions::kIfEq)) require(&VersionTraits::set_ifeq, "SET IFEQ");
+  if (options.is(SetOptions::kIfNe)) require(&VersionTraits::set_ifne, "SET IFNE");
+  if (options.is(SetOptions::kNx) && options.is(SetOptions::kGet)) {
+    require(&VersionTraits::set_nx_get, "SET NX GET");
+  }
 }
 
 const SetOptionSpec* find_set_option(std::string_view text) {
@@ -72,7 +80,7 @@ SetOptions parse_options(const Execution& run, std::size_t first, std::size_t en
     if (++i == end) throw CommandError(kSyntaxError);
     (options.is(kConditions & option->flag) ? options.comparison_index : options.ttl_index) = i;
   }
-  if (!is_supported(run.process.version(), options)) throw CommandError(kSyntaxError);
+  check_version(run.process, options);
   return options;
 }
 

@@ -18,7 +18,10 @@ void propagate_deadline(Execution& run, std::int64_t when) {
 // `Unit` is the option of SET that reads its time in the same way.
 template <std::uint16_t Unit>
 void expire(Execution& run) {
-  if (run.size() > 3 && !run.process.version().conditional_expire) return run.wrong_arity();
+  if (run.size() > 3 && !run.process.version().conditional_expire) {
+    note_needed_version("EXPIRE with a condition", run.process, &VersionTraits::conditional_expire);
+    return run.wrong_arity();
+  }
   const ExpireOptions options = parse_expire_options(run, 3, run.size());
   const std::int64_t when = expire_time(run, {.flags = Unit, .ttl_index = 2}, /*positive=*/false);
   Entry* entry = run.data.find(run[1]);

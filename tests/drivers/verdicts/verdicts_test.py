@@ -275,7 +275,45 @@ class Timings(Case):
         self.assertIn("its acquire failed with: ValueError: the pool is closed", result.text)
 
 
+class Servers(Case):
+    LOGINS = ("redis://app:secret@", "redis://:secret@")
+    ADVICE = 'rejected DELEX, which its version (by default Redis 7.0) lacks; if your server has it, set "version": "8.4"'
+
+    def test_any_credentials_are_accepted(self):
+        for url in self.LOGINS:
+            self.assert_passes(run(plain(url=url)))
+
+    def test_tls_handshake_is_named(self):
+        result = Result("test", plain(url="rediss://"))
+        self.assertEqual(result.status, 3, result.text)
+        self.assertIn("began a TLS handshake", result.text)
+
+    def test_newer_command_is_named_after_a_pass_and_after_an_error(self):
+        for command, release, status in (("test --max-faults 0", "DELEX?", 0), ("run --seeds 1", "DELEX?", 0),
+                                         ("test", "DELEX", 3)):
+            result = Result(command, plain(wait="once", release=release))
+            self.assertEqual(result.status, status, result.text)
+            self.assertIn(self.ADVICE, result.text)
+
+    def test_newer_option_in_a_script_is_named(self):
+        release = [{"script": "redis.pcall('SET', 'x', 1, 'IFEQ', 0)"}, DELETE]
+        self.assertIn("rejected SET IFEQ", run(protocol(release=release)).text)
+
+    def test_later_release_has_the_command_and_shows_its_misuse(self):
+        result = Result("test", plain(release="DELEX?"), keep_going=False, servers={"n1": {"version": "8.8"}})
+        self.assertEqual(result.bugs, {"deleted-by-non-owner"}, result.text)
+        self.assertNotIn("rejected DELEX", result.text)
+
+    def test_version_must_be_a_known_release(self):
+        for version, status in {"9.0.1": 0, "valkey-9.1": 0, "6.0": 2, "10.0": 2, "valkey-7": 2}.items():
+            self.assertEqual(run({}, servers={"n1": {"version": version}}).status, status, version)
+
+
 class Live(Case):
+    def test_any_credentials_are_accepted(self):
+        clients = {name: {"lock": plain(url=url), "steps": turn()} for name, url in zip("AB", Servers.LOGINS)}
+        self.assert_passes(Result("run --world live", plain(), clients=clients, requires=["A acquired", "B acquired"]))
+
     def test_what_is_not_simulated_runs_live(self):
         audit = {"script": "redis.call('PFADD', 'audit', 'a')"}
         lock = {**protocol(release=[audit, DELETE]), "request_timeout": "500ms"}  # Clients linger for four of these.

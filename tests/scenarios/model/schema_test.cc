@@ -1,5 +1,7 @@
 // Tests that the JSON Schemas and the parser agree on keys and enum values.
 // schema_validation_test.py validates the bundled files against the schemas.
+#include <re2/re2.h>
+
 #include <nlohmann/json.hpp>
 #include <set>
 
@@ -82,7 +84,9 @@ TEST(Schema, EnumValuesMatchParser) {
   auto property = [&](const char* object, const char* key) {
     return defs.at(object).at("properties").at(key);
   };
-  EXPECT_EQ(words_of(property("server", "version")), as_set(kVersionNames.words()));
+  const std::string pattern = property("server", "version").at("pattern");
+  for (const std::string& version : kVersionNames.words())
+    EXPECT_TRUE(RE2::FullMatch(version, pattern));
   EXPECT_EQ(words_of(property("server", "persistence")), as_set(kPersistenceNames.words()));
   EXPECT_EQ(words_of(property("lock", "algorithm")), as_set(kAlgorithmNames.words()));
   EXPECT_EQ(words_of(property("step_acquire", "on_failure")), as_set(kOnFailureNames.words()));

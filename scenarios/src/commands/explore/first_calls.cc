@@ -42,7 +42,8 @@ void require_working_calls(const model::Scenario& scenario) {
       for (const report::OutputLine& line : output) {
         text += "\n  " + report::escape_terminal(line.text);
       }
-      throw external::Failure(driver, external::Failure::kBroken, text);
+      throw external::Failure({driver, external::Failure::kBroken, text},
+                              run.history().version_warnings);
     }
   }
 }

@@ -16,6 +16,7 @@
 #include <limits>
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -81,12 +82,13 @@ struct SearchResult {
   std::map<std::string, std::uint64_t> checked = {};  // How many runs checked each invariant.
   std::map<std::string, Example> examples = {};       // By Violation::group().
   std::vector<PlannedRun> planned = {};
-  history::Nanos ttl_margin = 0;  // The largest CheckResult::ttl_margin.
-  std::string key_gap = {};       // Why some run had no evidence about the keys, if one had none.
-  bool was_planned = true;        // False if the search was stopped before that.
-  bool lacks_sites = false;       // The lock sent no command at which a fault could be tried.
-  bool stopped_at_bug = false;    // See SearchOptions::ends_search.
-  bool is_replay = false;         // The trials were saved findings.
+  history::Nanos ttl_margin = 0;                // The largest CheckResult::ttl_margin.
+  std::set<std::string> version_warnings = {};  // See history::History.
+  std::string key_gap = {};     // Why some run had no evidence about the keys, if one had none.
+  bool was_planned = true;      // False if the search was stopped before that.
+  bool lacks_sites = false;     // The lock sent no command at which a fault could be tried.
+  bool stopped_at_bug = false;  // See SearchOptions::ends_search.
+  bool is_replay = false;       // The trials were saved findings.
 
   void add(const SearchResult& other);
   std::size_t count(PlannedRun::State state) const;

@@ -72,6 +72,7 @@ report::Report as_report(const std::vector<Exploration>& explorations) {
         one.why_untested().empty() && one.result.why_incomplete().empty() && !one.was_interrupted;
     search.expectation_text = "all planned runs test the lock";
     search.verdict_text = one.headline();
+    for (const auto& warning : one.result.version_warnings) search.verdict_text += "; " + warning;
 
     for (const Finding& finding : one.findings) {
       report::ScenarioResult& result = all.scenarios.emplace_back(finding_result(finding));
@@ -171,6 +172,7 @@ std::string render_caveats(const SearchResult& result) {
     text += row("check", "gave no result in " + counted(result.runs - check->second, "run"));
   }
   if (result.ttl_margin > 0) text += row("TTL", analysis::ttl_margin_text(result.ttl_margin));
+  for (const std::string& warning : result.version_warnings) text += row("warning", warning);
 
   if (result.unfinished == 0) return text;
   return text + row("unfinished", counted(result.unfinished, "run") + " (invalid or too long)");

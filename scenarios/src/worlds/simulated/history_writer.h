@@ -43,6 +43,7 @@ class HistoryWriter final : public sim::ServerObserver {
 
   // sim::ServerObserver
   void not_simulated(std::string_view feature) override;
+  void needs_version(std::string_view feature, sim::RedisVersion needed) override;
   bool script_may_continue(bool continued) override {
     return !on_script_work || on_script_work(continued);
   }

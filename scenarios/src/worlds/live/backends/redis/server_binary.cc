@@ -64,23 +64,14 @@ std::string find_program(const std::string& name) {
 }
 
 ServerVersion parse_server_version(std::string_view info) {
-  using enum model::RedisVersion;
   const std::string valkey = info_field(info, "valkey_version");
   const std::string number = valkey.empty() ? info_field(info, "redis_version") : valkey;
-  ServerVersion version{(valkey.empty() ? "Redis " : "Valkey ") + number, redis_6_2};
-  std::pair release{0, 0};
-  if (std::sscanf(number.c_str(), "%d.%d", &release.first, &release.second) != 2) {
-    return {"an unknown version", redis_7_0};
+  int major = 0, minor = 0;
+  if (std::sscanf(number.c_str(), "%d.%d", &major, &minor) != 2) {
+    return {"an unknown version", model::RedisVersion::redis_7_0};
   }
-
-  // The last condition that holds selects the family.
-  if (release.first >= 7) version.family = redis_7_0;
-  if (release >= std::pair{7, 2}) version.family = redis_7_2;
-  if (release >= std::pair{8, 4}) version.family = redis_8_4;
-  if (!valkey.empty() && release.first >= 8) {
-    version.family = release.first == 8 ? valkey_8 : valkey_9;
-  }
-  return version;
+  return {(valkey.empty() ? "Redis " : "Valkey ") + number,
+          model::version_family(!valkey.empty(), major, minor)};
 }
 
 ServerBinary find_server_binary(const std::string& preferred) {
