@@ -146,7 +146,8 @@ foreach(name live cli)
   add_dependencies(holdfast_${name}_test holdfast)
 endforeach()
 holdfast_command_test("catalogue: a sample meets its expectations on real Redis" live
-  holdfast run gc-pause gc-pause-fenced failover-loses-lock fast-server-clock redlock-clock-step
+  holdfast run gc-pause-fenced redlock-clock-step
+    tests/scenarios/regressions/verdicts/write-arrives-after-clients-finish.json
     --world live --out ${CMAKE_CURRENT_BINARY_DIR}/live-sample)
 holdfast_command_test("regressions: every scenario meets its expectations in simulation" unit
   holdfast run tests/scenarios/regressions --seeds 20 --out ${CMAKE_CURRENT_BINARY_DIR}/regressions)
@@ -265,6 +266,8 @@ holdfast_command_test("package: without apt, the set-up script lists what it nee
   bash tests/system/package/without_apt_test.sh)
 holdfast_command_test("docs: the commands of the README print what is shown" unit
   ${python} tests/system/docs/commands_test.py $<TARGET_FILE:holdfast>)
+holdfast_command_test("docs: the scenarios of the README give the results that are shown" live
+  ${python} tests/system/docs/commands_test.py $<TARGET_FILE:holdfast> Live)
 holdfast_command_test("docs: the tutorial and the README's finding in redsync work as shown" drivers
   ${python} tests/system/docs/commands_test.py $<TARGET_FILE:holdfast> --drivers)
 set_tests_properties("docs: the tutorial and the README's finding in redsync work as shown"

@@ -19,7 +19,14 @@ ROOT = Path(__file__).resolve().parents[3]
 PROGRAM = Path(sys.argv[1]).resolve()
 README = (ROOT / "README.md").read_text()
 TUTORIAL, RUNNERS = (ROOT / "scenarios/docs/tutorial.md").read_text().split("\n## 6. ")
-LIBRARY_SECTION = re.search(r"^## What it finds\n.*?(?=^## )", README, re.M | re.S)[0]
+
+
+def section(title):
+    return re.search(rf"^#+ {title}\n.*?(?=^##)", README, re.M | re.S)[0]
+
+
+LIBRARY_SECTION = section("Bugs in published libraries")
+SCENARIO_SECTIONS = section("Write a scenario") + section("Keep a safety suite in CI")
 # Matches a fenced block, or inline code with the words that make it a new file.
 PARTS = re.compile(r"^```(\w*)\n(.*?)^```|([Ss]ave\s+this\s+as\s+)?`([^`]+)`", re.M | re.S)
 ENVIRONMENT = os.environ | {
@@ -44,8 +51,8 @@ RUNNER_COMMANDS = (
 
 
 def normalized(text):
-    """Removes line wrapping."""
-    return " ".join(text.split())
+    """Removes line wrapping, and what depends on the machine in a result line."""
+    return re.sub(r"(?<=run)s? [\d.]+ s(?= )| \(retried\)| \[(Redis|Valkey) [\d.]+]", "", " ".join(text.split()))
 
 
 class Reader(unittest.TestCase):
@@ -112,7 +119,7 @@ class Reader(unittest.TestCase):
 
 class Default(Reader):
     def test_readme_goes_from_red_to_green(self):
-        self.follow(README.replace(LIBRARY_SECTION, ""), commands=5)
+        self.follow(README.replace(LIBRARY_SECTION, "").replace(SCENARIO_SECTIONS, ""), commands=5)
 
     def test_page_of_findings_has_real_output_and_every_name(self):
         page = (ROOT / "scenarios/docs/findings.md").read_text()
@@ -120,6 +127,17 @@ class Default(Reader):
         names = re.findall(r'\{\w+::\w+, "([a-z-]+)"', (ROOT / "reports/explain/diagnosis/causes.cc").read_text())
         first_column = " ".join(re.findall(r"^\|(.*?)\|", page.partition("\n## ")[2], re.M))
         self.assertCountEqual(re.findall(r"`(.*?)`", first_column), names)
+
+
+class Live(Reader):
+    def test_first_screen_shows_the_results_of_the_first_command(self):
+        shown = re.search(r"^```text\n(.*?)^```", README, re.M | re.S)[1].splitlines()
+        names = re.findall(r"^compare (\S+)", (ROOT / "scenarios/run.sh").read_text(), re.M)
+        output = self.execute(f"holdfast run {' '.join(names)} --world both")
+        self.assertCountEqual(map(normalized, shown), map(normalized, re.findall("^ok .*", output, re.M)))
+
+    def test_scenario_runs_in_both_worlds_and_in_ci(self):
+        self.follow(SCENARIO_SECTIONS, commands=3)
 
 
 class Drivers(Reader):
