@@ -78,6 +78,22 @@ string use_old_thread() {
   return to_string(total);
 }
 
+// These are nested before a snapshot. One member is older than its set, and one is newer.
+const int inner_set = epoll_create1(0), outer_set = epoll_create1(0), middle_set = epoll_create1(0);
+
+void watch(int set, int member) {
+  epoll_event readable{EPOLLIN, {}};
+  epoll_ctl(set, EPOLL_CTL_ADD, member, &readable);
+}
+
+// Returns the number of events in the outer set, before and after the inner one gets an event.
+string use_nested_sets() {
+  epoll_event ready{};
+  const int before = epoll_wait(outer_set, &ready, 1, 0);
+  watch(inner_set, eventfd(1, 0));
+  return to_string(before) + "," + to_string(epoll_wait(outer_set, &ready, 1, 0));
+}
+
 int old_pipe[2];  // It has one byte before a snapshot.
 
 string take_byte() {
@@ -437,6 +453,7 @@ string experiment(const string& name, const string& argument) {
     epoll_ctl(same_events, EPOLL_CTL_DEL, event, nullptr);
     return epoll_ctl(events, EPOLL_CTL_DEL, event, nullptr) == 0 ? "separate" : "same";
   }
+  if (name == "old-nested-sets") return use_nested_sets();
   if (name == "old-pipe") return take_byte();
   if (name == "boot-reply") return boot_reply;
   if (name == "wall") return to_string(time(nullptr));
@@ -474,6 +491,8 @@ int main(int argc, char** argv) {
       mmap(nullptr, sizeof(int), PROT_READ | PROT_WRITE,
            MAP_ANONYMOUS | (mode == "shared-memory" ? MAP_SHARED : MAP_PRIVATE), -1, 0));
   std::thread(add_up_events).detach();
+  watch(outer_set, middle_set);
+  watch(middle_set, inner_set);
   if (pipe(old_pipe) != 0 || write(old_pipe[1], "*", 1) != 1) return 1;
 
   FILE* const input = fdopen(3, "r");

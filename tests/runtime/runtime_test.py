@@ -203,6 +203,10 @@ class Snapshots(unittest.TestCase):
         self.assertEqual([supervisor.token("old-pipe") for _ in range(3)], ["*"] * 3)
         self.assertEqual(supervisor.token("old-duplicate"), "same")
 
+    def test_nested_epoll_sets_stay_nested(self):
+        supervisor = Supervisor(self, "snapshot")
+        self.assertEqual([supervisor.token("old-nested-sets") for _ in range(2)], ["0,1"] * 2)
+
     def test_run_does_not_change_the_memory_of_the_next(self):
         for mode in ("snapshot", "shared-memory"):
             supervisor = Supervisor(self, mode)
