@@ -5,6 +5,7 @@
 #include <grp.h>
 #include <pwd.h>
 #include <sys/prctl.h>
+#include <sys/socket.h>
 #include <sys/stat.h>
 
 #include <algorithm>
@@ -99,6 +100,13 @@ bool is_in_workspace(const fs::path& file) {
   return !workspace_folder.empty() && file.native().starts_with(workspace_folder);
 }
 
+fs::path private_folder() {
+  if (workspace_folder.empty()) {
+    static const Workspace of_driver;
+  }
+  return workspace_folder;
+}
+
 bool is_shared_file(const fs::path& file) {
   const std::string& path = file.native();
   const bool is_device = path.starts_with("/dev/") && !path.starts_with("/dev/shm/");
@@ -110,8 +118,8 @@ Workspace::Workspace() : root_(make_temporary_folder()) {
   workspace_folder = root_;
 
   std::array<int, 2> ends{};
-  checked(pipe2(ends.data(), O_CLOEXEC), "pipe");
-  const Descriptor reading_end(ends[0]);
+  checked(socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, ends.data()), "socketpair");
+  Descriptor childs_end(ends[0]);
   lifeline_ = Descriptor(ends[1]);
   if (checked(fork(), "fork") == 0) {
     setsid();  // Holdfast kills the runtime's whole process group.
@@ -119,10 +127,16 @@ Workspace::Workspace() : root_(make_temporary_folder()) {
     for (int number = STDOUT_FILENO; number <= kChannel; ++number) close(number);
     // A dying program can still create a file during the first attempt.
     execl("/bin/sh", "sh", "-c",
-          R"(read -r _; rm -rf "$0" || { sleep 1; chmod -R u+rwX "$0"; rm -rf "$0"; })",
+          R"(trap "" PIPE; echo >&0; read -r _; )"
+          R"(rm -rf "$0" || { sleep 1; chmod -R u+rwX "$0"; rm -rf "$0"; })",
           root_.c_str(), nullptr);
     _exit(1);
   }
+
+  // Until the shell runs, the child keeps the sockets of a running program open.
+  childs_end = {};
+  char started = 0;
+  checked(TEMP_FAILURE_RETRY(read(lifeline_.number(), &started, 1)), "read");
 
   fs::create_directories(temporary());
   fs::create_directories(data());

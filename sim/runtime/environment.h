@@ -15,6 +15,8 @@ void remove_unrelated_variables();
 
 // Returns true if the absolute path is in this process's Workspace.
 bool is_in_workspace(const std::filesystem::path& file);
+// Returns the root of this process's Workspace. Creates it if necessary, and throws if that fails.
+std::filesystem::path private_folder();
 // Returns false if other processes of a run cannot see the file with this absolute path: it is a
 // device, a pipe, or in the workspace.
 bool is_shared_file(const std::filesystem::path& file);

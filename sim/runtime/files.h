@@ -6,10 +6,11 @@
 namespace holdfast::runtime {
 
 // Replaces the files that configure name lookups, and those that tell about the machine's state.
-// Also does what inspect_file() does.
+// Also does what redirect_path() does.
 Outcome open_file(System& system, Thread& thread);
-// Leads /proc/ID to the entry of the process or thread that has this virtual id.
-Outcome inspect_file(System& system, Thread& thread);
+// Leads /proc/ID to the entry of the process or thread that has this virtual id, and the path of
+// a Unix socket to its private file.
+Outcome redirect_path(System& system, Thread& thread);
 Outcome make_folder(System& system, Thread& thread);
 
 // These wait for a lock by polling, because its holder may belong to another runtime.

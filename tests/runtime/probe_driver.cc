@@ -395,6 +395,30 @@ string use_own_socket(const string& family) {
   return result;
 }
 
+// Binds a name, or an abstract one after "@", as a server does. Leaves the socket open.
+string bind_name(const string& name, int type) {
+  sockaddr_un address{AF_UNIX, {}}, reported{};
+  name.copy(address.sun_path, sizeof address.sun_path - 1);
+  if (name[0] == '@') address.sun_path[0] = 0;
+  auto* const generic = reinterpret_cast<sockaddr*>(&address);
+  socklen_t size = sizeof address;
+
+  const int first = socket(AF_UNIX, type, 0), second = socket(AF_UNIX, type, 0);
+  if (bind(first, generic, size) != 0) return error_name();
+  if (bind(second, generic, size) == 0) return "bound twice";
+  getsockname(first, reinterpret_cast<sockaddr*>(&reported), &size);
+  if (memcmp(&address, &reported, sizeof address) != 0) return "renamed";
+  if (name[0] == '@') return "bound";
+
+  struct stat status{};
+  const char* const path = name.c_str();
+  const bool works = chmod(path, 0600) == 0 && chown(path, getuid(), getgid()) == 0 &&
+                     lstat(path, &status) == 0 && unlink(path) == 0 &&
+                     bind(second, generic, size) == 0;
+  if (!works) return error_name();
+  return status.st_mode == (S_IFSOCK | 0600) ? "bound" : "wrong mode";
+}
+
 string read_own_entry() {
   string name;
   std::thread([&name] {
@@ -444,6 +468,8 @@ string experiment(const string& name, const string& argument) {
   if (name == "write") return write_large(argument);
   if (name == "lock-range") return lock_range(argument);
   if (name == "own-socket") return use_own_socket(argument);
+  if (name == "bind") return bind_name(argument, SOCK_STREAM);
+  if (name == "bind-datagram") return bind_name(argument, SOCK_DGRAM);
   if (name == "own-proc") return read_own_entry();
   if (name == "semaphore") return wait_for_semaphore(atoi(argument.c_str()));
   if (name == "segment") return attach_segment(atoi(argument.c_str()));

@@ -239,6 +239,15 @@ class Network(unittest.TestCase):
             data = base64.b64encode(text.encode()).decode()
             self.assertEqual(supervisor.step("data", socket=1, bytes=data)[-1]["token"], text)
 
+    def test_later_and_concurrent_runs_can_bind_the_same_unix_name(self):
+        folder = self.enterContext(tempfile.TemporaryDirectory())
+        first, second = Supervisor(self, "snapshot"), Supervisor(self)
+        for key in (f"bind:{folder}/own", f"bind:@{folder}"):
+            self.assertEqual([one.token(key) for one in (first, second) * 2], ["bound"] * 4, key)
+        self.assertEqual([first.token(f"bind-datagram:{folder}/own") for _ in range(2)], ["bound"] * 2)
+        self.assertEqual(first.token(f"bind:{folder}/missing/own"), "ENOENT")
+        self.assertEqual(os.listdir(folder), [])
+
     def test_failures_have_their_usual_errors(self):
         supervisor = Supervisor(self)
         self.connect(supervisor)
