@@ -4,6 +4,7 @@
 import holdfast.*;
 import java.time.Duration;
 import java.util.*;
+import org.springframework.data.redis.connection.RedisStandaloneConfiguration;
 import org.springframework.data.redis.connection.lettuce.LettuceConnectionFactory;
 import org.springframework.data.redis.core.StringRedisTemplate;
 
@@ -35,7 +36,8 @@ class MyDriver implements Driver, AutoCloseable {
 
   // Called once for each process.
   public void connect(Config config, List<Node> nodes) {
-    connections = new LettuceConnectionFactory(nodes.get(0).host, nodes.get(0).port);
+    var server = new RedisStandaloneConfiguration(nodes.get(0).host, nodes.get(0).port);
+    connections = new LettuceConnectionFactory(server);
     connections.afterPropertiesSet();
     redis = new StringRedisTemplate(connections);
   }

@@ -6,6 +6,7 @@
 #include <climits>
 #include <filesystem>
 #include <nlohmann/json.hpp>
+#include <optional>
 #include <regex>
 #include <stdexcept>
 
@@ -65,13 +66,25 @@ NewFile node_starter(const std::string& name, bool is_typescript) {
   return {name + ".mjs", boost::replace_all_copy(text, "exports.", "export const ")};
 }
 
-// Returns the starter for the Redis client that the project's build file names.
-std::string java_starter(const std::string& name) {
-  const std::string build = project_text(name, "pom.xml") + project_text(name, "build.gradle") +
-                            project_text(name, "build.gradle.kts");
-  if (build.find("org.redisson") != build.npos) return shipped_text("java/starter-redisson.java");
-  if (build.find("data-redis") != build.npos) return shipped_text("java/starter-spring.java");
-  return shipped_text("java/starter.java");
+// Returns the starter for the Redis client of the nearest build file that names one, or nothing.
+std::optional<std::string> java_starter(const std::string& name) {
+  for (fs::path place = fs::absolute(name); place.has_relative_path();
+       place = place.parent_path()) {
+    const std::string build = project_text(place, "pom.xml") + project_text(place, "build.gradle") +
+                              project_text(place, "build.gradle.kts");
+    const auto names = [&](const char* client) { return build.find(client) != build.npos; };
+
+    if (names("redisson")) return shipped_text("java/starter-redisson.java");
+    if (names("data-redis") || names("data.redis")) {  // Gradle's version catalogs use dots.
+      const std::string text = shipped_text("java/starter-spring.java");
+      if (!names("jedis")) return text;
+      return boost::replace_all_copy(boost::replace_all_copy(text, "Lettuce", "Jedis"), "lettuce",
+                                     "jedis");
+    }
+    if (names("jedis")) return shipped_text("java/starter.java");
+    if (names("lettuce")) return shipped_text("java/starter-lettuce.java");
+  }
+  return std::nullopt;
 }
 
 // Returns the starter for Laravel, or else for the Redis client that composer.json names.
@@ -103,7 +116,9 @@ std::vector<NewFile> starter_files(const std::string& name, const std::string& l
     return {node_starter(name, language == "typescript"),
             {folder / "holdfast.d.ts", shipped_text("node/holdfast.d.ts")}};
   }
-  if (language == "java") return {{name + ".java", java_starter(name)}};
+  if (language == "java") {
+    return {{name + ".java", java_starter(name).value_or(shipped_text("java/starter.java"))}};
+  }
   if (language == "php") return {{name + ".php", php_starter(name)}};
   if (language != "go") {
     bad_input("new: --driver " + language + ": expected python, node, typescript, go, java or php");
@@ -144,6 +159,9 @@ int write_starter(const std::string& name, const std::string& language) {
       language.empty() ? "program's command into the second" : "lock into the first";
   print(fmt::format("Wrote {} and {}. Put your {}, and run:\n  {} test {}\n", code, json, task,
                     program_name, json));
+  if (language == "java" && !java_starter(name)) {
+    print("No build file names a Redis client, so the starter uses Jedis (redis.clients:jedis).\n");
+  }
   return kOk;
 }
 

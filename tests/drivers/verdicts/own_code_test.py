@@ -35,13 +35,14 @@ class Project(unittest.TestCase):
     """A folder with the starter of a language."""
 
     def start(self, language, name="mylock", tree=None, **files):
-        """Runs `holdfast new` among the files of `tree`, and those that are named like go_mod."""
+        """Runs `holdfast new` among the files of `tree`, and those that are named like go_mod. Returns its output."""
         self.folder = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
         for path, text in ({key.replace("_", "."): text for key, text in files.items()} | (tree or {})).items():
             (self.folder / path).parent.mkdir(parents=True, exist_ok=True)
             (self.folder / path).write_text(text)
         wrote = holdfast("new", name, "--driver", language, cwd=self.folder).stdout
         self.driver = self.folder / re.match(r"Wrote (\S+)", wrote)[1]
+        return wrote
 
     def edit(self, old, new, file=None):
         file = file or self.driver

@@ -34,9 +34,9 @@ def coordinates(artifact):
     return "".join(f"<{tag}>{value}</{tag}>" for tag, value in tags)
 
 
-def pom(name, dependency=None, more=""):
-    if dependency:
-        more += f"<dependencies><dependency>{coordinates(dependency)}</dependency></dependencies>"
+def pom(name, *dependencies, more=""):
+    listed = "".join(f"<dependency>{coordinates(one)}</dependency>" for one in dependencies)
+    more += f"<dependencies>{listed}</dependencies>"
     return f"""<project><modelVersion>4.0.0</modelVersion>{coordinates(f"shop:{name}:1")}{more}<properties>
         <maven.compiler.source>17</maven.compiler.source><maven.compiler.target>17</maven.compiler.target>
         </properties></project>"""
@@ -65,6 +65,21 @@ class Maven(Project):
         self.edit("eval(", "evil(", self.folder / source)
         self.assertIn("Keys.java:[4", self.holdfast(RUN, 3))
 
+    def test_lettuce_of_the_parent_gets_its_starter(self):
+        modules = "<packaging>pom</packaging><modules><module>app</module></modules>"
+        self.start("java", "app/job", {
+            "pom.xml": pom("all", "io.lettuce:lettuce-core:7.9.0.RELEASE", more=modules),
+            "app/pom.xml": pom("app", more=f"<parent>{coordinates('shop:all:1')}</parent>")})
+        self.assert_line("redis.del(")
+
+    def test_spring_on_jedis_needs_no_lettuce(self):
+        spring = "org.springframework.data:spring-data-redis:3.5.4"
+        self.start("java", pom_xml=pom("app", spring, "redis.clients:jedis:6.0.0"))
+        self.holdfast(RUN, 0, clients={"A": TURNS["A"]}, requires=["A acquired"])
+
+    def test_project_without_a_client_learns_what_the_starter_needs(self):
+        self.assertIn("redis.clients:jedis", self.start("java", pom_xml=pom("app")))
+
     def test_redisson_renews_if_the_lock_file_says_so(self):
         self.start("java", pom_xml=pom("app", "org.redisson:redisson:3.52.0"))
         self.holdfast(RUN, 0, {"watchdog": True}, clients=TURNS, requires=BOTH)
@@ -76,7 +91,7 @@ class SpringBoot(Project):
     def setUp(self):
         boot = "org.springframework.boot:spring-boot-starter"
         parent = f"<parent>{coordinates(boot + '-parent:3.5.6')}</parent>"
-        self.start("java", pom_xml=pom("app", boot + "-data-redis", parent), tree={self.SOURCE: """package shop;
+        self.start("java", pom_xml=pom("app", boot + "-data-redis", more=parent), tree={self.SOURCE: """package shop;
             public class StockLock {
               @org.springframework.beans.factory.annotation.Autowired
               private org.springframework.data.redis.core.StringRedisTemplate redis;
