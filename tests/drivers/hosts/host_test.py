@@ -267,6 +267,23 @@ class PhpHost(HostContract, Interpreted, DriverTest):
             });
         """
 
+    def test_destructor_that_throws_fails_only_the_call(self):
+        self.start(
+            r"""<?php
+            ini_set('zend.exception_ignore_args', '0');
+            class Guard { function __destruct() { throw new Exception('cannot release'); } }
+            function fail($inTrace) { throw new Exception('server is down'); }
+            return new Holdfast\Driver(connect: function () {
+                $guards = [new Guard(), new Guard()];
+                return fn ($key) => $guards && $key === 'free'
+                    ? new Holdfast\Lease(release: fn () => fail(null)) : fail(new Guard());
+            });"""
+        )
+        self.assertIn("server is down", self.acquire("throws")["error"])
+        self.assertTrue(self.acquire("free")["ok"])
+        self.assertIn("server is down", self.driver.request("release", id=2, lock=1)["error"])
+        self.assertTrue(self.acquire("free", id=3)["ok"])
+
     def test_working_directory_cannot_replace_a_library(self):
         library = "Symfony/Component/Lock/autoload.php"
         self.write(f"untrusted/{library}", "<?php throw new Error('executed');")

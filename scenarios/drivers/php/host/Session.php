@@ -84,11 +84,21 @@ final class Session
                 'release' => $this->release($call['lock'], $call['throws'] ?? false),
             };
         } catch (\Exception $error) {
-            fwrite(STDERR, "$error\n");
-            // The next acquire connects again, as the next request of a PHP application would.
-            $this->tryAcquire = null;
-            return ['ok' => false, 'error' => $error::class . ': ' . $error->getMessage()];
+            $reply = ['ok' => false, 'error' => $error::class . ': ' . $error->getMessage()];
         }
+
+        // The next acquire connects again, as the next request of a PHP application would. That ends the lock's
+        // objects, and so does dropping a trace that refers to them. Their destructors may release, and fail too.
+        while ($error) {
+            fwrite(STDERR, "$error\n");
+            try {
+                $error = null;
+                $this->tryAcquire = null;
+            } catch (\Exception $error) {
+                continue;
+            }
+        }
+        return $reply;
     }
 
     private function acquire(array $call): array
