@@ -18,6 +18,7 @@ find_package(prometheus-cpp CONFIG QUIET)
 find_package(fmt REQUIRED)
 include(GoogleTest)
 set(python /usr/bin/python3 -B)  # The system interpreter sees modules from Debian packages.
+set_property(DIRECTORY APPEND PROPERTY TEST_INCLUDE_FILES ${CMAKE_CURRENT_SOURCE_DIR}/support/system_python/ctest.cmake)
 
 # The default linker takes three times as long for each test program.
 include(CheckLinkerFlag)
@@ -191,6 +192,8 @@ foreach(suite Drivers Workloads)
     ${python} tests/drivers/verdicts/fixes_test.py $<TARGET_FILE:holdfast> ${suite})
 endforeach()
 
+holdfast_command_test("own code: a driver runs on the python3 in PATH" unit
+  ${python} tests/drivers/verdicts/own_code_test.py $<TARGET_FILE:holdfast> Interpreter)
 holdfast_command_test("own code: Python" drivers
   ${python} tests/drivers/verdicts/own_code_test.py $<TARGET_FILE:holdfast> Python)
 holdfast_command_test("own code: other languages" drivers

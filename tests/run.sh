@@ -3,6 +3,7 @@
 set -euo pipefail
 cd "$(dirname "$0")/.."
 source scenarios/package/packages.sh
+PATH=$PWD/tests/support/system_python:$PATH
 
 usage() {
   cat <<'TEXT'

@@ -4,6 +4,7 @@
 set -euo pipefail
 cd "$(dirname "$0")/../.."
 source scenarios/package/packages.sh
+PATH=$PWD/tests/support/system_python:$PATH
 parts=("$@")
 if [ "${#parts[@]}" = 0 ]; then parts=(kernel locks explore sweep serve drivers search check); fi
 for part in "${parts[@]}"; do

@@ -143,6 +143,7 @@ def cpu_seconds_so_far(pid):
 def timed(command, environment, log):
     """Runs Holdfast and returns its CPU seconds. Raises Error unless it reached a verdict."""
     inherited = {name: value for name, value in os.environ.items() if name not in OVERRIDES}
+    inherited["PATH"] = f"{ROOT}/tests/support/system_python:{inherited['PATH']}"
     # Several jobs share the machine, so a JVM can need more than the default 20 s to start.
     variables = {"HOLDFAST_DRIVER_TIMEOUT": "2m", **inherited, **environment}
     with open(log, "w") as output:

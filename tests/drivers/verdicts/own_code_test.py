@@ -44,6 +44,9 @@ class Project(unittest.TestCase):
         self.driver = self.folder / re.match(r"Wrote (\S+)", wrote)[1]
         return wrote
 
+    def set_variables(self, **variables):
+        self.enterContext(unittest.mock.patch.dict(os.environ, variables))
+
     def edit(self, old, new, file=None):
         file = file or self.driver
         self.assertIn(old, file.read_text())
@@ -179,7 +182,7 @@ class Python(Project):
 
     def test_hidden_variable_names_the_fix(self):
         self.edit("    node =", '    import os; os.environ["REDIS_URL"]\n    node =')
-        self.enterContext(unittest.mock.patch.dict(os.environ, REDIS_URL="redis://localhost"))
+        self.set_variables(REDIS_URL="redis://localhost")
         self.assertIn("HOLDFAST_PASS_ENV=REDIS_URL", self.holdfast("test", 3))
         os.environ["HOLDFAST_PASS_ENV"] = "REDIS_URL"
         self.holdfast("run --seeds 1", 0, clients=CRASH["clients"])
@@ -214,7 +217,7 @@ class Python(Project):
     def test_active_virtual_environment_wins(self):
         environment = self.folder / "env"
         subprocess.run(["/usr/bin/python3", "-m", "venv", "--without-pip", environment], check=True)
-        self.enterContext(unittest.mock.patch.dict(os.environ, HOLDFAST_PYTHON="", VIRTUAL_ENV=str(environment)))
+        self.set_variables(HOLDFAST_PYTHON="", VIRTUAL_ENV=str(environment))
         self.assertIn(f"'redis'; install it for {environment}/bin/python", self.holdfast("test", 3))
 
         (next(environment.glob("lib/*/site-packages")) / "debian.pth").write_text("/usr/lib/python3/dist-packages")
@@ -233,6 +236,27 @@ class Python(Project):
         result = subprocess.run([HOLDFAST, "check", "-"], input="\n".join(map(json.dumps, lines)), cwd=self.folder,
                                 capture_output=True, text=True)
         self.assertIn("1 overlap", result.stdout, result.stderr)
+
+
+class Interpreter(Project):
+    """Another python3 than the system's is first in PATH. It has no packages."""
+
+    def setUp(self):
+        self.start("python", tree={"shims/python3": '#!/bin/sh\n"${CHOSEN_PYTHON:?}" "$@"\n'})
+        (self.folder / "shims/python3").chmod(0o755)
+        subprocess.run(["/usr/bin/python3", "-m", "venv", "--without-pip", self.folder / "env"], check=True)
+        self.python = self.folder / "env/bin/python3"
+        self.set_variables(HOLDFAST_PYTHON="", VIRTUAL_ENV="", PATH=f"{self.python.parent}:/usr/bin:/bin")
+
+    def test_own_driver_runs_on_it(self):
+        self.assertIn(f"'redis'; install it for {self.python}", self.holdfast("test", 3))
+
+    def test_shim_sees_the_variables_of_its_version_manager(self):
+        self.set_variables(PATH=f"{self.folder}/shims:/usr/bin:/bin", CHOSEN_PYTHON=str(self.python))
+        self.assertIn(f"'redis'; install it for {self.python}", self.holdfast("test", 3))
+
+    def test_shipped_driver_ignores_it(self):
+        self.holdfast("run --seeds 1", 0, {"driver": "redis-py"}, clients={"A": PAUSE["clients"]["A"]})
 
 
 class OtherLanguages(Project):

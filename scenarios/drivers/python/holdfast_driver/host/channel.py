@@ -24,7 +24,7 @@ def error_text(error):
 
 
 def _how_to_install(module):
-    if sys.prefix != sys.base_prefix or "CONDA_PREFIX" in os.environ:
+    if os.path.realpath(os.path.dirname(sys.executable)) != "/usr/bin":
         return f"install it for {sys.executable}, or add its folder to PYTHONPATH"
     with open(f"{os.path.dirname(INSTALL_SCRIPT)}/python/requirements.txt") as file:
         is_shipped = module == "tooz" or any(line.startswith(f"{module}==") for line in file)
