@@ -5,6 +5,7 @@ import os
 import sys
 import threading
 import traceback
+from os import write  # eventlet's replacement could switch greenlets within a message.
 
 from .stacks import print_traceback
 
@@ -55,7 +56,7 @@ class Channel:
         with self._sending:
             try:
                 while data:
-                    written = os.write(DESCRIPTOR, data)
+                    written = write(DESCRIPTOR, data)
                     data = data[written:]
             except ConnectionError:
                 os._exit(0)

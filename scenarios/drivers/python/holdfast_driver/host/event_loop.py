@@ -5,11 +5,13 @@ import functools
 import sys
 import threading
 
-_starting = threading.Lock()
+_locks = {}  # Filled on first use, because the driver may first monkey-patch threading.
 
 
-def _run(loop):
+def _run(new_loop, created):
     """Goes on after an exit or interrupt in a task. Whoever awaits that task gets it."""
+    loop = new_loop()  # With gevent's sockets, a loop works only in the thread that has created it.
+    created.set_result(loop)
     while True:
         try:
             loop.run_forever()
@@ -20,10 +22,11 @@ def _run(loop):
 @functools.cache
 def _loop():
     import asyncio  # Most drivers do not need it, and it is slow to load.
+    from concurrent.futures import Future
 
-    loop = asyncio.new_event_loop()
-    threading.Thread(target=_run, args=(loop,), daemon=True).start()
-    return loop
+    created = Future()
+    threading.Thread(target=_run, args=(asyncio.new_event_loop, created), daemon=True).start()
+    return created.result()
 
 
 def tasks():
@@ -55,7 +58,7 @@ class Caller:
         """
         from concurrent.futures import Future
 
-        with _starting:
+        with _locks.setdefault("starting", threading.Lock()):
             loop = _loop()
         result = Future()
         loop.call_soon_threadsafe(self._submit, (awaitable, on_start, result))

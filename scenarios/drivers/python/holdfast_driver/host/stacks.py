@@ -5,6 +5,7 @@ import sys
 import traceback
 
 from .. import DriverError
+from . import greenlets
 from .event_loop import tasks
 
 _HOST = os.path.abspath(f"{__file__}/../../..")
@@ -36,14 +37,14 @@ def _describe(frames):
         "frames": [
             {"file": one.f_code.co_filename, "line": one.f_lineno, "function": one.f_code.co_name}
             for one in frames
-            if not _is_host(one) and not _is_pythons(one)
+            if not _is_host(one) and not _is_pythons(one) and not greenlets.is_in_library(one)
         ],
     }
 
 
 def all_stacks():
-    """Returns the stack of each thread, and of each task on the host's event loop."""
-    tops = sys._current_frames().values()
+    """Returns the stack of each thread and greenlet, and of each task on the host's event loop."""
+    tops = [*sys._current_frames().values(), *greenlets.suspended_frames()]
     threads = [[frame for frame, _ in traceback.walk_stack(top)] for top in tops]
     return [_describe(frames) for frames in threads + list(map(_frames_of_task, tasks()))]
 
