@@ -213,7 +213,7 @@ class NodeHost(HostContract, Callbacks, Interpreted, DriverTest):
     def test_file_that_cannot_be_loaded_names_the_fix(self):
         for source, text in [
             ("require('./missing')", "module './missing'"),
-            ("export const x = await 1", "move it into connect"),
+            ("await Promise.reject(new Error('no settings'))", "no settings"),
             ("import './missing'", "Could not resolve"),
         ]:
             self.assert_message(self.launch(source, self.NAME).hello(), "error", text)
@@ -238,11 +238,22 @@ class NodeHost(HostContract, Callbacks, Interpreted, DriverTest):
         self.start(
             """import one, { url } from "./src/typed.js";
             import two from "./src/common.cjs";
+            export const module = await 0, require = 0;
             export const describe = () => ({ claim: "none" });
             export const connect = () => async () =>
               ({ token: [one, two, (await import("esm")).default, url].join(), release() {} });"""
         )
         self.assertRegex(self.acquire("")["token"], r"^1,2,3,file:.*src/typed\.ts$")
+
+    def test_only_decorator_metadata_needs_typescript(self):
+        source = "@((type) => type) class Lock {}; export const connect = () => new Lock();"
+        options = '{"compilerOptions": {"experimentalDecorators": true, %s}}'
+        self.write("tsconfig.json", options % "")
+        self.write("lock.ts", source)
+        driver = "export * from './lock';"
+        self.start(driver)
+        self.write("tsconfig.json", options % '"emitDecoratorMetadata": true')
+        self.assert_message(self.launch(driver, self.NAME).hello(), "error", "npm install")
 
 
 class PhpHost(HostContract, Interpreted, DriverTest):

@@ -1,25 +1,35 @@
 // Prints a driver and the ES and TypeScript modules that it imports as one CommonJS module.
+// That returns a promise, because a module may have a top-level await.
 // Node.js itself does not run TypeScript, and ignores NODE_PATH in an ES module.
 "use strict";
 
-const fs = require("node:fs");
 const path = require("node:path");
 const { pathToFileURL } = require("node:url");
+const { readWithMetadata } = require("./decorators");
 const { needsConversion } = require("./source");
 
 function setup(build) {
-  // CommonJS files stay outside the bundle, because they may read files next to them.
-  build.onResolve({ filter: /./ }, async ({ path: name, kind, resolveDir, pluginData: nested }) => {
-    if (nested) return undefined;
-    const found = await build.resolve(name, { kind, resolveDir, pluginData: true });
-    if (!found.path || found.external || needsConversion(found.path)) return undefined;
-    return { path: found.path, external: true };
-  });
+  // CommonJS files stay outside the bundle, because they may read files next to them. A function
+  // cannot have an import statement, so each is imported through a module that requires it.
+  build.onResolve(
+    { filter: /./ },
+    async ({ path: name, kind, resolveDir, namespace, pluginData: nested }) => {
+      if (nested) return undefined;
+      if (namespace === "required") return { path: name, external: true };
+      const found = await build.resolve(name, { kind, resolveDir, pluginData: true });
+      if (!found.path || (!found.external && needsConversion(found.path))) return undefined;
+      if (kind !== "import-statement") return { path: found.path, external: true };
+      return { path: found.path, namespace: "required" };
+    },
+  );
+  build.onLoad({ filter: /./, namespace: "required" }, ({ path: name }) => ({
+    contents: `module.exports = require(${JSON.stringify(name)});`,
+  }));
+
   // Each bundled file keeps its own location.
-  build.onLoad({ filter: /\.[cm]?[jt]s$/ }, ({ path: filename }) => {
+  build.onLoad({ filter: /\.[cm]?[jt]s$/ }, async ({ path: filename }) => {
     const meta = { url: pathToFileURL(filename), filename, dirname: path.dirname(filename) };
-    const contents = fs
-      .readFileSync(filename, "utf8")
+    const contents = (await readWithMetadata(build.esbuild, filename))
       .replace(/(?<!["'`])\bimport\.meta\b/g, "__importMeta")
       .replace(/^(#!.*)?/, () => `const __importMeta = ${JSON.stringify(meta)};`);
     return { contents, loader: "default" };
@@ -30,20 +40,24 @@ async function bundle(file) {
   // The project may have its own esbuild, as those that use vitest or tsx do.
   const esbuild = require.resolve("esbuild", { paths: [path.dirname(file), __dirname] });
   const { outputFiles } = await require(esbuild).build({
-    entryPoints: [file],
+    stdin: {
+      contents: `import * as driver from ${JSON.stringify(file)}; __driverModule.exports = driver;`,
+      resolveDir: path.dirname(file),
+    },
     outfile: `${file}.js`,
     sourcemap: "external",
     sourcesContent: false,
     bundle: true,
     write: false,
-    format: "cjs",
+    format: "esm",
     platform: "node",
     target: `node${process.versions.node}`,
     supported: { "dynamic-import": false },
     conditions: [], // Node.js does not know the condition "module".
     nodePaths: process.env.NODE_PATH.split(path.delimiter),
     keepNames: true,
-    banner: { js: '"use strict";' },
+    banner: { js: '"use strict"; return (async (__driverModule) => {' },
+    footer: { js: "})(module);" },
     logLevel: "silent",
     plugins: [{ name: "holdfast", setup }],
   });
@@ -53,10 +67,9 @@ async function bundle(file) {
 
 bundle(process.argv[2]).then(
   (result) => process.stdout.write(JSON.stringify(result)),
-  ({ message, code }) => {
-    const text = message
-      .replace(/^Build failed.*\n/, "")
-      .replace(/Top-level await.*/, "top-level await is not supported; move it into connect()");
+  ({ message, code, errors }) => {
+    const ofPlugin = errors?.[0].detail;
+    const text = (ofPlugin?.message ?? message).replace(/^(Build|Transform) failed.*\n/, "");
     process.stdout.write(JSON.stringify({ error: { message: text, code } }));
   },
 );

@@ -15,7 +15,8 @@ function readSource(filename) {
 
 /** Returns a function that evaluates `source` for a module object with `exports` and `require`. */
 function compileCommonJs(filename, source = readSource(filename)) {
-  const body = vm.compileFunction(source, PARAMETERS, { filename });
+  const importModuleDynamically = vm.constants?.USE_MAIN_CONTEXT_DEFAULT_LOADER; // Since Node.js 20.12.
+  const body = vm.compileFunction(source, PARAMETERS, { filename, importModuleDynamically });
   const folder = path.dirname(filename);
   return (module) =>
     body.call(module.exports, module, module.exports, module.require, filename, folder);
@@ -39,7 +40,8 @@ function mapStackTraces(filename, payload) {
     if (site.getFileName() !== filename) return site;
     const [line, column] = [site.getLineNumber(), site.getColumnNumber()];
     const entry = map.findEntry(line - 1, column - 1);
-    if (!entry.originalSource) return site.getFunctionName() ?? "<anonymous>"; // esbuild's own code.
+    const isGenerated = /^(required:|<stdin>|$)/.test(entry.originalSource ?? "");
+    if (isGenerated) return site.getFunctionName() ?? "<anonymous>";
     const file = path.resolve(path.dirname(filename), entry.originalSource);
     const place = `${file}:${entry.originalLine + 1}:${entry.originalColumn + 1}`;
     return String(site).replace(`${filename}:${line}:${column}`, () => place);
@@ -48,7 +50,10 @@ function mapStackTraces(filename, payload) {
     [Error.prototype.toString.call(error), ...sites.map(original)].join("\n    at ");
 }
 
-/** Like compileCommonJs(), but converts the file if necessary. That starts a subprocess. */
+/**
+ * Like compileCommonJs(), but converts the file if necessary. That starts a subprocess. The caller
+ * must await the evaluation.
+ */
 function compileDriver(filename) {
   if (!needsConversion(filename)) return compileCommonJs(filename);
   const { source, map, error } = JSON.parse(
