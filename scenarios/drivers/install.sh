@@ -19,11 +19,13 @@ install_node() {
   cp node/package-lock.json "$installed"
 }
 
-# Debian 12 fixes the version of tooz. The packages of requirements.txt come from pip.
+# Debian fixes the version of tooz. Older ones import distutils, which setuptools provides since
+# Python 3.12. The packages of requirements.txt come from pip, and suit only one version of Python.
 install_python() {
-  install_missing python3 python3-tooz python3-distutils python3-psycopg2
-  local target=$state/python/packages
-  cmp -s python/requirements.txt "$target/requirements.txt" && return
+  install_missing python3 python3-tooz 'python3-distutils|python3-setuptools' python3-psycopg2
+  local target=$state/python/packages installed
+  installed=$target/requirements-$(/usr/bin/python3 -c 'import sys; print(sys.implementation.cache_tag)').txt
+  cmp -s python/requirements.txt "$installed" && return
   echo "installing Python packages in $target"
   staging=$(mktemp -d)
   trap 'rm -rf "$staging"' EXIT
@@ -34,10 +36,10 @@ install_python() {
   mkdir -p "$state/python"
   cp -RL "$packages" "$target"
   /usr/bin/python3 -m compileall -q "$target"
-  cp python/requirements.txt "$target/"
+  cp python/requirements.txt "$installed"
 }
 
-# Debian 12 fixes the versions.
+# Debian fixes the versions.
 install_php() {
   install_missing php-cli php-redis php-symfony-lock
 }
@@ -52,7 +54,7 @@ install_jars() {
   cp java/pom.xml "$target/"
 }
 
-# Debian 12 fixes the version of Curator, as it does that of the ZooKeeper server.
+# Debian fixes the version of Curator, as it does that of the ZooKeeper server.
 install_java() {
   command -v javac >/dev/null || install_missing default-jdk-headless
   command -v mvn >/dev/null || install_missing maven
