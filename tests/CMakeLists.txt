@@ -3,7 +3,7 @@
 #   live       depends on real time, as with real servers; only such tests are retried
 #   long       is too slow for the default run
 #   long-live  is both
-#   drivers    needs the packages of scenarios/drivers/install.sh
+#   drivers    needs the packages of scenarios/drivers/install.sh and tests/drivers/install.sh
 if(HOLDFAST_BENCH)
   add_subdirectory(bench)
 endif()
@@ -201,6 +201,10 @@ holdfast_command_test("own code: other languages" drivers
 foreach(suite Maven SpringBoot Composer)
   holdfast_command_test("own project: ${suite}" drivers
     ${python} tests/drivers/verdicts/own_project_test.py $<TARGET_FILE:holdfast> ${suite})
+endforeach()
+foreach(suite Gevent Eventlet Node Java)
+  holdfast_command_test("platforms: ${suite}" drivers
+    ${python} tests/drivers/verdicts/platforms_test.py $<TARGET_FILE:holdfast> ${suite})
 endforeach()
 
 foreach(suite Applications Patterns NoFalsePass OrdinaryCalls Containers)

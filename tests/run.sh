@@ -15,7 +15,7 @@ usage: tests/run.sh [STAGE...] [--filter REGEX]
   --sanitizers  ASan, UBSan and TSan; TLS; equal fingerprints with GCC and clang
   --tidy        clang-tidy
   --servers     the live catalogue and the command fuzzer on Redis 8 and Valkey 9 (needs micromamba)
-  --drivers     the hosts of all languages, and real lock libraries (needs Go)
+  --drivers     the hosts of all languages, and real lock libraries (needs Go and micromamba)
   --applications
                 the example applications, and public reports about job frameworks (needs Go)
   --benchmark   the scenarios of real bugs in published libraries, and planted bugs (needs Go and Rust)
@@ -126,7 +126,7 @@ stage_drivers() {
   install_missing python3-pytest junit5  # For the tutorial.
   install_missing composer php-predis php-laravel-framework  # For the starters.
   bash scenarios/drivers/install.sh
-  (cd tests/drivers && quietly npm ci --ignore-scripts)
+  bash tests/drivers/install.sh
   bash tests/drivers/hosts/run.sh
   build release holdfast holdfast_drivers_test
   run_tests release drivers
