@@ -222,16 +222,54 @@ std::optional<std::string> check_live_scale(const Scenario& scenario, const RunO
       scenario.file, scale, *lost);
 }
 
-// Takes the live run from a file that does not ask for one, if its driver refuses that run.
-void skip_live_if_refused(Scenario& scenario) try {
-  if (scenario.lists_worlds || !scenario.live || !uses_drivers(scenario)) return;
+// Returns why the installed server cannot stand in for one of the scenario's, or "".
+std::string version_mismatch(const Scenario& scenario, std::string program) {
+  for (const model::ServerSpec& server : scenario.servers) {
+    if (!server.version) continue;
+    if (program.empty() && server.version >= model::RedisVersion::valkey_8)
+      program = "valkey-server";
+    const live::ServerBinary binary = live::find_server_binary(program);
+    const bool is_valkey =
+        std::filesystem::canonical(binary.path).filename().string().starts_with("valkey");
+    if (server.version == model::version_family(is_valkey, binary.major, binary.minor)) continue;
+    return fmt::format(R"(the "version" of {} differs from the installed {}; use --redis-server)",
+                       server.name, binary.version);
+  }
+  return "";
+}
+
+// Returns what prevents a live run, beyond what the parser can know, or "".
+std::string obstacle_to_live_run(const Scenario& scenario, const RunOptions& options) try {
+  if (const auto refused =
+          options.scale ? validate_scale(scenario, *options.scale) : std::nullopt) {
+    return refused->message;
+  }
+  if (!options.redis.empty()) {
+    const auto refused = live::validate_for_existing_servers(scenario, options.redis);
+    return refused.empty() ? "" : refused.front().message;
+  }
+  if (std::string other = version_mismatch(scenario, options.redis_server); !other.empty())
+    return other;
+  if (!uses_drivers(scenario)) return "";
+
   external::check_drivers(scenario);
   simulated::SimRun(scenario).run(1);
-  if (external::user_of_localhost(scenario) == nullptr) return;
-  scenario.live = false;
-  scenario.why_not_live = fmt::format("its driver {}", external::kUsesLocalhost);
+  return external::user_of_localhost(scenario)
+             ? fmt::format("its driver {}", external::kUsesLocalhost)
+             : "";
 } catch (const simulated::NotSimulated&) {
-  return;  // Only a live run can test this lock.
+  return "";  // Only a live run can test this lock.
+}
+
+// Decides whether a file without "worlds" runs live. For other files, an obstacle is an error.
+void choose_worlds(Scenario& scenario, const RunOptions& options) {
+  if (!options.live || !scenario.live || scenario.lists_worlds) return;
+  scenario.why_not_live = obstacle_to_live_run(scenario, options);
+  scenario.live = scenario.why_not_live.empty();
+
+  // Without a simulation, the live run must meet every expectation, as if the file had asked for
+  // it.
+  scenario.lists_worlds = !options.sim;
 }
 
 std::vector<report::SkippedScenario> skipped_scenarios(const std::vector<Scenario>& scenarios,
@@ -386,7 +424,7 @@ int run_command(const Arguments& arguments, Sharding& sharding) {
   const auto options = parse_run_options(arguments, sharding);
   auto scenarios = parse_all(options);
   for (Scenario& one : scenarios) one.max_events = options.max_events.value_or(one.max_events);
-  if (options.live) std::ranges::for_each(scenarios, skip_live_if_refused);
+  for (Scenario& one : scenarios) choose_worlds(one, options);
   if (!validate_scenarios(scenarios, options)) return kBadInput;
 
   // Find unwritable outputs before the runs, which can take hours.

@@ -47,6 +47,13 @@ bool confirm_live(explore::Finding& finding) {
     return true;
   }
 
+  const auto& events = finding.run.history.events;
+  if (!events.empty() && Duration(events.back().at) > std::chrono::minutes(1)) {
+    print_note(fmt::format("{} takes about {} s on real Redis; a lower lock.ttl shortens it.",
+                           finding.violation.title(),
+                           Duration(events.back().at) / std::chrono::seconds(1)));
+  }
+
   report::ScenarioResult result;
   try {
     result = run_live(std::get<model::Scenario>(parsed), RunOptions());

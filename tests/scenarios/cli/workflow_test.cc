@@ -240,6 +240,14 @@ TEST_F(Workflow, EveryReportSaysWhyALiveRunWasSkipped) {
   expect("run s.json --world live", 2, reason);
 }
 
+TEST_F(Workflow, OptionsThatDoNotSuitAFileOnlySkipItsLiveRun) {
+  write_lock("set-nx-px");
+  const std::string both = "run my-lock.json --seeds 1 --world both ";
+  expect(both + "--scale 0.1", 0, "(live): at scale 0.1");
+  expect(both + R"(--set servers.n1.version="6.2")", 0, R"((live): the "version" of n1)");
+  expect(both + R"(--redis 127.0.0.1:1 --set servers.r={"replica_of":"n1"})", 0, "1 skipped");
+}
+
 TEST_F(Workflow, NoOldReportSurvivesAFailedCommand) {
   const std::map<std::string, std::vector<std::string>> reports{
       {"test my-lock.json --max-faults 0 --junit copy",
