@@ -100,17 +100,14 @@ Duration length(const std::vector<Step>& steps) {
   return all;
 }
 
-// Raises the default "until" to the combined duration of all steps and faults, and leaves
-// time for a delayed message to arrive.
+// Raises the default "until" to the combined duration of all steps and faults.
 void extend_default_time_limit(Scenario& scenario) {
   Duration all = scenario.application ? scenario.until : Duration();
   for (const ClientSpec& client : scenario.clients) all += length(client.steps);
-  Duration longest_delay{};
   for (const FaultSpec& fault : scenario.faults) {
     all += std::min(time_to_heal(fault), kLongestDefault);
-    if (const Delay* delay = fault.as<Delay>()) longest_delay = std::max(longest_delay, delay->by);
   }
-  scenario.until = std::max(scenario.until, all) + std::min(longest_delay, kLongestDefault);
+  scenario.until = std::max(scenario.until, all);
 }
 
 // Returns the value of a key that the file at `origin` omits. An error in it names both.

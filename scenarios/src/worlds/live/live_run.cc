@@ -92,7 +92,8 @@ class LiveRun final : faults::FaultHost {
                                          : start_client(client.name, first);
     }
 
-    const history::RunEnd how = loop();
+    history::RunEnd how = loop();
+    if (await_delayed_requests()) how = history::RunEnd::clients_done;
     injector_.poll();
     scheduler_.finish();
     stall_ = host_.longest_stall();
@@ -288,9 +289,7 @@ class LiveRun final : faults::FaultHost {
       const auto recurs = [](const auto& timer) {
         return timer.second.kind == faults::kRecurrenceAction;
       };
-      if (all_done() && std::ranges::all_of(timers_, recurs) && have_delayed_requests_arrived()) {
-        return history::RunEnd::clients_done;
-      }
+      if (all_done() && std::ranges::all_of(timers_, recurs)) return history::RunEnd::clients_done;
       if (expired) return history::RunEnd::time_limit;
     }
     throw os::EnvironmentFailure("interrupted");
@@ -345,11 +344,21 @@ class LiveRun final : faults::FaultHost {
     return true;
   }
 
-  // Covers the requests that were under way at the first call. A watchdog may keep sending more.
-  bool have_delayed_requests_arrived() {
-    if (!last_arrival_)
-      last_arrival_ = std::max(cluster_.last_request_due(), locks_.last_request_due());
-    return now() >= *last_arrival_ + kSlack;
+  // Waits for the delayed requests of finished clients, even beyond the time limit. Ignores later
+  // ones, because a watchdog may keep sending. Returns false if there is nothing to wait for.
+  bool await_delayed_requests() {
+    const auto has_steps_left = [](auto& one) { return !one->done() && one->process().running(); };
+    const Instant last = std::max(cluster_.last_request_due(), locks_.last_request_due());
+    if (last < now() || std::ranges::any_of(clients_, has_steps_left)) return false;
+
+    while (now() < last + kSlack) {
+      if (interrupted_) throw os::EnvironmentFailure("interrupted");
+      run_timers(now());
+      roles_.poll();
+      wait_for_events(last + kSlack);
+      read_lines();
+    }
+    return true;
   }
 
   const Scenario& original_;
@@ -363,7 +372,6 @@ class LiveRun final : faults::FaultHost {
   Backend& locks_ = scripted_ ? *scripted_ : cluster_;
   StallDetector host_;
   Duration stall_{};
-  std::optional<Instant> last_arrival_;
   std::vector<std::unique_ptr<ClientProcess>> clients_;
   std::map<history::ActorId, FailpointHits> failpoint_hits_;
   std::map<std::string, std::shared_ptr<RequestGate>> gates_;  // By client.
