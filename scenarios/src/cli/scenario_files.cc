@@ -60,10 +60,22 @@ void check_links(const std::vector<std::string>& files, const std::string& folde
 
 // Returns true for a folder of dependencies, whose code must not run, or of a build's copies.
 // catalogue_files() skips hidden folders and node_modules. test.md has the same list.
-bool is_foreign_folder(const fs::path& name) {
+bool is_foreign_folder(const fs::path& folder) {
   constexpr std::array kNames{"vendor",        "third_party", "third-party",
                               "site-packages", "target",      "build"};
-  return std::ranges::count(kNames, name.string()) > 0;
+  // A Python environment may have any name. Holdfast's wheel puts its examples into one.
+  const bool is_environment =
+      model::is_file(folder / "pyvenv.cfg") || model::is_file(folder / "conda-meta/history");
+  return is_environment || std::ranges::count(kNames, folder.filename().string()) > 0;
+}
+
+// Returns true if a foreign folder lies between `folder` and a file below it.
+bool is_foreign_file(const fs::path& file, fs::path folder) {
+  for (const fs::path& name : file.lexically_relative(folder)) {
+    folder /= name;
+    if (is_foreign_folder(folder)) return true;
+  }
+  return false;
 }
 
 // Returns true if the document has two of three signs, so that no single typo hides it: servers, a
@@ -105,9 +117,8 @@ Arguments lock_files_in(const std::string& folder) {
   Arguments files;
   std::uint64_t scenarios = 0;
   for (const fs::path file : model::catalogue_files(folder)) {
-    const auto below = file.lexically_relative(folder);
     const bool is_saved = file.parent_path().extension() == ".findings";
-    if (is_saved || std::any_of(below.begin(), below.end(), is_foreign_folder)) continue;
+    if (is_saved || is_foreign_file(file, folder)) continue;
 
     const std::string text = model::read_text_file(file).value_or("");
     model::Errors ignored;

@@ -116,10 +116,13 @@ TEST_F(Workflow, AcceptedFindingNeedsAReasonAndHidesNoOther) {
 
 TEST_F(Workflow, TestFindsOnlyTheProjectsLockFiles) {
   expect("test", 2, "has no lock file");
-  for (const char* folder : {"src", "node_modules", "vendor", "third_party", "env/site-packages"}) {
+  for (const char* folder : {"src", "node_modules", "vendor", "third_party", "env/site-packages",
+                             "venv/share", "conda/conda-meta"}) {
     fs::create_directories(sandbox.work() / folder);
     write_lock(folder[0] == 's' ? "set-nx-px" : "bare-del", folder + std::string("/lock.json"));
   }
+  sandbox.write("venv/pyvenv.cfg", "");
+  sandbox.write("conda/conda-meta/history", "");
   sandbox.write("config.json",
                 R"({ "servers": { "a": { "url": "x" } }, "app": { "name": "web" } })");
   sandbox.write("tsconfig.json", R"({ "strict": true, })");
