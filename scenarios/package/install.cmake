@@ -16,7 +16,7 @@ install(DIRECTORY catalogue comparisons docs drivers examples protocols DESTINAT
     WORLD_READ WORLD_EXECUTE)
 install(FILES protocol.schema.json scenario.schema.json DESTINATION ${data})
 install(PROGRAMS package/packages.sh package/slurm.sh DESTINATION ${data}/package)
-foreach(folder . lockcore scenarios sim)
+foreach(folder lockcore scenarios sim)
   install(FILES ${PROJECT_SOURCE_DIR}/${folder}/README.md DESTINATION share/holdfast/${folder})
 endforeach()
 
@@ -29,7 +29,7 @@ endforeach()
 install(FILES ${CMAKE_BINARY_DIR}/holdfast.1 DESTINATION ${CMAKE_INSTALL_MANDIR}/man1 OPTIONAL)
 install(FILES package/completion.bash DESTINATION share/bash-completion/completions RENAME holdfast)
 install(FILES ${PROJECT_SOURCE_DIR}/.github/SECURITY.md DESTINATION share/holdfast/.github)
-install(FILES ${PROJECT_SOURCE_DIR}/LICENSE DESTINATION share/holdfast)
+install(FILES ${PROJECT_SOURCE_DIR}/LICENSE ${PROJECT_SOURCE_DIR}/README.md DESTINATION share/holdfast)
 install(FILES ${PROJECT_SOURCE_DIR}/LICENSE DESTINATION share/doc/holdfast RENAME copyright)
 # These libraries are compiled into the program.
 install(FILES ${PROJECT_SOURCE_DIR}/reports/assets/d3-licence.txt DESTINATION share/doc/holdfast

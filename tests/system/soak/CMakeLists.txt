@@ -1,6 +1,6 @@
 # The soak test: several processes use the blocking API while real servers are killed and paused.
 # The test suite runs it for seconds. Run holdfast_soak directly for minutes or hours.
-find_package(Boost 1.74 REQUIRED COMPONENTS program_options)
+find_package(Boost 1.74 CONFIG REQUIRED COMPONENTS program_options)
 find_package(fmt REQUIRED)
 file(GLOB soak_sources CONFIGURE_DEPENDS *.cc)
 list(FILTER soak_sources EXCLUDE REGEX "_test\\.cc$")
