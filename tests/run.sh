@@ -24,7 +24,7 @@ usage: tests/run.sh [STAGE...] [--filter REGEX]
   --arm64       the simulation runtime and one library per language on emulated arm64 (needs Go)
   --slurm       sharded commands on a private Slurm cluster (needs root or sudo)
   --fuzz        each libFuzzer target for ten seconds
-  --builds      the benchmarks compile, and so does each source file by itself
+  --builds      the benchmarks compile, and so does each source file by itself, with fmt 12 (needs micromamba)
   --ci          actionlint, and the shell steps of the GitHub workflows (needs micromamba)
   --package     the Debian package, as an ordinary user in a clean Debian 12 root (needs root or sudo)
   --archive     the relocatable archive, in a clean Debian 12 root with Python (needs root or sudo)
@@ -42,6 +42,14 @@ build() {  # preset, targets...
   [ -e "build/$1/CMakeCache.txt" ] || options+=(-DHOLDFAST_WERROR=ON)
   quietly cmake --preset "$1" "${options[@]}"
   quietly cmake --build --preset "$1" --target "${@:2}"
+}
+
+install_from_conda_forge() {  # prefix, package
+  if ! command -v micromamba >/dev/null; then
+    echo "this stage installs $2 with micromamba; install micromamba first" >&2
+    return 1
+  fi
+  quietly micromamba create -y -p "$1" --override-channels -c conda-forge "$2"
 }
 
 run_tests() { bash tests/support/run_ctest.sh "build/$1" "${@:2}" "${filter[@]}"; }  # preset, label, ctest options
@@ -102,18 +110,13 @@ stage_sanitizers() {
 }
 
 stage_servers() {
-  if ! command -v micromamba >/dev/null; then
-    echo "--servers installs Redis and Valkey with micromamba; install micromamba first" >&2
-    return 1
-  fi
   build release holdfast holdfast_fuzz
   local package name prefix status=0
   local -A version=([redis-server]=8.4 [valkey-server]=valkey-9)
   for package in 'redis-server>=8.4,<9' 'valkey-server>=9,<10'; do
     name=${package%%>*}
     prefix=$PWD/build/servers/$name
-    [ -x "$prefix/bin/$name" ] ||
-      quietly micromamba create -y -p "$prefix" --override-channels -c conda-forge "$package"
+    [ -x "$prefix/bin/$name" ] || install_from_conda_forge "$prefix" "$package"
     build/release/holdfast run scenarios/catalogue tests/scenarios/regressions/evidence \
       "tests/scenarios/servers/$name" --world live --redis-server "$prefix/bin/$name" \
       --out "$prefix-reports" || status=1
@@ -171,8 +174,7 @@ stage_slurm() {
 stage_ci() {
   install_missing python3-yaml shellcheck
   local prefix=$PWD/build/actionlint
-  [ -x "$prefix/bin/actionlint" ] ||
-    quietly micromamba create -y -p "$prefix" --override-channels -c conda-forge actionlint
+  [ -x "$prefix/bin/actionlint" ] || install_from_conda_forge "$prefix" actionlint
   build release holdfast
   /usr/bin/python3 -B tests/system/ci/workflows_test.py build/release "$prefix/bin/actionlint"
 }
@@ -201,8 +203,10 @@ stage_builds() {
   build release holdfast_bench holdfast_lock_bench
 
   # Unity builds can hide a missing #include. Nothing is linked, so no code needs to be generated.
-  local objects
-  quietly cmake --preset dev -B build/separate -DCMAKE_CXX_LINKER_LAUNCHER=true \
+  # All other builds use the system's fmt, whose headers include more than those of fmt 12.
+  local objects fmt=$PWD/build/fmt-12
+  [ -d "$fmt/lib/cmake/fmt" ] || install_from_conda_forge "$fmt" fmt=12
+  quietly cmake --preset dev -B build/separate -DCMAKE_CXX_LINKER_LAUNCHER=true -Dfmt_DIR="$fmt/lib/cmake/fmt" \
     -DCMAKE_CXX_COMPILER_LAUNCHER="bash;$PWD/tests/lint/syntax_only_launcher.sh"
   ln -sf /bin/true build/separate/holdfast  # The build runs this program to make its manual page.
   mapfile -t objects < <(ninja -C build/separate -t targets all | grep -v /mutants/ | sed -n 's/: CXX_COMPILER.*//p')
