@@ -10,8 +10,44 @@ as_root() {
   if [ "$EUID" = 0 ]; then "$@"; else sudo "$@"; fi
 }
 
-# Installs those of the given packages that are missing. Returns 3 on failure. Without apt, only lists
-# the packages; CMake or the program then reports what is missing.
+# Runs apt-get as root, and prints the end of its output if it fails. Waits while another process has
+# one of apt's locks, as the automatic updates of a new machine do. The option DPkg::Lock::Timeout
+# would not wait for the package lists or the downloads, and all errors have the same exit status.
+apt_get() {
+  local output holder announced=
+  until output=$(as_root env LC_ALL=C DEBIAN_FRONTEND=noninteractive apt-get -qq "$@" 2>&1 </dev/null); do
+    if ! holder=$(grep -E '^E: Could not get lock .*(held by|temporarily unavailable)' <<<"$output"); then
+      tail -n 20 <<<"$output" >&2
+      return 1
+    fi
+    [ "$holder" = "$announced" ] || echo "waiting for apt: ${holder#E: }"
+    announced=$holder
+    sleep 1
+  done
+}
+
+# Succeeds if one of the alternatives 'a|b' is installed.
+is_installed() {
+  # shellcheck disable=SC2086
+  [[ $(dpkg-query -W -f='${Status}\n' ${1//|/ } 2>/dev/null) == *' ok installed'* ]]
+}
+
+# Prints the first of the alternatives 'a|b' that apt offers. Fails if it offers none.
+first_offered() {
+  local name
+  for name in ${1//|/ }; do
+    if [[ $(LC_ALL=C apt-cache policy "?exact-name($name)") == *'Candidate: '[0-9]* ]]; then
+      echo "$name"
+      return
+    fi
+  done
+  echo "apt offers no package ${1//|/ or }; add a source that has it, or use Debian 12" >&2
+  return 1
+}
+
+# Installs those of the given packages that are missing. An argument 'a|b' lists alternatives, for a
+# package whose name depends on the release. Returns 3 on failure. Without apt, only lists the
+# packages; CMake or the program then reports what is missing.
 install_missing() {
   if ! command -v apt-get >/dev/null; then
     echo "This system has no apt. Holdfast needs its equivalents of these Debian packages:"
@@ -19,25 +55,20 @@ install_missing() {
     echo "Continuing with what is installed. See scenarios/docs/install.md."
     return 0
   fi
-  local missing=()
-  local package
+  local package missing=() names=()
   for package in "$@"; do
-    dpkg-query -W -f='${Status}' "$package" 2>/dev/null | grep -q '^install ok installed$' ||
-      missing+=("$package")
+    is_installed "$package" || missing+=("$package")
   done
   [ "${#missing[@]}" -gt 0 ] || return 0
+
   echo "installing Debian packages: ${missing[*]}"
   as_root true || { echo "need root or sudo to install: ${missing[*]}" >&2; return 3; }
-  local log
-  log=$(mktemp)
-  if ! { as_root apt-get update -qq &&
-         as_root env DEBIAN_FRONTEND=noninteractive apt-get install -y -qq \
-           --no-install-recommends "${missing[@]}"; } >"$log" 2>&1 </dev/null; then
-    tail -n 20 "$log" >&2
-    rm -f "$log"
-    return 3
-  fi
-  rm -f "$log"
+  apt_get update || return 3
+  for package in "${missing[@]}"; do
+    [[ $package != *'|'* ]] || package=$(first_offered "$package") || return 3
+    names+=("$package")
+  done
+  apt_get install -y --no-install-recommends "${names[@]}" || return 3
 }
 
 # usage: install_without_service SERVICE PACKAGE...
