@@ -28,10 +28,12 @@ usage: tests/run.sh [STAGE...] [--filter REGEX]
   --ci          actionlint, and the shell steps of the GitHub workflows (needs micromamba)
   --package     the Debian package, as an ordinary user in a clean Debian 12 root (needs root or sudo)
   --archive     the relocatable archive, in a clean Debian 12 root with Python (needs root or sudo)
-  --readme      the README's two commands in a clean Debian 12 root (needs root or sudo)
+  --readme      the README's two commands in clean Debian 12 and 13 roots (needs root or sudo)
   --all         all of the above
 
   --filter      runs only the tests whose name matches, as in --filter 'reports: Contract'
+
+HOLDFAST_DEBIAN=12 or 13 selects the release of the clean roots.
 TEXT
 }
 
@@ -179,22 +181,32 @@ stage_ci() {
   /usr/bin/python3 -B tests/system/ci/workflows_test.py build/release "$prefix/bin/actionlint"
 }
 
+in_clean_roots() {  # default Debian releases, check...
+  local release
+  for release in ${HOLDFAST_DEBIAN:-$1}; do
+    bash tests/system/package/clean_root.sh "$release" "${@:2}"
+  done
+}
+
 stage_package() {
   install_missing dpkg-dev file
   build release holdfast
   rm -f build/release/holdfast_*.deb
   quietly cpack --config build/release/CPackConfig.cmake
-  bash tests/system/package/clean_root.sh package build/release/holdfast_*.deb
+  in_clean_roots 12 package build/release/holdfast_*.deb
 }
 
 stage_archive() {
   build release holdfast
   local archive
   archive=$(bash scenarios/package/archive.sh build/release build/archive)
-  bash tests/system/package/clean_root.sh archive "$archive"
+  in_clean_roots 12 archive "$archive"
 }
 
-stage_readme() { bash tests/system/package/clean_root.sh readme; }
+stage_readme() {
+  in_clean_roots '12 13' apt
+  in_clean_roots '12 13' readme
+}
 
 stage_builds() {
   install_missing libbenchmark-dev libns3-dev

@@ -1,17 +1,25 @@
 #!/usr/bin/env bash
-# Runs a check in a minimal Debian 12 root. Needs root or sudo.
+# usage: clean_root.sh 12|13 CHECK
+# Runs a check in a minimal root of that Debian release. Needs root or sudo.
 #
-#   clean_root.sh package FILE.deb     an ordinary user runs the installed package, without the sources
-#   clean_root.sh archive FILE.tar.gz  the same for the archive, with only Python and redis-py
-#   clean_root.sh readme               the README's quick start, in a root that has only git
+#   package FILE.deb  an ordinary user runs the installed package, without the sources
+#   archive FILE      the same for a file of archive.sh, with only Python or Node.js
+#   apt               the scripts choose between packages, and wait for apt's locks
+#   readme            the README's quick start, in a root that has only git
 #
 # The base system is cached in $HOLDFAST_ROOT_CACHE (default: build/clean-root).
 set -euo pipefail
 here=$(cd "$(dirname "$0")" && pwd)
 project=${here%/tests/*}
 source "$project/scenarios/package/packages.sh"
-if [[ $* != readme && ! (${1:-} =~ ^(package|archive)$ && -f ${2:-}) ]]; then
-  echo "usage: clean_root.sh package FILE.deb | archive FILE.tar.gz | readme" >&2
+release=${1:-} check=${2:-} file=${3:-}
+case $release in
+  12) suite=bookworm ;;
+  13) suite=trixie ;;
+  *) echo "unknown Debian release '$release'; use 12 or 13" >&2; exit 2 ;;
+esac
+if [[ ! ${*:2} =~ ^(apt|readme)$ && ! ($check =~ ^(package|archive)$ && -f $file) ]]; then
+  echo "usage: clean_root.sh 12|13 (package FILE.deb | archive FILE | apt | readme)" >&2
   exit 2
 fi
 cache=${HOLDFAST_ROOT_CACHE:-$project/build/clean-root}
@@ -41,35 +49,38 @@ mirror() {
   apt-get indextargets --format '$(REPO_URI)' "Label: $1" | sed -n 1p
 }
 
-if [ -f "$cache/bookworm.tar" ]; then
-  tar -C "$root" --numeric-owner -xf "$cache/bookworm.tar"
+if [ -f "$cache/$suite.tar" ]; then
+  tar -C "$root" --numeric-owner -xf "$cache/$suite.tar"
 else
   install_missing debootstrap
-  [ -n "$(mirror Debian)" ] || quietly apt-get update
+  [ -n "$(mirror Debian)" ] || apt_get update
   url=$(mirror Debian)
-  echo "creating a Debian 12 root"
-  quietly isolated --mount-proc debootstrap --variant=minbase bookworm "$root" ${url:+"$url"}
+  echo "creating a Debian $release root"
+  quietly isolated --mount-proc debootstrap --variant=minbase "$suite" "$root" ${url:+"$url"}
   # A package built on an updated host may need updated libraries.
   url=$(mirror Debian-Security)
-  [ -z "$url" ] || echo "deb $url bookworm-security main" >>"$root/etc/apt/sources.list"
+  [ -z "$url" ] || echo "deb $url $suite-security main" >>"$root/etc/apt/sources.list"
   in_root 'apt-get clean'
-  tar -C "$root" --numeric-owner -cf "$work/bookworm.tar" .
-  mv "$work/bookworm.tar" "$cache"
+  tar -C "$root" --numeric-owner -cf "$work/$suite.tar" .
+  mv "$work/$suite.tar" "$cache"
 fi
 cp --remove-destination /etc/hosts /etc/resolv.conf "$root/etc"
 install='apt-get update; apt-get install -y --no-install-recommends'
 
-if [ "$1" = package ]; then
-  install -m 644 "$2" "$root/tmp/holdfast.deb"
+if [ "$check" = package ]; then
+  install -m 644 "$file" "$root/tmp/holdfast.deb"
   install -m 644 "$here/installed_test.sh" "$root/tmp"
   quietly in_root "$install /tmp/holdfast.deb; useradd --create-home user"
   in_root 'su - user -c "bash /tmp/installed_test.sh /usr"'
   quietly in_root 'dpkg --purge holdfast; test ! -e /usr/share/holdfast'
-elif [ "$1" = archive ]; then
-  install -m 644 "$2" "$root/tmp/holdfast.tar.gz"
+elif [ "$check" = archive ]; then
+  install -m 644 "$file" "$root/tmp/holdfast.tar.gz"
   install -m 644 "$here/archive_test.sh" "$root/tmp"
   quietly in_root "$install python3-redis; useradd --create-home user"
   in_root 'su - user -c "bash /tmp/archive_test.sh /tmp/holdfast.tar.gz"'
+elif [ "$check" = apt ]; then
+  cp "$here/apt_test.sh" "$project/scenarios/package/packages.sh" "$root/tmp"
+  in_root 'rm -r /var/lib/apt/lists/*; bash /tmp/apt_test.sh /tmp/packages.sh'
 else
   quietly in_root "$install git; rm -r /var/lib/apt/lists/*"
   mkdir "$root/root/holdfast"
@@ -78,4 +89,4 @@ else
   commands=$(awk '/^```sh$/ { on = 1; next } on && /^```$/ { exit } on' "$project/README.md")
   in_root "cd /root/holdfast; set -x; ${commands:?README.md has no sh block}"
 fi
-echo "passed in a clean Debian 12 root: $1"
+echo "passed in a clean Debian $release root: $check${file:+ ${file##*/}}"
