@@ -15,10 +15,11 @@ jobs:
       fail-fast: false
       matrix:
         runner: [ubuntu-latest, ubuntu-24.04-arm]
+        system: [bookworm, trixie, noble] # Debian 12, Debian 13 and Ubuntu 24.04
     runs-on: ${{ matrix.runner }}
     timeout-minutes: 60
     container:
-      image: buildpack-deps:bookworm-scm # Debian 12 with git.
+      image: buildpack-deps:${{ matrix.system }}-scm # These images have git.
       options: --init --cap-add SYS_PTRACE # The simulation runtime traces drivers.
     steps:
       - uses: actions/checkout@v4
@@ -28,11 +29,11 @@ jobs:
           command: run
           scenarios: scenarios/catalogue/basics
           arguments: --seeds 100
-          artifact: reports-${{ matrix.runner }}
+          artifact: reports-${{ matrix.system }}-${{ matrix.runner }}
       - if: failure()
         uses: actions/upload-artifact@v4
         with:
-          name: test-logs-${{ matrix.runner }}
+          name: test-logs-${{ matrix.system }}-${{ matrix.runner }}
           path: build/*/ctest-*.log
 
   drivers:

@@ -166,10 +166,11 @@ class Workflows(unittest.TestCase):
         workflows = [*ROOT.glob(".github/workflows/*"), self.store / "action.yml"]
         subprocess.run([ACTIONLINT, *workflows], cwd=ROOT, check=True)
 
-    def test_push_publishes_reports_for_both_processors(self):
+    def test_push_publishes_reports_for_each_system_and_processor(self):
         self.run_workflow("tests.yml")
         for runner in ("ubuntu-latest", "ubuntu-24.04-arm"):
-            self.assertTrue((self.store / f"reports-{runner}/index.html").exists())
+            for system in ("bookworm", "trixie", "noble"):
+                self.assertTrue((self.store / f"reports-{system}-{runner}/index.html").exists())
 
     def test_nightly_has_a_job_for_each_stage(self):
         job = load(ROOT / ".github/workflows/nightly.yml")["jobs"]["test"]
