@@ -32,6 +32,7 @@ awk -v label="$label" -v seconds="$SECONDS" -v log_file="$log" '
     sub(/ \.\.\..*/, "", name)
     if (!attempts[name]++) names[++total] = name
     result[name] = /\. +Passed / ? "passed" : /\*\*\*Skipped/ ? "skipped" : "FAILED"
+    timeout[name] = sub(/.*\*\*\*Timeout/, "") ? " (timed out after " int($1) " s)" : ""
     output[name] = ""
     next
   }
@@ -42,8 +43,8 @@ awk -v label="$label" -v seconds="$SECONDS" -v log_file="$log" '
     for (i = 1; i <= total; i++) {
       name = names[i]
       count[result[name]]++
-      if (result[name] == "FAILED") printf "--- %s\n%s", name, output[name]
-      if (result[name] != "passed") notes = notes "  " result[name] ": " name "\n"
+      if (result[name] == "FAILED") printf "--- %s%s\n%s", name, timeout[name], output[name]
+      if (result[name] != "passed") notes = notes "  " result[name] ": " name timeout[name] "\n"
       else if (attempts[name] > 1) notes = notes "  passed only on attempt " attempts[name] ": " name "\n"
     }
     printf "%s tests: %d passed, %d failed, %d skipped in %d s (%s)\n%s", label, count["passed"],

@@ -6,14 +6,14 @@ folder=$(mktemp -d)
 trap 'rm -rf "$folder"' EXIT
 label=live summary='passed only on attempt 2: flaky'
 
-expect() {  # pass or fail, output of the first attempt, command that ends the first attempt
+expect() {  # pass or fail, output of the first attempt, command that ends the first attempt, ctest options
   rm -f "$folder/attempted"
   printf '%s\n' "$2" >"$folder/output"
   echo "test -e attempted && exit 0; touch attempted; cat output; ${3:-exit 1}" >"$folder/test.sh"
   printf 'add_test(flaky bash test.sh)\nset_tests_properties(flaky PROPERTIES LABELS %s)\n' \
     "$label" >"$folder/CTestTestfile.cmake"
   local result=pass output
-  output=$(bash "$here/run_ctest.sh" "$folder" "$label") || result=fail
+  output=$(bash "$here/run_ctest.sh" "$folder" "$label" "${@:4}") || result=fail
   [[ $result == "$1" && $output =~ $summary ]] && return
   printf 'expected %s with "%s", got %s:\n%s\n' "$1" "$summary" "$result" "$output"
   exit 1
@@ -35,3 +35,6 @@ expect fail '' 'kill -ABRT $$'
 # Other tests are not retried, and their output is shown.
 summary='wrong value.*0 passed, 1 failed.*FAILED: flaky'
 for label in unit long drivers; do expect fail 'wrong value'; done
+
+summary='FAILED: flaky \(timed out after [1-9][0-9]* s\)'
+expect fail '' 'exec sleep 600' --timeout 2
