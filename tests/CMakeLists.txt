@@ -96,6 +96,38 @@ function(holdfast_command_test name label)
   set_tests_properties("${name}" PROPERTIES TIMEOUT 600 LABELS ${label})
 endfunction()
 
+# holdfast_python_tests(PREFIX LABEL SCRIPT classes... [ARGUMENTS arguments...])
+# Adds one test for each method of the unittest classes, so that each has its own time limit. The script
+# gets the program, the arguments, and the name of the method.
+function(holdfast_python_tests prefix label script)
+  cmake_parse_arguments(arg "" "" ARGUMENTS ${ARGN})
+  cmake_path(ABSOLUTE_PATH script)
+  set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${script})
+  file(READ ${script} text)
+  string(REGEX MATCHALL "\n(class [A-Za-z0-9_(]+|    def test[A-Za-z0-9_]*)" definitions "${text}")
+  foreach(definition IN LISTS definitions)
+    if(definition MATCHES "class ([^(]+)\\(?(.*)")
+      set(class ${CMAKE_MATCH_1})
+      set(methods_of_${class} ${methods_of_${CMAKE_MATCH_2}})  # Those of the base class.
+    elseif(definition MATCHES "def (.*)")
+      list(APPEND methods_of_${class} ${CMAKE_MATCH_1})
+    endif()
+  endforeach()
+
+  foreach(class IN LISTS arg_UNPARSED_ARGUMENTS)
+    if(NOT methods_of_${class})
+      message(FATAL_ERROR "${script} has no class ${class} with tests")
+    endif()
+    foreach(method IN LISTS methods_of_${class})
+      set(name "${prefix}: ${class}.${method}")
+      holdfast_command_test(${name} ${label}
+        ${python} ${script} $<TARGET_FILE:holdfast> ${arg_ARGUMENTS} ${class}.${method})
+      # These start before the much shorter C++ tests, so that no core is idle at the end.
+      set_tests_properties(${name} PROPERTIES COST 100)
+    endforeach()
+  endforeach()
+endfunction()
+
 # The lock library.
 holdfast_tests(lockcore unit holdfast_sim)
 holdfast_command_test("lockcore: the README's SQL rejects stale fencing tokens" unit
@@ -130,8 +162,12 @@ holdfast_command_test("model: shipped files match the JSON schemas" unit
 holdfast_tests(scenarios/worlds/simulated unit holdfast_analysis fmt::fmt
   AND scenarios/analysis scenarios/traffic
   LONG *.ReportOfTenThousand*)
-holdfast_command_test("analysis: every cause has an example" unit
-  ${python} tests/scenarios/analysis/causes_test.py $<TARGET_FILE:holdfast>)
+foreach(shard 1/4 2/4 3/4 4/4)
+  set(name "analysis: every cause has an example, shard ${shard}")
+  holdfast_command_test(${name} unit
+    ${python} tests/scenarios/analysis/causes_test.py $<TARGET_FILE:holdfast> ${shard})
+  set_tests_properties(${name} PROPERTIES COST 100)
+endforeach()
 holdfast_tests(scenarios/commands unit holdfast_compare holdfast_sweep holdfast_explore
   AND scenarios/commands/* scenarios/clients/external
   LONG *BoostedAccuracy* *.IntervalCoversCorrelated* PlannedTrials.AreValid* PlanGrid.EveryDeclaration*)
@@ -175,18 +211,11 @@ if(CMAKE_SYSTEM_PROCESSOR MATCHES "^(x86_64|aarch64)$")
   add_subdirectory(runtime)
 endif()
 
-foreach(suite Excuses Renewals Findings Guesses Timings Servers)
-  holdfast_command_test("verdicts: ${suite}" unit
-    ${python} tests/drivers/verdicts/verdicts_test.py $<TARGET_FILE:holdfast> ${suite})
-endforeach()
-holdfast_command_test("verdicts: Live" live
-  ${python} tests/drivers/verdicts/verdicts_test.py $<TARGET_FILE:holdfast> Live)
-foreach(suite Clauses Search)
-  holdfast_command_test("contract: ${suite}" unit
-    ${python} tests/drivers/verdicts/contract_test.py $<TARGET_FILE:holdfast> ${suite})
-endforeach()
-holdfast_command_test("fixes: Protocols" unit
-  ${python} tests/drivers/verdicts/fixes_test.py $<TARGET_FILE:holdfast> Protocols)
+holdfast_python_tests(verdicts unit drivers/verdicts/verdicts_test.py
+  Excuses Renewals Findings Guesses Timings Servers)
+holdfast_python_tests(verdicts live drivers/verdicts/verdicts_test.py Live)
+holdfast_python_tests(contract unit drivers/verdicts/contract_test.py Clauses Search)
+holdfast_python_tests(fixes unit drivers/verdicts/fixes_test.py Protocols)
 foreach(suite Drivers Workloads)
   holdfast_command_test("fixes: ${suite}" drivers
     ${python} tests/drivers/verdicts/fixes_test.py $<TARGET_FILE:holdfast> ${suite})
@@ -207,18 +236,12 @@ foreach(suite Gevent Eventlet Node Java)
     ${python} tests/drivers/verdicts/platforms_test.py $<TARGET_FILE:holdfast> ${suite})
 endforeach()
 
-foreach(suite Applications Patterns NoFalsePass OrdinaryCalls Containers)
-  holdfast_command_test("applications: ${suite}" unit
-    ${python} tests/applications/applications_test.py $<TARGET_FILE:holdfast> ${suite})
-endforeach()
+holdfast_python_tests(applications unit applications/applications_test.py
+  Applications Patterns NoFalsePass OrdinaryCalls Containers)
 holdfast_command_test("applications: Walkthroughs" long
   ${python} tests/applications/applications_test.py $<TARGET_FILE:holdfast> Walkthroughs)
 # It looks for leftover folders, and would see those of other tests.
 set_tests_properties("applications: Walkthroughs" PROPERTIES RUN_SERIAL ON)
-
-# The longest tests of the default run start first, so that no core is idle at its end.
-set_tests_properties("analysis: every cause has an example" "contract: Clauses" "contract: Search"
-  "applications: Patterns" PROPERTIES COST 100)
 
 # Real lock libraries.
 holdfast_tests(drivers drivers holdfast_random_runs)

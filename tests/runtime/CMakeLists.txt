@@ -13,9 +13,7 @@ endforeach()
 if(CMAKE_SYSTEM_PROCESSOR STREQUAL aarch64)  # Signed return addresses must survive a snapshot.
   target_compile_options(holdfast_probe_driver PRIVATE -mbranch-protection=pac-ret)
 endif()
-set(command ${python} tests/runtime/runtime_test.py $<TARGET_FILE:holdfast> $<TARGET_FILE:holdfast_runtime>
-  $<TARGET_FILE:holdfast_probe_driver> $<TARGET_FILE:holdfast_deny_call>)
-holdfast_command_test("runtime: an unmodified program runs deterministically and in isolation" unit
-  ${command} Threads Entropy Snapshots Network Platform Program)
-holdfast_command_test("runtime: calls behave as on Linux, and a run can be ended" live ${command} SameAsLinux RealTime)
-set_tests_properties("runtime: an unmodified program runs deterministically and in isolation" PROPERTIES COST 100)
+set(programs $<TARGET_FILE:holdfast_runtime> $<TARGET_FILE:holdfast_probe_driver> $<TARGET_FILE:holdfast_deny_call>)
+holdfast_python_tests(runtime unit runtime_test.py Threads Entropy Snapshots Network Platform Program
+  ARGUMENTS ${programs})
+holdfast_python_tests(runtime live runtime_test.py SameAsLinux RealTime ARGUMENTS ${programs})

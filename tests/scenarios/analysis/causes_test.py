@@ -1,7 +1,8 @@
-"""Usage: causes_test.py HOLDFAST
+"""Usage: causes_test.py HOLDFAST [K/N]
 
 Checks that each cause of reports/explain/diagnosis/causes.cc has an example, and that `holdfast run`
 gives the example that cause, also after a negligible drift, pause and eviction have been added.
+Shard K/N runs every Nth example.
 """
 
 import json
@@ -315,10 +316,12 @@ def main():
         for name in set(table) ^ {*EXAMPLES, *CLAUSES, *APPLICATION_CAUSES}
     ]
 
-    for name, example in [*EXAMPLES.items(), *REGRESSIONS]:
+    number, count = map(int, sys.argv[2].split("/")) if sys.argv[2:] else (1, 1)
+    shard = slice(number - 1, None, count)
+    for name, example in [*EXAMPLES.items(), *REGRESSIONS][shard]:
         with tempfile.TemporaryDirectory() as folder:
             problems += check(name, example, pathlib.Path(folder))
-    for names, example in ONLY_CAUSE:
+    for names, example in ONLY_CAUSE[shard]:
         with tempfile.TemporaryDirectory() as folder:
             file, _, options = locate(example, pathlib.Path(folder))
             if (found := causes_of(file, options, pathlib.Path(folder))) != names:
