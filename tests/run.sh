@@ -27,7 +27,7 @@ usage: tests/run.sh [STAGE...] [--filter REGEX]
   --builds      the benchmarks compile, and so does each source file by itself, with fmt 12 (needs micromamba)
   --ci          actionlint, and the shell steps of the GitHub workflows (needs micromamba)
   --package     the Debian package, as an ordinary user in a clean Debian 12 root (needs root or sudo)
-  --archive     the relocatable archive, in a clean Debian 12 root with Python (needs root or sudo)
+  --archive     the archive, the wheel and the npm package, in clean Debian 12 roots (needs root or sudo)
   --readme      the README's two commands in clean Debian 12 and 13 roots (needs root or sudo)
   --all         all of the above
 
@@ -198,9 +198,9 @@ stage_package() {
 
 stage_archive() {
   build release holdfast
-  local archive
-  archive=$(bash scenarios/package/archive.sh build/release build/archive)
-  in_clean_roots 12 archive "$archive"
+  local files file
+  files=$(bash scenarios/package/archive.sh build/release build/archive)
+  for file in $files; do in_clean_roots 12 archive "$file"; done
 }
 
 stage_readme() {

@@ -45,7 +45,9 @@ jobs:
           GH_REPO: ${{ github.repository }}
           TAG: ${{ github.ref_name }}
         run: |
-          # The pattern matches nothing, and the step fails, if the tag is not the program's version.
-          sha256sum "holdfast-${TAG#v}"-linux-*.tar.gz >SHA256SUMS
+          # The patterns match nothing, and the step fails, if the tag is not the program's version.
+          version=${TAG#v}
+          files=("holdfast-$version"-*.tar.gz "holdfast_redis-$version"-*.whl "holdfast-redis-$version"-*.tgz)
+          sha256sum "${files[@]}" >SHA256SUMS
           gh release create "$TAG" --verify-tag --notes "See scenarios/docs/changelog.md." \
-            holdfast-*.tar.gz SHA256SUMS
+            "${files[@]}" SHA256SUMS

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# Packs a finished build into FOLDER/holdfast-VERSION-linux-PROCESSOR.tar.gz, and prints that path.
-# The archive runs from any folder, and needs only a glibc that is as new as this machine's.
+# Packs a finished build into FOLDER as an archive, a wheel and an npm package, and prints their paths.
+# All three have the same files, run from any folder, and need only a glibc as new as this machine's.
 # The script needs dpkg, to find the licences of the libraries that it bundles.
 set -euo pipefail
 if [ "$#" != 2 ] || [[ $1 == -* ]]; then
@@ -9,14 +9,16 @@ if [ "$#" != 2 ] || [[ $1 == -* ]]; then
 fi
 # shellcheck source=scenarios/package/packages.sh
 source "$(dirname "$0")/packages.sh"
-install_missing binutils patchelf >&2
+install_missing binutils patchelf python3-wheel >&2
 
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
 prefix=$work/prefix
 bundled=$prefix/lib/holdfast/bundled
 quietly cmake --install "$1" --prefix "$prefix" --strip
-name=holdfast-$("$prefix/bin/holdfast" --version | awk '{ print $2 }')-linux-$(uname -m)
+version=$("$prefix/bin/holdfast" --version | awk '{ print $2 }')
+processor=$(uname -m)
+summary="Deterministic simulation and fault injection for Redis locks"
 
 # The C++ libraries are left out, because their users need a compiler and development packages.
 rm -r "$prefix/include"
@@ -51,8 +53,68 @@ for file in "${programs[@]}" "$bundled"/*; do
   patchelf --set-rpath "\$ORIGIN/$(realpath --relative-to "${file%/*}" "$bundled")" "$file"
 done
 
-mv "$prefix" "$work/$name"
+chmod -R go=u,go-w "$prefix"
+out=$work/out
+mkdir "$out"
+
+pack() { tar -C "$work" --owner=0 --group=0 --sort=name -czf "$out/$2" "$1"; }  # folder, file
+
+make_archive() {
+  local name=holdfast-$version-linux-$processor
+  cp -a "$prefix" "$work/$name"
+  pack "$name" "$name.tar.gz"
+}
+
+# pip copies the files into the environment's own bin, lib and share, so no wrapper is needed.
+# The name holdfast belongs to another project on PyPI. The Python starter imports redis.
+make_wheel() {
+  local base=$work/wheel/holdfast_redis-$version glibc
+  glibc=$(getconf GNU_LIBC_VERSION | awk '{ print $2 }')
+  mkdir -p "$base".{data,dist-info}
+  cp -a "$prefix" "$base.data/data"
+  mv "$base.data/data/bin" "$base.data/scripts"
+
+  cat >"$base.dist-info/METADATA" <<TEXT
+Metadata-Version: 2.1
+Name: holdfast-redis
+Version: $version
+Summary: $summary
+License: MIT; share/doc/holdfast has the licences of the bundled libraries
+Requires-Dist: redis
+TEXT
+  cat >"$base.dist-info/WHEEL" <<TEXT
+Wheel-Version: 1.0
+Generator: holdfast
+Root-Is-Purelib: false
+Tag: py3-none-manylinux_${glibc/./_}_$processor
+TEXT
+  quietly /usr/bin/python3 -m wheel pack --dest-dir "$out" "$work/wheel"
+}
+
+# `npm pack` would omit the drivers' .npmrc, which their install.sh needs.
+make_npm_package() {
+  local -A cpu=([x86_64]=x64 [aarch64]=arm64)
+  cp -a "$prefix" "$work/package"
+  cat >"$work/package/package.json" <<TEXT
+{
+  "name": "holdfast-redis",
+  "version": "$version",
+  "description": "$summary",
+  "license": "MIT",
+  "bin": { "holdfast": "bin/holdfast" },
+  "os": ["linux"],
+  "cpu": ["${cpu[$processor]:-$processor}"],
+  "libc": ["glibc"]
+}
+TEXT
+  pack package "holdfast-redis-$version-linux-$processor.tgz"
+}
+
+make_archive
+make_wheel
+make_npm_package
 mkdir -p "$2"
-tar -C "$work" --owner=0 --group=0 --mode=go=u,go-w --sort=name -czf "$work/archive" "$name"
-mv "$work/archive" "$2/$name.tar.gz"
-echo "$2/$name.tar.gz"
+for file in "$out"/*; do
+  mv "$file" "$2"
+  echo "$2/${file##*/}"
+done

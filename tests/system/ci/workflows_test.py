@@ -198,11 +198,18 @@ class Workflows(unittest.TestCase):
 
     def test_release_publishes_only_the_archives_of_its_tag(self):
         jobs = load(ROOT / ".github/workflows/release.yml")["jobs"]
-        archives = [f"holdfast-1.2.3-linux-{name}.tar.gz" for name in ("aarch64", "x86_64")]
-        for runner, archive in zip(jobs["archive"]["strategy"]["matrix"]["runner"], archives):
+        forms = (
+            "holdfast-1.2.3-linux-{}.tar.gz",
+            "holdfast_redis-1.2.3-py3-none-manylinux_2_36_{}.whl",
+            "holdfast-redis-1.2.3-linux-{}.tgz",
+        )
+        processors = ("aarch64", "x86_64")
+        archives = [form.format(processor) for form in forms for processor in processors]
+        for runner, processor in zip(jobs["archive"]["strategy"]["matrix"]["runner"], processors):
             job = Job(self.store)
             (job.work / "build/archive").mkdir(parents=True)
-            (job.work / "build/archive" / archive).touch()
+            for form in forms:
+                (job.work / "build/archive" / form.format(processor)).touch()
             job.run(jobs["archive"]["steps"], {"matrix.runner": runner})
             self.assertEqual(job.status, 0, job.log)
 

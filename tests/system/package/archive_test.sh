@@ -1,30 +1,58 @@
 #!/usr/bin/env bash
-# usage: archive_test.sh ARCHIVE
-# Unpacks the archive, and goes from a red to a green test. Needs only Python and its redis module.
+# usage: archive_test.sh FILE
+# Installs the archive, the wheel or the npm package, and goes from a red to a green test.
+# They need Python with its redis module, Python with venv, and npm, respectively.
 set -Eeuo pipefail
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
 trap 'echo "failed in line $LINENO: $BASH_COMMAND" >&2' ERR
-mkdir "$work/any folder" "$work/project"
-tar -C "$work/any folder" --strip-components=1 -xf "$1"
-PATH="$work/any folder/bin:$PATH"
+mkdir "$work/project"
+cd "$work/project"
+
+language=python driver=mylock.py
+case $1 in
+  *.tar.gz)
+    prefix="$work/any folder"
+    mkdir "$prefix"
+    tar -C "$prefix" --strip-components=1 -xf "$1"
+    PATH=$prefix/bin:$PATH
+    ;;
+  *.whl)
+    prefix=$PWD/venv  # `holdfast test` must not take the examples in it for the project's.
+    python3 -m venv "$prefix"
+    # shellcheck source=/dev/null
+    source "$prefix/bin/activate"
+    echo redis==7.4.0 >"$work/versions"
+    pip install --quiet --constraint "$work/versions" "$1"
+    ;;
+  *.tgz)
+    prefix=$PWD/node_modules/holdfast-redis language=node driver=mylock.js
+    npm install --no-audit --no-fund --save-dev "$1" ioredis@5.11.1
+    holdfast() { npx --no -- holdfast "$@"; }
+    ;;
+esac
 
 echo "== only glibc comes from the system, although even a minimal one has some other libraries"
-cd "$work/any folder"
+cd "$prefix"
 ldd bin/holdfast lib/holdfast/holdfast-* | grep ' => ' >"$work/libraries"
 if grep -vE 'lib[cm]\.so|/bundled/' "$work/libraries"; then exit 1; fi
-ls share/doc/holdfast/copyright.libseccomp2
+ls share/doc/holdfast/copyright.libseccomp2 share/holdfast/scenarios/drivers/node/.npmrc
+[ -x share/holdfast/scenarios/drivers/install.sh ]
 
 echo "== the starter is red at its faulty line"
 cd "$work/project"
-holdfast new mylock --driver python
+holdfast new mylock --driver "$language"
 status=0
 holdfast test --budget 25runs >log || status=$?
 cat log
 [ "$status" = 1 ]
-grep -q 'mylock.py:[0-9]* in unlock' log
+grep -q "$driver:[0-9]* in .*unlock" log
 
 echo "== an atomic release is green"
 script="if redis.call('GET', KEYS[1]) == ARGV[1] then return redis.call('DEL', KEYS[1]) end"
-sed -i "s/return self.client.get.*/return self.client.eval(\"$script\", 1, self.key, self.token) == 1/" mylock.py
+if [ "$language" = python ]; then
+  sed -i "s/return self.client.get.*/return self.client.eval(\"$script\", 1, self.key, self.token) == 1/" "$driver"
+else
+  sed -i "/this.redis.get(/d; s/del(this.key)/eval(\"$script\", 1, this.key, this.token)/" "$driver"
+fi
 holdfast test

@@ -74,10 +74,13 @@ if [ "$check" = package ]; then
   in_root 'su - user -c "bash /tmp/installed_test.sh /usr"'
   quietly in_root 'dpkg --purge holdfast; test ! -e /usr/share/holdfast'
 elif [ "$check" = archive ]; then
-  install -m 644 "$file" "$root/tmp/holdfast.tar.gz"
-  install -m 644 "$here/archive_test.sh" "$root/tmp"
-  quietly in_root "$install python3-redis; useradd --create-home user"
-  in_root 'su - user -c "bash /tmp/archive_test.sh /tmp/holdfast.tar.gz"'
+  declare -A needs=([gz]=python3-redis [whl]=python3-venv [tgz]=npm)
+  install -m 644 "$file" "$here/archive_test.sh" "$root/tmp"
+  quietly in_root "$install ${needs[${file##*.}]}; useradd --create-home user"
+  # pip and npm download a Redis client, and must trust the same servers as the host.
+  trusted=/etc/ssl/certs/ca-certificates.crt
+  install -D -m 644 "$trusted" "$root$trusted"
+  in_root "su - user -c 'NODE_EXTRA_CA_CERTS=$trusted bash /tmp/archive_test.sh /tmp/${file##*/}'"
 elif [ "$check" = apt ]; then
   cp "$here/apt_test.sh" "$project/scenarios/package/packages.sh" "$root/tmp"
   in_root 'rm -r /var/lib/apt/lists/*; bash /tmp/apt_test.sh /tmp/packages.sh'
