@@ -46,8 +46,9 @@ class Clauses(unittest.TestCase):
                    A=works("500ms", EXTEND, {"work": "1ms"}), B=turn("1s"))
 
     def test_granted_after_expiry(self):
-        late = {"partition": ["A", "n1"], "direction": "to_client", "at": "0s", "for": "3s"}
-        self.check("accepts-late-reply", "unchecked-validity", "was granted job", [late], A=turn())
+        # The first turn connects. Since redis-py 5, the late reply would otherwise be that of CLIENT SETINFO.
+        late = {"partition": ["A", "n1"], "direction": "to_client", "at": "900ms", "for": "3s"}
+        self.check("accepts-late-reply", "unchecked-validity", "was granted job", [late], A=works("1ms") + turn("1s"))
 
     def test_expired_deadline_of_a_fresh_key_is_no_late_reply(self):  # redlock 5.0.0-beta.2
         self.check("counts-from-first-try", "granted-after-expiry", "was granted job",
