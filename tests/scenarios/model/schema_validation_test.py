@@ -1,5 +1,6 @@
 """Validates the bundled scenario and protocol files against the JSON Schemas."""
 
+import inspect
 import json
 import pathlib
 import re
@@ -22,8 +23,13 @@ SCHEMAS = {kind: load(f"scenarios/{kind}.schema.json") for kind in ("scenario", 
 
 def errors(kind, document):
     store = {schema["$id"]: schema for schema in SCHEMAS.values()}
-    resolver = jsonschema.RefResolver.from_schema(SCHEMAS[kind], store=store)
-    validator = jsonschema.Draft202012Validator(SCHEMAS[kind], resolver=resolver)
+    if "registry" in inspect.signature(jsonschema.Draft202012Validator).parameters:  # Since jsonschema 4.18.
+        import referencing
+
+        lookup = {"registry": referencing.Registry().with_contents(store.items())}
+    else:
+        lookup = {"resolver": jsonschema.RefResolver.from_schema(SCHEMAS[kind], store=store)}
+    validator = jsonschema.Draft202012Validator(SCHEMAS[kind], **lookup)
     return [error.message for error in validator.iter_errors(document)]
 
 
