@@ -15,6 +15,8 @@ import tempfile
 import unittest
 from pathlib import Path
 
+import redis
+
 ROOT = Path(__file__).resolve().parents[3]
 PROGRAM = Path(sys.argv[1]).resolve()
 README = (ROOT / "README.md").read_text()
@@ -33,6 +35,9 @@ ENVIRONMENT = os.environ | {
     "PATH": f"{PROGRAM.parent}:{os.environ['PATH']}",
     "HOLDFAST_PYTHON": "/usr/bin/python3",
 }
+
+# The pages show redis-py 4. Later versions open a connection with two more round trips, each below 1 ms.
+TOLERANCE_MS = 0 if redis.VERSION[0] < 5 else 2
 
 # The libraries of Debian's junit5 package that its console needs.
 JUNIT = ":".join(
@@ -53,6 +58,17 @@ RUNNER_COMMANDS = (
 def normalized(text):
     """Removes line wrapping, and what depends on the machine in a result line."""
     return re.sub(r"(?<=run)s? [\d.]+ s(?= )| \(retried\)| \[(Redis|Valkey) [\d.]+]", "", " ".join(text.split()))
+
+
+def is_excerpt(shown, output):
+    """Returns whether the output contains the text, with times that are within TOLERANCE_MS."""
+    time = r"(\d+\.\d{3}) s\b"
+    parts = re.split(time, normalized(shown))
+    words, times = parts[::2], parts[1::2]
+    return any(
+        all(round(1000 * abs(float(a) - float(b))) <= TOLERANCE_MS for a, b in zip(times, match.groups()))
+        for match in re.finditer(time.join(map(re.escape, words)), normalized(output))
+    )
 
 
 class Reader(unittest.TestCase):
@@ -80,7 +96,7 @@ class Reader(unittest.TestCase):
         command, _, shown = text.removeprefix("$ ").partition("\n")
         output = self.execute(command, status=int("BUG:" in shown or "failed:" in shown))
         for part in re.split(r"^\.\.\.\n", shown, flags=re.M):
-            self.assertTrue(normalized(part) in normalized(output), f"{part}is not in:\n{output}")
+            self.assertTrue(is_excerpt(part, output), f"{part}is not in:\n{output}")
 
     def apply_diff(self, text):
         lines = text.splitlines()
