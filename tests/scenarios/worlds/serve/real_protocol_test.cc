@@ -106,7 +106,10 @@ TEST(RealProtocol, QueryBufferGrowsForALargeArgument) {
     constexpr std::int64_t kLarge = 32'768;
     TcpClient client(port);
     EXPECT_TRUE(client.replies("CLIENT SETNAME w\r\n", "+OK\r\n"));
-    EXPECT_GE(input_buffer(port), 16'384);
+    // The simulator follows Redis 7.0. Since Redis 8, clients share one buffer for small requests.
+    const std::string info = test::Client(port).call({"INFO", "server"});
+    const bool is_7_0 = port == served.port() || info.find("redis_version:7.0.") != info.npos;
+    EXPECT_GE(input_buffer(port), is_7_0 ? 16'384 : 0);
     EXPECT_LT(input_buffer(port), kLarge);
     const std::string large = std::string(400'000, 'A') + "\r\n";
     EXPECT_TRUE(client.replies("*3\r\n$3\r\nSET\r\n$1\r\nx\r\n$400000\r\n" + large, "+OK\r\n"));
