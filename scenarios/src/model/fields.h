@@ -66,7 +66,7 @@ class Fields {
   template <class First, class... Rest>
   void error(std::string_view key, fmt::format_string<First, Rest...> format, First&& first,
              Rest&&... rest) {
-    error(key, fmt::vformat(format, fmt::make_format_args(first, rest...)));
+    error(key, fmt::format(format, std::forward<First>(first), std::forward<Rest>(rest)...));
   }
 
   // Reports `"key" reason` if the key is present and `invalid` is true.
