@@ -88,6 +88,8 @@ class OpenSslSession final : public TlsSession {
 
   std::string failure(const redisContext& context) override {
     if (!failure_.empty() || context.err == 0) return failure_;
+    // OpenSSL 3.5 also queues the errors of the socket, which the transport explains better.
+    if (ERR_GET_LIB(ERR_peek_error()) == ERR_LIB_SYS) ERR_clear_error();
     const std::string error_text = take_error();
     return error_text.empty() ? error_text : "TLS: " + error_text;
   }
