@@ -104,6 +104,9 @@ class Search(unittest.TestCase):
         self.assert_bug(result, "not-renewed")
         self.assertNotRegex(result.text, " line | remedy ")
 
+    def test_deadline_of_an_extension_is_followed_to_its_harm(self):
+        self.assert_bug(search(lock(mistake="extends-from-reply"), "--faults pause"), "wrong-deadline")
+
     def test_protected_code_throws(self):
         self.assert_bug(search(lock(mistake="no-finally", with_block=True)), "key-left-behind")
         self.assertEqual(search(lock(with_block=True)).status, 0)

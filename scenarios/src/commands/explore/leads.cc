@@ -56,6 +56,22 @@ std::optional<model::Scenario> with_rivals(const model::Scenario& scenario,
   return with_workload(scenario, clients, std::move(faults), std::chrono::ceil<Ms>(from + wait));
 }
 
+// Pauses the owner from the moment at which it learns its deadline, until that deadline. It then
+// neither renews nor releases the key, and rivals come when that expires.
+std::optional<model::Scenario> with_idle_owner(const model::Scenario& scenario,
+                                               const report::Record& record,
+                                               const report::Grant& owner,
+                                               check::Interval promised) {
+  const report::KeySpan* key = &record.key_spans[owner.last_key];
+  while (key->previous != 0 && key->from > promised.begin) key = &record.key_spans[key->previous];
+  if (promised.empty() || key->deadline < 0) return std::nullopt;
+
+  Faults faults = scenario.faults;
+  faults.push_back(on_process(model::Pause{}, process_of(scenario, record.actor(owner.actor)),
+                              {.at = Duration(promised.begin + 1)}, Duration(promised.length())));
+  return with_rivals(scenario, record, owner, Duration(key->deadline), std::move(faults));
+}
+
 }  // namespace
 
 std::optional<model::Scenario> follow_lead(const model::Scenario& scenario,
@@ -79,7 +95,10 @@ std::optional<model::Scenario> follow_lead(const model::Scenario& scenario,
   if (found.is(acquire_ran_twice)) at = witness.overlap.begin + check::kTransit;
   if (found.is(short_ttl, wrong_deadline, false_renewal)) {
     at = record.key_spans[owner.last_key].to;
-    if (at >= owner.section.end) return std::nullopt;
+    if (at >= owner.section.end) {
+      if (lead.invariant != check::Invariant::validity) return std::nullopt;
+      return with_idle_owner(scenario, record, owner, witness.first);
+    }
   }
 
   Faults faults = scenario.faults;

@@ -38,7 +38,7 @@ class Lock:
         sent = time.monotonic()
         renewed = self.client.eval(RENEW, 1, self.request.key, *arguments) or self.mistake == "ignores-refusal"
         if renewed:
-            self.deadline = sent + ttl
+            self.deadline = (time.monotonic() if self.mistake == "extends-from-reply" else sent) + ttl
         return renewed
 
     def watch(self):
