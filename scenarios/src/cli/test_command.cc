@@ -302,9 +302,9 @@ void print_search_plan(const TestOptions& options, const explore::Subject& subje
   const bool may_poll = worlds::claims_of(subject.scenario).waiting != history::Waiting::once;
   if (const auto retries = lock.ttl / lock.retry; may_poll && retries > 1'000) {
     print(fmt::format(
-        "If the lock polls, runs are slow, because a waiter then retries {} times per TTL. Lower "
-        "lock.ttl "
-        "or raise lock.retry with --set. If it makes one attempt, leave the retries to Holdfast.\n",
+        "If the lock polls, runs are slow, because a waiter retries {} times per TTL. Lower "
+        "lock.ttl or raise lock.retry with --set. A driver that makes one attempt is not slowed, "
+        "and can declare its wait as \"once\".\n",
         retries));
   }
 }

@@ -102,18 +102,19 @@ void read_min_replicas(Fields& fields, ServerSpec& server) {
 std::optional<RedisVersion> read_version(const Value& value, Errors& errors) {
   static const RE2 redis(R"(([6-9])\.(\d{1,2})(?:\.\d+)?)"),
       valkey(R"(valkey-([89])(?:\.\d+){0,2})");
-  if (!string_of(value, "\"version\"", errors)) return std::nullopt;
+  // --set turns 8.4 into a number.
+  const std::string text = value.type == Value::Type::string ? value.text : to_json(value);
 
   int major = 0, minor = 0;
-  const bool is_valkey = RE2::FullMatch(value.text, valkey, &major);
-  const bool is_release = is_valkey || RE2::FullMatch(value.text, redis, &major, &minor);
+  const bool is_valkey = RE2::FullMatch(text, valkey, &major);
+  const bool is_release = is_valkey || RE2::FullMatch(text, redis, &major, &minor);
   if (is_release && std::pair(major, minor) >= std::pair(6, 2)) {
     return version_family(is_valkey, major, minor);
   }
   errors.add(
       value.origin,
       R"("version" must be Redis 6.2 to 9.x or Valkey 8 or 9, as in "8.4" or "valkey-9", not "{}")",
-      value.text);
+      text);
   return std::nullopt;
 }
 

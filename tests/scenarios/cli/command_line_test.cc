@@ -219,7 +219,7 @@ TEST(ExitCode, IsThreeOnRedisVersionMismatch) {
       run_program(sandbox, {"run", "new.json", "--world", "both", "--seeds", "2"});
   EXPECT_EQ(outcome.code, 3);
   EXPECT_TRUE(has_text(outcome.out, "violated in 2 of 2")) << outcome.out;
-  EXPECT_TRUE(has_text(outcome.out, "n1 requires version 8.4, but ")) << outcome.out;
+  EXPECT_TRUE(has_text(outcome.out, "of n1 does not fit the real server, ")) << outcome.out;
 }
 
 // The run would never finish, so the paths must be checked before it starts.

@@ -8,7 +8,6 @@
 
 #include "scenarios/src/clients/guarded_resource.h"
 #include "scenarios/src/clients/recorder.h"
-#include "scenarios/src/model/enum_names.h"
 #include "scenarios/src/model/trust.h"
 #include "scenarios/src/worlds/live/backends/redis/cluster_nodes.h"
 #include "scenarios/src/worlds/live/backends/redis/key_tracker.h"
@@ -173,9 +172,10 @@ void TestCluster::identify(Server& server) {
 
   const ServerSpec* const spec = find_server(scenario_, server.name);
   if (spec == nullptr || !spec->version || *spec->version == version.family) return;
-  throw os::EnvironmentFailure(server.name + " requires version " +
-                               model::kVersionNames.word(*spec->version) + ", but the server is " +
-                               version.text + "; select another with --redis-server");
+  throw os::EnvironmentFailure(fmt::format(
+      R"(the "version" of {} does not fit the real server, {}; remove it, or put a fitting )"
+      "redis-server first in PATH",
+      server.name, version.text));
 }
 
 // Starts one redis-server as `spec` describes, checks its version and attaches MONITOR. Does not
