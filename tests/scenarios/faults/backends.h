@@ -79,7 +79,9 @@ inline std::string call_port(std::uint16_t port, const Command& command, Duratio
 class LiveBackend final : public Backend {
  public:
   LiveBackend(const model::Scenario& scenario, history::History& names)
-      : cluster_(scenario, names), injector_(scenario, cluster_, cluster_, {}) {}
+      : cluster_(scenario, names),
+        injector_(scenario, cluster_, cluster_,
+                  {{}, {}, [this](const std::string& name) { cluster_.open_to_clients(name); }}) {}
   FaultInjector& injector() override { return injector_; }
   std::string call(const Command& command, Duration timeout) override {
     return call_port(cluster_.link("A", "n1").port(), command, timeout);

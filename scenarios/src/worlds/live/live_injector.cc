@@ -124,19 +124,11 @@ struct LiveInjector::Mechanism {
     const os::FaultEvidence evidence =
         redis().restart(restart.persistence.value_or(spec->persistence), master);
     Injection result = began(evidence);
-    if (master) {
-      cluster.server(restart.replica_of).wait_for_replicas(1, 10s);
-      recorder.demoted(fault.target_node, restart.replica_of, {.at = evidence.verified});
-    }
+    if (master) recorder.demoted(fault.target_node, restart.replica_of, {.at = evidence.verified});
 
     cluster.start_monitor(fault.target);
-    cluster.snapshot_keys(fault.target,
-                          master ? history::DropCause::resync : history::DropCause::restart);
-    if (cluster.mesh() == nullptr) {
-      cluster.open_to_clients(fault.target);
-    } else {
-      injector.hooks_.server_restarted(fault.target);
-    }
+    cluster.snapshot_keys(fault.target, history::DropCause::restart);
+    injector.hooks_.server_restarted(fault.target);
     return result;
   }
 

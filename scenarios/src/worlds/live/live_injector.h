@@ -21,7 +21,7 @@ class LiveInjector final : public faults::FaultInjector, faults::FaultCoverage::
   struct Hooks {
     std::function<ClientProcess&(const std::string& name)> client;  // The latest incarnation.
     std::function<void(const std::string& name)> restart_client;
-    // Called only with Sentinels or a cluster. It must eventually reopen the server to clients.
+    // Called for a Redis lock server. It must eventually reopen the server to clients.
     std::function<void(const std::string& name)> server_restarted;
   };
 

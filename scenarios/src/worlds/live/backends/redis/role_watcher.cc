@@ -72,6 +72,7 @@ void RoleWatcher::poll() {
   for (Watched& server : servers_) {
     if (cluster_.server(server.name).is_responsive()) poll_server(server);
   }
+  std::erase_if(syncing_, [this](const std::string& server) { return poll_sync(server); });
   if (cluster_.sentinels() == nullptr) return;
   for (SentinelView& view : views_) {
     if (cluster_.server(view.sentinel).is_responsive()) poll_sentinel(view);
@@ -95,7 +96,7 @@ void RoleWatcher::poll_write_outages() {
   }
 }
 
-// Records a change of the server's role, and reads a replica's keys once it has synchronized.
+// Records a change of the server's role.
 void RoleWatcher::poll_server(Watched& server) {
   if (scenario_.cluster) {
     update_cluster_role(server);
@@ -108,13 +109,20 @@ void RoleWatcher::poll_server(Watched& server) {
     if (master.empty() && server.master.empty()) cluster_.mark_commands_missed();
     update_role(server, master, *ended);
   }
+}
 
-  if (!server.syncing) return;
-  // MONITOR does not show keys loaded by a full resync, so read them once the link is up.
-  auto& process = cluster_.server(server.name);
-  if (process.info("replication", "master_link_status") != "up") return;
-  cluster_.snapshot_keys(server.name, DropCause::resync);
-  server.syncing = false;
+// Reads a replica's keys once its link is up, because MONITOR does not show those of a full sync.
+// Returns false while the sync is pending.
+bool RoleWatcher::poll_sync(const std::string& server) {
+  RedisProcess& process = cluster_.server(server);
+  if (!process.is_responsive()) return false;
+  const std::string link = process.info("replication", "master_link_status");
+  if (link == "up") cluster_.snapshot_keys(server, DropCause::resync);
+  if (!link.empty()) return link == "up";
+
+  // A restarted cluster replica reports the master role until its first cron run.
+  const Watched* const watched = find(server);
+  return watched == nullptr || watched->master.empty();
 }
 
 // Records that a server under Sentinel has replicated `master` from `since` on, or is a master if
@@ -122,7 +130,7 @@ void RoleWatcher::poll_server(Watched& server) {
 void RoleWatcher::update_role(Watched& server, const std::string& master, Instant since) {
   const bool changed = server.master != master;
   server.master = master;
-  server.syncing = !master.empty();
+  if (!master.empty()) syncing_.insert(server.name);
 
   if (!master.empty()) {
     cluster_.close_to_clients(server.name);
@@ -149,7 +157,7 @@ void RoleWatcher::update_cluster_role(Watched& server) {
   }
 
   if (std::exchange(server.master, master) == master) return;
-  server.syncing = !master.empty();
+  if (!master.empty()) syncing_.insert(server.name);
   const Instant now = os::host_now();
   if (!master.empty()) return node_event(Kind::node_demoted, now, server.name, master);
   node_event(Kind::node_promoted, now, server.name, {});
@@ -158,7 +166,7 @@ void RoleWatcher::update_cluster_role(Watched& server) {
 
 void RoleWatcher::restarted(const std::string& server) {
   Watched* const watched = find(server);
-  if (watched != nullptr) watched->syncing = !watched->master.empty();
+  syncing_.insert(server);
   if (watched == nullptr || scenario_.cluster) return cluster_.open_to_clients(server);
   update_role(*watched, cluster_.master_of(server), os::host_now());
 }

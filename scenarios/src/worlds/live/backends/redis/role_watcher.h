@@ -8,6 +8,7 @@
 #pragma once
 
 #include <map>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -41,7 +42,6 @@ class RoleWatcher {
     std::string name;
     std::string address;  // The Sentinel master name of the server's replication group.
     std::string master;   // Empty if the server is a master.
-    bool syncing = false;
   };
   struct SentinelView {
     std::string sentinel;
@@ -50,6 +50,7 @@ class RoleWatcher {
   };
   Watched* find(const std::string& server);  // Null if no Sentinel monitors the server.
   void poll_server(Watched& server);
+  bool poll_sync(const std::string& server);
   void update_role(Watched& server, const std::string& master, Instant since);
   void update_cluster_role(Watched& server);
   void poll_sentinel(SentinelView& view);
@@ -62,6 +63,7 @@ class RoleWatcher {
   const history::History& names_;
   std::vector<Watched> servers_;
   std::vector<SentinelView> views_;
+  std::set<std::string> syncing_;  // The servers whose keys a full sync may be about to replace.
   // The current master of each lock address.
   std::map<std::string, std::string> masters_;
   std::map<std::string, bool> rejects_writes_;  // By server.
