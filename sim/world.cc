@@ -22,9 +22,6 @@ struct World::Impl final : ClientProcess::Directory {
       impl.network.push(node, session, std::move(message));
     }
     void close_session(SessionId session) override { impl.network.closed_by_server(node, session); }
-    Duration replication_delay(history::NodeId, history::NodeId) override {
-      return impl.latency.draw(replication);
-    }
     // The lag changes once per second. The stream is ordered, so with one draw per message a busy
     // replica would always lag by the worst recent draw.
     Duration replication_lag(history::NodeId replica) override {
@@ -45,7 +42,6 @@ struct World::Impl final : ClientProcess::Directory {
 
     Impl& impl;
     history::NodeId node;
-    Random replication;
     RedisServer server;
   };
 
@@ -60,6 +56,7 @@ struct World::Impl final : ClientProcess::Directory {
 
   void reset_nodes(std::uint64_t seed);
   void reset_processes(std::uint64_t seed);
+  void attach_replicas(history::NodeId master);
 
   ServerObserver& observer;
   ProcessHooks& hooks;
@@ -83,10 +80,9 @@ void World::Impl::reset_nodes(std::uint64_t seed) {
   servers.clear();
   for (std::size_t i = 0; i < plan.nodes.size(); ++i) {
     const NodePlan& node = plan.nodes[i];
-    nodes[i]->replication = Random(seed, Purpose::service, i);
     servers.push_back(&nodes[i]->server);
     ServerOptions options = node.server;
-    options.seed = options.sentinel.seed = seed;
+    options.seed = seed;
     nodes[i]->server.reset(options, Clock(plan.wall_epoch + node.wall_offset, node.wall_ppm));
   }
 }
@@ -104,10 +100,14 @@ void World::Impl::reset_processes(std::uint64_t seed) {
         {client.actor, seed, since_boot, plan.wall_epoch + client.wall_offset, client.clock_ppm});
     actors.push_back(client.actor);
   }
+}
+
+// Works down each chain, because only a connected replica can serve a sync.
+void World::Impl::attach_replicas(history::NodeId master) {
   for (std::size_t i = 0; i < plan.nodes.size(); ++i) {
-    const ServerOptions& server = plan.nodes[i].server;
-    if (server.sentinel.monitors.empty() && server.cluster == nullptr) continue;
-    actors.push_back(node_actor(static_cast<history::NodeId>(i + 1)));
+    if (plan.nodes[i].replica_of != master) continue;
+    if (master != 0) nodes[i]->server.start_as_replica_of(nodes[master - 1U]->server);
+    attach_replicas(nodes[i]->node);
   }
 }
 
@@ -130,10 +130,8 @@ void World::reset(const WorldPlan& plan, std::uint64_t seed) {
   impl.reset_nodes(seed);
   impl.reset_processes(seed);
   impl.network.reset(impl.actors, impl.servers, impl.latency, seed);
-  for (std::size_t i = 0; i < plan.nodes.size(); ++i) {
-    const history::NodeId master = plan.nodes[i].replica_of;
-    if (master != 0) impl.nodes[i]->server.replicate_from(server(master));
-  }
+  impl.attach_replicas(0);
+  for (std::size_t i = 0; i < plan.nodes.size(); ++i) impl.nodes[i]->server.start_connected();
 }
 
 Kernel& World::kernel() { return impl_->kernel; }

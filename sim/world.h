@@ -47,7 +47,8 @@ class World {
   World(const World&) = delete;
   World& operator=(const World&) = delete;
 
-  // Prepares a new run. Repeating the same plan is cheap.
+  // Prepares a new run. Replicas start in sync, and Sentinels and cluster nodes connected.
+  // Repeating the same plan is cheap.
   void reset(const WorldPlan& plan, std::uint64_t seed);
   // Destroys the clients' tasks and closes their connections, which may run pending callbacks.
   void end_processes();
@@ -58,7 +59,8 @@ class World {
   Process& process(history::ActorId actor);
 
   // Points the address of node `address` at `node`, like a DNS change, and resets the existing
-  // connections to that address. resolve() returns the node that an address points at.
+  // connections to that address. This affects only clients. resolve() returns the node that an
+  // address points at.
   void redirect(history::NodeId address, history::NodeId node);
   history::NodeId resolve(history::NodeId address) const;
 

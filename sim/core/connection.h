@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstdint>
+#include <memory>
 
 #include <holdfast/redis_client.h>
 
@@ -35,6 +36,10 @@ struct Request {
   SimTime sent{};
 };
 
+// The base of a message between servers that is not RESP, such as a snapshot. It is immutable once
+// sent, and the receiver knows its type from the protocol.
+struct Payload {};
+
 struct Response {
   enum class Kind : std::uint8_t {
     accepted,
@@ -48,6 +53,7 @@ struct Response {
   bool bypasses_partition = false;
   std::uint32_t log_id = 0;  // See MessageLog.
   Reply reply = {};
+  std::shared_ptr<const Payload> payload = {};  // If set, a push carries this instead of `reply`.
 };
 
 // One direction of a connection. Holds the unread messages, followed by those still in flight.

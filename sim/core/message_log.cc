@@ -94,7 +94,7 @@ std::uint32_t MessageLog::sent(history::ActorId client, history::NodeId node, co
 }
 
 void MessageLog::append(std::uint32_t id, const Command& command) {
-  for (const char* const bookkeeping : {"PING", "SELECT", "MULTI", "EXEC", "REPLCONF", "PUBLISH"}) {
+  for (const char* const bookkeeping : {"ping", "SELECT", "MULTI", "EXEC", "REPLCONF", "PUBLISH"}) {
     if (command[0] == bookkeeping) return;
   }
   std::string& text = at(id).text;

@@ -17,7 +17,8 @@ enum class Purpose : std::uint64_t {
   service,
   sentinel,
   fault_timing,
-  replication_lag
+  replication_lag,
+  server
 };
 
 // xoroshiro128++ (Blackman and Vigna), seeded through SplitMix64.

@@ -35,7 +35,6 @@ class Mirror final : ServerHost, ServerObserver {
   void send_reply(SessionId, Reply) override {}
   void send_push(SessionId, Reply) override {}
   void close_session(SessionId) override {}
-  Duration replication_delay(history::NodeId, history::NodeId) override { return {}; }
   std::uint16_t watch_in_database(history::NodeId, int, std::string_view) override { return 1; }
   void key_ttl_changed(const Key&) override { change_ = Change::ttl; }
 

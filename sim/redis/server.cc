@@ -2,6 +2,8 @@
 
 #include <utility>
 
+#include "sim/redis/cluster/cluster.h"
+#include "sim/redis/sentinel/sentinel.h"
 #include "sim/redis/server/instance.h"
 
 namespace holdfast::sim {
@@ -12,11 +14,18 @@ std::optional<history::NodeId> ServerHost::find_node(const NodeAddress& address)
 }
 
 RedisServer::RedisServer(Kernel& kernel, ServerHost& host, ServerObserver& observer)
-    : instance_(std::make_unique<redis::Instance>(kernel, host, observer, *this)) {}
+    : instance_(std::make_unique<redis::Instance>(kernel, host, observer)) {}
 RedisServer::~RedisServer() = default;
 
 void RedisServer::reset(const ServerOptions& options, Clock wall) {
   instance_->reset(options, wall);
+}
+void RedisServer::start_as_replica_of(const RedisServer& master) {
+  instance_->process().host().network()->run_instantly([&] { replicate_from(master); });
+}
+void RedisServer::start_connected() {
+  if (redis::Sentinel* const sentinel = instance_->sentinel()) sentinel->start_connected();
+  if (redis::Cluster* const cluster = instance_->cluster()) cluster->start_connected();
 }
 
 SessionId RedisServer::open_session(history::ActorId client) {
@@ -48,55 +57,36 @@ void RedisServer::restart(Persistence persistence) { instance_->restart(persiste
 void RedisServer::terminate() { instance_->shutdown().begin(0, {}); }
 void RedisServer::fail_saves(bool fail) { instance_->disk().fail_saves(fail); }
 void RedisServer::truncate_aof(std::int64_t bytes) { instance_->disk().truncate_aof(bytes); }
+void RedisServer::erase_disk() { instance_->disk().erase(); }
 void RedisServer::set_fsync_latency(Duration latency) { instance_->disk().set_fsync_time(latency); }
 const std::string& RedisServer::run_id() const { return instance_->process().run_id(); }
 const ServerOptions& RedisServer::options() const { return instance_->process().options(); }
 
 const Clock& RedisServer::wall() const { return instance_->data().wall(); }
 void RedisServer::step_wall(Duration by) {
-  instance_->before_clock_change();
+  instance_->disk().before_clock_change();
   instance_->data().step_wall(by);
   instance_->clock_changed();
 }
 void RedisServer::set_wall_rate(std::int64_t ppm) {
-  instance_->before_clock_change();
+  instance_->disk().before_clock_change();
   instance_->data().set_wall_rate(ppm);
   instance_->clock_changed();
 }
 void RedisServer::freeze_wall(bool frozen) {
-  instance_->before_clock_change();
+  instance_->disk().before_clock_change();
   instance_->data().freeze_wall(frozen);
   instance_->clock_changed();
 }
 
-void RedisServer::replicate_from(RedisServer& master) {
-  instance_->replication().follow(master.instance_->replication());
+void RedisServer::replicate_from(const RedisServer& master) {
+  instance_->replication().follow(master.options().address());
 }
 void RedisServer::promote() { instance_->replication().promote(); }
 bool RedisServer::is_master() const { return instance_->data().is_master(); }
 RedisServer* RedisServer::master() const {
-  redis::Replication* master = instance_->replication().master();
-  return master == nullptr ? nullptr : &master->server().facade();
-}
-void RedisServer::hold_stream(bool held) { instance_->replication().hold(held); }
-void RedisServer::hold_acks(bool held) { instance_->replication().hold_acks(held); }
-
-void RedisServer::break_replication(bool broken) {
-  instance_->replication().set_link_broken(broken);
-}
-void RedisServer::hold_link(bool held, RedisServer& other) {
-  redis::Replication& one = instance_->replication();
-  redis::Replication& two = other.instance_->replication();
-  for (const auto& [replica, master] : {std::pair(&one, &two), std::pair(&two, &one)}) {
-    replica->hold(held, master);
-    replica->hold_acks(held, master);
-  }
-}
-void RedisServer::break_replication(bool broken, RedisServer& other) {
-  redis::Replication& one = instance_->replication();
-  redis::Replication& two = other.instance_->replication();
-  one.set_link_broken(broken, &two);
-  two.set_link_broken(broken, &one);
+  const auto& address = instance_->replication().master();
+  return address ? instance_->process().host().find_server(*address) : nullptr;
 }
 bool RedisServer::master_link_up() const { return instance_->replication().connected(); }
 std::int64_t RedisServer::offset() const { return instance_->replication().offset(); }

@@ -35,6 +35,10 @@ class RedisServer final : public Node {
 
   // Resets the server to an empty, running master. Keeps allocated memory and compiled scripts.
   void reset(const ServerOptions& options, Clock wall);
+  // These two set up what happened before the run, and take no time. Call them once all servers
+  // and the network are reset, and not from an event.
+  void start_as_replica_of(const RedisServer& master);  // If a replica, `master` must be in sync.
+  void start_connected();  // Connects a Sentinel or a cluster node to the nodes that it knows.
 
   // -- Clients. A paused server still accepts connections and queues their commands.
   SessionId open_session(history::ActorId client) override;
@@ -62,6 +66,7 @@ class RedisServer final : public Node {
   void fail_saves(bool fail);                // Makes RDB saves fail.
   // Removes `bytes` from the end of the AOF. The server must be stopped.
   void truncate_aof(std::int64_t bytes);
+  void erase_disk();  // Deletes the RDB file and the AOF. The server must be stopped.
   const std::string& run_id() const;
   const ServerOptions& options() const;
 
@@ -72,16 +77,10 @@ class RedisServer final : public Node {
   void freeze_wall(bool frozen);
 
   // -- Replication
-  void replicate_from(RedisServer& master);  // REPLICAOF host port
-  void promote();                            // REPLICAOF NO ONE
+  void replicate_from(const RedisServer& master);  // REPLICAOF host port
+  void promote();                                  // REPLICAOF NO ONE
   bool is_master() const;
-  RedisServer* master() const;          // Returns null for a master.
-  void hold_stream(bool held);          // On a replica: buffers the stream from its master.
-  void hold_acks(bool held);            // On a replica: buffers the ACKs to its master.
-  void break_replication(bool broken);  // On a replica: disconnects and blocks reconnects.
-  // Apply the same faults to the link with `other`, whichever server is or becomes the replica.
-  void hold_link(bool held, RedisServer& other);
-  void break_replication(bool broken, RedisServer& other);
+  RedisServer* master() const;  // Returns null for a master, or if no server has that address.
   bool master_link_up() const;  // Returns true for a replica that has finished its sync.
   std::int64_t offset() const;
   int online_replicas() const;

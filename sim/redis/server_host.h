@@ -1,4 +1,4 @@
-// The environment of a server. It delivers the server's output and locates other servers.
+// The environment of a server. It delivers the output for clients and locates other servers.
 #pragma once
 
 #include <optional>
@@ -29,15 +29,13 @@ class ServerHost {
     std::int64_t reserved = 0;
   };
   virtual QueryBuffer query_buffer_of(SessionId) const { return {}; }
-  // Returns the one-way delay of the next replication message between two nodes.
-  virtual Duration replication_delay(history::NodeId from, history::NodeId to) = 0;
   // Returns how long a message for `replica` stays in the master's output buffer.
   virtual Duration replication_lag(history::NodeId /*replica*/) { return {}; }
   // Returns the server at an address, or null if there is none.
   virtual RedisServer* find_server(const NodeAddress&) { return nullptr; }
   // Returns the id of the server at an address, for callers that reach it through the network.
   std::optional<history::NodeId> find_node(const NodeAddress& address);
-  // Returns the network for Sentinel and cluster bus connections, or null if there is none.
+  // Returns the network between the servers. It may be null only if find_server() finds none.
   virtual Network* network() { return nullptr; }
 };
 

@@ -30,8 +30,8 @@ struct ServerOptions {
   std::uint64_t seed = 0;                                    // Seeds the server's random choices.
   std::string host = {};  // The host name that others connect to; defaults to `name`.
   redis::SentinelOptions sentinel = {};  // Makes this process a Sentinel if it lists a master.
-  int diskless_sync_delay = 0;           // repl-diskless-sync-delay in seconds (5 in real Redis).
-  bool load_truncated = true;            // aof-load-truncated
+  std::chrono::seconds diskless_sync_delay{5};  // repl-diskless-sync-delay
+  bool load_truncated = true;                   // aof-load-truncated
   int min_replicas_to_write = 0;
   std::chrono::seconds min_replicas_max_lag{10};
   // Also charges time for a script's allocations, so that one script cannot stall other servers.
@@ -40,7 +40,9 @@ struct ServerOptions {
   // Unlike Redis, lets any user log in with any password while `requirepass` is empty. A program
   // under test can then keep the credentials of its real server.
   bool accepts_any_credentials = false;
-  Duration initial_uptime{};  // The server's uptime at the start of the run.
+  // The server's uptime at the start of the run. If it is not zero, the seed decides the phases of
+  // the server's timers.
+  Duration initial_uptime{};
 
   NodeAddress address() const { return {host.empty() ? name : host, port}; }
 };

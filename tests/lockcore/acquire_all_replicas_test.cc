@@ -90,7 +90,7 @@ TEST(AcquireAllReplicated, HoldsNoKeyWhileWaiting) {
 
 TEST(AcquireAllReplicated, FailsAndCleansUpWithoutReplicaAck) {
   LockFixture fixture(1, 1);
-  fixture.world.server(kN2).hold_stream(true);
+  fixture.link(kN2).hold_stream(true);
   ConfirmedSet set;
   set.options.wait = 0s;
   start_set(fixture, kA, fixture.a, set);
@@ -105,7 +105,7 @@ TEST(AcquireAllReplicated, FailsAndCleansUpWithoutReplicaAck) {
 TEST(AcquireAllReplicated, WaitPreventsOverlapAfterLossyFailover) {
   for (const int replicas : {1, 0}) {
     LockFixture fixture(1, 1);
-    fixture.world.server(kN2).hold_stream(true);
+    fixture.link(kN2).hold_stream(true);
     ConfirmedSet first, second;
     first.options.wait = 0s;
     first.options.replicas = replicas;

@@ -18,6 +18,7 @@
 #include "lockcore/src/redis/scripts.h"
 #include "sim/redis/server_observer.h"
 #include "sim/world.h"
+#include "tests/support/replication_link.h"
 
 namespace holdfast::test {
 
@@ -202,6 +203,8 @@ class LockFixture : sim::ServerObserver, sim::ProcessHooks {
   sim::World world{*this, *this};
   Client a{*this, kA}, b{*this, kB}, c{*this, kC};
 
+  sim::ReplicationLink link(history::NodeId replica) { return {world.network(), replica, 1}; }
+
  private:
   struct Reaction {
     history::ActorId actor;
@@ -219,7 +222,6 @@ class LockFixture : sim::ServerObserver, sim::ProcessHooks {
     for (const auto& node : plan.nodes) {
       if (node.replica_of == 1) monitor.replicas.push_back({node.server.name, 6379});
     }
-    const auto id = [](std::size_t i) { return std::string(39, 'e') + std::to_string(i); };
     const auto first = plan.nodes.size() + 1;
     for (std::size_t i = 1; i <= count; ++i) {
       sim::NodePlan& node = plan.nodes.emplace_back();
@@ -227,12 +229,11 @@ class LockFixture : sim::ServerObserver, sim::ProcessHooks {
       node.server.node = static_cast<history::NodeId>(first + i - 1);
       node.server.initial_uptime = 1h;
       node.server.port = 6379;
-      node.server.sentinel.id = id(i);
       node.server.sentinel.monitors = {monitor};
       for (std::size_t other = 1; other <= count; ++other) {
         if (other == i) continue;
         auto& peers = node.server.sentinel.monitors[0].known_sentinels;
-        peers.push_back({{"s" + std::to_string(other), 6379}, id(other)});
+        peers.push_back({"s" + std::to_string(other), 6379});
       }
       endpoints_[0].sentinels.push_back({.name = node.server.name, .is_sentinel = true});
     }

@@ -29,7 +29,7 @@ TEST(Replicas, AcquiredKeyIsOnReplica) {
 
 TEST(Replicas, MissingAckFailsAndCleansUp) {
   LockFixture fixture(1, 1);
-  fixture.world.server(kN2).hold_stream(true);
+  fixture.link(kN2).hold_stream(true);
   fixture.start_client(fixture.a, plan_of(20s, 1));
   fixture.run(3s);
   EXPECT_EQ(fixture.a.use().outcome(), AcquireOutcome::no_replica_ack);
@@ -41,7 +41,7 @@ TEST(Replicas, MissingAckFailsAndCleansUp) {
 
 TEST(Replicas, TooFewAcksFailAndAreReported) {
   LockFixture fixture(1, 2);
-  fixture.world.server(3).hold_stream(true);
+  fixture.link(3).hold_stream(true);
   fixture.start_client(fixture.a, plan_of(20s, 2));
   fixture.run(3s);
   EXPECT_EQ(fixture.a.use().outcome(), AcquireOutcome::no_replica_ack);
@@ -49,7 +49,7 @@ TEST(Replicas, TooFewAcksFailAndAreReported) {
   EXPECT_EQ(fixture.a.use().acquired->text, "n1: 1 of 2 replicas confirmed");
 
   LockFixture enough(1, 2);
-  enough.world.server(3).hold_stream(true);
+  enough.link(3).hold_stream(true);
   enough.start_client(enough.a, plan_of(1s, 1));
   enough.run(3s);
   EXPECT_TRUE(enough.a.use().ok());
@@ -60,7 +60,7 @@ TEST(Replicas, UnacknowledgedRenewalDoesNotExtendLease) {
   UsePlan plan = plan_of(20s, 1);
   plan.abort_on_loss = true;
   fixture.start_client(fixture.a, plan);
-  fixture.at(1s, [&] { fixture.world.server(kN2).hold_stream(true); });
+  fixture.at(1s, [&] { fixture.link(kN2).hold_stream(true); });
   fixture.run();
   const auto acquired = fixture.a.all(Kind::acquired).at(0);
   const auto lost = fixture.a.all(Kind::lost).at(0);
@@ -76,7 +76,7 @@ TEST(Replicas, RenewalNeedsNoAckWithoutConfirmRenewals) {
   UsePlan plan = plan_of(20s, 1);
   plan.options.confirm_renewals = false;
   fixture.start_client(fixture.a, plan);
-  fixture.at(1s, [&] { fixture.world.server(kN2).hold_stream(true); });
+  fixture.at(1s, [&] { fixture.link(kN2).hold_stream(true); });
   fixture.run();
   EXPECT_EQ(fixture.a.count(Kind::lost), 0u);
   EXPECT_GE(fixture.a.count(Kind::renewed), 6u);
@@ -84,8 +84,8 @@ TEST(Replicas, RenewalNeedsNoAckWithoutConfirmRenewals) {
 
 TEST(Replicas, ValidityIsCheckedAfterWait) {
   LockFixture fixture(1, 1);
-  fixture.world.server(kN2).hold_stream(true);
-  fixture.at(200ms, [&] { fixture.world.server(kN2).hold_stream(false); });
+  fixture.link(kN2).hold_stream(true);
+  fixture.at(200ms, [&] { fixture.link(kN2).hold_stream(false); });
   UsePlan plan = plan_of(1s, 1);
   plan.options.request_timeout = 1s;
   fixture.start_client(fixture.a, plan);

@@ -95,7 +95,7 @@ TEST(ClusterFailover, ReplicaWithHighestOffsetWins) {
   for (std::uint64_t seed = 1; seed <= kRuns; ++seed) {
     ClusterFixture fixture({.masters = 3, .replicas = 6, .seed = seed});
     fixture.run_to(some_time(seed));
-    fixture.server(4).hold_stream(true);  // n4 and n7 are the replicas of n1.
+    fixture.link(4).hold_stream(true);  // n4 and n7 are the replicas of n1.
     for (int i = 0; i < 10; ++i) fixture.write(1);
     fixture.run_for(seconds(2));
     fixture.server(1).crash(CrashKind::kill);
@@ -112,7 +112,7 @@ TEST(ClusterFailover, ReplicaWithHighestOffsetWins) {
 TEST(ClusterFailover, StaleReplicaDoesNotFailOver) {
   ClusterFixture fixture;
   fixture.run_to(seconds(8));
-  fixture.server(4).break_replication(true);
+  fixture.link(4).refuse(true);
   fixture.run_for(seconds(25));  // Exceeds the limit of 10 s plus 11 node timeouts.
   fixture.server(1).crash(CrashKind::kill);
   fixture.run_for(seconds(30));
@@ -253,7 +253,7 @@ TEST(ClusterManualFailover, LosesNoWrites) {
 TEST(ClusterManualFailover, ForceSkipsMasterHandshakeAndLosesWrites) {
   ClusterFixture fixture;
   fixture.run_to(seconds(8));
-  fixture.server(4).hold_stream(true);
+  fixture.link(4).hold_stream(true);
   ASSERT_TRUE(fixture.accepts_writes(1));
   EXPECT_EQ(fixture.call(4, {"CLUSTER", "FAILOVER", "FORCE"}), "+OK");
   const std::int64_t stops = fixture.ms_until([&] { return !fixture.accepts_writes(1); });
@@ -307,6 +307,38 @@ TEST(ClusterRuns, AreAFunctionOfTheSeed) {
   };
   EXPECT_EQ(fingerprint(3), fingerprint(3));
   EXPECT_NE(fingerprint(3), fingerprint(4));
+}
+
+// The replica keeps its link until repl-timeout, but has had no data for longer than 21 s.
+TEST(ClusterFitness, ReplicaWithASilentLinkIsNotPromoted) {
+  ClusterFixture fixture;
+  fixture.partition(1, 4, true);
+  fixture.run_to(seconds(25));
+  fixture.server(1).crash(CrashKind::kill);
+  fixture.run_to(seconds(40));
+  EXPECT_TRUE(fixture.server(4).master_link_up());
+  EXPECT_FALSE(fixture.server(4).is_master());
+}
+
+TEST(ClusterChance, WriteToAPausedMasterCanOvertakeTheNewsOfItsFailover) {
+  int accepted = 0;
+  for (std::uint64_t seed = 1; seed <= 12; ++seed) {
+    ClusterFixture fixture({.seed = seed});
+    fixture.run_to(seconds(1));
+    fixture.server(1).pause();
+    fixture.run_to(seconds(8));
+    ASSERT_TRUE(fixture.server(4).is_master());
+    fixture.write(1);
+    fixture.server(1).resume();
+    accepted += fixture.last_reply == "+OK" ? 1 : 0;
+  }
+  EXPECT_GT(accepted, 0);
+  EXPECT_LT(accepted, 12);
+}
+
+TEST(ClusterChance, SeedDecidesTheNodeIds) {
+  EXPECT_NE(ClusterFixture({.seed = 1}).call(1, {"CLUSTER", "MYID"}),
+            ClusterFixture({.seed = 2}).call(1, {"CLUSTER", "MYID"}));
 }
 
 }  // namespace

@@ -35,12 +35,10 @@ class ClusterFixture {
     layout->node_timeout = options.node_timeout;
     const auto masters = static_cast<std::size_t>(options.masters);
     const std::size_t count = masters + static_cast<std::size_t>(options.replicas);
-    std::vector<history::ActorId> callers;
     std::vector<RedisServer*> servers;
     for (std::size_t i = 0; i < count; ++i) {
       const auto number = static_cast<history::NodeId>(i + 1);
       nodes.push_back(std::make_unique<Host>(*this, number));
-      callers.push_back(node_actor(number));
       servers.push_back(&nodes.back()->server);
       redis::ClusterNodeConfig& config = layout->nodes.emplace_back();
       config.node = number;
@@ -49,7 +47,7 @@ class ClusterFixture {
       if (i < masters) config.slots = {redis::even_slot_range(i, masters)};
       if (i >= masters) config.master = static_cast<redis::MemberId>((i - masters) % masters);
     }
-    network.reset(callers, {servers.begin(), servers.end()}, latency, options.seed);
+    network.reset({}, {servers.begin(), servers.end()}, latency, options.seed);
     for (std::size_t i = 0; i < count; ++i) {
       ServerOptions server;
       server.name = layout->nodes[i].host;
@@ -58,31 +56,21 @@ class ClusterFixture {
       server.seed = options.seed;
       nodes[i]->server.reset(server, Clock(milliseconds(kEpochMs), 0));
       const redis::MemberId master = layout->nodes[i].master;
-      if (master != redis::kNoMember) nodes[i]->server.replicate_from(nodes[master]->server);
+      if (master != redis::kNoMember) nodes[i]->server.start_as_replica_of(nodes[master]->server);
     }
   }
 
   struct Host final : ServerHost {
     Host(ClusterFixture& owner, history::NodeId own)
-        : fixture(owner),
-          number(own),
-          random(own, Purpose::service),
-          server(owner.kernel, *this, owner.observer) {}
+        : fixture(owner), number(own), server(owner.kernel, *this, owner.observer) {}
 
-    void send_reply(SessionId session, Reply reply) override {
-      if (fixture.network.has_session(number, session)) {
-        return fixture.network.reply(number, session, std::move(reply));
-      }
+    void send_reply(SessionId, Reply reply) override {
       fixture.last_reply = show(reply);
       ++fixture.reply_count;
     }
     void send_push(SessionId, Reply) override {}
     void close_session(SessionId session) override {
-      fixture.network.closed_by_server(number, session);
       if (session == client_session) client_session = 0;
-    }
-    Duration replication_delay(history::NodeId, history::NodeId) override {
-      return fixture.latency.draw(random);
     }
     RedisServer* find_server(const NodeAddress& wanted) override {
       for (const auto& node : fixture.nodes) {
@@ -94,12 +82,12 @@ class ClusterFixture {
 
     ClusterFixture& fixture;
     history::NodeId number;
-    Random random;
     RedisServer server;
     SessionId client_session = 0;
   };
 
   RedisServer& server(int number) { return nodes[static_cast<std::size_t>(number) - 1]->server; }
+  ReplicationLink link(history::NodeId replica) { return {network, replica, 1}; }
 
   // Sends a command and returns the immediate reply, or "none" if there is no reply yet.
   std::string call(int number, Command command) {
@@ -137,7 +125,6 @@ class ClusterFixture {
       const auto node = static_cast<history::NodeId>(to);
       partitioned ? network.partition(caller, node, Direction::both, PartitionMode::hold)
                   : network.heal(caller, node);
-      if (server(from).master() == &server(to)) server(from).hold_stream(partitioned);
     }
   }
   void isolate(int number, bool partitioned) {

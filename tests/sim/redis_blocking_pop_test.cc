@@ -52,7 +52,7 @@ TEST_F(RedisBlockingPop, NeverBlocksInATransactionOrScript) {
 }
 
 TEST_F(RedisBlockingPop, PopsAreReplicated) {
-  add(2, Persistence::none).replicate_from(node(1));
+  add(2, Persistence::none).start_as_replica_of(node(1));
   const SessionId reader = node(2).open_session(5);
   at_ms(10);
   EXPECT_EQ(by(other, "BZPOPMIN", "k", "0"), "none");

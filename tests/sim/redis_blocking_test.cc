@@ -92,7 +92,7 @@ TEST_F(RedisBlocking, BecomingAReplicaEndsWaits) {
 
 TEST_F(RedisBlocking, ServedBlockingPopIsReplicated) {
   add(2, Persistence::none);
-  node(2).replicate_from(node(1));
+  node(2).start_as_replica_of(node(1));
   at_ms(1000);
   by(other, "BLPOP", "k", "0");
   run("RPUSH", "k", "1", "2");

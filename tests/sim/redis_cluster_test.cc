@@ -27,7 +27,7 @@ class RedisCluster : public RedisFixture {
       servers[node]->reset(options, Clock(milliseconds(kEpochMs), 0));
       sessions[node] = servers[node]->open_session(kActor);
     }
-    servers[4]->replicate_from(*servers[1]);
+    servers[4]->start_as_replica_of(*servers[1]);
     at_ms(100);
   }
   std::string id(history::NodeId node) { return on(node, {"CLUSTER", "MYID"}); }

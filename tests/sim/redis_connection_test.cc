@@ -134,7 +134,7 @@ TEST_F(RedisConnection, WritesAreRefusedWithoutEnoughReplicas) {
   EXPECT_EQ(run("SET", "a", "1"), kRefused);
   EXPECT_EQ(run("EXEC"), "-EXECABORT Transaction discarded because of previous errors.");
   add(2, Persistence::none);
-  node(2).replicate_from(node(1));
+  node(2).start_as_replica_of(node(1));
   at_ms(1000);
   EXPECT_EQ(run("SET", "a", "1"), "+OK");
 }
@@ -159,9 +159,10 @@ TEST_F(RedisConnection, MaxmemoryRejectsCommandsThatAllocate) {
 
 TEST_F(RedisConnection, AReplicaWithoutItsMasterMayRefuseToServe) {
   add(2, Persistence::none);
-  node(2).replicate_from(node(1));
+  node(2).start_as_replica_of(node(1));
   at_ms(1000);
-  node(2).break_replication(true);
+  link(2).refuse(true);
+  at_ms(1000);
   EXPECT_EQ(on(2, Command{"GET", "a"}), "nil");
   on(2, Command{"CONFIG", "SET", "replica-serve-stale-data", "no"});
   constexpr auto kDown =

@@ -32,7 +32,7 @@ TEST_F(RedisDatabases, WritesReplicateToTheSelectedDatabase) {
   RedisServer& replica = add(2, Persistence::none);
   run("SELECT", "5");
   run("SET", "early", "v");
-  replica.replicate_from(node(1));
+  replica.start_as_replica_of(node(1));
   at_ms(3);
   run("SET", "k", "five");
   run("SELECT", "6");
@@ -89,7 +89,7 @@ TEST_F(RedisDatabases, AofRestoresAllDatabases) {
 }
 
 TEST_F(RedisDatabases, ActiveExpiryCoversAllDatabases) {
-  add(2, Persistence::none).replicate_from(node(1));
+  add(2, Persistence::none).start_as_replica_of(node(1));
   at_ms(3);
   run("SELECT", "5");
   run("SET", "k", "v", "PX", "1000");

@@ -6,7 +6,7 @@ namespace holdfast::sim {
 class RedisEffects : public RedisFixture {
  public:
   RedisEffects() {
-    add(2, Persistence::none).replicate_from(node(1));
+    add(2, Persistence::none).start_as_replica_of(node(1));
     at_ms(3);
     run("SET", "first", "v");  // The first write also propagates a SELECT.
   }

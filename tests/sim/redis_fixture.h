@@ -1,4 +1,5 @@
-// A fixture for simulated servers without a network. It records replies and key events as text.
+// A fixture for simulated servers whose clients need no network. A message between servers takes
+// 1 ms. It records replies and key events as text.
 #pragma once
 
 #include <gtest/gtest.h>
@@ -10,6 +11,7 @@
 #include <vector>
 
 #include "sim/redis/server.h"
+#include "tests/support/replication_link.h"
 
 namespace holdfast::sim {
 
@@ -68,7 +70,13 @@ class RecordingHost : public ServerHost {
     pushes.push_back({session, show(message), kernel_.now()});
   }
   void close_session(SessionId session) override { closed.push_back(session); }
-  Duration replication_delay(history::NodeId, history::NodeId) override { return delay; }
+  RedisServer* find_server(const NodeAddress& address) override {
+    for (const auto& [id, server] : servers) {
+      if (server->options().address() == address) return server.get();
+    }
+    return nullptr;
+  }
+  Network* network() override { return &network_; }
 
   struct Sent {
     SessionId session;
@@ -78,10 +86,11 @@ class RecordingHost : public ServerHost {
   std::vector<Sent> replies;
   std::vector<Sent> pushes;
   std::vector<SessionId> closed;
-  Duration delay = milliseconds(1);
+  std::map<history::NodeId, std::unique_ptr<RedisServer>> servers;
 
  private:
   Kernel& kernel_;
+  Network network_{kernel_};
 };
 
 // Watches keys that start with "lock" or "list". Logs events as "<ms> n<node> <event> ...".
@@ -155,8 +164,15 @@ inline constexpr std::int64_t kEpochMs = 1'700'000'000'000;
 
 class RedisFixture : public testing::Test {
  public:
-  RedisFixture() : host(kernel), observer(kernel) {
+  RedisFixture() : observer(kernel), host(kernel) {
     kernel.reset(1);
+    constexpr history::NodeId kNodes = 9;
+    host.network()->reset({}, std::vector<Node*>(kNodes), latency, 1);
+    for (history::NodeId from = 1; from <= kNodes; ++from) {
+      for (history::NodeId to = 1; to <= kNodes; ++to) {
+        host.network()->delay(node_actor(from), to, Direction::both, milliseconds(1));
+      }
+    }
     add(1, Persistence::none);
   }
 
@@ -169,12 +185,15 @@ class RedisFixture : public testing::Test {
     options.node = node;
     options.persistence = persistence;
     options.save_points = "1 1";
+    options.diskless_sync_delay = {};
     server->reset(options, Clock(milliseconds(kEpochMs) + wall_ahead, ppm));
+    host.network()->replace_server(node, *server);
     servers[node] = std::move(server);
     sessions[node] = servers[node]->open_session(kActor);
     return *servers[node];
   }
   RedisServer& node(history::NodeId id) { return *servers[id]; }
+  ReplicationLink link(history::NodeId replica) { return {*host.network(), replica, 1}; }
 
   // Sends a command and returns the immediate reply, or "none" if there is no reply yet.
   std::string on(history::NodeId id, SessionId session, Command command) {
@@ -206,9 +225,10 @@ class RedisFixture : public testing::Test {
   using Lines = std::vector<std::string>;
 
   Kernel kernel;
-  RecordingHost host;
+  LatencyTable latency{{Duration(), Duration()}};
   RecordingObserver observer;
-  std::map<history::NodeId, std::unique_ptr<RedisServer>> servers;
+  RecordingHost host;
+  decltype(host.servers)& servers = host.servers;
   std::map<history::NodeId, SessionId> sessions;
 };
 

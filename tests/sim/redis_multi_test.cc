@@ -103,7 +103,7 @@ TEST_F(RedisMulti, DeletingAKeyThatExpiredBeforeWatchDoesNotAbort) {
 
 TEST_F(RedisMulti, TransactionReplicatesWritesAndMessages) {
   add(2, Persistence::none);
-  node(2).replicate_from(node(1));
+  node(2).start_as_replica_of(node(1));
   at_ms(2000);
   run("MULTI");
   run("SET", "a", "1");

@@ -148,7 +148,7 @@ TEST_F(RedisPersistence, ResumedServerHasNoLeftoverFsyncDelay) {
 
 TEST_F(RedisPersistence, AReplicaWaitsForItsSlowDiskToo) {
   add(2, Persistence::aof_always);
-  node(2).replicate_from(node(1));
+  node(2).start_as_replica_of(node(1));
   at_ms(500);
   node(2).set_fsync_latency(seconds(1));
   run("SET", "lock", "v");
@@ -183,8 +183,8 @@ TEST_F(RedisPersistence, RestartedReplicaLoadsSyncSnapshot) {
   run("SET", "lock", "v");
   add(2, Persistence::none);
   add(3, Persistence::rdb);
-  node(2).replicate_from(node(1));
-  node(3).replicate_from(node(1));
+  node(2).start_as_replica_of(node(1));
+  node(3).start_as_replica_of(node(1));
   at_ms(500);
   for (const auto replica : {history::NodeId{2}, history::NodeId{3}}) {
     node(replica).crash(CrashKind::kill);

@@ -93,7 +93,7 @@ TEST_F(RedisPubSub, ExpiryIsAnnouncedWhenTheKeyIsRemoved) {
 
 TEST_F(RedisPubSub, ReplicasForwardMessagesAndReportExpiryAsDel) {
   add(2, Persistence::none);
-  node(2).replicate_from(node(1));
+  node(2).start_as_replica_of(node(1));
   at_ms(1000);
   const SessionId listener = node(2).open_session(5);
   on(2, listener, Command{"PSUBSCRIBE", "*"});

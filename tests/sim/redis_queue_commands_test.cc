@@ -110,7 +110,7 @@ TEST_F(RedisQueueCommands, XreadRepliesWithAMapInResp3) {
 }
 
 TEST_F(RedisQueueCommands, ReplicaWithAnotherClockGetsTheSameIdsAndDeadlines) {
-  start(2, RedisVersion::redis_8_4).replicate_from(node(1));
+  start(2, RedisVersion::redis_8_4).start_as_replica_of(node(1));
   node(2).step_wall(seconds(7));
   at_ms(10);
   run("XADD", "s", "*", "f", "v");
@@ -166,7 +166,7 @@ TEST_F(RedisQueueCommands, FieldTtlTakesOneConditionBeforeOrAfterTheFields) {
 }
 
 TEST_F(RedisQueueCommands, ReplicaHidesAnExpiredFieldUntilTheMasterDeletesIt) {
-  start(2, RedisVersion::redis_8_4).replicate_from(node(1));
+  start(2, RedisVersion::redis_8_4).start_as_replica_of(node(1));
   at_ms(10);
   run("HSET", "h", "a", "1", "b", "2");
   run("HEXPIRE", "h", "1", "FIELDS", "1", "a");

@@ -1,5 +1,5 @@
 // Tests min-replicas-to-write, repl-timeout, loading, shutdown and chained replicas. Each message
-// takes 1 ms. The cron of n1 runs at whole seconds, and n2 sends its ACK 2 ms later.
+// takes 1 ms. The cron of both servers runs at whole seconds.
 #include "tests/sim/redis_fixture.h"
 
 namespace holdfast::sim {
@@ -7,7 +7,7 @@ namespace holdfast::sim {
 class RedisReplicas : public RedisFixture {
  public:
   RedisReplicas() {
-    add(2, Persistence::none).replicate_from(node(1));
+    add(2, Persistence::none).start_as_replica_of(node(1));
     at_ms(3);
     EXPECT_EQ(node(1).online_replicas(), 1);
   }
@@ -74,10 +74,10 @@ TEST_F(RedisReplicas, PausedReplicaStaysGoodUntilMaxLagIsExceeded) {
 TEST_F(RedisReplicas, HeldAcksDoNotKeepReplicaGood) {
   need_one_replica();
   at_ms(10'500);
-  node(2).hold_acks(true);
+  link(2).hold_acks(true);
   at_ms(13'000);
   EXPECT_EQ(run("SET", "k", "v"), kRefused);
-  node(2).hold_acks(false);
+  link(2).hold_acks(false);
   at_ms(14'000);
   EXPECT_EQ(run("SET", "k", "v"), "+OK");
 }
@@ -88,18 +88,19 @@ TEST_F(RedisReplicas, HoldLinkAlsoHoldsAcks) {
     at_ms(held ? 30'200 : 20'200);
     run("SET", "k", "v");
     at_ms(held ? 30'300 : 20'300);
-    node(2).hold_link(held, node(1));
-    node(2).hold_stream(true);
+    link(2).hold(held);
+    link(2).hold_stream(true);
     EXPECT_EQ(run("WAIT", "1", "3000"), "none");
     at_ms(held ? 34'000 : 24'000);
     EXPECT_EQ(host.replies.back().text, held ? ":0" : ":1");
-    node(2).hold_link(false, node(1));
+    link(2).hold(false);
   }
 }
 
 TEST_F(RedisReplicas, InfoShowsReplicaLagAndAnnouncedAddress) {
   configure(2, "replica-announce-ip", "10.0.0.7");
   configure(2, "replica-announce-port", "7002");
+  on(2, Command{"CLIENT", "KILL", "TYPE", "master"});  // The handshake announces the address.
   at_ms(9'500);
   EXPECT_TRUE(field(1, "slave0").starts_with("ip=10.0.0.7,port=7002,state=online,offset="));
   EXPECT_TRUE(field(1, "slave0").ends_with(",lag=0"));
@@ -116,16 +117,17 @@ TEST_F(RedisReplicas, InfoShowsReplicaLagAndAnnouncedAddress) {
 TEST_F(RedisReplicas, AClosedLinkIsSeenAtOnce) {
   need_one_replica();
   at_ms(10'500);
-  node(2).break_replication(true);
+  link(2).refuse(true);
+  at_ms(10'500);
   EXPECT_EQ(run("SET", "k", "v"), kRefused);
-  node(2).break_replication(false);
+  link(2).refuse(false);
   at_ms(11'600);
   EXPECT_EQ(run("SET", "k", "v"), "+OK");
 }
 
 TEST_F(RedisReplicas, AWriteInsideTheLagIsAcknowledgedAndLost) {
   need_one_replica();
-  node(2).hold_stream(true);
+  link(2).hold_stream(true);
   EXPECT_EQ(run("SET", "lock", "a"), "+OK");
   node(1).crash(CrashKind::kill);
   node(2).promote();
@@ -155,7 +157,7 @@ TEST_F(RedisReplicas, LargeClockJumpOnEitherSideDropsLink) {
     node(jumps).step_wall(seconds(120));
     at_ms(jump + 499);
     EXPECT_TRUE(node(2).master_link_up()) << jumps;
-    at_ms(jump + 500);
+    at_ms(jump + 501);
     EXPECT_FALSE(node(2).master_link_up()) << jumps;
     EXPECT_EQ(node(1).online_replicas(), 0) << jumps;
     run("SET", "k", std::to_string(jump));
@@ -187,14 +189,14 @@ TEST_F(RedisReplicas, ASilentPeerIsDroppedAfterReplTimeout) {
   at_ms(71'100);
   EXPECT_EQ(on(2, Command{"GET", "k"}), "v");
   EXPECT_EQ(node(1).online_replicas(), 1);
-  node(2).hold_stream(true);
-  at_ms(131'999);  // The link came up in second 71.
+  link(2).hold_stream(true);
+  at_ms(132'499);  // The link came up in second 71, and the pause has shifted the cron of n2.
   EXPECT_TRUE(node(2).master_link_up());
-  at_ms(132'000);
+  at_ms(132'501);
   EXPECT_FALSE(node(2).master_link_up());
   EXPECT_EQ(node(1).online_replicas(), 0);
-  node(2).hold_stream(false);
-  at_ms(132'100);
+  link(2).hold_stream(false);
+  at_ms(132'600);
   EXPECT_TRUE(node(2).master_link_up());
 }
 
@@ -224,9 +226,10 @@ TEST_F(RedisReplicas, ADisklessSyncWaitsForMoreReplicas) {
   at_ms(5001);
   EXPECT_TRUE(node(3).master_link_up());
   EXPECT_EQ(on(3, Command{"GET", "k"}), "w");
+  at_ms(5200);
   configure(1, "repl-diskless-sync", "no");
   add(4, Persistence::none).replicate_from(node(1));
-  at_ms(5004);
+  at_ms(5208);
   EXPECT_TRUE(node(4).master_link_up());
 }
 
@@ -235,7 +238,8 @@ TEST_F(RedisReplicas, StaleReplicaCanReplyMasterdown) {
       "-MASTERDOWN Link with MASTER is down and replica-serve-stale-data is set to 'no'.";
   run("SET", "k", "v");
   at_ms(10);
-  node(2).break_replication(true);
+  link(2).refuse(true);
+  at_ms(10);
   EXPECT_EQ(on(2, Command{"GET", "k"}), "v");
   configure(2, "replica-serve-stale-data", "no");
   EXPECT_EQ(on(2, Command{"GET", "k"}), kDown);
@@ -245,7 +249,7 @@ TEST_F(RedisReplicas, StaleReplicaCanReplyMasterdown) {
   EXPECT_EQ(on(2, Command{"MULTI"}), "+OK");
   EXPECT_EQ(on(2, Command{"DISCARD"}), "+OK");
   EXPECT_EQ(field(2, "master_link_status"), "down");
-  node(2).break_replication(false);
+  link(2).refuse(false);
   at_ms(1100);
   EXPECT_EQ(on(2, Command{"GET", "k"}), "v");
 }
@@ -254,7 +258,7 @@ TEST_F(RedisReplicas, ReplicaLoadTimeGrowsWithDatasetSize) {
   fill(1'000'000);  // Loading takes 14 ns per byte, including 60 bytes of overhead per key.
   at_ms(10);
   add(3, Persistence::none).replicate_from(node(1));
-  at_ms(13);
+  at_ms(19);
   EXPECT_EQ(on(3, Command{"GET", "key1"}), kLoads);
   EXPECT_EQ(on(3, Command{"PING"}), kLoads);
   EXPECT_EQ(on(3, Command{"SET", "k", "v"}), kReadOnly);
@@ -263,12 +267,13 @@ TEST_F(RedisReplicas, ReplicaLoadTimeGrowsWithDatasetSize) {
   EXPECT_EQ(on(3, Command{"GET", "k"}), kLoads);
   EXPECT_EQ(on(3, Command{"EXEC"}), "-EXECABORT Transaction discarded because of previous errors.");
   run("SET", "late", "v");
-  at_ms(25);
+  at_ms(31);
   EXPECT_EQ(on(3, Command{"PING"}), kLoads);
   EXPECT_FALSE(node(3).master_link_up());
-  at_ms(29);
-  EXPECT_EQ(on(3, Command{"GET", "late"}), "v");
+  at_ms(35);
   EXPECT_TRUE(node(3).master_link_up());
+  at_ms(1020);
+  EXPECT_EQ(on(3, Command{"GET", "late"}), "v");
 }
 
 TEST_F(RedisReplicas, AServerLoadsBeforeItServes) {
@@ -280,7 +285,7 @@ TEST_F(RedisReplicas, AServerLoadsBeforeItServes) {
   sessions[1] = node(1).open_session(kActor);
   EXPECT_EQ(run("GET", "key1"), kLoads);
   EXPECT_EQ(run("SET", "k", "v"), kLoads);
-  EXPECT_EQ(run("CLIENT", "ID"), ":2");
+  EXPECT_EQ(run("CLIENT", "ID"), ":3");
   at_ms(120);
   EXPECT_EQ(run("SET", "k", "v"), "+OK");
   at_ms(2200);
@@ -288,7 +293,7 @@ TEST_F(RedisReplicas, AServerLoadsBeforeItServes) {
 }
 
 TEST_F(RedisReplicas, AShutdownWaitsForReplicasThatLag) {
-  node(2).hold_acks(true);
+  link(2).hold_acks(true);
   run("SET", "k", "v");
   at_ms(150);
   node(1).terminate();
@@ -314,7 +319,7 @@ TEST_F(RedisReplicas, ShutdownCompletesWhenReplicasCatchUp) {
 }
 
 TEST_F(RedisReplicas, ShutdownSupportsAbortAndNow) {
-  node(2).hold_acks(true);
+  link(2).hold_acks(true);
   run("SET", "k", "v");
   const SessionId other = node(1).open_session(4);
   EXPECT_EQ(run("SHUTDOWN", "ABORT"), "-ERR No shutdown in progress.");
@@ -333,7 +338,7 @@ TEST_F(RedisReplicas, ShutdownSupportsAbortAndNow) {
 }
 
 TEST_F(RedisReplicas, AReplicaInTheMiddleOfAChainIsPromoted) {
-  add(3, Persistence::none).replicate_from(node(2));
+  add(3, Persistence::none).start_as_replica_of(node(2));
   at_ms(10);
   run("SET", "k", "v");
   at_ms(20);
@@ -347,7 +352,79 @@ TEST_F(RedisReplicas, AReplicaInTheMiddleOfAChainIsPromoted) {
   EXPECT_EQ(field(3, "master_replid"), field(2, "master_replid"));
   EXPECT_EQ(field(3, "master_replid2"), old);
   EXPECT_EQ(node(3).offset(), node(2).offset());
+  at_ms(1100);
   EXPECT_EQ(on(2, Command{"WAIT", "1", "100"}), ":1");
+}
+
+TEST_F(RedisReplicas, HeldLinkHidesTheCrashOfTheMaster) {
+  link(2).hold(true);
+  node(1).crash(CrashKind::kill);
+  at_ms(30'000);
+  EXPECT_TRUE(node(2).master_link_up());
+  link(2).hold(false);
+  at_ms(30'001);
+  EXPECT_FALSE(node(2).master_link_up());
+}
+
+TEST_F(RedisReplicas, PausedMasterRunsQueuedWritesBeforeItSeesAClose) {
+  need_one_replica();
+  node(1).pause();
+  node(2).promote();
+  at_ms(10'000);
+  EXPECT_EQ(run("SET", "k", "v"), "none");
+  node(1).resume();
+  EXPECT_EQ(host.replies.back().text, "+OK");
+  EXPECT_EQ(run("SET", "k", "w"), kRefused);
+}
+
+TEST_F(RedisReplicas, LinkDowntimeSurvivesFailedAttemptsButNotAPromotion) {
+  link(2).refuse(true);
+  at_ms(7500);
+  EXPECT_EQ(field(2, "master_link_down_since_seconds"), "7");
+  node(2).promote();
+  node(2).replicate_from(node(1));
+  EXPECT_EQ(field(2, "master_link_down_since_seconds"), "-1");
+}
+
+TEST_F(RedisReplicas, EitherSideContinuesTheStreamOfItsRdbFile) {
+  for (history::NodeId id = 1; id <= 2; ++id) {
+    run("SET", "expires", "v", "PX", "200");
+    at_ms(2000 * id - 1900);
+    on(id, Command{"SAVE"});
+    run("CONFIG", "RESETSTAT");
+    node(id).crash(CrashKind::kill);
+    at_ms(2000 * id - 1500);
+    node(id).restart(Persistence::rdb);
+    sessions[id] = node(id).open_session(kActor);
+    at_ms(2000 * id);
+    EXPECT_EQ(field(1, "sync_partial_ok"), "1") << id;
+    EXPECT_EQ(field(1, "sync_full"), "0") << id;
+    EXPECT_EQ(node(2).keys(), 0U) << id;
+  }
+}
+
+TEST_F(RedisReplicas, ResyncIsFullAfterTheBacklogTtl) {
+  configure(1, "repl-backlog-ttl", "5");
+  link(2).refuse(true);
+  at_ms(6500);
+  link(2).refuse(false);
+  at_ms(7500);
+  EXPECT_EQ(field(1, "sync_partial_err"), "1");
+}
+
+TEST_F(RedisReplicas, ForcedFailoverDoesNotCrossAPartition) {
+  link(2).hold(true);
+  run("SET", "k", "v");
+  EXPECT_EQ(run("FAILOVER", "TO", "n2", "6379", "TIMEOUT", "50", "FORCE"), "+OK");
+  const ReplicationLink reverse{*host.network(), 1, 2};
+  reverse.hold(true);
+  at_ms(500);
+  EXPECT_EQ(field(1, "master_failover_state"), "failover-in-progress");
+  EXPECT_FALSE(node(2).is_master());
+  reverse.hold(false);
+  at_ms(600);
+  EXPECT_TRUE(node(2).is_master());
+  EXPECT_EQ(run("SET", "k", "w"), kReadOnly);
 }
 
 // Writes to a replica stay local, and last until the next full resync.

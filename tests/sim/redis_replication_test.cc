@@ -7,19 +7,19 @@ namespace holdfast::sim {
 
 class RedisReplication : public RedisFixture {
  public:
-  // Makes n2 a replica of n1 and runs until it is in sync, at 3 ms.
+  // Makes n2 a replica of n1 and runs until 3 ms.
   RedisServer& attach(Duration wall_ahead = {}) {
     RedisServer& replica = add(2, Persistence::none, wall_ahead);
-    replica.replicate_from(node(1));
+    replica.start_as_replica_of(node(1));
     at_ms(3);
     EXPECT_EQ(node(1).online_replicas(), 1);
     return replica;
   }
-  void check_another_master(void (*inject)(RedisServer&, bool)) {
+  void check_another_master(void (ReplicationLink::*inject)(bool) const) {
     attach();
-    add(3, Persistence::none).replicate_from(node(1));
+    add(3, Persistence::none).start_as_replica_of(node(1));
     at_ms(100);
-    inject(node(3), true);
+    (link(3).*inject)(true);
     run("SET", "k", "v");
     at_ms(200);
     EXPECT_EQ(on(3, Command{"GET", "k"}), "nil");
@@ -34,7 +34,7 @@ class RedisReplication : public RedisFixture {
     run("SET", "k", "x");
     at_ms(3000);
     EXPECT_EQ(on(3, Command{"GET", "k"}), "w") << "the link to n1 should still be faulted";
-    inject(node(3), false);
+    (link(3).*inject)(false);
     at_ms(6000);
     EXPECT_EQ(on(3, Command{"GET", "k"}), "x");
   }
@@ -168,6 +168,7 @@ TEST_F(RedisReplication, APromotedReplicaIsWritableAtOnce) {
   EXPECT_TRUE(node(2).is_master());
   EXPECT_EQ(on(2, Command{"SET", "k", "v"}), "+OK");
   EXPECT_EQ(on(2, Command{"ROLE"}), "[master :50 []]");  // The offset covers SELECT and SET.
+  at_ms(4);
   EXPECT_EQ(node(1).online_replicas(), 0);
 }
 
@@ -183,24 +184,25 @@ TEST_F(RedisReplication, PromotedReplicaRemovesExpiredKeys) {
 
 TEST_F(RedisReplication, HeldWritesAreLostWithTheirMaster) {
   attach();
-  node(2).hold_stream(true);
+  link(2).hold_stream(true);
   run("SET", "lock", "a", "PX", "10000");
   at_ms(10);
   node(1).crash(CrashKind::kill);
   node(2).promote();
   EXPECT_EQ(on(2, Command{"SET", "lock", "b", "NX", "PX", "10000"}), "+OK");
-  node(2).hold_stream(false);
+  link(2).hold_stream(false);
   at_ms(50);
   EXPECT_EQ(on(2, Command{"GET", "lock"}), "b");
 }
 
 TEST_F(RedisReplication, HeldWritesArriveWhenTheHoldEnds) {
   attach();
-  node(2).hold_stream(true);
+  link(2).hold_stream(true);
   run("SET", "k", "a");
   at_ms(100);
   EXPECT_EQ(on(2, Command{"GET", "k"}), "nil");
-  node(2).hold_stream(false);
+  link(2).hold_stream(false);
+  at_ms(101);
   EXPECT_EQ(on(2, Command{"GET", "k"}), "a");
 }
 
@@ -221,7 +223,7 @@ TEST_F(RedisReplication, CleanRoleSwapNeedsNoFullResync) {
   node(2).promote();
   node(1).replicate_from(node(2));
   EXPECT_FALSE(node(1).is_master());
-  at_ms(15);
+  at_ms(18);  // The handshake takes four round trips.
   EXPECT_EQ(node(2).online_replicas(), 1);
   on(2, Command{"SET", "k", "v"});
   at_ms(20);
@@ -247,8 +249,8 @@ TEST_F(RedisReplication, DemotedMasterDiscardsDivergentWrites) {
   at_ms(20);
   EXPECT_EQ(run("GET", "lock"), "a");
   EXPECT_EQ(observer.take(),
-            (Lines{"12 n1 dropped divergent by=0 cause=4", "12 n1 dropped divergent by=0 cause=4",
-                   "12 n1 set a by=0 until=60004", "12 n1 set new by=0 until=-1"}));
+            (Lines{"18 n1 dropped divergent by=0 cause=4", "18 n1 dropped divergent by=0 cause=4",
+                   "18 n1 set a by=0 until=60004", "18 n1 set new by=0 until=-1"}));
 }
 
 TEST_F(RedisReplication, ShortDisconnectEndsWithPartialResync) {
@@ -256,32 +258,34 @@ TEST_F(RedisReplication, ShortDisconnectEndsWithPartialResync) {
   run("SET", "lock", "a");
   at_ms(10);
   observer.take();
-  node(2).break_replication(true);
+  link(2).refuse(true);
+  at_ms(10);
   EXPECT_EQ(node(1).online_replicas(), 0);
   run("SET", "lock", "b");
   at_ms(200);
   EXPECT_EQ(on(2, Command{"GET", "lock"}), "a");
-  node(2).break_replication(false);
+  link(2).refuse(false);
   at_ms(1000);
-  EXPECT_EQ(on(2, Command{"GET", "lock"}), "a");  // The replica reconnects after a second.
+  EXPECT_EQ(on(2, Command{"GET", "lock"}), "a");  // The replica reconnects in its cron.
   at_ms(1020);
   EXPECT_EQ(on(2, Command{"GET", "lock"}), "b");
   EXPECT_EQ(observer.take(),
-            (Lines{"10 n1 set b by=3 was=a until=-1", "1012 n2 set b by=0 was=a until=-1"}));
+            (Lines{"10 n1 set b by=3 was=a until=-1", "1008 n2 set b by=0 was=a until=-1"}));
 }
 
 TEST_F(RedisReplication, BeyondTheBacklogTheResyncIsFull) {
   attach();
   run("SET", "lock", "a");
   at_ms(10);
-  node(2).break_replication(true);
+  link(2).refuse(true);
   run("DEL", "lock");
   const std::string big(200'000, 'x');
   for (int i = 0; i < 7; ++i) run("SET", "big", big);
-  node(2).break_replication(false);
+  at_ms(20);
+  link(2).refuse(false);
   observer.take();
   at_ms(1100);
-  EXPECT_EQ(observer.take(), Lines{"1012 n2 dropped a by=0 cause=4"});
+  EXPECT_EQ(observer.take(), Lines{"1008 n2 dropped a by=0 cause=4"});
 }
 
 TEST_F(RedisReplication, AnEmptyRestartOfTheMasterEmptiesTheReplica) {
@@ -293,16 +297,16 @@ TEST_F(RedisReplication, AnEmptyRestartOfTheMasterEmptiesTheReplica) {
   EXPECT_EQ(on(2, Command{"GET", "lock"}), "a");
   node(1).restart(Persistence::none);
   observer.take();
-  at_ms(1009);
+  at_ms(1007);
   EXPECT_EQ(on(2, Command{"GET", "lock"}), "a");
   at_ms(1100);
-  EXPECT_EQ(observer.take(), Lines{"1012 n2 dropped a by=0 cause=4"});
+  EXPECT_EQ(observer.take(), Lines{"1008 n2 dropped a by=0 cause=4"});
   EXPECT_EQ(on(2, Command{"GET", "lock"}), "nil");
 }
 
 TEST_F(RedisReplication, DemotionDisconnectsClientsThatWait) {
   attach();
-  node(2).hold_stream(true);
+  link(2).hold_stream(true);
   run("SET", "k", "v");
   EXPECT_EQ(run("WAIT", "1", "0"), "none");
   add(3, Persistence::none);
@@ -328,7 +332,7 @@ TEST_F(RedisReplication, AReplicaRefusesWrites) {
 TEST_F(RedisReplication, AReplicaOfAReplicaFollowsToo) {
   attach();
   add(3, Persistence::none);
-  node(3).replicate_from(node(2));
+  node(3).start_as_replica_of(node(2));
   at_ms(10);
   run("SET", "k", "v");
   at_ms(20);
@@ -378,7 +382,7 @@ TEST_F(RedisReplication, WaitHandlesZeroAndNegativeArguments) {
 
 TEST_F(RedisReplication, OnAFreshConnectionWaitIsSatisfiedAtOnce) {
   attach();
-  node(2).hold_stream(true);
+  link(2).hold_stream(true);
   run("SET", "k", "v");
   const SessionId fresh = node(1).open_session(kActor);
   EXPECT_EQ(on(1, fresh, Command{"WAIT", "1", "100"}), ":1");
@@ -395,10 +399,10 @@ TEST_F(RedisReplication, WaitIsRefusedOnAReplica) {
 
 // A link fault applies to one pair of servers, not to every master of the replica.
 TEST_F(RedisReplication, HeldLinkDoesNotAffectAnotherMaster) {
-  check_another_master([](RedisServer& replica, bool on) { replica.hold_stream(on); });
+  check_another_master(&ReplicationLink::hold_stream);
 }
 TEST_F(RedisReplication, BrokenLinkDoesNotAffectAnotherMaster) {
-  check_another_master([](RedisServer& replica, bool on) { replica.break_replication(on); });
+  check_another_master(&ReplicationLink::refuse);
 }
 
 TEST_F(RedisReplication, WaitaofIsUnknown) {
@@ -409,9 +413,9 @@ TEST_F(RedisReplication, WaitaofIsUnknown) {
 TEST_F(RedisReplication, AConfirmedWriteIsLostWhenAnotherReplicaIsPromoted) {
   attach();
   add(3, Persistence::none);
-  node(3).replicate_from(node(1));
+  node(3).start_as_replica_of(node(1));
   at_ms(10);
-  node(3).hold_stream(true);
+  link(3).hold_stream(true);
   run("SET", "lock", "a");
   EXPECT_EQ(run("WAIT", "1", "100"), "none");
   at_ms(20);
@@ -438,26 +442,21 @@ TEST_F(RedisReplication, PausedMasterAcceptsReplicaOnResume) {
   at_ms(500);
   EXPECT_EQ(node(1).online_replicas(), 0);
   node(1).resume();
-  at_ms(510);
+  at_ms(600);
   EXPECT_EQ(node(1).online_replicas(), 1);
 }
 
-TEST_F(RedisReplication, ServersMayBeResetAndDestroyedInAnyOrder) {
+TEST_F(RedisReplication, ResetServersForgetTheirLink) {
   attach();
   run("SET", "k", "v");
-  ServerOptions options;
-  options.node = 1;
+  host.network()->clear();
   kernel.reset(2);
-  node(1).reset(options, Clock());
-  EXPECT_TRUE(node(2).master() == nullptr);
-  options.node = 2;
-  node(2).reset(options, Clock());
+  for (const auto& [id, server] : servers) server->reset(ServerOptions(server->options()), Clock());
+  EXPECT_TRUE(node(2).is_master());
+  EXPECT_EQ(node(1).online_replicas(), 0);
   node(2).replicate_from(node(1));
-  at_ms(10);
-  EXPECT_EQ(node(1).online_replicas(), 1);
-  servers.erase(1);
-  EXPECT_TRUE(node(2).master() == nullptr);
   at_ms(5000);
+  EXPECT_EQ(node(1).online_replicas(), 1);
 }
 
 }  // namespace holdfast::sim

@@ -41,7 +41,7 @@ TEST_F(RedisVersions, ScriptMayCallWaitSince72AndDoesNotBlock) {
 
 TEST_F(RedisVersions, Redis62ReplicatesRelativeTtls) {
   use_version(RedisVersion::redis_6_2);
-  add(2, Persistence::none).replicate_from(node(1));
+  add(2, Persistence::none).start_as_replica_of(node(1));
   node(2).step_wall(milliseconds(60'000));
   at_ms(10);
   run("SET", "a", "v", "NX", "EX", "5");

@@ -10,17 +10,18 @@ class Waitaof : public RedisFixture {
  public:
   void start(Persistence master, Persistence replica = Persistence::none,
              RedisVersion version = RedisVersion::redis_7_2) {
-    add(2, replica);
+    host.network()->clear();
+    if (!servers.contains(2)) add(2, replica);
     for (const history::NodeId id : {history::NodeId{1}, history::NodeId{2}}) {
       ServerOptions options = node(id).options();
       options.version = version;
-      if (id == 1) options.persistence = master;
+      options.persistence = id == 1 ? master : replica;
       node(id).reset(options, Clock(milliseconds(kEpochMs), 0));
       sessions[id] = node(id).open_session(kActor);
     }
   }
   void attach() {
-    node(2).replicate_from(node(1));
+    node(2).start_as_replica_of(node(1));
     at_ms(kernel.now().time_since_epoch() / milliseconds(1) + 100);
   }
   // Runs a command for up to 20 s and returns its reply. Stores the time it blocked in `took`.

@@ -43,7 +43,7 @@ TEST_F(RedisZinterstore, StoresNanAndNegativeZeroAsZero) {
 }
 
 TEST_F(RedisZinterstore, ReplicatesResultsAndDeletesEmptyOnes) {
-  add(2, Persistence::none).replicate_from(node(1));
+  add(2, Persistence::none).start_as_replica_of(node(1));
   at_ms(10);
   run("zinterstore", "d", "2", "a", "s");
   EXPECT_EQ(run("zinterstore", "a", "2", "a", "none"), ":0");

@@ -48,21 +48,15 @@ class SentinelFixture {
         monitor.replicas.push_back(nodes[i]->address());
       }
     }
-    std::vector<history::ActorId> callers;
     std::vector<RedisServer*> servers;
     for (const auto& node : nodes) servers.push_back(&node->server);
-    for (int i = 0; i < options.sentinels; ++i)
-      callers.push_back(node_actor(sentinel(i + 1).number));
-    network.reset(callers, {servers.begin(), servers.end()}, latency, options.seed);
+    network.reset({}, {servers.begin(), servers.end()}, latency, options.seed);
     for (auto& node : nodes) {
       if (node->name.starts_with("s")) {
         node->options.sentinel.monitors = {monitor};
-        node->options.sentinel.id = id_of(*node);
-        node->options.sentinel.seed = options.seed;
         for (auto& other : nodes) {
           if (!options.know_each_other || other == node || !other->name.starts_with("s")) continue;
-          node->options.sentinel.monitors[0].known_sentinels.push_back(
-              {other->address(), id_of(*other)});
+          node->options.sentinel.monitors[0].known_sentinels.push_back(other->address());
         }
       }
       node->options.seed = options.seed;
@@ -70,7 +64,7 @@ class SentinelFixture {
       if (node->name.starts_with("s")) {
         node->server.receive(node->server.open_session(0), Command{"PSUBSCRIBE", "*"});
       } else if (node->name != "n1") {
-        node->server.replicate_from(nodes[0]->server);
+        node->server.start_as_replica_of(nodes[0]->server);
       }
     }
   }
@@ -87,34 +81,21 @@ class SentinelFixture {
         : fixture(owner),
           name(std::move(own_name)),
           number(own_number),
-          random(owner.kernel.fingerprint() + own_number, Purpose::service),
           server(owner.kernel, *this, owner.observer) {
       options.name = name;
       options.node = number;
     }
     NodeAddress address() const { return {name, 6379}; }
 
-    void send_reply(SessionId session, Reply reply) override {
-      if (fixture.network.has_session(number, session)) {
-        fixture.network.reply(number, session, std::move(reply));
-      } else {
-        fixture.last_reply = show(reply);
-      }
-    }
-    void send_push(SessionId session, Reply message) override {
-      if (fixture.network.has_session(number, session)) {
-        fixture.network.push(number, session, std::move(message));
-      } else if (message.elements.size() == 4) {
+    void send_reply(SessionId, Reply reply) override { fixture.last_reply = show(reply); }
+    void send_push(SessionId, Reply message) override {
+      if (message.elements.size() == 4) {
         fixture.events.push_back(
             {fixture.now(), name, message.elements[2].text, message.elements[3].text});
       }
     }
     void close_session(SessionId session) override {
-      fixture.network.closed_by_server(number, session);
       if (session == writer) writer = 0;
-    }
-    Duration replication_delay(history::NodeId, history::NodeId) override {
-      return fixture.latency.draw(random);
     }
     RedisServer* find_server(const NodeAddress& wanted) override {
       for (const auto& node : fixture.nodes) {
@@ -127,7 +108,6 @@ class SentinelFixture {
     SentinelFixture& fixture;
     std::string name;
     history::NodeId number;
-    Random random;
     ServerOptions options;
     RedisServer server;
     SessionId writer = 0;  // The session that write() uses.
@@ -139,9 +119,7 @@ class SentinelFixture {
   }
   RedisServer& server(const std::string& name) { return node(name).server; }
   Host& sentinel(int number) { return node("s" + std::to_string(number)); }
-  static std::string id_of(const Host& node) {
-    return std::string(39, 'e') + std::to_string(node.number);
-  }
+  ReplicationLink link(const std::string& replica) { return {network, node(replica).number, 1}; }
 
   // Sends a command on a new connection and returns the immediate reply, or "none".
   std::string call(const std::string& name, Command command) {

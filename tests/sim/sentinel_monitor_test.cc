@@ -76,5 +76,18 @@ TEST(SentinelOptions, RebootDownAfterPeriodMarksRestartedMasterDown) {
   EXPECT_FALSE(seen_down("0"));  // 0 disables the check.
 }
 
+TEST(SentinelChance, SeedDecidesTheId) {
+  EXPECT_NE(SentinelFixture({.seed = 1}).call("s1", {"SENTINEL", "MYID"}),
+            SentinelFixture({.seed = 2}).call("s1", {"SENTINEL", "MYID"}));
+}
+
+TEST(SentinelScripts, KillsTheScriptOfAServerThatSeemsDown) {
+  SentinelFixture fixture({.replicas = 0, .down_after = milliseconds(100)});
+  fixture.call("n1", {"CONFIG", "SET", "busy-reply-threshold", "10"});
+  fixture.call("n1", {"EVAL", "while true do end", "0"});
+  fixture.run_to(milliseconds(800));
+  EXPECT_EQ(fixture.call("n1", {"PING"}), "+PONG");
+}
+
 }  // namespace
 }  // namespace holdfast::sim

@@ -33,7 +33,7 @@ TEST(SentinelStaleMaster, ResumedMasterAcceptsWritesForTenSecondsAndLosesThem) {
     EXPECT_LE(time, milliseconds(10'250)) << seed;
     EXPECT_EQ(fixture.write("n1").substr(0, 9), "-READONLY");
     EXPECT_TRUE(fixture.saw("+convert-to-slave"));
-    fixture.run_for(seconds(2));
+    fixture.run_for(seconds(5));  // repl-diskless-sync-delay
     EXPECT_EQ(fixture.server("n1").keys(), 0U);
   }
 }
@@ -70,7 +70,7 @@ TEST(SentinelStaleMaster, PartitionedMasterAcceptsWritesUntilWellAfterHeal) {
   fixture.run_to(seconds(20));
   const Duration begin = fixture.now();
   fixture.each_sentinel([&](const auto& each) { fixture.partition(each, "n1"); });
-  for (const char* replica : {"n2", "n3"}) fixture.server(replica).hold_stream(true);
+  for (const char* replica : {"n2", "n3"}) fixture.link(replica).hold_stream(true);
   ASSERT_TRUE(fixture.run_until([&] { return has_new_master(fixture); }, seconds(4)));
   EXPECT_GE(fixture.now() - begin, milliseconds(1200));
   EXPECT_LE(fixture.now() - begin, milliseconds(2600));
@@ -79,7 +79,7 @@ TEST(SentinelStaleMaster, PartitionedMasterAcceptsWritesUntilWellAfterHeal) {
   fixture.run_to(begin + seconds(12));
   EXPECT_EQ(fixture.write("n1"), "+OK");
   fixture.each_sentinel([&](const auto& each) { fixture.heal(each, "n1"); });
-  for (const char* replica : {"n2", "n3"}) fixture.server(replica).hold_stream(false);
+  for (const char* replica : {"n2", "n3"}) fixture.link(replica).hold_stream(false);
   const Duration time = accepts_writes_for(fixture, "n1", seconds(16));
   EXPECT_GE(time, seconds(8));
   EXPECT_LE(time, seconds(14));
@@ -210,7 +210,9 @@ TEST(Sentinels, ReplyToClientCommands) {
   EXPECT_EQ(call(Command{"ROLE"}), "[sentinel [mymaster]]");
   EXPECT_EQ(call(Command{"CLIENT", "SETNAME", "me"}), "+OK");
   EXPECT_NE(call(Command{"HELLO"}).find(" mode sentinel modules "), std::string::npos);
-  EXPECT_EQ(call(Command{"SENTINEL", "MYID"}), SentinelFixture::id_of(fixture.sentinel(1)));
+  const std::string id = call(Command{"SENTINEL", "MYID"});
+  EXPECT_EQ(id.size(), 40U);
+  EXPECT_NE(fixture.call("s2", {"SENTINEL", "SENTINELS", "mymaster"}).find(id), std::string::npos);
   EXPECT_EQ(call(Command{"SENTINEL", "MASTER", "mymaster"}).substr(0, 30),
             "[name mymaster ip n1 port 6379");
   EXPECT_EQ(call(Command{"SENTINEL", "MASTER", "x"}), "-ERR No such master with that name");

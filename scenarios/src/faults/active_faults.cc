@@ -51,11 +51,9 @@ Duration ActiveFaults::fsync_latency(const FaultSpec& fault) const {
   return longest;
 }
 
-sim::LinkPartition ActiveFaults::partition(const FaultSpec& fault,
-                                           bool skip_replication_only) const {
+sim::LinkPartition ActiveFaults::partition(const FaultSpec& fault) const {
   sim::LinkPartition combined;
   for_each<model::Partition>(fault, [&](const auto& other) {
-    if (skip_replication_only && other.replication_only) return;
     const bool holds = other.mode == model::PartitionMode::hold;
     if (other.mode == model::PartitionMode::refuse) combined.refuses = true;
     if (other.mode == model::PartitionMode::stall) combined.stalls = true;

@@ -48,9 +48,8 @@ class ActiveFaults {
   // Return the longest delay, or zero.
   Duration delay(const model::FaultSpec& fault, model::Direction direction) const;
   Duration fsync_latency(const model::FaultSpec& fault) const;
-  // Returns the union of the partitions, optionally without those that affect only replication.
-  sim::LinkPartition partition(const model::FaultSpec& fault,
-                               bool skip_replication_only = false) const;
+  // Returns the union of the partitions.
+  sim::LinkPartition partition(const model::FaultSpec& fault) const;
   // Returns the most recent error. Its text is empty if there is none.
   model::ErrorReply error(const model::FaultSpec& fault) const;
   // Returns the most recently injected drift (or else the configured one) plus all slews.

@@ -53,7 +53,7 @@ const std::array<FaultKind, std::variant_size_v<Fault>> kFaultKinds = std::to_ar
      {{"partition n1 -> n1r [for 5s]", "disconnect two nodes", "", false, R"({"mode": "refuse"})"},
       {"partition n1 [to-server|to-client] [for 5s]", "buffer all client traffic"},
       {"refuse n1 [for 5s]", "reset and refuse clients", "", false, R"({"mode": "refuse"})"},
-      {"hold n1r [for 5s]", "buffer this replica's replication stream"}}},
+      {"hold n1r [for 5s]", "buffer this replica's link to its master"}}},
     {Reset{}, FaultTarget::link, Symptom::disconnected,
      fault_keys("fault_reset", "a reset fault", {"reset"}),
      {{"reset n1", "reset all client connections"}}},

@@ -16,12 +16,13 @@ const ObjectKeys scenario{
     {"servers"}};
 const ObjectKeys finding{
     "finding", "the finding", {"file", "set", "cause", "command"}, {"file", "cause"}};
-const ObjectKeys server{"server",
-                        "a server",
-                        {"version", "persistence", "replica_of", "clock", "sentinels", "quorum",
-                         "down_after", "failover_timeout", "parallel_syncs",
-                         "min_replicas_to_write", "min_replicas_max_lag", "synchronous"},
-                        {}};
+const ObjectKeys server{
+    "server",
+    "a server",
+    {"version", "persistence", "replica_of", "clock", "sentinels", "quorum", "down_after",
+     "failover_timeout", "parallel_syncs", "min_replicas_to_write", "min_replicas_max_lag",
+     "repl_diskless_sync_delay", "synchronous"},
+    {}};
 const ObjectKeys cluster{"cluster", "the cluster", {"node_timeout"}, {}};
 const ObjectKeys clock{"clock", "a clock", {"offset", "rate_ppm"}, {}};
 const ObjectKeys network{"network", "the network", {"latency", "replication_lag"}, {}};

@@ -75,6 +75,7 @@ struct ServerSpec {
   MonitorSpec monitor = {};
   int min_replicas_to_write = 0;
   std::chrono::seconds min_replicas_max_lag{10};
+  std::chrono::seconds repl_diskless_sync_delay{5};  // Does not apply to the syncs before the run.
   bool synchronous = false;  // Commits on the PostgreSQL primary wait for this standby.
   Origin origin = {};
 };
@@ -339,7 +340,7 @@ struct ClockChange {
 struct Partition {
   PartitionMode mode = PartitionMode::hold;
   Direction direction = Direction::both;
-  bool replication_only = false;  // Leaves the cluster bus connected. Set by the `hold` command.
+  bool from_current_master = false;  // The `hold` command names only the replica.
 };
 struct Reset {};
 struct Delay {

@@ -85,15 +85,24 @@ void collect_sentinels(const Value& servers, Scenario& scenario, Errors& errors)
   }
 }
 
-// Reads the settings that make a master reject writes while too few replicas are connected.
-void read_min_replicas(Fields& fields, ServerSpec& server) {
-  Duration lag = server.min_replicas_max_lag;
-  fields.read("min_replicas_to_write", server.min_replicas_to_write, 0, kMaxMinReplicas);
-  fields.read("min_replicas_max_lag", lag, LowerBound::above_zero);
-  server.min_replicas_max_lag = std::chrono::floor<std::chrono::seconds>(lag);
+void read_whole_seconds(Fields& fields, const char* key, std::chrono::seconds& seconds,
+                        LowerBound bound) {
+  Duration exact = seconds;
+  fields.read(key, exact, bound);
+  seconds = std::chrono::floor<std::chrono::seconds>(exact);
+  fields.reject_if(seconds != exact, key, "must be whole seconds");
+}
 
-  fields.reject_if(server.min_replicas_max_lag != lag, "min_replicas_max_lag",
-                   "must be whole seconds");
+// Reads the settings that apply while the server is a master with replicas.
+void read_replication(Fields& fields, ServerSpec& server) {
+  read_whole_seconds(fields, "repl_diskless_sync_delay", server.repl_diskless_sync_delay,
+                     LowerBound::zero);
+  fields.reject_if(server.version == RedisVersion::redis_6_2, "repl_diskless_sync_delay",
+                   "has no effect in Redis 6.2, which syncs through the disk; remove it");
+
+  fields.read("min_replicas_to_write", server.min_replicas_to_write, 0, kMaxMinReplicas);
+  read_whole_seconds(fields, "min_replicas_max_lag", server.min_replicas_max_lag,
+                     LowerBound::above_zero);
   fields.reject_if(!fields.has("min_replicas_to_write"), "min_replicas_max_lag",
                    "requires \"min_replicas_to_write\" on the same server");
 }
@@ -133,7 +142,7 @@ ServerSpec read_server(const Member& member, Errors& errors) {
 
   read_clock(fields, server.clock_offset, server.clock_ppm);
   read_monitor(fields, server);
-  read_min_replicas(fields, server);
+  read_replication(fields, server);
 
   if (member.key == kReservedServer) {
     errors.add(member.origin,
@@ -164,6 +173,13 @@ void check_replica(const ServerSpec& server, const Value& value, const Scenario&
   }
 }
 
+void check_sync_delay(const Value& server, const Scenario& scenario, Errors& errors) {
+  const Value* delay = server.find("repl_diskless_sync_delay");
+  const auto is_master = [](const ServerSpec& one) { return one.replica_of.empty(); };
+  if (delay == nullptr || !std::ranges::all_of(scenario.servers, is_master)) return;
+  errors.add(delay->origin, "\"repl_diskless_sync_delay\" needs a server with \"replica_of\"");
+}
+
 }  // namespace
 
 void read_clock(Fields& process, Duration& offset, std::int64_t& rate_ppm) {
@@ -180,6 +196,7 @@ void read_servers(const Value& servers, Scenario& scenario, Errors& errors) {
   }
   for (std::size_t i = 0; i < servers.members.size(); ++i) {
     check_replica(scenario.servers[i], servers.members[i].value, scenario, errors);
+    check_sync_delay(servers.members[i].value, scenario, errors);
   }
   collect_sentinels(servers, scenario, errors);
 }

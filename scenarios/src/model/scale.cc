@@ -108,6 +108,10 @@ Scenario scaled(const Scenario& scenario, double scale) {
     scale_in_place(server.clock_offset, scale);
     scale_in_place(server.monitor.down_after, scale);
     scale_in_place(server.monitor.failover_timeout, scale);
+
+    Duration sync_delay = server.repl_diskless_sync_delay;
+    scale_in_place(sync_delay, scale);
+    server.repl_diskless_sync_delay = std::chrono::round<std::chrono::seconds>(sync_delay);
   }
 
   for (ClientSpec& client : result.clients) {

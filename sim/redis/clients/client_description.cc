@@ -36,6 +36,7 @@ std::string flags_of(const Session& session) {
   };
   const bool tracking = session.is(kTracking);
   flag(session.is(kMonitors), 'O');
+  flag(session.is(kReplica), 'S');
   flag(session.is(kSubscribed), 'P');
   flag(session.is(kInMulti), 'x');
   flag(session.blocked, 'b');
@@ -68,6 +69,7 @@ std::string own_address(Instance& server) {
 }
 
 std::string_view client_type(const Session& session) {
+  if (session.is(kReplica)) return "replica";
   return session.is(kSubscribed) ? "pubsub" : "normal";
 }
 
@@ -79,38 +81,25 @@ std::string_view read_client_type(std::string_view text) {
   throw CommandError("ERR Unknown client type '" + std::string(text) + "'");
 }
 
-// Lists the replication links. Each replica gets a made-up source port based on its node id.
-std::vector<LinkDescription> describe_links(Instance& server) {
-  constexpr std::int64_t kFirst = std::int64_t{1} << 31;
-  constexpr int kFirstPort = 60'000;
-  const auto from = [](Instance& replica) {
-    return "127.0.0.1:" + std::to_string(kFirstPort + replica.process().options().node);
-  };
-  std::vector<LinkDescription> links;
-  for (const Replication::Peer& peer : server.replication().peers()) {
-    Instance& other = peer.replication->server();
-    const std::int64_t id = kFirst + other.process().options().node;
-    if (peer.is_master) {
-      links.push_back({id, own_address(other), from(server), "master", peer});
-    } else {
-      links.push_back({id, from(other), own_address(server), "replica", peer});
-    }
-  }
-  return links;
-}
+std::optional<MasterLink> describe_master_link(Instance& server) {
+  const Replication& replication = server.replication();
+  if (!replication.connected()) return std::nullopt;
+  constexpr int kFirstPort = 60'000;  // The source port is made up.
+  MasterLink link{"127.0.0.1:" + std::to_string(replication.master().value().port),
+                  "127.0.0.1:" + std::to_string(kFirstPort + server.process().options().node)};
+  const Duration age = server.process().kernel().now() - replication.connected_since();
 
-std::string LinkDescription::line(SimTime now) const {
-  constexpr Duration kSecond = std::chrono::seconds(1);
   Line line;
-  line.add("id", id).add("addr", address).add("laddr", own_address).add("fd", 8).add("name", "");
-  line.add("age", (now - peer.since) / kSecond).add("idle", (now - peer.last_contact) / kSecond);
-  line.add("flags", peer.is_master ? "M" : "S").add("db", 0).add("sub", 0).add("psub", 0);
+  line.add("id", MasterLink::kId).add("addr", link.address).add("laddr", link.own_address);
+  line.add("fd", 8).add("name", "").add("age", age / std::chrono::seconds(1));
+  line.add("idle", replication.silent_seconds());
+  line.add("flags", "M").add("db", 0).add("sub", 0).add("psub", 0);
   line.add("ssub", 0).add("multi", -1).add("qbuf", 0).add("qbuf-free", 0).add("argv-mem", 0);
   line.add("multi-mem", 0).add("rbs", 1024).add("rbp", 0).add("obl", 0).add("oll", 0);
   line.add("omem", 0).add("tot-mem", kIdleClientMemory - kQueryBuffer).add("events", "r");
-  line.add("cmd", peer.is_master ? "ping" : "replconf");
-  line.add("user", peer.is_master ? "(superuser)" : "default").add("redir", -1).add("resp", 2);
-  return line.take();
+  line.add("cmd", "ping").add("user", "(superuser)").add("redir", -1).add("resp", 2);
+  link.line = line.take();
+  return link;
 }
 
 std::string describe_client(Instance& server, SessionId id) {
@@ -141,7 +130,8 @@ std::string describe_client(Instance& server, SessionId id) {
   line.add("rbs", 1024).add("rbp", 0).add("obl", 0).add("oll", 0).add("omem", 0);
   line.add("tot-mem", kIdleClientMemory - kQueryBuffer + buffer + unread).add("events", "r");
   const CommandSpec* last = session.last_command;
-  line.add("cmd", last == nullptr ? "NULL" : last->name).add("user", "default");
+  const std::string_view unlisted = session.is(kReplica) ? "replconf" : "NULL";
+  line.add("cmd", last == nullptr ? unlisted : last->name).add("user", "default");
   const bool tracking = session.is(kTracking);
   line.add("redir", tracking ? std::int64_t{session.extras->tracking.redirect} : -1);
   line.add("resp", session.resp3 ? 3 : 2);

@@ -30,10 +30,10 @@ struct Filter {
 // Closes the matching clients and returns their count. The caller is closed after its reply.
 std::int64_t kill(Execution& run, const Filter& filter) {
   std::int64_t killed = 0;
-  for (const LinkDescription& link : describe_links(run.server)) {
-    if (!filter.matches(link.address, link.own_address, link.type, link.id)) continue;
+  const auto link = describe_master_link(run.server);
+  if (link && filter.matches(link->address, link->own_address, "master", MasterLink::kId)) {
     ++killed;
-    run.server.replication().close_link(link.peer);
+    run.server.replication().reconnect();
   }
   run.server.sessions().each([&](Session& session) {
     const SessionId id = session.id;

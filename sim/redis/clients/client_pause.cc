@@ -40,7 +40,7 @@ void ClientPause::end() {
   timer_.stop();
   server_.data().pause_expiry(false);
   for (const SessionId session : std::exchange(held_, {})) server_.dispatcher().release(session);
-  server_.replication().arm_inbox();
+  server_.replication().schedule_read();
 }
 
 void ClientPause::hold(SessionId session) {

@@ -36,7 +36,7 @@ void IdleClients::on_check() {
   schedule_check();
 }
 
-// Measures idle time in whole wall clock seconds. Blocked and subscribed clients are exempt.
+// Measures idle time in whole wall clock seconds. Exempts replicas and clients that wait.
 void IdleClients::close_idle() {
   constexpr Duration kSecond = std::chrono::seconds(1);
   const std::int64_t timeout = server_.config().number(Setting::timeout);
@@ -44,7 +44,7 @@ void IdleClients::close_idle() {
   const SimTime now = process_.kernel().now();
   const std::int64_t second = server_.data().wall_now() / kSecond;
   server_.sessions().each([&](const Session& session) {
-    if (session.blocked || session.is(kSubscribed)) return;
+    if (session.blocked || session.is(kSubscribed | kReplica)) return;
     const std::int64_t active = (server_.data().wall_now() - (now - session.active)) / kSecond;
     if (second - active > timeout) server_.dispatcher().disconnect(session.id);
   });

@@ -1,5 +1,6 @@
 #include "sim/redis/clients/replies.h"
 
+#include "sim/core/network.h"
 #include "sim/redis/text/resp.h"
 
 namespace holdfast::sim::redis {
@@ -34,6 +35,11 @@ void Replies::write(SessionId id, Reply&& reply, bool is_push) {
   const Session& session = sessions_[id];
   if (!session.open) return;
   session.resp3 ? make_resp3(reply) : make_resp2(reply);
+  if (is_node_actor(session.client)) {
+    Network& network = *process_.host().network();
+    if (is_push) return network.push(process_.options().node, id, std::move(reply));
+    return network.reply(process_.options().node, id, std::move(reply));
+  }
   if (is_push) return process_.host().send_push(id, std::move(reply));
   process_.host().send_reply(id, std::move(reply));
 }

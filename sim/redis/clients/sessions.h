@@ -16,6 +16,7 @@
 
 #include "sim/core/node.h"
 #include "sim/core/sim_time.h"
+#include "sim/redis/server_options.h"
 #include "sim/redis/store/key_map.h"
 
 namespace holdfast::sim::redis {
@@ -37,6 +38,7 @@ enum SessionModes : std::uint32_t {
   kReadOnlyClient = 1 << 10,  // READONLY: a cluster replica may serve this client's reads.
   kAsking = 1 << 11,          // ASKING, which applies to the next command.
   kMonitors = 1 << 12,
+  kReplica = 1 << 13,  // The peer has sent PSYNC.
 };
 
 enum class ChannelKind : std::uint8_t { channel, pattern, shard };
@@ -77,6 +79,7 @@ struct SessionExtras {
   std::array<std::vector<std::string>, kChannelKinds> channels = {};  // SUBSCRIBE
   TrackingOptions tracking = {};
   LibraryName library = {};
+  NodeAddress announced = {};  // REPLCONF
 };
 
 // A command that waits until the server or its session can run it.
@@ -208,6 +211,14 @@ class Sessions {
     Arrival arrival = std::move(arrivals_.front());
     arrivals_.pop_front();
     return arrival;
+  }
+  // Moves the commands of the selected clients behind the others. Each session keeps its order.
+  void put_arrivals_last(bool (*selects)(history::ActorId)) {
+    std::deque<Arrival> last;
+    for (Arrival& one : std::exchange(arrivals_, {})) {
+      (selects((*this)[one.session].client) ? last : arrivals_).push_back(std::move(one));
+    }
+    for (Arrival& one : last) queue(std::move(one));
   }
   void clear_arrivals() { arrivals_.clear(); }
   void drop_arrivals_of(SessionId session) {

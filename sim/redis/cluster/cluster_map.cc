@@ -12,7 +12,7 @@ constexpr std::uint32_t kMemberIds = 0x20000;  // Keeps node ids distinct from r
 
 }  // namespace
 
-void ClusterMap::reset(const ClusterLayout& layout, history::NodeId own_node) {
+void ClusterMap::reset(const ClusterLayout& layout, history::NodeId own_node, std::uint64_t seed) {
   members_.assign(layout.nodes.size(), ClusterMember());
   ranges_.assign(layout.nodes.size(), std::nullopt);
   owners_.fill(kNoMember);
@@ -22,7 +22,7 @@ void ClusterMap::reset(const ClusterLayout& layout, history::NodeId own_node) {
     const ClusterNodeConfig& config = layout.nodes[i];
     ClusterMember& member = members_[i];
     const auto id = static_cast<MemberId>(i);
-    make_random_id(0, config.node, kMemberIds, member.id);
+    make_random_id(seed, config.node, kMemberIds, member.id);
     member.node = config.node;
     member.host = config.host;
     member.port = config.port;
@@ -31,9 +31,8 @@ void ClusterMap::reset(const ClusterLayout& layout, history::NodeId own_node) {
     if (config.master != kNoMember) continue;
     member.config_epoch = ++epoch;
     for (const SlotRange& range : config.slots) {
-      for (unsigned slot = range.first; slot <= range.last; ++slot) {
-        assign(static_cast<Slot>(slot), id);
-      }
+      std::fill(owners_.begin() + range.first, owners_.begin() + range.last + 1, id);
+      member.slots += std::size_t{range.last} - range.first + 1;
     }
   }
 }

@@ -13,20 +13,24 @@ constexpr std::int64_t kFixedDelayMs = 500;   // Lets the FAIL message propagate
 constexpr std::int64_t kRandomDelayMs = 500;  // Keeps replicas from starting simultaneously.
 constexpr std::int64_t kRankDelayMs = 1000;
 constexpr std::int64_t kShortestElectionMs = 2000;
-constexpr std::int64_t kPingPeriodMs = 10'000;  // repl-ping-replica-period
 constexpr std::int64_t kManualFailoverMs = 5000;
 
 }  // namespace
 
 // -- Replica side
 
-// Returns true if the master link has been down for too long (cluster-replica-validity-factor).
+// Returns true if the master has been silent for too long (cluster-replica-validity-factor).
 bool Cluster::has_stale_data() const {
   const std::int64_t factor = server_.config().number(Setting::cluster_replica_validity_factor);
-  if (factor == 0 || server_.replication().connected()) return false;
-  std::int64_t age = now_ms() - connected_ms_;
+  if (factor == 0) return false;
+  const Replication& link = server_.replication();
+  const auto seconds = link.connected() ? link.silent_seconds() : link.down_seconds();
+  if (!seconds) return true;  // For a link that was never up, Redis counts from 1970.
+
+  std::int64_t age = *seconds * 1000;
   if (age > timeout_ms()) age -= timeout_ms();
-  return age > kPingPeriodMs + timeout_ms() * factor;
+  const std::int64_t ping_period = server_.config().number(Setting::repl_ping_replica_period);
+  return age > ping_period * 1000 + timeout_ms() * factor;
 }
 
 // Returns the number of sibling replicas with a higher replication offset.
@@ -52,7 +56,7 @@ void Cluster::step_election() {
   const bool may = server_.config().text(Setting::cluster_replica_no_failover) == "no";
   if (!may && !manual) return;
   if (has_stale_data() && !manual) return;
-  if (age > 2 * election_timeout) return begin_election(manual);
+  if (age > 2 * election_timeout) return begin_election();
   if (!election_.votes_requested && manual_.end_ms == 0) {
     const int rank_now = rank();
     election_.at_ms += kRankDelayMs * std::max(rank_now - election_.rank, 0);
@@ -65,7 +69,8 @@ void Cluster::step_election() {
   take_over();
 }
 
-void Cluster::begin_election(bool manual) {
+void Cluster::begin_election() {
+  const bool manual = manual_failover_active();
   election_ = {};
   election_.rank = manual ? 0 : rank();
   election_.at_ms = now_ms();
@@ -99,7 +104,7 @@ void Cluster::take_over() {
   const MemberId old = map_.own().master;
   if (old == kNoMember) return;
   map_.make_master(map_.self());
-  server_.facade().promote();
+  server_.replication().promote();
   for (std::size_t slot = 0; slot < kSlots; ++slot) {
     const auto one = static_cast<Slot>(slot);
     if (map_.owner(one) == old) map_.assign(one, map_.self());

@@ -60,7 +60,8 @@ void Cluster::add_gossip(BusMessage& message) {
   const auto add = [&](MemberId id) {
     const ClusterMember& member = map_[id];
     included[id] = true;
-    message.gossip.push_back({id, member.pfail, member.down, member.pong_ms / 1000});
+    const std::int64_t pong = process_.second_of(std::chrono::milliseconds(member.pong_ms));
+    message.gossip.push_back({id, member.pfail, member.down, pong});
   };
   for (std::size_t draws = 3 * wanted; draws > 0 && message.gossip.size() < wanted; --draws) {
     const auto id = static_cast<MemberId>(random_.below(map_.size()));
@@ -186,8 +187,12 @@ void Cluster::claim_slots(MemberId owner, std::uint64_t config_epoch,
       to_do_ |= kUpdateState;
     }
   }
+
+  const MemberId above = map_[our_master].master;
   if (took_ours && map_[our_master].slots == 0) {
     follow_master(owner);
+  } else if (above != kNoMember && above != map_.self()) {
+    follow_master(above);  // This node's master has become a replica.
   } else if (!lost.empty()) {
     drop_keys(lost);
   }
@@ -247,7 +252,7 @@ void Cluster::process_gossip(const BusMessage& message) {
       update_failure_report(member, message.sender, failing);
       if (failing) mark_down_if_agreed(entry.about);
     }
-    const std::int64_t pong = entry.pong_s * 1000;
+    const std::int64_t pong = process_.start_of_second(entry.pong_s) / std::chrono::milliseconds(1);
     const bool is_quiet = member.ping_sent_ms == 0 && member.reports.empty();
     constexpr std::int64_t kSkew = 500;
     if (!failing && is_quiet && pong <= now + kSkew && pong > member.pong_ms) member.pong_ms = pong;

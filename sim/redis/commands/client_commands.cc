@@ -35,8 +35,8 @@ void list_by_id(Execution& run) {
   std::string lines;
   for (std::size_t i = 3; i < run.size(); ++i) {
     const std::int64_t number = run.integer(i, "ERR Invalid client ID");
-    for (const LinkDescription& link : describe_links(run.server)) {
-      if (link.id == number) lines += link.line(run.process.kernel().now()) + "\n";
+    if (const auto link = describe_master_link(run.server); link && number == MasterLink::kId) {
+      lines += link->line + "\n";
     }
     const SessionId session = to_session_id(number);
     if (!run.server.sessions().is_open(session)) continue;
@@ -55,10 +55,8 @@ void client_list(Execution& run) {
     return run.syntax_error();
   }
   std::string lines;
-  for (const LinkDescription& link : describe_links(run.server)) {
-    if (!type.empty() && !equals_lowercase(type, link.type)) continue;
-    lines += link.line(run.process.kernel().now()) + "\n";
-  }
+  const auto link = describe_master_link(run.server);
+  if (link && (type.empty() || type == "master")) lines += link->line + "\n";
   run.server.sessions().each([&](const Session& session) {
     if (!type.empty() && !equals_lowercase(type, client_type(session))) return;
     lines += describe_client(run.server, session.id) + "\n";

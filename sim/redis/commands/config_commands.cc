@@ -23,10 +23,9 @@ void config_get(Execution& run) {
     if (std::find(emitted.begin(), emitted.end(), to_lower(name)) != emitted.end()) return;
     emitted.push_back(to_lower(name));
     run.element(name);
-    Replication* const master = run.server.replication().master();
-    if (master != nullptr && parameters()[row].name == "replicaof") {
-      const NodeAddress address = master->server().process().options().address();
-      return run.element(address.host + " " + std::to_string(address.port));
+    const auto& master = run.server.replication().master();
+    if (master && parameters()[row].name == "replicaof") {
+      return run.element(format_address(*master));
     }
     const std::string& text = run.server.config().text(row);
     const bool events = parameters()[row].kind == Parameter::Kind::events;

@@ -63,7 +63,8 @@ void server_section(Execution& run, InfoText& info) {
 void clients_section(Execution& run, InfoText& info) {
   std::int64_t blocked = 0;
   run.server.sessions().each([&](const Session& session) { blocked += session.blocked ? 1 : 0; });
-  info.line("connected_clients", run.server.sessions().open_count());
+  info.line("connected_clients",
+            run.server.sessions().open_count() - std::ssize(run.server.replication().replicas()));
   info.line("cluster_connections", std::int64_t{0});
   info.line("maxclients", run.server.config().text(Setting::maxclients));
   info.line("blocked_clients", blocked);
@@ -168,21 +169,20 @@ void cluster_section(Execution& run, InfoText& info) {
 void replication_section(Execution& run, InfoText& info) {
   Replication& replication = run.server.replication();
   info.line("role", run.data.is_master() ? "master" : "slave");
-  if (Replication* master = replication.master()) {
-    const NodeAddress address = master->server().process().options().address();
-    info.line("master_host", address.host);
-    info.line("master_port", std::int64_t{address.port});
+  if (const auto& master = replication.master()) {
+    info.line("master_host", master->host);
+    info.line("master_port", std::int64_t{master->port});
     info.line("master_link_status", replication.connected() ? "up" : "down");
-    const Duration silent = run.process.kernel().now() - replication.last_master_contact();
     info.line("master_last_io_seconds_ago",
-              replication.connected() ? silent / std::chrono::seconds(1) : -1);
+              replication.connected() ? replication.silent_seconds() : -1);
     info.line("master_sync_in_progress", std::int64_t{0});
     if (!replication.connected()) {
-      info.line("master_link_down_since_seconds", replication.down_for() / std::chrono::seconds(1));
+      info.line("master_link_down_since_seconds", replication.down_seconds().value_or(-1));
     }
     info.line("slave_priority", run.server.config().text(*Configuration::find("replica-priority")));
-    info.line("slave_read_repl_offset", replication.offset());
-    info.line("slave_repl_offset", replication.offset());
+    const std::int64_t offset = replication.replid().empty() ? 1 : replication.offset();
+    info.line("slave_read_repl_offset", offset);
+    info.line("slave_repl_offset", offset);
     info.line("slave_read_only", std::int64_t{run.server.admission().is_read_only() ? 1 : 0});
     info.line("replica_announced", std::int64_t{1});
   }
@@ -192,15 +192,14 @@ void replication_section(Execution& run, InfoText& info) {
   }
   std::size_t index = 0;
   for (const Replication::ReplicaState& state : replication.replicas()) {
-    const NodeAddress address = state.replica->announced();
-    const std::int64_t lag = state.online ? replication.lag(index) : 0;
+    const NodeAddress& address = state.address;
+    const std::int64_t lag = state.online() ? replication.lag(state) : 0;
     info.line("slave" + std::to_string(index++),
               "ip=" + address.host + ",port=" + std::to_string(address.port) +
-                  ",state=" + (state.online ? "online" : "wait_bgsave") +
+                  ",state=" + (state.online() ? "online" : "wait_bgsave") +
                   ",offset=" + std::to_string(state.acked) + ",lag=" + std::to_string(lag));
   }
-  info.line("master_failover_state",
-            run.server.manual_failover().on() ? "waiting-for-sync" : "no-failover");
+  info.line("master_failover_state", run.server.manual_failover().state_name());
   info.line("master_replid", replication.reported_replid());
   info.line("master_replid2",
             replication.replid2().empty() ? std::string(40, '0') : replication.replid2());

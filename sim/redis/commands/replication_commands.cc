@@ -10,35 +10,26 @@ namespace holdfast::sim::redis {
 
 namespace {
 
-void become_master(Execution& run) {
-  if (!run.data.is_master()) {
-    run.server.replication().promote();
-    run.process.observer().role_changed(run.process.options().node, 0);
-  }
-  run.ok();
-}
-
 // Implements REPLICAOF. An address outside the simulation is accepted but never connects.
 void replicaof(Execution& run) {
   if (run.server.cluster() != nullptr) {
     return run.error("ERR REPLICAOF not allowed in cluster mode.");
   }
-  if (equals_lowercase(run[1], "no") && equals_lowercase(run[2], "one")) return become_master(run);
   if (run.server.manual_failover().on()) {
     return run.error("ERR REPLICAOF not allowed while failing over.");
   }
-  const std::int64_t port = run.integer_between(2, 0, 65535, "ERR Invalid master port");
-  const NodeAddress address{std::string(run[1]), static_cast<std::uint16_t>(port)};
-  RedisServer* const master = run.process.host().find_server(address);
-  if (master == nullptr) {
-    run.server.replicate_from_unreachable(address);
+  Replication& replication = run.server.replication();
+  if (equals_lowercase(run[1], "no") && equals_lowercase(run[2], "one")) {
+    replication.change_role(std::nullopt);
     return run.ok();
   }
-  if (run.server.facade().master() == master) {
+
+  const std::int64_t port = run.integer_between(2, 0, 65535, "ERR Invalid master port");
+  const NodeAddress address{std::string(run[1]), static_cast<std::uint16_t>(port)};
+  if (replication.master() == address) {
     return run.status("OK Already connected to specified master");
   }
-  run.server.facade().replicate_from(*master);
-  run.process.observer().role_changed(run.process.options().node, master->options().node);
+  replication.change_role(address);
   run.ok();
 }
 
@@ -72,11 +63,11 @@ FailoverOptions read_failover(Execution& run) {
   return options;
 }
 
-// Returns the replica to promote. Throws CommandError unless it is online.
-const RedisServer* failover_target(Execution& run, const NodeAddress& address) {
+// Throws CommandError unless an online replica has the address.
+void check_failover_target(Execution& run, const NodeAddress& address) {
   for (const Replication::ReplicaState& state : run.server.replication().replicas()) {
-    if (state.replica->server().process().options().address() != address) continue;
-    if (state.online) return &state.replica->server().facade();
+    if (state.address != address) continue;
+    if (state.online()) return;
     throw CommandError("ERR FAILOVER target replica is not online.");
   }
   throw CommandError("ERR FAILOVER target HOST and PORT is not a replica.");
@@ -105,8 +96,8 @@ void failover(Execution& run) {
     return run.error(
         "ERR FAILOVER with force option requires both a timeout and target HOST and IP.");
   }
-  const RedisServer* target = options.to ? failover_target(run, *options.to) : nullptr;
-  manual.begin({target, options.timeout_ms, options.force});
+  if (options.to) check_failover_target(run, *options.to);
+  manual.begin({options.to, options.timeout_ms, options.force});
   run.ok();
 }
 

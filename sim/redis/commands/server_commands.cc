@@ -19,12 +19,11 @@ void time(Execution& run) {
 void role(Execution& run) {
   Replication& replication = run.server.replication();
   run.array();
-  if (Replication* master = replication.master()) {
+  if (const auto& master = replication.master()) {
     run.element("slave");
-    const NodeAddress address = master->server().process().options().address();
-    run.element(address.host);
-    run.reply.elements.push_back(Reply::number(address.port));
-    run.element(replication.connected() ? "connected" : "connect");
+    run.element(master->host);
+    run.reply.elements.push_back(Reply::number(master->port));
+    run.element(replication.link_state());
     run.reply.elements.push_back(
         Reply::number(replication.connected() ? replication.offset() : -1));
     return;
@@ -33,8 +32,8 @@ void role(Execution& run) {
   run.reply.elements.push_back(Reply::number(replication.offset()));
   std::vector<Reply> replicas;
   for (const Replication::ReplicaState& state : replication.replicas()) {
-    if (!state.online) continue;
-    const NodeAddress address = state.replica->announced();
+    if (!state.online()) continue;
+    const NodeAddress& address = state.address;
     replicas.push_back(
         Reply::array({Reply::bulk(address.host), Reply::bulk(std::to_string(address.port)),
                       Reply::bulk(std::to_string(state.acked))}));

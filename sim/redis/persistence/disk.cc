@@ -29,15 +29,15 @@ void Disk::reset(Persistence mode) {
   rdb_exists_ = saves_fail_ = last_failed_ = fsyncing_ = torn_ = false;
   dirty_ = 0;
   next_attempt_ = {};
-  last_save_second_ = wall_second(process_.started());
+  last_save_second_ = unix_time(process_.kernel().now());
   read_save_points();
   appended_ = written_ = synced_ = known_synced_ = 0;
   rewritten_ = known_offset_ = 0;
   selected_ = kAnyDatabase;
   aof_exists_ = aof_enabled();
   postponed_since_.reset();
-  last_fsync_second_ = aof_enabled() ? wall_second(process_.started()) : 0;
-  next_flush_ = process_.started() + kKernelFlush;
+  last_fsync_second_ = aof_enabled() ? wall_second(process_.kernel().now()) : 0;
+  next_flush_ = process_.timer_origin() + kKernelFlush;
   if (aof_enabled()) data_.propagation().set_aof(this);
 }
 
@@ -111,7 +111,7 @@ void Disk::snapshot(SimTime at) {
   rdb_exists_ = true;
   dirty_ = 0;
   last_save_ = at;
-  last_save_second_ = wall_second(process_.kernel().now());
+  last_save_second_ = unix_time(process_.kernel().now());
 }
 
 void Disk::fail_saves(bool fail) {
@@ -171,7 +171,7 @@ void Disk::write_out() {
 
 void Disk::write_overdue() {
   if (!postponed_since_) return;
-  const Duration second = std::chrono::seconds(*postponed_since_ + kPostponeSeconds);
+  const Duration second = process_.start_of_second(*postponed_since_ + kPostponeSeconds);
   const auto due = data_.wall().when(second, advanced_to_);
   if (!due || process_.next_cron_tick(*due - Duration(1)) > process_.kernel().now()) return;
   postponed_since_.reset();
@@ -211,6 +211,10 @@ void Disk::watch_cycles(Persistence mode, Duration fsync_time) {
 void Disk::before_clock_change() { advance(); }
 
 std::int64_t Disk::wall_second(SimTime at) const {
+  return process_.second_of(data_.wall().read(at));
+}
+
+std::int64_t Disk::unix_time(SimTime at) const {
   return data_.wall().read(at) / std::chrono::seconds(1);
 }
 
@@ -248,7 +252,7 @@ void Disk::advance_everysec() {
       advanced_to_ = tick;
     }
     if (synced_ == written_) return;
-    const Duration next_second = std::chrono::seconds(last_fsync_second_ + 1);
+    const Duration next_second = process_.start_of_second(last_fsync_second_ + 1);
     const auto second = data_.wall().when(next_second, advanced_to_);
     if (!second) return;
     const SimTime tick = process_.next_cron_tick(*second - Duration(1));
@@ -292,11 +296,14 @@ bool Disk::poll_background_save() {
   if (process_.kernel().now() < background_save_->done) return true;
   rdb_.keys.copy_from(background_save_->data.keys);
   rdb_.libraries = std::move(background_save_->data.libraries);
+  rdb_.replid = background_save_->data.replid;
+  rdb_.offset = background_save_->data.offset;
+  rdb_.database = background_save_->data.database;
   rdb_exists_ = true;
   last_failed_ = false;
   dirty_ -= background_save_->changes;
   last_save_ = background_save_->done;
-  last_save_second_ = wall_second(last_save_);
+  last_save_second_ = unix_time(last_save_);
   background_save_.reset();
   return false;
 }
@@ -354,6 +361,9 @@ void Disk::drop_incomplete_transaction() {
 void Disk::copy_dataset(Snapshot& snapshot) const {
   snapshot.keys.copy_from(data_.databases());
   snapshot.libraries = scripts_.libraries();
+  snapshot.replid = backlog_.replid;
+  snapshot.offset = backlog_.offset();
+  snapshot.database = backlog_.database;
 }
 
 void Disk::load_snapshot(const Snapshot& snapshot) {
@@ -385,10 +395,10 @@ void Disk::loaded() {
   if (aof_enabled()) start_aof();
   data_.propagation().set_aof(aof_enabled() ? this : nullptr);
   advanced_to_ = last_save_ = process_.kernel().now();
-  next_flush_ = process_.started() + kKernelFlush;
+  next_flush_ = process_.timer_origin() + kKernelFlush;
   dirty_ = 0;
   last_failed_ = false;
-  last_save_second_ = wall_second(process_.started());
+  last_save_second_ = unix_time(process_.kernel().now());
   watch_cycles(mode_, fsync_time_);
 }
 

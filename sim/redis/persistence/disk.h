@@ -71,6 +71,9 @@ class Disk : public EffectListener {
   // calls loaded(), or nullopt if the AOF is truncated and aof-load-truncated is off.
   std::optional<std::span<const Command>> load(Persistence mode);
   void loaded();
+  // Returns the RDB file that load() reads, or null.
+  const Snapshot* startup_rdb() const { return rdb_exists_ && !aof_enabled() ? &rdb_ : nullptr; }
+  void erase() { rdb_exists_ = aof_exists_ = torn_ = false; }  // The server must be stopped.
 
  private:
   void watch_cycles(Persistence mode, Duration fsync_time);
@@ -78,7 +81,8 @@ class Disk : public EffectListener {
   void advance_everysec();
   void advance_kernel_flush();
   void start_fsync(SimTime at);
-  std::int64_t wall_second(SimTime at) const;
+  std::int64_t wall_second(SimTime at) const;  // See ServerProcess::second_of().
+  std::int64_t unix_time(SimTime at) const;
   void append(const Command& command);
   void write_out();
   void write_overdue();

@@ -1,6 +1,7 @@
-// The contents of an RDB file: the keys and the function libraries.
+// The contents of an RDB file: the keys, the function libraries and the replication position.
 #pragma once
 
+#include <cstdint>
 #include <string>
 #include <vector>
 
@@ -11,10 +12,14 @@ namespace holdfast::sim::redis {
 struct Snapshot {
   Databases keys;
   std::vector<std::string> libraries;  // The source code passed to FUNCTION LOAD.
+  std::string replid;                  // Empty if the server had no replication stream.
+  std::int64_t offset = 0;
+  int database = 0;  // The database selected in the stream at `offset`.
 
   void clear() {
     keys.clear();
     libraries.clear();
+    replid.clear();
   }
 };
 

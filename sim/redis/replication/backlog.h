@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstdint>
+#include <string>
 #include <vector>
 
 #include <holdfast/redis_client.h>
@@ -30,6 +31,9 @@ class Backlog {
       if (records_[i].end > offset) visit(records_[i].command);
     }
   }
+
+  std::string replid;  // The id of the stream. It is empty until the first sync.
+  int database = 0;    // The database of the stream's last SELECT.
 
  private:
   struct Record {

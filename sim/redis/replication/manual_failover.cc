@@ -7,19 +7,29 @@
 namespace holdfast::sim::redis {
 
 void ManualFailover::reset() {
-  on_ = false;
+  state_ = State::none;
   poll_.forget();
 }
 
 void ManualFailover::begin(const Plan& plan) {
-  on_ = true;
+  state_ = State::waiting;
   plan_ = plan;
   end_ms_ = server_.data().wall_ms() + plan.timeout_ms.value_or(0);
   server_.client_pause().begin(ClientPause::Kind::writes, std::numeric_limits<std::int64_t>::max());
   schedule_check();
 }
 
+std::string_view ManualFailover::state_name() const {
+  if (!on()) return "no-failover";
+  return swaps_roles() ? "failover-in-progress" : "waiting-for-sync";
+}
+
 void ManualFailover::abort() {
+  if (swaps_roles()) server_.replication().change_role(std::nullopt);
+  end();
+}
+
+void ManualFailover::end() {
   reset();
   server_.client_pause().end();
 }
@@ -31,33 +41,21 @@ void ManualFailover::schedule_check() {
 
 void ManualFailover::check() {
   if (process_.busy()) return schedule_check();
-  if (RedisServer* const to = ready()) return swap_roles(*to);
+  for (const Replication::ReplicaState& state : server_.replication().replicas()) {
+    const bool is_eligible = state.online() && (!plan_.target || plan_.target == state.address);
+    if (is_eligible && state.acked == server_.replication().offset()) {
+      return swap_roles(state.address);
+    }
+  }
+
   const bool late = plan_.timeout_ms && server_.data().wall_ms() >= end_ms_;
   if (!late) return schedule_check();
-  RedisServer* const target =
-      plan_.force ? process_.host().find_server(plan_.target->options().address()) : nullptr;
-  target == nullptr || !target->running() ? abort() : swap_roles(*target);
+  plan_.force ? swap_roles(plan_.target.value()) : abort();
 }
 
-// Returns an eligible replica that has acknowledged the whole stream, or null.
-RedisServer* ManualFailover::ready() const {
-  for (const Replication::ReplicaState& state : server_.replication().replicas()) {
-    Instance& replica = state.replica->server();
-    if (plan_.target != nullptr && &replica.facade() != plan_.target) continue;
-    if (!state.online || replica.process().busy()) continue;
-    if (state.acked == server_.replication().offset()) return &replica.facade();
-  }
-  return nullptr;
-}
-
-void ManualFailover::swap_roles(RedisServer& to) {
-  reset();
-  ServerObserver& observer = process_.observer();
-  to.promote();
-  observer.role_changed(to.options().node, 0);
-  server_.facade().replicate_from(to);
-  observer.role_changed(process_.options().node, to.options().node);
-  server_.client_pause().end();
+void ManualFailover::swap_roles(NodeAddress to) {
+  state_ = State::swapping;
+  server_.replication().change_role(std::move(to));
 }
 
 }  // namespace holdfast::sim::redis

@@ -15,24 +15,29 @@ class ManualFailover {
   ManualFailover(Instance& server, ServerProcess& process) : server_(server), process_(process) {}
   void reset();
 
-  bool on() const { return on_; }
+  bool on() const { return state_ != State::none; }
+  // Returns true if this server is already a replica, and its PSYNC will promote the target.
+  bool swaps_roles() const { return state_ == State::swapping; }
+  std::string_view state_name() const;  // For INFO.
   struct Plan {
-    const RedisServer* target = nullptr;          // Null selects the first replica to catch up.
+    std::optional<NodeAddress> target = {};       // If absent, the first replica to catch up.
     std::optional<std::int64_t> timeout_ms = {};  // Wall clock time; unlimited if absent.
     bool force = false;  // On timeout, promote `target` even if it is behind.
   };
   void begin(const Plan& plan);
-  void abort();
+  void end();    // Resumes writes.
+  void abort();  // Also makes this server a master again.
 
  private:
+  enum class State : std::uint8_t { none, waiting, swapping };
+
   void schedule_check();
   void check();
-  RedisServer* ready() const;
-  void swap_roles(RedisServer& to);
+  void swap_roles(NodeAddress to);
 
   Instance& server_;
   ServerProcess& process_;
-  bool on_ = false;
+  State state_ = State::none;
   Plan plan_;
   std::int64_t end_ms_ = 0;
   Timer poll_{process_.kernel(), kFailoverPoll, [this] { check(); }};

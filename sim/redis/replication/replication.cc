@@ -1,105 +1,150 @@
+// The parts of replication that both roles share: the lifecycle, the ids and the periodic timer.
 #include "sim/redis/replication/replication.h"
 
 #include <utility>
 
 #include "sim/redis/server/instance.h"
+#include "sim/redis/server/random_id.h"
 
 namespace holdfast::sim::redis {
 
-Replication::~Replication() { detach(); }
+namespace {
 
-// Removes all pointers to this object from its master and replicas, without scheduling events.
-void Replication::detach() {
-  if (master_ != nullptr) {
-    std::erase(master_->configured_, this);
-    std::erase_if(master_->replicas_,
-                  [&](const ReplicaState& each) { return each.replica == this; });
-    std::erase(master_->pending_syncs_, this);
-  }
-  for (Replication* replica : configured_) {
-    ++replica->epoch_;
-    replica->master_ = nullptr;
-    replica->link_ = Link::none;
-  }
-}
+constexpr std::uint32_t kReplicationIds = 0x10000;  // Keeps these ids distinct from run ids.
+
+}  // namespace
 
 // Clears the state that does not survive the end of the process.
 void Replication::clear_volatile_state() {
   backlog_.restart(0);
-  has_backlog_ = false;
-  selected_ = kAnyDatabase;
-  replid_.clear();
+  backlog_.replid.clear();
+  backlog_.database = 0;
   replid2_.clear();
   second_offset_ = -1;
-  ack_sent_ = fsync_sent_ = -1;
+  has_backlog_ = cron_is_due_ = false;
+
+  replicas_.clear();
+  needs_select_ = true;
   syncs_ = {};
   good_ = 0;
-  good_as_of_ = {};
+
+  link_ = LinkState::down;
+  down_since_.reset();
+  input_.clear();
 }
 
 void Replication::reset() {
-  detach();
+  for (Timer* timer : {&cron_, &transfer_timer_, &output_timer_, &input_timer_}) timer->forget();
+  connection_.forget();
   clear_volatile_state();
-  ++epoch_;
   ids_ = 0;
-  replicas_.clear();
-  configured_.clear();
-  pending_syncs_.clear();
-  master_ = nullptr;
-  link_ = Link::none;
-  backlog_.set_capacity(server_.config().number(Setting::repl_backlog_size));
-  stream_database_ = 0;
-  held_ = acks_held_ = broken_ = FaultedLinks();
-  handshake_held_ = false;
-  heartbeats_since_ = pinged_since_ = {};
-  master_contact_ = {};
-  initial_contact_.reset();
-  inbox_.clear();
-  inbox_timer_.forget();
-  ack_timer_.forget();
-  ack_due_.forget();
-  timeout_timer_.forget();
-  sync_due_.forget();
-  ping_due_.forget();
-  min_replicas_timer_.forget();
+  master_.reset();
   too_few_replicas_ = false;
-  acks_.clear();
-}
-
-void Replication::catch_up() {
-  read_stream();
-  arm_ack();
-  for (Replication* replica : std::exchange(pending_syncs_, {})) accept(*replica);
-  const std::vector<ReplicaState> replicas = replicas_;
-  for (const ReplicaState& state : replicas) state.replica->deliver_acks();
+  cron_origin_ = process_.timer_origin();
 }
 
 void Replication::crash() {
-  const std::vector<Replication*> replicas = configured_;
-  for (Replication* replica : replicas) {
-    if (replica->link_ != Link::none) replica->lose_link(true);
-  }
-  replicas_.clear();
-  pending_syncs_.clear();
-  if (master_ != nullptr) lose_link(false);
-  inbox_timer_.stop();
-  timeout_timer_.stop();
-  sync_due_.stop();
-  ping_due_.stop();
-  min_replicas_timer_.stop();
+  for (Timer* timer : {&cron_, &transfer_timer_, &output_timer_, &input_timer_}) timer->stop();
+  connection_.close();
   report_too_few_replicas(false);
   clear_volatile_state();
 }
 
-void Replication::loaded() {
-  if (link_ == Link::syncing) {
-    link_is_up();
-    return read_stream();
-  }
+// Follows loadDataFromDisk(). An AOF does not record the position in the stream.
+void Replication::restart(const Snapshot* rdb) {
+  cron_origin_ = process_.timer_origin();
+  if (rdb == nullptr || rdb->replid.empty()) return;
+  backlog_.restart(rdb->offset);
+  backlog_.replid = rdb->replid;
+  backlog_.database = rdb->database;
+  has_backlog_ = true;
+  if (master_) return;
 
-  // The server has restarted. It and its replicas reconnect, which always causes a full resync.
-  if (master_ != nullptr) connect();
-  for (Replication* replica : configured_) replica->connect_later();
+  shift_id(new_id());
+  alone_since_ = second();
+  server_.data().propagation().set_replicas(this);
+
+  // The replicas still have the expired keys that the load skipped.
+  rdb->keys.each([this](const Entry& entry) {
+    if (server_.data().find_unexpired(entry.database, entry.name) != nullptr) return;
+    const Effect removal{Command{"DEL", entry.name}, entry.database};
+    feed({&removal, 1});
+  });
+}
+
+void Replication::loaded() {
+  if (master_ && link_ == LinkState::down) connect();
+  if (link_ != LinkState::loading) return;
+  link_is_up();
+  send_ack();
+  apply_input();
+}
+
+void Replication::configure() {
+  backlog_.set_capacity(server_.config().number(Setting::repl_backlog_size));
+  recount();
+}
+
+void Replication::pause() {
+  paused_at_ = process_.kernel().now();
+  cron_.stop();
+}
+
+// Redis counts the runs of serverCron() instead of reading a clock, so a pause shifts the phase.
+void Replication::resume() {
+  cron_origin_ += process_.kernel().now() - paused_at_;
+  arm_cron();
+}
+
+void Replication::catch_up() {
+  drop_closed_replicas();
+  write_output();
+  if (!replicas_.empty()) server_.ack_waiters().check();
+  read_stream();
+  if (cron_is_due_) cron();
+}
+
+std::string Replication::reported_replid() const {
+  std::string id = replid();
+  const ServerOptions& options = process_.options();
+  if (id.empty()) make_random_id(options.seed, options.node, kReplicationIds, id);
+  return id;
+}
+
+std::string Replication::new_id() {
+  std::string id;
+  make_random_id(process_.options().seed, process_.options().node, kReplicationIds + ++ids_, id);
+  return id;
+}
+
+void Replication::change_id() {
+  backlog_.replid = new_id();
+  replid2_.clear();
+  second_offset_ = -1;
+}
+
+// Takes another id, and keeps the old one valid up to the current offset. The replicas learn the
+// new id when they reconnect.
+void Replication::shift_id(std::string replid) {
+  replid2_ = std::exchange(backlog_.replid, std::move(replid));
+  second_offset_ = offset() + 1;
+  disconnect_replicas();
+}
+
+std::int64_t Replication::second() const { return process_.second_of(server_.data().wall_now()); }
+
+void Replication::arm_cron() {
+  if (process_.paused() || (!master_ && replicas_.empty())) return;
+  cron_.arm(next_tick(cron_origin_, std::chrono::seconds(1), process_.kernel().now()));
+}
+
+// Runs once a second, like replicationCron().
+void Replication::cron() {
+  cron_is_due_ = process_.busy();
+  if (cron_is_due_) return;
+  if (master_ && !process_.loading()) replica_cron();
+  master_cron();
+  arm_cron();
 }
 
 }  // namespace holdfast::sim::redis

@@ -3,207 +3,174 @@
 #include <string>
 #include <utility>
 
+#include "sim/core/message_log.h"
+#include "sim/redis/cluster/cluster.h"
 #include "sim/redis/replication/replication.h"
 #include "sim/redis/server/instance.h"
-#include "sim/redis/server/random_id.h"
 #include "sim/redis/text/integer_text.h"
 
 namespace holdfast::sim::redis {
 
-std::string Replication::reported_replid() const {
-  std::string id = replid_;
-  if (id.empty()) make_random_id(process_.options().seed, process_.options().node, 0x10000, id);
-  return id;
+// -- Requests. Only simulated servers send them, so they are well-formed.
+
+bool Replication::handle_request(SessionId session, const Command& command) {
+  const bool is_known = command[0] == "REPLCONF" || command[0] == "PSYNC";
+  Session& sender = server_.sessions()[session];
+  if (!is_known || !is_node_actor(sender.client) || server_.sentinel() != nullptr) return false;
+
+  if (command[1] == "ACK") {
+    handle_ack(session, command);
+  } else if (command[0] == "REPLCONF") {  // REPLCONF ip-address HOST listening-port PORT
+    const auto port = static_cast<std::uint16_t>(parse_integer(command[4]).value());
+    sender.ensure_extras().announced = {std::string(command[2]), port};
+    server_.replies().send(session, Reply::status("OK"));
+  } else if (sender.open) {
+    handle_psync(session, command);
+  }
+  return true;
 }
 
-void Replication::change_id() {
-  make_random_id(process_.options().seed, process_.options().node, 0x10000 + ++ids_, replid_);
-  replid2_.clear();
-  second_offset_ = -1;
+// Returns the error for a PSYNC that this server cannot serve now, or "".
+std::string_view Replication::sync_refusal(const Command& psync) {
+  if (process_.loading()) return "LOADING Redis is loading the dataset in memory";
+  if (process_.suspended()) return server_.scripts().busy_error();
+
+  const bool promotes = psync.size() > 3;
+  if (promotes && !master_) return "ERR PSYNC FAILOVER can't be sent to a master.";
+  if (promotes && psync[1] != replid()) return "ERR PSYNC FAILOVER replid must match my replid.";
+  if (server_.manual_failover().on()) return "NOMASTERLINK Can't SYNC while failing over";
+  if (master_ && !connected() && !promotes) {
+    return "NOMASTERLINK Can't SYNC while not connected with my master";
+  }
+  return {};
 }
+
+// Handles PSYNC REPLID NEXT-OFFSET [FAILOVER], like syncCommand().
+void Replication::handle_psync(SessionId session, const Command& command) {
+  if (const std::string_view error = sync_refusal(command); !error.empty()) {
+    return server_.replies().send(session, Reply::error(error));
+  }
+  if (command.size() > 3) change_role(std::nullopt);
+
+  start_feeding();
+  Session& sender = server_.sessions()[session];
+  sender.modes |= kReplica;
+  replicas_.push_back({.session = session,
+                       .node = node_of_actor(sender.client),
+                       .address = sender.ensure_extras().announced,
+                       .last_second = second()});
+  arm_cron();
+
+  const std::string_view id = command[1];
+  const std::int64_t reached = parse_integer(command[2]).value() - 1;
+  const bool shares_history = id == replid() || (id == replid2_ && reached < second_offset_);
+  if (!shares_history || !backlog_.covers(reached)) {
+    ++syncs_.full;
+    syncs_.partial_rejected += id == "?" ? 0 : 1;
+    return start_due_syncs();
+  }
+
+  ++syncs_.partial;
+  const auto message = std::make_shared<ReplicationMessage>(ReplicationMessage::Kind::resume);
+  message->replid = replid();
+  backlog_.after(reached, [&](const Command& missed) { message->commands.push_back(missed); });
+  replicas_.back().phase = Phase::streaming;
+  send_now(replicas_.back(), message);
+  recount();
+}
+
+// Handles REPLCONF ACK OFFSET FACK OFFSET.
+void Replication::handle_ack(SessionId session, const Command& command) {
+  const auto state = std::ranges::find(replicas_, session, &ReplicaState::session);
+  if (state == replicas_.end()) return;
+  state->last_second = second();
+  state->acked = std::max(state->acked, parse_integer(command[2]).value());
+  state->fsynced = std::max(state->fsynced, parse_integer(command[4]).value());
+
+  if (state->phase == Phase::transferring && !child_is_slow_) end_transfers();
+  if (state->phase == Phase::awaiting_ack) {
+    state->phase = Phase::streaming;
+    write_output();
+  }
+  if (!process_.busy()) server_.ack_waiters().check();
+}
+
+// -- Full syncs
+
+// Prepares for one more replica. The first one creates the backlog and a new replication id.
+void Replication::start_feeding() {
+  if (has_backlog_ && !master_ && replicas_.empty()) {
+    const std::int64_t ttl = server_.config().number(Setting::repl_backlog_ttl);
+    has_backlog_ = ttl == 0 || second() - alone_since_ <= ttl;
+  }
+  if (!std::exchange(has_backlog_, true)) {
+    backlog_.restart(offset());
+    change_id();
+    // A stream that began before the run is not empty. Sentinel therefore prefers its replicas to
+    // one that has lost its data, which reports the offset 1.
+    if (process_.predates_run()) backlog_.append(Command{"ping"});
+  }
+
+  if (!master_) server_.data().propagation().set_replicas(this);
+  server_.data().set_expiry_consumer(ExpiryConsumer::replicas, true);
+}
+
+// Sends one snapshot to all waiting replicas, once the first has waited repl-diskless-sync-delay.
+void Replication::start_due_syncs() {
+  const auto first = std::ranges::find(replicas_, Phase::waiting, &ReplicaState::phase);
+  if (first == replicas_.end()) return;
+  const Configuration& config = server_.config();
+  const bool diskless =
+      config.text(Setting::repl_diskless_sync) == "yes" && !process_.host().network()->is_instant();
+  if (diskless && lag(*first) < config.number(Setting::repl_diskless_sync_delay)) return;
+  if (transfer_timer_.pending()) return;  // Redis runs one child process at a time.
+
+  const auto message = std::make_shared<ReplicationMessage>(ReplicationMessage::Kind::snapshot);
+  message->data = std::make_unique<Snapshot>();
+  server_.disk().copy_dataset(*message->data);
+  needs_select_ = true;
+  for (ReplicaState& state : replicas_) {
+    if (state.phase != Phase::waiting) continue;
+    state.phase = diskless ? Phase::transferring : Phase::streaming;
+    send_now(state, message);
+  }
+  if (!diskless) return recount();
+
+  // The master looks for the child's exit at each ACK and in serverCron(). If the first ACK comes
+  // before the exit, the stream waits for the second. Redis 7.0.15 did so in 6 of 12 syncs.
+  child_is_slow_ = process_.toss_coin();
+  transfer_timer_.arm(process_.next_cron_tick(process_.kernel().now()));
+}
+
+// Puts the replicas of a diskless sync online, like updateSlavesWaitingBgsave().
+void Replication::end_transfers() {
+  if (process_.busy()) return transfer_timer_.arm(process_.next_cron_tick(process_.kernel().now()));
+  transfer_timer_.stop();
+  for (ReplicaState& state : replicas_) {
+    if (state.phase != Phase::transferring) continue;
+    state.phase = Phase::awaiting_ack;
+    state.last_second = second();
+  }
+  recount();
+}
+
+// -- The stream
 
 void Replication::feed(std::span<const Effect> effects) {
-  for (ReplicaState& state : replicas_) {
-    if (!state.waits_for_sync) message_to(state, Message::Kind::effects);
-  }
+  const auto message = std::make_shared<ReplicationMessage>(ReplicationMessage::Kind::effects);
+  message->commands.reserve(effects.size());
   for (const Effect& effect : effects) {
-    select(effect.database);
-    send(effect.command);
+    const bool is_selected = !needs_select_ && effect.database == backlog_.database;
+    if (effect.database != kAnyDatabase && !is_selected) {
+      needs_select_ = false;
+      backlog_.database = effect.database;
+      message->commands.push_back({"SELECT", IntegerText(effect.database).view()});
+    }
+    message->commands.push_back(effect.command);
   }
-  for (ReplicaState& state : replicas_) state.replica->arm_inbox();
-}
 
-void Replication::select(int database) {
-  if (database == kAnyDatabase || database == selected_) return;
-  selected_ = database;
-  send(Command{"SELECT", IntegerText(database).view()});
-}
-
-void Replication::send(const Command& command) {
-  backlog_.append(command);
-  for (ReplicaState& state : replicas_) {
-    if (!state.waits_for_sync) state.replica->inbox_.back().add(command);
-  }
-}
-
-Message& Replication::message_to(ReplicaState& state, Message::Kind kind) {
-  const ServerProcess& receiver = state.replica->process_;
-  const Duration delay =
-      process_.host().replication_delay(process_.options().node, receiver.options().node);
-  const SimTime departure =
-      process_.kernel().now() + process_.host().replication_lag(receiver.options().node);
-  // Under `appendfsync always`, replicas get a write only after its fsync, as the client does.
-  const SimTime arrival = departure + server_.disk().pending_fsync_time() + delay;
-  state.last_arrival = std::max(state.last_arrival, arrival);
-  Message& message = state.replica->inbox_.add(kind, departure, state.last_arrival);
-  message.log = process_.kernel().message_log();
-  if (message.log != nullptr) {
-    // A sync at time zero only sets up the scenario.
-    const bool is_resync = kind != Message::Kind::effects && process_.kernel().now() != SimTime{};
-    message.log_id = message.log->sent({.master = process_.options().node,
-                                        .node = receiver.options().node,
-                                        .text = is_resync ? "resync" : ""});
-  }
-  return message;
-}
-
-void Replication::start_feeding() {
-  // The first replica creates the backlog and a new replication id.
-  if (!std::exchange(has_backlog_, true)) {
-    backlog_.restart(backlog_.offset());
-    change_id();
-  }
-  if (server_.data().is_master()) server_.data().propagation().set_replicas(this);
-  server_.data().set_expiry_consumer(ExpiryConsumer::replicas, true);
-  arm_ping();
-}
-
-void Replication::accept(Replication& replica) {
-  if (process_.busy()) {
-    pending_syncs_.push_back(&replica);
-    return;
-  }
-  if (process_.loading() || (master_ != nullptr && link_ != Link::connected)) {
-    return replica.refused();  // Redis replies -LOADING or -NOMASTERLINK.
-  }
-  start_feeding();
-  const SimTime now = process_.kernel().now();
-  replicas_.push_back({&replica, 0, -1, false, false, now, {now, wall_second(now)}});
-  ReplicaState& state = replicas_.back();
-  const bool same = replica.replid_ == replid_;
-  const bool forked = replica.replid_ == replid2_ && replica.offset() < second_offset_;
-  if (!replica.replid_.empty() && (same || forked) && backlog_.covers(replica.offset())) {
-    ++syncs_.partial;
-    send_partial_resync(state);
-    return replica.arm_inbox();
-  }
-  ++syncs_.full;
-  syncs_.partial_rejected += replica.replid_.empty() ? 0 : 1;
-  state.waits_for_sync = true;
-  start_due_syncs();
-}
-
-// Starts pending full syncs. Diskless ones wait for the first tick after repl-diskless-sync-delay.
-void Replication::start_due_syncs() {
-  const auto waits = [](const ReplicaState& state) { return state.waits_for_sync; };
-  const auto first = std::find_if(replicas_.begin(), replicas_.end(), waits);
-  if (first == replicas_.end()) return;
-  const SimTime now = process_.kernel().now();
-  const bool diskless = server_.config().text(Setting::repl_diskless_sync) == "yes";
-  const std::int64_t delay =
-      diskless ? server_.config().number(Setting::repl_diskless_sync_delay) : 0;
-  const bool is_over = wall_second(now) - first->last_contact.second >= delay;
-  if (delay > 0 && !(is_over && tick_before(now) == now)) {
-    sync_due_.arm(tick_before(now) + std::chrono::seconds(1));
-    return;
-  }
-  for (ReplicaState& state : replicas_) {
-    if (!std::exchange(state.waits_for_sync, false)) continue;
-    send_full_resync(state);
-    state.replica->arm_inbox();
-  }
-}
-
-void Replication::on_sync_due() {
-  if (!process_.paused()) start_due_syncs();
-}
-
-void Replication::send_partial_resync(ReplicaState& state) {
-  Message& message = message_to(state, Message::Kind::resume);
-  message.replid = replid_;
-  backlog_.after(state.replica->offset(), [&](const Command& command) { message.add(command); });
-  state.online = true;
-  recount();
-}
-
-void Replication::send_full_resync(ReplicaState& state) {
-  Message& message = message_to(state, Message::Kind::snapshot);
-  message.replid = replid_;
-  message.offset = backlog_.offset();
-  if (!message.data) message.data = std::make_unique<Snapshot>();
-  server_.disk().copy_dataset(*message.data);
-  message.database = stream_database_;
-  selected_ = kAnyDatabase;
-}
-
-Replication::ReplicaState* Replication::find(const Replication& replica) {
-  for (ReplicaState& state : replicas_) {
-    if (state.replica == &replica) return &state;
-  }
-  return nullptr;
-}
-
-void Replication::remove_replica(Replication& replica) {
-  std::erase_if(replicas_, [&](const ReplicaState& state) { return state.replica == &replica; });
-  std::erase(pending_syncs_, &replica);
-  if (replicas_.empty()) {
-    server_.data().set_expiry_consumer(ExpiryConsumer::replicas, false);
-  }
-  recount();
-}
-
-// Disconnects all replicas, so that they reconnect and learn the new replication id.
-void Replication::disconnect_replicas() {
-  const std::vector<ReplicaState> replicas = std::exchange(replicas_, {});
-  server_.data().set_expiry_consumer(ExpiryConsumer::replicas, false);
-  recount();
-  for (const ReplicaState& state : replicas) {
-    state.replica->lose_link(false);
-    state.replica->connect();
-  }
-}
-
-std::vector<Replication::Peer> Replication::peers() {
-  std::vector<Peer> peers;
-  if (connected()) peers.push_back({master_, true, link_changed_, last_master_contact()});
-  for (const ReplicaState& state : replicas_) {
-    const SimTime since = std::min(state.replica->link_changed_, state.last_contact.at);
-    peers.push_back({state.replica, false, since, state.last_contact.at});
-  }
-  return peers;
-}
-
-void Replication::close_link(const Peer& peer) {
-  Replication& replica = peer.is_master ? *this : *peer.replication;
-  replica.lose_link(false);
-  replica.connect();
-}
-
-int Replication::online() const {
-  return static_cast<int>(std::count_if(replicas_.begin(), replicas_.end(),
-                                        [](const ReplicaState& state) { return state.online; }));
-}
-
-std::int64_t Replication::acked(std::int64_t offset) const {
-  return std::count_if(replicas_.begin(), replicas_.end(), [offset](const ReplicaState& state) {
-    return state.online && state.acked >= offset;
-  });
-}
-
-std::int64_t Replication::fsynced(std::int64_t offset) const {
-  return std::count_if(replicas_.begin(), replicas_.end(), [offset](const ReplicaState& state) {
-    return state.online && state.fsynced >= offset;
-  });
+  for (const Command& command : message->commands) backlog_.append(command);
+  broadcast(message);
 }
 
 void Replication::request_acks() {
@@ -212,17 +179,134 @@ void Replication::request_acks() {
   feed({&ask, 1});
 }
 
-void Replication::handle_ack(Replication& replica, std::int64_t offset, std::int64_t fsynced) {
-  ReplicaState* state = find(replica);
-  if (state == nullptr) return;
-  refresh_good();
-  const SimTime now = process_.kernel().now();
-  state->last_contact = {now, wall_second(now)};
-  replica.initial_contact_.reset();
-  if (!std::exchange(state->online, true)) recount();
-  state->acked = std::max(state->acked, offset);
-  state->fsynced = std::max(state->fsynced, fsynced);
-  server_.ack_waiters().check();
+// Adds a message to the output buffer of each replica whose snapshot has been taken.
+void Replication::broadcast(const Message& message) {
+  // Under `appendfsync always`, replicas get a write only after its fsync, as the client does.
+  const SimTime ready = process_.kernel().now() + server_.disk().pending_fsync_time();
+  for (ReplicaState& state : replicas_) {
+    if (state.phase == Phase::waiting) continue;
+    const SimTime departure = ready + process_.host().replication_lag(state.node);
+    state.output.push_back(ReplicaState::Output{departure, message, log_sent(state, *message)});
+  }
+  write_output();
+}
+
+// Returns the message's id in the kernel's message log, or 0 if it is not logged.
+std::uint32_t Replication::log_sent(const ReplicaState& state, const ReplicationMessage& message) {
+  MessageLog* const log = process_.kernel().message_log();
+  if (log == nullptr || process_.host().network()->is_instant()) return 0;
+
+  using Kind = ReplicationMessage::Kind;
+  const bool is_resync = message.kind == Kind::resume || message.kind == Kind::snapshot;
+  const std::uint32_t id = log->sent(
+      {.master = process_.options().node, .node = state.node, .text = is_resync ? "resync" : ""});
+  for (const Command& command : message.commands) log->append(id, command);
+  return id;
+}
+
+// Writes to the socket, ahead of the output buffer.
+void Replication::send_now(const ReplicaState& state, const Message& message) {
+  process_.host().network()->push(process_.options().node, state.session, message,
+                                  log_sent(state, *message));
+}
+
+void Replication::write_output() {
+  if (process_.busy()) return;
+  for (ReplicaState& state : replicas_) {
+    if (state.phase != Phase::streaming) continue;
+    while (!state.output.empty() && state.output.front().departure <= process_.kernel().now()) {
+      ReplicaState::Output next = state.output.pop_front();
+      process_.host().network()->push(process_.options().node, state.session,
+                                      std::move(next.message), next.log_id);
+    }
+    if (!state.output.empty()) output_timer_.arm(state.output.front().departure);
+  }
+}
+
+// -- Heartbeats and disconnects
+
+void Replication::master_cron() {
+  const Configuration& config = server_.config();
+  const std::int64_t runs = (process_.kernel().now() - cron_origin_) / std::chrono::seconds(1);
+  const bool ping_is_due = runs % config.number(Setting::repl_ping_replica_period) == 0;
+  // A PING advances the offset, which must not move during a manual failover.
+  const bool fails_over =
+      server_.manual_failover().on() ||
+      (server_.cluster() != nullptr && server_.cluster()->manual_failover_active());
+  if (ping_is_due && !master_ && !replicas_.empty() && !fails_over) {
+    const Effect ping{Command{"ping"}, kAnyDatabase};
+    feed({&ping, 1});
+  }
+
+  std::vector<SessionId> silent;
+  for (const ReplicaState& state : replicas_) {
+    if (state.phase == Phase::waiting) {
+      send_now(state, std::make_shared<ReplicationMessage>(ReplicationMessage::Kind::keepalive));
+    } else if (state.online() && lag(state) > config.number(Setting::repl_timeout)) {
+      silent.push_back(state.session);
+    }
+  }
+  for (const SessionId session : silent) server_.dispatcher().disconnect(session);
+
+  start_due_syncs();
+  recount();
+}
+
+void Replication::drop_closed_replicas() {
+  const auto is_closed = [this](const ReplicaState& state) {
+    return !server_.sessions().is_open(state.session);
+  };
+  if (process_.busy() || std::erase_if(replicas_, is_closed) == 0) return;
+
+  if (replicas_.empty()) {
+    alone_since_ = second();
+    server_.data().set_expiry_consumer(ExpiryConsumer::replicas, false);
+  }
+  recount();
+}
+
+void Replication::disconnect_replicas() {
+  server_.sessions().each([this](const Session& session) {
+    if (session.is(kReplica)) server_.dispatcher().disconnect(session.id);
+  });
+}
+
+// -- Counts for WAIT and min-replicas-to-write
+
+int Replication::online() const {
+  return static_cast<int>(std::ranges::count_if(replicas_, &ReplicaState::online));
+}
+
+std::int64_t Replication::acked(std::int64_t offset) const {
+  return std::ranges::count_if(replicas_, [offset](const ReplicaState& state) {
+    return state.online() && state.acked >= offset;
+  });
+}
+
+std::int64_t Replication::fsynced(std::int64_t offset) const {
+  return std::ranges::count_if(replicas_, [offset](const ReplicaState& state) {
+    return state.online() && state.fsynced >= offset;
+  });
+}
+
+void Replication::recount() {
+  const std::int64_t max_lag = server_.config().number(Setting::min_replicas_max_lag);
+  good_ = std::ranges::count_if(replicas_, [&](const ReplicaState& state) {
+    return state.online() && lag(state) <= max_lag;
+  });
+  if (too_few_replicas_) refuses_writes();  // The observer sees the recovery without a write.
+}
+
+bool Replication::refuses_writes() {
+  const Configuration& config = server_.config();
+  const bool applies = !master_ && config.number(Setting::min_replicas_max_lag) > 0;
+  report_too_few_replicas(applies && good_ < config.number(Setting::min_replicas_to_write));
+  return too_few_replicas_;
+}
+
+void Replication::report_too_few_replicas(bool too_few) {
+  if (too_few == std::exchange(too_few_replicas_, too_few)) return;
+  process_.observer().refuses_writes(process_.options().node, too_few);
 }
 
 }  // namespace holdfast::sim::redis

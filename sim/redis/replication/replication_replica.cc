@@ -1,288 +1,206 @@
 // The replica side of replication: connecting, syncing, applying the stream and sending ACKs.
 #include <algorithm>
 
-#include <holdfast/detail/assert.h>
-
 #include "sim/redis/commands/command.h"
 #include "sim/redis/replication/replication.h"
-#include "sim/redis/server/event_kinds.h"
 #include "sim/redis/server/instance.h"
-#include "sim/redis/server/random_id.h"
+#include "sim/redis/text/integer_text.h"
 
 namespace holdfast::sim::redis {
 
-void Replication::follow(Replication& master) {
-  if (master_ == &master) return;
-  if (master_ != nullptr) {
-    leave_master();
-  } else {
+// -- Roles
+
+void Replication::follow(const NodeAddress& master) {
+  if (master_ == master) return;
+  if (!master_) {
     server_.data().propagation().set_replicas(nullptr);  // Also skips the current MULTI's effects.
     server_.dispatcher().disconnect_waiting_clients();
     server_.data().set_master(false);
   }
-  master_ = &master;
-  master.configured_.push_back(this);
-  link_ = Link::down;
-  link_changed_ = process_.kernel().now();
-  const bool world_begins = link_changed_ == SimTime{};
-  if (world_begins && master.process_.options().initial_uptime > Duration::zero()) {
-    initial_contact_ = {link_changed_, master.wall_second(link_changed_)};
-    master.recount();
-  }
+  master_ = master;
+
   // Redis 6.2 disconnects its replicas here. Later versions wait for the result of the resync.
   if ((process_.version().missing_commands & kSince70) != 0) disconnect_replicas();
-  connect();
+  reconnect();
 }
 
-void Replication::leave_master() {
-  HOLDFAST_CHECK(master_ != nullptr);
-  lose_link(false);
-  handshake_held_ = false;
-  std::erase(master_->configured_, this);
-  master_ = nullptr;
-  link_ = Link::none;
-}
-
-// Becomes a master with a new replication id. The old id remains valid up to the current offset.
 void Replication::promote() {
-  if (master_ == nullptr) return;
-  leave_master();
-  replid2_ = replid_;
-  second_offset_ = backlog_.offset() + 1;
-  make_random_id(process_.options().seed, process_.options().node, 0x10000 + ++ids_, replid_);
-  selected_ = kAnyDatabase;
-  has_backlog_ = true;
+  if (!master_) return;
+  close_link();
+  master_.reset();
+  down_since_.reset();
+
+  needs_select_ = has_backlog_ = true;
+  alone_since_ = second();
   server_.data().set_master(true);
   server_.data().propagation().set_replicas(this);
-  disconnect_replicas();
+  shift_id(new_id());
 }
 
-Duration Replication::down_for() const { return process_.kernel().now() - link_changed_; }
+void Replication::change_role(const std::optional<NodeAddress>& master) {
+  if (master_ == master) return;
+  master ? follow(*master) : promote();
+  const auto node = master ? process_.host().find_node(*master) : history::NodeId{0};
+  if (node) process_.observer().role_changed(process_.options().node, *node);
+}
 
-Duration Replication::draw_delay_to_master() {
-  return process_.host().replication_delay(process_.options().node,
-                                           master_->process_.options().node);
+// -- The link
+
+std::string_view Replication::link_state() const {
+  if (link_ == LinkState::down) return "connect";
+  if (link_ == LinkState::connecting) return "connecting";
+  if (link_ == LinkState::loading) return "sync";
+  return connected() ? "connected" : "handshake";
+}
+
+std::optional<std::int64_t> Replication::down_seconds() const {
+  if (!down_since_) return std::nullopt;
+  return second() - *down_since_;
 }
 
 void Replication::connect() {
-  if (!process_.running() || process_.paused() || is_link_broken() ||
-      !master_->process_.running()) {
-    return;
-  }
-  handshake_held_ = is_held() || are_acks_held();
-  if (handshake_held_) return;
-  inbox_.clear();
-  link_ = Link::syncing;
-  Kernel& kernel = process_.kernel();
-  const Duration delay = draw_delay_to_master();
-  // A replica that was attached before the run began gets every write as a command. A snapshot
-  // would turn a relative TTL into an absolute one.
-  const bool attached = initial_contact_ && kernel.now() == SimTime{};
-  kernel.after(attached ? Duration::zero() : delay,
-               {&Replication::on_sync, this, epoch_, kSyncArrives});
+  const auto node = process_.host().find_node(master_.value());
+  if (!node || !process_.running() || process_.loading()) return;
+  link_ = LinkState::connecting;
+  master_second_ = second();
+  connection_.open(*node);
+  arm_cron();
 }
 
-void Replication::on_sync(void* self, std::uint64_t epoch) {
-  auto& replica = *static_cast<Replication*>(self);
-  if (epoch != replica.epoch_) return;
-  replica.master_->accept(replica);
+void Replication::close_link() {
+  if (connected()) down_since_ = second();
+  link_ = LinkState::down;
+  connection_.close();
+  input_.clear();
 }
 
-// Schedules a reconnect. Like Redis, a replica retries once a second.
-void Replication::connect_later() {
-  if (link_ != Link::down || is_link_broken() || master_ == nullptr) return;
-  const SimTime at = next_tick(link_changed_, std::chrono::seconds(1), process_.kernel().now());
-  process_.kernel().at(at, {&Replication::on_reconnect, this, epoch_, kReconnect});
+void Replication::reconnect() {
+  close_link();
+  connect();
 }
 
-void Replication::refused() {
-  link_ = Link::down;
-  link_changed_ = process_.kernel().now();
-  connect_later();
+void Replication::link_is_up() {
+  link_ = LinkState::connected;
+  connected_since_ = process_.kernel().now();
+  master_second_ = second();
+  down_since_.reset();
 }
 
-void Replication::on_reconnect(void* self, std::uint64_t epoch) {
-  auto& replica = *static_cast<Replication*>(self);
-  if (epoch == replica.epoch_ && replica.link_ == Link::down) replica.connect();
+void Replication::replica_cron() {
+  const bool timed_out = silent_seconds() > server_.config().number(Setting::repl_timeout);
+  if (link_ == LinkState::down || timed_out) reconnect();
+  if (connected()) send_ack();
 }
 
-// Drops the link. With `keep_in_flight`, writes that the master has already sent are still applied.
-void Replication::lose_link(bool keep_in_flight) {
-  initial_contact_.reset();
-  if (master_ != nullptr) master_->remove_replica(*this);
-  ++epoch_;
-  link_ = Link::down;
-  link_changed_ = process_.kernel().now();
-  acks_.clear();
-  ack_due_.stop();
-  ack_timer_.stop();
-  inbox_.drop_unsent(process_.kernel().now());
-  if (keep_in_flight && !inbox_.empty() && !inbox_.has_handshake()) return;
-  inbox_.clear();
-  inbox_timer_.stop();
+void Replication::send_ack() {
+  connection_.send({"REPLCONF", "ACK", IntegerText(offset()).view(), "FACK",
+                    IntegerText(server_.disk().known_synced_offset()).view()});
 }
 
-NodeAddress Replication::announced() const {
-  NodeAddress address = process_.options().address();
-  const std::string& host = server_.config().text(Setting::replica_announce_ip);
-  const std::int64_t port = server_.config().number(Setting::replica_announce_port);
-  if (!host.empty()) address.host = host;
-  if (port != 0) address.port = static_cast<std::uint16_t>(port);
-  return address;
+void Replication::handle_response(const Response& response) {
+  // A replica replaces a working link at once. After a failed attempt, it waits for its cron.
+  if (!connection_.is_open()) return connected() ? reconnect() : close_link();
+
+  master_second_ = second();
+  if (response.payload == nullptr) return continue_handshake(response.reply);
+  input_.push_back(std::static_pointer_cast<const ReplicationMessage>(response.payload));
+  apply_input();
 }
 
-void Replication::hold(bool held, const Replication* master) {
-  const bool was_held = is_held();
-  if (held) {
-    const Replication* const target = master != nullptr ? master : master_;
-    const bool is_current = target == master_ && master_ != nullptr;
-    if (is_current && !was_held) on_pings_stopped();
-    return held_.inject(target);
-  }
-  held_.heal(master);
-  if (!was_held || is_held()) return;
-  pinged_since_ = process_.kernel().now();
-  read_stream();
-  if (!are_acks_held() && handshake_held_) connect();
-}
+// Takes the next step of syncWithMaster(). Each step costs a round trip.
+void Replication::continue_handshake(const Reply& reply) {
+  ManualFailover& failover = server_.manual_failover();
+  if (link_ == LinkState::sent_psync && failover.swaps_roles()) return failover.abort();
+  if (reply.is_error() && !reply.text.starts_with("NOAUTH")) return close_link();
 
-void Replication::set_link_broken(bool broken, const Replication* master) {
-  const bool was_broken = is_link_broken();
-  broken ? broken_.inject(master != nullptr ? master : master_) : broken_.heal(master);
-  if (is_link_broken() == was_broken || master_ == nullptr) return;
-  if (broken) {
-    lose_link(false);
-  } else {
-    connect_later();
+  if (link_ == LinkState::connecting) {
+    link_ = LinkState::sent_ping;
+    connection_.send({"PING"});
+  } else if (link_ == LinkState::sent_ping) {
+    const NodeAddress own = process_.options().address();
+    const std::string& host = server_.config().text(Setting::replica_announce_ip);
+    const std::int64_t port = server_.config().number(Setting::replica_announce_port);
+    link_ = LinkState::sent_address;
+    connection_.send({"REPLCONF", "ip-address", host.empty() ? own.host : host, "listening-port",
+                      IntegerText(port == 0 ? own.port : port).view()});
+  } else if (link_ == LinkState::sent_address) {
+    Command psync{"PSYNC", replid().empty() ? "?" : replid(), IntegerText(offset() + 1).view()};
+    if (failover.swaps_roles()) psync.add("FAILOVER");
+    link_ = LinkState::sent_psync;
+    connection_.send(std::move(psync));
   }
 }
 
-void Replication::arm_inbox() {
-  if (!inbox_.empty()) inbox_timer_.arm(inbox_.front().arrival);
+// -- The stream
+
+void Replication::schedule_read() {
+  if (!input_.empty()) input_timer_.arm(process_.kernel().now());
 }
 
 void Replication::read_stream() {
-  while (!inbox_.empty() && !is_held() && !process_.busy() && !process_.loading()) {
-    if (inbox_.front().arrival > process_.kernel().now()) return arm_inbox();
-    if (is_postponed(inbox_.front())) return;
-    apply(inbox_.front());
-    inbox_.pop();
+  apply_input();
+  connection_.read();
+}
+
+void Replication::apply_input() {
+  while (!input_.empty() && !process_.busy() && !process_.loading()) {
+    if (is_postponed(*input_.front())) return;
+    apply(input_.pop_front());
     server_.dispatcher().wait_for_disk();
   }
 }
 
 // Returns true if CLIENT PAUSE on this replica postpones the message. ACKs continue meanwhile.
-bool Replication::is_postponed(const Message& message) {
-  if (message.kind != Message::Kind::effects) return false;
+bool Replication::is_postponed(const ReplicationMessage& message) {
+  if (!connected()) return false;
   const ClientPause::Kind pause = server_.client_pause().kind();
   if (pause != ClientPause::Kind::writes) return pause == ClientPause::Kind::all;
-  const auto* const end = message.commands.data() + message.count;
-  return std::any_of(message.commands.data(), end, [](const Command& command) {
+  return std::ranges::any_of(message.commands, [](const Command& command) {
     const CommandSpec* spec = find_command(command);
     return spec != nullptr && (spec->flags & (kWrites | kMayReplicate)) != 0;
   });
 }
 
-void Replication::apply(Message& message) {
-  if (message.log != nullptr) message.log->arrived(message.log_id);
-  master_contact_ = {process_.kernel().now(), wall_second(process_.kernel().now())};
-  if (message.kind == Message::Kind::snapshot) {
-    load(message);
+void Replication::apply(const Message& message) {
+  using Kind = ReplicationMessage::Kind;
+  if (message->kind == Kind::keepalive) return;
+  if (message->kind == Kind::snapshot) {
+    load(*message->data);
   } else {
-    if (message.kind == Message::Kind::resume) adopt(message.replid);
-    apply_commands(message);
+    // A connected replica can get `resume` too, if its master passes that on from further up.
+    if (!connected()) {
+      HOLDFAST_CHECK(message->kind == Kind::resume);
+      if (message->replid != replid()) shift_id(message->replid);
+      link_is_up();
+    }
+    for (const Command& command : message->commands) {
+      if (command[0] == "REPLCONF") send_ack();
+      server_.replay(command, backlog_.database);
+      backlog_.append(command);
+    }
+    broadcast(message);
   }
-  if (message.kind != Message::Kind::effects && !process_.loading()) return link_is_up();
-  arm_ack();
-}
-
-void Replication::link_is_up() {
-  link_ = Link::connected;
-  link_changed_ = process_.kernel().now();
-  heartbeats_since_ = pinged_since_ = link_changed_;
-  send_ack(backlog_.offset());  // The master marks this replica online at its first ACK.
-  arm_ack();
-}
-
-void Replication::apply_commands(const Message& message) {
-  const std::span<const Command> commands(message.commands.data(), message.count);
-  for (const Command& command : commands) {
-    if (command[0] == "REPLCONF") send_ack(backlog_.offset());
-    server_.replay(command, stream_database_);
-    backlog_.append(command);
-  }
-  for (ReplicaState& state : replicas_) {
-    if (state.waits_for_sync) continue;
-    Message& copy = message_to(state, Message::Kind::effects);
-    for (const Command& command : commands) copy.add(command);
-    state.replica->arm_inbox();
-  }
-}
-
-void Replication::adopt(const std::string& replid) {
-  if (replid == replid_) return;
-  replid2_ = replid_;
-  second_offset_ = backlog_.offset() + 1;
-  replid_ = replid;
-  disconnect_replicas();
+  if (server_.manual_failover().swaps_roles()) server_.manual_failover().end();
 }
 
 // Applies a full resync, which discards any data that the master does not have.
-void Replication::load(Message& message) {
-  server_.data().replace(message.data->keys, history::DropCause::resync);
+void Replication::load(const Snapshot& snapshot) {
+  disconnect_replicas();
+  server_.data().replace(snapshot.keys, history::DropCause::resync);
   server_.scripts().clear_libraries();
-  server_.scripts().add_libraries(message.data->libraries);
-  stream_database_ = message.database;
-  backlog_.restart(message.offset);
+  server_.scripts().add_libraries(snapshot.libraries);
+
+  backlog_.restart(snapshot.offset);
+  backlog_.replid = snapshot.replid;
+  backlog_.database = snapshot.database;
   has_backlog_ = true;
-  replid_ = message.replid;
   replid2_.clear();
   second_offset_ = -1;
   server_.disk().rebase();
+
+  link_ = LinkState::loading;
   server_.begin_loading(loading_time(server_.data().databases()));
-  disconnect_replicas();
-}
-
-void Replication::send_ack(std::int64_t offset) {
-  if (master_ == nullptr || link_ != Link::connected) return;
-  ack_sent_ = offset;
-  fsync_sent_ = server_.disk().known_synced_offset();
-  const Duration delay = draw_delay_to_master();
-  SimTime arrival = process_.kernel().now() + server_.disk().pending_fsync_time() + delay;
-  if (!acks_.empty()) arrival = std::max(arrival, acks_.back().arrival);
-  acks_.push_back({arrival, offset, fsync_sent_});
-  ack_timer_.arm(acks_.front().arrival);
-}
-
-// Delivers the ACKs that have arrived. If the master is busy, its catch_up() delivers them later.
-void Replication::deliver_acks() {
-  const SimTime now = process_.kernel().now();
-  while (!acks_.empty() && acks_.front().arrival <= now) {
-    if (master_ == nullptr || master_->process_.busy() || are_acks_held()) return;
-    const Ack ack = acks_.front();
-    acks_.erase(acks_.begin());
-    master_->handle_ack(*this, ack.offset, ack.fsynced);
-  }
-  if (!acks_.empty()) ack_timer_.arm(acks_.front().arrival);
-}
-
-bool Replication::has_unacked_progress() const {
-  if (ack_sent_ < backlog_.offset()) return true;
-  const bool reports_fsyncs = (process_.version().missing_commands & kSince72) == 0;
-  return reports_fsyncs && fsync_sent_ >= 0 && fsync_sent_ < backlog_.offset();
-}
-
-// Schedules the once-per-second ACK, unless it would only repeat the previous offsets.
-void Replication::arm_ack() {
-  if (link_ != Link::connected || !has_unacked_progress()) return;
-  const SimTime at = next_tick(link_changed_, std::chrono::seconds(1), process_.kernel().now());
-  ack_due_.arm(at);
-}
-
-void Replication::on_ack_due() {
-  if (process_.busy()) return;
-  send_ack(backlog_.offset());
-  arm_ack();
+  if (!process_.loading()) loaded();
 }
 
 }  // namespace holdfast::sim::redis

@@ -45,6 +45,7 @@ void Sentinel::check_subjectively_down(Monitored& instance) {
   if (down == instance.is(kSubjectivelyDown)) return;
   emit(down ? "+sdown" : "-sdown", instance);
   instance.flags ^= kSubjectivelyDown;
+  instance.flags &= ~std::uint32_t{kScriptKillSent};
   if (down) instance.subjectively_down_since = time;
 }
 

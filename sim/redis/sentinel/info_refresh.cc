@@ -82,9 +82,12 @@ void Sentinel::note_reboot(Monitored& instance) {
 
 void Sentinel::add_replica(MasterSet& set, NodeAddress address) {
   if (std::ranges::count(set.replicas, address, &Monitored::address) > 0) return;
-  set.replicas.push_back(
+  // Redis visits the replicas in the order of a randomly keyed hash table.
+  const auto place = static_cast<std::ptrdiff_t>(random_.below(set.replicas.size() + 1));
+  const auto added = set.replicas.insert(
+      set.replicas.begin() + place,
       std::make_unique<Monitored>(*this, set, MonitoredKind::replica, std::move(address), now()));
-  emit("+slave", *set.replicas.back());
+  emit("+slave", **added);
 }
 
 void Sentinel::note_role(Monitored& instance, bool is_master) {

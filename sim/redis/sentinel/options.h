@@ -21,11 +21,6 @@ inline std::string format_address(const NodeAddress& address) {
 
 namespace redis {
 
-struct KnownSentinel {
-  NodeAddress address;
-  std::string id;
-};
-
 // A rename-command entry for the monitored servers. `from` is in lower case.
 struct RenamedCommand {
   std::string from, to;
@@ -43,14 +38,12 @@ struct MonitorOptions {
   std::string user = {}, password = {};  // For the monitored servers. No password means no AUTH.
   std::vector<RenamedCommand> renamed = {};
   std::vector<NodeAddress> replicas = {};  // The known-replica entries.
-  std::vector<KnownSentinel> known_sentinels = {};
+  std::vector<NodeAddress> known_sentinels = {};
 };
 
 // A server runs in Sentinel mode if `monitors` is not empty.
 struct SentinelOptions {
   std::vector<MonitorOptions> monitors = {};
-  std::string id = {};  // This sentinel's id: 40 hexadecimal digits.
-  std::uint64_t seed = 0;
 };
 
 }  // namespace redis

@@ -174,7 +174,8 @@ void Configuration::reset(const ServerOptions& options) {
     set(Setting::cluster_enabled, "yes");
     set(Setting::cluster_node_timeout, timeout / std::chrono::milliseconds(1));
   }
-  set(Setting::repl_diskless_sync_delay, options.diskless_sync_delay);
+  set(Setting::repl_diskless_sync_delay, options.diskless_sync_delay.count());
+  if (options.version == RedisVersion::redis_6_2) set(Setting::repl_diskless_sync, "no");
   set(Setting::min_replicas_to_write, options.min_replicas_to_write);
   set(Setting::min_replicas_max_lag, options.min_replicas_max_lag.count());
   const Persistence mode = options.persistence;

@@ -32,6 +32,7 @@ enum class Setting : std::uint8_t {
   repl_timeout,
   repl_ping_replica_period,
   repl_backlog_size,
+  repl_backlog_ttl,
   repl_diskless_sync,
   repl_diskless_sync_delay,
   replica_announce_ip,

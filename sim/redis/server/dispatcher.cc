@@ -71,13 +71,15 @@ void Dispatcher::disconnect(SessionId id) {
   if (!sessions_[id].open) return;
   end_session(id);
   sessions_.drop_arrivals_of(id);  // The server no longer reads this socket.
-  process_.host().close_session(id);
+  if (!is_node_actor(sessions_[id].client)) return process_.host().close_session(id);
+  process_.host().network()->closed_by_server(process_.options().node, id);
 }
 
 // Removes a session from every subsystem.
 void Dispatcher::end_session(SessionId id) {
   Session& session = sessions_[id];
   sessions_.closed(session);
+  if (session.is(kReplica)) server_.replication().drop_closed_replicas();
   if (session.is(kMonitors)) server_.monitors().forget(id);
   if (session.blocked) {
     server_.ack_waiters().forget(id);
@@ -179,6 +181,7 @@ void Dispatcher::dispatch(SessionId id, const Command& command, SimTime sent) {
 void Dispatcher::reject_invalid(SessionId id, const CommandSpec* spec, const Command& command) {
   Cluster* const cluster = server_.cluster();
   if (spec == nullptr && cluster != nullptr && cluster->handle_bus_request(id, command)) return;
+  if (spec == nullptr && server_.replication().handle_request(id, command)) return;
   if (spec == nullptr && is_http_request(command[0])) return disconnect(id);
 
   std::string error;

@@ -86,8 +86,8 @@ void Instance::log_nested(const Execution& execution) {
 void Instance::replay(const Command& command, int& database) {
   const CommandSpec* spec = process_.if_supported(find_command(command));
   if (spec == nullptr) return;
-  if (monitors_.any() && (spec->flags & kAdmin) == 0 && replication_.master() != nullptr) {
-    const NodeAddress source = replication_.master()->announced();
+  if (monitors_.any() && (spec->flags & kAdmin) == 0 && replication_.master()) {
+    const NodeAddress& source = *replication_.master();
     monitors_.notify(database, source.host + ":" + std::to_string(source.port), command);
   }
   if ((spec->flags & kNotQueued) != 0) return;  // Skip MULTI and EXEC.

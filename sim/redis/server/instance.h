@@ -25,13 +25,12 @@ class Sentinel;
 
 class Instance {
  public:
-  Instance(Kernel& kernel, ServerHost& host, ServerObserver& observer, RedisServer& facade);
+  Instance(Kernel& kernel, ServerHost& host, ServerObserver& observer);
   Instance(const Instance&) = delete;
   Instance& operator=(const Instance&) = delete;
   ~Instance();
 
   // -- Subsystems
-  RedisServer& facade() { return facade_; }
   ServerProcess& process() { return process_; }
   Configuration& config() { return config_; }
   Dataset& data() { return data_; }
@@ -79,10 +78,7 @@ class Instance {
   void shut_down();  // Exits after the current command.
   // Replies LOADING for `time`, to model the cost of a load. Does nothing if `time` is under 1 ms.
   void begin_loading(Duration time);
-  void before_clock_change();
   void clock_changed();  // Reschedules timeouts after a wall clock jump, freeze or rate change.
-  // Handles REPLICAOF to an address without a server: the link to the master stays down.
-  void replicate_from_unreachable(const NodeAddress& address);
 
   // -- Changes that no command makes (lifecycle.cc)
   void evict(std::string_view key, int database = 0);
@@ -96,8 +92,6 @@ class Instance {
   void abandon_script();
   static void on_loaded(void* self, std::uint64_t generation);
   static void on_shutdown(void* self, std::uint64_t generation);
-
-  RedisServer& facade_;
 
   // Each of these subsystems uses only subsystems that are declared before it.
   ServerProcess process_;
@@ -132,8 +126,6 @@ class Instance {
   Admission admission_{*this};
   Dispatcher dispatcher_{*this, process_, sessions_};
   std::unique_ptr<Cluster> cluster_;
-
-  std::unique_ptr<RedisServer> unreachable_master_;  // A placeholder that never runs.
 };
 
 }  // namespace holdfast::sim::redis

@@ -9,9 +9,8 @@
 
 namespace holdfast::sim::redis {
 
-Instance::Instance(Kernel& kernel, ServerHost& host, ServerObserver& observer, RedisServer& facade)
-    : facade_(facade),
-      process_(kernel, host, observer),
+Instance::Instance(Kernel& kernel, ServerHost& host, ServerObserver& observer)
+    : process_(kernel, host, observer),
       data_(kernel, observer, {&Dispatcher::on_expiry_cycle, &dispatcher_}),
       blocked_clients_(kernel, data_) {}
 
@@ -19,8 +18,8 @@ Instance::~Instance() { abandon_script(); }
 
 void Instance::reset(const ServerOptions& options, Clock wall) {
   abandon_script();
-  data_.reset(options.node, wall, options.hz);
-  process_.reset(options, data_.wall_now());
+  process_.reset(options, wall.read(process_.kernel().now()));
+  data_.reset(options.node, wall, options.hz, process_.timer_origin());
   data_.freeze_command_time(process_.version().frozen_time);
   config_.reset(options);
 
@@ -30,7 +29,6 @@ void Instance::reset(const ServerOptions& options, Clock wall) {
   memory_.reset();
   scripts_.reset();
   replication_.reset();
-  unreachable_master_.reset();
   disk_.reset(options.persistence);
 
   if (options.cluster == nullptr) {
@@ -90,41 +88,27 @@ void Instance::apply_configuration() {
   if (tracking_.any()) tracking_.enforce_key_limit(sessions_.current().session);
 }
 
-void Instance::replicate_from_unreachable(const NodeAddress& address) {
-  ServerOptions options;
-  options.name = options.host = address.host;
-  options.port = address.port;
-  options.node = process_.options().node;
-  auto placeholder =
-      std::make_unique<RedisServer>(process_.kernel(), process_.host(), process_.observer());
-  placeholder->reset(options, data_.wall());
-  placeholder->crash(CrashKind::kill);
-  facade_.replicate_from(*placeholder);
-  unreachable_master_ = std::move(placeholder);
-}
-
 void Instance::pause() {
   if (!process_.running() || process_.paused()) return;
   data_.stop_expiry_cycles();
-  replication_.before_pause();
+  replication_.pause();
   process_.enter(ServerProcess::kPaused);
 }
 
 void Instance::resume() {
   if (!process_.paused()) return;
   process_.leave(ServerProcess::kPaused);
+  replication_.resume();
+
+  // Redis now reads one socket after another, and new connections last. So a client's command can
+  // run before or after the master's stream, and can overtake the news of a failover.
+  if (process_.toss_coin()) replication_.read_stream();
+  if (process_.toss_coin()) sessions_.put_arrivals_last(is_node_actor);
   dispatcher_.catch_up();
-  replication_.after_resume();
   dispatcher_.resume_active_expiry();
 }
 
-void Instance::before_clock_change() {
-  disk_.before_clock_change();
-  replication_.before_clock_change();
-}
-
 void Instance::clock_changed() {
-  replication_.clock_changed();
   idle_.schedule_check();
   ack_waiters_.clock_changed();
   blocked_clients_.clock_changed();
@@ -228,6 +212,7 @@ void Instance::restart(Persistence mode) {
   disk_.loaded();
   data_.set_silent(false);
   data_.report_loaded_keys();
+  replication_.restart(disk_.startup_rdb());
 
   data_.start_expiry_cycles();
   begin_loading(loading_time(data_.databases()));

@@ -1,5 +1,5 @@
-// A server's outgoing connection to another node, for Sentinel and the cluster bus. As in hiredis,
-// commands may be sent while it connects.
+// A server's outgoing connection to another node, for replication, Sentinel and the cluster bus.
+// As in hiredis, commands may be sent while it connects.
 #pragma once
 
 #include <functional>
@@ -31,6 +31,7 @@ class NodeConnection final : private ConnectionListener {
   void close() {
     if (is_open()) network().close(*std::exchange(connection_, nullptr));
   }
+  void forget() { connection_ = nullptr; }  // Call it if the network was cleared.
 
   // Passes the received responses to the handler, unless the server is busy.
   void read() {

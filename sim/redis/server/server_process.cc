@@ -11,12 +11,21 @@ void ServerProcess::reset(const ServerOptions& options, Duration wall_now) {
   starts_ = 0;
   restart(options.persistence, wall_now);
   start_second_ -= std::chrono::floor<std::chrono::seconds>(options.initial_uptime);
+  random_ = Random(options.seed, Purpose::server, options.node);
+  second_phase_ = {};
+  if (!predates_run()) return;
+
+  // A multiple of every default period: 100 ms, 1 s, 10 s, and 30 s for the writeback of the OS.
+  constexpr std::uint64_t kCommonPeriodUs = 30'000'000;
+  timer_origin_ -= std::chrono::microseconds(random_.below(kCommonPeriodUs));
+  Random of_all_servers(options.seed, Purpose::server);  // Their clocks agree.
+  second_phase_ = std::chrono::milliseconds(of_all_servers.below(1000));
 }
 
 void ServerProcess::restart(Persistence mode, Duration wall_now) {
   running_ = true;
   options_.persistence = mode;
-  started_ = kernel_.now();
+  timer_origin_ = kernel_.now();
   start_second_ = std::chrono::floor<std::chrono::seconds>(wall_now);
   make_random_id(options_.seed, options_.node, ++starts_, run_id_);
 }

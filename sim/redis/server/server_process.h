@@ -34,10 +34,24 @@ class ServerProcess {
     return spec != nullptr && (spec->flags & version_->missing_commands) != 0 ? spec->older : spec;
   }
   const std::string& run_id() const { return run_id_; }
-  SimTime started() const { return started_; }
+
+  // -- Time and chance
+  bool predates_run() const { return starts_ == 1 && options_.initial_uptime > Duration::zero(); }
+  // Returns the time from which the periodic timers count. That is the start of the process, or a
+  // seeded time before the run if predates_run().
+  SimTime timer_origin() const { return timer_origin_; }
+  // Convert between the wall clock and the whole seconds in which Redis measures lags and timeouts.
+  // A real run begins anywhere within a second, so the seed shifts where the seconds change.
+  std::int64_t second_of(Duration wall) const {
+    return (wall + second_phase_) / std::chrono::seconds(1);
+  }
+  Duration start_of_second(std::int64_t second) const {
+    return std::chrono::seconds(second) - second_phase_;
+  }
+  bool toss_coin() { return random_.below(2) == 0; }  // Decides a race that Redis leaves to the OS.
   // Returns the time of the first serverCron run later than `after`, at the default hz of 10.
   SimTime next_cron_tick(SimTime after) const {
-    return next_tick(started_, std::chrono::milliseconds(100), after);
+    return next_tick(timer_origin_, std::chrono::milliseconds(100), after);
   }
   // Returns the uptime for INFO. Like Redis, it subtracts whole seconds and may be 1 s too high.
   std::chrono::seconds uptime(Duration wall_now) const {
@@ -69,7 +83,9 @@ class ServerProcess {
   ServerOptions options_;
   const VersionTraits* version_ = &traits_of(RedisVersion::redis_7_0);
   std::string run_id_;
-  SimTime started_{};
+  Random random_;
+  SimTime timer_origin_{};
+  Duration second_phase_{};
   std::chrono::seconds start_second_{};  // The wall clock time at startup.
   std::uint64_t generation_ = 0;
   std::uint32_t starts_ = 0;

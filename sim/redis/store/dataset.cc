@@ -18,7 +18,7 @@ void shrink_if_oversized(std::string& text) {
 }
 }  // namespace
 
-void Dataset::reset(history::NodeId node, Clock wall, int hz) {
+void Dataset::reset(history::NodeId node, Clock wall, int hz, SimTime cycles_from) {
   propagation_.reset();
   databases_.clear();
   selected_ = 0;
@@ -41,7 +41,7 @@ void Dataset::reset(history::NodeId node, Clock wall, int hz) {
   expired_ = 0;
   lookups_ = {};
   cycle_ = Duration(std::chrono::seconds(1)) / hz;
-  cycles_from_ = kernel_.now();
+  cycles_from_ = cycles_from;
   last_cycle_ = kernel_.now();
   expiry_cursor_ = 0;
   expiry_timer_.forget();

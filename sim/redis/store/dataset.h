@@ -37,7 +37,7 @@ class Dataset {
   Dataset(const Dataset&) = delete;
   Dataset& operator=(const Dataset&) = delete;
 
-  void reset(history::NodeId node, Clock wall, int hz);
+  void reset(history::NodeId node, Clock wall, int hz, SimTime cycles_from);
 
   // Starts a command. All its expiry checks use the time read here (conformance case E4).
   void begin(Sender sender = {}) {

@@ -165,7 +165,8 @@ const Case kClusterCases[] = {
      "PublishReachesSubscribersOnAllNodes",
      Label::slow,
      cluster(1s),
-     {ask(R, "SUBSCRIBE c", "['subscribe' 'c' :1]"), ask(N2, "SUBSCRIBE c", "['subscribe' 'c' :1]"),
+     {sleep(200ms),  // The nodes connect in their first cron run.
+      ask(R, "SUBSCRIBE c", "['subscribe' 'c' :1]"), ask(N2, "SUBSCRIBE c", "['subscribe' 'c' :1]"),
       ask("PUBLISH c m", ":0"), expect_reply(R, "['message' 'c' 'm']"),
       expect_reply(N2, "['message' 'c' 'm']"),
       ask("EVAL \"return redis.call('publish', 'c', 'n')\" 0", ":0"),
@@ -175,7 +176,8 @@ const Case kClusterCases[] = {
      "SpublishReachesSubscribersInTheShard",
      Label::slow,
      cluster(1s),
-     {ask(R, "SSUBSCRIBE b", "['ssubscribe' 'b' :1]"),
+     {sleep(200ms),  // The nodes connect in their first cron run.
+      ask(R, "SSUBSCRIBE b", "['ssubscribe' 'b' :1]"),
       ask(B, "SSUBSCRIBE b", "['ssubscribe' 'b' :1]"), ask("SPUBLISH b m", ":1"),
       expect_reply(R, "['smessage' 'b' 'm']"), expect_reply(B, "['smessage' 'b' 'm']")}},
 

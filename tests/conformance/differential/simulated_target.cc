@@ -13,10 +13,10 @@ class SimulatedTarget final : public Target {
   explicit SimulatedTarget(sim::RedisVersion version) : version_(version) {}
 
   void begin() override {
+    network_.reset({}, {&master_.server, &replica_.server}, latency_, 1);
     kernel_.reset(1);
     for (Node* node : {&master_, &replica_}) node->begin(node == &master_ ? 1 : 2);
-    replica_.server.replicate_from(master_.server);
-    run();
+    replica_.server.start_as_replica_of(master_.server);
     // Send the same setup commands as the real target, so that the acknowledged offsets match.
     ask({{"FLUSHALL"}, {"WAIT", "1", "0"}, {"SAVE"}});
     for (int connection = 0; connection < kAllConnections; ++connection) {
@@ -50,7 +50,7 @@ class SimulatedTarget final : public Target {
     sim::RedisServer& other = roles == Roles::second_is_master ? master_.server : replica_.server;
     if (!current_master.is_master()) current_master.promote();
     if (roles != Roles::two_masters) {
-      if (other.master() != &current_master) other.replicate_from(current_master);
+      if (other.master() != &current_master) other.start_as_replica_of(current_master);
     } else if (!other.is_master()) {
       other.promote();
     }
@@ -83,7 +83,10 @@ class SimulatedTarget final : public Target {
       to->push_back(Reply::error("connection closed"));
       target.closed_[static_cast<std::size_t>(to - target.replies_.data())] = true;
     }
-    Duration replication_delay(history::NodeId, history::NodeId) override { return {}; }
+    sim::RedisServer* find_server(const sim::NodeAddress& address) override {
+      return address.host == "n1" ? &target.master_.server : &target.replica_.server;
+    }
+    sim::Network* network() override { return &target.network_; }
 
     SimulatedTarget& target;
     sim::RedisServer server;
@@ -112,6 +115,8 @@ class SimulatedTarget final : public Target {
 
   sim::RedisVersion version_;
   sim::Kernel kernel_;
+  sim::LatencyTable latency_{{Duration(), Duration()}};
+  sim::Network network_{kernel_};
   sim::ServerObserver observer_;
   Node master_{*this};
   Node replica_{*this};

@@ -11,11 +11,9 @@ namespace {
 
 constexpr std::string_view kHost = "127.0.0.1";
 
-std::string id_of(history::NodeId node) { return std::string(39, 'e') + std::to_string(node); }
-
 }  // namespace
 
-// Hosts a server and routes its replies to the case's clients or to other nodes.
+// Hosts a server and routes its replies to the case's clients.
 class DirectTestbed::Node final : public sim::ServerHost {
  public:
   Node(DirectTestbed& testbed, const NodePlan& own, history::NodeId number)
@@ -28,28 +26,21 @@ class DirectTestbed::Node final : public sim::ServerHost {
     options.seed = 1;
     options.persistence = own.persistence;
     options.save_points = kSavePoints;
+    options.diskless_sync_delay = {};  // As in the real testbed.
   }
 
   void send_reply(sim::SessionId session, Reply reply) override {
-    if (testbed_.network_.has_session(options.node, session)) {
-      return testbed_.network_.reply(options.node, session, std::move(reply));
-    }
     record_response(session, std::move(reply));
   }
   // A client receives pushes on the same stream as replies.
   void send_push(sim::SessionId session, Reply message) override {
-    if (testbed_.network_.has_session(options.node, session)) {
-      return testbed_.network_.push(options.node, session, std::move(message));
-    }
     record_response(session, std::move(message));
   }
   void close_session(sim::SessionId session) override {
-    testbed_.network_.closed_by_server(options.node, session);
     Session* const to = fail(session);
     if (to != nullptr) to->closed = true;
     testbed_.kernel_.stop();
   }
-  Duration replication_delay(history::NodeId, history::NodeId) override { return {}; }
   sim::RedisServer* find_server(const sim::NodeAddress& wanted) override {
     for (const auto& node : testbed_.nodes_) {
       if (node->options.address() == wanted) return &node->server;
@@ -80,23 +71,26 @@ class DirectTestbed::Node final : public sim::ServerHost {
 
 DirectTestbed::DirectTestbed(const Topology& topology) {
   kernel_.reset(1);
+  if (!topology.has_sentinels() && !topology.is_cluster()) latency_ = sim::LatencyTable({0ms, 0ms});
   for (const NodePlan& plan : topology.plan()) add(plan);
   if (topology.has_sentinels()) {
     for (const std::string_view sentinel : kSentinels) add({sentinel});
   }
-  std::vector<history::ActorId> callers;
   std::vector<sim::RedisServer*> servers;
   for (const auto& node : nodes_) {
-    callers.push_back(sim::node_actor(node->options.node));
     servers.push_back(&node->server);
   }
-  network_.reset(callers, {servers.begin(), servers.end()}, latency_, 1);
+  network_.reset({}, {servers.begin(), servers.end()}, latency_, 1);
   const auto cluster = topology.is_cluster() ? layout(topology) : nullptr;
   for (const auto& node : nodes_) {
     node->options.cluster = cluster;
     start(*node, topology);
+    // As in the real testbed, a replica starts, and so sends each ACK, just after its master's
+    // cron.
+    if (nodes_.size() > 1 && !topology.has_sentinels() && !topology.is_cluster()) run_for(1ms);
   }
-  wait_for_replicas(topology);
+  // Begin the case between two ACKs.
+  if (nodes_.size() > 1 && !topology.is_cluster()) sleep(100ms - now());
 }
 
 DirectTestbed::~DirectTestbed() = default;
@@ -110,14 +104,13 @@ void DirectTestbed::start(Node& node, const Topology& topology) {
   const bool is_sentinel = std::ranges::find(kSentinels, node.plan.name) != kSentinels.end();
   if (is_sentinel) {
     node.options.sentinel.monitors = {monitor(topology)};
-    node.options.sentinel.id = id_of(node.options.node);
-    node.options.sentinel.seed = node.options.seed;
     auto& peers = node.options.sentinel.monitors.front().known_sentinels;
-    std::erase_if(peers, [&](const auto& one) { return one.id == node.options.sentinel.id; });
+    std::erase(peers, node.options.address());
   }
-  node.server.reset(node.options, sim::Clock(kEpoch, 0));
-  node.server.freeze_wall(topology.clock == WallClock::frozen);
-  if (!node.plan.replica_of.empty()) follow(node.plan.name, node.plan.replica_of);
+  const bool frozen = topology.clock == WallClock::frozen;
+  node.server.reset(node.options, sim::Clock(kEpoch - (frozen ? now() : Duration()), 0));
+  node.server.freeze_wall(frozen);
+  if (!node.plan.replica_of.empty()) node.server.start_as_replica_of(server(node.plan.replica_of));
   if (node.plan.priority == 100) return;
   const sim::SessionId admin = node.server.open_session(0);
   node.server.receive(admin,
@@ -136,7 +129,7 @@ sim::redis::MonitorOptions DirectTestbed::monitor(const Topology& topology) {
   for (const auto& node : nodes_) {
     const sim::NodeAddress address = node->options.address();
     const bool is_server = std::ranges::find(kSentinels, node->plan.name) == kSentinels.end();
-    if (!is_server) result.known_sentinels.push_back({address, id_of(node->options.node)});
+    if (!is_server) result.known_sentinels.push_back(address);
     if (is_server && address != result.master) result.replicas.push_back(address);
   }
   return result;
@@ -190,9 +183,6 @@ void DirectTestbed::isolate(std::string_view name, bool isolated) {
       } else {
         network_.heal(caller, to->options.node);
       }
-      if (from->server.master() != &to->server) continue;
-      from->server.hold_stream(isolated);
-      from->server.hold_acks(isolated);
     }
   }
 }

@@ -1,5 +1,5 @@
-// A simulated testbed whose clients call the servers directly, with zero latency. Only Sentinel and
-// cluster bus messages go through the simulated network.
+// A simulated testbed whose clients call the servers directly, with zero latency. The network
+// between the servers has latency only with Sentinel or Cluster.
 #pragma once
 
 #include <deque>
@@ -44,6 +44,7 @@ class DirectTestbed final : public SimulatedTestbed {
   sim::redis::MonitorOptions monitor(const Topology& topology);
   std::shared_ptr<const sim::redis::ClusterLayout> layout(const Topology& topology);
   sim::Kernel& kernel() override { return kernel_; }
+  sim::Network& network() override { return network_; }
   sim::RedisServer& server(std::string_view node) override;
   Session& at(const Connection& connection);
 

@@ -21,6 +21,7 @@ NetworkTestbed::NetworkTestbed(const Topology& topology) : topology_(topology) {
     planned.server.node = static_cast<history::NodeId>(plan.nodes.size());
     planned.server.persistence = node.persistence;
     planned.server.save_points = kSavePoints;
+    planned.server.diskless_sync_delay = {};  // As in the real testbed.
     if (!node.replica_of.empty()) planned.replica_of = number(node.replica_of);
   }
   for (const Connection& connection : {A, B, C}) {
@@ -34,7 +35,6 @@ NetworkTestbed::NetworkTestbed(const Topology& topology) : topology_(topology) {
   if (topology_.clock == WallClock::frozen) {
     for (const NodePlan& node : topology_.plan()) server(node.name).freeze_wall(true);
   }
-  wait_for_replicas(topology_);
 }
 
 history::NodeId NetworkTestbed::number(std::string_view node) const {

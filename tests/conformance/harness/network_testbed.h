@@ -33,6 +33,7 @@ class NetworkTestbed final : public SimulatedTestbed, sim::ProcessHooks {
   };
 
   sim::Kernel& kernel() override { return world_.kernel(); }
+  sim::Network& network() override { return world_.network(); }
   sim::RedisServer& server(std::string_view node) override;
   sim::FailpointAction at_failpoint(history::ActorId, Failpoint, std::uint64_t) override {
     return sim::FailpointAction::proceed;

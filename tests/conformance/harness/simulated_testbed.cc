@@ -1,6 +1,5 @@
 #include "tests/conformance/harness/simulated_testbed.h"
 
-#include <map>
 #include <stdexcept>
 #include <string>
 
@@ -24,18 +23,10 @@ bool SimulatedTestbed::run_for(Duration time) {
   return stopped;
 }
 
-void SimulatedTestbed::wait_for_replicas(const Topology& topology) {
-  std::map<std::string_view, int> wanted;
-  for (const NodePlan& plan : topology.plan()) {
-    if (!plan.replica_of.empty()) ++wanted[plan.replica_of];
-  }
-  for (const auto& [master, count] : wanted) {
-    for (int tries = 0; server(master).online_replicas() < count; ++tries) {
-      if (tries > 100)
-        throw std::runtime_error("timed out waiting for the replicas of " + std::string(master));
-      sleep(100ms);
-    }
-  }
+sim::ReplicationLink SimulatedTestbed::link_of(std::string_view replica, bool injects) {
+  const history::NodeId node = server(replica).options().node;
+  if (injects) faulted_masters_[node] = server(replica).master()->options().node;
+  return {network(), node, faulted_masters_.at(node)};
 }
 
 void SimulatedTestbed::step_clock(std::string_view node, Duration by) {
@@ -60,6 +51,7 @@ void SimulatedTestbed::truncate_aof(std::string_view node, std::int64_t bytes) {
 }
 void SimulatedTestbed::fail_saves(std::string_view node) { server(node).fail_saves(true); }
 void SimulatedTestbed::restart(std::string_view node, Persistence persistence) {
+  if (persistence == Persistence::none) server(node).erase_disk();  // As in the real testbed.
   server(node).restart(persistence);
 }
 void SimulatedTestbed::promote(std::string_view node) { server(node).promote(); }
@@ -67,10 +59,12 @@ void SimulatedTestbed::follow(std::string_view node, std::string_view master) {
   server(node).replicate_from(server(master));
 }
 void SimulatedTestbed::hold_stream(std::string_view replica, bool held) {
-  server(replica).hold_stream(held);
+  link_of(replica, held).hold_stream(held);
+  run_for({});
 }
 void SimulatedTestbed::break_replication(std::string_view replica, bool cut) {
-  server(replica).break_replication(cut);
+  link_of(replica, cut).refuse(cut);
+  run_for({});
 }
 void SimulatedTestbed::slow_fsync(std::string_view node, Duration by) {
   server(node).set_fsync_latency(by);

@@ -2,12 +2,14 @@
 #pragma once
 
 #include <cstdint>
+#include <map>
 #include <string_view>
 
 #include "sim/core/kernel.h"
 #include "sim/redis/server.h"
 #include "sim/redis/server_observer.h"
 #include "tests/conformance/harness/testbed.h"
+#include "tests/support/replication_link.h"
 
 namespace holdfast::conformance {
 
@@ -37,10 +39,16 @@ class SimulatedTestbed : public Testbed {
 
  protected:
   virtual sim::Kernel& kernel() = 0;
+  virtual sim::Network& network() = 0;
   virtual sim::RedisServer& server(std::string_view node) = 0;
   // Runs the simulation for up to `time`. Returns true if kernel().stop() ended it early.
   bool run_for(Duration time);
-  void wait_for_replicas(const Topology& topology);
+
+ private:
+  // Returns the link to the replica's master, or when healing, the link that was last faulted.
+  sim::ReplicationLink link_of(std::string_view replica, bool injects);
+
+  std::map<history::NodeId, history::NodeId> faulted_masters_;  // By replica.
 };
 
 }  // namespace holdfast::conformance

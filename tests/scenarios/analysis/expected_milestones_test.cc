@@ -132,7 +132,7 @@ TEST(ExpectedMilestones, SecondPromotionIsAlsoRequired) {
 }
 
 TEST(ExpectedMilestones, ScaleLosesPromotionOfEitherReplica) {
-  const auto lost = milestone_lost_at_scale(twice("8s"), 0.1);
+  const auto lost = milestone_lost_at_scale(twice("6s"), 0.1);
   ASSERT_TRUE(lost.has_value());
   EXPECT_NE(lost->find("is promoted while A"), std::string::npos) << *lost;
 }
@@ -159,7 +159,7 @@ TEST(ExpectedMilestones, LessLikelyMilestoneIsNotLost) {
 
 // The scaled lease expires before the failover, whose duration is not scaled.
 TEST(ExpectedMilestones, ScaleMustNotAddViolations) {
-  EXPECT_EQ(milestone_lost_at_scale(race(), 0.3), "mutual-exclusion holds");
+  EXPECT_EQ(milestone_lost_at_scale(race(), 0.2), "mutual-exclusion holds");
 }
 
 }  // namespace

@@ -134,7 +134,7 @@ TEST(BadInput, ScalesAtWhichTheClientsAreDoneBeforeTheFailover) {
            replication + R"({ "crash": "n1", "at": "2s" } ], "until": "90s" })";
   };
   const std::string at = "job.json: scale 0.1 changes the outcome: at full scale ";
-  sandbox.write("job.json", job("20s", R"({ "partition": ["n1", "n1r"], "at": "0s" }, )"));
+  sandbox.write("job.json", job("10s", R"({ "partition": ["n1", "n1r"], "at": "0s" }, )"));
   expect_refused(sandbox, {"run", "job.json", "--world", "live", "--scale", "0.1"},
                  at + "mutual-exclusion is violated, but not at this scale");
   sandbox.write("job.json", job("5s", ""));

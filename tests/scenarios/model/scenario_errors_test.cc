@@ -151,6 +151,15 @@ TEST(MinReplicas, MaxLagMustBeWholeSeconds) {
           "2:87: \"min_replicas_max_lag\" requires \"min_replicas_to_write\" on the same server"});
 }
 
+TEST(SyncDelay, IsRejectedWhereItHasNoEffect) {
+  EXPECT_EQ(errors_of(changed(R"("replica_of": "n1")", R"("repl_diskless_sync_delay": "0s")")),
+            Texts{R"(2:61: "repl_diskless_sync_delay" needs a server with "replica_of")"});
+  EXPECT_EQ(errors_of_server(R"({ "repl_diskless_sync_delay": "0s", "version": "6.2" },
+                                "r": { "replica_of": "n2" })"),
+            Texts{"2:91: \"repl_diskless_sync_delay\" has no effect in Redis 6.2, which syncs "
+                  "through the disk; remove it"});
+}
+
 TEST(Sentinels, MonitorOnlyMasters) {
   EXPECT_EQ(errors_of_server("{ \"sentinels\": 3, \"quorum\": 2, \"down_after\": \"1s\" }"),
             Texts{});

@@ -19,7 +19,6 @@ class Clients final : public ServerHost, public ServerObserver {
   void send_reply(SessionId, Reply reply) override { write(reply); }
   void send_push(SessionId, Reply message) override { write(message); }
   void close_session(SessionId) override {}
-  Duration replication_delay(history::NodeId, history::NodeId) override { return {}; }
 
  private:
   void write(const Reply& reply) {

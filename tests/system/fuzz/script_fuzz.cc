@@ -22,7 +22,6 @@ class ScriptClient final : public ServerHost, public ServerObserver {
   void send_reply(SessionId, Reply reply) override { replies.push_back(std::move(reply)); }
   void send_push(SessionId, Reply) override {}
   void close_session(SessionId) override {}
-  Duration replication_delay(history::NodeId, history::NodeId) override { return {}; }
 
   std::vector<Reply> replies;
 };

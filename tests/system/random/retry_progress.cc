@@ -24,7 +24,8 @@ KeySpanIndex key_in(const CellKeys& keys, std::uint32_t cell) {
 constexpr Nanos kRounds = 3;
 constexpr Nanos kSplitVoteFactor = 10;
 constexpr Nanos kReconnect = 250'000'000;
-constexpr Nanos kReplicaResync = 2'000'000'000;
+// A second to reconnect, five for repl-diskless-sync-delay, and one until the stream starts.
+constexpr Nanos kReplicaResync = 7'000'000'000;
 constexpr Nanos kUptimeError = 2'000'000'000;  // Redis reports its uptime in whole seconds.
 constexpr Nanos kNever = std::numeric_limits<Nanos>::max();
 // inconclusive_reason() sorts these after all real times.

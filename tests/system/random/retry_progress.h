@@ -3,8 +3,8 @@
 //
 // The bound is one retry interval plus three rounds. A round is one retry interval plus two request
 // timeouts. With short rounds, the bound still allows for one reconnect and one round. A lock that
-// uses WAIT gets two more seconds, so that replicas can reconnect and resynchronize. If the quorum
-// needs a node that has just restarted, the bound also includes the lock's restart delay.
+// uses WAIT gets seven more seconds, so that replicas can reconnect and resynchronize. If the
+// quorum needs a node that has just restarted, the bound also includes the lock's restart delay.
 //
 // Random retry delays resolve a split vote only with some probability per round. A waiter that
 // competes with other attempts for a quorum therefore gets ten times the bound. If its wait ends

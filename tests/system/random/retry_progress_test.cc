@@ -193,7 +193,7 @@ TEST(RetryProgress, NotCheckedIfQuorumIsUnreachable) {
     HistoryBuilder h;
     h.at(0);
     fault(h);
-    h.at(1'000).calls("B").at(2'000).sends("B", "b1").ends(20'000);
+    h.at(1'000).calls("B").at(2'000).sends("B", "b1").ends(25'000);
     return state(strict(h), kProgress);
   };
   using H = HistoryBuilder;
@@ -219,7 +219,7 @@ TEST(RetryProgress, NotCheckedIfQuorumIsUnreachable) {
   EXPECT_EQ(state(strict(idle), kProgress), "violated");
 }
 
-// The bound is 5.5 s plus 2 s for resynchronization. It does not apply while the replica lags.
+// The bound is 5.5 s plus 7 s for resynchronization. It does not apply while the replica lags.
 TEST(RetryProgress, AllowsTimeForReplicasToResync) {
   const auto violated = [](std::int64_t until, bool late) {
     HistoryBuilder h;
@@ -230,8 +230,8 @@ TEST(RetryProgress, AllowsTimeForReplicasToResync) {
     h.ends(until);
     return state(strict(h), kProgress) == "violated";
   };
-  EXPECT_FALSE(violated(8'400, false));
-  EXPECT_TRUE(violated(8'600, false));
+  EXPECT_FALSE(violated(13'400, false));
+  EXPECT_TRUE(violated(13'600, false));
   EXPECT_FALSE(violated(20'000, true));
 }
 

@@ -211,7 +211,12 @@ void init_history(const Scenario& scenario, history::World world, History& histo
     setup.evidence.resource = !external::describe(scenario, *spec).store;  // A store has no log.
   }
 
-  setup.replicas_lag = scenario.replication_lag != nullptr;
+  // The checker's time to reconnect covers a full sync only with Redis's default delay.
+  const auto syncs_late = [](const model::ServerSpec& server) {
+    return server.repl_diskless_sync_delay > model::ServerSpec().repl_diskless_sync_delay;
+  };
+  setup.replicas_lag =
+      scenario.replication_lag != nullptr || std::ranges::any_of(scenario.servers, syncs_late);
   setup.checks_handover = checks_handover(scenario);
   // The simulator's longest delay is as far above p99 as that is above the median.
   const Duration longest_delay = 2 * scenario.latency.p99 - scenario.latency.median;

@@ -3,8 +3,6 @@
 #include <algorithm>
 #include <vector>
 
-#include "sim/redis/server/random_id.h"
-
 namespace holdfast::worlds {
 
 using model::Scenario;
@@ -15,15 +13,6 @@ using sim::redis::MemberId;
 namespace {
 
 constexpr std::uint16_t kPort = 6379;  // All simulated nodes use the same port.
-constexpr std::uint32_t kIdSalt = 0x5e471e1;
-
-std::string id_of(const Scenario& scenario, const std::string& sentinel) {
-  const auto& all = scenario.sentinels;
-  const auto place = std::find(all.begin(), all.end(), sentinel) - all.begin() + 1;
-  std::string id;
-  sim::redis::make_random_id(0, static_cast<history::NodeId>(place), kIdSalt, id);
-  return id;
-}
 
 std::vector<const ServerSpec*> masters(const Scenario& scenario) {
   std::vector<const ServerSpec*> found;
@@ -42,7 +31,6 @@ MemberId member(const Scenario& scenario, const std::string& name) {
 sim::redis::SentinelOptions sentinel_options(const Scenario& scenario, const std::string& sentinel,
                                              const AddressOf& address) {
   sim::redis::SentinelOptions options;
-  options.id = id_of(scenario, sentinel);
   for (const ServerSpec& master : scenario.servers) {
     if (std::ranges::count(master.monitor.sentinels, sentinel) == 0) continue;
 
@@ -58,9 +46,7 @@ sim::redis::SentinelOptions sentinel_options(const Scenario& scenario, const std
       if (server.replica_of == master.name) monitor.replicas.push_back(address(server.name));
     }
     for (const std::string& other : master.monitor.sentinels) {
-      if (other != sentinel) {
-        monitor.known_sentinels.push_back({address(other), id_of(scenario, other)});
-      }
+      if (other != sentinel) monitor.known_sentinels.push_back(address(other));
     }
   }
   return options;
@@ -82,6 +68,7 @@ sim::ServerOptions node_options(const Scenario& scenario, const std::string& nam
     options.persistence = static_cast<sim::Persistence>(spec->persistence);
     options.min_replicas_to_write = spec->min_replicas_to_write;
     options.min_replicas_max_lag = spec->min_replicas_max_lag;
+    options.diskless_sync_delay = spec->repl_diskless_sync_delay;
     if (spec->version) options.version = static_cast<sim::RedisVersion>(*spec->version);
   }
   return options;

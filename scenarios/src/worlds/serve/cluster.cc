@@ -3,7 +3,6 @@
 #include <utility>
 
 #include "scenarios/src/worlds/common/topology.h"
-#include "sim/core/random.h"
 
 namespace holdfast::serve {
 
@@ -13,30 +12,21 @@ std::vector<std::string> node_names(const model::Scenario& scenario) {
   return names;
 }
 
-// One simulated server or Sentinel. It routes the server's output to the simulated network if the
-// session belongs to another node, and otherwise to the external client.
+// One simulated server or Sentinel. It passes its output to the external clients.
 struct Cluster::Node final : sim::ServerHost {
-  Node(Cluster& owner, const model::ServerSpec& one, NodeId n, sim::ServerObserver& observer,
-       std::uint64_t seed)
-      : cluster(owner),
-        spec(one),
-        number(n),
-        replication(seed, sim::Purpose::service, n),
-        server(owner.kernel_, *this, observer) {}
+  Node(Cluster& owner, const model::ServerSpec& one, NodeId n, sim::ServerObserver& observer)
+      : cluster(owner), spec(one), number(n), server(owner.kernel_, *this, observer) {}
 
   bool from_node(SessionId session) const {
     return cluster.node_network_.has_session(number, session);
   }
   void send_reply(SessionId session, Reply reply) override {
-    if (from_node(session)) return cluster.node_network_.reply(number, session, std::move(reply));
     cluster.clients_.send_reply(number, session, std::move(reply));
   }
   void send_push(SessionId session, Reply message) override {
-    if (from_node(session)) return cluster.node_network_.push(number, session, std::move(message));
     cluster.clients_.send_push(number, session, std::move(message));
   }
   void close_session(SessionId session) override {
-    if (from_node(session)) return cluster.node_network_.closed_by_server(number, session);
     cluster.clients_.close_session(number, session);
   }
   std::string client_address(SessionId session) const override {
@@ -46,7 +36,6 @@ struct Cluster::Node final : sim::ServerHost {
   QueryBuffer query_buffer_of(SessionId session) const override {
     return from_node(session) ? QueryBuffer() : cluster.clients_.query_buffer_of(number, session);
   }
-  Duration replication_delay(NodeId, NodeId) override { return cluster.latency_.draw(replication); }
   // Matches only the port, because clients may use any name for this host.
   sim::RedisServer* find_server(const sim::NodeAddress& address) override {
     for (const auto& node : cluster.nodes_) {
@@ -60,7 +49,6 @@ struct Cluster::Node final : sim::ServerHost {
   model::ServerSpec spec;
   NodeId number;
   NodeId master = 0;  // The initial master, or 0.
-  sim::Random replication;
   sim::RedisServer server;
 };
 
@@ -73,20 +61,15 @@ Cluster::Cluster(const model::Scenario& scenario, const std::vector<std::uint16_
       servers_(scenario.servers.size()) {
   kernel_.reset(seed);
 
-  // Create the nodes. Only cluster nodes and Sentinels open connections on the simulated network.
   std::vector<model::ServerSpec> specs = scenario.servers;
   for (const std::string& name : scenario.sentinels) specs.push_back({name});
   std::vector<sim::RedisServer*> servers;
-  std::vector<history::ActorId> callers;
   for (const auto& spec : specs) {
     const auto number = static_cast<NodeId>(nodes_.size() + 1);
-    nodes_.push_back(std::make_unique<Node>(*this, spec, number, observer, seed));
+    nodes_.push_back(std::make_unique<Node>(*this, spec, number, observer));
     servers.push_back(&nodes_.back()->server);
-    if (scenario.cluster || number > scenario.servers.size()) {
-      callers.push_back(sim::node_actor(number));
-    }
   }
-  node_network_.reset(callers, {servers.begin(), servers.end()}, latency_, seed);
+  node_network_.reset({}, {servers.begin(), servers.end()}, latency_, seed);
 
   // Configure each server to announce its real TCP port, so that clients can follow redirects.
   constexpr const char* kHost = "127.0.0.1";
@@ -102,15 +85,18 @@ Cluster::Cluster(const model::Scenario& scenario, const std::vector<std::uint16_
     options.cluster = layout;
     options.seed = seed;
     options.in_real_time = true;
-    options.sentinel.seed = seed;
     node->server.reset(options, sim::Clock(wall_epoch + spec.clock_offset, spec.clock_ppm));
   }
 
-  // Start replication last, because it needs the configured master.
-  for (const auto& node : nodes_) {
-    if (node->spec.replica_of.empty()) continue;
-    node->master = find(node->spec.replica_of);
-    node->server.replicate_from(server(node->master));
+  // Start replication last, because it needs the configured master. Work down each chain.
+  std::vector<NodeId> started{0};
+  for (std::size_t i = 0; i < started.size(); ++i) {
+    for (const auto& node : nodes_) {
+      if (find(node->spec.replica_of) != started[i]) continue;
+      node->master = started[i];
+      if (node->master != 0) node->server.start_as_replica_of(server(node->master));
+      started.push_back(node->number);
+    }
   }
 }
 Cluster::~Cluster() = default;

@@ -111,9 +111,11 @@ void FaultCommandHandler::apply(const model::FaultCommand& parsed, const Command
 
   // A command that cuts replication names only the replica, so find its current master.
   const auto* const partition = fault.as<model::Partition>();
-  if (partition != nullptr && partition->replication_only) {
-    const sim::RedisServer* const master = cluster_.server(find_node(fault.peer)).master();
-    if (master == nullptr) reject("{} is a master; name one of its replicas", fault.peer);
+  if (partition != nullptr && partition->from_current_master) {
+    const sim::RedisServer& replica = cluster_.server(find_node(fault.peer));
+    const sim::RedisServer* const master = replica.master();
+    if (replica.is_master()) reject("{} is a master; name one of its replicas", fault.peer);
+    if (master == nullptr) reject("{} replicates an unknown node", fault.peer);
     fault.target = cluster_.name(cluster_.number(*master));
   }
 
@@ -218,7 +220,8 @@ NodeId FaultCommandHandler::only_server(std::string_view role,
                                         const sim::RedisServer* master) const {
   std::vector<NodeId> found;
   for (NodeId node = 1; node <= cluster_.size() && !cluster_.is_sentinel(node); ++node) {
-    if (cluster_.server(node).master() == master) found.push_back(node);
+    const sim::RedisServer& server = cluster_.server(node);
+    if (master == nullptr ? server.is_master() : server.master() == master) found.push_back(node);
   }
   if (found.size() != 1) {
     reject("found {}; name the {} to use", report::counted(found.size(), role), role);
@@ -264,7 +267,8 @@ std::string FaultCommandHandler::status_line(NodeId node) {
     text += ", master, " +
             report::counted(static_cast<std::uint64_t>(server.online_replicas()), "replica");
   } else {
-    const NodeId master = cluster_.number(*server.master());
+    const NodeId master =
+        server.master() == nullptr ? NodeId{0} : cluster_.number(*server.master());
     text += fmt::format(", replica of {}", master == 0 ? "an unknown node" : cluster_.name(master));
   }
   if (!cluster_.is_sentinel(node)) {

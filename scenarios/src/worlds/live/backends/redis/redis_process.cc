@@ -123,12 +123,13 @@ std::vector<std::string> RedisProcess::arguments() const {
   const Persistence persistence = options_.persistence;
   std::vector<std::string> result = {"redis-server"};
   if (!options_.configuration.empty()) result.push_back(options_.configuration.string());
-  result.insert(result.end(),
-                {"--bind", "127.0.0.1", "--port", std::to_string(options_.port), "--dir",
-                 options_.folder.string(), "--logfile", (options_.folder / "log").string(),
-                 "--save", persistence == Persistence::rdb ? options_.save_points : "",
-                 "--appendonly", has_aof(persistence) ? "yes" : "no", "--appendfsync",
-                 fsync_policy(persistence), "--repl-diskless-sync-delay", "0"});
+  result.insert(
+      result.end(),
+      {"--bind", "127.0.0.1", "--port", std::to_string(options_.port), "--dir",
+       options_.folder.string(), "--logfile", (options_.folder / "log").string(), "--save",
+       persistence == Persistence::rdb ? options_.save_points : "", "--appendonly",
+       has_aof(persistence) ? "yes" : "no", "--appendfsync", fsync_policy(persistence),
+       "--repl-diskless-sync-delay", std::to_string(options_.sync_delay.count())});
 
   if (binary_.major >= 7) {
     result.insert(result.end(), {"--enable-debug-command", "local"});
@@ -230,6 +231,13 @@ os::FaultEvidence RedisProcess::restart(Persistence persistence,
   const Reply size = call({"DBSIZE"});  // Fails on a Sentinel.
   const std::string keys = size.is_error() ? "" : ", " + std::to_string(size.integer) + " keys";
   return {begun, os::host_now(), "run id " + info("server", "run_id") + keys};
+}
+
+void RedisProcess::set_sync_delay(std::chrono::seconds delay) {
+  options_.sync_delay = delay;
+  const Reply reply =
+      call({"CONFIG", "SET", "repl-diskless-sync-delay", std::to_string(delay.count())});
+  if (!reply.is_ok()) fail("rejected repl-diskless-sync-delay: " + reply.text);
 }
 
 os::FaultEvidence RedisProcess::promote() {

@@ -33,6 +33,7 @@ struct RedisOptions {
   model::Persistence persistence = model::Persistence::none;
   std::string save_points = "3600 1 300 100 60 10000";  // Used with RDB. Redis's default.
   std::optional<MasterAddress> replica_of = {};
+  std::chrono::seconds sync_delay{0};  // repl-diskless-sync-delay. Zero shortens the set-up.
   // Extra environment variables.
   std::vector<std::pair<std::string, std::string>> environment = {};
   std::vector<std::string> extra = {};  // Extra arguments, such as {"--hz", "100"}.
@@ -66,6 +67,8 @@ class RedisProcess final : public ServerProcess {
   // Persistence::none, the data files are deleted first.
   os::FaultEvidence restart(model::Persistence persistence,
                             std::optional<MasterAddress> replica_of);
+  // Sets repl-diskless-sync-delay, now and for later restarts.
+  void set_sync_delay(std::chrono::seconds delay);
   // Sends REPLICAOF NO ONE and verifies the result with ROLE.
   os::FaultEvidence promote() override;
 

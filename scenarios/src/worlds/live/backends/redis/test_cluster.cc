@@ -134,6 +134,7 @@ TestCluster::TestCluster(const model::Scenario& scenario, history::History& name
     if (scenario.cluster) wait_for_cluster(server(spec.name));
     const auto replicas = std::ranges::count(scenario.servers, spec.name, &ServerSpec::replica_of);
     if (replicas > 0) server(spec.name).wait_for_replicas(static_cast<int>(replicas), kSyncTimeout);
+    server(spec.name).set_sync_delay(spec.repl_diskless_sync_delay);
   }
 
   for (const auto& client : scenario.clients) open_links(client.name);
