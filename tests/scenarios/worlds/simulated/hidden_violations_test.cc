@@ -57,6 +57,23 @@ TEST(HiddenViolations, DroppedReplyDoesNotDisableProgressCheck) {
   }
 }
 
+// Real Redis has both outcomes in each of these scenarios.
+TEST(HiddenViolations, SeedDecidesTheRacesOfAFailover) {
+  for (const std::string name :
+       {"replica-reconnects-at-any-phase", "sentinel-pings-at-any-phase",
+        "sentinel-reconfigures-in-any-order", "stream-awaits-ack-after-sync"}) {
+    const auto parsed = model::parse_file(
+        HOLDFAST_SOURCE_DIR "/tests/scenarios/regressions/failover/" + name + ".json");
+    simulated::SimRun run(std::get<model::Scenario>(parsed));
+    int overlaps = 0;
+    for (std::uint64_t seed = 1; seed <= 100; ++seed) {
+      overlaps += run.run(seed)[Invariant::mutual_exclusion].state == State::violated ? 1 : 0;
+    }
+    EXPECT_GT(overlaps, 0) << name;
+    EXPECT_LT(overlaps, 100) << name;
+  }
+}
+
 TEST(HiddenViolations, CommandsForOtherLocksDoNotExcuseLeak) {
   const check::CheckResult found = run_checked(
       R"("servers": { "n1": {} }, )" + protocol(kSet, R"({ "send": ["GET", "$key"] })") + R"(,
