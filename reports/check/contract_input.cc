@@ -34,7 +34,8 @@ class FaultReader {
     if (event.is(process_crashed)) add(Type::crash, event);
     if (event.is(connection_lost, slot_moved)) add(Type::cut, event);
     if (event.is(node_started) && event.incarnation() > 1) add(Type::restart, event);
-    if (event.is(fault_fired, fault_ended)) read_server_fault(event);
+    if (event.is(fault_fired, hosts_separated)) read_server_fault(event);
+    if (event.is(fault_ended)) end_server_fault(event);
     if (event.is(node_promoted, node_demoted, master_changed)) read_role(event);
     if (event.changes_clock()) read_clock(event);
     read_state(event);
@@ -92,7 +93,6 @@ class FaultReader {
   void read_server_fault(const Event& event) {
     using history::Symptom;
     if (event.actor != 0 || event.node == 0) return;
-    if (event.is(Kind::fault_ended)) return end(Kind::fault_fired, event, event.fault_number());
 
     const auto number = static_cast<std::size_t>(event.fault_number());
     const bool took_effect =
@@ -104,8 +104,17 @@ class FaultReader {
     }
     if (symptom == Symptom::partitioned ||
         (symptom == Symptom::slow_replies && event.peer() != 0)) {
-      begin(Type::replication, event, event.fault_number());
+      // The end of a split names no node.
+      const NodeId named = event.is(Kind::fault_fired) ? event.node : NodeId{0};
+      open_.emplace(State{Kind::fault_fired, 0, named, event.fault_number()}, faults_.size());
+      add(Type::replication, event).end = kNever;
     }
+  }
+
+  // Later messages queue behind the delayed ones, so a delay lasts until those have arrived.
+  void end_server_fault(Event event) {
+    event.at = limited(event.at) + std::max<Nanos>(0, limited(event.drain_time()));
+    end(Kind::fault_fired, event, event.fault_number());
   }
 
   // Two masters, a client that uses the old one, or too few replicas may remain for good.
@@ -278,7 +287,7 @@ void read_contract_input(const history::History& history, const Timeline& timeli
       const Grant& grant = timeline.grants[timeline.find(event.actor, event.grant)];
       if (Turn* const turn = find_turn(run, grant)) read_lease_event(event, grant, *turn);
     } else if (event.disrupts_process() || event.changes_topology() || event.changes_clock() ||
-               event.is(call_cancelled, fault_fired, fault_ended)) {
+               event.is(call_cancelled, fault_fired, fault_ended, hosts_separated)) {
       faults.read(event);
     }
     if (event.is(process_crashed) && event.uncaught_error()) {

@@ -28,6 +28,10 @@ Nanos pause_end_ms(const Record& record, EventIndex pause) {
 // Returns true if one sentence can describe both events, because they differ only in their target
 // and are so close in time that a reader sees them as one.
 bool can_merge(const Record& record, EventIndex first, EventIndex second) {
+  const std::uint32_t split = split_behind(record, first);
+  if (split != split_behind(record, second)) return false;
+  if (split != 0) return true;
+
   constexpr Nanos kMergeWindow = 100'000'000;
   const Event& a = record.event(first);
   const Event& b = record.event(second);
@@ -159,6 +163,7 @@ void Chain::add_effect(EventIndex effect, int weight) {
   Step step{effect, weight,
             describe(record_.history, record_.event(effect)) + pause_end_text(record_, effect)};
   if (fault != 0) step.faults.insert(fault);
+  if (record_.is_split(fault)) step.text = "the network was partitioned";
   step.names_faults = true;
   step.targets.push_back(target_of(record_, effect));
   add(std::move(step));
@@ -169,6 +174,12 @@ void Chain::add_effects(const std::vector<EventIndex>& effects, int weight, std:
   std::set<std::uint32_t> faults;
   for (const EventIndex effect : effects) {
     if (const std::uint32_t fault = fault_behind(record_, effect)) faults.insert(fault);
+  }
+
+  // The links of a split share one step.
+  if (faults.size() == 1 && split_behind(record_, effects.front()) != 0) {
+    rely_on(effects.front());
+    return add_effect(effects.front(), weight);
   }
   add_caused_by(faults, effects.front(), weight, std::move(text));
 }
@@ -235,11 +246,11 @@ void Chain::add_remaining_faults(EventIndex violation, EventIndex end) {
 }
 
 // Appends the responsible faults to a step's text: "(F1: pause A for 15 s)" or "(F1 and F2)".
-CausalStep Chain::cause(const Step& step) const {
+CausalStep Chain::cause(const Step& step, bool is_brief) const {
   const std::uint32_t fault = step.faults.empty() ? 0 : *step.faults.begin();
   std::string text = step.text;
   if (step.names_faults && !step.faults.empty()) {
-    const bool is_one = step.faults.size() == 1;
+    const bool is_one = step.faults.size() == 1 && !is_brief;
     text +=
         fmt::format(" ({})", is_one ? fault_name(record_.history, fault) : numbered(step.faults));
   }
@@ -250,6 +261,11 @@ CausalStep Chain::cause(const Step& step) const {
 void Chain::absorb(Step& first, Step& next) const {
   first.weight = std::max(first.weight, next.weight);
   first.faults.merge(next.faults);
+  if (split_behind(record_, first.event) != 0) {
+    if (next.event == decisive_) first.event = decisive_;
+    return;
+  }
+
   if (contains(first.targets, next.targets.front())) return;
   first.targets.push_back(next.targets.front());
 
@@ -333,7 +349,12 @@ Chain::Result Chain::build() const {
     return std::tuple{e.at, e.changes_clock() ? 0 : 1, step.event};
   });
   result.causes.reserve(kept.size());
-  for (const Step& step : kept) result.causes.push_back(cause(step));
+  std::set<std::uint32_t> described;  // The groups of a split are listed only once.
+  for (const Step& step : kept) {
+    const bool names_split = step.faults.size() == 1 && record_.is_split(*step.faults.begin());
+    const bool is_repeated = names_split && !described.insert(*step.faults.begin()).second;
+    result.causes.push_back(cause(step, is_repeated));
+  }
   return result;
 }
 

@@ -108,7 +108,7 @@ class Chain {
   void limit_repetitions(const history::Event& added);
   void absorb(Step& first, Step& next) const;
   std::vector<Step> merged() const;
-  CausalStep cause(const Step& step) const;
+  CausalStep cause(const Step& step, bool is_brief = false) const;
   std::string other_faults(const std::vector<Step>& dropped, const std::vector<Step>& kept) const;
 
   bool is_redundant(std::uint32_t fault) const;

@@ -77,6 +77,8 @@ std::uint32_t fault_behind(const Record& record, EventIndex effect) {
   constexpr Nanos kLogSkew = 50'000'000;
   const bool live = record.history.setup.world != history::World::sim;
   const Event& e = record.event(effect);
+  if (e.is(Kind::fault_fired)) return static_cast<std::uint32_t>(e.fault_number());
+
   const auto distance = [&](EventIndex i) {  // In time and then, to break ties, in events.
     return std::pair(std::abs(record.event(i).at - e.at), std::abs(std::int64_t{i} - effect));
   };
@@ -97,6 +99,12 @@ std::uint32_t fault_behind(const Record& record, EventIndex effect) {
     }
   }
   return nearest == kNoEvent ? 0 : static_cast<std::uint32_t>(record.event(nearest).fault_number());
+}
+
+std::uint32_t split_behind(const Record& record, EventIndex effect) {
+  if (!record.event(effect).is(Kind::link_down, Kind::replication_held)) return 0;
+  const std::uint32_t fault = fault_behind(record, effect);
+  return record.is_split(fault) ? fault : 0;
 }
 
 std::vector<EventIndex> initial_clocks(const Record& record) {

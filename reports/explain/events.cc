@@ -261,6 +261,10 @@ std::string describe_run(const History& h, const Event& e) {
   switch (e.kind) {
     case Kind::fault_fired:
       return fmt::format("fault {}", fault_name(h, e.fault_number()));
+    case Kind::hosts_separated:
+      return fmt::format("F{} separated {} from {}", e.fault_number(),
+                         e.actor != 0 ? actor_name(h, e.actor) : node_name(h, e.peer()),
+                         node_name(h, e.node));
     case Kind::fault_verified:
       return fmt::format("F{} was verified to have taken effect", e.fault_number());
     case Kind::fault_ended:

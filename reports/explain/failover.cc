@@ -50,7 +50,8 @@ IsolatedMaster find_isolated_master(const Record& record, EventIndex promoted) {
 
   for (EventIndex i = 0; i < promoted; ++i) {
     const Event& e = record.event(i);
-    const bool cuts_off_master = e.is(Kind::fault_fired) && e.peer() == found.master;
+    const bool cuts_off_master =
+        e.is(Kind::fault_fired, Kind::hosts_separated) && e.peer() == found.master;
     if (!cuts_off_master || !is_sentinel(record, e.node)) continue;
     found.faults.insert(static_cast<std::uint32_t>(e.fault_number()));
     found.sentinels.insert(record.node(e.node));
@@ -109,6 +110,25 @@ bool missing_at_promotion(const Record& record, const std::vector<NodeId>& maste
   return chosen && !is_active(record, {Kind::replication_held, 0, replica}, promoted);
 }
 
+// Adds the event if it is a delay between one of `masters` and its old master, whose messages were
+// still under way at the promotion.
+void add_replication_delay(Chain& chain, const Record& record, const std::vector<NodeId>& masters,
+                           EventIndex index) {
+  const Event& e = record.event(index);
+  if (!e.is(Kind::fault_fired) || e.symptom() != history::Symptom::slow_replies) return;
+  const EventIndex promoted = next_promotion(record, masters, index);
+  if (promoted == kNoEvent || e.peer() == 0) return;
+
+  const Event& promotion = record.event(promoted);
+  const EventIndex end = end_of_effect(record, index);
+  const bool has_drained =
+      end < promoted && promotion.at - record.event(end).at > record.event(end).drain_time();
+  const std::set stream{master_before(record, promoted), promotion.node};
+  if (has_drained || stream != std::set{e.node, e.peer()}) return;
+  chain.add_effects({index}, weight::kFault,
+                    fmt::format("replication to {} was delayed", record.node(promotion.node)));
+}
+
 }  // namespace
 
 bool is_sentinel(const Record& record, NodeId node) {
@@ -165,6 +185,7 @@ void add_failover(Chain& chain, const Record& record, const std::vector<NodeId>&
     const bool paused = e.is(Kind::node_paused) && missing_at_promotion(record, nodes, i);
     const bool replica_lagged = (stalled || paused) && contains(replicas, e.node);
     if (master_failed || replica_lagged) chain.add_effect(i, weight::kFault);
+    add_replication_delay(chain, record, nodes, i);
   }
 }
 

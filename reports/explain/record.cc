@@ -14,8 +14,9 @@ Record::Record(const history::History& from)
   }
   for (EventIndex i = 0; i < history.events.size(); ++i) {
     const Event& e = event(i);
-    const bool changes_state = e.disrupts_process() || e.changes_topology() || e.changes_clock() ||
-                               e.is(Kind::process_started, Kind::fault_fired, Kind::fault_ended);
+    const bool changes_state =
+        e.disrupts_process() || e.changes_topology() || e.changes_clock() ||
+        e.is(Kind::process_started, Kind::fault_fired, Kind::fault_ended, Kind::hosts_separated);
     if (changes_state) index_state_change(i);
   }
 }
@@ -30,11 +31,13 @@ void Record::index_state_change(EventIndex index) {
     change.detail = static_cast<std::int64_t>(e.pause_scope());
   }
   if (e.is(Kind::fault_ended)) change.detail = e.fault_number();
-  if (e.is(Kind::fault_fired)) {
+  if (e.is(Kind::hosts_separated)) splits_.insert(e.fault_number());
+  if (e.is(Kind::fault_fired, Kind::hosts_separated)) {
+    change.kind = Kind::fault_fired;  // A split is found under each of its links.
     change.detail = static_cast<std::int64_t>(e.symptom());
     // A fault on a link between two nodes is also filed under the other end.
     const bool on_link = e.peer() != 0 && e.symptom() != history::Symptom::started;
-    if (on_link) changes_.emplace(StateChange{e.kind, 0, e.peer(), change.detail}, index);
+    if (on_link) changes_.emplace(StateChange{change.kind, 0, e.peer(), change.detail}, index);
   }
   changes_.emplace(change, index);
 }

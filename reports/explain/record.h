@@ -97,6 +97,9 @@ struct Record : check::Timeline {
     return key_spans[key.last_span].deadline != history::kNoTtl;
   }
 
+  // Returns true if the fault with this number has split the network into groups.
+  bool is_split(std::int64_t fault) const { return splits_.contains(fault); }
+
   // Return the nearest matching event before or after `index`, or kNoEvent, in logarithmic time.
   EventIndex previous(const StateChange& change, EventIndex index) const;
   EventIndex next(const StateChange& change, EventIndex index) const;
@@ -110,6 +113,7 @@ struct Record : check::Timeline {
   int last_entry_ = 0;
   std::set<std::pair<StateChange, EventIndex>> changes_;
   std::vector<EventIndex> master_changes_;
+  std::set<std::int64_t> splits_;
 };
 
 // Returns the index of the first event later than `at`.

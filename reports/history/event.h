@@ -106,6 +106,10 @@ enum class Kind : std::uint8_t {
   pattern_seen,
   requests_collided,
   work_stopped,
+
+  // Follows the fault_fired of a split, once for each link that it cuts: from `actor` to `node`, or
+  // between `node` and peer(). The split's own events have no `actor` or `node`.
+  hosts_separated,
 };
 
 // These three mirror the enums in <holdfast/observer.h>, which the checker must not depend on.
@@ -336,10 +340,13 @@ struct Event {
   HOLDFAST_EVENT_FIELD(Nanos, delay, raw_b, node_impaired)
   bool delay_only() const { return delay() != 0; }
 
-  HOLDFAST_EVENT_FIELD(std::int64_t, fault_number, raw_a, fault_fired, fault_verified, fault_ended)
-  HOLDFAST_EVENT_FIELD(Symptom, symptom, raw_flag, fault_fired)
+  HOLDFAST_EVENT_FIELD(std::int64_t, fault_number, raw_a, fault_fired, fault_verified, fault_ended,
+                       hosts_separated)
+  HOLDFAST_EVENT_FIELD(Symptom, symptom, raw_flag, fault_fired, hosts_separated)
   // The other end of a link between two nodes, or the master that a restarted node replicates.
-  HOLDFAST_EVENT_FIELD(NodeId, peer, raw_b, fault_fired)
+  HOLDFAST_EVENT_FIELD(NodeId, peer, raw_b, fault_fired, hosts_separated)
+  // For how much longer delayed messages between two nodes can be under way.
+  HOLDFAST_EVENT_FIELD(Nanos, drain_time, raw_b, fault_ended)
   HOLDFAST_EVENT_FIELD(RunEnd, run_end, raw_a, run_ended)
 
   // The line says that a critical section begins. Otherwise it says that one ends.

@@ -118,7 +118,8 @@ void add_states(Lane& lane, const Record& record) {
   };
   for (EventIndex i = 0; i < record.history.events.size(); ++i) {
     const Event& e = record.event(i);
-    if (!belongs_to(lane, e)) continue;
+    // A split is one band in the lane of the faults.
+    if (!belongs_to(lane, e) || split_behind(record, i) != 0) continue;
     for (State& state : states) {
       if (e.is(state.begins) && state.since == kNoEvent) state.since = i;
       if (e.is(state.ends, state.also_ends)) close(state, i);
@@ -209,6 +210,11 @@ void add_key(Lane& lane, const Record& record, const StoredKey& key) {
 
 // Returns the fault's number and a word or two, such as "F1: pause".
 std::string fault_label(const Record& record, const Event& fired) {
+  constexpr std::size_t kSplitColumns = 72;  // Enough for the groups of ten hosts.
+  if (record.is_split(fired.fault_number())) {
+    return shortened(fault_name(record.history, fired.fault_number()), kSplitColumns);
+  }
+
   using enum history::Symptom;
   static const std::map<history::Symptom, std::string_view> words{
       {paused, "pause"},       {crashed, "crash"},       {started, "restart"},
@@ -333,7 +339,8 @@ Lane fault_lane(const Record& record) {
     const Event& e = record.event(i);
     if (e.kind != Kind::fault_fired) continue;
     const EventIndex end = end_of_effect(record, i);
-    Shape fault{"fault", time_between(record, i, end == kNoEvent ? i : end), fault_label(record, e),
+    const bool is_band = end != kNoEvent || record.is_split(e.fault_number());
+    Shape fault{"fault", time_between(record, i, is_band ? end : i), fault_label(record, e),
                 fault_name(record.history, e.fault_number()) + "\n" + seconds(e.at), i};
     if (end != kNoEvent) fault.tooltip += " to " + seconds(fault.time.end);
     fault.floats = true;

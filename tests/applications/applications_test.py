@@ -157,6 +157,17 @@ class Applications(Case):
         self.run_file(0, {"A": shell("echo job")}, {"job": "job", "check": fetch}, services={"files": server},
                       faults=[{"crash": "files", "at": "1s", "restart_after": "1s"}])
 
+    def test_faults_between_services_meet_the_connections_of_either(self):
+        # Debian's redis-check-rdb is the server under another name.
+        server = "exec bash -c 'exec -a redis-server redis-check-rdb --protected-mode no --loglevel warning'"
+        services = {"store": shell(server), "writer": shell(f"(sleep 1; redis-cli -h store SET k 1) & {server}")}
+        for stored, fault in [(0, {"partition": [["store"], ["writer"]]}),
+                              (0, {"delay": ["store", "writer"], "by": "1m", "direction": "to_client"}),
+                              (1, {"delay": ["store", "writer"], "by": "1200ms", "direction": "to_server"})]:
+            check = ["sh", "-c", f"test $(redis-cli -h store EXISTS k) = {stored} && echo true || echo false"]
+            self.run_file(0, {"A": shell("echo job")}, {"job": "job", "check": check}, services=services,
+                          faults=[{**fault, "at": "0s"}])
+
     def test_requests_reach_their_port_with_their_body(self):
         serve = ("import socket; idle, server = (socket.create_server(('', port)) for port in (1, 2))\n"
                  "while True: print(server.accept()[0].recv(999).decode().split()[-1])")

@@ -25,6 +25,7 @@ example: holdfast list gc-pause
 source prefixes (scenarios/catalogue/README.md lists every id):
     KLEPP       Martin Kleppmann, How to do distributed locking (2016)
     ANTIREZ     Salvatore Sanfilippo, Is Redlock safe? (2016)
+    JEPSEN      Kyle Kingsbury, Jepsen: Redis (2013)
     DOCS        Redis's documentation, Distributed Locks with Redis
     F           a bug reported in a lock library or in code that uses one
     conformance measured behaviour of Redis 7.0.15 (a case in tests/conformance)

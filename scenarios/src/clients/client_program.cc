@@ -52,7 +52,6 @@ class ClientProgram::Interpreter {
   }
 
   const ClientSetup& setup() const { return setup_; }
-  bool holds_locks() const { return !held_.empty(); }
 
   bool cancel(history::ActorId client) {
     if (client != setup_.actor || !acquiring_ || std::exchange(cancelled_, true)) return false;
@@ -607,10 +606,6 @@ Task<void> ClientProgram::run_caller(Interpreter& caller) {
   co_await caller.run();
   ++finished_;
   caller_finished_.notify();
-}
-
-bool ClientProgram::holds_locks() const {
-  return std::ranges::any_of(callers_, &Interpreter::holds_locks);
 }
 
 bool ClientProgram::cancel(history::ActorId client) {

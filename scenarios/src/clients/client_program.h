@@ -24,8 +24,6 @@ class ClientProgram {
 
   // Runs the steps of all callers concurrently, until the last has finished. Call it only once.
   Task<void> run();
-  // Returns true if the steps have acquired a lock that they have not released.
-  bool holds_locks() const;
   // Cancels the acquire of one of the process's clients. Returns false if it has none in progress,
   // or if that one is already cancelled.
   bool cancel(history::ActorId client);

@@ -15,7 +15,12 @@ template <class Kind>
 void ActiveFaults::for_each(const FaultSpec& fault, auto visit) const {
   for (const ResolvedFault* other : faults_) {
     const Kind* const kind = other->as<Kind>();
-    if (kind != nullptr && other->has_ends(fault.target, fault.peer)) visit(*kind);
+    if (kind == nullptr || !other->has_ends(fault.target, fault.peer)) continue;
+    if constexpr (requires { kind->direction; }) {
+      visit(*kind, other->target == fault.target ? kind->direction : reversed(kind->direction));
+    } else {
+      visit(*kind);
+    }
   }
 }
 
@@ -37,8 +42,8 @@ bool ActiveFaults::has_other_pause(const FaultSpec& fault) const {
 
 Duration ActiveFaults::delay(const FaultSpec& fault, Direction direction) const {
   Duration longest{};
-  for_each<model::Delay>(fault, [&](const auto& other) {
-    const bool applies = other.direction == Direction::both || other.direction == direction;
+  for_each<model::Delay>(fault, [&](const auto& other, Direction way) {
+    const bool applies = way == Direction::both || way == direction;
     if (applies) longest = std::max(longest, other.by);
   });
   return longest;
@@ -53,12 +58,12 @@ Duration ActiveFaults::fsync_latency(const FaultSpec& fault) const {
 
 sim::LinkPartition ActiveFaults::partition(const FaultSpec& fault) const {
   sim::LinkPartition combined;
-  for_each<model::Partition>(fault, [&](const auto& other) {
+  for_each<model::Partition>(fault, [&](const auto& other, Direction way) {
     const bool holds = other.mode == model::PartitionMode::hold;
     if (other.mode == model::PartitionMode::refuse) combined.refuses = true;
     if (other.mode == model::PartitionMode::stall) combined.stalls = true;
-    if (holds && other.direction != Direction::to_client) combined.holds_to_server = true;
-    if (holds && other.direction != Direction::to_server) combined.holds_to_client = true;
+    if (holds && way != Direction::to_client) combined.holds_to_server = true;
+    if (holds && way != Direction::to_server) combined.holds_to_client = true;
   });
   return combined;
 }

@@ -14,10 +14,10 @@ namespace holdfast::faults {
 
 enum class LinkType : std::uint8_t {
   none,         // The fault targets a process.
-  client,       // From one client, or all clients, to a node.
+  client,       // From one client or service, or all clients, to a node or service.
   sentinel,     // From a Sentinel to another node.
   cluster,      // Between two Redis Cluster nodes: the cluster bus and any replication.
-  replication,  // Between a master and a replica.
+  replication,  // Between two servers, of which one is or may become the other's replica.
 };
 
 // A fault whose names are resolved to history ids. An id is 0 if it does not apply.
@@ -27,7 +27,9 @@ struct ResolvedFault : model::FaultSpec {
   history::ActorId target_client = 0, peer_client = 0;
   history::NodeId target_node = 0, peer_node = 0;
   LinkType link = LinkType::none;
-  std::string label;  // The command that injected the fault, or empty.
+  std::vector<const ResolvedFault*> parts;  // A split's partition of each link, with its `number`.
+  std::string label;                        // The command that injected the fault, or empty.
+  bool is_between_nodes() const { return link != LinkType::none && link != LinkType::client; }
   std::string title() const { return label.empty() ? describe() : label; }
 };
 
@@ -43,6 +45,7 @@ class ActiveFaults {
   const std::vector<const ResolvedFault*>& all() const { return faults_; }  // Oldest first.
 
   // The queries below consider the active faults on the same process or link as `fault`.
+  // Directions refer to the order of its ends.
   // Returns true if `fault` is a pause, and another pause stops the same threads.
   bool has_other_pause(const model::FaultSpec& fault) const;
   // Return the longest delay, or zero.

@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "scenarios/src/model/links.h"
+
 namespace holdfast::faults {
 
 using namespace model;
@@ -23,10 +25,34 @@ bool same_group(const FaultSpec& a, const FaultSpec& b) {
 
 }  // namespace
 
+FaultCoverage::FaultCoverage(const Scenario& scenario, const Probe& probe)
+    : scenario_(scenario), probe_(probe) {
+  for (const FaultSpec& fault : scenario.faults) {
+    if (fault.is_split()) splits_[&fault] = links_of_split(scenario, fault);
+  }
+}
+
+std::span<const FaultSpec> FaultCoverage::parts(const FaultSpec& fault) const {
+  if (fault.is_split()) return splits_.at(&fault);
+  return {&fault, 1};
+}
+
+bool FaultCoverage::share_target(const FaultSpec& one, const FaultSpec& other) const {
+  return std::ranges::any_of(parts(one), [&](const FaultSpec& part) {
+    const auto is_same = [&](const FaultSpec& link) {
+      return link.has_ends(part.target, part.peer);
+    };
+    return std::ranges::any_of(parts(other), is_same);
+  });
+}
+
 // Returns true if client activity alone shows whether the fault had an effect. A recurring fault is
 // never tracked.
 bool FaultCoverage::needs_tracking(const FaultSpec& fault) const {
   if (fault.when.every) return false;
+  if (fault.is_split()) {
+    return std::ranges::all_of(parts(fault), [this](auto& link) { return needs_tracking(link); });
+  }
   const bool on_client = probe_.is_client(fault.target);
 
   if (fault.is<Pause>()) {
@@ -37,7 +63,7 @@ bool FaultCoverage::needs_tracking(const FaultSpec& fault) const {
     });
   }
 
-  if (fault.is<Partition, Delay>()) return on_client;
+  if (fault.is<Partition, Delay>()) return on_client || is_later_link(scenario_, fault);
   // Such a fault has no effect if nothing connects to its server.
   if (fault.is<Crash, Restart, ClockChange>()) {
     return !on_client && !is_used(scenario_, fault.target);
@@ -48,6 +74,7 @@ bool FaultCoverage::needs_tracking(const FaultSpec& fault) const {
 bool FaultCoverage::track(std::size_t number) {
   if (number == 0 || number > states_.size()) return false;
   const FaultSpec& fault = scenario_.faults[number - 1];
+  if (fault.is_split() && states_[number - 1].phase == Phase::active) return true;  // A later part.
   if (!needs_tracking(fault)) return false;
 
   // The fault is effective if its group's activity later exceeds the baseline. The members of a
@@ -81,13 +108,13 @@ std::vector<std::size_t> FaultCoverage::finish(std::size_t number) {
 
 // Returns true if the fault prolongs an effective fault, or its group has an untracked member.
 bool FaultCoverage::has_certain_effect(const FaultSpec& fault) const {
-  if (probe_.is_hidden_by_pause(fault)) return true;
+  if (!fault.is<Partition, Delay>() && probe_.is_hidden_by_pause(fault)) return true;
 
   for (std::size_t i = 0; i < states_.size(); ++i) {
     const FaultSpec& other = scenario_.faults[i];
     if (same_group(other, fault) && !needs_tracking(other)) return true;
-    const bool overlaps = states_[i].phase == Phase::active && other.same_kind(fault) &&
-                          other.has_ends(fault.target, fault.peer);
+    const bool overlaps =
+        states_[i].phase == Phase::active && other.same_kind(fault) && share_target(other, fault);
     if (overlaps && group_activity(other) > states_[i].baseline) return true;
   }
   return false;
@@ -96,7 +123,8 @@ bool FaultCoverage::has_certain_effect(const FaultSpec& fault) const {
 std::int64_t FaultCoverage::group_activity(const FaultSpec& fault) const {
   std::uint64_t total = 0;
   for (const FaultSpec& other : scenario_.faults) {
-    if (same_group(other, fault) && needs_tracking(other)) total += probe_.activity(other);
+    if (!same_group(other, fault) || !needs_tracking(other)) continue;
+    for (const FaultSpec& part : parts(other)) total += probe_.activity(part);
   }
   return static_cast<std::int64_t>(total);
 }

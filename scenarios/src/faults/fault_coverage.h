@@ -1,12 +1,14 @@
 // Detects faults without effect, such as a partition of a link that carried no traffic.
-// It tracks a fault only if client activity alone decides this: replicas, Sentinels and cluster
-// nodes exchange messages even without clients.
+// It tracks a fault only if client activity alone decides this, or if its link is idle until a
+// failover. Replicas, Sentinels and cluster nodes exchange messages even without clients.
 //
-// Faults of the same kind with the same trigger form a group, such as the partitions that split a
-// network. The whole group counts as effective if any member had an effect.
+// Faults of the same kind with the same trigger form a group, such as the delays from one client to
+// all servers. The whole group counts as effective if any member had an effect.
 #pragma once
 
 #include <cstdint>
+#include <map>
+#include <span>
 #include <string>
 #include <vector>
 
@@ -28,8 +30,7 @@ class FaultCoverage {
     virtual std::uint64_t activity(const model::FaultSpec& fault) const = 0;
   };
 
-  FaultCoverage(const model::Scenario& scenario, const Probe& probe)
-      : scenario_(scenario), probe_(probe) {}
+  FaultCoverage(const model::Scenario& scenario, const Probe& probe);
 
   void reset() { states_.assign(scenario_.faults.size(), {}); }
   // Starts tracking a fault just before its injection. Returns false if it needs no tracking.
@@ -44,12 +45,16 @@ class FaultCoverage {
     Phase phase = Phase::untracked;
     std::int64_t baseline = 0;  // group_activity() at injection, or -1 if the effect is certain.
   };
+  // Returns the partitions of which a split of the scenario consists, or else the fault itself.
+  std::span<const model::FaultSpec> parts(const model::FaultSpec& fault) const;
+  bool share_target(const model::FaultSpec& one, const model::FaultSpec& other) const;
   bool needs_tracking(const model::FaultSpec& fault) const;
   bool has_certain_effect(const model::FaultSpec& fault) const;
   std::int64_t group_activity(const model::FaultSpec& fault) const;
 
   const model::Scenario& scenario_;
   const Probe& probe_;
+  std::map<const model::FaultSpec*, std::vector<model::FaultSpec>> splits_;
   std::vector<State> states_;  // Parallel to Scenario::faults.
 };
 

@@ -61,6 +61,7 @@ class FaultInjector {
   // Checks whether the fault can be injected. The other functions receive only supported faults.
   virtual Support supports(const model::FaultSpec& fault) const = 0;
   // Applies a fault, which active() already includes. The target of a restart is always down.
+  // This and heal() receive the parts of a split, one by one.
   virtual Injection inject(const ResolvedFault& fault) = 0;
   // Reverts a fault, which active() no longer includes. Overlapping faults must stay in effect.
   virtual void heal(const ResolvedFault& fault) = 0;

@@ -17,23 +17,25 @@ namespace {
 history::Nanos round_trip_delay(const ResolvedFault& fault) {
   if (const auto* const fsync = fault.as<model::SlowFsync>()) return fsync->by.count();
   const auto* const delay = fault.as<model::Delay>();
-  if (delay == nullptr || fault.link != LinkType::client) return history::kUnknownDelay;
+  if (delay == nullptr) return history::kUnknownDelay;
   return delay->by.count() * (delay->direction == model::Direction::both ? 2 : 1);
 }
 
 // Returns an event that names the client and the node that the fault affects.
 Event event_for(const ResolvedFault& fault, Kind kind) {
+  const bool is_at_peer = fault.target_node == 0 || fault.link == LinkType::client;
   return {.kind = kind,
           .actor = fault.target_client != 0 ? fault.target_client : fault.peer_client,
-          .node = fault.target_node != 0 ? fault.target_node : fault.peer_node};
+          .node = is_at_peer ? fault.peer_node : fault.target_node};
 }
 
 }  // namespace
 
 // Records the event that shows the fault's symptom beginning or ending.
 void FaultRecorder::symptom(const ResolvedFault& fault, bool begins, Observation seen) {
-  // Link events describe what clients can reach, which a Sentinel's own links do not change.
+  // Link events describe what clients can reach, which links between nodes do not change.
   if (fault.link == LinkType::sentinel) return;
+  if (fault.is_between_nodes() && !fault.is<model::Partition>()) return;
 
   const bool on_client = fault.target_client != 0;
   const auto event = [&fault](Kind kind) { return event_for(fault, kind); };
@@ -77,20 +79,29 @@ void FaultRecorder::partition(const ResolvedFault& fault, bool begins, Observati
   // Another partition may still block the link.
   if (!begins && active_.partition(fault).any()) return;
 
-  if (fault.link == LinkType::client) {
-    if (!begins) return record(event_for(fault, Kind::link_up), seen);
-    const auto mode = std::get<model::Partition>(fault.effect).mode;
-    const auto failure = mode != model::PartitionMode::refuse ? history::LinkFailure::hold
-                                                              : history::LinkFailure::refuse;
-    return record(event_for(fault, Kind::link_down).set_link_failure(failure), seen);
-  }
+  if (fault.is_between_nodes()) return replication(fault, begins, seen);
 
-  NodeId master = fault.target_node;
-  NodeId replica = fault.peer_node;
-  if (seen.roles_swapped) std::swap(master, replica);
-  Event event{.kind = begins ? Kind::replication_held : Kind::replication_resumed, .node = replica};
-  if (master != replica) event.set_master(master);
-  record(event, seen);
+  if (!begins) return record(event_for(fault, Kind::link_up), seen);
+  const auto mode = std::get<model::Partition>(fault.effect).mode;
+  const auto failure = mode != model::PartitionMode::refuse ? history::LinkFailure::hold
+                                                            : history::LinkFailure::refuse;
+  record(event_for(fault, Kind::link_down).set_link_failure(failure), seen);
+}
+
+// Records that the stream between two servers stalled or resumed. If neither is seen to replicate
+// the other, their initial roles count. The end of a stall names the same roles as its beginning.
+void FaultRecorder::replication(const ResolvedFault& fault, bool begins, Observation seen) {
+  const NodeId one = fault.target_node, other = fault.peer_node;
+  for (const auto& [master, replica] : {std::pair(one, other), std::pair(other, one)}) {
+    const bool was_replica = names_.setup.nodes.at(replica - 1U).replica_of == master;
+    const bool is_replica = seen.replica == 0 ? was_replica : seen.replica == replica;
+    if (begins && is_replica) {
+      held_streams_.emplace(master, replica);
+      record(Event{.kind = Kind::replication_held, .node = replica}.set_master(master), seen);
+    } else if (!begins && held_streams_.erase({master, replica}) > 0) {
+      record(Event{.kind = Kind::replication_resumed, .node = replica}.set_master(master), seen);
+    }
+  }
 }
 
 void FaultRecorder::demoted(NodeId node, std::string_view master, Observation seen) {
@@ -117,11 +128,17 @@ void FaultRecorder::redirected(std::string_view address, NodeId node) {
 
 void FaultRecorder::fired(const ResolvedFault& fault, Observation seen) {
   Event event = event_for(fault, Kind::fault_fired).set_symptom(kind_of(fault).symptom);
-  if (fault.target_node != 0) event.set_peer(fault.peer_node);
+  if (fault.is_between_nodes()) event.set_peer(fault.peer_node);
   if (const auto* restart = fault.as<model::Restart>()) {
     event.set_peer(static_cast<NodeId>(names_.nodes.find(restart->replica_of)));
   }
   record(event.set_fault_number(static_cast<std::int64_t>(fault.number)), seen);
+
+  for (const ResolvedFault* part : fault.parts) {
+    Event link = event_for(*part, Kind::hosts_separated).set_symptom(Symptom::partitioned);
+    if (part->is_between_nodes()) link.set_peer(part->peer_node);
+    record(link.set_fault_number(event.fault_number()), seen);
+  }
 }
 
 void FaultRecorder::verified(std::size_t number, std::string_view note) {
@@ -131,6 +148,9 @@ void FaultRecorder::verified(std::size_t number, std::string_view note) {
 
 void FaultRecorder::expired(const ResolvedFault& fault) {
   Event event = event_for(fault, Kind::fault_ended);
+  if (fault.is<model::Delay>() && fault.is_between_nodes()) {
+    event.set_drain_time(round_trip_delay(fault));
+  }
   record(event.set_fault_number(static_cast<std::int64_t>(fault.number)), {});
 }
 

@@ -2,7 +2,9 @@
 #pragma once
 
 #include <optional>
+#include <set>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "reports/history/history.h"
@@ -13,7 +15,7 @@ namespace holdfast::faults {
 // Details of a change that only the injector knows.
 struct Observation {
   std::optional<Instant> at = {};  // Defaults to the current time.
-  bool roles_swapped = false;      // The target of a replication link is now the replica.
+  history::NodeId replica = 0;     // The end of a link between servers that replicates the other.
 };
 
 class FaultRecorder {
@@ -21,7 +23,10 @@ class FaultRecorder {
   FaultRecorder(const history::History& names, const ActiveFaults& active, FaultHost& host)
       : names_(names), active_(active), host_(host) {}
 
-  void reset() { incarnations_.assign(names_.nodes.size(), 1); }
+  void reset() {
+    incarnations_.assign(names_.nodes.size(), 1);
+    held_streams_.clear();
+  }
 
   // Record that the fault's symptom appeared or disappeared, unless an overlapping fault hides the
   // change. For added latency, the scheduler calls ended() once the delayed messages have arrived.
@@ -33,7 +38,7 @@ class FaultRecorder {
   void redirected(std::string_view address, history::NodeId node);
   // Records that the locks in the slot of `key` moved to `node`, the master at `address`.
   void slot_moved(std::string_view key, std::string_view address, history::NodeId node);
-  // Record fault_fired, fault_verified and fault_ended.
+  // Record fault_fired (for a split, with hosts_separated), fault_verified and fault_ended.
   void fired(const ResolvedFault& fault, Observation seen);
   void verified(std::size_t number, std::string_view note = {});
   void expired(const ResolvedFault& fault);
@@ -41,6 +46,7 @@ class FaultRecorder {
  private:
   void symptom(const ResolvedFault& fault, bool begins, Observation seen);
   void partition(const ResolvedFault& fault, bool begins, Observation seen);
+  void replication(const ResolvedFault& fault, bool begins, Observation seen);
   void record(const history::Event& event, Observation seen, std::string_view note = {}) {
     host_.record(event, seen.at ? *seen.at : host_.now(), note);
   }
@@ -48,7 +54,8 @@ class FaultRecorder {
   const history::History& names_;
   const ActiveFaults& active_;
   FaultHost& host_;
-  std::vector<std::int64_t> incarnations_;  // Indexed by node id.
+  std::vector<std::int64_t> incarnations_;                              // Indexed by node id.
+  std::set<std::pair<history::NodeId, history::NodeId>> held_streams_;  // Each master and replica.
 };
 
 }  // namespace holdfast::faults

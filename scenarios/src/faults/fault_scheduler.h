@@ -46,12 +46,14 @@ class FaultScheduler {
 
  private:
   ResolvedFault& add(const model::FaultSpec& spec);
+  void add_parts(ResolvedFault& fault);
   bool is_enabled(const ResolvedFault& fault) const;
   template <void (FaultScheduler::*step)(const ResolvedFault&)>
   void schedule(const ResolvedFault& fault, Instant at, std::uint32_t kind = kFaultAction);
   Duration draw(const ResolvedFault& fault, const model::Distribution& distribution);
   void schedule_recovery(const ResolvedFault& fault, Instant fired_at);
   Injection inject(const ResolvedFault& fault);
+  Injection inject_split(const ResolvedFault& split);
   void heal(const ResolvedFault& fault);
 
   // Timer callbacks.

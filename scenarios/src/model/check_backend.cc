@@ -1,9 +1,6 @@
 // Rejects what etcd, ZooKeeper and PostgreSQL do not support.
 #include <fmt/format.h>
 
-#include <algorithm>
-#include <ranges>
-
 #include "reports/check/registry.h"
 #include "scenarios/src/model/fault_kinds.h"
 #include "scenarios/src/model/read.h"
@@ -28,14 +25,8 @@ std::string redis_only_part(const Scenario& scenario, const FaultSpec& fault) {
   if ((crash && crash->persistence) || (restart && restart->persistence)) return "\"persistence\"";
   if (restart && !restart->replica_of.empty()) return "a restart as a replica";
 
-  // The rest concerns PostgreSQL, whose clients connect only to the primary.
-  if (scenario.elects_leader()) return "";
-  if (!is_client(scenario, fault.target)) return fault.is<Pause>() ? "pausing a server" : "";
-  const auto is_standby = [&](const auto& peer) { return first_master(scenario, peer) != peer; };
-  const bool reaches_standby =
-      is_standby(fault.peer) ||
-      (fault.group && std::ranges::any_of(fault.group->members | std::views::values, is_standby));
-  return reaches_standby ? "a link from a client to the standby" : "";
+  const bool pauses_server = fault.is<Pause>() && !is_client(scenario, fault.target);
+  return pauses_server && !scenario.elects_leader() ? "pausing a server" : "";
 }
 
 }  // namespace

@@ -13,6 +13,7 @@
 
 #include "scenarios/src/model/distribution.h"
 #include "scenarios/src/model/duration.h"
+#include "scenarios/src/model/nearest_name.h"
 #include "scenarios/src/model/read.h"
 #include "scenarios/src/model/trigger.h"
 
@@ -201,7 +202,8 @@ struct FaultOptionReader {
                           kPartitionModeNames.word(partition.mode)));
     reject_if(partition.mode == PartitionMode::stall && !is_client(scenario, fault.target), "mode",
               "can be \"stall\" only on the link of a scenario's client; use \"hold\"");
-    reject_if(server != nullptr, "direction", "is not supported between two servers; remove it");
+    reject_if(fault.is_split(), "direction",
+              "applies only to one link; remove it, or name two hosts");
   }
 
   void operator()(Delay& delay) {
@@ -342,6 +344,12 @@ struct FaultDescriber {
                        clock.rate_ppm < 0 ? "slow" : "fast");
   }
   std::string operator()(const Partition& partition) const {
+    if (!partition.groups.empty()) {
+      std::string text = "split the network into";
+      for (const auto& group : partition.groups) text += " [" + join(group) + "]";
+      return partition.mode == PartitionMode::hold ? text : text + " and refuse connections";
+    }
+
     if (partition.mode == PartitionMode::stall) {
       return "stall the open connections " + link(Direction::both);
     }
@@ -438,6 +446,16 @@ std::string live_limitation(const Scenario& scenario, const FaultSpec& fault) {
 
   const std::string unsupported = std::visit(find, fault.effect);
   return unsupported.empty() ? "" : unsupported + " are not supported in live mode";
+}
+
+bool FaultSpec::involves(std::string_view name) const {
+  const auto lists = [name](const auto& names) { return std::ranges::count(names, name) > 0; };
+  if (is_split()) return std::ranges::any_of(std::get<Partition>(effect).groups, lists);
+
+  const auto has_end = [name](const auto& ends) {
+    return ends.first == name || ends.second == name;
+  };
+  return target == name || peer == name || (group && std::ranges::any_of(group->members, has_end));
 }
 
 std::optional<Duration> FaultSpec::restart_after() const {

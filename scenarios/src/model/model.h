@@ -314,7 +314,14 @@ inline Trigger delayed(Trigger when, Duration by) {
 }
 
 enum class PartitionMode : std::uint8_t { hold, refuse, stall };
+// `to_server` is from FaultSpec::target to FaultSpec::peer, whichever opened the connection.
 enum class Direction : std::uint8_t { both, to_server, to_client };
+
+// Returns the same direction as seen from the other end of the link.
+constexpr Direction reversed(Direction direction) {
+  if (direction == Direction::both) return direction;
+  return direction == Direction::to_server ? Direction::to_client : Direction::to_server;
+}
 
 // The fault kinds. scenarios/docs/faults.md describes them, and architecture.md explains how to add
 // one.
@@ -341,6 +348,9 @@ struct Partition {
   PartitionMode mode = PartitionMode::hold;
   Direction direction = Direction::both;
   bool from_current_master = false;  // The `hold` command names only the replica.
+  // If not empty, the fault is a split: it cuts every link between two groups, and has no target or
+  // peer. The names are as written, such as "n1" or "each worker". See links.h.
+  std::vector<std::vector<std::string>> groups = {};
 };
 struct Reset {};
 struct Delay {
@@ -389,8 +399,8 @@ struct FaultGroup {
 // A fault with its target and timing.
 struct FaultSpec {
   Fault effect = {};
-  // The affected process. For a link, `target` is the client, Sentinel or master, and `peer` is the
-  // other end. For ErrorReply, `peer` is the affected client, or empty for all.
+  // The affected process, or the ends of a link in the order of order_link_ends(). For ErrorReply,
+  // `peer` is the affected client, or empty for all.
   // `holdfast fault` may leave a link's `target` empty. That means all clients of `peer`, or the
   // current master of `peer` for a replication-only partition.
   std::string target = {}, peer = {};
@@ -416,7 +426,10 @@ struct FaultSpec {
     return std::get_if<Kind>(&effect);
   }
   bool same_kind(const FaultSpec& other) const { return effect.index() == other.effect.index(); }
-  bool involves(std::string_view name) const { return target == name || peer == name; }
+  bool is_split() const { return is<Partition>() && !std::get<Partition>(effect).groups.empty(); }
+  // Returns true if `name` is a target or peer, also of a member of `group`, or if a split lists
+  // it.
+  bool involves(std::string_view name) const;
   bool has_ends(std::string_view a, std::string_view b) const {
     return (target == a && peer == b) || (target == b && peer == a);
   }

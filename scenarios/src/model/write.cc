@@ -195,7 +195,9 @@ Written write_fault(const FaultSpec& fault) {
   const FaultKind& kind = kind_of(fault);
   Written target = fault.group ? fault.group->target : fault.target;
   if (fault.on_leader) target = "leader";
-  if (kind.target == FaultTarget::link) {
+  if (fault.is_split()) {
+    target = std::get<Partition>(fault.effect).groups;
+  } else if (kind.target == FaultTarget::link) {
     target = Written::array({target, fault.group ? fault.group->peer : fault.peer});
   }
 

@@ -169,6 +169,78 @@ TEST_P(InjectorContract, PromotingAPartitionedReplicaLosesWrites) {
   EXPECT_EQ(call({"SET", "k", "b", "NX"}), "OK");
 }
 
+TEST_P(InjectorContract, EndOfASplitLeavesAnotherPartition) {
+  start(R"({ "partition": [["n1r"], ["n1"]], "at": "1s", "for": "2s" },
+           { "partition": ["n1r", "n1"], "direction": "to_client", "at": "2s" },
+           { "promote": "n1r", "at": "4s" })");
+  EXPECT_EQ(run_until(1s), "hosts_separated n1, replication_held n1r");
+  EXPECT_EQ(run_until(3s), "replication_held n1r");
+  EXPECT_EQ(call({"SET", "k", "a", "NX"}), "OK");
+  run_until(4s);
+  EXPECT_EQ(call({"SET", "k", "b", "NX"}), "OK");
+}
+
+TEST_P(InjectorContract, LinkFaultsStayWithTheOldMaster) {
+  if (GetParam() == history::World::serve) GTEST_SKIP() << "its client faults belong to a port";
+  start(
+      R"({ "partition": ["A", "n1"], "at": "1s" }, { "delay": ["A", "n1"], "by": "1m", "at": "1s" },
+           { "partition": ["A", "n1"], "mode": "refuse", "at": "1s" },
+           { "drop_reply": ["A", "n1"], "at": "1s" }, { "promote": "n1r", "at": "2s" })");
+  run_until(2s);
+  EXPECT_EQ(call({"PING"}), "PONG");
+}
+
+TEST_P(InjectorContract, LinkFaultsOnAReplicaApplyOnceItIsPromoted) {
+  if (GetParam() == history::World::serve) GTEST_SKIP() << "its client faults belong to a port";
+  start(
+      R"({ "partition": ["A", "n1r"], "at": "1s", "for": "2s" },
+           { "promote": "n1r", "at": "2s" })");
+  run_until(1s);
+  EXPECT_EQ(call({"PING"}), "PONG");
+  run_until(2s);
+  EXPECT_TRUE(is_silent());
+  run_until(3s);
+  EXPECT_EQ(call({"PING"}), "PONG");
+}
+
+TEST_P(InjectorContract, ServerRestartsInItsLastRole) {
+  start(R"({ "restart": "n1r", "at": "1s" }, { "promote": "n1r", "at": "2s" },
+           { "restart": "n1r", "at": "3s" }, { "partition": ["n1", "n1r"], "at": "4s" },
+           { "restart": "n1r", "replica_of": "n1", "at": "5s" },
+           { "restart": "n1r", "at": "6s" })");
+  run_until(1s);
+  EXPECT_EQ(run_until(2s), "node_promoted n1r, master_changed n1r");
+  run_until(3s);
+  EXPECT_EQ(call({"SET", "k", "v"}), "OK");
+  run_until(6s);
+  EXPECT_TRUE(call({"SET", "k", "v"}).starts_with("READONLY"));
+}
+
+TEST_P(InjectorContract, PausedServerTakesFaultsAndStaysPaused) {
+  start(R"({ "pause": "n1", "at": "1s", "for": "2s" }, { "evict": "n1", "key": "k", "at": "2s" },
+           { "clock": "n1", "step": "1s", "at": "2s" },
+           { "pause": "n1r", "at": "4s", "for": "2s" }, { "promote": "n1r", "at": "5s" })");
+  EXPECT_EQ(call({"SET", "k", "v"}), "OK");
+  run_until(2s);
+  EXPECT_TRUE(is_silent());
+  run_until(4s);
+  EXPECT_EQ(call({"SET", "k", "a", "NX"}), "OK");
+  EXPECT_EQ(run_until(5s), "node_promoted n1r, master_changed n1r");
+  EXPECT_TRUE(is_silent());
+  run_until(6s);
+  EXPECT_NE(call({"GET", "k"}), "a") << "the paused replica has read its master's stream";
+  EXPECT_EQ(call({"SET", "k", "b"}), "OK");
+}
+
+TEST_P(InjectorContract, ClockOfACrashedServerCanJump) {
+  start(R"({ "crash": "n1", "at": "1s", "restart_after": "2s" },
+           { "clock": "n1", "step": "2h", "at": "2s" })");
+  const Command time{"EVAL", "return redis.call('TIME')[1]", "0"};
+  const std::int64_t before = std::stoll(call(time));
+  EXPECT_EQ(run_until(3s), "node_crashed n1, clock_stepped n1, node_started n1");
+  EXPECT_GE(std::stoll(call(time)), before + 7200);
+}
+
 TEST_P(InjectorContract, EarlyHealIsNotRepeatedByTheTimer) {
   start(R"({ "pause": "n1", "at": "1s", "for": "2s" })");
   run_until(1s);

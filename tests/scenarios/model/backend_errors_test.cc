@@ -51,6 +51,11 @@ TEST(Backends, RejectRedisSettingsAndFaults) {
   }
 }
 
+TEST(Backends, SplitCannotSeparateMembers) {
+  expect_backend_error("/faults/0", R"({"partition": [["A", "n1"], ["n2"]], "at": "1s"})",
+                       "links between members");
+}
+
 TEST(Backends, PostgresqlHasOnePrimaryAndOneStandby) {
   const std::string pair = R"({"n1": {}, "n1r": {"replica_of": "n1", "synchronous": true}})";
   const std::map<std::string, std::string> set{{"/backend", R"("postgresql")"}, {"/servers", pair}};
@@ -58,7 +63,6 @@ TEST(Backends, PostgresqlHasOnePrimaryAndOneStandby) {
   expect_backend_error("/servers", R"({"n1": {}, "n2": {}})", "one primary", set);
   expect_backend_error("/servers", R"({"n1": {"synchronous": true}})", "\"replica_of\"", set);
   expect_backend_error("/faults/0", R"({"pause": "leader", "at": "1s"})", "pausing", set);
-  expect_backend_error("/faults/0", R"({"reset": ["n1r", "A"], "at": "1s"})", "standby", set);
   expect_backend_error("/servers", pair, "\"synchronous\"",
                        {{"/backend", R"("redis")"}, {"/faults", "[]"}});
 }

@@ -185,8 +185,10 @@ TEST(Faults, LinkFaultNeedsTwoConnectedEnds) {
             Texts{"\"partition\" must name the two ends of a link, as in [\"A\", \"n1\"]"});
   EXPECT_EQ(with_fault(R"({ "partition": ["A", "B"], "at": "1s" })"),
             Texts{"there is no link between \"A\" and \"B\": both are clients"});
-  EXPECT_EQ(with_fault(R"({ "partition": ["n1", "n2"], "at": "1s" })"),
-            Texts{"there is no link between \"n1\" and \"n2\": neither is a replica of the other"});
+  EXPECT_EQ(
+      with_fault(R"({ "partition": ["n1", "n2"], "at": "1s" })"),
+      Texts{
+          "there is no link between \"n1\" and \"n2\": neither can become a replica of the other"});
   EXPECT_EQ(with_fault(R"({ "partition": ["A", "n9"], "at": "1s" })"),
             Texts{"no client or node is named \"n9\"; did you mean \"n1\"?"});
   EXPECT_EQ(with_fault(
@@ -195,16 +197,42 @@ TEST(Faults, LinkFaultNeedsTwoConnectedEnds) {
             Texts{"\"direction\" requires \"mode\": \"hold\"; \"refuse\" blocks both directions"});
 }
 
-TEST(Faults, ReplicationLinksSupportOnlyPartitions) {
-  EXPECT_EQ(with_fault(R"({ "delay": ["n1r", "n1"], "by": "2s", "at": "1s" })"),
-            Texts{"links between servers support only partitions; use { \"partition\": [\"n1\", "
-                  "\"n1r\"], \"mode\": \"hold\", \"for\": \"2s\" }"});
-  EXPECT_EQ(with_fault(R"({ "reset": ["n1", "n1r"], "at": "1s" })"),
-            Texts{"links between servers support only partitions; use { \"partition\": [\"n1\", "
-                  "\"n1r\"], \"mode\": \"refuse\", \"for\": \"2s\" }"});
+TEST(Faults, LinksBetweenServersSupportPartitionsAndDelays) {
+  EXPECT_EQ(
+      described(R"({ "delay": ["n1r", "n1"], "by": "2s", "direction": "to_server", "at": "1s" })"),
+      "delay traffic from n1r to n1 by 2 s at 1 s");
+  EXPECT_EQ(
+      with_fault(R"({ "reset": ["n1", "n1r"], "at": "1s" })"),
+      Texts{
+          "links between servers support only partitions and delays; use { \"partition\": [\"n1\", "
+          "\"n1r\"], \"mode\": \"refuse\", \"for\": \"2s\" }"});
 }
 
-TEST(Faults, LinkEndsAreOrderedClientOrMasterFirst) {
+TEST(Faults, SplitNeedsDisjointGroupsWithALinkBetweenThem) {
+  const auto split = [](const std::string& rest) {
+    return R"({ "at": "1s", "partition": )" + rest + "}";
+  };
+  EXPECT_EQ(described(split(R"([["A", "n1"], ["B"], ["n1r"]])")),
+            "split the network into [A, n1] [B] [n1r] at 1 s");
+  for (const char* wrong : {R"([["A", "n1"]])", R"([["A"], []])", R"([["A"], "n1"])"}) {
+    EXPECT_EQ(
+        with_fault(split(wrong)),
+        Texts{R"(a split needs two or more lists of names, as in [["A", "n1"], ["B", "n1r"]])"});
+  }
+  EXPECT_EQ(with_fault(split(R"([["each client"], ["n1", "B"]])")),
+            Texts{"the process of \"B\" is in two groups; remove it from one"});
+  EXPECT_EQ(with_fault(split(R"([["A"], ["n9"]])")),
+            Texts{"no client or node is named \"n9\"; did you mean \"n1\"?"});
+  EXPECT_EQ(with_fault(split(R"([["n1"], ["n2"]])")),
+            Texts{"there is no link between these groups; add the clients to them"});
+  EXPECT_EQ(with_fault(split(R"([["A"], ["n1"]], "direction": "to_client")")),
+            Texts{"\"direction\" applies only to one link; remove it, or name two hosts"});
+  EXPECT_EQ(
+      with_fault(R"({ "reset": [["A"], ["n1"]], "at": "1s" })"),
+      Texts{"\"reset\" cannot name groups, as a partition can; write one fault for each target"});
+}
+
+TEST(Faults, ClientComesFirstAndServersKeepTheirOrder) {
   const Scenario scenario =
       scenario_of(good_file(), {{"/faults",
                                  R"([ { "partition": ["n1", "A"], "at": "1s" },
@@ -213,8 +241,8 @@ TEST(Faults, LinkEndsAreOrderedClientOrMasterFirst) {
   ASSERT_EQ(scenario.faults.size(), 2U);
   EXPECT_EQ(scenario.faults[0].target, "A");
   EXPECT_EQ(scenario.faults[0].peer, "n1");
-  EXPECT_EQ(scenario.faults[1].target, "n1");
-  EXPECT_EQ(scenario.faults[1].peer, "n1r");
+  EXPECT_EQ(scenario.faults[1].target, "n1r");
+  EXPECT_EQ(scenario.faults[1].peer, "n1");
 }
 
 TEST(Faults, HaveReadableDescriptions) {

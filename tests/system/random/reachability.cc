@@ -17,6 +17,7 @@ void Reachability::reset(const history::History& history) {
   restarted_.assign(nodes_, -1);
   clock_behind_.assign(nodes_, 0);
   stalled_.clear();
+  delayed_.clear();
   links_.assign(history.actors.size() * nodes_, Link());
   max_delay_ = history.setup.locks.empty() ? 0 : history.setup.locks[0].request_timeout / 2;
   undiscovered_.assign(links_.size(), 0);
@@ -62,6 +63,10 @@ bool Reachability::apply(const Event& event) {
     case Kind::node_resumed:
       return set(down_[event.node], kPaused, false);
 
+    case Kind::fault_fired:
+      if (event.symptom() != history::Symptom::slow_replies || event.peer() == 0) return false;
+      delayed_.push_back({event.node, event.peer()});
+      return true;
     case Kind::replication_held:
       stalled_.push_back({event.node, event.master()});
       return true;
@@ -127,9 +132,11 @@ bool Reachability::apply_role(const Event& event) {
 int Reachability::replicas(NodeId master) const {
   int count = 0;
   for (std::size_t node = 1; node < nodes_; ++node) {
-    const bool held = std::any_of(stalled_.begin(), stalled_.end(), [&](const Stream& stream) {
+    const auto is_its = [&](const Stream& stream) {
       return stream.is_between(static_cast<NodeId>(node), master);
-    });
+    };
+    const bool held =
+        std::ranges::any_of(stalled_, is_its) || std::ranges::any_of(delayed_, is_its);
     const bool prompt = down_[node] == 0 && !held && is_link_up(0, static_cast<NodeId>(node));
     if (master_[node] == master && prompt) ++count;
   }

@@ -57,6 +57,7 @@ class Reachability {
     }
   };
   std::vector<Stream> stalled_;
+  std::vector<Stream> delayed_;  // No event says when these have caught up.
   struct Link {
     bool partitioned = false;
     Nanos delay =

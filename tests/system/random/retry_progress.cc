@@ -173,7 +173,8 @@ std::vector<EventIndex> Progress::relevant_events(EventsByLock& events) {
     }
   }
 
-  std::vector<EventIndex> merged = timeline_.disruptions;
+  std::vector<EventIndex> merged;
+  std::ranges::set_union(timeline_.disruptions, timeline_.faults, std::back_inserter(merged));
   for (LockIndex lock = 0; lock < static_cast<LockIndex>(events.size()); ++lock) {
     if (lock != lock_ && (setup_.group == 0 || context_.lock(lock).group != setup_.group)) continue;
     group_.push_back(lock);

@@ -150,7 +150,7 @@ class OtherTrials : TrialParts {
     }
   }
 
-  // The master loses its replicas. In the second trial, it is replaced while A can still reach it.
+  // The master loses its replicas. In the later trials, it is replaced while A can still reach it.
   void add_failover() {
     const std::string& master = masters.front();
     const auto replica =
@@ -172,23 +172,28 @@ class OtherTrials : TrialParts {
       return;
     }
 
-    std::vector<std::string> others =
-        scenario.cluster ? server_names(scenario) : scenario.sentinels;
-    if (!scenario.cluster) others.push_back(replica->name);
-    others.emplace_back("B");
-    std::erase(others, master);
-    Faults faults;
-    for (const std::string& other : others) {
-      const bool is_client = other == "B";
-      faults.push_back({model::Partition{PartitionMode::refuse}, is_client ? other : master,
-                        is_client ? master : other, start, failover + 2 * ttl});
-    }
-
     // The time of the failover is unknown, so A holds the lock again and again.
     ClientSpec looping = holder(75);
     const auto rounds = static_cast<int>(std::min<std::int64_t>(failover / percent(75) + 2, 100));
     looping.steps = {{.kind = Step::Kind::repeat, .times = rounds, .steps = looping.steps}};
-    add("failover", workload({warmed_up(looping), waiter(75, kAfterWarmUp)}), faults);
+    const Workload load = workload({warmed_up(looping), waiter(75, kAfterWarmUp)});
+    add("failover", load, {split_off({master}, failover + 2 * ttl)});
+
+    // A replica on each side satisfies WAIT and min-replicas-to-write on both.
+    if (std::ranges::count(scenario.servers, master, &model::ServerSpec::replica_of) < 2) return;
+    add("split with a replica on each side", load,
+        {split_off({"A", master, replica->name}, failover + 2 * ttl)});
+  }
+
+  // Returns a split between `minority` and B with all other nodes, which begins after the warm-up.
+  FaultSpec split_off(const std::vector<std::string>& minority, Duration duration) const {
+    std::vector<std::string> others = server_names(scenario);
+    others.insert(others.begin(), "B");
+    others.insert(others.end(), scenario.sentinels.begin(), scenario.sentinels.end());
+    for (const std::string& host : minority) std::erase(others, host);
+    return {.effect = model::Partition{.mode = PartitionMode::refuse, .groups = {minority, others}},
+            .when = after_warm_up_,
+            .duration = duration};
   }
 
   void add_faults_on_holder() {

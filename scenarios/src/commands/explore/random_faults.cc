@@ -172,33 +172,45 @@ void drop_reply(FaultList& faults) {
 
 // -- Replication
 
-void partition_replica(FaultList& faults) {
+// Cuts or slows the link between a replica and its master.
+void disturb_replication(FaultList& faults) {
   const auto* replica = faults.replica();
   if (replica == nullptr) return;
-  const Partition partition{faults.draw.pick({PartitionMode::hold, PartitionMode::refuse})};
-  faults.add_lasting({partition, replica->replica_of, replica->name});
+
+  const auto way = faults.draw.pick({Direction::both, Direction::to_server, Direction::to_client});
+  model::Fault effect = faults.draw.pick<Partition>({{.direction = way}, {PartitionMode::refuse}});
+  if (faults.draw.one_in(4)) effect = model::Delay{faults.span(), way};
+  faults.add_lasting({effect, replica->replica_of, replica->name});
 }
 
-// Partitions a node, and sometimes a client with it, from some or all of the Sentinels or cluster
-// nodes that monitor it.
-void partition_monitors(FaultList& faults) {
+// Splits a node, and some hosts with it, from the Sentinels or cluster nodes that monitor it.
+// Sometimes the split is partial: the hosts in neither group reach both.
+void split_network(FaultList& faults) {
   Draw& draw = faults.draw;
-  const auto monitors =
-      faults.scenario.cluster ? server_names(faults.scenario) : faults.scenario.sentinels;
+  const model::Scenario& scenario = faults.scenario;
+  auto monitors = scenario.cluster ? server_names(scenario) : scenario.sentinels;
+  if (monitors.empty()) return;
+  const std::string node = draw.one_in(4) ? draw.name(monitors) : faults.server();
+  std::erase(monitors, node);
   if (monitors.empty()) return;
 
-  const std::string node = draw.one_in(4) ? draw.name(monitors) : faults.server();
-  const Trigger when = faults.random_trigger();
-  const Duration duration = draw.coin() ? Ms(failover_ms(faults.scenario)) : faults.span();
-  const bool from_all = !draw.one_in(3);
-  const Partition partition{draw.one_in(3) ? PartitionMode::hold : PartitionMode::refuse};
-  std::vector<std::string> isolated{node};
-  if (draw.coin()) isolated.push_back(faults.client());
-
-  for (const std::string& monitor : monitors) {
-    if (monitor == node || (!from_all && draw.coin())) continue;
-    for (const std::string& end : isolated) faults.add({partition, end, monitor}, when, duration);
+  std::vector<std::string> minority{node}, majority{draw.name(monitors)};
+  const bool is_partial = draw.one_in(3);
+  const auto place = [&](const std::string& host, std::uint64_t odds) {
+    if (host == node || host == majority.front() || (is_partial && draw.coin())) return;
+    (draw.one_in(odds) ? minority : majority).push_back(host);
+  };
+  // A failover needs most nodes on one side, and two holders need a client on each.
+  for (const auto& server : scenario.servers) place(server.name, 4);
+  for (const auto& sentinel : scenario.sentinels) place(sentinel, 4);
+  for (const auto& client : faults.workload.clients) {
+    if (client.process.empty()) place(client.name, 2);
   }
+
+  const Trigger when = faults.random_trigger();
+  const Duration duration = draw.coin() ? Ms(failover_ms(scenario)) : faults.span();
+  const auto mode = draw.one_in(3) ? PartitionMode::hold : PartitionMode::refuse;
+  faults.add({Partition{.mode = mode, .groups = {minority, majority}}}, when, duration);
 }
 
 // Promotes a replica by hand, if no Sentinel or cluster would do so.
@@ -234,7 +246,7 @@ void fail_over(FaultList& faults) {
   Draw& draw = faults.draw;
   const Ms detection(failover_ms(faults.scenario));
   const bool is_automatic = detection > Ms::zero();
-  if (is_automatic && draw.one_in(3)) return partition_monitors(faults);
+  if (is_automatic && draw.one_in(3)) return split_network(faults);
   const auto* replica = faults.replica();
   if (replica == nullptr) return;
 
@@ -372,8 +384,8 @@ constexpr auto kGenerators = std::to_array<Generator>({
     {reset_link},
     {delay_link},
     {drop_reply},
-    {partition_replica},
-    {partition_monitors},
+    {disturb_replication},
+    {split_network},
     {promote_replica, 3},
     {fail_over},
     {fail_over_manually},

@@ -64,6 +64,15 @@ void remove_last_turns(Json& clients) {
   }
 }
 
+void remove_from_splits(Json& faults, const std::string& host) {
+  for (Json& fault : faults) {
+    if (!fault.contains("partition")) continue;
+    for (Json& group : fault["partition"]) {
+      if (group.is_array()) std::erase(group.get_ref<Json::array_t&>(), Json(host));
+    }
+  }
+}
+
 // Edits the JSON form of a trial, so that the parser rejects each edit that makes it invalid.
 class Shrinker {
  public:
@@ -221,6 +230,7 @@ class Shrinker {
     attempt(Path(), [&](Json& trial) {
       const auto scenario = subject_.parse(trial.dump());
       trial["clients"].erase(name);
+      remove_from_splits(trial["faults"], name);
 
       // If the parser derived a fault, the history numbers the faults differently from the text.
       if (!scenario || scenario->faults.size() != trial["faults"].size()) return;

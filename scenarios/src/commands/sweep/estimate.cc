@@ -25,7 +25,8 @@ RunResult run_once(const model::Scenario& scenario, std::uint64_t seed) {
   result.cut_short = simulator.history().events.back().run_end() != history::RunEnd::time_limit;
   for (const history::Event& event : simulator.history().events) {
     result.cut_short |= event.kind == history::Kind::client_done;
-    result.has_server_fault |= event.kind == history::Kind::fault_fired && event.node != 0;
+    result.has_server_fault |=
+        event.is(history::Kind::fault_fired, history::Kind::hosts_separated) && event.node != 0;
   }
   return result;
 }

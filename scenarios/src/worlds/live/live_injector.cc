@@ -2,7 +2,7 @@
 
 #include <algorithm>
 #include <chrono>
-#include <optional>
+#include <utility>
 #include <variant>
 
 #include "scenarios/src/faults/administrator.h"
@@ -13,18 +13,27 @@
 namespace holdfast::live {
 
 using faults::Injection;
-using faults::LinkType;
 using faults::Outcome;
 using faults::ResolvedFault;
 using namespace std::chrono_literals;
+
+namespace {
+
+// Returns true if some fault makes the runner send a command to the server, even during a pause.
+bool gets_commands(const model::Scenario& scenario, const std::string& server) {
+  return std::ranges::any_of(scenario.faults, [&](const model::FaultSpec& fault) {
+    return fault.is<model::Promote, model::Evict, model::Flush>() && fault.involves(server);
+  });
+}
+
+}  // namespace
 
 // Has an inject() and a heal() overload for every fault kind.
 struct LiveInjector::Mechanism {
   LiveInjector& injector;
   const ResolvedFault& fault;
   TestCluster& cluster = injector.cluster_;
-  Backend& backend =
-      fault.involves(injector.scenario_.guarded_server.name) ? cluster : injector.locks_;
+  Backend& backend = injector.backend_of(fault);
   bool on_redis = &backend == &cluster;
   const faults::ActiveFaults& active = injector.active();
   faults::FaultRecorder& recorder = injector.recorder();
@@ -41,32 +50,18 @@ struct LiveInjector::Mechanism {
   }
   Injection began(const os::FaultEvidence& evidence) { return began(evidence, evidence.verified); }
 
-  // Returns the proxies that carry the fault's link. Cluster nodes and Sentinels connect to each
-  // other, so their links have several. Throws if the link has no proxy.
-  std::vector<ProxyLink*> proxies() {
-    if (on_client) {
-      if (backend.is_address(fault.peer)) return {&backend.link(fault.target, fault.peer)};
-      throw os::EnvironmentFailure(
-          "a live link from a client to a replica supports only a permanent partition with "
-          "\"mode\": \"refuse\", not: " +
-          fault.describe());
-    }
+  os::FaultEvidence update_link() { return injector.update_link(fault.target, fault.peer); }
 
-    if (fault.link == LinkType::cluster) {
-      return cluster.mesh()->links_between(fault.target, fault.peer);
-    }
-
-    // The target of a replication link is the master, but the replica opens the connection.
-    if (cluster.sentinels() == nullptr) return {&backend.replication_link(fault.peer)};
-    if (fault.link == LinkType::replication) {
-      return {&cluster.mesh()->link(fault.peer, fault.target)};
-    }
-
-    std::vector<ProxyLink*> links{&cluster.mesh()->link(fault.target, fault.peer)};
-    if (cluster.is_sentinel(fault.peer)) {
-      links.push_back(&cluster.mesh()->link(fault.peer, fault.target));
-    }
-    return links;
+  // Calls `act`, and lets a paused server run for that long. See LiveInjector::is_sealed().
+  auto while_awake(auto act) {
+    const bool is_paused = injector.is_sealed(fault.target);
+    if (is_paused) server().cont();
+    auto result = act();
+    if (is_paused) server().stop();
+    return result;
+  }
+  void update_seal() {
+    if (gets_commands(injector.scenario_, fault.target)) injector.update_links_of(fault.target);
   }
 
   Injection inject(const model::OneOf<model::ErrorReply, model::SlowFsync, model::Cancel> auto&) {
@@ -78,13 +73,15 @@ struct LiveInjector::Mechanism {
 
   Injection inject(const model::Pause&) {
     if (on_client) return began(client().process().stop());
-    const os::FaultEvidence evidence = server().stop();
-    return began(evidence, evidence.begun);
+    const Instant begun = os::host_now();
+    update_seal();
+    return began(server().stop(), begun);
   }
   void heal(const model::Pause&) {
     if (!injector.is_running(fault)) return;
     recorder.ended(fault);  // Record first, so that the process's next event comes later.
     on_client ? client().process().cont() : server().cont();
+    update_seal();
   }
 
   Injection inject(const model::Crash&) {
@@ -94,6 +91,10 @@ struct LiveInjector::Mechanism {
     if (!on_client && on_redis && !cluster.is_sentinel(fault.target)) {
       cluster.stop_monitor(fault.target);
     }
+
+    // An idle proxy would accept one more connection and reset it, where a dead server refuses.
+    if (!on_client) backend.close_to_clients(fault.target);
+    update_seal();
     return began(evidence, evidence.begun);
   }
 
@@ -107,24 +108,18 @@ struct LiveInjector::Mechanism {
 
     // Sentinels, the guarded resources' server and other backends have no lock keys to observe.
     const model::ServerSpec* const spec = find_server(injector.scenario_, fault.target);
-    if (spec == nullptr || !on_redis) return began(server().restart());
-
-    std::optional<MasterAddress> master;
-    if (!restart.replica_of.empty()) {
-      // The new replica connects directly, so it would bypass a partition.
-      if (active.partition({.target = fault.target, .peer = restart.replica_of}).any()) {
-        throw os::EnvironmentFailure("a live run cannot restart " + fault.target +
-                                     " as a replica of " + restart.replica_of +
-                                     " while they are partitioned; end the partition first");
-      }
-      master = MasterAddress{"127.0.0.1", cluster.server(restart.replica_of).port()};
+    if (spec == nullptr || !on_redis) {
+      Injection result = began(server().restart());
+      backend.open_to_clients(fault.target);
+      return result;
     }
 
-    cluster.close_to_clients(fault.target);
-    const os::FaultEvidence evidence =
-        redis().restart(restart.persistence.value_or(spec->persistence), master);
+    const os::FaultEvidence evidence = cluster.restart(
+        fault.target, restart.persistence.value_or(spec->persistence), restart.replica_of);
     Injection result = began(evidence);
-    if (master) recorder.demoted(fault.target_node, restart.replica_of, {.at = evidence.verified});
+    if (!restart.replica_of.empty()) {
+      recorder.demoted(fault.target_node, restart.replica_of, {.at = evidence.verified});
+    }
 
     cluster.start_monitor(fault.target);
     cluster.snapshot_keys(fault.target, history::DropCause::restart);
@@ -139,6 +134,7 @@ struct LiveInjector::Mechanism {
   Injection inject(const model::ClockChange& clock) {
     recorder.began(fault);
     update_clock(clock.mode, clock.step);
+    if (!server().is_responsive()) return {};
     return {Outcome::verified, "the server's TIME reply confirmed the change"};
   }
   void heal(const model::ClockChange& clock) {
@@ -146,85 +142,62 @@ struct LiveInjector::Mechanism {
     update_clock(clock.mode, -clock.step);
   }
 
-  // Returns true for a link between two shards. The history does not describe the cluster bus.
-  bool is_bus_only() {
-    return fault.link == LinkType::cluster && first_master(injector.scenario_, fault.target) !=
-                                                  first_master(injector.scenario_, fault.peer);
-  }
-
   // Stalls the link's open connections, holds its traffic, or refuses its connections, depending on
   // the mode. A stall of a link without connections is unverified.
   Injection inject(const model::Partition& partition) {
     if (partition.mode == model::PartitionMode::stall) {
-      ProxyLink& link = *proxies().front();
-      if (link.counters().open == 0) return {Outcome::unverified};
-      return began(link.stall(true));
+      Injection result{Outcome::unverified};
+      for (ProxyLink* link : injector.proxies(fault)) {
+        if (link->counters().open > 0) result = began(link->stall(true));
+      }
+      return result;
     }
 
-    // A client's refused link is handled by the backend, which keeps it closed across restarts and
-    // failovers.
-    const bool holds = partition.mode == model::PartitionMode::hold;
-    if (on_client && !holds) {
-      return began(backend.is_address(fault.peer) ? backend.refuse(fault.target, fault.peer)
-                                                  : backend.block(fault.target, fault.peer));
+    const os::FaultEvidence evidence = update_link();
+    faults::Observation seen{.at = evidence.begun};
+    if (const std::string replica = injector.replica_on(fault); !replica.empty()) {
+      seen.replica = replica == fault.target ? fault.target_node : fault.peer_node;
     }
-
-    os::FaultEvidence evidence;
-    for (ProxyLink* link : proxies()) {
-      evidence = holds ? link->hold(partition.direction) : link->refuse();
-    }
-    return is_bus_only() ? Injection{Outcome::verified, evidence.observation} : began(evidence);
+    recorder.began(fault, seen);
+    return {Outcome::verified, evidence.observation};
   }
-
-  // Lifts the effects that no other active partition of the link still needs.
   void heal(const model::Partition&) {
-    const sim::LinkPartition remaining = active.partition(fault);
-    if (!is_bus_only()) recorder.ended(fault);
-    for (ProxyLink* link : proxies()) {
-      if (!remaining.stalls) link->stall(false);
-      if (!remaining.holds_to_server) link->release(Direction::to_server);
-      if (!remaining.holds_to_client) link->release(Direction::to_client);
-      if (!remaining.refuses) on_client ? backend.accept(fault.target, fault.peer) : link->accept();
-    }
+    recorder.ended(fault);
+    update_link();
   }
 
   // Resets the link's connections. The fault is unverified if none was open.
   Injection inject(const model::Reset&) {
     Injection result{Outcome::unverified};
-    for (ProxyLink* link : proxies()) {
+    for (ProxyLink* link : injector.proxies(fault)) {
       if (link->counters().open > 0) result = began(link->reset());
     }
     return result;
   }
 
-  os::FaultEvidence update_delay() {
-    os::FaultEvidence evidence;
-    for (ProxyLink* link : proxies()) {
-      link->delay(Direction::to_server, active.delay(fault, Direction::to_server));
-      evidence = link->delay(Direction::to_client, active.delay(fault, Direction::to_client));
-    }
-    return evidence;
-  }
   Injection inject(const model::Delay&) {
     recorder.began(fault);
-    return {Outcome::verified, update_delay().observation};
+    return {Outcome::verified, update_link().observation};
   }
-  void heal(const model::Delay&) { update_delay(); }
+  void heal(const model::Delay&) { update_link(); }
 
   // Tells the proxies to drop replies. LiveInjector::poll() verifies the fault once one is dropped.
-  Injection inject(const model::DropReply& drop) {
-    const std::vector<ProxyLink*> links = proxies();
-    injector.pending_drops_.push_back({&fault, links.front(), links.front()->counters().dropped});
+  Injection inject(const model::DropReply&) {
     recorder.began(fault);
-    for (ProxyLink* link : links) link->drop_replies(drop.count, drop.then_reset);
+    injector.start_dropping(injector.pending_drops_.emplace_back(PendingDrop{&fault}));
     return {Outcome::unverified};
   }
 
   Injection inject(const model::Promote&) {
     const std::string& address = first_master(injector.scenario_, fault.target);
-    Injection result = began(server().promote());
-    backend.redirect(address, fault.target);
-    recorder.redirected(address, fault.target_node);
+    Injection result = while_awake([this] {
+      if (!on_redis || redis().replica_of()) return began(server().promote());
+      return Injection{Outcome::no_effect, fault.target + " is already a master"};
+    });
+    if (result.outcome == Outcome::no_effect) return result;
+
+    recorder.redirected(address, fault.target_node);  // Before any grant by the new master.
+    injector.redirect(address, fault.target);
     return result;
   }
 
@@ -243,7 +216,7 @@ struct LiveInjector::Mechanism {
     for (const auto& from : injector.scenario_.clients) {
       for (const auto& to : injector.scenario_.servers) {
         // A partition already holds this link, and must keep holding it afterwards.
-        if (active.partition({.target = from.name, .peer = to.name}).holds_to_server) continue;
+        if (injector.rules(from.name, to.name).partition.holds_to_server) continue;
         held.emplace_back(&cluster.link(from.name, to.name))->hold(Direction::to_server);
       }
     }
@@ -266,16 +239,130 @@ struct LiveInjector::Mechanism {
     if (reply.is_error() || reply.is_integer(0)) return {Outcome::no_effect, "no key was deleted"};
     return {Outcome::verified, "the server executed " + std::string(command[0])};
   }
-  Injection inject(const model::Evict& evict) { return delete_keys({"DEL", evict.key}); }
+  Injection inject(const model::Evict& evict) {
+    return while_awake([&] { return delete_keys({"DEL", evict.key}); });
+  }
   Injection inject(const model::Flush&) {
-    const std::string databases = redis().call({"INFO", "keyspace"}).text;
-    if (databases.find("keys=") == std::string::npos) return {Outcome::unverified};
-    return delete_keys({"FLUSHALL"});
+    return while_awake([this]() -> Injection {
+      const std::string databases = redis().call({"INFO", "keyspace"}).text;
+      if (databases.find("keys=") == std::string::npos) return {Outcome::unverified};
+      return delete_keys({"FLUSHALL"});
+    });
   }
 };
 
+Backend& LiveInjector::backend_of(const model::FaultSpec& fault) const {
+  return fault.involves(scenario_.guarded_server.name) ? cluster_ : locks_;
+}
+
+std::vector<ProxyLink*> LiveInjector::proxies(const model::FaultSpec& fault) const {
+  Backend& backend = backend_of(fault);
+  std::vector<ProxyLink*> links = backend.routes(fault.target, fault.peer);
+  for (ProxyLink* back : backend.routes(fault.peer, fault.target)) links.push_back(back);
+  return links;
+}
+
+// Returns true if the host is paused, and may have to wake up for a command of the runner. Its
+// input then waits in the proxies instead of its sockets, so that it executes nothing else.
+bool LiveInjector::is_sealed(const std::string& host) const {
+  const auto pauses = [&](const ResolvedFault* fault) {
+    return fault->is<model::Pause>() && fault->target == host;
+  };
+  return std::ranges::any_of(active().all(), pauses) && gets_commands(scenario_, host);
+}
+
+// Returns what the active faults do to the connections that `from` opens to `to`. As in the
+// simulator, only the handshake of a client passes a hold.
+LinkRules LiveInjector::rules(const std::string& from, const std::string& to) const {
+  const model::FaultSpec ends{.target = from, .peer = to};
+  LinkRules result{active().partition(ends), active().delay(ends, Direction::to_server),
+                   active().delay(ends, Direction::to_client)};
+  result.holds_handshakes = result.partition.holds() && !is_client(from);
+  result.partition.holds_to_server |= is_sealed(to);
+  result.partition.holds_to_client |= is_sealed(from);
+  return result;
+}
+
+// Applies the active faults to every proxy between two hosts.
+os::FaultEvidence LiveInjector::update_link(const std::string& one, const std::string& other) {
+  const Instant begun = os::host_now();
+  Backend& backend = backend_of({.target = one, .peer = other});
+  std::string observation;
+  for (const auto& [from, to] : {std::pair(one, other), std::pair(other, one)}) {
+    for (ProxyLink* link : backend.routes(from, to)) {
+      observation = link->set_rules(rules(from, to)).observation;
+    }
+  }
+  return {begun, os::host_now(), observation};
+}
+
+void LiveInjector::update_links_of(const std::string& server) {
+  for (const auto& hosts :
+       {client_names(scenario_), server_names(scenario_), scenario_.sentinels}) {
+    for (const std::string& host : hosts) update_link(host, server);
+  }
+}
+
+void LiveInjector::start_dropping(PendingDrop& drop) {
+  const std::vector<ProxyLink*> links = proxies(*drop.fault);
+  if (links.empty()) return;
+  drop.link = links.front();
+  drop.dropped_before = drop.link->counters().dropped;
+  const auto& options = std::get<model::DropReply>(drop.fault->effect);
+  for (ProxyLink* link : links) link->drop_replies(options.count, options.then_reset);
+}
+
+// Moves the clients' proxies to `replica`. Faults and counts stay with the hosts that they name.
+void LiveInjector::redirect(const std::string& address, const std::string& replica) {
+  const auto for_each_count = [this](auto visit) {
+    for (const std::string& client : client_names(scenario_)) {
+      for (const std::string& server : server_names(scenario_)) {
+        for (const ProxyLink* link : locks_.routes(client, server)) {
+          visit(impeded_offsets_[{client, server}], link);
+        }
+      }
+    }
+  };
+  std::map<const ProxyLink*, std::uint64_t> counts;
+  for_each_count([&](std::uint64_t& offset, const ProxyLink* link) {
+    counts[link] = link->counters().impeded;
+    offset += counts[link];
+  });
+
+  poll();
+  for (PendingDrop& drop : pending_drops_) {
+    const std::string& server = drop.fault->peer;
+    const bool moves = server != replica && first_master(scenario_, server) == address;
+    if (moves && drop.link != nullptr) std::exchange(drop.link, nullptr)->drop_replies(0, false);
+  }
+
+  locks_.redirect(address, replica,
+                  [&](const std::string& client) { return rules(client, replica); });
+  for (PendingDrop& drop : pending_drops_) {
+    if (drop.link == nullptr) start_dropping(drop);
+  }
+  for_each_count([&](std::uint64_t& offset, const ProxyLink* link) { offset -= counts[link]; });
+}
+
+std::string LiveInjector::replica_on(const model::FaultSpec& link) const {
+  if (!scenario_.is_redis() || find_server(scenario_, link.target) == nullptr) return "";
+  if (scenario_.cluster &&
+      first_master(scenario_, link.target) != first_master(scenario_, link.peer)) {
+    return "";
+  }
+
+  for (const std::string& end : {link.peer, link.target}) {
+    if (cluster_.server(end).is_responsive() && link.has_ends(end, cluster_.master_of(end))) {
+      return end;
+    }
+  }
+  return "";
+}
+
 faults::Support LiveInjector::supports(const model::FaultSpec& fault) const {
-  if (fault.target.empty()) return {"a link fault must name its client in a live run"};
+  if (fault.target.empty() && !fault.is_split()) {
+    return {"a link fault must name its client in a live run"};
+  }
   return {live_limitation(scenario_, fault)};
 }
 
@@ -304,18 +391,23 @@ bool LiveInjector::is_client(const std::string& name) const {
   return std::ranges::count(scenario_.clients, name, &model::ClientSpec::name) > 0;
 }
 
-// Returns the messages that were held or delayed on a client's link, or its reset connections. The
-// kernel refuses a new connection without the proxy's knowledge, so any action of the client
-// counts as an attempt.
+// Returns the messages that were held or delayed on a link, or its reset connections. The kernel
+// refuses a new connection without the proxy's knowledge, so any action of the client counts as an
+// attempt, and so does becoming a replica.
 std::uint64_t LiveInjector::activity(const model::FaultSpec& fault) const {
-  Backend& backend = fault.involves(scenario_.guarded_server.name) ? cluster_ : locks_;
-  LinkCounters link;
-  if (backend.is_address(fault.peer)) link = backend.link(fault.target, fault.peer).counters();
-
   const auto* const partition = fault.as<model::Partition>();
-  if (partition == nullptr || partition->mode != model::PartitionMode::refuse) return link.impeded;
+  const bool is_refused = partition != nullptr && partition->mode == model::PartitionMode::refuse;
+  std::uint64_t count = 0;
+  if (!is_refused) {
+    for (const ProxyLink* link : proxies(fault)) count += link->counters().impeded;
+    const auto offset = impeded_offsets_.find({fault.target, fault.peer});
+    return count + (offset == impeded_offsets_.end() ? 0 : offset->second);
+  }
+
+  for (const ProxyLink* link : proxies(fault)) count += link->counters().resets;
+  if (!replica_on(fault).empty()) ++count;
   const auto actions = actions_.find(fault.target);
-  return link.resets + (actions == actions_.end() ? 0 : actions->second);
+  return count + (actions == actions_.end() ? 0 : actions->second);
 }
 
 void LiveInjector::heal(const ResolvedFault& fault) {
@@ -346,7 +438,7 @@ void LiveInjector::await_self_injection(const ResolvedFault& fault, Instant at) 
 
 void LiveInjector::poll() {
   for (auto drop = pending_drops_.begin(); drop != pending_drops_.end();) {
-    const LinkCounters link = drop->link->counters();
+    const LinkCounters link = drop->link != nullptr ? drop->link->counters() : LinkCounters();
     if (link.dropped > drop->dropped_before && !std::exchange(drop->verified, true)) {
       recorder().verified(drop->fault->number, "the proxy dropped a reply");
     }

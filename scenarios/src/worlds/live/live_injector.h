@@ -48,10 +48,22 @@ class LiveInjector final : public faults::FaultInjector, faults::FaultCoverage::
   struct Mechanism;
   struct PendingDrop {
     const faults::ResolvedFault* fault;
-    const ProxyLink* link;
-    std::uint64_t dropped_before;
+    ProxyLink* link = nullptr;  // Null while no address of the client points at the server.
+    std::uint64_t dropped_before = 0;
     bool verified = false;
   };
+
+  Backend& backend_of(const model::FaultSpec& fault) const;
+  // Returns the proxies between the fault's ends. Those that its target connects to come first.
+  std::vector<ProxyLink*> proxies(const model::FaultSpec& fault) const;
+  bool is_sealed(const std::string& host) const;
+  LinkRules rules(const std::string& from, const std::string& to) const;
+  os::FaultEvidence update_link(const std::string& one, const std::string& other);
+  void update_links_of(const std::string& server);
+  void start_dropping(PendingDrop& drop);
+  void redirect(const std::string& address, const std::string& replica);
+  // Returns the end of a link between Redis servers that says that it replicates the other, or "".
+  std::string replica_on(const model::FaultSpec& link) const;
 
   bool is_client(const std::string& name) const override;
   bool is_hidden_by_pause(const model::FaultSpec& /*fault*/) const override { return false; }
@@ -63,6 +75,9 @@ class LiveInjector final : public faults::FaultInjector, faults::FaultCoverage::
   Hooks hooks_;
   std::vector<PendingDrop> pending_drops_;
   std::map<std::string, std::uint64_t> actions_;  // By client.
+  // A redirected proxy keeps counting. This corrects the count of impeded messages between a client
+  // and a server, modulo 2^64.
+  std::map<std::pair<std::string, std::string>, std::uint64_t> impeded_offsets_;
   faults::FaultCoverage coverage_{scenario_, *this};
 };
 

@@ -332,13 +332,13 @@ class LiveRun final : faults::FaultHost {
     }
   }
 
-  // Returns true if every client has exited, or has finished its steps and is running only to renew
-  // a lock that it never released.
+  // Returns true if every client has been killed, or finished its steps a while ago.
   bool all_done() {
-    // A client that holds no lock exits four request timeouts after its last step.
-    const Duration grace_period = 4 * model::request_timeout(scenario_.lock.options) + 1s;
+    // Background releases get four request timeouts. A lock that is still held is watched longer.
+    const Duration clean_up = 4 * model::request_timeout(scenario_.lock.options);
     for (auto& client : clients_) {
       if (!client->process().running() && client->events() < 0) continue;
+      const Duration grace_period = client->over() ? clean_up : clean_up + 1s;
       if (!client->done() || os::host_now() < *client->done_at() + grace_period) return false;
     }
     return true;

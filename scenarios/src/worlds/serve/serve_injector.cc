@@ -4,6 +4,7 @@
 
 #include "scenarios/src/faults/fault_recorder.h"
 #include "scenarios/src/model/fault_kinds.h"
+#include "scenarios/src/model/links.h"
 
 namespace holdfast::serve {
 
@@ -13,6 +14,10 @@ using faults::Outcome;
 using faults::ResolvedFault;
 
 faults::Support ServeInjector::supports(const model::FaultSpec& fault) const {
+  for (const model::FaultSpec& link : links_of_split(scenario_, fault)) {
+    if (faults::Support support = supports(link); !support) return support;
+  }
+
   for (const std::string& name : {fault.target, fault.peer}) {
     if (name.empty() || frontend_.cluster().find(name) != 0) continue;
     return {

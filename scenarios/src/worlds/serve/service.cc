@@ -129,7 +129,9 @@ void Service::master_announced(NodeId first, NodeId node) {
 // Writes a node event to the traffic record. log() writes the faults.
 void Service::record(const history::Event& event, Instant /*at*/, std::string_view /*note*/) {
   using enum history::Kind;
-  if (record_ && !event.is(fault_fired, fault_verified, fault_ended)) record_->add_event(event);
+  if (record_ && !event.is(fault_fired, fault_verified, fault_ended, hosts_separated)) {
+    record_->add_event(event);
+  }
 }
 
 }  // namespace holdfast::serve

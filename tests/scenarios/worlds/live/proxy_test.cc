@@ -162,12 +162,23 @@ TEST(Proxy, DelaysOfBothDirectionsAddUp) {
   EXPECT_EQ(fixture.link.counters().to_client.messages, 3u);
 }
 
+TEST(Proxy, HeldHandshakeLetsNoRequestThrough) {
+  LinkedServer fixture;
+  fixture.link.set_rules({.partition = {.holds_to_client = true}, .holds_handshakes = true});
+  CommandConnection early("127.0.0.1", fixture.link.port());
+  EXPECT_FALSE(early.try_call({"SET", "k", "v"}, std::chrono::milliseconds(100)));
+  EXPECT_TRUE(fixture.redis->call({"GET", "k"}).is_nil());
+
+  fixture.link.set_rules({});
+  EXPECT_TRUE(fixture.call({"PING"}));
+}
+
 TEST(Proxy, RetargetForwardsToTheNewServer) {
   LinkedServer fixture;
   const auto other = fixture.servers.start("n2");
   ASSERT_TRUE(fixture.call({"SET", "k", "first"}));
   ASSERT_TRUE(other->call({"SET", "k", "second"}).is_ok());
-  fixture.link.retarget(other->port());
+  fixture.link.retarget(other->port(), {});
   EXPECT_EQ(fixture.call({"GET", "k"}), std::nullopt) << "the old connection is reset";
   EXPECT_EQ(fixture.call({"GET", "k"}), Reply::bulk("second"));
   for (const auto port : {fixture.redis->port(), other->port()}) {

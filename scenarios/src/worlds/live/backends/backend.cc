@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include <holdfast/detail/assert.h>
+
 #include "sim/os/environment_failure.h"
 
 namespace holdfast::live {
@@ -23,15 +25,29 @@ std::vector<ClientConfig::Address> Backend::addresses(const std::string& client)
   return all;
 }
 
-Backend::Link& Backend::find_link(const std::string& client, const std::string& address) {
+ProxyLink& Backend::link(const std::string& client, const std::string& address) {
   for (auto& one : links_) {
-    if (one.client == client && one.address == address) return one;
+    if (one.client == client && one.address == address) return *one.link;
   }
   throw os::EnvironmentFailure("client " + client + " has no link to " + address);
 }
 
-ProxyLink& Backend::link(const std::string& client, const std::string& address) {
-  return *find_link(client, address).link;
+ProxyLink& Backend::replication_link(const std::string& replica, const std::string& master) {
+  ProxyLink*& opened = replication_[{replica, master}];
+  if (opened == nullptr) {
+    opened = &proxy_->open(replica + "->" + master, server(master).port(), Traffic::bytes);
+  }
+  return *opened;
+}
+
+std::vector<ProxyLink*> Backend::routes(const std::string& from, const std::string& to) {
+  if (replication_.contains({from, to})) return {&replication_link(from, to)};
+
+  std::vector<ProxyLink*> found;
+  for (const Link& one : links_) {
+    if (one.client == from && one.target == to) found.push_back(one.link);
+  }
+  return found;
 }
 
 Instant Backend::last_request_due() const {
@@ -40,27 +56,8 @@ Instant Backend::last_request_due() const {
   return last;
 }
 
-bool Backend::is_open(const Link& link) const {
-  return !closed_.contains(link.target) && !link.refused &&
-         !blocked_.contains({link.client, link.target});
-}
-
-os::FaultEvidence Backend::refuse(const std::string& client, const std::string& address) {
-  Link& one = find_link(client, address);
-  one.refused = true;
-  return one.link->refuse();
-}
-
-os::FaultEvidence Backend::accept(const std::string& client, const std::string& address) {
-  Link& one = find_link(client, address);
-  one.refused = false;
-  if (is_open(one)) return one.link->accept();
-  return {os::host_now(), os::host_now(),
-          "the link stays closed because of another fault or a restart"};
-}
-
 void Backend::close_to_clients(const std::string& server) {
-  closed_.insert(server);
+  if (!closed_.insert(server).second) return;
   for (auto& one : links_) {
     if (one.target == server) one.link->refuse();
   }
@@ -69,30 +66,18 @@ void Backend::close_to_clients(const std::string& server) {
 void Backend::open_to_clients(const std::string& server) {
   closed_.erase(server);
   for (auto& one : links_) {
-    if (one.target == server && is_open(one)) one.link->accept();
+    if (one.target == server) one.link->accept();
   }
 }
 
-void Backend::redirect(const std::string& address, const std::string& replica) {
+void Backend::redirect(const std::string& address, const std::string& replica,
+                       const std::function<LinkRules(const std::string& client)>& rules) {
+  HOLDFAST_CHECK(!closed_.contains(replica));
   for (auto& one : links_) {
-    if (one.address != address) continue;
-    one.target = replica;
-    if (!is_open(one)) one.link->refuse();
-    one.link->retarget(server(replica).port());
+    if (one.address != address || one.target == replica) continue;
+    one.link->retarget(server(replica).port(), rules(one.client));
+    if (closed_.contains(std::exchange(one.target, replica))) one.link->accept();
   }
-}
-
-bool Backend::is_address(const std::string& name) const {
-  return std::ranges::count(links_, name, &Link::address) > 0;
-}
-
-os::FaultEvidence Backend::block(const std::string& client, const std::string& server) {
-  const Instant begun = os::host_now();
-  blocked_.emplace(client, server);
-  for (auto& one : links_) {
-    if (one.client == client && one.target == server) one.link->refuse();
-  }
-  return {begun, os::host_now(), "no link of " + client + " leads to " + server};
 }
 
 }  // namespace holdfast::live

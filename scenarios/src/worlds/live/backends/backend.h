@@ -2,6 +2,8 @@
 // Construction starts the servers, and destruction stops them. Failures throw EnvironmentFailure.
 #pragma once
 
+#include <functional>
+#include <map>
 #include <memory>
 #include <optional>
 #include <set>
@@ -53,45 +55,42 @@ class Backend {
   virtual std::string leader() { return links_.front().target; }
   // Returns the endpoints that `client` uses. An address is named after its initial server.
   std::vector<ClientConfig::Address> addresses(const std::string& client);
-  virtual ProxyLink& replication_link(const std::string& replica) = 0;
+  // Returns the proxies that now carry the connections which the host `from` opens to the host
+  // `to`. A client has none to a server at which no address points.
+  virtual std::vector<ProxyLink*> routes(const std::string& from, const std::string& to);
   // Returns an error message if a server exited although no fault killed it.
   virtual std::optional<std::string> unexpected_exit() = 0;
 
   const std::filesystem::path& folder() const { return folder_.path(); }
-  bool is_address(const std::string& name) const;
   // Returns when the delay of the clients' queued requests ends. That is in the past if none waits.
   Instant last_request_due() const;
   ProxyLink& link(const std::string& client, const std::string& address);
-  // Resets the client's connections to `address` and refuses new ones until accept() is called.
-  os::FaultEvidence refuse(const std::string& client, const std::string& address);
-  os::FaultEvidence accept(const std::string& client, const std::string& address);
   // Refuse and allow all client connections to `server`. A restarting Redis server stays closed
   // until MONITOR is attached again, so that no command goes unobserved.
   void close_to_clients(const std::string& server);
   void open_to_clients(const std::string& server);
-  // Prevents `client` from reaching the replica `server`, even after the replica is promoted.
-  os::FaultEvidence block(const std::string& client, const std::string& server);
   // Points `address` at the promoted `replica`, as a DNS or proxy update does after a failover.
-  void redirect(const std::string& address, const std::string& replica);
+  // `rules` returns the faults between a client and that replica.
+  void redirect(const std::string& address, const std::string& replica,
+                const std::function<LinkRules(const std::string& client)>& rules);
 
  protected:
   struct Link {
     std::string client;
     std::string address;
     ProxyLink* link;
-    std::string target;    // The server that currently serves `address`.
-    bool refused = false;  // A partition fault is refusing connections.
+    std::string target;  // The server that currently serves `address`.
   };
+  // Returns the link through which `replica` reaches `master`, and opens it at the first call.
+  ProxyLink& replication_link(const std::string& replica, const std::string& master);
+
   TemporaryFolder folder_;
   std::unique_ptr<Proxy> proxy_ = std::make_unique<Proxy>();
   std::vector<Link> links_;
 
  private:
-  Link& find_link(const std::string& client, const std::string& address);
-  bool is_open(const Link& link) const;
-
-  std::set<std::string> closed_;                           // Servers.
-  std::set<std::pair<std::string, std::string>> blocked_;  // Pairs of client and server.
+  std::set<std::string> closed_;                                           // Servers.
+  std::map<std::pair<std::string, std::string>, ProxyLink*> replication_;  // By replica and master.
 };
 
 }  // namespace holdfast::live

@@ -150,7 +150,6 @@ class ScriptedBackend final : public Backend {
   }
 
   ScriptedServer& server(const std::string& name) override { return servers_.at(name); }
-  ProxyLink& replication_link(const std::string& /*replica*/) override { return *replication_; }
 
   // Returns the elected leader, waiting for an election if necessary. Without elections
   // (PostgreSQL), returns the server that the clients' address leads to.
@@ -197,8 +196,8 @@ class ScriptedBackend final : public Backend {
     for (const auto& spec : scenario_.servers) {
       server(spec.name).set("PEERS", peers);
       if (spec.replica_of.empty()) continue;
-      replication_ = &open_link(spec.name, spec.replica_of);
-      server(spec.name).set("PRIMARY_PORT", std::to_string(replication_->port()));
+      const ProxyLink& stream = replication_link(spec.name, spec.replica_of);
+      server(spec.name).set("PRIMARY_PORT", std::to_string(stream.port()));
       if (spec.synchronous) server(spec.replica_of).set("SYNCHRONOUS", "1");
     }
   }
@@ -206,7 +205,6 @@ class ScriptedBackend final : public Backend {
   const model::Scenario& scenario_;
   const std::atomic<bool>& interrupted_;
   std::map<std::string, ScriptedServer> servers_;
-  ProxyLink* replication_ = nullptr;  // The link of the only standby.
 };
 
 }  // namespace

@@ -44,8 +44,7 @@ class ClientProcess {
   bool done() const { return done_at_.has_value(); }
   // Returns true if every caller has finished its steps and holds no lock.
   bool over() const { return done() && !holds_locks_; }
-  // Returns when the runner learned that the client had finished its steps. The process exits
-  // shortly afterwards, unless it still holds a lock.
+  // Returns when the runner learned that the client had finished its steps.
   std::optional<Instant> done_at() const { return done_at_; }
 
  private:

@@ -195,18 +195,11 @@ class FailpointHandler {
   FailpointHits hits_;
 };
 
-// Runs the client's steps from the host time `start`. The process exits when this task ends.
-Task<void> start_on_time(EventLoop& loop, clients::ClientProgram& program, Instant start,
-                         Duration linger) {
+// Runs the client's steps from the host time `start`. As in a simulation, the process then stays
+// until the run ends: its connections remain open, and its clean-ups and watchdogs go on.
+Task<void> start_on_time(EventLoop& loop, clients::ClientProgram& program, Instant start) {
   co_await Sleep(loop, start);
   co_await program.run();
-
-  // Give background releases time to finish.
-  co_await Sleep(loop, loop.now() + linger);
-
-  // A client that never released a lock keeps running, as a real service would: its watchdog renews
-  // the lease and reports losses until the runner kills the process.
-  if (!program.holds_locks()) co_return;
   co_await Sleep(loop, loop.now() + std::chrono::hours(24));
 }
 
@@ -265,8 +258,7 @@ int run_live_client(int events) {
     loop.spawn(poll_cancellations(loop, program, recorder), ThreadRole::caller);
   }
 
-  const Duration linger = 4 * model::request_timeout(scenario.lock.options);
-  loop.run(start_on_time(loop, program, start, linger));
+  loop.run(start_on_time(loop, program, start));
   return 0;
 }
 

@@ -39,8 +39,8 @@ class Mesh {
   ProxyLink& link(const std::string& from, const std::string& to) {
     return network_.link(from, to);
   }
-  std::vector<ProxyLink*> links_between(const std::string& one, const std::string& other) const {
-    return network_.links_between(one, other);
+  std::vector<ProxyLink*> links(const std::string& from, const std::string& to) const {
+    return network_.links(from, to);
   }
 
  private:

@@ -28,14 +28,18 @@ ProxyLink& Network::link(std::string_view from, std::string_view to, std::uint16
   return opened;
 }
 
-std::vector<ProxyLink*> Network::links_between(std::string_view one, std::string_view other) const {
-  std::vector<ProxyLink*> links;
+std::vector<ProxyLink*> Network::links(std::string_view from, std::string_view to) const {
+  std::vector<ProxyLink*> found;
   for (const Route& route : routes_) {
-    if ((route.from == one && route.to == other) || (route.from == other && route.to == one)) {
-      links.push_back(route.link);
-    }
+    if (route.from == from && route.to == to) found.push_back(route.link);
   }
-  return links;
+  return found;
+}
+
+std::vector<ProxyLink*> Network::links_between(std::string_view one, std::string_view other) const {
+  std::vector<ProxyLink*> found = links(one, other);
+  for (ProxyLink* back : links(other, one)) found.push_back(back);
+  return found;
 }
 
 void Network::link_all() {

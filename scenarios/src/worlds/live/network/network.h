@@ -23,6 +23,8 @@ class Network {
   // Returns the link from `from` to the first port of `to`, creating it if necessary. Both
   // processes must have been added.
   ProxyLink& link(std::string_view from, std::string_view to);
+  // Returns the existing links from one process to all ports of another.
+  std::vector<ProxyLink*> links(std::string_view from, std::string_view to) const;
   // Returns the existing links between two processes, in both directions and to all ports.
   std::vector<ProxyLink*> links_between(std::string_view one, std::string_view other) const;
   void link_all();  // Links every process to every port of every other process.

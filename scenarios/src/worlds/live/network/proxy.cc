@@ -41,6 +41,11 @@ class Link final : public ProxyLink {
   const std::string& host() const override { return state_.alias.host; }
   std::uint16_t port() const override { return port_; }
 
+  os::FaultEvidence set_rules(const LinkRules& rules) override {
+    os::FaultEvidence evidence = change("changed", [&] { apply(rules); });
+    if (rules.partition.refuses) verify_refusal(evidence);
+    return evidence;
+  }
   os::FaultEvidence hold(Direction direction) override {
     return change("holds", [this, direction] {
       for (auto* flow : flows(direction)) flow->held = true;
@@ -61,20 +66,11 @@ class Link final : public ProxyLink {
     os::FaultEvidence evidence = change("refuses", [this] {
       refusing_ = true;
       update_listener();
-      reset_all();
-    });
-
-    // Verify the fault with a test connection. On a busy host that may time out, so retry.
-    const Instant timeout = os::host_now() + 2s;
-    while (!refuses(own_address(port_), 200ms)) {
-      if (os::host_now() > timeout) {
-        throw os::EnvironmentFailure("link " + name_ +
-                                     " still accepts connections after being partitioned");
+      for (ProxyPipe* pipe : std::set(state_.pipes)) {
+        if (!pipe->has_server_closed()) pipe->close(true);
       }
-    }
-
-    evidence.observation += ", connect: Connection refused";
-    evidence.verified = os::host_now();
+    });
+    verify_refusal(evidence);
     return evidence;
   }
   os::FaultEvidence accept() override {
@@ -103,10 +99,11 @@ class Link final : public ProxyLink {
       state_.then_reset = then_reset;
     });
   }
-  os::FaultEvidence retarget(std::uint16_t port) override {
-    return change("forwards to port " + std::to_string(port), [this, port] {
+  os::FaultEvidence retarget(std::uint16_t port, const LinkRules& rules) override {
+    return change("forwards to port " + std::to_string(port), [&] {
       state_.target = SocketAddress::loopback(port);
       reset_all();
+      apply(rules);
       probe_target();
     });
   }
@@ -117,12 +114,7 @@ class Link final : public ProxyLink {
   }
   LinkCounters counters() const override {
     LinkCounters result;
-    on_thread([this, &result] {
-      result = state_.counters;
-      result.open = state_.pipes.size();
-      result.to_drop = state_.drop;
-      for (const ProxyPipe* pipe : state_.pipes) pipe->count(result);
-    });
+    on_thread([this, &result] { result = count(); });
     return result;
   }
 
@@ -157,6 +149,45 @@ class Link final : public ProxyLink {
   }
 
  private:
+  LinkCounters count() const {
+    LinkCounters result = state_.counters;
+    result.open = state_.pipes.size();
+    result.to_drop = state_.drop;
+    for (const ProxyPipe* pipe : state_.pipes) pipe->count(result);
+    return result;
+  }
+
+  void apply(const LinkRules& rules) {
+    state_.to_server = {rules.partition.holds_to_server, rules.delay_to_server};
+    state_.to_client = {rules.partition.holds_to_client, rules.delay_to_client};
+    state_.holds_handshakes = rules.holds_handshakes;
+
+    const bool was_cut = std::exchange(cut_, rules.partition.refuses);
+    if (cut_) {
+      update_listener();
+      return reset_all();
+    }
+
+    if (was_cut) probe_target();
+    for (ProxyPipe* pipe : std::set(state_.pipes)) {
+      rules.partition.stalls ? pipe->pump() : pipe->stall(false);
+    }
+  }
+
+  // Makes a test connection from the caller's thread. On a busy host that may time out, so retries.
+  void verify_refusal(os::FaultEvidence& evidence) const {
+    const Instant timeout = os::host_now() + 2s;
+    while (!refuses(own_address(port_), 200ms)) {
+      if (os::host_now() > timeout) {
+        throw os::EnvironmentFailure("link " + name_ +
+                                     " still accepts connections after being partitioned");
+      }
+    }
+
+    evidence.observation += ", connect: Connection refused";
+    evidence.verified = os::host_now();
+  }
+
   std::vector<LinkState::Flow*> flows(Direction direction) {
     std::vector<LinkState::Flow*> result;
     if (direction != Direction::to_client) result.push_back(&state_.to_server);
@@ -168,10 +199,14 @@ class Link final : public ProxyLink {
   // number of connections that it reset and the bytes that are queued afterwards.
   os::FaultEvidence change(const std::string& what, const std::function<void()>& action) {
     const Instant begun = os::host_now();
-    const std::uint64_t resets = counters().resets;
-    on_thread(action);
+    std::uint64_t resets = 0;
+    LinkCounters now;
+    on_thread([&] {
+      resets = state_.counters.resets;
+      action();
+      now = count();
+    });
 
-    const LinkCounters now = counters();
     return {
         begun, os::host_now(),
         fmt::format("link {} {}, {} connections reset, {} bytes queued", name_, what,
@@ -205,7 +240,7 @@ class Link final : public ProxyLink {
   // Starts or stops listening. A bound socket that does not listen refuses connections but keeps
   // its port.
   void update_listener() {
-    const bool listen = !refusing_ && !target_gone_;
+    const bool listen = !refusing_ && !cut_ && !target_gone_;
     if (listen == listening_) return;
 
     if (!listen) {
@@ -231,7 +266,7 @@ class Link final : public ProxyLink {
     probe_.cancel();
     target_gone_ = refuses(state_.target);
     update_listener();
-    if (target_gone_ || (!refusing_ && !listening_)) {
+    if (target_gone_ || (!refusing_ && !cut_ && !listening_)) {
       probe_.set(core_, os::host_now() + 2ms, [this] { probe_target(); });
     }
   }
@@ -242,7 +277,8 @@ class Link final : public ProxyLink {
   LinkState state_;
   uv_tcp_t* listener_ = nullptr;
   bool listening_ = false;
-  bool refusing_ = false;
+  bool refusing_ = false;  // By refuse().
+  bool cut_ = false;       // By the rules.
   bool target_gone_ = false;
   detail::Alarm probe_;
 };

@@ -14,6 +14,7 @@
 
 #include "scenarios/src/model/model.h"
 #include "scenarios/src/worlds/live/network/server_address.h"
+#include "sim/core/link.h"
 #include "sim/os/fault_evidence.h"
 
 namespace holdfast::live {
@@ -42,6 +43,15 @@ struct LinkCounters {
   std::uint64_t dropped = 0;      // Total replies dropped.
   std::uint64_t to_drop = 0;      // Replies that are still to be dropped.
   std::uint64_t muted = 0;        // Open connections that have lost a reply.
+};
+
+// The combined effect of the lasting faults on a link.
+struct LinkRules {
+  sim::LinkPartition partition = {};  // `stalls` only keeps what ProxyLink::stall() has begun.
+  Duration delay_to_server{}, delay_to_client{};
+  // A connection that opens during a hold reaches the target only when both directions are free,
+  // and not at all if its client gives up first. That is how TCP's handshake behaves.
+  bool holds_handshakes = false;
 };
 
 // Counts certain requests on several links, and can hold all their requests for a fault's
@@ -86,6 +96,9 @@ class ProxyLink {
   virtual const std::string& host() const = 0;
   virtual std::uint16_t port() const = 0;
 
+  // Replaces all holds and delays in one step. Its refusal is independent of refuse() and accept().
+  virtual os::FaultEvidence set_rules(const LinkRules& rules) = 0;
+
   // Buffers all data and connection closes until release(), then delivers them in order. New
   // connections are still accepted. This models a partition that silently drops packets.
   virtual os::FaultEvidence hold(Direction direction) = 0;
@@ -93,6 +106,7 @@ class ProxyLink {
   // Holds or releases both directions of the connections that are open. New ones are not affected.
   virtual os::FaultEvidence stall(bool stalled) = 0;
   // Resets open connections and refuses new ones until accept(). Verified with a test connection.
+  // A connection that the server has closed still delivers what is under way.
   virtual os::FaultEvidence refuse() = 0;
   virtual os::FaultEvidence accept() = 0;
   // Resets open connections (RST). Commands that reached the server run, but their replies are
@@ -104,8 +118,8 @@ class ProxyLink {
   // skip bytes, so without a reset all later replies on that connection are dropped too. Its
   // requests still reach the server.
   virtual void drop_replies(std::uint32_t count, bool then_reset) = 0;
-  // Resets open connections and forwards new ones to `port`.
-  virtual os::FaultEvidence retarget(std::uint16_t port) = 0;
+  // Resets open connections and forwards new ones to `port`, under `rules`.
+  virtual os::FaultEvidence retarget(std::uint16_t port, const LinkRules& rules) = 0;
 
   virtual void set_gate(std::shared_ptr<RequestGate> gate) = 0;
   // Turns every login into one of the user "default", for which a server without a password accepts

@@ -81,7 +81,7 @@ void ProxyPipe::accept(LinkState& link, uv_stream_t* listener) {
   ++link.counters.connections;
   uv_tcp_nodelay(&pipe->client_, 1);
   pipe->start_reading(pipe->to_server_);
-  pipe->connect();
+  pipe->pump();
 }
 
 // Starts connecting to the link's target. Requests wait in their queue until that succeeds. If it
@@ -176,7 +176,11 @@ bool ProxyPipe::drop_reply(const Stream& stream) {
 
 // Queues the close of the stream's source behind its data, so that faults delay the close too.
 void ProxyPipe::ended(Stream& stream, bool reset) {
-  if (&stream == &to_client_) link_.on_target_error();
+  if (awaits_handshake_) return close(false);
+  if (&stream == &to_client_) {
+    server_closed_ = true;
+    link_.on_target_error();
+  }
   enqueue(stream, {.bytes = {}, .end = true, .reset = reset});
   pump(stream);
 }
@@ -196,6 +200,13 @@ void ProxyPipe::enqueue(Stream& stream, Message message) {
 }
 
 void ProxyPipe::pump() {
+  if (awaits_handshake_ && link_.holds_handshakes &&
+      (link_.to_server.held || link_.to_client.held)) {
+    ++link_.counters.impeded;
+    return;
+  }
+
+  if (std::exchange(awaits_handshake_, false)) connect();
   pump(to_server_);
   if (!closing_) pump(to_client_);
 }

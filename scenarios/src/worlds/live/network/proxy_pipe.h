@@ -31,7 +31,8 @@ struct LinkState {
   SocketAddress target;
   HostAlias alias;
   Flow to_server, to_client;
-  std::uint32_t drop = 0;  // Replies that are still to be dropped.
+  bool holds_handshakes = false;  // See LinkRules.
+  std::uint32_t drop = 0;         // Replies that are still to be dropped.
   bool then_reset = false;
   bool accepts_any_credentials = false;
   LinkCounters counters;
@@ -56,6 +57,7 @@ class ProxyPipe {
   }
   // Closes both sockets, with RST if `reset` is true.
   void close(bool reset);
+  bool has_server_closed() const { return server_closed_; }
   void count(LinkCounters& counters) const;
 
  private:
@@ -98,6 +100,8 @@ class ProxyPipe {
   std::vector<ForwardedRequest>* log_ = nullptr;  // In LinkState::requests, once connected.
   bool muted_ = false;  // A reply was dropped, so all later replies must be dropped too.
   bool stalled_ = false;
+  bool awaits_handshake_ = true;  // connect() has not been called yet.
+  bool server_closed_ = false;
   bool closing_ = false;
   int open_handles_ = 2;
 };

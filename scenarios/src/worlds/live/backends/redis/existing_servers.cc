@@ -38,6 +38,7 @@ std::string unsupported_reason(const Scenario& scenario, const FaultSpec& fault,
   if (tls && fault.is<model::DropReply>()) {
     return "replies cannot be dropped from a TLS connection; use redis:// or a partition";
   }
+  if (fault.is_split()) return {};  // Only clients have links, because there are no replicas.
   if (is_client(scenario, fault.target) && !fault.is<model::ClockChange>()) return {};
   return "this fault targets a server; with --redis, faults can target only clients and their "
          "links";

@@ -243,6 +243,7 @@ void RedisProcess::set_sync_delay(std::chrono::seconds delay) {
 os::FaultEvidence RedisProcess::promote() {
   const Instant begun = os::host_now();
   call({"REPLICAOF", "NO", "ONE"});
+  options_.replica_of.reset();
   const Reply role = call({"ROLE"});
   if (role.elements.empty() || role.elements.front().text != "master") {
     fail("is not a master after REPLICAOF NO ONE");

@@ -55,6 +55,8 @@ class RedisProcess final : public ServerProcess {
   const std::string& name() const noexcept { return options_.name; }
   std::uint16_t port() const override { return options_.port; }
   pid_t pid() const noexcept { return child_->pid(); }
+  // Returns the master on the command line, unless promote() has been called since.
+  const std::optional<MasterAddress>& replica_of() const { return options_.replica_of; }
   Endpoint endpoint() const;  // Includes the administrator's credentials.
   // Returns the connection that call() uses. The same object reconnects after a restart.
   CommandConnection& commands() { return *commands_; }

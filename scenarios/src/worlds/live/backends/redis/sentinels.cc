@@ -105,6 +105,7 @@ void Sentinels::start(const std::string& name, const Scenario& scenario, const S
   mesh_.add_to(name, options.environment);
   write_config(name, scenario, options.configuration);
   sentinel.process = std::make_unique<RedisProcess>(binary, options);
+  if (sentinel.clock) sentinel.clock->verify(*sentinel.process);
 }
 
 // Writes the Sentinel's configuration file. For each master that it monitors, the file also lists

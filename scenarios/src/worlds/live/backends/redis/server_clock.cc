@@ -52,7 +52,7 @@ std::filesystem::path find_clock_shim() { return find_near_executable("holdfast-
 
 bool has_clock_fault(const model::Scenario& scenario, const std::string& node) {
   return std::ranges::any_of(scenario.faults, [&](const model::FaultSpec& fault) {
-    return fault.is<model::ClockChange>() && fault.target == node;
+    return fault.is<model::ClockChange>() && fault.involves(node);
   });
 }
 
@@ -86,6 +86,8 @@ os::FaultEvidence ServerClock::set_rate(std::int64_t ppm, RedisProcess& server) 
 
 os::FaultEvidence ServerClock::verify(RedisProcess& server) const {
   const Instant begun = os::host_now();
+  if (!server.is_responsive())
+    return {begun, begun, "the server reads this clock when it runs again"};
 
   // The server's time must lie between two readings of the expected clock.
   const std::int64_t earliest = now().time_since_epoch().count();

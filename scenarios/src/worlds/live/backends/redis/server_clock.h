@@ -44,7 +44,8 @@ class ServerClock {
   // Steps the clock and sets its rate without verification, for example before the server starts.
   void adjust(Duration by, std::int64_t ppm);
 
-  // Reads the server's time and throws EnvironmentFailure if it differs from now().
+  // Reads the server's time and throws EnvironmentFailure if it differs from now(). A server
+  // that is down or paused is not asked.
   os::FaultEvidence verify(RedisProcess& server) const;
 
   WallInstant now() const;

@@ -75,7 +75,6 @@ struct TestCluster::Server {
   ClockReading clock_reading;             // An existing server's clock at the start of the run.
   SocketAddress address;
   std::unique_ptr<Monitor> monitor;
-  ProxyLink* replication = nullptr;
   std::optional<ClockTimeline> times;
   sim::RedisVersion version = {};
   bool notifies = true;  // Keyspace notifications are on.
@@ -128,6 +127,13 @@ TestCluster::TestCluster(const model::Scenario& scenario, history::History& name
     }
   }
   start_server(scenario.guarded_server);
+
+  // A fault can hit the link to a later master before a restart puts it to use.
+  for (const model::FaultSpec& fault : scenario.faults) {
+    const auto* const again = fault.as<model::Restart>();
+    if (again == nullptr || again->replica_of.empty() || mesh_ != nullptr) continue;
+    replication_link(fault.target, again->replica_of);
+  }
 
   // Wait until the cluster is up and the replicas have synchronized.
   for (const ServerSpec& spec : lock_servers) {
@@ -209,16 +215,14 @@ void TestCluster::start_server(const ServerSpec& spec) {
     join_cluster(scenario_, spec, *mesh_, options);
   } else if (meshed) {
     configure_for_sentinel(spec, *mesh_, options);
-    if (!spec.replica_of.empty()) one->replication = &mesh_->link(spec.name, spec.replica_of);
   } else if (!spec.replica_of.empty()) {
-    one->replication = &proxy_->open(spec.replica_of + "->" + spec.name,
-                                     server(spec.replica_of).port(), Traffic::bytes);
-    options.replica_of = MasterAddress{"127.0.0.1", one->replication->port()};
+    options.replica_of = MasterAddress{.port = replication_link(spec.name, spec.replica_of).port()};
   }
 
   options.extra.insert(options.extra.end(), {"--notify-keyspace-events", "KA"});
   one->process = std::make_unique<RedisProcess>(binary_.value(), options);
   one->commands = &one->process->commands();
+  if (one->clock) one->clock->verify(*one->process);
   identify(*one);
   one->address = SocketAddress::loopback(one->process->port());
   one->monitor = std::make_unique<Monitor>(*one->process);
@@ -271,10 +275,26 @@ RedisProcess& TestCluster::server(const std::string& name) {
   return *one.process;
 }
 
-ProxyLink& TestCluster::replication_link(const std::string& replica) {
-  Server& one = find(replica);
-  if (one.replication == nullptr) throw os::EnvironmentFailure(replica + " is not a replica");
-  return *one.replication;
+std::vector<ProxyLink*> TestCluster::routes(const std::string& from, const std::string& to) {
+  const bool is_meshed = mesh_ != nullptr && mesh_->port(from) != 0;
+  return is_meshed ? mesh_->links(from, to) : Backend::routes(from, to);
+}
+
+os::FaultEvidence TestCluster::restart(const std::string& name, model::Persistence persistence,
+                                       const std::string& master) {
+  RedisProcess& process = server(name);
+  if (mesh_ == nullptr) {
+    if (master.empty()) return process.restart(persistence, process.replica_of());
+    return process.restart(persistence,
+                           MasterAddress{.port = replication_link(name, master).port()});
+  }
+
+  // With Sentinel or Cluster, a server keeps its role in a file.
+  if (master.empty()) return process.restart(persistence, std::nullopt);
+  os::FaultEvidence evidence =
+      process.restart(persistence, MasterAddress{.port = mesh_->port(master)});
+  process.call({"CONFIG", "REWRITE"});
+  return evidence;
 }
 
 void TestCluster::stop_monitor(const std::string& name) {
@@ -292,7 +312,15 @@ std::optional<Instant> TestCluster::monitor_ended_at(const std::string& name) {
 std::string TestCluster::master_of(const std::string& server) {
   const Reply role = find(server).process->call({"ROLE"});
   if (role.elements.size() < 3 || role.elements[0].text != "slave") return {};
-  return mesh_->name_at_port(std::to_string(role.elements[2].integer));
+  const std::int64_t port = role.elements[2].integer;
+  if (mesh_ != nullptr) return mesh_->name_at_port(std::to_string(port));
+
+  for (const auto& other : servers_) {
+    if (std::ranges::count(routes(server, other->name), port, &ProxyLink::port) > 0) {
+      return other->name;
+    }
+  }
+  return {};
 }
 
 void TestCluster::start_monitor(const std::string& name) {

@@ -36,11 +36,13 @@ class TestCluster final : public Backend {
 
   RedisProcess& server(const std::string& name) override;  // Also finds Sentinels.
   Sentinels* sentinels() { return sentinels_.get(); }      // Null if there are no Sentinels.
-  Mesh* mesh() { return mesh_.get(); }                     // Null without Sentinels or a cluster.
   bool is_sentinel(const std::string& name);
   // Kills the Sentinels, so that no further failover happens.
   void stop_sentinels() { sentinels_.reset(); }
-  ProxyLink& replication_link(const std::string& replica) override;
+  std::vector<ProxyLink*> routes(const std::string& from, const std::string& to) override;
+  // Starts a killed server as a replica of `master` or, if that is empty, in its last role.
+  os::FaultEvidence restart(const std::string& name, model::Persistence persistence,
+                            const std::string& master);
   // Returns the name of the server's master according to ROLE, or an empty string for a master.
   std::string master_of(const std::string& server);
   // Detach and attach MONITOR around a restart. The commands recorded so far are kept.
