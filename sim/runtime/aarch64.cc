@@ -13,9 +13,11 @@
 // the supervisor notices a loop that polls the clock.
 asm(R"(
   .pushsection .rodata
-  .globl holdfast_clock_begin, holdfast_clock_end  // The linker puts no local label into the GOT.
+  // The linker puts no local label into the GOT.
+  .globl holdfast_clock_begin, holdfast_time_of_day, holdfast_clock_end
   .balign 4
 holdfast_clock_begin:
+0:
   adr x2, .
   orr x2, x2, #4095
   add x2, x2, #1         // The ClockPage.
@@ -40,10 +42,23 @@ holdfast_clock_begin:
   ret
 2:
   .word 1000000000
+holdfast_time_of_day:    // int gettimeofday(timeval* out, void* ignored)
+  cbz x0, 3f
+  mov x1, x0
+  mov w0, #0             // CLOCK_REALTIME
+  mov x9, x30
+  bl 0b
+  mov x30, x9
+  ldr x3, [x1, #8]
+  mov x2, #1000
+  udiv x3, x3, x2
+  str x3, [x1, #8]
+3:
+  ret
 holdfast_clock_end:
   .popsection
 )");
-extern "C" const char holdfast_clock_begin[], holdfast_clock_end[];
+extern "C" const char holdfast_clock_begin[], holdfast_time_of_day[], holdfast_clock_end[];
 
 namespace holdfast::runtime {
 namespace {
@@ -59,7 +74,8 @@ constexpr std::uint32_t kFrequency = 0xd53be000, kCount = 0xd53be040, kOrderedCo
 const Processor Tracee::kProcessor{.elf_machine = EM_AARCH64,
                                    .call_code = {"\x01\0\0\xd4", kInstructionSize},  // svc #0
                                    .clock_code = {holdfast_clock_begin, holdfast_clock_end},
-                                   .clock_name = "__kernel_clock_gettime",
+                                   .time_of_day = holdfast_time_of_day,
+                                   .vdso_prefix = "__kernel_",
                                    .other_registers = {NT_PRFPREG, NT_ARM_TLS},
                                    .hidden_features = HWCAP2_RNG};
 

@@ -32,10 +32,24 @@ holdfast_clock_begin:
   mov %rdx, 8(%rsi)
   xor %eax, %eax
   ret
+holdfast_time_of_day:    # int gettimeofday(timeval* out, void* ignored)
+  test %rdi, %rdi
+  jz 2f
+  mov %rdi, %rsi
+  xor %edi, %edi         # CLOCK_REALTIME
+  call holdfast_clock_begin
+  mov 8(%rsi), %rax
+  xor %edx, %edx
+  mov $1000, %ecx
+  div %rcx
+  mov %rax, 8(%rsi)
+2:
+  xor %eax, %eax
+  ret
 holdfast_clock_end:
   .popsection
 )");
-extern "C" const char holdfast_clock_begin[], holdfast_clock_end[];
+extern "C" const char holdfast_clock_begin[], holdfast_time_of_day[], holdfast_clock_end[];
 
 namespace holdfast::runtime {
 namespace {
@@ -52,7 +66,8 @@ constexpr Word kRdtsc = 0x310f, kRdtscp = 0xf9010f;
 const Processor Tracee::kProcessor{.elf_machine = EM_X86_64,
                                    .call_code = "\x0f\x05",  // syscall
                                    .clock_code = {holdfast_clock_begin, holdfast_clock_end},
-                                   .clock_name = "__vdso_clock_gettime",
+                                   .time_of_day = holdfast_time_of_day,
+                                   .vdso_prefix = "__vdso_",
                                    .other_registers = {NT_X86_XSTATE}};
 
 void Tracee::load() { transfer(PTRACE_GETREGSET, NT_PRSTATUS, &registers_, sizeof registers_); }
