@@ -237,7 +237,7 @@ foreach(suite Gevent Eventlet Node Java)
 endforeach()
 
 holdfast_python_tests(applications unit applications/applications_test.py
-  Applications Patterns NoFalsePass OrdinaryCalls Containers)
+  Applications Patterns NoFalsePass OrdinaryCalls Containers RealRedis)
 holdfast_command_test("applications: Walkthroughs" long
   ${python} tests/applications/applications_test.py $<TARGET_FILE:holdfast> Walkthroughs)
 # It looks for leftover folders, and would see those of other tests.

@@ -357,7 +357,7 @@ std::shared_ptr<Transport> ClientProcess::open_transport(const Endpoint& endpoin
                                                          TransportListener& listener) {
   const history::NodeId address = directory_.address(endpoint.name);
   if (address == 0) return std::make_shared<UnroutableTransport>();
-  return detail::make_pooled<SimTransport>(*this, network_, address, listener);
+  return detail::make_pooled<SimTransport>(*this, network_, address, endpoint.port, listener);
 }
 
 void ClientProcess::arm_next(Timer& timer) {

@@ -7,11 +7,11 @@
 namespace holdfast::sim {
 
 SimTransport::SimTransport(ClientProcess& process, Network& network, history::NodeId address,
-                           TransportListener& listener)
+                           std::uint16_t port, TransportListener& listener)
     : process_(process),
       network_(network),
       listener_(listener),
-      connection_(&network.open(*this, process.actor(), address)) {}
+      connection_(&network.open(*this, process.actor(), address, port)) {}
 
 void SimTransport::close() noexcept {
   if (connection_ != nullptr) network_.close(*std::exchange(connection_, nullptr));

@@ -15,7 +15,7 @@ class ClientProcess;
 class SimTransport final : public Transport, private ConnectionListener {
  public:
   SimTransport(ClientProcess& process, Network& network, history::NodeId address,
-               TransportListener& listener);
+               std::uint16_t port, TransportListener& listener);
   ~SimTransport() override { close(); }
 
   void send(std::span<Command> commands) override { network_.send(*connection_, commands); }

@@ -100,6 +100,7 @@ struct Connection {
   Link* link = nullptr;                  // Null while this pool entry is unused.
   ConnectionListener* client = nullptr;  // Null once the client has closed the connection.
   history::NodeId address = 0;           // The address that the client connected to.
+  std::uint16_t port = 0;                // See Node::open_session_on().
   SessionId session = 0;                 // 0 before the server accepts and after it closes.
   bool server_done = false;              // The server end is closed.
   bool resetting = false;         // A reset is on its way to the client; replies are discarded.

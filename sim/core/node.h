@@ -24,6 +24,10 @@ class Node {
   virtual bool running() const = 0;
   // Accepts a connection from `client` and returns an id that no other open session has.
   virtual SessionId open_session(history::ActorId client) = 0;
+  // Does the same for a node that listens on several ports. `port` is 0 if the client named none.
+  virtual SessionId open_session_on(std::uint16_t /*port*/, history::ActorId client) {
+    return open_session(client);
+  }
   // Handles one request. The requests of a session arrive in the order in which they were sent.
   // `sent` is only for observers, because a real server does not know it.
   virtual void receive(SessionId session, const Command& command, SimTime sent) = 0;

@@ -10,6 +10,7 @@
 
 #include <algorithm>
 #include <array>
+#include <boost/algorithm/string/replace.hpp>
 #include <cstdlib>
 #include <set>
 #include <sstream>
@@ -31,15 +32,18 @@ constexpr std::string_view kRelatedVariables =
     "RUBYLIB,RUBYOPT,GEM_HOME,GEM_PATH,BUNDLE_GEMFILE,BUNDLE_PATH,BUNDLE_APP_CONFIG,RBENV_*,"
     "ASDF_*,HOLDFAST_RUNTIME,";
 
+constexpr const char* kCommonName = "holdfast-program-XXXXXX";  // Also a template for mkdtemp().
+
 std::string users_temporary_folder;  // The value of TMPDIR before it was removed.
 std::string workspace_folder;        // Empty until the Workspace exists.
+std::string workspace_name;          // The last part of that path.
 
 // Creates a folder in /tmp or, if that fails, in the user's TMPDIR.
 fs::path make_temporary_folder() {
   std::string path;
   for (const std::string& parent : {std::string("/tmp"), users_temporary_folder}) {
     if (parent.empty()) continue;
-    path = parent + "/holdfast-program-XXXXXX";
+    path = parent + "/" + kCommonName;
     if (mkdtemp(path.data()) != nullptr) return fs::canonical(path);
   }
   throw std::runtime_error("its folder " + path + " cannot be created (" +
@@ -107,6 +111,16 @@ fs::path private_folder() {
   return workspace_folder;
 }
 
+std::string with_common_workspace(std::string bytes) {
+  if (!workspace_name.empty()) boost::replace_all(bytes, workspace_name, kCommonName);
+  return bytes;
+}
+
+std::string with_own_workspace(std::string bytes) {
+  if (!workspace_name.empty()) boost::replace_all(bytes, kCommonName, workspace_name);
+  return bytes;
+}
+
 bool is_shared_file(const fs::path& file) {
   const std::string& path = file.native();
   const bool is_device = path.starts_with("/dev/") && !path.starts_with("/dev/shm/");
@@ -116,6 +130,7 @@ bool is_shared_file(const fs::path& file) {
 Workspace::Workspace() : root_(make_temporary_folder()) {
   HOLDFAST_CHECK(workspace_folder.empty());  // A runtime has one program.
   workspace_folder = root_;
+  workspace_name = root_.filename();
 
   std::array<int, 2> ends{};
   checked(socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, ends.data()), "socketpair");

@@ -21,6 +21,11 @@ std::filesystem::path private_folder();
 // device, a pipe, or in the workspace.
 bool is_shared_file(const std::filesystem::path& file);
 
+// Replace the random name of the Workspace by a fixed one of the same length, and back. A program
+// that sends one of its paths thus sends the same bytes in every run.
+std::string with_common_workspace(std::string bytes);
+std::string with_own_workspace(std::string bytes);
+
 // The folders of one program. They are in /tmp, where their paths have the same length on all
 // machines, or else in $TMPDIR. They are removed when this process ends, even by SIGKILL.
 class Workspace {

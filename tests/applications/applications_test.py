@@ -55,6 +55,43 @@ class Case(unittest.TestCase):
         return report["traces"][0]["fingerprint"]
 
 
+class RealRedis(Case):
+    def server(self, *options):
+        """Returns a service. Debian's redis-tools has the server only under another name."""
+        program = self.folder / "redis-server"
+        if not program.exists():
+            program.symlink_to(shutil.which("redis-check-rdb"))
+        return {"command": [str(program), "--dir", "$DATA", "--protected-mode", "no", *options]}
+
+    def ask(self, script, **services):
+        client = shell(f"{script}; echo job", start="1s", env={"EMPTY": ""})
+        return self.run_file(0, {"A": client}, {"job": "^(job)"}, services=services, until="2s")
+
+    def test_replica_has_its_own_address(self):
+        output = self.ask("redis-cli -h master info replication", master=self.server(),
+                          replica=self.server("--replicaof", "master", "6379"))
+        self.assertIn("slave0:ip=198.18.0.4,", output)
+
+    def test_folder_and_memory_use_are_the_same_in_every_run(self):
+        fingerprints = set()
+        for _ in range(2):
+            self.ask("redis-cli -h store config get dir; redis-cli -h store info everything", store=self.server())
+            fingerprints.add(self.fingerprint())
+        self.assertEqual(len(fingerprints), 1)
+
+    def test_cluster_bus_has_its_own_port(self):
+        node = self.server("--cluster-enabled", "yes")
+        script = "redis-cli -h one cluster meet 198.18.0.4 6379; sleep 0.8; redis-cli -h two cluster info"
+        self.assertIn("cluster_known_nodes:2", self.ask(script, one=node, two=node))
+
+    def test_time_of_day_is_simulated(self):
+        output = self.ask("sleep 0.25; echo $(date +%s) $(redis-cli -h store time)", store=self.server())
+        self.assertRegex(output, r"A: (\d{10}) \1 2[56]\d{4} ")
+
+    def test_variable_may_be_empty(self):
+        self.assertIn("is:set", self.ask("echo is:${EMPTY+set}", store=self.server()))
+
+
 class Walkthroughs(Case):
     def test_starter_is_red_and_then_green(self):
         self.holdfast(0, "new", "--app")

@@ -215,7 +215,7 @@ class Snapshots(unittest.TestCase):
 
 class Network(unittest.TestCase):
     def connect(self, supervisor):
-        connect = {"type": "connect", "socket": 1, "host": "Far_2"}
+        connect = {"type": "connect", "socket": 1, "host": "Far_2", "port": 6379}
         self.assertEqual(supervisor.begin("ping:far_2"), [connect])
 
     def test_simulated_host_resolves_and_answers(self):
@@ -234,7 +234,7 @@ class Network(unittest.TestCase):
         supervisor = Supervisor(self, "localhost")
         for text in ("first", "second"):
             supervisor.begin("boot-reply")
-            self.assertIn({"type": "connect", "socket": 1, "host": "n1"}, supervisor.at_start)
+            self.assertIn({"type": "connect", "socket": 1, "host": "n1", "port": 6379}, supervisor.at_start)
             supervisor.step("connected", socket=1)
             data = base64.b64encode(text.encode()).decode()
             self.assertEqual(supervisor.step("data", socket=1, bytes=data)[-1]["token"], text)

@@ -187,7 +187,7 @@ class RedisFixture : public testing::Test {
     options.save_points = "1 1";
     options.diskless_sync_delay = {};
     server->reset(options, Clock(milliseconds(kEpochMs) + wall_ahead, ppm));
-    host.network()->replace_server(node, *server);
+    host.network()->replace_server(node, *server, node_actor(node));
     servers[node] = std::move(server);
     sessions[node] = servers[node]->open_session(kActor);
     return *servers[node];

@@ -39,8 +39,9 @@ void read_variables(Fields& fields, ProgramSpec& program) {
     if (variable.key.empty() || variable.key.find('=') != std::string::npos) {
       fields.errors().add(variable.origin, R"("{}" is no name for a variable)", variable.key);
     }
+    const bool is_empty = variable.value.type == Value::Type::string && variable.value.text.empty();
     program.env[variable.key] =
-        string_of(variable.value, "a variable", fields.errors()).value_or("");
+        is_empty ? "" : string_of(variable.value, "a variable", fields.errors()).value_or("");
   }
 }
 
