@@ -277,6 +277,7 @@ add_executable(holdfast_random system/random/random_main.cc)
 target_link_libraries(holdfast_random PRIVATE holdfast_warnings holdfast_random_runs)
 
 # Other system tests.
+add_subdirectory(system/fidelity)
 add_subdirectory(system/mutants)
 add_subdirectory(system/suites)
 add_subdirectory(system/soak)

@@ -15,6 +15,7 @@ usage: tests/run.sh [STAGE...] [--filter REGEX]
   --sanitizers  ASan, UBSan and TSan; TLS; equal fingerprints with GCC and clang
   --tidy        clang-tidy
   --servers     the live catalogue and the command fuzzer on Redis 8 and Valkey 9 (needs micromamba)
+  --fidelity    generated failures, simulated and on real Redis; HOLDFAST_SCENARIOS="1 300" selects them
   --drivers     the hosts of all languages, and real lock libraries (needs Go and micromamba)
   --applications
                 the example applications, and public reports about job frameworks (needs Go)
@@ -127,6 +128,12 @@ stage_servers() {
   return "$status"
 }
 
+stage_fidelity() {
+  build release holdfast holdfast_fidelity_{events,client}
+  # shellcheck disable=SC2046,SC2086
+  python3 -B tests/system/fidelity/compare.py build/release $(seq ${HOLDFAST_SCENARIOS:-1 300})
+}
+
 stage_drivers() {
   install_missing python3-pytest junit5  # For the tutorial.
   install_missing composer php-predis php-laravel-framework  # For the starters.
@@ -233,7 +240,7 @@ while [ $# -gt 0 ]; do
     filter=(-R "${1:?--filter needs a regular expression}")
     shift
   elif [ "$option" = --all ]; then
-    stages+=(fast format long sanitizers servers drivers applications benchmark alternatives arm64 slurm fuzz builds tidy ci package archive readme)
+    stages+=(fast format long sanitizers servers fidelity drivers applications benchmark alternatives arm64 slurm fuzz builds tidy ci package archive readme)
   elif [[ $option == --* ]] && declare -F "stage_${option#--}" >/dev/null; then
     stages+=("${option#--}")
   elif [ "$option" = --help ]; then

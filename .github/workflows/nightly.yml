@@ -20,7 +20,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        stage: [fast, format, long, sanitizers, servers, drivers, applications, benchmark, alternatives,
+        stage: [fast, format, long, sanitizers, servers, fidelity, drivers, applications, benchmark, alternatives,
           arm64, slurm, fuzz, builds, tidy, ci, package, archive, readme]
     runs-on: ubuntu-latest
     timeout-minutes: 180
