@@ -178,7 +178,7 @@ void Replication::apply(const Message& message) {
       server_.replay(command, backlog_.database);
       backlog_.append(command);
     }
-    broadcast(message);
+    if (!message->commands.empty()) broadcast(message);  // It would never leave a cycle.
   }
   if (server_.manual_failover().swaps_roles()) server_.manual_failover().end();
 }
