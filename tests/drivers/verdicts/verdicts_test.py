@@ -283,6 +283,10 @@ class Servers(Case):
         for url in self.LOGINS:
             self.assert_passes(run(plain(url=url)))
 
+    def test_long_sync_delay_excuses_nothing_without_a_sync(self):
+        servers = {"n1": {"repl_diskless_sync_delay": "6s"}, "r1": {"replica_of": "n1"}}
+        self.assertTrue(run(plain(breaks=True), servers=servers, clients={"A": turn()}).bugs)
+
     def test_tls_handshake_is_named(self):
         result = Result("test", plain(url="rediss://"))
         self.assertEqual(result.status, 3, result.text)

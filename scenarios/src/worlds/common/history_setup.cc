@@ -215,8 +215,12 @@ void init_history(const Scenario& scenario, history::World world, History& histo
   const auto syncs_late = [](const model::ServerSpec& server) {
     return server.repl_diskless_sync_delay > model::ServerSpec().repl_diskless_sync_delay;
   };
-  setup.replicas_lag =
-      scenario.replication_lag != nullptr || std::ranges::any_of(scenario.servers, syncs_late);
+  const auto hits_server = [&](const model::FaultSpec& fault) {
+    return !is_client(scenario, fault.target);
+  };
+  const bool may_sync_late = std::ranges::any_of(scenario.servers, syncs_late) &&
+                             std::ranges::any_of(scenario.faults, hits_server);
+  setup.replicas_lag = scenario.replication_lag != nullptr || may_sync_late;
   setup.checks_handover = checks_handover(scenario);
   // The simulator's longest delay is as far above p99 as that is above the median.
   const Duration longest_delay = 2 * scenario.latency.p99 - scenario.latency.median;
