@@ -88,6 +88,11 @@ class RealRedis(Case):
         output = self.ask("sleep 0.25; echo $(date +%s) $(redis-cli -h store time)", store=self.server())
         self.assertRegex(output, r"A: (\d{10}) \1 2[56]\d{4} ")
 
+    def test_check_must_not_read_the_unused_simulated_server(self):
+        output = self.run_file(2, {"A": shell("redis-cli -h store incr n; echo job")},
+                               {"job": "job", "check": COUNTS_MATCH}, services={"store": self.server()})
+        self.assertIn("which no program uses", output)
+
     def test_variable_may_be_empty(self):
         self.assertIn("is:set", self.ask("echo is:${EMPTY+set}", store=self.server()))
 
