@@ -154,7 +154,8 @@ constexpr auto kTopics = std::to_array<TopicInfo>({
      "An access to the data is late, partial or not under the lock.",
      "Access the data only under one lock, in a transaction that checks its fencing token."},
     {Excuse::failover, "failover", "A failover loses keys or leaves two masters.",
-     "WAIT for every replica that can be promoted, or use Redlock on independent masters."},
+     "WAIT for every replica that can be promoted, and give each an AOF in case it restarts. Or "
+     "use Redlock on independent masters."},
     {Excuse::restart, "restart", "A server restarts without its latest writes.",
      "Set appendfsync always, or keep a restarted server out of service for one TTL."},
     {Excuse::eviction, "eviction", "A server's keys are evicted or flushed.",

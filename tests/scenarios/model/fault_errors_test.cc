@@ -224,7 +224,7 @@ TEST(Faults, SplitNeedsDisjointGroupsWithALinkBetweenThem) {
   EXPECT_EQ(with_fault(split(R"([["A"], ["n9"]])")),
             Texts{"no client or node is named \"n9\"; did you mean \"n1\"?"});
   EXPECT_EQ(with_fault(split(R"([["n1"], ["n2"]])")),
-            Texts{"there is no link between these groups; add the clients to them"});
+            Texts{"there is no link between these groups; separate a client from a server"});
   EXPECT_EQ(with_fault(split(R"([["A"], ["n1"]], "direction": "to_client")")),
             Texts{"\"direction\" applies only to one link; remove it, or name two hosts"});
   EXPECT_EQ(
