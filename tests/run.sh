@@ -130,6 +130,7 @@ stage_servers() {
 
 stage_fidelity() {
   build release holdfast holdfast_fidelity_{events,client}
+  python3 -B tests/system/fidelity/compare_test.py build/release
   # shellcheck disable=SC2046,SC2086
   python3 -B tests/system/fidelity/compare.py build/release $(seq ${HOLDFAST_SCENARIOS:-1 300})
 }

@@ -39,8 +39,12 @@ def judge(real, simulated):
     """Returns the verdict for two collections of outcomes."""
     if all(one in simulated for one in real):
         return Verdict.AGREES
-    possible = {client for one in simulated for client in one.overlaps}
-    return Verdict.DIFFERS if all(possible.issuperset(one.overlaps) for one in real) else Verdict.MISSED_OVERLAP
+    has_every_overlap = all(any(set(one.overlaps) <= set(seed.overlaps) for seed in simulated) for one in real)
+    return Verdict.DIFFERS if has_every_overlap else Verdict.MISSED_OVERLAP
+
+
+def installed_server():
+    return shutil.which("redis-server") or shutil.which("redis-check-rdb")
 
 
 def execute(*command):
@@ -127,7 +131,7 @@ def main():
     parser.add_argument("numbers", type=int, nargs="+", help="the scenarios to generate")
     parser.add_argument("--real-seeds", type=int, default=3, help="runs of real servers in simulated time")
     parser.add_argument("--jobs", type=int, default=8, help="scenarios at a time; a live run mostly waits")
-    parser.add_argument("--server", type=path, default=shutil.which("redis-server") or shutil.which("redis-check-rdb"))
+    parser.add_argument("--server", type=path, default=installed_server())
     parser.add_argument("--out", type=path, default="build/fidelity", help="the folder for the disagreements")
     options = parser.parse_args()
 

@@ -112,6 +112,8 @@ class Generator:
                 return {"pause": self.pick([node, node, "A"]), "for": length} | start | MAY_BE_IDLE
             case "clock":
                 return {"clock": node, "step": f"{self.pick('++-')}{self.pick([2, 5, 40]) * ROUND_MS}ms"} | start
+            case "failover":
+                return {"failover": self.pick(self.sentinels or self.replicas)} | start | MAY_BE_IDLE
             case "promote":
                 returns = {"old_master_returns_after": length} if self.chance(0.3) else {}
                 return {"promote": self.pick(self.replicas)} | start | returns
@@ -120,6 +122,8 @@ class Generator:
         kinds = [self.weighted(FAULTS) for _ in range(self.pick([1, 2, 2, 3, 3]))]
         if self.topology == "promote":
             kinds[-1] = "promote"
+        elif self.replicas and self.chance(0.15):
+            kinds[-1] = "failover"
         cluster = {"cluster": {"node_timeout": FAILURE_TIMEOUT}} if self.topology == "cluster" else {}
         return {
             "name": self.name,

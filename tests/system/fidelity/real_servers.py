@@ -13,8 +13,8 @@ START = 'cd $DATA; [ -f conf ] || { echo "$CONF" >conf; echo "$NODES" >nodes.con
 
 
 def can_translate(scenario):
-    """`promote` also moves the master's address, which a service cannot do."""
-    return not any("promote" in fault for fault in scenario["faults"])
+    """Holdfast cannot administer a service, as `promote` and `failover` would."""
+    return not any("promote" in fault or "failover" in fault for fault in scenario["faults"])
 
 
 def after_warm_up(time):
