@@ -35,11 +35,13 @@ enum class Wake : std::uint8_t {
   poll,
   // Also retry when a release is published on the lock's channel, after subscribing or
   // reconnecting, and when the key expires. A lost message costs at most one `retry` interval.
-  // Woken waiters spread their attempts over retry/100 (at most 10 ms).
   //
-  // A client that released a lock with waiters does not reacquire it for retry/10 (at most 100 ms),
-  // so each of n waiting clients wins with probability 1/n. An acquire without `wait` is delayed by
-  // at most request_timeout/2. Waiters that share a client and options are served in FIFO order.
+  // Waiting clients take turns. Of n clients, one that has waited for n releases tries at once. The
+  // others try after a random delay of up to retry/100 (at most 10 ms), and so do all rivals with
+  // Redlock. Waiters that share a client and options are served in FIFO order.
+  //
+  // A client that released a lock with waiters leaves it to them for retry/10 (at most 100 ms). An
+  // acquire without `wait` is delayed by at most request_timeout/2.
   publish,
 };
 

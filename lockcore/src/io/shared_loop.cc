@@ -198,7 +198,8 @@ void SharedLoop::step_down() {
     work_due_soon_ = due < boottime_now() + kBusySleep;
     // If the background thread waits on the loop's descriptor, timers and replies wake it. Queued
     // events do not, so they need an explicit wakeup.
-    const bool needed = watching_ ? loop_->core().has_queued_events() : due < wakes_at_;
+    const bool sleeps_too_long = unfinished_ > 0 || due < wakes_at_;
+    const bool needed = watching_ ? loop_->core().has_queued_events() : sleeps_too_long;
     wake = needed && !std::exchange(woken_, true);
   }
   if (wake) wake_background();
@@ -224,7 +225,8 @@ void SharedLoop::run_background() {
       sleep(lock, now + (work_due_soon_ ? kMaxHandoffDelay : kBusySleep), false);
       continue;
     }
-    if (const Instant due = next_run_time(); due > now && !no_new_callers) {
+    const bool may_ignore_sockets = !no_new_callers && unfinished_ == 0;
+    if (const Instant due = next_run_time(); due > now && may_ignore_sockets) {
       sleep(lock, std::min(due, now + kBusySleep), false);
       continue;
     }

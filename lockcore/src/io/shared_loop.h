@@ -7,6 +7,9 @@
 // A background thread leads when no caller does. It finishes the sleeping callers' tasks and
 // handles timers, late replies and lost connections. While callers keep the loop busy it mostly
 // sleeps, and a departing leader wakes it only if work is due before its next wakeup.
+//
+// While any caller waits, the leader or the background thread watches the sockets. A release is
+// announced by a pub/sub message, which no outstanding reply would make a thread wait for.
 #pragma once
 
 #include <atomic>

@@ -131,7 +131,7 @@ Task<AttemptResult> retry_loop(const LeaseStates& leases, Instant called, std::s
       co_await waiter.back_off(last, stop);
     }
   }
-  waiter.leave();
+  waiter.leave(last.outcome == AcquireOutcome::acquired);
   co_return last;
 }
 

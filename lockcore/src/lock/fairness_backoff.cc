@@ -52,13 +52,17 @@ Task<void> FairnessBackoff::yield_to_waiters(ClientContext& context, std::string
   const std::shared_ptr<Link> link = context.take_link(handoff.node);
   std::vector<Command> commands = {{"WATCH", key}, {"EXISTS", key}};
   const CallResult exists = co_await call_last(*link, std::move(commands), handoff.until);
-  co_await sleep_until(env, handoff.until, std::move(stop));
+  const bool is_taken = exists.reply.is_integer(1);  // Then this client may join the waiters.
+  if (!is_taken) {
+    co_await sleep_until(env, handoff.until, std::move(stop));
+  }
   const Instant now = env.now();
   const Instant exec_deadline = now + std::chrono::milliseconds(20);
   commands = {Command{"MULTI"}, Command{"EXEC"}};
   const CallResult exec = co_await call_last(*link, std::move(commands), exec_deadline);
   const auto it = handoffs_.find(key);
-  if (it != handoffs_.end() && exists.answered() && exec.answered() && now >= handoff.until) {
+  const bool is_decided = is_taken || now >= handoff.until;
+  if (it != handoffs_.end() && exists.answered() && exec.answered() && is_decided) {
     const bool unused = exists.reply.is_integer(0) && exec.reply.type == Reply::Type::array;
     it->second.unused = unused ? it->second.unused + 1 : 0;
   }

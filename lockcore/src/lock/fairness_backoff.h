@@ -30,6 +30,7 @@ class FairnessBackoff {
   void end(const std::string& key);
   bool is_active(const std::string& key, Instant now) const;
   // Sleeps until the active backoff for `key` ends, `deadline` passes or `stop` is requested.
+  // Does not sleep if it finds that a waiter already has the lock.
   Task<void> yield_to_waiters(ClientContext& context, std::string key, Instant deadline,
                               std::stop_token stop);
 

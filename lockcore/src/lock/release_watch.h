@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstddef>
+#include <cstdint>
 #include <memory>
 #include <stop_token>
 #include <vector>
@@ -28,8 +29,11 @@ class ReleaseWatch {
   Task<void> wait(std::shared_ptr<LeaseState> lease, Instant until, std::stop_token stop);
   // Unsubscribes on all nodes.
   void end();
+  // Gives the other waiting clients their turns first. Call it when this client has got the lock.
+  void go_to_back() noexcept;
 
  private:
+  bool has_turn() const;
   void subscribe(const LeaseState& lease);
   bool notified() const noexcept;
 
@@ -37,6 +41,7 @@ class ReleaseWatch {
   Signal changed_;
   std::vector<std::unique_ptr<Subscription>> nodes_;
   bool key_expired_ = false;  // The previous wait ended because the key expired or was missing.
+  std::uint64_t releases_before_ = 0;  // The first node's message count at go_to_back().
 };
 
 }  // namespace holdfast

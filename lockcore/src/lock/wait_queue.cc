@@ -43,7 +43,7 @@ bool Waiter::must_queue(const LeaseState& lease) {
 
 void Waiter::join(const std::shared_ptr<LeaseState>& lease) {
   if (is_queued() && lease_ == lease) return;
-  leave();
+  leave(/*acquired=*/false);
   lease_ = lease;
   queue_ = find_queue(*lease);
   if (queue_ == nullptr) {
@@ -55,8 +55,11 @@ void Waiter::join(const std::shared_ptr<LeaseState>& lease) {
   position_ = queue_->waiters.insert(queue_->waiters.end(), this);
 }
 
-void Waiter::leave() {
-  if (is_queued() && queue_->waiters.size() == 1 && queue_->releases) queue_->releases->end();
+void Waiter::leave(bool acquired) {
+  if (is_queued() && queue_->releases) {
+    if (acquired) queue_->releases->go_to_back();
+    if (queue_->waiters.size() == 1) queue_->releases->end();
+  }
   unlink();
 }
 

@@ -26,7 +26,7 @@ class Waiter {
   // Moves to the end of the queue for the lease's key, unless already in that queue.
   void join(const std::shared_ptr<LeaseState>& lease);
   // Leaves the queue, if any. The last waiter to leave unsubscribes.
-  void leave();
+  void leave(bool acquired);
   bool is_queued() const noexcept { return queue_ != nullptr; }
   bool is_head() const noexcept;
   const AttemptResult& head_result() const noexcept;

@@ -52,10 +52,12 @@ const Script kPublishingReleaseScript = {HOLDFAST_READ_LOCK("1") R"lua(
 if held ~= ARGV[1] then return held and held:sub(1, 32) ~= ARGV[1]:sub(1, 32) and -1 or 0 end
 redis.call('DEL', KEYS[1])
 local waiters = tonumber(redis.pcall('PUBSUB', 'NUMSUB', ARGV[2])[2])
-if waiters ~= 0 or not ARGV[3] then redis.pcall('PUBLISH', ARGV[2], '') end
+if waiters ~= 0 or not ARGV[3] then
+  redis.pcall('PUBLISH', ARGV[2], waiters ~= 0 and waiters or '')
+end
 return 1 + (waiters or 0)
 )lua",
-                                         "1973ba7ad9968035b3b7273f61977f288ba2d9fe"};
+                                         "1abba49aef2ad8ed4aefebaf8c36e978e62a0fdb"};
 
 const Script kRaiseFenceScript = {HOLDFAST_READ_LOCK("1") R"lua(
 if held ~= ARGV[1] then return held and -1 or 0 end

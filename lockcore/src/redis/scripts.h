@@ -34,10 +34,10 @@ extern const Script kExtendScript;
 // KEYS: lock. ARGV: token.
 extern const Script kReleaseScript;
 
-// Like kReleaseScript, but also publishes on the channel ARGV[2] and returns 1 plus the number of
-// subscribers (not counting patterns). The key is deleted even if PUBLISH is denied. With an
-// ARGV[3], it publishes only if this server has a subscriber, because Redis Cluster broadcasts
-// every message to all nodes.
+// Like kReleaseScript, but also publishes on the channel ARGV[2]. The message is the number of
+// subscribers (not counting patterns) if there are any, and the result is 1 plus that number. The
+// key is deleted even if PUBLISH is denied. With an ARGV[3], it publishes only if this server has a
+// subscriber, because Redis Cluster broadcasts every message to all nodes.
 extern const Script kPublishingReleaseScript;
 
 // Raises the fencing counter to at least `number` if the key holds the token. Returns the counter,

@@ -54,7 +54,7 @@ bool Subscriber::disconnected() {
 
 // A confirmation also wakes the waiters, because they missed any release published before it.
 void Subscriber::pushed(const Reply& message) {
-  if (message.elements.size() < 2) return;
+  if (message.elements.size() < 3) return;
   const std::string& kind = message.elements[0].text;
   const bool confirmation = kind == "subscribe";
   if (!confirmation && kind != "message") return;
@@ -62,6 +62,10 @@ void Subscriber::pushed(const Reply& message) {
   if (channel == channels_.end()) return;  // The last waiter has already left.
   if (confirmation) channel->second.confirmed = true;
   for (Subscription* waiter : channel->second.waiters) {
+    if (!confirmation) {
+      waiter->message_ = message.elements[2].text;
+      ++waiter->message_count_;
+    }
     waiter->notified_ = true;
     waiter->changed_.notify();
   }

@@ -1,6 +1,7 @@
 // One pub/sub connection to a node, shared by all waiters of a LockClient.
 #pragma once
 
+#include <cstdint>
 #include <functional>
 #include <map>
 #include <memory>
@@ -31,7 +32,14 @@ class Subscription {
   const std::shared_ptr<Subscriber>& subscriber() const noexcept { return node_; }
   // Returns true if a message or a SUBSCRIBE confirmation has arrived since clear().
   bool notified() const noexcept { return notified_; }
-  void clear() noexcept { notified_ = false; }
+  void clear() noexcept {
+    notified_ = false;
+    message_.clear();
+  }
+  // Returns the latest message since clear(), or "".
+  const std::string& message() const noexcept { return message_; }
+  // Returns how many messages the subscription has received in all.
+  std::uint64_t message_count() const noexcept { return message_count_; }
 
  private:
   friend class Subscriber;
@@ -39,6 +47,8 @@ class Subscription {
   std::string channel_;
   Signal& changed_;
   bool notified_ = false;
+  std::string message_;
+  std::uint64_t message_count_ = 0;
 };
 
 class Subscriber final : public PushListener {
