@@ -48,10 +48,10 @@ class Client {
   Client& operator=(const Client&) = delete;
 
   // Returns who holds `key` and for how long, or nothing if it is free. See <holdfast/holder.h>.
-  // Waits up to `timeout` for each node's reply. Thread-safe. Throws LockError: `invalid` for a bad
-  // key or a timeout that is not positive, and `unreachable` if too few nodes gave an answer.
-  std::optional<Holder> holder(const std::string& key,
-                               Duration timeout = std::chrono::milliseconds(250));
+  // Waits up to `timeout` for each node's reply: by default 2 s, or 250 ms with Redlock.
+  // Thread-safe. Throws LockError: `invalid` for a bad key or a timeout that is not positive, and
+  // `unreachable` if too few nodes gave an answer.
+  std::optional<Holder> holder(const std::string& key, std::optional<Duration> timeout = {});
 
   // Returns warnings about valid but risky configurations, such as an even number of nodes.
   // Warnings about a server, such as an eviction policy that can remove lock keys, appear once it

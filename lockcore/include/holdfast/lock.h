@@ -55,7 +55,8 @@ struct LockOptions {
   Duration retry = std::chrono::milliseconds(200);  // Mean retry interval, at least 1 ms.
   double retry_jitter = 0.5;  // Each interval is random within retry * (1 +/- retry_jitter).
   Wake wake = Wake::publish;  // Also determines whether this lock's releases are published.
-  // How long to wait for one node's reply. Defaults to ttl/20, clamped to [5 ms, 250 ms].
+  // How long to wait for one node's reply. This includes the time to connect. The default is
+  // ttl/5, within 5 ms to 2 s. With Redlock, it is ttl/20, within 5 ms to 250 ms.
   std::optional<Duration> request_timeout = {};
   // The clock drift allowance, ttl * drift_ppm / 1e6 + drift_fixed, is subtracted from each lease.
   std::int64_t drift_ppm = 10'000;

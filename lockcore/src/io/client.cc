@@ -3,6 +3,7 @@
 #include <holdfast/client.h>
 
 #include "lockcore/src/io/client_core.h"
+#include "lockcore/src/lock/resolved_options.h"
 
 namespace holdfast {
 
@@ -17,16 +18,17 @@ Client::~Client() {
   }
 }
 
-std::optional<Holder> Client::holder(const std::string& key, Duration timeout) {
+std::optional<Holder> Client::holder(const std::string& key, std::optional<Duration> timeout) {
+  if (!timeout) timeout = default_request_timeout(LockOptions().ttl, core_->node_count());
   std::string reason = validate_options(key, LockOptions(), core_->node_count());
-  if (timeout <= Duration::zero()) {
-    reason = "the timeout must be positive, not " + std::to_string(timeout.count()) + " ns";
+  if (*timeout <= Duration::zero()) {
+    reason = "the timeout must be positive, not " + std::to_string(timeout->count()) + " ns";
   }
   if (!reason.empty()) throw LockError(LockErrc::invalid, detail::describe_error({key}, reason));
 
   const auto core = core_;  // Another thread may destroy the Client during the call.
   HolderResult result;
-  if (!core->find_holder(key, timeout, result)) {
+  if (!core->find_holder(key, *timeout, result)) {
     const LockErrc code = core->forked() ? LockErrc::forked : LockErrc::closed;
     throw LockError(code, detail::describe_error({key}, "cannot ask for its holder"));
   }

@@ -39,6 +39,13 @@ bool check_validity(const LeaseStates& leases, Instant now) {
   return enough;
 }
 
+// Returns true if an attempt failed for lack of time, as opposed to a reply or a lost connection.
+// Some steps end before the deadline: WAIT at half of the timeout, and Sentinel discovery later.
+bool is_timeout(AcquireOutcome outcome, Duration elapsed, Duration request_timeout) {
+  return outcome == AcquireOutcome::no_replica_ack ||
+         (outcome == AcquireOutcome::unreachable && elapsed >= request_timeout / 2);
+}
+
 // Makes one attempt to acquire all `leases`. Takes at most one request timeout per round.
 Task<AttemptResult> attempt(const LeaseStates& leases) {
   const std::shared_ptr<LeaseState>& first = leases.front();
@@ -79,6 +86,8 @@ Task<AttemptResult> attempt(const LeaseStates& leases) {
     result.outcome = AcquireOutcome::too_late;
   } else {
     result.outcome = classify_failure(result.tally);
+    const Duration timeout = first->resolved.request_timeout;
+    if (is_timeout(result.outcome, env.now() - t1, timeout)) result.timeout = timeout;
   }
 
   // 5. The attempt failed. Release on all nodes, even those that did not reply, and change tokens.

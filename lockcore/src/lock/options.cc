@@ -18,7 +18,6 @@ using std::chrono::milliseconds;
 constexpr Duration kMinTtl = milliseconds(10);
 constexpr Duration kMaxDuration = std::chrono::days(365);
 constexpr Duration kMinDefaultTimeout = milliseconds(5);
-constexpr Duration kMaxDefaultTimeout = milliseconds(250);
 constexpr std::int64_t kMillion = 1'000'000;
 
 // Computes value * ppm / 1e6 without overflow, for ppm up to one million.
@@ -109,13 +108,28 @@ InvalidOption find_invalid_option(const LockOptions& options, std::size_t nodes)
   return {};
 }
 
+Duration quorum_request_timeout(Duration ttl) {
+  return std::clamp<Duration>(ttl / 20, kMinDefaultTimeout, 250ms);
+}
+
+// A renewal starts with two thirds of the TTL left, so a fifth allows three tries. At a round trip
+// of 300 ms, two seconds cover the five round trips of TCP, TLS 1.2, AUTH and the request.
+Duration default_request_timeout(Duration ttl, std::size_t nodes) {
+  if (nodes > 1) return quorum_request_timeout(ttl);
+  return std::clamp<Duration>(ttl / 5, kMinDefaultTimeout, 2s);
+}
+
+std::string describe_timeout(Duration request_timeout) {
+  return " (request_timeout is " + format_duration(request_timeout) + ")";
+}
+
 ResolvedOptions::ResolvedOptions(const LockOptions& options, std::size_t node_count)
     : quorum(node_count / 2 + 1),
       ttl(floor<milliseconds>(options.ttl)),
       ttl_ms(std::to_string(floor<milliseconds>(options.ttl).count())),
       drift(drift_allowance(options, options.ttl)),
-      request_timeout(options.request_timeout.value_or(
-          std::clamp(options.ttl / 20, kMinDefaultTimeout, kMaxDefaultTimeout))),
+      request_timeout(
+          options.request_timeout.value_or(default_request_timeout(options.ttl, node_count))),
       min_validity(options.min_validity.value_or(2 * drift)),
       cleanup_budget(options.cleanup_budget.value_or(2 * request_timeout)),
       durable_nodes(options.durable_nodes.value_or(node_count == 1)),

@@ -11,6 +11,9 @@ namespace holdfast {
 
 namespace {
 
+// A long request timeout must not keep the lock from its waiters after one failed release.
+constexpr Duration kMaxRetryPause = std::chrono::milliseconds(125);
+
 // Whether a caller waits for the release, as opposed to background cleanup.
 enum class Awaited : std::uint8_t { no, yes };
 
@@ -112,7 +115,7 @@ Task<Deletion> delete_on_node(std::shared_ptr<LeaseState> lease, std::size_t nod
     call = {&kPublishingReleaseScript, {lease->key}, {token, lease->channel}};
     if (lease->context->is_cluster()) call.arguments[2] = "if-subscribed";
   }
-  const Duration pause = lease->resolved.request_timeout / 2;
+  const Duration pause = std::min(lease->resolved.request_timeout / 2, kMaxRetryPause);
   Deletion deletion = Deletion::unknown;
   bool answered = false;
   bool first_request = true;
@@ -179,12 +182,13 @@ bool is_expired_or_lost(const LeaseState& lease, Instant now) {
 
 struct ReleaseResult {
   ReleaseOutcome outcome = ReleaseOutcome::unknown;
-  std::string_view text = "too few nodes confirmed the release";
+  std::string text = {};
 };
 
 // `was_valid` describes the lease when release() was called. `expired` describes it now.
-ReleaseResult decide(const Tally<Deletion>& tally, std::size_t quorum, bool was_valid,
+ReleaseResult decide(const Tally<Deletion>& tally, const ResolvedOptions& resolved, bool was_valid,
                      bool expired) {
+  const std::size_t quorum = resolved.quorum;
   const auto count = [&](Deletion wanted) {
     return tally.count_if([wanted](Deletion deletion) { return deletion == wanted; });
   };
@@ -192,7 +196,10 @@ ReleaseResult decide(const Tally<Deletion>& tally, std::size_t quorum, bool was_
   const std::size_t foreign = count(Deletion::foreign);
   if (was_valid && deleted >= quorum) return {ReleaseOutcome::released, {}};
   if (foreign >= quorum) return {ReleaseOutcome::not_owner, "another owner held the lock"};
-  if (deleted + count(Deletion::absent) + foreign < quorum) return {};
+  if (deleted + count(Deletion::absent) + foreign < quorum) {
+    return {ReleaseOutcome::unknown,
+            "too few nodes confirmed the release" + describe_timeout(resolved.request_timeout)};
+  }
   if (expired) return {ReleaseOutcome::already_expired, "the lease had already ended"};
   return {ReleaseOutcome::unknown, "the key disappeared while the lease was still valid"};
 }
@@ -263,7 +270,7 @@ Task<ReleaseOutcome> release(std::shared_ptr<LeaseState> lease) {
   Tally<Deletion> tally = co_await delete_on_all(lease);
   lease->connections().retire();
   const bool expired = is_expired_or_lost(*lease, env.now());
-  const ReleaseResult result = decide(tally, lease->resolved.quorum, was_valid, expired);
+  const ReleaseResult result = decide(tally, lease->resolved, was_valid, expired);
   co_await HitFailpoint(env, Failpoint::released);
 
   lease->finish_release(result.outcome, result.text);

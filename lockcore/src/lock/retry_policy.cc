@@ -54,6 +54,7 @@ std::string AttemptResult::describe(const std::vector<Endpoint>& endpoints) cons
     if (node > 0) text += "; ";
     text.append(endpoints[node].name).append(": ").append(describe_vote(tally.votes[node]));
   }
+  if (timeout) text += describe_timeout(*timeout);
   return text;
 }
 

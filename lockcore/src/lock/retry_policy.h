@@ -11,7 +11,8 @@ namespace holdfast {
 
 struct AttemptResult {
   AcquireOutcome outcome = AcquireOutcome::unreachable;
-  Tally<NodeReply> tally = {};  // From the attempt's last round.
+  Tally<NodeReply> tally = {};           // From the attempt's last round.
+  std::optional<Duration> timeout = {};  // The request timeout, if it ended the attempt.
 
   // Returns the index of a key that some node reported as held by another owner.
   std::optional<std::size_t> taken_key() const;

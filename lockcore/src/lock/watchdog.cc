@@ -50,7 +50,9 @@ Task<bool> renew(std::shared_ptr<LeaseState> lease, Instant give_up) {
   if (!tally.reached()) {
     LockEvent failed = lease->token_event(LockEvent::Kind::renewal_failed, t2);
     failed.renewal = true;
-    failed.text = failure_reason(tally);
+    std::string reason(failure_reason(tally));
+    if (t2 >= round->deadline()) reason += describe_timeout(lease->resolved.request_timeout);
+    failed.text = reason;
     lease->emit(failed);
     co_return false;
   }

@@ -72,7 +72,8 @@ std::string use_longer_ttl(Scenario& scenario) {
   auto* const protocol = scenario.lock.protocol();
   if (protocol && !acquire_mentions(*protocol, "$lease")) return "";
   LockOptions& options = scenario.lock.options;
-  options.request_timeout = model::request_timeout(options);  // The default depends on the TTL.
+  options.request_timeout =
+      model::request_timeout(scenario.lock);  // The default depends on the TTL.
   options.ttl *= kTtlFactor;
   if (options.longest_ttl) *options.longest_ttl *= kTtlFactor;
   if (protocol) {
@@ -95,7 +96,7 @@ std::string use_wait(Scenario& scenario) {
     // A step expects one exact reply, so it must wait for all replicas.
     const std::string count = std::to_string(replicas);
     const auto timeout =
-        std::chrono::ceil<std::chrono::milliseconds>(model::request_timeout(lock.options) / 2);
+        std::chrono::ceil<std::chrono::milliseconds>(model::request_timeout(lock) / 2);
     for (auto* steps : {&lock.protocol()->acquire, &lock.protocol()->read_acquire}) {
       if (!steps->empty()) {
         steps->push_back({{"WAIT", count, std::to_string(timeout.count())}, count});

@@ -20,11 +20,11 @@ static_assert(static_cast<int>(Failpoint::before_write) == history::kBeforeWrite
 
 // The last attempt may start just before the wait ends.
 Duration ObserverBridge::acquire_bound(Duration wait) const {
-  return wait + round_trips_.acquire * model::request_timeout(options_) + 20ms;
+  return wait + round_trips_.acquire * model::request_timeout(lock_) + 20ms;
 }
 
 Duration ObserverBridge::release_bound() const {
-  return options_.min_hold + round_trips_.release * model::request_timeout(options_) + 20ms;
+  return lock_.options.min_hold + round_trips_.release * model::request_timeout(lock_) + 20ms;
 }
 
 void ObserverBridge::record(const LockEvent& source, Event entry) {

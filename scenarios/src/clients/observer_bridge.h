@@ -60,7 +60,7 @@ class ObserverBridge final : public Observer {
 
   const ClientSetup& caller_;
   Recorder& recorder_ = caller_.recorder;
-  const LockOptions& options_ = caller_.scenario.lock.options;
+  const model::LockSpec& lock_ = caller_.scenario.lock;
   RoundTrips round_trips_;
   Duration wait_{};
   Duration ttl_{};

@@ -140,7 +140,7 @@ class ProtocolDriver final : public LockDriver {
           {LockEvent::Kind::acquire_called, ++context->acquisitions, env.now(), key});
     }
 
-    ProtocolArgs args{key, {}, options.ttl, model::request_timeout(options)};
+    ProtocolArgs args{key, {}, options.ttl, model::request_timeout(lock_)};
     args.permits = lock_.permits;
     args.reads = reads;
     const Duration give_up = clock_of(*context) + options.wait;

@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "lockcore/src/lock/resolved_options.h"
+
 namespace holdfast::model {
 namespace {
 
@@ -64,9 +66,11 @@ RedisVersion version_family(bool is_valkey, int major, int minor) {
   return major >= 7 ? redis_7_0 : redis_6_2;
 }
 
-Duration request_timeout(const LockOptions& options) {
-  using namespace std::chrono_literals;
-  return options.request_timeout.value_or(std::clamp<Duration>(options.ttl / 20, 5ms, 250ms));
+Duration request_timeout(const LockSpec& lock) {
+  const Duration ttl = lock.options.ttl;
+  return lock.options.request_timeout.value_or(lock.is_built_in()
+                                                   ? default_request_timeout(ttl, lock.nodes.size())
+                                                   : quorum_request_timeout(ttl));
 }
 
 const ServerSpec* find_server(const Scenario& scenario, std::string_view name) {

@@ -508,8 +508,9 @@ struct Scenario {
   bool elects_leader() const { return backend == "etcd" || backend == "zookeeper"; }
 };
 
-// Returns the request timeout, or else the lock library's default for this TTL.
-Duration request_timeout(const LockOptions& options);
+// Returns the request timeout, or else the lock library's default. Other locks get its default for
+// Redlock, whatever their nodes are.
+Duration request_timeout(const LockSpec& lock);
 
 // Returns the server with this name, which may be "guarded", or null.
 const ServerSpec* find_server(const Scenario& scenario, std::string_view name);

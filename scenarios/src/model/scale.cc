@@ -6,6 +6,7 @@
 #include <cmath>
 #include <utility>
 
+#include "lockcore/src/lock/resolved_options.h"
 #include "scenarios/src/model/distribution.h"
 #include "scenarios/src/model/duration.h"
 #include "scenarios/src/model/fault_kinds.h"
@@ -128,7 +129,11 @@ Scenario scaled(const Scenario& scenario, double scale) {
 Scenario for_live_run(const Scenario& scenario, double scale) {
   Scenario result = scaled(scenario, scale);
   LockOptions& options = result.lock.options;
-  if (!scenario.lock.driver()) options.request_timeout = request_timeout(scenario.lock.options);
+  // The machine is no faster in a scaled run, so a default timeout keeps a lower limit.
+  if (!scenario.lock.driver() && !options.request_timeout) {
+    options.request_timeout =
+        std::max(request_timeout(result.lock), quorum_request_timeout(scenario.lock.options.ttl));
+  }
 
   const bool restarts_server = std::ranges::any_of(scenario.faults, [&](const FaultSpec& fault) {
     return (fault.is<Restart>() || fault.restart_after()) && !is_client(scenario, fault.target);

@@ -82,7 +82,7 @@ Duration FaultList::span() {
   if (draw.one_in(8)) return Ms(draw.length(workload.active_ms));
   if (draw.one_in(4)) return Ms(draw.between(ttl, 2 * ttl));
   if (!draw.one_in(3)) return Ms(draw.span(ttl));
-  return Ms(draw.between(1, 1 + 3 * to_ms(model::request_timeout(scenario.lock.options))));
+  return Ms(draw.between(1, 1 + 3 * to_ms(model::request_timeout(scenario.lock))));
 }
 
 }  // namespace holdfast::explore

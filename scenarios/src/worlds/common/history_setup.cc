@@ -73,7 +73,7 @@ history::LockSetup lock_setup(const Scenario& scenario, const std::string& key,
   lock.quorum = static_cast<std::uint32_t>(lock.nodes.size() / 2 + 1);
 
   lock.ttl = options.ttl.count();
-  lock.request_timeout = model::request_timeout(options).count();
+  lock.request_timeout = model::request_timeout(scenario.lock).count();
   const auto jitter_ppm = static_cast<std::int64_t>(options.retry_jitter * 1'000'000.0);
   lock.poll = options.retry.count() + options.retry.count() / 1'000'000 * jitter_ppm;
   lock.replicas = protocol != nullptr ? awaited_replicas(*protocol) : options.replicas;
@@ -96,7 +96,7 @@ history::LockSetup lock_setup(const Scenario& scenario, const std::string& key,
 bool has_low_latency(const Scenario& scenario, const history::Setup& setup) {
   return setup.world == history::World::sim && !scenario.replication_lag &&
          scenario.sentinels.empty() && !scenario.cluster &&
-         check::slowest_request(setup) < model::request_timeout(scenario.lock.options).count();
+         check::slowest_request(setup) < model::request_timeout(scenario.lock).count();
 }
 
 // Assigns the node ids, and lists the nodes that store data.

@@ -335,7 +335,7 @@ class LiveRun final : faults::FaultHost {
   // Returns true if every client has been killed, or finished its steps a while ago.
   bool all_done() {
     // Background releases get four request timeouts. A lock that is still held is watched longer.
-    const Duration clean_up = 4 * model::request_timeout(scenario_.lock.options);
+    const Duration clean_up = 4 * model::request_timeout(scenario_.lock);
     for (auto& client : clients_) {
       if (!client->process().running() && client->events() < 0) continue;
       const Duration grace_period = client->over() ? clean_up : clean_up + 1s;
