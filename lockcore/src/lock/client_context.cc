@@ -31,11 +31,6 @@ const std::shared_ptr<Subscriber>& ClientContext::subscriber(std::size_t node,
   return entry;
 }
 
-Instant ClientContext::reserve_renewal_slot(Instant now) {
-  last_renewal_slot_ = std::max(now, last_renewal_slot_ + std::chrono::microseconds(100));
-  return last_renewal_slot_;
-}
-
 void ClientContext::add_lease(LeaseEntry& entry) {
   entry.index = leases_.size();
   leases_.push_back(&entry);

@@ -13,6 +13,7 @@
 
 #include "lockcore/src/async/signal.h"
 #include "lockcore/src/lock/fairness_backoff.h"
+#include "lockcore/src/lock/renewal_queue.h"
 #include "lockcore/src/redis/link_pool.h"
 #include "lockcore/src/redis/servers.h"
 #include "lockcore/src/redis/slot_map.h"
@@ -71,15 +72,13 @@ class ClientContext {
   Signal& identify_done() noexcept { return identify_done_; }
   FairnessBackoff& fairness() noexcept { return fairness_; }
   WaitQueues& wait_queues() noexcept { return wait_queues_; }
+  RenewalQueue& early_renewals() noexcept { return early_renewals_; }
 
   std::uint64_t next_acquisition_id() noexcept { return ++acquisitions_; }
   Duration longest_lease() const noexcept { return longest_lease_; }
   void record_lease_length(Duration length) { longest_lease_ = std::max(longest_lease_, length); }
-  // Returns when to send a renewal triggered by a reconnect. The slots are spaced apart, because
-  // thousands of simultaneous renewals would time out and then retry simultaneously again.
-  Instant reserve_renewal_slot(Instant now);
 
-  // Acquired leases register here so that they can be woken when a server restarts.
+  // Acquired leases register here so that they can be woken after a reconnect or a restart.
   void add_lease(LeaseEntry& entry);
   void remove_lease(const LeaseEntry& entry) noexcept;
   void notify_leases();
@@ -99,10 +98,10 @@ class ClientContext {
   Signal closed_signal_{env_};
   FairnessBackoff fairness_;
   WaitQueues wait_queues_;
+  RenewalQueue early_renewals_;
   std::set<std::string> warnings_;
   std::vector<LeaseEntry*> leases_;
   Duration longest_lease_{};
-  Instant last_renewal_slot_{};
   std::uint64_t acquisitions_ = 0;
   bool closed_ = false;
 };

@@ -1,6 +1,8 @@
 #include "lockcore/src/lock/watchdog.h"
 
 #include <algorithm>
+#include <optional>
+#include <string>
 #include <utility>
 
 #include "lockcore/src/lock/round.h"
@@ -80,24 +82,28 @@ Task<void> watchdog_loop(WatchdogGuard guard) {
   const ResolvedOptions& resolved = lease->resolved;
   const bool renews = lease->options.watchdog;
   Instant next = lease->next_renewal();
-  bool expedited = false;  // `next` was moved up because of a reconnect or restart.
+  RenewalQueue& queue = lease->context->early_renewals();
+  std::optional<RenewalQueue::Ticket> early;  // Set after a reconnect. It never delays `next`.
   while (lease->check_valid()) {
     const Instant now = env.now();
     const Instant give_up = lease->max_hold_until();
-    if (renews && !expedited && (lease->consume_reconnects() || lease->server_changed())) {
-      expedited = true;
-      next = std::min(next, lease->context->reserve_renewal_slot(now));
+    if (renews && !early && (lease->consume_reconnects() || lease->server_changed())) {
+      // The other leases must notice it now, or the queue could not put them in order.
+      if (queue.is_idle()) lease->context->notify_leases();
+      early.emplace(queue, lease->valid_until(), lease->changed());
     }
     // A renewal serves only the extend() calls that were made before it started.
     const std::uint64_t ticket = lease->extends().requested;
     const bool requested = ticket != lease->extends().completed;
     if (now >= give_up) {
       lease->lose(LossReason::max_hold);
-    } else if (requested || (renews && now >= next)) {
+    } else if (requested || (renews && now >= next) || (early && early->is_admitted())) {
       const bool renewed = co_await renew(lease, give_up);
       lease->revoke_stale_votes(env.now());
       next = renewed ? lease->next_renewal() : now + resolved.renew_retry;
-      expedited = false;
+      // A doubled window can double the delay. At half of the timeout, that looks like a stall.
+      if (early && renewed && env.now() - now < resolved.request_timeout / 4) queue.widen();
+      early.reset();
       if (requested) {
         lease->extends().completed = ticket;
         lease->extends().succeeded = renewed;
