@@ -5,14 +5,14 @@ function(holdfast_public_headers target)
   target_sources(${target} PUBLIC FILE_SET HEADERS BASE_DIRS ${base} FILES ${headers})
 endfunction()
 
-# The lock algorithms. They depend only on the standard library.
-file(GLOB sources CONFIGURE_DEPENDS src/lock/*.cc src/metrics/*.cc src/redis/*.cc)
+# The lock algorithms and the blocking API. They depend only on the standard library.
+file(GLOB sources CONFIGURE_DEPENDS src/blocking/*.cc src/lock/*.cc src/metrics/*.cc src/redis/*.cc)
 holdfast_library(holdfast_lockcore ${sources})
 add_library(holdfast::lockcore ALIAS holdfast_lockcore)
 holdfast_precompile(holdfast_lockcore)
 holdfast_public_headers(holdfast_lockcore acquire_all.h env.h histogram.h holder.h lock.h metrics.h observer.h
   redis_client.h reentrant_lock.h scope.h server_load.h task.h time.h version.h
-  detail/assert.h detail/frame_pool.h)
+  blocking_lock.h client.h client_options.h lock_error.h tls_options.h detail/assert.h detail/frame_pool.h)
 
 if(HOLDFAST_HIREDIS)
   add_subdirectory(src/io)

@@ -125,7 +125,9 @@ Findings bad_awaits(const SourceFile& file) {
 
 Findings nondeterminism(const SourceFile& file) {
   // The three files of analysis/ divide whole runs among threads, and time them for the report.
-  static constexpr std::array<std::string_view, 15> kExemptPaths{
+  static constexpr std::array<std::string_view, 17> kExemptPaths{
+      "lockcore/src/blocking/",  // A simulation has one thread, so no mutex ever blocks.
+      "sim/unit_testing/sim_executor.",
       "lockcore/src/io/",
       "sim/os/",
       "sim/runtime/",

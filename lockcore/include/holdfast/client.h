@@ -13,6 +13,7 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include <holdfast/client_options.h>
@@ -60,6 +61,9 @@ class Client {
 
  private:
   friend class Lock;
+  friend class detail::ClientCore;
+  Client(std::in_place_t, std::shared_ptr<detail::ClientCore> core) : core_(std::move(core)) {}
+
   std::shared_ptr<detail::ClientCore> core_;
 };
 

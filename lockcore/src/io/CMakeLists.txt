@@ -1,4 +1,4 @@
-# The production I/O layer: hiredis on an epoll loop, and the blocking API.
+# The production I/O layer: hiredis on an epoll loop, and the threads of the blocking API.
 find_package(Hiredis REQUIRED)
 file(GLOB hiredis_sources CONFIGURE_DEPENDS *.cc)
 
@@ -21,5 +21,4 @@ if(has_tls)
   target_link_libraries(holdfast_hiredis PRIVATE Hiredis::Ssl)
 endif()
 set_target_properties(holdfast_hiredis PROPERTIES HOLDFAST_TLS ${has_tls})  # Read by tests and packaging.
-holdfast_public_headers(holdfast_hiredis blocking_lock.h client.h client_options.h event_loop.h
-  lock_error.h tls_options.h)
+holdfast_public_headers(holdfast_hiredis event_loop.h)

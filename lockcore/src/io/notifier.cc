@@ -57,8 +57,7 @@ void Notifier::serve() {
       losses_.pop_front();
       running_for_ = loss.lock;
       lock.unlock();
-      if (loss.lost.stop_possible()) loss.lost.request_stop();
-      if (loss.callback) (*loss.callback)(loss.reason);
+      loss.deliver();
       loss = Loss();
       lock.lock();
       running_for_ = nullptr;

@@ -4,19 +4,14 @@
 #include <atomic>
 #include <cstdint>
 #include <deque>
-#include <functional>
 #include <memory>
 #include <mutex>
 #include <optional>
-#include <stop_token>
 
-#include <holdfast/observer.h>
-
+#include "lockcore/src/blocking/executor.h"
 #include "lockcore/src/io/service_thread.h"
 
 namespace holdfast::detail {
-
-using LossCallback = std::function<void(LossReason)>;
 
 class Notifier {
  public:
@@ -25,16 +20,8 @@ class Notifier {
   Notifier(const Notifier&) = delete;
   Notifier& operator=(const Notifier&) = delete;
 
-  struct Loss {
-    const void* lock = nullptr;  // Identifies the lock for cancel_callbacks().
-    std::stop_source lost{std::nostopstate};
-    std::shared_ptr<const LossCallback> callback = nullptr;
-    LossReason reason = LossReason::expired;
-  };
-  // Queues `loss`. The notifier thread stops its token and then runs its callback. Thread-safe.
+  // These implement the methods of Executor.
   void notify(Loss loss);
-  // Cancels the queued callbacks for `lock` and waits for a running one, unless called from a
-  // callback. Queued stop requests are still delivered.
   void cancel_callbacks(const void* lock);
   // Delivers the queued losses and stops the thread. Does not wait if called from a callback.
   static void finish(std::shared_ptr<Notifier> notifier);

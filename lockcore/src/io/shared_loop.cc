@@ -3,6 +3,7 @@
 #include <linux/futex.h>
 #include <poll.h>
 #include <pthread.h>
+#include <sys/epoll.h>
 #include <sys/eventfd.h>
 #include <sys/syscall.h>
 #include <time.h>
@@ -25,6 +26,11 @@ using namespace std::chrono_literals;
 constexpr Duration kBusySleep = 10ms;
 // The longest delay of a timer or an unawaited reply in the gap between two calls.
 constexpr Duration kMaxHandoffDelay = 1ms;
+
+int check_system_call(int result, const char* call) {
+  if (result < 0) throw std::system_error(errno, std::generic_category(), call);
+  return result;
+}
 
 }  // namespace
 
@@ -100,22 +106,27 @@ SharedLoop::SharedLoop() : loop_(std::make_unique<EventLoop>()) {
   is_drained_ = [this] {
     return (unfinished_ == 0 || !loop_->core().has_pending_io()) && loop_->core().is_idle();
   };
-  wake_fd_ = eventfd(0, EFD_NONBLOCK | EFD_CLOEXEC);
-  if (wake_fd_ < 0) throw std::system_error(errno, std::generic_category(), "eventfd");
   try {
+    wake_fd_ = check_system_call(eventfd(0, EFD_NONBLOCK | EFD_CLOEXEC), "eventfd");
+    watch_fd_ = check_system_call(epoll_create1(EPOLL_CLOEXEC), "epoll_create1");
+    epoll_event no_events{};
+    check_system_call(epoll_ctl(watch_fd_, EPOLL_CTL_ADD, loop_->descriptor(), &no_events),
+                      "epoll_ctl");
     thread_.emplace("holdfast-loop", [this] { run_background(); });
   } catch (...) {
     ::close(wake_fd_);
+    ::close(watch_fd_);
     throw;
   }
 }
 
-SharedLoop::~SharedLoop() { ::close(wake_fd_); }
-
-void leak_after_fork(std::shared_ptr<void> what) {
-  static auto* const kept = new std::vector<std::shared_ptr<void>>;
-  const std::lock_guard lock(AtFork::global_mutex());
-  kept->push_back(std::move(what));
+SharedLoop::~SharedLoop() {
+  if (!closed_) {
+    close();
+    end();
+  }
+  ::close(wake_fd_);
+  ::close(watch_fd_);
 }
 
 namespace {
@@ -150,6 +161,7 @@ bool SharedLoop::run(std::function<Task<void>()> begin) {
     leads = !std::exchange(has_leader_, true);
     if (leads) {
       ++leads_;
+      if (unfinished_ > 0) set_watching(false);  // The replies would wake both threads.
     } else {
       loop_->core().post(event);
     }
@@ -196,13 +208,21 @@ void SharedLoop::step_down() {
     if (closed_) leader_left_.notify_all();
     const Instant due = next_run_time();
     work_due_soon_ = due < boottime_now() + kBusySleep;
+    if (unfinished_ > 0 || wakes_at_ == Instant::max()) set_watching(true);
     // If the background thread waits on the loop's descriptor, timers and replies wake it. Queued
     // events do not, so they need an explicit wakeup.
-    const bool sleeps_too_long = unfinished_ > 0 || due < wakes_at_;
-    const bool needed = watching_ ? loop_->core().has_queued_events() : sleeps_too_long;
+    const bool needed = watching_ ? loop_->core().has_queued_events() : due < wakes_at_;
     wake = needed && !std::exchange(woken_, true);
   }
   if (wake) wake_background();
+}
+
+// Decides whether work on the loop ends the background thread's sleep. Does not wake the thread for
+// that, because a hand-over between two callers would then cost two more context switches.
+void SharedLoop::set_watching(bool watch) noexcept {
+  if (std::exchange(watching_, watch) == watch) return;
+  epoll_event event{watch ? std::uint32_t{EPOLLIN} : 0U, {}};
+  epoll_ctl(watch_fd_, EPOLL_CTL_MOD, loop_->descriptor(), &event);
 }
 
 void SharedLoop::wake_background() noexcept {
@@ -246,24 +266,23 @@ void SharedLoop::run_background() {
 
 // Sleeps until woken. Also returns when the loop has work if `watch` is set, or else at `until`.
 void SharedLoop::sleep(std::unique_lock<std::mutex>& lock, Instant until, bool watch) {
-  watching_ = watch;
+  set_watching(watch);
   wakes_at_ = until;
   lock.unlock();
-  pollfd descriptors[] = {{wake_fd_, POLLIN, 0}, {loop_->core().descriptor(), POLLIN, 0}};
+  pollfd descriptors[] = {{wake_fd_, POLLIN, 0}, {watch_fd_, POLLIN, 0}};
   if (watch) {
     poll(descriptors, 2, -1);
   } else {
     const auto pause = std::max(until - boottime_now(), Duration::zero()).count();
     const timespec timeout{static_cast<time_t>(pause / 1'000'000'000),
                            static_cast<long>(pause % 1'000'000'000)};
-    ppoll(descriptors, 1, &timeout, nullptr);
+    ppoll(descriptors, 2, &timeout, nullptr);
   }
   std::uint64_t wakeups = 0;
   // This read does not block, and the mutex is not held.
   const bool was_woken =
       read(wake_fd_, &wakeups, sizeof wakeups) > 0;  // NOLINT(clang-analyzer-unix.*)
   lock.lock();
-  watching_ = false;
   wakes_at_ = Instant::min();
   if (was_woken) woken_ = false;  // Otherwise a wakeup may still be on its way.
 }

@@ -34,7 +34,7 @@ class SharedLoop final : private BeforeSleepHook {
  public:
   // Starts the background thread. Throws std::system_error.
   SharedLoop();
-  ~SharedLoop();  // Requires that end() has been called.
+  ~SharedLoop();
   SharedLoop(const SharedLoop&) = delete;
   SharedLoop& operator=(const SharedLoop&) = delete;
 
@@ -45,7 +45,7 @@ class SharedLoop final : private BeforeSleepHook {
   bool run(std::function<Task<void>()> begin);
 
   // Stops the leader and the background thread. Afterwards only the calling thread uses the loop.
-  // A forked child must neither close nor destroy this object; see leak_after_fork().
+  // A forked child must neither close nor destroy this object.
   void close();
   // Destroys the loop and its tasks, which makes pending run() calls return. Call after close().
   void end() noexcept;
@@ -63,6 +63,7 @@ class SharedLoop final : private BeforeSleepHook {
   void lead_for(const Call& call);
   void step_down();
   Instant next_run_time();
+  void set_watching(bool watch) noexcept;
   void wake_background() noexcept;
   void run_background();
   void sleep(std::unique_lock<std::mutex>& lock, Instant until, bool watch);
@@ -74,20 +75,18 @@ class SharedLoop final : private BeforeSleepHook {
   std::atomic<bool> forked_ = false;
   std::atomic<bool> closed_ = false;  // Written under mutex_.
   int wake_fd_ = -1;                  // An eventfd that wakes the background thread.
+  int watch_fd_ = -1;                 // An epoll set that reports the loop's work while watching_.
 
   std::mutex mutex_;                     // Guards the fields below.
   std::condition_variable leader_left_;  // Signals close() that the leader has left.
   bool has_leader_ = false;
   std::uint64_t leads_ = 0;            // How many times a caller has become the leader.
   bool watching_ = false;              // The background thread is polling the loop's descriptor.
-  Instant wakes_at_ = Instant::min();  // Otherwise, the time at which it will wake up.
+  Instant wakes_at_ = Instant::min();  // When it will wake up by itself.
   bool work_due_soon_ = false;         // The last leader left work that is due soon.
   bool woken_ = false;                 // A wakeup is pending.
   const AtFork at_fork_{mutex_, [this] { forked_ = true; }};
   std::optional<ServiceThread> thread_;
 };
-
-// Leaks `what`. A forked child must not destroy objects that other threads were using.
-void leak_after_fork(std::shared_ptr<void> what);
 
 }  // namespace holdfast::detail

@@ -2,17 +2,14 @@
 
 #include <holdfast/client.h>
 
-#include "lockcore/src/io/client_core.h"
+#include "lockcore/src/blocking/client_core.h"
 #include "lockcore/src/lock/resolved_options.h"
 
 namespace holdfast {
 
-Client::Client(ClientOptions options)
-    : core_(std::make_shared<detail::ClientCore>(std::move(options))) {}
-
 Client::~Client() {
   if (core_->forked()) {
-    detail::leak_after_fork(std::move(core_));
+    core_->executor().leak_after_fork(core_);
   } else {
     core_->close();
   }

@@ -12,14 +12,14 @@
 #include <stop_token>
 #include <string>
 #include <string_view>
+#include <unordered_map>
 #include <vector>
 
-#include <holdfast/client_options.h>
+#include <holdfast/client.h>
 #include <holdfast/holder.h>
 #include <holdfast/lock.h>
 
-#include "lockcore/src/io/notifier.h"
-#include "lockcore/src/io/shared_loop.h"
+#include "lockcore/src/blocking/executor.h"
 
 namespace holdfast::detail {
 
@@ -27,6 +27,18 @@ class ClientCore;
 
 // Returns a nonzero ID for the calling thread. Unlike std::thread::id, it is never reused.
 std::uint64_t this_thread() noexcept;
+
+// Gives the calling thread another ID for a while. The simulator runs loss callbacks this way.
+class AsAnotherThread {
+ public:
+  AsAnotherThread() noexcept;
+  AsAnotherThread(const AsAnotherThread&) = delete;
+  AsAnotherThread& operator=(const AsAnotherThread&) = delete;
+  ~AsAnotherThread();
+
+ private:
+  const std::uint64_t own_id_;
+};
 
 // The owner of a Lock that a LockGuard holds. No thread has this ID.
 inline constexpr std::uint64_t kGuardOwner = ~std::uint64_t{0};
@@ -56,7 +68,7 @@ struct LockState {
   static constexpr Duration::rep kExpired = Duration::min().count();
   static constexpr Duration::rep kReleased = kExpired + 1;
   // Returns the remaining validity. Thread-safe.
-  Duration left(Instant now) noexcept;
+  Duration left() noexcept;
   // Updates `valid_until` after a renewal. Returns false if the lease was already reported as
   // expired, which is final.
   bool set_valid_until(Instant valid_until) noexcept;
@@ -91,7 +103,15 @@ struct LockState {
 
 class ClientCore final : public Observer {
  public:
-  explicit ClientCore(ClientOptions options);
+  // `observer` may be null.
+  ClientCore(std::shared_ptr<Executor> executor, std::vector<Endpoint> nodes, Observer* observer);
+  static Client to_client(std::shared_ptr<ClientCore> core) {
+    return {std::in_place, std::move(core)};
+  }
+  static ClientCore& of(const Client& client) noexcept { return *client.core_; }
+
+  // Implements ClientOptions::load_every.
+  void poll_load(Duration every);
 
   // These block until the operation has run on the loop. They return false if the client is closed.
   bool acquire(const std::shared_ptr<LockState>& state, const LockOptions& options,
@@ -105,12 +125,13 @@ class ClientCore final : public Observer {
   void on_event(const LockEvent& event) override;
   void on_node_load(const NodeLoad& load) override;
   void on_warning(std::string_view text) override;
-  // Implements ~Client.
+  // Implements ~Client. Does nothing the second time.
   void close();
 
-  Notifier& notifier() noexcept { return *notifier_; }
-  bool forked() const noexcept { return shared_loop_->forked(); }
-  bool closed() const noexcept { return shared_loop_->closed(); }
+  Executor& executor() const noexcept { return *executor_; }
+  Instant now() const noexcept { return executor_->now(); }
+  bool forked() const noexcept { return executor_->forked(); }
+  bool closed() const noexcept { return executor_->closed(); }
   std::size_t node_count() const noexcept { return node_count_; }
   std::vector<std::string> warnings() const;
 
@@ -128,11 +149,10 @@ class ClientCore final : public Observer {
   bool mark_lost(LockState& state, LossReason reason);  // Returns false if it was already lost.
 
   Observer* const observer_;
-  std::size_t node_count_ = 0;
+  const std::size_t node_count_;
   mutable std::mutex warnings_mutex_;
   std::vector<std::string> warnings_;
-  std::shared_ptr<Notifier> notifier_;  // Stays valid after close() stops its thread.
-  std::unique_ptr<SharedLoop> shared_loop_;
+  const std::shared_ptr<Executor> executor_;
   std::unique_ptr<LockClient> locks_;  // This and held_ are used only on the loop.
   Held held_;
 };

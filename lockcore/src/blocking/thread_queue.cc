@@ -1,22 +1,19 @@
-#include "lockcore/src/io/thread_queue.h"
+#include "lockcore/src/blocking/thread_queue.h"
 
 #include <algorithm>
 #include <utility>
-
-#include "lockcore/src/async/sleep.h"
-#include "lockcore/src/io/loop_core.h"
 
 namespace holdfast::detail {
 
 AcquireDeadline::AcquireDeadline(LockState& state, const LockOptions& options)
     : state_(state),
-      started_at_(boottime_now()),
+      started_at_(state_.core->now()),
       wait_(options.wait),
       unavailable_timeout_(options.unavailable_timeout) {}
 
 Duration AcquireDeadline::wait_left() const {
   if (wait_ >= kForever) return wait_;
-  return std::clamp(started_at_ + wait_ - boottime_now(), Duration::zero(), wait_);
+  return std::clamp(started_at_ + wait_ - state_.core->now(), Duration::zero(), wait_);
 }
 
 Instant AcquireDeadline::end() const {
@@ -34,7 +31,7 @@ Instant AcquireDeadline::outage_deadline() const {
 
 bool AcquireDeadline::on_failed_attempt(AcquireOutcome outcome, std::string text) {
   const std::lock_guard lock(state_.mutex);
-  const Instant now = boottime_now();
+  const Instant now = state_.core->now();
   std::optional<Instant> unavailable_since;
   if (outcome != AcquireOutcome::taken) {
     unavailable_since = state_.last_failure ? state_.last_failure->unavailable_since : std::nullopt;
@@ -61,14 +58,8 @@ bool QueuedThread::can_proceed() const {
 
 bool QueuedThread::await(std::unique_lock<std::mutex>& lock, const AcquireDeadline& deadline,
                          const std::stop_token& stop) {
-  // Poll for a stop. A std::stop_callback would be on this thread's stack, which a forked child can
-  // reuse before it requests the stop. A wait longer than kForever would overflow.
-  const Duration longest = stop.stop_possible() ? kStopPollInterval : kForever;
-  while (!can_proceed() && !stop.stop_requested()) {
-    const Duration left = deadline.end() - boottime_now();
-    if (left <= Duration::zero()) break;
-    wakeup_.wait_for(lock, std::min(left, longest));
-  }
+  const auto end = [&] { return can_proceed() ? Instant::min() : deadline.end(); };
+  state_.core->executor().wait(lock, wakeup_, stop, end);
   finished_waiting_ = true;
   return can_proceed();
 }

@@ -6,14 +6,12 @@
 
 #include <holdfast/blocking_lock.h>
 
-#include "lockcore/src/io/client_core.h"
-#include "lockcore/src/io/loop_core.h"
-#include "lockcore/src/io/thread_queue.h"
+#include "lockcore/src/blocking/client_core.h"
+#include "lockcore/src/blocking/thread_queue.h"
 
 namespace holdfast {
 
 using detail::AcquireDeadline;
-using detail::boottime_now;
 using detail::describe_error;
 using detail::kForever;
 using detail::kGuardOwner;
@@ -109,7 +107,7 @@ std::optional<Outcome> enter(LockState& state, std::unique_lock<std::mutex>& loc
                              const AcquireDeadline& deadline, const std::stop_token& stop) {
   if (stop.stop_requested()) return stopped_outcome();
   if (owned_by_caller(state) && state.recursive) {
-    if (state.left(boottime_now()) == Duration::zero()) {
+    if (state.left() == Duration::zero()) {
       return failed(AcquireOutcome::too_late,
                     "the lease of the outer critical section has expired");
     }
@@ -242,13 +240,13 @@ void clear_loss_callback(LockState& state) {
     const std::lock_guard lock(state.mutex);
     callback.swap(state.on_lost);
   }
-  state.core->notifier().cancel_callbacks(&state);
+  state.core->executor().cancel_callbacks(&state);
 }
 
 // The following functions implement the methods that Lock and LockGuard have in common.
 
 Duration validity_of(LockState& state) noexcept {
-  return state.core->forked() ? Duration::zero() : state.left(boottime_now());
+  return state.core->forked() ? Duration::zero() : state.left();
 }
 
 bool extend_leases(const std::shared_ptr<LockState>& state) {
@@ -312,7 +310,7 @@ Lock Lock::recursive(Client& client, std::string key, LockOptions options) {
 
 Lock::~Lock() {
   if (state_->core->forked()) {
-    detail::leak_after_fork(std::move(state_));
+    state_->core->executor().leak_after_fork(state_);
     return;
   }
   bool owned = false;
@@ -398,7 +396,7 @@ void Lock::on_lost(std::function<void(LossReason)> callback) {
   const std::lock_guard lock(state_->mutex);
   state_->on_lost = shared;
   if (!shared || state_->owner == 0 || !state_->loss) return;
-  state_->core->notifier().notify(
+  state_->core->executor().notify(
       {state_.get(), std::stop_source(std::nostopstate), shared, *state_->loss});
 }
 
@@ -444,7 +442,7 @@ ReleaseOutcome LockGuard::release() {
   }
   std::shared_ptr<LockState> state = std::exchange(state_, nullptr);
   if (!state->core->forked()) return release_leases(state);
-  detail::leak_after_fork(std::move(state));
+  state->core->executor().leak_after_fork(state);
   return ReleaseOutcome::unknown;
 }
 

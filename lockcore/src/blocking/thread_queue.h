@@ -11,7 +11,7 @@
 #include <holdfast/lock.h>
 #include <holdfast/time.h>
 
-#include "lockcore/src/io/client_core.h"
+#include "lockcore/src/blocking/client_core.h"
 
 namespace holdfast::detail {
 

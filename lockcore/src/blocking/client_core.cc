@@ -1,4 +1,4 @@
-#include "lockcore/src/io/client_core.h"
+#include "lockcore/src/blocking/client_core.h"
 
 #include <algorithm>
 #include <utility>
@@ -6,9 +6,6 @@
 #include <holdfast/acquire_all.h>
 #include <holdfast/detail/assert.h>
 #include <holdfast/server_load.h>
-
-#include "lockcore/src/io/loop_core.h"
-#include "lockcore/src/io/node_list.h"
 
 namespace holdfast::detail {
 namespace {
@@ -36,13 +33,18 @@ Task<void> start_load_polling(LockClient& client, Duration every) {
   co_return;
 }
 
+thread_local std::uint64_t thread_id = 0;  // Zero until the thread needs one.
+
 }  // namespace
 
 std::uint64_t this_thread() noexcept {
   static std::atomic<std::uint64_t> threads = 0;
-  thread_local const std::uint64_t number = ++threads;
-  return number;
+  if (thread_id == 0) thread_id = ++threads;
+  return thread_id;
 }
+
+AsAnotherThread::AsAnotherThread() noexcept : own_id_(std::exchange(thread_id, 0)) {}
+AsAnotherThread::~AsAnotherThread() { thread_id = own_id_; }
 
 std::string describe_error(const std::vector<std::string>& keys, std::string_view text) {
   constexpr std::size_t kReadable = 80;
@@ -57,7 +59,8 @@ std::string describe_error(const std::vector<std::string>& keys, std::string_vie
   return line.append("': ").append(text);
 }
 
-Duration LockState::left(Instant now) noexcept {
+Duration LockState::left() noexcept {
+  const Instant now = core->now();
   Duration::rep until = valid_until.load(std::memory_order_acquire);
   while (until > kReleased) {
     const Duration left = Instant(Duration(until)) - now;
@@ -77,55 +80,40 @@ bool LockState::set_valid_until(Instant to) noexcept {
   return until != kExpired;
 }
 
-ClientCore::ClientCore(ClientOptions options) : observer_(options.observer) {
-  const bool tls_for_all = options.tls.has_value();
-  NodeList nodes = read_nodes(options);
-  node_count_ = nodes.endpoints.size();
-  for (const std::string& warning : nodes.warnings) on_warning(warning);
-  shared_loop_ = std::make_unique<SharedLoop>();
-  try {
-    if (tls_for_all || nodes.need_tls) {
-      shared_loop_->loop().use_tls(options.tls.value_or(TlsOptions()));
-    }
-    notifier_ = std::make_shared<Notifier>();
-  } catch (...) {
-    shared_loop_->close();
-    shared_loop_->end();
-    throw;
-  }
-  shared_loop_->loop().log_in(std::move(options.user), std::move(options.password));
-  shared_loop_->loop().log_in_to_sentinels(std::move(options.sentinel_user),
-                                           std::move(options.sentinel_password));
-  locks_ = std::make_unique<LockClient>(shared_loop_->loop(), std::move(nodes.endpoints), *this);
-  const Duration every = options.load_every;
-  if (observer_ != nullptr && every > Duration::zero()) {
-    shared_loop_->run([&] { return start_load_polling(*locks_, every); });
-  }
+ClientCore::ClientCore(std::shared_ptr<Executor> executor, std::vector<Endpoint> nodes,
+                       Observer* observer)
+    : observer_(observer),
+      node_count_(nodes.size()),
+      executor_(std::move(executor)),
+      locks_(std::make_unique<LockClient>(executor_->env(), std::move(nodes), *this)) {}
+
+void ClientCore::poll_load(Duration every) {
+  executor_->run([&] { return start_load_polling(*locks_, every); });
 }
 
 // The coroutines may take references, because the calling thread blocks until they finish.
 bool ClientCore::acquire(const std::shared_ptr<LockState>& state, const LockOptions& options,
                          const std::stop_token& stop, AttemptListener& listener,
                          AcquireResult& result) {
-  return shared_loop_->run([&] { return acquire_leases(state, options, stop, listener, result); });
+  return executor_->run([&] { return acquire_leases(state, options, stop, listener, result); });
 }
 
 bool ClientCore::find_holder(const std::string& key, Duration timeout, HolderResult& result) {
-  return shared_loop_->run(
+  return executor_->run(
       [&] { return store_holder(holdfast::find_holder(*locks_, key, timeout), result); });
 }
 
 bool ClientCore::release(const std::shared_ptr<LockState>& state, ReleaseOutcome& outcome) {
-  return shared_loop_->run([&] { return release_leases(state, outcome); });
+  return executor_->run([&] { return release_leases(state, outcome); });
 }
 
 bool ClientCore::extend(const std::shared_ptr<LockState>& state, bool& extended) {
-  return shared_loop_->run([&] { return extend_leases(state, extended); });
+  return executor_->run([&] { return extend_leases(state, extended); });
 }
 
 bool ClientCore::has_any(const std::vector<std::string>& keys, std::uint64_t thread) {
   bool found = false;
-  return shared_loop_->run([&] { return check_held(keys, thread, found); }) && found;
+  return executor_->run([&] { return check_held(keys, thread, found); }) && found;
 }
 
 Task<void> ClientCore::check_held(const std::vector<std::string>& keys, std::uint64_t thread,
@@ -177,7 +165,7 @@ Task<void> ClientCore::release_leases(std::shared_ptr<LockState> state, ReleaseO
     const std::shared_ptr<Lease> lease = state->leases[0];
     outcome = co_await lease->release();
   } else {
-    LeaseSet all(shared_loop_->loop(), state->leases);
+    LeaseSet all(executor_->env(), state->leases);
     outcome = co_await all.release();
   }
   for (std::size_t i = 0; i < state->leases.size(); ++i) {
@@ -189,7 +177,7 @@ Task<void> ClientCore::release_leases(std::shared_ptr<LockState> state, ReleaseO
 }
 
 Task<void> ClientCore::extend_leases(std::shared_ptr<LockState> state, bool& extended) {
-  LeaseSet all(shared_loop_->loop(), state->leases);
+  LeaseSet all(executor_->env(), state->leases);
   extended = co_await all.extend();
 }
 
@@ -205,7 +193,7 @@ bool ClientCore::is_held_by(std::uint64_t thread, const std::vector<std::string>
   return std::any_of(keys.begin(), keys.end(), [&](const std::string& key) {
     const auto [first, last] = held_.equal_range(key);
     return std::any_of(first, last, [&](const auto& one) {
-      return one.second->left(boottime_now()) > Duration::zero() && owner_of(*one.second) == thread;
+      return one.second->left() > Duration::zero() && owner_of(*one.second) == thread;
     });
   });
 }
@@ -229,7 +217,7 @@ void ClientCore::on_event(const LockEvent& event) {
     // The renewal succeeded just after held() returned false. Release the leases, or the watchdog
     // would keep renewing a lock that its owner considers lost.
     for (const auto& lease : found->second->leases) {
-      shared_loop_->loop().spawn(end_lease(lease), ThreadRole::watchdog);
+      executor_->env().spawn(end_lease(lease), ThreadRole::watchdog);
     }
   }
 }
@@ -255,13 +243,14 @@ bool ClientCore::mark_lost(LockState& state, LossReason reason) {
   const std::lock_guard lock(state.mutex);
   if (state.loss) return false;
   state.loss = reason;
-  Notifier::Loss loss{&state, state.lost, state.on_lost, reason};
-  if (loss.lost.stop_possible() || loss.callback) notifier_->notify(std::move(loss));
+  Loss loss{&state, state.lost, state.on_lost, reason};
+  if (loss.lost.stop_possible() || loss.callback) executor_->notify(std::move(loss));
   return true;
 }
 
 void ClientCore::close() {
-  shared_loop_->close();
+  if (closed()) return;
+  executor_->close();
   for (auto& [key, state] : std::exchange(held_, {})) {
     state->leases.clear();
     mark_lost(*state, LossReason::released);
@@ -269,8 +258,7 @@ void ClientCore::close() {
     for (auto* waiter : state->waiters) waiter->notify_one();  // They fail with `closed`.
   }
   locks_ = nullptr;
-  shared_loop_->end();
-  Notifier::finish(notifier_);
+  executor_->end();
 }
 
 }  // namespace holdfast::detail
