@@ -12,7 +12,8 @@ add_library(holdfast::lockcore ALIAS holdfast_lockcore)
 holdfast_precompile(holdfast_lockcore)
 holdfast_public_headers(holdfast_lockcore acquire_all.h env.h histogram.h holder.h lock.h metrics.h observer.h
   redis_client.h reentrant_lock.h scope.h server_load.h task.h time.h version.h
-  blocking_lock.h client.h client_options.h lock_error.h tls_options.h detail/assert.h detail/frame_pool.h)
+  blocking_lock.h client.h client_options.h credentials.h lock_error.h tls_options.h
+  detail/assert.h detail/frame_pool.h)
 
 if(HOLDFAST_HIREDIS)
   add_subdirectory(src/io)

@@ -29,8 +29,8 @@ class ClientCore;
 class Client {
  public:
   // Starts connecting in the background, so a server that is down is not an error here. Throws:
-  // - LockError (invalid) for no nodes, more than 16, a duplicate or malformed address, or an
-  //   unreadable TLS file;
+  // - LockError (invalid) for no nodes, more than 16, a duplicate or malformed address, an
+  //   unreadable TLS file, or fixed credentials beside a callback;
   // - LockError (unsupported) if TLS is requested but not built in;
   // - std::system_error if a thread or file descriptor cannot be created.
   explicit Client(ClientOptions options);

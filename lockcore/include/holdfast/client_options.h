@@ -5,6 +5,7 @@
 #include <string>
 #include <vector>
 
+#include <holdfast/credentials.h>
 #include <holdfast/observer.h>
 #include <holdfast/time.h>
 #include <holdfast/tls_options.h>
@@ -39,6 +40,9 @@ struct ClientOptions {
   std::string password = {};       // AUTH is skipped if user and password are both empty.
   std::string sentinel_user = {};  // Sentinels have their own credentials.
   std::string sentinel_password = {};
+  // Supplies the user and password for each new connection, also to Sentinels and cluster nodes.
+  // It cannot be combined with the four fields above, or with credentials in a URL.
+  CredentialsCallback credentials = {};
   // If set, all TCP nodes use TLS, even without "rediss://". A node whose handshake fails counts as
   // down, and Lock::last_text() gives the reason.
   std::optional<TlsOptions> tls = {};

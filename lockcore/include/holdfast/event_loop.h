@@ -21,6 +21,7 @@
 #include <memory>
 #include <string>
 
+#include <holdfast/credentials.h>
 #include <holdfast/env.h>
 #include <holdfast/redis_client.h>
 #include <holdfast/task.h>
@@ -62,6 +63,9 @@ class EventLoop final : public Env {
   void log_in(std::string user, std::string password);
   // Like log_in(), for connections to Sentinels (Endpoint::is_sentinel).
   void log_in_to_sentinels(std::string user, std::string password);
+  // Makes connections opened later get their credentials from `callback`, in place of any others.
+  // An empty function undoes that.
+  void log_in_with(CredentialsCallback callback);
   // Replaces the default TlsOptions for later connections to endpoints that have `tls` set. Throws
   // LockError: `invalid` if a file cannot be loaded, or `unsupported` if TLS is not built in.
   void use_tls(const TlsOptions& options);

@@ -23,19 +23,19 @@
 namespace holdfast {
 
 struct EventLoop::State final : TransportHost {
-  using Credentials = std::pair<std::string, std::string>;  // User and password.
+  using Login = std::pair<std::string, std::string>;  // User and password.
   // Command connections are shared per (host, port, Unix path, TLS, login, database, stall policy).
-  using ConnectionKey =
-      std::tuple<std::string, std::uint16_t, std::string, bool, Credentials, int, bool>;
+  using ConnectionKey = std::tuple<std::string, std::uint16_t, std::string, bool, Login, int, bool>;
 
   Env& env;
   detail::LoopCore core;
+  detail::CredentialsSource credentials{core};
   std::map<std::string, Endpoint> names;
   std::map<ConnectionKey, std::shared_ptr<ServerConnection>> shared;
   std::vector<std::weak_ptr<ServerConnection>> connections;
   std::function<bool(Failpoint)> on_failpoint;
-  Credentials login;
-  Credentials sentinel_login;
+  Login login;
+  Login sentinel_login;
   std::shared_ptr<detail::TlsContext> tls;
   Scope scope;
 
@@ -78,7 +78,7 @@ std::shared_ptr<Transport> EventLoop::State::open_transport(const Endpoint& endp
   auto transport = std::make_shared<detail::HiredisTransport>(core, listener);
   try {
     if (endpoint.tls && tls == nullptr) tls = detail::make_tls_context({});
-    transport->start(endpoint, endpoint.tls ? tls : nullptr);
+    transport->start(endpoint, endpoint.tls ? tls : nullptr, credentials);
   } catch (const LockError& error) {  // The caller may be a coroutine, where an exception is fatal.
     transport->fail_later(std::string("cannot use TLS: ") + error.what());
   }
@@ -142,7 +142,7 @@ std::shared_ptr<RedisClient> EventLoop::connect(const Endpoint& endpoint, Role r
   if (role != Role::commands) return state_->open(endpoint);
   const Endpoint address = state_->resolve(endpoint);
   State::ConnectionKey by(address.host, address.port, address.unix_path, address.tls,
-                          State::Credentials(address.user, address.password), address.database,
+                          State::Login(address.user, address.password), address.database,
                           address.replace_stalled);
   const auto found = state_->shared.find(by);
   if (found != state_->shared.end() && !found->second->closed()) return found->second;
@@ -170,6 +170,10 @@ void EventLoop::log_in(std::string user, std::string password) {
 
 void EventLoop::log_in_to_sentinels(std::string user, std::string password) {
   state_->sentinel_login = {std::move(user), std::move(password)};
+}
+
+void EventLoop::log_in_with(CredentialsCallback callback) {
+  state_->credentials.set_callback(std::move(callback));
 }
 
 void EventLoop::use_tls(const TlsOptions& options) {

@@ -42,11 +42,24 @@ std::string error_text(int error) { return std::generic_category().message(error
 
 }  // namespace
 
-void HiredisTransport::start(const Endpoint& endpoint, std::shared_ptr<TlsContext> tls) {
+void HiredisTransport::start(const Endpoint& endpoint, std::shared_ptr<TlsContext> tls,
+                             CredentialsSource& source) {
   if (loop_.forked()) return;
-  const std::string& host = endpoint.host;
-  tls_name_ = endpoint.tls_name.empty() ? host : endpoint.tls_name;
+  tls_name_ = endpoint.tls_name.empty() ? endpoint.host : endpoint.tls_name;
   tls_ = std::move(tls);
+  if (!source.has_callback()) return connect(endpoint);
+
+  on_credentials_ = std::make_shared<CredentialsSource::Done>([this, endpoint](const auto& result) {
+    on_credentials_ = nullptr;
+    credentials_ = result;
+    result ? connect(endpoint) : fail_later("the credentials callback failed");
+  });
+  const std::string& address = endpoint.unix_path.empty() ? endpoint.host : endpoint.unix_path;
+  source.request({address, endpoint.port, endpoint.is_sentinel}, on_credentials_);
+}
+
+void HiredisTransport::connect(const Endpoint& endpoint) {
+  const std::string& host = endpoint.host;
   const std::string& path = endpoint.unix_path;
   if (!path.empty()) return adopt(redisConnectUnixNonBlock(path.c_str()));
   if (is_ip_address(host)) return adopt(redisConnectNonBlock(host.c_str(), endpoint.port));
@@ -76,6 +89,7 @@ void HiredisTransport::add_pending_io(std::ptrdiff_t more) noexcept {
 }
 
 void HiredisTransport::close() noexcept {
+  on_credentials_ = nullptr;
   lookup_ = nullptr;
   failure_.cancel();
   if (context_ == nullptr) return;
@@ -88,6 +102,7 @@ void HiredisTransport::close() noexcept {
 }
 
 const char* HiredisTransport::pending_step() const noexcept {
+  if (on_credentials_) return "the credentials callback has not returned yet";
   if (lookup_) return "the host name has not been resolved yet";
   if (session_) return "no reply to the TLS handshake; check that the port uses TLS";
   return Transport::pending_step();

@@ -10,12 +10,14 @@
 #include <cstdint>
 #include <deque>
 #include <memory>
+#include <optional>
 #include <string>
 
 #include <holdfast/env.h>
 #include <holdfast/redis_client.h>
 
 #include "lockcore/src/io/alarm.h"
+#include "lockcore/src/io/credentials_source.h"
 #include "lockcore/src/io/dns_lookup.h"
 #include "lockcore/src/io/loop_core.h"
 #include "lockcore/src/io/tls.h"
@@ -33,19 +35,23 @@ class HiredisTransport final : public Transport,
       : loop_(loop), listener_(listener) {}
   ~HiredisTransport() override { close(); }
 
-  // Starts resolving the host name and connecting. `tls` may be null.
-  void start(const Endpoint& endpoint, std::shared_ptr<TlsContext> tls);
+  // Starts getting the credentials, resolving the host name and connecting. `tls` may be null.
+  void start(const Endpoint& endpoint, std::shared_ptr<TlsContext> tls, CredentialsSource& source);
   // Reports a failure to the listener in a later event.
   void fail_later(const std::string& why);
 
   void send(std::span<Command> commands) override;
   void close() noexcept override;
   std::size_t unwritten() const noexcept override { return unwritten_.size(); }
-  bool is_resolving() const noexcept override { return lookup_ != nullptr; }
+  bool is_resolving() const noexcept override { return on_credentials_ || lookup_; }
+  const Credentials* credentials() const noexcept override {
+    return credentials_ ? &*credentials_ : nullptr;
+  }
   const char* pending_step() const noexcept override;
   void before_sleep() override { shared_from_this()->write(); }
 
  private:
+  void connect(const Endpoint& endpoint);
   void adopt(redisContext* context);
   void append(const Command& command);
   void write();
@@ -66,6 +72,8 @@ class HiredisTransport final : public Transport,
   TransportListener& listener_;
   std::string tls_name_;  // The unresolved name, for certificate verification.
   std::shared_ptr<TlsContext> tls_;
+  std::shared_ptr<CredentialsSource::Done> on_credentials_;  // Set while they are awaited.
+  std::optional<Credentials> credentials_;
   std::unique_ptr<DnsLookup> lookup_;  // Set while the host name is being resolved.
   Alarm failure_;
   redisContext* context_ = nullptr;  // Null before connecting and after close().

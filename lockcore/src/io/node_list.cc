@@ -116,6 +116,11 @@ Endpoint read_cluster_seeds(std::string_view addresses, bool tls) {
   return first;
 }
 
+bool has_fixed_credentials(const Endpoint& node, const ClientOptions& options) {
+  return !node.user.empty() || !node.password.empty() || !options.sentinel_user.empty() ||
+         !options.sentinel_password.empty();
+}
+
 }  // namespace
 
 Endpoint read_node(std::string_view text, const std::optional<TlsOptions>& tls) {
@@ -177,6 +182,11 @@ NodeList read_nodes(const ClientOptions& options) {
     endpoint.probe = options.probe_servers;
     if (endpoint.user.empty()) endpoint.user = options.user;
     if (endpoint.password.empty()) endpoint.password = options.password;
+    if (options.credentials && has_fixed_credentials(endpoint, options)) {
+      throw_invalid(
+          "the credentials callback replaces every user and password; remove them from the other "
+          "options and from the URLs");
+    }
     list.need_tls |= endpoint.tls || std::ranges::any_of(endpoint.sentinels, &Endpoint::tls);
     list.endpoints.push_back(std::move(endpoint));
   }

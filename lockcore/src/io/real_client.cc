@@ -16,6 +16,7 @@ Client::Client(ClientOptions options) {
   if (options.tls || nodes.need_tls) loop.use_tls(options.tls.value_or(TlsOptions()));
   loop.log_in(std::move(options.user), std::move(options.password));
   loop.log_in_to_sentinels(std::move(options.sentinel_user), std::move(options.sentinel_password));
+  loop.log_in_with(std::move(options.credentials));
 
   core_ = std::make_shared<detail::ClientCore>(std::move(executor), std::move(nodes.endpoints),
                                                options.observer);

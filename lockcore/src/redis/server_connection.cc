@@ -44,12 +44,14 @@ void resume_exchange(void* context) {
 
 }  // namespace
 
-std::vector<Command> handshake_commands(const Endpoint& server) {
+std::vector<Command> handshake_commands(const Endpoint& server, const Credentials* credentials) {
+  const std::string& user = credentials != nullptr ? credentials->user : server.user;
+  const std::string& password = credentials != nullptr ? credentials->password : server.password;
   std::vector<Command> commands;
-  if (!server.user.empty()) {
-    commands.push_back({"AUTH", server.user, server.password});
-  } else if (!server.password.empty()) {
-    commands.push_back({"AUTH", server.password});
+  if (!user.empty()) {
+    commands.push_back({"AUTH", user, password});
+  } else if (!password.empty()) {
+    commands.push_back({"AUTH", password});
   }
   if (server.database != 0) commands.emplace_back().add("SELECT").add(server.database);
   return commands;
@@ -108,7 +110,7 @@ void ServerConnection::connect() {
 
 // Requests wait for the handshake, or they could run as the wrong user or in the wrong database.
 void ServerConnection::begin_handshake(Socket& socket) {
-  std::vector<Command> commands = handshake_commands(endpoint_);
+  std::vector<Command> commands = handshake_commands(endpoint_, socket.transport->credentials());
   if (&socket == candidate_.get()) commands.push_back({"PING"});
   if (commands.empty()) return establish();
   socket.state = Socket::State::handshake;

@@ -24,8 +24,10 @@
 
 namespace holdfast {
 
-// Returns the AUTH and SELECT commands that each new connection to `server` needs.
-std::vector<Command> handshake_commands(const Endpoint& server);
+// Returns the AUTH and SELECT commands that each new connection to `server` needs. If
+// `credentials` is set, it replaces those of `server`.
+std::vector<Command> handshake_commands(const Endpoint& server,
+                                        const Credentials* credentials = nullptr);
 // Removes the long advice from DENIED, and the echoed password from "unknown command 'AUTH'".
 std::string shorten_error(const std::string& text);
 

@@ -7,6 +7,7 @@
 #include <span>
 #include <string>
 
+#include <holdfast/credentials.h>
 #include <holdfast/env.h>
 #include <holdfast/redis_client.h>
 
@@ -36,8 +37,11 @@ class Transport {
   virtual void close() noexcept = 0;
   // Returns how many of the latest commands were certainly not written in full.
   virtual std::size_t unwritten() const noexcept { return 0; }
-  // Returns true while the host name is being resolved. The resolver has its own timeout.
+  // Returns true while the address or the credentials are being looked up. The resolver and the
+  // CredentialsCallback have their own timeouts.
   virtual bool is_resolving() const noexcept { return false; }
+  // Returns the credentials that replace those of the Endpoint, or null. Requires ready().
+  virtual const Credentials* credentials() const noexcept { return nullptr; }
   // Describes what delays ready(), for error messages.
   virtual const char* pending_step() const noexcept { return "connection timed out"; }
 };
