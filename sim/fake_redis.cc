@@ -1,34 +1,18 @@
 #include "sim/fake_redis.h"
 
-#include <stdexcept>
 #include <string>
 
-#include "sim/world.h"
+#include "sim/unit_testing/sim_executor.h"
+#include "sim/unit_testing/test_world.h"
 
 namespace holdfast::sim {
 namespace {
 
-constexpr history::NodeId kNode = 1;
-constexpr history::ActorId kTest = 1;
-constexpr std::uint64_t kMaxEvents = 10'000'000;
 constexpr Duration kCallTimeout = std::chrono::minutes(1);
 
-WorldPlan plan(const ServerOptions& options) {
-  WorldPlan plan;
-  plan.nodes.resize(1);
-  plan.nodes[0].server = options;
-  plan.nodes[0].server.name = FakeRedis::kName;
-  plan.nodes[0].server.node = kNode;
-  plan.clients.push_back({"test", kTest});
-  plan.latency = {Duration::zero(), Duration::zero()};
-  return plan;
-}
-
-Task<void> idle() { co_return; }
-
-Task<void> set_when_done(Task<void> task, bool& done) {
+Task<bool> true_when_done(Task<void> task) {
   co_await std::move(task);
-  done = true;
+  co_return true;
 }
 
 Task<Reply> send_command(std::shared_ptr<RedisClient> client, Command command, Instant deadline) {
@@ -38,29 +22,14 @@ Task<Reply> send_command(std::shared_ptr<RedisClient> client, Command command, I
 
 }  // namespace
 
-struct FakeRedis::State final : ServerObserver, ProcessHooks {
-  explicit State(const ServerOptions& options) : world(*this, *this) {
-    world.reset(plan(options), 1);
-    world.process(kTest).start([](Env&) { return idle(); });
-  }
-
-  FailpointAction at_failpoint(history::ActorId, Failpoint, std::uint64_t) override {
-    return FailpointAction::proceed;
-  }
-  void paused(history::ActorId, std::optional<ThreadRole>) override {}
-  void resumed(history::ActorId, std::optional<ThreadRole>) override {}
-  void crashed(history::ActorId) override {}
-
-  World world;
-};
-
 FakeRedis::FakeRedis(RedisVersion version)
     : FakeRedis(ServerOptions{.name = {}, .version = version}) {}
-FakeRedis::FakeRedis(const ServerOptions& options) : state_(std::make_unique<State>(options)) {}
+FakeRedis::FakeRedis(const ServerOptions& options)
+    : world_(std::make_shared<TestWorld>(options, kName)) {}
 FakeRedis::~FakeRedis() = default;
 
-Env& FakeRedis::env() { return state_->world.process(kTest).env(); }
-RedisServer& FakeRedis::server() { return state_->world.server(kNode); }
+Env& FakeRedis::env() { return world_->world().process(TestWorld::kTest).env(); }
+RedisServer& FakeRedis::server() { return world_->world().server(TestWorld::kNode); }
 
 std::shared_ptr<RedisClient> FakeRedis::client() {
   return env().connect({std::string(kName)}, Role::commands);
@@ -70,28 +39,47 @@ Reply FakeRedis::call(Command command) {
   return run(send_command(client(), std::move(command), env().now() + kCallTimeout));
 }
 
-void FakeRedis::advance(Duration by) {
-  Kernel& kernel = state_->world.kernel();
-  kernel.advance(kernel.now() + by);
+Client FakeRedis::make_client(Observer* observer) {
+  return SimExecutor::make_client(world_, observer);
 }
 
-void FakeRedis::spawn(Task<void> task) { env().spawn(std::move(task), ThreadRole::caller); }
-
-void FakeRedis::run(Task<void> task) {
-  bool done = false;
-  spawn(set_when_done(std::move(task), done));
-  run_until([&done] { return done; });
+void FakeRedis::pause(const Client& client, Duration length) {
+  SimExecutor::of(client, *world_).pause_until(world_->after(length));
 }
 
-void FakeRedis::run_until(const std::function<bool()>& done) {
-  Kernel& kernel = state_->world.kernel();
-  for (std::uint64_t events = 0; !done(); ++events) {
-    const Kernel::End end = kernel.run(SimTime::max(), 1);
-    if ((end == Kernel::End::idle && !done()) || events == kMaxEvents) {
-      throw std::logic_error(
-          "FakeRedis::run: the coroutine did not finish; check for an endless wait");
-    }
-  }
+void FakeRedis::partition(const Client& client) {
+  world_->world().partition(SimExecutor::of(client, *world_).actor(), TestWorld::kNode,
+                            Direction::both, PartitionMode::hold);
 }
+
+void FakeRedis::heal(const Client& client) {
+  world_->world().heal(SimExecutor::of(client, *world_).actor(), TestWorld::kNode);
+}
+
+Duration FakeRedis::elapsed() const { return world_->now().time_since_epoch(); }
+
+void FakeRedis::advance(Duration by) { world_->advance_to(world_->after(by)); }
+
+void FakeRedis::after(Duration delay, std::function<void()> action) {
+  // This object owns the action, because a client can keep the world alive for longer.
+  const SimTime time = world_->after(delay);
+  const auto entry = actions_->insert(actions_->end(), std::move(action));
+  world_->at(time, [owner = std::weak_ptr(actions_), entry] {
+    const auto actions = owner.lock();
+    if (!actions) return;
+    const auto due = std::move(*entry);
+    actions->erase(entry);
+    due();
+  });
+}
+
+void FakeRedis::spawn(Task<void> task) {
+  world_->check_thread();
+  env().spawn(std::move(task), ThreadRole::caller);
+}
+
+void FakeRedis::run(Task<void> task) { run(true_when_done(std::move(task))); }
+
+void FakeRedis::run_until(const std::function<bool()>& done) { world_->block_until(done); }
 
 }  // namespace holdfast::sim
