@@ -8,6 +8,7 @@
 namespace holdfast::sim {
 namespace {
 
+constexpr std::uint64_t kMaxEvents = 10'000'000;
 constexpr Duration kCallTimeout = std::chrono::minutes(1);
 
 Task<bool> true_when_done(Task<void> task) {
@@ -80,6 +81,8 @@ void FakeRedis::spawn(Task<void> task) {
 
 void FakeRedis::run(Task<void> task) { run(true_when_done(std::move(task))); }
 
-void FakeRedis::run_until(const std::function<bool()>& done) { world_->block_until(done); }
+void FakeRedis::run_until(const std::function<bool()>& done) {
+  world_->block([&done] { return done() ? SimTime::min() : SimTime::max(); }, kMaxEvents);
+}
 
 }  // namespace holdfast::sim

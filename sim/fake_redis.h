@@ -46,9 +46,9 @@ class FakeRedis {
   // Throws std::length_error if 100 clients exist already.
   //
   // A blocking call advances the time until it can return. Watchdogs and loss callbacks run
-  // whenever time passes. A call that is still blocked after five million events, which is more
-  // than a simulated day by default, throws std::logic_error. Such an exception may close the
-  // client.
+  // whenever time passes. A wait without a limit throws std::logic_error if it is still blocked
+  // 500,000 events after the last scheduled action. By default, those take over three simulated
+  // hours. Such an exception may close the client.
   Client make_client(Observer* observer = nullptr);
 
   // These three take no time. They throw std::invalid_argument for a client of another server.

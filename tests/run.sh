@@ -220,7 +220,7 @@ stage_builds() {
   install_missing libbenchmark-dev libns3-dev
   build release holdfast_lockcore
   quietly cmake --preset release -DHOLDFAST_BENCH=ON
-  build release holdfast_bench holdfast_lock_bench
+  build release holdfast_bench holdfast_lock_bench holdfast_contention_worker
 
   # Unity builds can hide a missing #include. Nothing is linked, so no code needs to be generated.
   # All other builds use the system's fmt, whose headers include more than those of fmt 12.

@@ -9,6 +9,10 @@
 namespace holdfast::sim {
 namespace {
 
+// With the default options, a waiter needs over three simulated hours for this many events. They
+// take about a second.
+constexpr std::uint64_t kMaxEventsOfWait = 500'000;
+
 Task<void> run_call(std::function<Task<void>()> begin, bool& done) {
   co_await begin();
   done = true;
@@ -63,14 +67,23 @@ void SimExecutor::end_pause() {
   if (--pauses_ == 0) process_.resume(std::nullopt);
 }
 
+// The task's own timeout comes long before this limit.
 bool SimExecutor::run(std::function<Task<void>()> begin) {
+  return run_until(std::move(begin), SimTime::max() - Duration(1));
+}
+
+bool SimExecutor::run_unlimited(std::function<Task<void>()> begin) {
+  return run_until(std::move(begin), SimTime::max());
+}
+
+bool SimExecutor::run_until(std::function<Task<void>()> begin, SimTime limit) {
   world_->check_thread();
   if (closed_) return false;
 
   bool done = false;
   env().spawn(run_call(std::move(begin), done), ThreadRole::caller);
   try {
-    world_->block_until([&] { return done || closed_; });
+    world_->block([&] { return done || closed_ ? SimTime::min() : limit; }, kMaxEventsOfWait);
     // A loss that the call has found is then known when it returns.
     world_->advance_to(world_->now());
   } catch (...) {
@@ -83,12 +96,13 @@ bool SimExecutor::run(std::function<Task<void>()> begin) {
 void SimExecutor::wait(std::unique_lock<std::mutex>& lock, std::condition_variable& /*wakeup*/,
                        const std::stop_token& stop, const std::function<Instant()>& deadline) {
   const Unlocked unlocked(lock);
-  world_->block([&] {
+  const auto end_of_wait = [&] {
     const std::lock_guard locked(lock);
     const Instant end = deadline();
     if (stop.stop_requested() || end <= now()) return SimTime::min();
     return end == Instant::max() ? SimTime::max() : world_->now() + (end - now());
-  });
+  };
+  world_->block(end_of_wait, kMaxEventsOfWait);
 }
 
 void SimExecutor::notify(detail::Loss loss) {

@@ -29,6 +29,7 @@ class SimExecutor final : public detail::Executor,
   Env& env() noexcept override { return process_.env(); }
   Instant now() noexcept override { return env().now(); }
   bool run(std::function<Task<void>()> begin) override;
+  bool run_unlimited(std::function<Task<void>()> begin) override;
   void wait(std::unique_lock<std::mutex>& lock, std::condition_variable& wakeup,
             const std::stop_token& stop, const std::function<Instant()>& deadline) override;
   void notify(detail::Loss loss) override;
@@ -38,6 +39,7 @@ class SimExecutor final : public detail::Executor,
   bool closed() const noexcept override { return closed_; }
 
  private:
+  bool run_until(std::function<Task<void>()> begin, SimTime limit);
   void schedule(SimTime time, void (SimExecutor::*method)());
   void end_pause();
   void deliver_losses();

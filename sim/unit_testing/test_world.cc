@@ -9,8 +9,6 @@ namespace holdfast::sim {
 namespace {
 
 constexpr history::ActorId kMaxClients = 100;  // A World cannot add a process during a run.
-// With the default options, a waiter needs more than a simulated day for this many events.
-constexpr std::uint64_t kMaxEventsOfCall = 5'000'000;
 // Without latency, a loop around try_lock() would never let any time pass.
 constexpr Duration kClientLatency = std::chrono::microseconds(100);
 
@@ -86,25 +84,22 @@ void TestWorld::advance_to(SimTime time) {
   world_.kernel().advance(time);
 }
 
-void TestWorld::block(const std::function<SimTime()>& deadline) {
+void TestWorld::block(const std::function<SimTime()>& deadline, std::uint64_t max_events) {
   check_thread();
   const SimTime start = now();
+  const SimTime last_action = actions_.empty() ? start : actions_.rbegin()->first;
   std::uint64_t events = 0;
   for (SimTime end = deadline(); now() < end; end = deadline()) {
     const bool has_run = step(end);
     if (end != SimTime::max()) {
       if (!has_run) world_.kernel().advance(end);
-    } else if (!has_run || ++events == kMaxEventsOfCall) {
+    } else if (!has_run || (now() >= last_action && ++events == max_events)) {
       throw std::logic_error("FakeRedis: a call is still blocked after " +
                              std::to_string((now() - start) / std::chrono::seconds(1)) +
                              " simulated seconds; limit its wait, or use FakeRedis::after() to "
                              "release what it waits for");
     }
   }
-}
-
-void TestWorld::block_until(const std::function<bool()>& done) {
-  block([&done] { return done() ? SimTime::min() : SimTime::max(); });
 }
 
 void TestWorld::check_thread() const {

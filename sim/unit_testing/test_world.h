@@ -33,9 +33,9 @@ class TestWorld final : ServerObserver, ProcessHooks {
   // Runs everything that is due up to and including `time`.
   void advance_to(SimTime time);
   // Runs until the time that `deadline` returns, which it asks again after every event. While that
-  // is SimTime::max(), throws std::logic_error if no event is left or too many have run.
-  void block(const std::function<SimTime()>& deadline);
-  void block_until(const std::function<bool()>& done);
+  // is SimTime::max(), throws std::logic_error if no event is left or `max_events` have run. It
+  // counts them from the last action that is scheduled now.
+  void block(const std::function<SimTime()>& deadline, std::uint64_t max_events);
   // Throws std::logic_error unless the calling thread has created this object.
   void check_thread() const;
 

@@ -1,16 +1,16 @@
 #!/usr/bin/env bash
-# Usage: run.sh [kernel] [locks] [explore] [sweep] [serve] [drivers] [search] [check]
+# Usage: run.sh [kernel] [locks] [contention] [explore] [sweep] [serve] [drivers] [search] [check]
 # Installs missing packages, then builds and runs the named benchmarks (default: all).
 set -euo pipefail
 cd "$(dirname "$0")/../.."
 source scenarios/package/packages.sh
 PATH=$PWD/tests/support/system_python:$PATH
 parts=("$@")
-if [ "${#parts[@]}" = 0 ]; then parts=(kernel locks explore sweep serve drivers search check); fi
+if [ "${#parts[@]}" = 0 ]; then parts=(kernel locks contention explore sweep serve drivers search check); fi
 for part in "${parts[@]}"; do
   case "$part" in
-    kernel | locks | explore | sweep | serve | drivers | search | check) ;;
-    *) echo "usage: tests/bench/run.sh [kernel] [locks] [explore] [sweep] [serve] [drivers] [search] [check]" >&2; exit 2 ;;
+    kernel | locks | contention | explore | sweep | serve | drivers | search | check) ;;
+    *) echo "usage: tests/bench/run.sh [kernel] [locks] [contention] [explore] [sweep] [serve] [drivers] [search] [check]" >&2; exit 2 ;;
   esac
 done
 
@@ -32,6 +32,13 @@ for part in "${parts[@]}"; do
     locks)
       quietly cmake --build build/release --target holdfast_lock_bench
       build/release/tests/bench/holdfast_lock_bench || status=1
+      ;;
+    contention)
+      install_missing python3-pip
+      quietly python3 -m pip install --upgrade --target build/contention -r tests/bench/contention/requirements.txt
+      quietly cmake --build build/release --target holdfast_contention_worker
+      PYTHONPATH=build/contention python3 tests/bench/contention/run.py \
+        build/release/tests/bench/holdfast_contention_worker || status=1
       ;;
     explore)
       quietly cmake --build build/release --target holdfast

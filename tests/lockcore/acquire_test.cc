@@ -132,6 +132,7 @@ TEST(Acquire, GivesUpOnlyIfOutageExceedsUnavailableTimeout) {
     UsePlan plan;
     plan.options.wait = 60s;
     plan.options.unavailable_timeout = 1s;
+    plan.options.request_timeout = 250ms;
     plan.options.retry = 100ms;
     fixture.start_client(fixture.a, plan);
     fixture.at(5s, [&fixture] { fixture.world.server(kN1).pause(); });

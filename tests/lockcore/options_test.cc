@@ -81,9 +81,11 @@ TEST(ResolvedOptions, DefaultRequestTimeoutIsClampedFractionOfTtl) {
   options.ttl = milliseconds(10);
   EXPECT_EQ(ResolvedOptions(options, 1).request_timeout, milliseconds(5));
   options.ttl = seconds(2);
-  EXPECT_EQ(ResolvedOptions(options, 1).request_timeout, milliseconds(100));
+  EXPECT_EQ(ResolvedOptions(options, 1).request_timeout, milliseconds(400));
+  EXPECT_EQ(ResolvedOptions(options, 3).request_timeout, milliseconds(100));
   options.ttl = seconds(30);
-  EXPECT_EQ(ResolvedOptions(options, 1).request_timeout, milliseconds(250));
+  EXPECT_EQ(ResolvedOptions(options, 1).request_timeout, seconds(2));
+  EXPECT_EQ(ResolvedOptions(options, 3).request_timeout, milliseconds(250));
   options.request_timeout = seconds(1);
   EXPECT_EQ(ResolvedOptions(options, 1).request_timeout, seconds(1));
 }

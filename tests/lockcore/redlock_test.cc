@@ -129,8 +129,9 @@ TEST(Redlock, ContendersAcquireInTurnDespiteSplitVotes) {
                                                                                  : fixture.b.use();
     const Use& second = &first == &fixture.a.use() ? fixture.b.use() : fixture.a.use();
     EXPECT_GE(second.acquired_at, first.release_called_at);
-    const auto tries = fixture.a.count(Kind::attempt_sent) + fixture.b.count(Kind::attempt_sent);
-    if (first.acquired_at > 100ms && tries > 3) ++split;
+    const bool both_retried =
+        fixture.a.count(Kind::attempt_sent) > 1 && fixture.b.count(Kind::attempt_sent) > 1;
+    if (both_retried) ++split;
   }
   EXPECT_GT(split, 0u);  // Some seeds must produce a split vote.
 }

@@ -46,7 +46,8 @@ TEST(Replicas, TooFewAcksFailAndAreReported) {
   fixture.run(3s);
   EXPECT_EQ(fixture.a.use().outcome(), AcquireOutcome::no_replica_ack);
   EXPECT_EQ(fixture.a.use().acquired->replicas_acknowledged, 1);
-  EXPECT_EQ(fixture.a.use().acquired->text, "n1: 1 of 2 replicas confirmed");
+  EXPECT_EQ(fixture.a.use().acquired->text,
+            "n1: 1 of 2 replicas confirmed (request_timeout is 500 ms)");
 
   LockFixture enough(1, 2);
   enough.link(3).hold_stream(true);

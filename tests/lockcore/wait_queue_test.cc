@@ -34,8 +34,9 @@ struct WaiterResult {
 
 class WaiterGroup {
  public:
-  WaiterGroup(LockFixture& fixture, LockOptions options) : fixture_(fixture), options_(options) {
-    fixture.world.process(kA).start([this](Env& env) { return begin(env, *this); });
+  WaiterGroup(LockFixture& fixture, LockOptions options, history::ActorId actor = kA)
+      : fixture_(fixture), options_(options) {
+    fixture.world.process(actor).start([this](Env& env) { return begin(env, *this); });
   }
 
   std::vector<WaiterResult> waiters = std::vector<WaiterResult>(kWaiters);
@@ -241,6 +242,24 @@ TEST(WaitQueue, HeadFailuresTriggerOtherWaitersUnavailableTimeout) {
   EXPECT_EQ(group.waiters.back().outcome, AcquireOutcome::unreachable);
   EXPECT_LT(group.waiters.back().ended, 4s);
   EXPECT_EQ(group.waiters.front().outcome, AcquireOutcome::acquired);
+}
+
+// The distant client would lose every race, and a random delay would leave the lock unused.
+TEST(WaitQueue, ClientsTakeTurnsWithoutDelay) {
+  LockFixture fixture(1);
+  LockOptions options = waits_for(20s);
+  options.retry = 10s;  // A client that does not have its turn waits for up to 10 ms.
+  fixture.start_client(fixture.c, owner_plan(1s));
+  fixture.world.delay(kB, kN1, Direction::both, 200us);
+  WaiterGroup near(fixture, options), distant(fixture, options, kB);
+  fixture.run();
+
+  const Duration end = std::max(near.waiters.back().ended, distant.waiters.back().ended);
+  EXPECT_LT(end, 1s + 2 * kWaiters * 7500us);  // Each holder works for 5 ms.
+  for (const WaiterGroup* group : {&near, &distant}) {
+    EXPECT_EQ(group->waiters.back().place, kWaiters);
+    EXPECT_GT(group->waiters.back().ended, end - 5 * 7500us);
+  }
 }
 
 }  // namespace

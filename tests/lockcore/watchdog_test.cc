@@ -343,23 +343,41 @@ TEST(Watchdog, KeepsLeaseWhenLatencyExceedsRequestTimeout) {
   }
 }
 
-TEST(Watchdog, StaggersRenewalsAfterReconnect) {
-  LockFixture fixture(3);
+// Returns the renewals that `count` leases send in the 3 s after a reconnect over a slower link.
+std::vector<SeenEvent> renewals_after_reconnect(LockFixture& fixture, int count, Duration latency) {
   fixture.world.process(kA).start(
-      [&](Env& env) { return hold_many(env, fixture, fixture.a, 300); });
+      [&](Env& env) { return hold_many(env, fixture, fixture.a, count); });
   fixture.at(5s, [&] {
-    fixture.world.server(kN3).crash(sim::CrashKind::kill);
-    fixture.world.server(kN3).restart(sim::Persistence::none);
+    fixture.world.delay(kA, kN1, Direction::both, latency);
+    fixture.world.reset_connections(kA, kN1);
   });
-  fixture.run(9s);
-  std::map<std::int64_t, int> by_millisecond;
-  int all = 0;
-  for (const SeenEvent& sent : fixture.a.all(Kind::renewal_sent)) {
-    ++by_millisecond[sent.when / 1ms];
-    ++all;
+  fixture.run(8s);
+  return fixture.a.all(Kind::renewal_sent);
+}
+
+TEST(Watchdog, RenewsTheOldestLeasesFirstAndDoublesItsRateAfterReconnect) {
+  LockFixture fixture(1);
+  const auto renewals = renewals_after_reconnect(fixture, 64 + 128 + 256 + 512, 100ms);
+  std::map<std::string, std::int64_t> round_trip_of;
+  std::map<std::int64_t, int> counts;
+  for (const SeenEvent& sent : renewals) {
+    round_trip_of[sent.token] = (sent.when - renewals[0].when) / 200ms;
+    ++counts[round_trip_of[sent.token]];
   }
-  EXPECT_GE(all, 300);
-  for (const auto& [millisecond, count] : by_millisecond) EXPECT_LE(count, 12) << millisecond;
+  EXPECT_EQ(counts, (std::map<std::int64_t, int>{{0, 64}, {1, 128}, {2, 256}, {3, 512}}));
+
+  std::vector<std::int64_t> by_age;
+  for (const SeenEvent& grant : fixture.a.all(Kind::acquired))
+    by_age.push_back(round_trip_of[grant.token]);
+  std::erase(by_age, 0);  // The first window is not sorted.
+  EXPECT_TRUE(std::ranges::is_sorted(by_age));
+}
+
+TEST(Watchdog, SlowRepliesLimitTheRenewalsAfterReconnectButLoseNoLease) {
+  LockFixture fixture(1);
+  EXPECT_LE(renewals_after_reconnect(fixture, 3000, 400ms).size(), 4U * 64);
+  fixture.run(40s);
+  EXPECT_EQ(fixture.a.count(Kind::lost), 0u);
 }
 
 TEST(Crash, SendsNothingAfterCrashAtAnyFailpoint) {

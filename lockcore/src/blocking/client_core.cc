@@ -95,7 +95,8 @@ void ClientCore::poll_load(Duration every) {
 bool ClientCore::acquire(const std::shared_ptr<LockState>& state, const LockOptions& options,
                          const std::stop_token& stop, AttemptListener& listener,
                          AcquireResult& result) {
-  return executor_->run([&] { return acquire_leases(state, options, stop, listener, result); });
+  const auto begin = [&] { return acquire_leases(state, options, stop, listener, result); };
+  return options.wait < kForever ? executor_->run(begin) : executor_->run_unlimited(begin);
 }
 
 bool ClientCore::find_holder(const std::string& key, Duration timeout, HolderResult& result) {

@@ -25,6 +25,9 @@ namespace holdfast::detail {
 
 class ClientCore;
 
+// A wait of at least this length never times out.
+inline constexpr Duration kForever = std::chrono::days(365);
+
 // Returns a nonzero ID for the calling thread. Unlike std::thread::id, it is never reused.
 std::uint64_t this_thread() noexcept;
 

@@ -7,6 +7,7 @@
 #include <memory>
 #include <mutex>
 #include <stop_token>
+#include <utility>
 
 #include <holdfast/env.h>
 #include <holdfast/observer.h>
@@ -43,6 +44,8 @@ class Executor {
   // Calls `begin` on the loop and blocks until the returned task finishes. Must not be called from
   // the loop. Returns false in a forked child, or if the executor was closed first.
   virtual bool run(std::function<Task<void>()> begin) = 0;
+  // Like run(), for a task without a time limit. A simulation throws if it does not finish.
+  virtual bool run_unlimited(std::function<Task<void>()> begin) { return run(std::move(begin)); }
   // Blocks until `stop` is requested or the time that `deadline` returns has come. Holds `lock`
   // only while it calls `deadline`. Whoever makes that time earlier must notify `wakeup`.
   virtual void wait(std::unique_lock<std::mutex>& lock, std::condition_variable& wakeup,

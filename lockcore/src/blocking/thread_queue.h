@@ -15,9 +15,6 @@
 
 namespace holdfast::detail {
 
-// A wait of at least this length never times out.
-inline constexpr Duration kForever = std::chrono::days(365);
-
 // Enforces LockOptions::wait and unavailable_timeout for one call, covering both the time in the
 // queue and the attempts in Redis.
 class AcquireDeadline final : public AttemptListener {

@@ -238,5 +238,18 @@ TEST(RealClusterFaults, HeldLockSurvivesTheCrashOfItsMasterAndOnlySeed) {
   EXPECT_EQ(next.fencing_token(), 2);
 }
 
+TEST(RealCluster, AsksForTheCredentialsOfEachNode) {
+  RealCluster cluster(0);
+  for (auto& node : cluster.nodes) {
+    node.call({"ACL", "SETUSER", "app", "on", ">" + std::to_string(node.port()), "~*", "+@all"});
+    node.call({"CONFIG", "SET", "requirepass", "unknown"});
+  }
+  const auto by_port = [](const CredentialsRequest& node) {
+    return Credentials{"app", std::to_string(node.port)};
+  };
+  Client client({.nodes = {cluster.address(0)}, .credentials = by_port});
+  for (const char* key : {"a", "b", "c"}) EXPECT_NO_THROW(Lock(client, key, kPlain).lock());
+}
+
 }  // namespace
 }  // namespace holdfast

@@ -12,7 +12,6 @@
 #include <iterator>
 #include <mutex>
 #include <optional>
-#include <regex>
 #include <stop_token>
 #include <string>
 #include <thread>
@@ -24,6 +23,7 @@
 #include <holdfast/lock.h>
 
 #include "tests/lockcore/io/live_server.h"
+#include "tests/support/documented_example.h"
 #include "tests/support/finding.h"
 
 namespace holdfast {
@@ -344,24 +344,17 @@ TEST(LockExamples, HeaderExamplesRun) {
   EXPECT_EQ(ran, 2);
 }
 
-// Checks that the file at `path` contains the code between the two occurrences of `mark` here.
-void expect_shown(const std::string& path, const std::string& mark) {
-  const std::string source = file("/tests/lockcore/io/lock_examples_test.cc");
-  const std::size_t begin = source.find(mark) + mark.size();
-  const std::string example = source.substr(begin, source.find(mark, begin) - begin);
-  EXPECT_GT(example.size(), 200u);
-  const std::string text = std::regex_replace(file(path), std::regex("\n//   "), "\n  ");
-  EXPECT_NE(text.find(example), std::string::npos) << path << " does not contain this example:\n"
-                                                   << example;
-}
-
 TEST(LockExamples, DocumentationMatchesTheExamples) {
-  expect_shown("/README.md", "// [README]\n");
-  expect_shown("/lockcore/README.md", "// [lockcore/README]\n");
-  expect_shown("/lockcore/README.md", "// [election]\n");
-  expect_shown("/lockcore/include/holdfast/lock.h", "  // [lockcore/include/holdfast/lock.h]\n");
-  expect_shown("/lockcore/include/holdfast/acquire_all.h",
-               "  // [lockcore/include/holdfast/acquire_all.h]\n");
+  const std::string here = "tests/lockcore/io/lock_examples_test.cc";
+  test::expect_documented("README.md", here, "README");
+  for (const char* name :
+       {"lockcore/README", "election", "lockcore/include/holdfast/acquire_all.h"}) {
+    test::expect_documented("lockcore/README.md", here, name);
+  }
+  for (const char* header :
+       {"lockcore/include/holdfast/lock.h", "lockcore/include/holdfast/acquire_all.h"}) {
+    test::expect_documented(header, here, header);
+  }
 }
 
 }  // namespace

@@ -19,6 +19,7 @@
 #include <holdfast/metrics_collector.h>
 
 #include "tests/lockcore/io/live_server.h"
+#include "tests/support/documented_example.h"
 
 namespace holdfast {
 namespace {
@@ -249,6 +250,24 @@ TEST(Prometheus, LockingWorksWhenInfoIsDenied) {
   const Scrape seen = watched.scrape();
   EXPECT_EQ(seen["holdfast_node_cpu_reads_total{node=\"" + redis.address() + "\"}"], 0);
   EXPECT_EQ(seen["holdfast_acquires_total{outcome=\"acquired\"}"], 1);
+}
+
+TEST(Prometheus, ExampleOfTheGuideCountsALock) {
+  LiveServer redis;
+  const std::vector<std::string> nodes = {redis.address()};
+  const std::string address = "127.0.0.1:0";
+  // [metrics]
+  holdfast::Metrics metrics(nodes);  // One label per node.
+  holdfast::Client client({.nodes = nodes, .observer = &metrics, .load_every = 15s});
+  auto collector = std::make_shared<holdfast::MetricsCollector>(metrics);
+  prometheus::Exposer exposer(address);  // Such as "127.0.0.1:9464". Link prometheus-cpp::pull.
+  exposer.RegisterCollectable(collector);
+  // [metrics]
+  ASSERT_TRUE(Lock(client, "job").try_lock());
+  const std::string page = http_get(exposer.GetListeningPorts().at(0), "/metrics");
+  EXPECT_NE(page.find(R"(holdfast_acquires_total{outcome="acquired"} 1)"), page.npos) << page;
+  test::expect_documented("lockcore/README.md",
+                          "tests/lockcore/prometheus/metrics_collector_test.cc", "metrics");
 }
 
 }  // namespace

@@ -1,5 +1,7 @@
-// Uses the installed simulator, including its Lua interpreter.
+// Uses the installed simulator, including its Lua interpreter and the blocking Lock.
 #include <chrono>
+
+#include <holdfast/blocking_lock.h>
 
 #include "sim/fake_redis.h"
 #include "sim/world.h"
@@ -8,6 +10,7 @@ int main() {
   holdfast::sim::FakeRedis redis;
   redis.call({"EVAL", "redis.call('SET', KEYS[1], 'A', 'PX', 1000) error('stop')", "1", "lock"});
   if (redis.call({"GET", "lock"}).text != "A") return 1;
-  redis.advance(std::chrono::seconds(2));
-  return redis.call({"GET", "lock"}).is_nil() ? 0 : 1;
+  holdfast::Client client = redis.make_client();
+  holdfast::Lock lock(client, "lock");
+  return !lock.try_lock() && lock.try_lock_for(std::chrono::seconds(2)) ? 0 : 1;
 }

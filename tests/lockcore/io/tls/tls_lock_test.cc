@@ -11,6 +11,7 @@
 
 #include "tests/lockcore/io/sentinel_under_test.h"
 #include "tests/lockcore/io/tls/tls_server.h"
+#include "tests/support/documented_example.h"
 
 namespace holdfast::test {
 namespace {
@@ -165,6 +166,24 @@ TEST_F(TlsSentinel, RejectsUntrustedSentinel) {
   EXPECT_FALSE(lock.try_lock());
   EXPECT_EQ(lock.last_outcome(), AcquireOutcome::unreachable);
   EXPECT_NE(lock.last_text().find("certificate"), std::string::npos) << lock.last_text();
+}
+
+TEST_F(TlsLock, ExampleOfTheGuideConnects) {
+  TlsServer server(authority_, own_, "yes");
+  const std::string address = server.address();
+  const TestFolder folder;
+  std::filesystem::copy(authority_.file(), folder / "ca.crt");
+  std::filesystem::copy(own_.file, folder / "me.crt");
+  std::filesystem::copy(own_.key, folder / "me.key");
+  // [tls]
+  holdfast::TlsOptions tls;
+  tls.ca_file = folder / "ca.crt";           // Defaults to the system's CAs.
+  tls.certificate_file = folder / "me.crt";  // Required if tls-auth-clients is yes.
+  tls.key_file = folder / "me.key";
+  holdfast::Client client({.nodes = {address}, .tls = tls});
+  // [tls]
+  EXPECT_TRUE(Lock(client, kJob).try_lock());
+  expect_documented("lockcore/README.md", "tests/lockcore/io/tls/tls_lock_test.cc", "tls");
 }
 
 }  // namespace

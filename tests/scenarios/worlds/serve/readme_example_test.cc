@@ -1,5 +1,5 @@
 // Compiles and runs the examples in sim/README.md and scenarios/docs/serve.md.
-// -- example
+// [sessions]
 #include <gtest/gtest.h>
 
 #include "sim/fake_redis.h"
@@ -21,7 +21,7 @@ TEST(Sessions, ExpireWhenTheServerClockJumps) {
   redis.server().step_wall(31min);  // Other faults: pause(), crash(), inject_error(), ...
   EXPECT_TRUE(redis.call({"GET", "session:7"}).is_nil());
 }
-// -- example
+// [sessions]
 
 #include <fstream>
 #include <iterator>
@@ -29,6 +29,7 @@ TEST(Sessions, ExpireWhenTheServerClockJumps) {
 #include <string>
 
 #include "tests/scenarios/worlds/serve/serve_fixture.h"
+#include "tests/support/documented_example.h"
 
 namespace {
 
@@ -38,14 +39,8 @@ std::string contents(const std::string& path) {
 }
 
 TEST(ReadmeExample, MatchesTheCompiledCode) {
-  const std::string mark = "// -- example\n";
-  const std::string here =
-      contents(HOLDFAST_SOURCE_DIR "/tests/scenarios/worlds/serve/readme_example_test.cc");
-  const auto begin = here.find(mark) + mark.size();
-  const std::string example = here.substr(begin, here.find(mark, begin) - begin);
-  ASSERT_GT(example.size(), 500U);
-  EXPECT_NE(contents(HOLDFAST_SOURCE_DIR "/sim/README.md").find("```cpp\n" + example + "```"),
-            std::string::npos);
+  holdfast::test::expect_documented(
+      "sim/README.md", "tests/scenarios/worlds/serve/readme_example_test.cc", "sessions");
 }
 
 TEST(ServeGuide, ExampleCommandsSucceed) {

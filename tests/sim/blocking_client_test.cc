@@ -1,0 +1,190 @@
+// Tests the blocking Lock on a FakeRedis. The first part is the example in sim/README.md.
+// [settle]
+#include <gtest/gtest.h>
+
+#include <holdfast/blocking_lock.h>
+
+#include "sim/fake_redis.h"
+
+using namespace std::chrono_literals;
+
+// The code under test. It calls `prepare`, and commits only if it still has the lock.
+bool settle(holdfast::Client& client, const std::function<void()>& prepare) {
+  holdfast::Lock lock(client, "invoice/7");
+  const std::unique_lock guard(lock, 2s);
+  if (!guard) return false;
+  prepare();
+  return lock.held();
+}
+
+struct Settle : testing::Test {
+  holdfast::sim::FakeRedis redis;
+  holdfast::Client client = redis.make_client(), rival = redis.make_client();
+};
+
+TEST_F(Settle, KeepsTheLockDuringLongWork) {
+  EXPECT_TRUE(settle(client, [&] {
+    redis.advance(60s);                  // The watchdog renews the lease.
+    EXPECT_FALSE(settle(rival, [] {}));  // This waits for two simulated seconds.
+  }));
+}
+
+TEST_F(Settle, StopsAfterAPause) {
+  EXPECT_FALSE(settle(client, [&] {
+    redis.pause(client, 60s);
+    redis.advance(60s);
+    EXPECT_TRUE(settle(rival, [] {}));
+  }));
+}
+
+TEST_F(Settle, WaitsForAnotherHolder) {
+  holdfast::Lock other(rival, "invoice/7");
+  other.lock();
+  redis.after(1s, [&] { other.unlock(); });
+  EXPECT_TRUE(settle(client, [] {}));
+}
+// [settle]
+
+#include <stdexcept>
+#include <thread>
+
+#include "tests/support/documented_example.h"
+
+namespace holdfast::sim {
+namespace {
+
+struct BlockingClient : Settle {
+  Lock lock{client, "job"}, other{rival, "job"};
+};
+
+TEST_F(BlockingClient, GuideShowsTheExample) {
+  holdfast::test::expect_documented("sim/README.md", "tests/sim/blocking_client_test.cc", "settle");
+}
+
+TEST_F(BlockingClient, LimitedWaitTakesSimulatedTimeHoweverLong) {
+  other.lock();
+  EXPECT_FALSE(lock.try_lock_for(5h));
+  EXPECT_EQ(redis.elapsed() / 10ms, 5h / 10ms);
+}
+
+TEST_F(BlockingClient, LoopOfSingleAttemptsReachesTheExpiry) {
+  redis.call({"SET", "job", "foreign", "PX", "50"});
+  int attempts = 0;
+  while (!lock.try_lock()) ASSERT_LT(++attempts, 1000);
+  EXPECT_GE(redis.elapsed(), 50ms);
+}
+
+TEST_F(BlockingClient, OutageEndsTheLeaseAndNamesTheTimeout) {
+  lock.lock();
+  redis.server().pause();
+  redis.advance(60s);
+  EXPECT_FALSE(lock.held());
+  EXPECT_EQ(lock.release(), ReleaseOutcome::unknown);
+  EXPECT_TRUE(lock.last_text().ends_with("(request_timeout is 2 s)")) << lock.last_text();
+  EXPECT_THROW(other.lock(), LockError);
+  EXPECT_TRUE(other.last_text().ends_with("(request_timeout is 2 s)")) << other.last_text();
+}
+
+TEST_F(BlockingClient, OnlyALongPartitionEndsTheLease) {
+  lock.lock();
+  redis.partition(client);
+  redis.after(15s, [&] { redis.heal(client); });
+  EXPECT_FALSE(other.try_lock_for(60s));
+  EXPECT_TRUE(lock.held());
+
+  redis.partition(client);
+  other.lock();
+  EXPECT_FALSE(lock.held());
+}
+
+TEST_F(BlockingClient, LostKeyIsReportedAtTheNextRenewal) {
+  std::vector<std::int64_t> seconds;
+  lock.on_lost([&](LossReason) {
+    seconds.push_back(redis.elapsed() / 1s);
+    EXPECT_THROW(lock.unlock(), LockError) << "in production, this is another thread";
+  });
+  lock.lock();
+  const std::stop_token lost = lock.lost();
+  redis.call({"DEL", "job"});
+  EXPECT_TRUE(lock.held());
+
+  redis.advance(60s);
+  EXPECT_EQ(seconds, std::vector<std::int64_t>{10});
+  EXPECT_TRUE(lost.stop_requested());
+}
+
+TEST_F(BlockingClient, CallWaitsForTheLongestPause) {
+  redis.pause(client, 9s);
+  redis.pause(client, 1s);
+  EXPECT_TRUE(lock.try_lock());
+  EXPECT_EQ(redis.elapsed() / 1s, 9);
+}
+
+TEST_F(BlockingClient, StopEndsAWaitInRedisOrBehindAGuard) {
+  const LockGuard guard(lock);
+  for (Lock* waiter : {&lock, &other}) {
+    std::stop_source stop;
+    redis.after(5s, [&] { stop.request_stop(); });
+    EXPECT_FALSE(waiter->lock(stop.get_token()));
+  }
+  EXPECT_EQ(redis.elapsed() / 1s, 10);
+}
+
+TEST_F(BlockingClient, WaitsBehindAGuard) {
+  LockGuard guard(lock);
+  EXPECT_FALSE(lock.try_lock_for(5s));
+  redis.after(2s, [&] { guard.release(); });
+  lock.lock();
+  EXPECT_EQ(redis.elapsed() / 1s, 7);
+}
+
+TEST_F(BlockingClient, EndlessWaitInRedisThrows) {
+  other.lock();
+  EXPECT_THROW(lock.lock(), std::logic_error);
+  EXPECT_GT(redis.elapsed(), 3h);
+  EXPECT_TRUE(other.extend());
+}
+
+TEST_F(BlockingClient, EndlessWaitBehindAGuardThrows) {
+  Lock unrenewed(client, "job", {.watchdog = false});
+  const LockGuard guard(unrenewed);
+  EXPECT_THROW(unrenewed.lock(), std::logic_error);
+}
+
+TEST_F(BlockingClient, ExceptionOfAnActionLeavesNoTaskBehind) {
+  other.lock();
+  redis.after(1s, [] { throw std::range_error("from the test"); });
+  EXPECT_THROW(lock.lock(), std::range_error);
+  other.unlock();
+  redis.advance(1s);
+  EXPECT_FALSE(rival.holder("job"));
+}
+
+TEST_F(BlockingClient, MisuseThrows) {
+  std::thread([&] { EXPECT_THROW(client.holder("job"), std::logic_error); }).join();
+  EXPECT_THROW(FakeRedis().partition(client), std::invalid_argument);
+  EXPECT_THROW(redis.pause(client, Duration::max()), std::invalid_argument);
+  EXPECT_THROW(redis.advance(-1s), std::invalid_argument);
+  EXPECT_TRUE(lock.try_lock());
+}
+
+TEST_F(BlockingClient, NewClientInheritsNoFault) {
+  for (int i = 0; i < 250; ++i) {
+    Client one = redis.make_client();
+    ASSERT_TRUE(Lock(one, "job").try_lock()) << i;
+    redis.partition(one);
+    redis.pause(one, 1h);
+  }
+  EXPECT_LT(redis.elapsed(), 1s);
+}
+
+TEST_F(BlockingClient, ClientMayOutliveItsFakeRedis) {
+  auto server = std::make_unique<FakeRedis>();
+  Client survivor = server->make_client();
+  server->after(0s, [] { ADD_FAILURE() << "an action ran after its FakeRedis was destroyed"; });
+  server.reset();
+  EXPECT_TRUE(Lock(survivor, "job").try_lock());
+}
+
+}  // namespace
+}  // namespace holdfast::sim
