@@ -24,9 +24,12 @@ LeaseConnections::LeaseConnections(ClientContext& context, bool uses_wait,
 }
 
 void LeaseConnections::make_exclusive() {
-  if (previous_ && generation(0) != 0) previous_ = nullptr;
+  if (previous_ && generation(0) != 0) forget_previous();
   if (!uses_wait_ || (borrowed_ && link(0)->users == 1)) return;
-  if (std::exchange(borrowed_, true)) --link(0)->users;
+  if (std::exchange(borrowed_, true)) {
+    --link(0)->users;
+    ++link(0)->former_users;
+  }
   previous_ = std::exchange(nodes_[0].link, context_.take_link(0));
   ++link(0)->users;
   // The first connect of the new link is not a reconnect.
@@ -41,7 +44,21 @@ bool LeaseConnections::consume_reconnect(std::size_t node) noexcept {
 void LeaseConnections::retire() {
   retired_ = true;
   if (running_releases_ > 0 || !std::exchange(borrowed_, false)) return;
-  if (--link(0)->users == 0) context_.pool(0).put(context_.env(), link(0));
+  --link(0)->users;
+  return_if_unused(link(0));
+  forget_previous();
+}
+
+void LeaseConnections::forget_previous() {
+  const std::shared_ptr<Link> previous = std::exchange(previous_, nullptr);
+  if (!previous || previous->former_users == 0) return;  // The shared link counts no users.
+  --previous->former_users;
+  return_if_unused(previous);
+}
+
+// The pool closes a connection that still owes a reply, so no release may be running on it.
+void LeaseConnections::return_if_unused(const std::shared_ptr<Link>& borrowed) {
+  if (borrowed->users + borrowed->former_users == 0) context_.pool(0).put(context_.env(), borrowed);
 }
 
 void LeaseConnections::end_release() {

@@ -40,6 +40,8 @@ class LeaseConnections {
     std::uint64_t generation = 0;
   };
   std::uint64_t generation(std::size_t node) const { return link(node)->client->generation(); }
+  void forget_previous();
+  void return_if_unused(const std::shared_ptr<Link>& borrowed);
 
   ClientContext& context_;
   detail::PooledVector<Node> nodes_;
