@@ -455,5 +455,16 @@ TEST(Contract, ExtendAndHeldMustReturnWithinTheirBounds) {
   }
 }
 
+TEST(Contract, OutageStopsExcusingAFailedCallUnlessAConnectionBroke) {
+  for (const Nanos wait : {0, 8'000}) {
+    Calls calls;
+    calls.fails(kA, 400'000, 401'000).wait = in_ms(wait);
+    const std::string_view bug = wait == 0 ? "refused" : "gives-up-early";
+    EXPECT_EQ(calls.with(FaultType::silence, 0, 99'000, kA, 1).verdict(), bug);
+    EXPECT_EQ(calls.with(FaultType::silence, 0, 101'000, kA, 1).verdict(), "");
+    EXPECT_EQ(calls.with(FaultType::cut, 0, 100, kA, 1).verdict(), "");
+  }
+}
+
 }  // namespace
 }  // namespace holdfast::contract

@@ -81,14 +81,9 @@ class HolderClauses {
   // an expired key, if its server's clock jumps back.
   bool proves_loss(const Turn& later, const Turn& holder) const {
     const Interval call{holder.acquire.begin, holder.acquire.end};
-    const auto can_restore = [&](const Fault& fault) {
-      using enum Fault::Type;
-      if (fault.is(silence, cut)) return fault.hits(holder) && fault.touches(call);
-      return fault.node != 0 && fault.is(failover, restart, step) &&
-             fault.touches({call.begin, holder.left});
-    };
     return decided_at(run_, later, later.acquire) > call.end &&
-           std::ranges::none_of(run_.faults, can_restore);
+           all_.of(holder).hold(kAnswered, call) &&
+           all_.hold(kNoRollback, {call.begin, holder.left});
   }
 
   // Checks what the lock says to a holder that has lost it.
@@ -110,7 +105,7 @@ class HolderClauses {
     // A lock that reports losses, or keeps moving its deadline, has one lease to notice this one.
     const Interval unaware{lost, std::min({holder.told, holder.left, run_.end})};
     const Nanos due =
-        lost + missed_time(run_, holder, unaware) + check::longest_lease(holder.ttl) + run_.slack;
+        lost + all_.of(holder).missed_time(unaware) + check::longest_lease(holder.ttl) + run_.slack;
     const bool moves_deadline =
         holder.watchdog && holder.deadline != kNever && holder.deadline > due;
     if ((holder.reports_loss || moves_deadline) && unaware.end > due) {
@@ -124,7 +119,7 @@ class HolderClauses {
   void check_deadline(const Turn& holder) {
     const Nanos at = holder.acquire.end;
     if (holder.first_deadline > at) return;
-    if (missed_time(run_, holder, {holder.acquire.begin, at}) > check::kRounding) return;
+    if (all_.of(holder).missed_time({holder.acquire.begin, at}) > check::kRounding) return;
     found_.push_back({Clause::granted_after_expiry, &holder, {at, at}});
   }
 
@@ -174,13 +169,7 @@ class HolderClauses {
 
     // A broken connection may wait in a pool, and a cancellation may close a shared one.
     const Interval hold{holder.acquire.begin - run_.reconnect, first.time.end};
-    const auto disturbs = [&](const Fault& fault) {
-      using enum Fault::Type;
-      if (fault.is(cut, failover)) return fault.hits(holder) && fault.begin <= hold.end;
-      return (hinders(fault, holder) || (fault.is(cancel) && fault.hits(holder))) &&
-             fault.touches(hold);
-    };
-    if (first.clause == Clause::none || std::ranges::any_of(run_.faults, disturbs)) return;
+    if (first.clause == Clause::none || !all_.of(holder).hold(kUndisturbed, hold)) return;
 
     // The report of a loss ends the lease, but must not excuse itself.
     Turn untold = holder;
@@ -192,6 +181,7 @@ class HolderClauses {
   }
 
   const Run& run_;
+  const Conditions all_{run_};
   std::vector<Breach>& found_;
   std::vector<Hold*> inside_;      // The holders that may still have the lock.
   const Turn* highest_ = nullptr;  // The holder with the highest fencing token so far.
@@ -219,11 +209,9 @@ std::vector<Breach> judge(const Run& run) {
 
   // A lock that reads the wall clock can go wrong in any way once that has jumped.
   std::erase_if(found, [](const Breach& breach) { return is_design_limit(breach.excuse); });
-  const auto jump = std::ranges::find_if(run.faults, [](const Fault& fault) {
-    return fault.is(Fault::Type::step) && fault.node == 0;
-  });
+  const Nanos jump = first_wall_clock_step(run);
   for (Breach& breach : found) {
-    const bool follows_jump = jump != run.faults.end() && jump->begin <= breach.time.end;
+    const bool follows_jump = jump != kNever && jump <= breach.time.end;
     if (follows_jump && breach.excuse == Excuse::none) breach.excuse = Excuse::wall_clock;
   }
   return found;

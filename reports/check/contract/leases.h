@@ -9,6 +9,7 @@
 #pragma once
 
 #include "reports/check/contract/clauses.h"
+#include "reports/check/contract/conditions.h"
 #include "reports/check/contract/run.h"
 
 namespace holdfast::contract {
@@ -18,21 +19,5 @@ Nanos decided_at(const Run& run, const Turn& turn, const Call& call);
 
 // Returns why the holder has no lease at the time `at`, or Excuse::none if it has one.
 Excuse why_unprotected(const Run& run, const Turn& holder, Nanos at);
-
-// Returns true if the fault can delay the turn's requests, or make them fail.
-bool hinders(const Fault& fault, const Turn& turn);
-
-// Returns true if such a fault lasts for some of `time`, which includes both ends.
-bool is_hindered(const Run& run, const Turn& turn, Interval time);
-
-// Returns how much of `time` the turn's process has missed, in pauses or because its clock is slow.
-Nanos missed_time(const Run& run, const Turn& turn, Interval time);
-
-// Returns the last failover, restart or eviction during `time`, or Excuse::none.
-Excuse data_loss(const Run& run, Interval time);
-
-// Returns whose clock is to blame if the errors of all clocks up to `at` exceed `tolerance`, or
-// Excuse::none. The steps of clients' wall clocks count last, because a lock can avoid those.
-Excuse wrong_clock(const Run& run, Nanos at, Nanos tolerance);
 
 }  // namespace holdfast::contract

@@ -5,7 +5,6 @@
 // together count as one.
 #include <map>
 #include <optional>
-#include <set>
 
 #include "reports/check/contract/contract.h"
 #include "reports/check/contract/leases.h"
@@ -16,6 +15,9 @@ namespace holdfast::contract {
 namespace {
 
 using check::kBackgroundGrace;
+
+// Extends `time` back to the faults from which a client may still be recovering.
+Interval with_recovery(Interval time) { return {time.begin - check::kLongestRecovery, time.end}; }
 
 // A period in which a group of locks is unheld, and no hold begins or ends.
 struct Vacancy {
@@ -78,16 +80,14 @@ class Waiter {
   // the lock was unheld and all faults had healed.
   std::optional<Breach> find_stall(Nanos since, bool has_rivals) const {
     const Interval idle{std::max(since, vacancy_.time.begin), end_};
-    const auto first = find_calm(idle);
+    const auto first = quorum_.find_calm(idle, stall_);
     if (!first) return std::nullopt;
 
     // After a fault of its own, a client may back off for minutes.
-    Nanos recovered = -kNever;
-    for (const Fault& fault : run_.faults) {
-      const bool is_own = hinders(fault, turn_) && fault.begin <= first->end && !is_minority(fault);
-      if (is_own) recovered = std::max(recovered, fault.end + check::kLongestRecovery);
-    }
-    const auto lasting = find_calm({std::max(idle.begin, recovered - stall_), idle.end});
+    const Nanos recovered =
+        quorum_.of(turn_).restored_at(kUnhindered, first->end) + check::kLongestRecovery;
+    const auto lasting =
+        quorum_.find_calm({std::max(idle.begin, recovered - stall_), idle.end}, stall_);
 
     // No lock can resolve split votes if an attempt may take longer than the delay between two.
     Excuse excuse = lasting ? Excuse::none : Excuse::slow_recovery;
@@ -105,12 +105,9 @@ class Waiter {
     const Interval time{call.begin, std::min(end_, call.begin + usual + handover_)};
     const bool is_slow = time.end < end_;
     if (!(failed || is_slow) || call.begin < free_from(time.end)) return std::nullopt;
-
-    // A pool can keep a broken connection for any length of time.
-    const auto has_hit = [&](const Fault& fault) {
-      return hinders(fault, turn_) && fault.begin <= time.end && !is_minority(fault);
-    };
-    if (std::ranges::any_of(run_.faults, has_hit)) return std::nullopt;
+    if (!quorum_.of(turn_).hold(kUnhindered | kOpenConnections, with_recovery(time))) {
+      return std::nullopt;
+    }
 
     const bool has_waited = time.length() >= std::min(run_.transit, lock_.request_timeout);
     return breach(Clause::refused, time,
@@ -121,16 +118,13 @@ class Waiter {
   // excuse, although it is enough to miss a wake-up message.
   std::optional<Breach> find_slow_handover(Nanos since) const {
     const Interval time{vacancy_.time.begin, vacancy_.time.begin + handover_};
-    const auto excuses = [&](const Fault& fault) {
-      const bool is_short =
-          fault.is(Fault::Type::pause) &&
-          fault.end - fault.begin < std::min(lock_.request_timeout, kBackgroundGrace);
-      return fault.begin <= time.end && !is_short && !fault.is(Fault::Type::drift);
-    };
     if (since > time.begin || time.end >= end_ || vacancy_.abandoned + stall_ > time.begin) {
       return {};
     }
-    if (std::ranges::any_of(run_.faults, excuses)) return std::nullopt;
+    const Conditions all =
+        Conditions(run_).without_pauses_below(std::min(lock_.request_timeout, kBackgroundGrace));
+    const Interval before = with_recovery({time.begin - stall_, time.end});
+    if (!all.hold(kCalm | kOpenConnections, before)) return std::nullopt;
     return breach(Clause::stalled_waiter, time, Excuse::slow_handover);
   }
 
@@ -140,42 +134,10 @@ class Waiter {
     return {clause, &turn_, time, std::max(excuse, clock), nullptr, &turn_.acquire};
   }
 
-  // Returns true if the fault is on a server, and a majority of the masters has had no fault yet.
-  bool is_minority(const Fault& fault) const {
-    if (fault.node == 0 || lock_.masters < 3) return false;
-    std::set<history::NodeId> nodes;
-    for (const Fault& other : run_.faults) {
-      const bool counts = other.node != 0 && other.begin <= end_ && !other.is(Fault::Type::drift);
-      if (counts) nodes.insert(other.node);
-    }
-    return 2 * nodes.size() < lock_.masters;
-  }
-
   // Returns true if a library that waits for all masters may be waiting for a timeout.
   bool lacks_a_server(Interval time) const {
-    return std::ranges::any_of(run_.faults, [&](const Fault& fault) {
-      return fault.node != 0 &&
-             !fault.is(Fault::Type::errors, Fault::Type::eviction, Fault::Type::drift) &&
-             fault.begin <= time.end && is_minority(fault);
-    });
-  }
-
-  // Returns when the clients have got over the fault. A lock must work without a minority of its
-  // masters, so only the beginning of such a fault counts.
-  Nanos healed_at(const Fault& fault) const {
-    if (fault.is(Fault::Type::drift)) return -kNever;
-    return (is_minority(fault) ? fault.begin : fault.end) + (fault.node != 0 ? run_.reconnect : 0);
-  }
-
-  // Returns the first part of `time` that is long enough for a stall, and in which all faults have
-  // healed.
-  std::optional<Interval> find_calm(Interval time) const {
-    for (const Fault& fault : run_.faults) {
-      if (time.length() <= stall_ || fault.begin > time.begin + stall_) break;
-      time.begin = std::max(time.begin, healed_at(fault));
-    }
-    if (time.length() <= stall_) return std::nullopt;
-    return Interval{time.begin, time.begin + stall_};
+    return quorum_.ignores_minority() &&
+           !Conditions(run_).hold(kAnswered | kOpenConnections, with_recovery(time));
   }
 
   // Returns from when the lock is free, given the faults up to `at`. A release may finish in the
@@ -190,12 +152,7 @@ class Waiter {
     from = std::max({from, vacancy_.abandoned + stall_, lock_.restart_delay > 0 ? stall_ : 0});
 
     const bool was_sole_holder = last != nullptr && !last->reads && lock_.permits == 1;
-    for (const Fault& fault : run_.faults) {
-      const bool is_made_up = was_sole_holder && fault.is(Fault::Type::cut) &&
-                              fault.process == last->process && fault.end < last->acquire.end;
-      if (fault.begin <= at && !is_made_up) from = std::max(from, healed_at(fault) + stall_);
-    }
-    return from;
+    return std::max(from, quorum_.healed_at(at, was_sole_holder ? last : nullptr) + stall_);
   }
 
   const Run& run_;
@@ -203,6 +160,7 @@ class Waiter {
   const Vacancy& vacancy_;
   const Lock& lock_ = run_.locks[turn_.lock];
   const Nanos end_ = std::min(run_.end_of(turn_, turn_.acquire), vacancy_.time.end);
+  const Conditions quorum_ = Conditions(run_).at_quorum(lock_, end_);
   const Nanos stall_ = check::longest_stall(lock_.ttl, lock_.retry) + lock_.min_hold +
                        lock_.restart_delay + run_.slack;
   const Nanos handover_ =
@@ -215,11 +173,11 @@ void check_bound(const Run& run, const Turn& turn, const Call& call, std::vector
   Nanos due =
       call.begin + check::with_timer_drift(call.bound) + check::kSchedulingDelay + run.slack;
   if (call.bound <= 0 || time.end <= due) return;
-  due += missed_time(run, turn, time);
+  due += Conditions(run).of(turn).missed_time(time);
   if (time.end <= due) return;
 
   // A library may count its attempts instead of the time, and a request may have no timeout.
-  const bool was_slowed = is_hindered(run, turn, {call.begin - check::kLongestRecovery, due});
+  const bool was_slowed = is_hindered(run, turn, with_recovery({call.begin, due}));
   found.push_back({Clause::unbounded_call,
                    &turn,
                    {due, time.end},
@@ -245,11 +203,8 @@ void check_durations(const Run& run, const Turn& turn, std::vector<Breach>& foun
   if (turn.acquire.ok || turn.was_cancelled || tries_once) return;
   if (!check::left_wait_unused(turn.wait, took, run.locks[turn.lock].retry)) return;
 
-  const auto disturbs = [&](const Fault& fault) {
-    return fault.hits(turn) && fault.begin <= call.end &&
-           !fault.is(Fault::Type::step, Fault::Type::drift);
-  };
-  if (std::ranges::any_of(run.faults, disturbs)) return;
+  if (!Conditions(run).of(turn).hold(kUndisturbed | kLives | kIntactKeys, with_recovery(call)))
+    return;
   found.push_back({Clause::gives_up_early, &turn, call,
                    wrong_clock(run, call.end, check::lease_margin(turn.ttl)), nullptr,
                    &turn.acquire});

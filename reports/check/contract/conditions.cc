@@ -1,0 +1,199 @@
+#include "reports/check/contract/conditions.h"
+
+#include <cmath>
+#include <set>
+
+#include <holdfast/detail/assert.h>
+
+namespace holdfast::contract {
+namespace {
+
+using Type = Fault::Type;
+
+// Returns the conditions that the fault breaks.
+Needs broken_by(const Fault& fault) {
+  constexpr Needs kConnected = kServed | kAnswered | kOpenConnections;
+  switch (fault.type) {
+    case Type::pause:
+      return kRuns;
+    case Type::crash:
+      return kLives;
+    case Type::cancel:
+      return kNoCancellation;
+    case Type::silence:
+    case Type::replication:
+      return kServed | kAnswered | kNoHang;
+    case Type::cut:  // A dead server refuses connections, but a link may also lose a reply.
+      return fault.process == 0 ? kConnected : kConnected | kNoHang;
+    case Type::errors:
+      return kServed;
+    case Type::eviction:
+      return kIntactKeys;
+    case Type::restart:
+    case Type::failover:
+      return kConnected | kIntactKeys | kNoRollback;
+    case Type::step:
+      return fault.node == 0 ? kNoClockStep : kNoClockStep | kNoRollback;
+    case Type::drift:
+      return 0;
+  }
+  HOLDFAST_UNREACHABLE();
+}
+
+// The errors of clocks in nanoseconds. A later correction cancels none, because keys may have been
+// written in between.
+struct ClockErrors {
+  double servers = 0, client_drift = 0, client_steps = 0;
+
+  void add(const Fault& fault, Interval time) {
+    if (!fault.is(Type::step, Type::drift) || !fault.touches(time)) return;
+    double error = std::abs(static_cast<double>(fault.size));
+    if (fault.is(Type::drift)) error *= static_cast<double>(fault.length_in(time)) / 1e6;
+    double& of_client = fault.is(Type::drift) ? client_drift : client_steps;
+    (fault.node != 0 ? servers : of_client) += error;
+  }
+
+  Excuse above(Nanos tolerance) const {
+    const double rest = static_cast<double>(tolerance) - servers - client_drift;
+    if (rest < 0) return servers >= client_drift ? Excuse::server_clock : Excuse::client_clock;
+    return client_steps > rest ? Excuse::wall_clock : Excuse::none;
+  }
+};
+
+}  // namespace
+
+Conditions Conditions::of(const Turn& turn) const {
+  Conditions own = *this;
+  own.process_ = turn.process;
+  return own;
+}
+
+Conditions Conditions::at_quorum(const Lock& lock, Nanos at) const {
+  if (lock.masters < 3) return *this;
+  std::set<history::NodeId> faulty;
+  for (const Fault& fault : run_->faults) {
+    if (fault.node != 0 && fault.begin <= at && broken_by(fault) != 0) faulty.insert(fault.node);
+  }
+  Conditions quorum = *this;
+  quorum.ignores_servers_ = 2 * faulty.size() < lock.masters;
+  return quorum;
+}
+
+Conditions Conditions::without_pauses_below(Nanos length) const {
+  Conditions tolerant = *this;
+  tolerant.shortest_pause_ = length;
+  return tolerant;
+}
+
+bool Conditions::breaks(const Fault& fault, Needs needs) const {
+  if (process_ != 0 && fault.process != 0 && fault.process != process_) return false;
+  if (ignores_servers_ && fault.node != 0) return false;
+  if (fault.is(Type::pause) && fault.end - fault.begin < shortest_pause_) return false;
+  return (broken_by(fault) & needs) != 0;
+}
+
+std::optional<Nanos> Conditions::first_lapse(Needs needs, Interval time) const {
+  for (const Fault& fault : run_->faults) {
+    const Needs at_stake = fault.end >= time.begin ? needs : needs & kOpenConnections;
+    if (fault.begin <= time.end && breaks(fault, at_stake)) return fault.begin;
+  }
+  return std::nullopt;
+}
+
+Nanos Conditions::lapsed_time(Needs needs, Interval time) const {
+  Nanos lapsed = 0;
+  for (const Fault& fault : run_->faults) {
+    if (!breaks(fault, needs)) continue;
+    lapsed += fault.length_in(time);
+    time.begin = std::max(time.begin, fault.end);
+  }
+  return lapsed;
+}
+
+Nanos Conditions::restored_at(Needs needs, Nanos at) const {
+  Nanos restored = -kNever;
+  for (const Fault& fault : run_->faults) {
+    if (fault.begin <= at && breaks(fault, needs)) restored = std::max(restored, fault.end);
+  }
+  return restored;
+}
+
+// A lock must work without a minority of its masters, so only the beginning of such a fault counts.
+Nanos Conditions::healed_at(const Fault& fault) const {
+  if (broken_by(fault) == 0) return -kNever;
+  if (fault.node == 0) return fault.end;
+  return (ignores_servers_ ? fault.begin : fault.end) + run_->reconnect;
+}
+
+Nanos Conditions::healed_at(Nanos at, const Turn* releaser) const {
+  Nanos healed = -kNever;
+  for (const Fault& fault : run_->faults) {
+    const bool is_omitted = releaser != nullptr && fault.is(Type::cut) &&
+                            fault.process == releaser->process && fault.end < releaser->acquire.end;
+    if (fault.begin <= at && !is_omitted) healed = std::max(healed, healed_at(fault));
+  }
+  return healed;
+}
+
+std::optional<Interval> Conditions::find_calm(Interval time, Nanos length) const {
+  for (const Fault& fault : run_->faults) {
+    if (time.length() <= length || fault.begin > time.begin + length) break;
+    time.begin = std::max(time.begin, healed_at(fault));
+  }
+  if (time.length() <= length) return std::nullopt;
+  return Interval{time.begin, time.begin + length};
+}
+
+Nanos Conditions::missed_time(Interval time) const {
+  ClockErrors slow;
+  for (const Fault& fault : run_->faults) {
+    if (fault.process == process_ && fault.size < 0) slow.add(fault, time);
+  }
+  return lapsed_time(kRuns, time) +
+         static_cast<Nanos>(std::min(slow.client_drift, static_cast<double>(kNever)));
+}
+
+// Unless the lock compares clocks, only a server that is ahead or a holder that is behind counts.
+Excuse Conditions::clock_of_lease(Interval time, Nanos margin) const {
+  if (run_->compares_clocks) return wrong_clock(*run_, time.end, margin);
+  ClockErrors errors;
+  for (const Fault& fault : run_->faults) {
+    const bool shortens =
+        fault.node != 0 ? fault.size > 0 : fault.process == process_ && fault.size < 0;
+    if (shortens) errors.add(fault, time);
+  }
+  return errors.above(margin);
+}
+
+bool hinders(const Fault& fault, const Turn& turn) {
+  return fault.hits(turn) && (broken_by(fault) & kUnhindered) != 0;
+}
+
+bool is_hindered(const Run& run, const Turn& turn, Interval time) {
+  return !Conditions(run).of(turn).hold(kUnhindered, time);
+}
+
+Excuse data_loss(const Run& run, Interval time) {
+  Excuse last = Excuse::none;
+  for (const Fault& fault : run.faults) {
+    if (!fault.touches(time)) continue;
+    if (fault.is(Type::failover)) return Excuse::failover;  // It may include a restart.
+    if (fault.is(Type::restart)) last = Excuse::restart;
+    if (fault.is(Type::eviction)) last = Excuse::eviction;
+  }
+  return last;
+}
+
+Excuse wrong_clock(const Run& run, Nanos at, Nanos tolerance) {
+  ClockErrors errors;
+  for (const Fault& fault : run.faults) errors.add(fault, {0, at});
+  return errors.above(tolerance);
+}
+
+Nanos first_wall_clock_step(const Run& run) {
+  const auto step = std::ranges::find_if(
+      run.faults, [](const Fault& fault) { return fault.is(Type::step) && fault.node == 0; });
+  return step == run.faults.end() ? kNever : step->begin;
+}
+
+}  // namespace holdfast::contract

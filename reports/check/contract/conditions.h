@@ -1,0 +1,99 @@
+// Derives from the faults of a run when a process works under the conditions that a clause needs.
+// This is the only part of the contract that reads a fault.
+//
+// A condition *lapses* while a fault that breaks it lasts. Intervals include both ends. Each
+// function takes time in proportion to the number of faults.
+#pragma once
+
+#include <optional>
+
+#include "reports/check/contract/clauses.h"
+#include "reports/check/contract/run.h"
+
+namespace holdfast::contract {
+
+// A set of conditions. conditions.cc has the table of the faults that break each one.
+using Needs = unsigned;
+
+// The process.
+inline constexpr Needs kRuns = 1U << 0;  // It is not paused.
+inline constexpr Needs kLives = 1U << 1;
+inline constexpr Needs kNoCancellation = 1U << 2;
+
+// Its requests.
+inline constexpr Needs kServed = 1U << 3;    // The servers execute them in time.
+inline constexpr Needs kAnswered = 1U << 4;  // They get a reply in time, if only an error.
+inline constexpr Needs kNoHang = 1U << 5;    // They get that, or else fail at once.
+// None of its connections has ever broken. A pool can keep a broken one for any length of time, so
+// this lapse has no end. It explains a failed call, but never a stall.
+inline constexpr Needs kOpenConnections = 1U << 6;
+
+// The servers' data, and the clocks.
+inline constexpr Needs kIntactKeys = 1U << 7;
+inline constexpr Needs kNoRollback = 1U << 8;  // No deleted or expired key comes back.
+inline constexpr Needs kNoClockStep = 1U << 9;
+
+inline constexpr Needs kUnhindered = kRuns | kServed;
+inline constexpr Needs kUndisturbed = kUnhindered | kNoCancellation | kOpenConnections;
+// Every fault breaks one of these, except a drift. That counts only by its size.
+inline constexpr Needs kCalm = kUnhindered | kLives | kNoCancellation | kIntactKeys | kNoClockStep;
+
+class Conditions {
+ public:
+  // Describes the conditions that all processes have. `run` must outlive this.
+  explicit Conditions(const Run& run) : run_(&run) {}
+
+  // Returns the conditions of the turn's process alone.
+  Conditions of(const Turn& turn) const;
+  // Returns the conditions at a quorum of the lock's masters. If a majority of them has had no
+  // fault by the time `at`, these ignore the faults of the others.
+  Conditions at_quorum(const Lock& lock, Nanos at) const;
+  bool ignores_minority() const { return ignores_servers_; }
+  Conditions without_pauses_below(Nanos length) const;
+
+  // Returns true if none of `needs` lapses during `time`.
+  bool hold(Needs needs, Interval time) const { return !first_lapse(needs, time); }
+  // Returns the beginning of the first such lapse, which may precede `time`.
+  std::optional<Nanos> first_lapse(Needs needs, Interval time) const;
+  // Returns for how much of `time` any of `needs` lapses.
+  Nanos lapsed_time(Needs needs, Interval time) const;
+  // Returns when all lapses that begin by the time `at` have ended, or -kNever if there is none.
+  Nanos restored_at(Needs needs, Nanos at) const;
+
+  // Returns when all processes have got over the faults that begin by the time `at`, or -kNever.
+  // Omits the replies that `releaser` lost before its grant, if it is set.
+  Nanos healed_at(Nanos at, const Turn* releaser) const;
+  // Returns the first part of `time` that has this length, and in which all faults have healed.
+  std::optional<Interval> find_calm(Interval time, Nanos length) const;
+
+  // Returns how much of `time` the process has missed, in pauses or because its clock is slow.
+  Nanos missed_time(Interval time) const;
+  // Returns the clock that can have taken more than `margin` from the process's lease during
+  // `time`, or Excuse::none.
+  Excuse clock_of_lease(Interval time, Nanos margin) const;
+
+ private:
+  bool breaks(const Fault& fault, Needs needs) const;
+  Nanos healed_at(const Fault& fault) const;
+
+  const Run* run_;
+  ActorId process_ = 0;  // 0 means all of them.
+  bool ignores_servers_ = false;
+  Nanos shortest_pause_ = 0;
+};
+
+// Returns true if the fault can delay the turn's requests, or make them fail.
+bool hinders(const Fault& fault, const Turn& turn);
+// Returns true if such a fault lasts for some of `time`.
+bool is_hindered(const Run& run, const Turn& turn, Interval time);
+
+// Returns the last failover, restart or eviction during `time`, or Excuse::none.
+Excuse data_loss(const Run& run, Interval time);
+
+// Returns whose clock is to blame if the errors of all clocks up to `at` exceed `tolerance`, or
+// Excuse::none. The steps of clients' wall clocks count last, because a lock can avoid those.
+Excuse wrong_clock(const Run& run, Nanos at, Nanos tolerance);
+// Returns when the wall clock of a client first jumps, or kNever.
+Nanos first_wall_clock_step(const Run& run);
+
+}  // namespace holdfast::contract
