@@ -1,7 +1,10 @@
 #include "reports/check/contract_input.h"
 
 #include <map>
+#include <optional>
+#include <utility>
 
+#include "reports/check/replication_roles.h"
 #include "reports/check/thresholds.h"
 
 namespace holdfast::check {
@@ -20,8 +23,8 @@ Nanos time_or_never(const Moment& moment) {
 // Pairs the events with which faults begin and end.
 class FaultReader {
  public:
-  FaultReader(const history::Setup& setup, const Timeline& timeline, std::vector<Fault>& faults)
-      : setup_(setup), timeline_(timeline), faults_(faults) {}
+  FaultReader(const history::History& history, const Timeline& timeline, std::vector<Fault>& faults)
+      : setup_(history.setup), timeline_(timeline), faults_(faults), roles_(history) {}
 
   void read(const Event& event) {
     // The guarded server delays only the application, and callers repeat their process's events.
@@ -36,7 +39,9 @@ class FaultReader {
     if (event.is(node_started) && event.incarnation() > 1) add(Type::restart, event);
     if (event.is(fault_fired, hosts_separated)) read_server_fault(event);
     if (event.is(fault_ended)) end_server_fault(event);
-    if (event.is(node_promoted, node_demoted, master_changed)) read_role(event);
+    if (event.is(node_promoted, node_demoted, master_changed, node_crashed, node_started)) {
+      read_role(event);
+    }
     if (event.changes_clock()) read_clock(event);
     read_state(event);
   }
@@ -117,11 +122,16 @@ class FaultReader {
     end(Kind::fault_fired, event, event.fault_number());
   }
 
-  // Two masters, a client that uses the old one, or too few replicas may remain for good.
+  // A failover begins with any change of roles, or with the return of a former master.
   void read_role(const Event& event) {
-    if (std::ranges::count(faults_, Type::failover, &Fault::type) == 0) {
-      begin(Type::failover, event);
+    roles_.read(event);
+    const bool is_over = roles_.are_settled();
+    if (!failover_ && (!is_over || !event.is(Kind::node_crashed, Kind::node_started))) {
+      failover_ = faults_.size();
+      add(Type::failover, event).end = kNever;
     }
+    if (failover_ && is_over)
+      faults_[*std::exchange(failover_, std::nullopt)].end = limited(event.at);
   }
 
   void read_clock(const Event& event) {
@@ -139,6 +149,8 @@ class FaultReader {
   const Timeline& timeline_;
   std::vector<Fault>& faults_;
   std::multimap<State, std::size_t> open_;  // With the index in `faults_`.
+  ReplicationRoles roles_;
+  std::optional<std::size_t> failover_;  // The index of the one in progress.
 };
 
 // Removes the pauses and clock steps of clients that every lock must cope with. Many small ones on
@@ -279,7 +291,7 @@ void read_contract_input(const history::History& history, const Timeline& timeli
     }
   }
 
-  FaultReader faults(history.setup, timeline, run.faults);
+  FaultReader faults(history, timeline, run.faults);
   for (const Event& event : history.events) {
     using enum Kind;
     if (event.is(renewal_sent, renewed, renewal_failed, valid_until, valid_until_reached,

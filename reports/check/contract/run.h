@@ -80,7 +80,7 @@ struct Fault {
     // A server may lose keys.
     eviction,
     restart,
-    failover,  // It never ends, because two masters may remain.
+    failover,  // It lasts until the servers and the clients agree on one master.
 
     // On the clock of a process or server.
     step,

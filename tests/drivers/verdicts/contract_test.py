@@ -128,6 +128,13 @@ class Search(unittest.TestCase):
         result = search(flawed(mistake="error-fails-attempt"), "--faults error", servers=THREE_MASTERS)
         self.assert_bug(result, "refused", "n3")
 
+    def test_lock_must_follow_a_failover(self):
+        servers = {"n1": {"sentinels": 3, "down_after": "1s", "failover_timeout": "5s"}, "n1r": {"replica_of": "n1"}}
+        for mistake, bugs in (("asks-sentinel-once", {"stalled-waiter"}), ("", set())):
+            result = run(lock("any_topology", mistake=mistake), servers=servers, until="400s",
+                         clients={"A": turn() + turn("360s")}, faults=[{"crash": "n1", "at": "3s", "restart_after": "10s"}])
+            self.assertEqual((result.status, result.bugs), (len(bugs), bugs), result.text)
+
     def test_lead_is_a_bug_only_with_harm(self):
         long_ttl = protocol(acquire=[{**SET, "send": SET["send"][:-2] + ["EX", "$lease_ms"]}])
         harmless = search(long_ttl)

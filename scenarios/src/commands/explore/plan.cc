@@ -179,6 +179,15 @@ class OtherTrials : TrialParts {
     const Workload load = workload({warmed_up(looping), waiter(75, kAfterWarmUp)});
     add("failover", load, {split_off({master}, failover + 2 * ttl)});
 
+    // A has used only the old master. It returns once Sentinel has made that a replica, which takes
+    // up to 18 s after the split, and it has had the time to reconnect.
+    const Ms settled =
+        failover + Ms(20'000) + std::chrono::ceil<Ms>(Duration(check::reconnect_time(true)));
+    Workload returning =
+        workload({warmed_up(client("A", settled, long_wait, percent(10))), waiter(10)});
+    returning.until_ms += settled.count();
+    add("return after a failover", returning, {split_off({master}, failover)});
+
     // A replica on each side satisfies WAIT and min-replicas-to-write on both.
     if (std::ranges::count(scenario.servers, master, &model::ServerSpec::replica_of) < 2) return;
     add("split with a replica on each side", load,

@@ -1,0 +1,37 @@
+// Follows which servers are masters, to tell when a failover is over.
+#pragma once
+
+#include <map>
+#include <set>
+
+#include "reports/history/history.h"
+
+namespace holdfast::check {
+
+class ReplicationRoles {
+ public:
+  explicit ReplicationRoles(const history::History& history) : history_(history) {}
+
+  // Notes a change of roles, or the crash or start of a server. Ignores other events.
+  void read(const history::Event& event);
+
+  // Returns true if no role has changed, or if in each replication group the clients are directed
+  // to a master that all other running servers replicate. Roles never settle in a run
+  // that moves a cluster slot: a promoted replica may not know of that, and claim the slot too.
+  bool are_settled() const;
+
+ private:
+  using NodeId = history::NodeId;
+  bool have_changed() const { return !master_of_.empty() || !directed_to_.empty(); }
+  NodeId first_master(NodeId node) const;
+
+  const history::History& history_;
+  const history::Setup& setup_ = history_.setup;
+  bool moves_slots_ = false;  // Is set at the first change of roles.
+  // These have only what differs from the start.
+  std::map<NodeId, NodeId> master_of_;    // It is 0 for a master.
+  std::map<NodeId, NodeId> directed_to_;  // By the group's first master.
+  std::set<NodeId> crashed_;
+};
+
+}  // namespace holdfast::check
