@@ -466,5 +466,18 @@ TEST(Contract, OutageStopsExcusingAFailedCallUnlessAConnectionBroke) {
   }
 }
 
+TEST(Contract, WatchdogMustWorkWithoutAMinorityUnlessItHadABareMajority) {
+  Calls calls = rival_at(30'000);
+  calls.run.locks[0].masters = 3;
+  calls.run.turns[0].watchdog = true;
+  Calls one_down = calls.with(FaultType::cut, 100, 90'000, 0, 1);
+  EXPECT_EQ(one_down.verdict(), "two-holders");
+  EXPECT_EQ(one_down.with(FaultType::cut, 100, 90'000, 0, 2).verdict(), "");
+  EXPECT_EQ(calls.with(FaultType::silence, 100, 90'000, 0, 1).verdict(), "watchdog-gives-up");
+
+  one_down.run.turns[1].acquire.begin = 0;
+  EXPECT_EQ(one_down.verdict(), "");
+}
+
 }  // namespace
 }  // namespace holdfast::contract

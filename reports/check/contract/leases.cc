@@ -17,16 +17,37 @@ const Call& last_grant(const Turn& holder, Nanos at) {
   return holder.acquire;
 }
 
+// Returns true if every master can have granted the lock. A fault or the key of another turn can
+// leave a holder with a bare majority, which does not survive the loss of one master.
+bool was_offered_all_masters(const Run& run, const Turn& holder) {
+  const Lock& lock = run.locks[holder.lock];
+  const Interval time{holder.acquire.begin - check::longest_stall(lock.ttl, lock.retry),
+                      holder.acquire.end + run.transit};
+  const auto competes = [&](const Turn& other) {
+    const Call& last = other.acquire.ok ? other.release : other.acquire;
+    return other.id != holder.id && other.lock == holder.lock && other.acquire.begin <= time.end &&
+           run.end_of(other, last) >= time.begin;
+  };
+  return Conditions(run).hold(kCalm, {-kNever, time.end}) &&
+         std::ranges::none_of(run.turns, competes);
+}
+
 // Returns what kept a watchdog from renewing during `time`, or Excuse::none if nothing did.
 Excuse why_unrenewed(const Run& run, const Turn& holder, Interval time) {
-  const Conditions own = Conditions(run).of(holder);
+  Conditions own = Conditions(run).of(holder);
+  const bool may_hang = !own.hold(kNoHang, time);
+  if (is_hindered(run, holder, time)) {
+    const Conditions quorum = own.at_quorum(run.locks[holder.lock], time.end);
+    if (quorum.ignores_minority() && was_offered_all_masters(run, holder)) own = quorum;
+  }
   if (own.lapsed_time(kUnhindered, time) >= check::short_outage(holder.ttl)) {
     return own.hold(kRuns, time) ? Excuse::outage : Excuse::pause;
   }
 
   const Excuse clock = own.clock_of_lease(time, check::lease_margin(holder.ttl));
   if (clock != Excuse::none) return clock;
-  return own.hold(kUnhindered | kOpenConnections, time) ? Excuse::none : Excuse::watchdog_gives_up;
+  const bool may_have_failed = may_hang || !own.hold(kUnhindered | kOpenConnections, time);
+  return may_have_failed ? Excuse::watchdog_gives_up : Excuse::none;
 }
 
 // Returns why a critical section has outlasted the lease that `call` gave. A fault is to blame only

@@ -135,6 +135,12 @@ class Search(unittest.TestCase):
                          clients={"A": turn() + turn("360s")}, faults=[{"crash": "n1", "at": "3s", "restart_after": "10s"}])
             self.assertEqual((result.status, result.bugs), (len(bugs), bugs), result.text)
 
+    def test_watchdog_must_work_without_a_minority(self):
+        for mistake, count in (("renewal-needs-all-masters", 1), ("", 0)):
+            result = run(lock("any_topology", watchdog=True, mistake=mistake), servers=THREE_MASTERS,
+                         clients={"A": works("6s"), "B": turn("1s")}, faults=[{"crash": "n3", "at": "300ms"}])
+            self.assertEqual((result.status, len(result.bugs)), (count, count), result.text)
+
     def test_lead_is_a_bug_only_with_harm(self):
         long_ttl = protocol(acquire=[{**SET, "send": SET["send"][:-2] + ["EX", "$lease_ms"]}])
         harmless = search(long_ttl)
