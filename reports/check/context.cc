@@ -24,6 +24,7 @@ Invariant invariant_of(const contract::Breach& breach) {
       return Invariant::token_order;
     case lost_undisturbed:
     case extend_failed:
+    case reentry_failed:
     case release_failed:
       return Invariant::undisturbed_hold;
     case refused:
@@ -87,7 +88,8 @@ void CheckContext::add_breach(const contract::Breach& breach) {
       using enum Kind;
       const bool is_crash = one.is(process_crashed) && one.uncaught_error();
       const bool is_of_call = one.is(acquire_called, renewal_sent, renewed, renewal_failed,
-                                     release_called, release_returned, loss_notified);
+                                     release_called, release_returned, loss_notified) ||
+                              (one.is(held_returned) && one.reentry_failed());
       if (!is_crash && !(is_of_call && one.grant == harmed.id)) continue;
       add_event(witness, static_cast<EventIndex>(&one - history.events.data()));
       if (breach.clause == contract::Clause::library_crash) witness.first_actor = one.actor;

@@ -212,6 +212,9 @@ void read_lease_event(const Event& event, const Grant& grant, Turn& turn) {
     turn.checks.push_back({.begin = at, .bound = turn.acquire.bound});
   }
   if (event.is(held_returned) && !turn.checks.empty()) turn.checks.back().end = at;
+  if (event.is(held_returned) && event.reentry_failed() && turn.failed_reentry.end == kNever) {
+    turn.failed_reentry = {limited(event.called_at()), at};
+  }
 
   // A frozen clock never reaches its deadline.
   if (event.is(valid_until) && grant.claim != history::Claim::until_lost) {

@@ -124,6 +124,7 @@ std::string describe_client(const History& h, const Event& e) {
       return fmt::format("{} was notified that it had lost {} ({})", client, lock,
                          loss_reason_name(e.loss_reason()));
     case Kind::held_returned:
+      if (e.reentry_failed()) return fmt::format("{}'s nested acquire of {} failed", client, lock);
       return fmt::format("{}'s held() on {} returned {}", client, lock, e.held());
     case Kind::release_sent:
       return fmt::format("{} sent {} of {}", client, e.cleanup() ? "the cleanup" : "the release",

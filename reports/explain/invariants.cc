@@ -469,6 +469,7 @@ std::string failed_acquire_text(const Record& record, const Grant& grant, Clause
 Summary summarize_undisturbed_hold(const Record& record, const Witness& witness) {
   std::string_view failure = "was told that it had lost";
   if (witness.clause == Clause::extend_failed) failure = "failed to extend";
+  if (witness.clause == Clause::reentry_failed) failure = "failed to reenter";
   if (witness.clause == Clause::release_failed) failure = "failed to release";
   return {fmt::format(
       "At {} {} {} {}, although no fault had disturbed it{}", seconds(witness.overlap.end),

@@ -271,6 +271,8 @@ struct Event {
   HOLDFAST_EVENT_FIELD(bool, requested, raw_a, held_called)
   HOLDFAST_EVENT_FIELD(bool, held, raw_a, held_returned)
   HOLDFAST_EVENT_FIELD(Nanos, called_at, raw_b, held_returned)
+  // The call was a nested acquire of a reentrant lock, and it failed.
+  HOLDFAST_EVENT_FIELD(bool, reentry_failed, raw_flag, held_returned)
   HOLDFAST_EVENT_FIELD(bool, cleanup, raw_a, release_sent)  // The release undoes a failed attempt.
   HOLDFAST_EVENT_FIELD(ReleaseOutcome, release_outcome, raw_a, release_returned)
 

@@ -268,13 +268,13 @@ TEST(Contract, ReleaseMayFailOnABrokenConnectionOrABusyHost) {
   EXPECT_EQ(calls.verdict(), "");
 }
 
-TEST(Contract, OnlyTheFirstExtendMustSucceed) {
+TEST(Contract, FailureOfALaterExtendIsOnlyAWeakness) {
   Calls calls;
   Turn& holder = calls.holds(kA, 0, 5'000);
   holder.extends = {{in_ms(1'000), in_ms(1'001), false}, {in_ms(2'000), in_ms(2'001), false}};
   EXPECT_EQ(calls.verdict(), "extend-failed");
   holder.extends[0].ok = true;
-  EXPECT_EQ(calls.verdict(), "");
+  EXPECT_EQ(calls.verdict(), "limited-extends");
 }
 
 TEST(Contract, AcquireMayGiveUpAfterAFaultOrIfItTriesOnce) {
@@ -477,6 +477,18 @@ TEST(Contract, WatchdogMustWorkWithoutAMinorityUnlessItHadABareMajority) {
 
   one_down.run.turns[1].acquire.begin = 0;
   EXPECT_EQ(one_down.verdict(), "");
+}
+
+TEST(Contract, UndisturbedWriterMustReenterWithinItsLease) {
+  Calls calls;
+  Turn& holder = calls.holds(kA, 0, 20'000);
+  holder.failed_reentry = {in_ms(11'000), in_ms(11'001)};
+  EXPECT_EQ(calls.verdict(), "");
+  holder.failed_reentry = {in_ms(1'000), in_ms(1'001)};
+  EXPECT_EQ(calls.verdict(), "reentry-failed");
+  EXPECT_EQ(calls.with(FaultType::cut, 500, 500, kA, 1).verdict(), "");
+  holder.reads = true;
+  EXPECT_EQ(calls.verdict(), "");
 }
 
 }  // namespace

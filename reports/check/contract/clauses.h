@@ -17,7 +17,8 @@ enum class Clause : std::uint8_t {
   loss_not_reported,     // A lock still says that it is held long after another caller's grant.
   unordered_tokens,      // A later holder's fencing token is not higher.
   lost_undisturbed,      // Within its lease, an undisturbed holder is told of a loss,
-  extend_failed,         // or its first extend fails,
+  extend_failed,         // or an extend fails,
+  reentry_failed,        // or a nested acquire of a reentrant lock fails,
   release_failed,        // or its release fails.
   refused,               // The only caller that wants a free lock does not get it.
   stalled_waiter,        // A caller keeps waiting for a lock that nobody holds.
@@ -37,6 +38,7 @@ enum class Excuse : std::uint8_t {
   split_vote,
   no_timeout,
   throws_on_loss,
+  limited_extends,
 
   // A correct lock has the harm, too.
   pause,

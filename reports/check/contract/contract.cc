@@ -149,8 +149,8 @@ class HolderClauses {
       if (may_have_told) first.time.end = std::max(first.time.end, check.end);
     }
 
-    // Find the earliest of that report, a failed release and a failed extend. Its clause is `none`
-    // if that failure is allowed.
+    // Find the earliest of that report and the failed calls. Its clause is `none` if that
+    // failure is allowed.
     const auto consider = [&](const Call& call, Clause clause) {
       if (call.ok || call.end == kNever || call.begin > first.time.begin) return;
       first.clause = has_failed(run_, holder, call) ? clause : Clause::none;
@@ -158,9 +158,10 @@ class HolderClauses {
       first.call = &call;
     };
     consider(holder.release, Clause::release_failed);
-    for (const Call& extend : holder.extends) {
-      // A library may limit the number of extends.
-      consider(extend, &extend == holder.extends.data() ? Clause::extend_failed : Clause::none);
+    for (const Call& extend : holder.extends) consider(extend, Clause::extend_failed);
+    // A waiting writer may keep a reader out, and a semaphore may have no second permit.
+    if (!holder.reads && run_.locks[holder.lock].permits == 1) {
+      consider(holder.failed_reentry, Clause::reentry_failed);
     }
 
     // In real time, the release begins a little after the end of the critical section.
@@ -174,7 +175,10 @@ class HolderClauses {
     // The report of a loss ends the lease, but must not excuse itself.
     Turn untold = holder;
     untold.told = kNever;
-    first.excuse = std::max({why_unprotected(run_, untold, hold.end),
+    const bool is_later_extend =
+        first.clause == Clause::extend_failed && first.call != holder.extends.data();
+    first.excuse = std::max({is_later_extend ? Excuse::limited_extends : Excuse::none,
+                             why_unprotected(run_, untold, hold.end),
                              data_loss(run_, {decided_at(run_, holder, holder.acquire), hold.end}),
                              wrong_clock(run_, hold.end, check::kSchedulingDelay)});
     found_.push_back(first);

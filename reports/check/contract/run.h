@@ -52,6 +52,7 @@ struct Turn {
   Call acquire = {}, release = {};
   std::vector<Call> extends = {};  // In order.
   std::vector<Call> checks = {};   // The calls that ask a driver whether the lock is held.
+  Call failed_reentry = {};        // The first nested acquire that failed.
   bool was_cancelled = false;      // The caller itself ended the acquire, or limited the hold.
   std::int64_t fencing_token = 0;
   Nanos first_deadline = kNever, deadline = kNever;  // The first and the last that the lock stated.

@@ -104,8 +104,10 @@ class ClientProgram::Interpreter {
     return record(event.set_requested(requested), held.lease->key());
   }
 
-  void record_held_returned(const HeldLock& held, bool result, history::Nanos called_at) {
+  void record_held_returned(const HeldLock& held, bool result, history::Nanos called_at,
+                            bool reentry_failed = false) {
     Event event{.kind = Kind::held_returned, .grant = held.grant};
+    event.set_reentry_failed(reentry_failed);
     record(event.set_held(result).set_called_at(called_at), held.lease->key());
   }
 
@@ -278,7 +280,7 @@ class ClientProgram::Interpreter {
     // The built-in lock reenters exactly if the lease is valid. Others may ask the server instead.
     const bool is_built_in = setup_.scenario.lock.is_built_in() && !setup_.external_lock;
     const bool valid = is_built_in ? result.lease != nullptr : outer.lease->held();
-    record_held_returned(outer, valid, called_at);
+    record_held_returned(outer, valid, called_at, result.lease == nullptr);
 
     if (result.lease) co_return Flow::next;
     if (valid || !setup_.client.abort_on_loss) co_return on_failed(step);

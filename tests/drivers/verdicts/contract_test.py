@@ -67,6 +67,14 @@ class Clauses(unittest.TestCase):
     def test_extend_failed(self):
         self.check("extend-throws", "extend-failed", "no such script", A=works("1.9s", EXTEND))
 
+    def test_reentry_failed(self):
+        reenters = {"script": "return redis.call('GET', KEYS[1]) == ARGV[1] and 'OK' or redis.call('SET', KEYS[1], ARGV[1], 'NX', 'PX', 2000)",
+                    "expect": "OK"}
+        nested = [{"acquire": "job"}, {"acquire": "job", "wait": "0s"}, {"work": "100ms"}]
+        for acquire, bugs in ((SET, {"reentry-failed"}), (reenters, set())):
+            result = run({**protocol(acquire=[acquire]), "reentrant": True}, clients={"A": nested, "B": turn("50ms", "0s")}, until="1s")
+            self.assertEqual((result.status, result.bugs), (len(bugs), bugs), result.text)
+
     def test_release_failed(self):
         self.check("releases-other-token", "release-failed", "failed to release", A=works("1.9s"))
 

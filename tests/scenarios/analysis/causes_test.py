@@ -143,6 +143,9 @@ EXAMPLES = {
     "throws-on-loss": scenario(
         lock=mistaken("exits-on-loss", watchdog=True), faults=[{"flush": "n1", "at": "100ms"}]
     ),
+    "limited-extends": scenario(
+        lock=mistaken("extends-once"), clients={"A": section("1s")[:-1] + [{"extend": "job"}] * 2 + [{"release": "job"}]}
+    ),
     "slow-handover": scenario(
         lock=mistaken("sleeps-for-one-ttl"), work="550ms", expect={"handover": "violated"}
     ),
@@ -226,6 +229,7 @@ CLAUSES = {
     "granted-after-expiry",
     "lost-undisturbed",
     "extend-failed",
+    "reentry-failed",
     "release-failed",
     "refused",
 }

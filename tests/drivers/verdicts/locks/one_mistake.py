@@ -18,6 +18,7 @@ class Lock:
     def __init__(self, client, request, mistake):
         self.client, self.request, self.mistake = client, request, mistake
         self.token, self.released = uuid.uuid4().hex, threading.Event()
+        self.extends = 0
         self.ttl_ms = round(request.ttl * (1 if mistake == "seconds-as-milliseconds" else 1000))
 
     def take(self):
@@ -32,6 +33,9 @@ class Lock:
     def extend(self, ttl):
         if self.mistake == "extend-throws":
             raise ValueError("no such script")
+        self.extends += 1
+        if self.mistake == "extends-once" and self.extends > 1:
+            return False
         if self.mistake == "renews-by-set":
             return self.client.set(self.request.key, self.token, px=self.ttl_ms)
         arguments = (self.ttl_ms, self.token) if self.mistake == "swaps-arguments" else (self.token, self.ttl_ms)
