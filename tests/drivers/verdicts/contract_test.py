@@ -155,6 +155,11 @@ class Search(unittest.TestCase):
         self.assertEqual((harmless.status, harmless.labels), (0, {"long-ttl"}), harmless.text)
         self.assert_bug(search(long_ttl, "--faults crash"), "long-ttl", "Covered 1 run")
 
+    def test_lead_of_a_random_run_can_be_replayed(self):
+        # A server with the name of a generated client turns the planned trials off.
+        result = search({"protocol": "setnx-only", "ttl": "2s"}, "--budget 3runs", servers={"N": {}})
+        self.assert_bug(result, "key-without-ttl")
+
     def test_command_on_an_error_path_is_a_site(self):
         result = search(flawed(mistake="cleans-up-by-get-then-del"), "--faults drop_reply,pause")
         self.assert_bug(result, "deleted-by-non-owner-in-acquire")

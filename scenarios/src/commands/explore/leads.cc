@@ -7,6 +7,13 @@
 namespace holdfast::explore {
 namespace {
 
+// Like with_workload(), but drops the faults from `end` on. A saved finding could not have them.
+std::optional<model::Scenario> ending_at(const model::Scenario& scenario, const Clients& clients,
+                                         Faults faults, Duration end) {
+  std::erase_if(faults, [end](const model::FaultSpec& fault) { return fault.when.at >= end; });
+  return with_workload(scenario, clients, std::move(faults), end);
+}
+
 // Adds `more` to each wait of at least `least`.
 void lengthen_waits(std::vector<model::Step>& steps, Duration least, Duration more) {
   for (model::Step& step : steps) {
@@ -29,7 +36,7 @@ std::optional<model::Scenario> with_patient_waiter(const model::Scenario& scenar
                                 {.at = std::chrono::floor<Ms>(Duration(stall.overlap.end))}));
   }
   const Duration end = Duration(stall.overlap.end) + more;
-  return with_workload(scenario, clients, faults, std::chrono::ceil<Ms>(end));
+  return ending_at(scenario, clients, faults, std::chrono::ceil<Ms>(end));
 }
 
 // Adds rivals for all permits of the owner's lock. They wait for longer than any stall may last.
@@ -53,7 +60,7 @@ std::optional<model::Scenario> with_rivals(const model::Scenario& scenario,
                    {.kind = work, .duration = Duration(check::lease_margin(owner.lease))},
                    {release, key}}});
   }
-  return with_workload(scenario, clients, std::move(faults), std::chrono::ceil<Ms>(from + wait));
+  return ending_at(scenario, clients, std::move(faults), std::chrono::ceil<Ms>(from + wait));
 }
 
 // Pauses the owner from the moment at which it learns its deadline, until that deadline. It then
