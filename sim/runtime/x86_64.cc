@@ -51,6 +51,26 @@ holdfast_clock_end:
 )");
 extern "C" const char holdfast_clock_begin[], holdfast_time_of_day[], holdfast_clock_end[];
 
+// unsigned random()
+asm(R"(
+  .pushsection .rodata
+  .balign 8
+holdfast_random_begin:
+  endbr64
+  push $0
+  mov %rsp, %rdi
+  mov $4, %esi
+  xor %edx, %edx
+  mov $318, %eax         # SYS_getrandom
+  syscall
+  pop %rax
+  ret
+  .balign 8
+holdfast_random_end:
+  .popsection
+)");
+extern "C" const char holdfast_random_begin[], holdfast_random_end[];
+
 namespace holdfast::runtime {
 namespace {
 
@@ -68,7 +88,8 @@ const Processor Tracee::kProcessor{.elf_machine = EM_X86_64,
                                    .clock_code = {holdfast_clock_begin, holdfast_clock_end},
                                    .time_of_day = holdfast_time_of_day,
                                    .vdso_prefix = "__vdso_",
-                                   .other_registers = {NT_X86_XSTATE}};
+                                   .other_registers = {NT_X86_XSTATE},
+                                   .random_code = {holdfast_random_begin, holdfast_random_end}};
 
 void Tracee::load() { transfer(PTRACE_GETREGSET, NT_PRSTATUS, &registers_, sizeof registers_); }
 void Tracee::store() const {

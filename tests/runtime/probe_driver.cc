@@ -29,6 +29,7 @@
 #include <cstdio>
 #include <cstring>
 #include <mutex>
+#include <random>
 #include <string>
 #include <thread>
 
@@ -55,6 +56,7 @@ string random_word() {
 }
 
 const string drawn_at_boot = random_word();
+const unsigned device_at_boot = std::random_device()();
 
 // These exist before a snapshot. The thread adds what it reads to `total`.
 const int event = eventfd(0, 0), events = epoll_create1(0);
@@ -462,6 +464,7 @@ string experiment(const string& name, const string& argument) {
   if (name == "descriptors") return wait_on_descriptors();
   if (name == "interrupt") return interrupt_read(argument);
   if (name == "entropy") return entropy();
+  if (name == "random-device") return to_string(std::random_device()() ^ device_at_boot);
   if (name == "boot-token") return "boot-" + drawn_at_boot;
   if (name == "ping") return ping(argument);
   if (name == "shell") return run_shell();

@@ -190,6 +190,12 @@ class Entropy(unittest.TestCase):
         self.assert_distinct([after for after, before in parts])
         self.assertEqual(len({before for after, before in parts}), 1)
 
+    def test_random_device_depends_only_on_the_seed(self):
+        supervisors = [Supervisor(self, "snapshot") for _ in range(2)]
+        first, second = ([one.token("random-device", seed) for seed in range(3)] for one in supervisors)
+        self.assert_distinct(first)
+        self.assertEqual(first, second)
+
     @unittest.skipUnless(platform.machine() == "aarch64", "x86-64 cannot hide rdrand")
     def test_random_instruction_is_not_announced(self):
         hwcap2_rng = 1 << 16
