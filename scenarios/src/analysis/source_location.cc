@@ -34,17 +34,35 @@ using external::Stack;
 using report::Frame;
 using Frames = std::vector<Frame>;
 
-// Where package managers, and install.sh, put what they install.
-constexpr auto kPackageFolders =
-    std::to_array<std::string_view>({"/site-packages/", "/dist-packages/", "/python/packages/",
-                                     "/node_modules/", "/pkg/mod/", "/vendor/", "/share/php/"});
+// Where package managers, and install.sh, put what they install. redis-plus-plus uses include/sw.
+constexpr auto kPackageFolders = std::to_array<std::string_view>(
+    {"/site-packages/", "/dist-packages/", "/python/packages/", "/node_modules/", "/pkg/mod/",
+     "/vendor/", "/share/php/", "/include/sw/", "/usr/include/", "/usr/local/include/", "/_deps/",
+     "/vcpkg_installed/", "/.conan2/"});
 
 // The Redis clients, and what they are built on.
-constexpr auto kClientPackages = std::to_array<std::string_view>(
-    {"/redis/", "/valkey/", "/aioredis/", "/coredis/", "/ioredis/", "/iovalkey/", "/@redis/",
-     "/standard-as-callback/", "/go-redis/", "/redigo@", "/rueidis@", "/valkey-go@", "/lettuce/",
-     "/redisson/", "/netty/", "/reactor/", "/predis/", "/Predis/",
-     "/Illuminate/Redis/Connections/"});
+constexpr auto kClientPackages = std::to_array<std::string_view>({"/redis/",
+                                                                  "/valkey/",
+                                                                  "/aioredis/",
+                                                                  "/coredis/",
+                                                                  "/ioredis/",
+                                                                  "/iovalkey/",
+                                                                  "/@redis/",
+                                                                  "/standard-as-callback/",
+                                                                  "/go-redis/",
+                                                                  "/redigo@",
+                                                                  "/rueidis@",
+                                                                  "/valkey-go@",
+                                                                  "/lettuce/",
+                                                                  "/redisson/",
+                                                                  "/netty/",
+                                                                  "/reactor/",
+                                                                  "/predis/",
+                                                                  "/Predis/",
+                                                                  "/Illuminate/Redis/Connections/",
+                                                                  "/hiredis/",
+                                                                  "/hiredis-src/",
+                                                                  "/redis++/"});
 
 // Returns the path that reports show: within its package, or from the working directory.
 std::string short_path(const std::string& file) {
@@ -55,8 +73,10 @@ std::string short_path(const std::string& file) {
   return is_near ? fs::proximate(file).string() : file;
 }
 
-// Some clients also have a lock, such as redis/lock.py and RedissonLock.java.
+// Some clients also have a lock, such as redis/lock.py and RedissonLock.java. Native code
+// without lines, such as libhiredis.so, counts as a client.
 bool is_in_client(const Frame& frame) {
+  if (frame.line == 0) return true;
   const std::string path = "/" + short_path(frame.file);
   return std::ranges::any_of(kClientPackages, [&](std::string_view package) {
     const std::size_t at = path.rfind(package);
@@ -159,6 +179,26 @@ void add_excerpt(const Frame& frame, report::SourceLocation& location) {
   }
 }
 
+std::string source_line(const Frame& frame) {
+  report::SourceLocation location;
+  add_excerpt(frame, location);
+  const std::size_t index = frame.line - location.first_line;
+  return index < location.excerpt.size() ? location.excerpt[index] : "";
+}
+
+// Removes the inner frames that only pass a command on. Their lines do not have its name, and their
+// caller has it at the start of a string, as in command("DEL %s", key).
+void skip_command_wrappers(Frames& frames, const std::string& name) {
+  // The get() of a smart pointer has no arguments, unlike that of a Redis client.
+  const RE2 named(R"((?i)\b)" + RE2::QuoteMeta(name) + R"(([^(]|\([^)]|\($))");
+  const RE2 quoted(R"((?i)["'])" + RE2::QuoteMeta(name) + R"(["' ])");
+  const auto first = std::ranges::find_if(
+      frames, [&](const Frame& frame) { return RE2::PartialMatch(source_line(frame), named); });
+  if (first != frames.end() && RE2::PartialMatch(source_line(*first), quoted)) {
+    frames.erase(frames.begin(), first);
+  }
+}
+
 // Leads with the user's innermost frame, or else with that of the lock library.
 report::SourceLocation describe_location(Frames frames, const model::DriverSpec& driver) {
   constexpr std::size_t kInnermost =
@@ -205,6 +245,7 @@ report::SourceLocation locate_command(const model::Scenario& scenario,
   if (!is_wait) {
     const std::string name = message.text.substr(0, message.text.find(' '));
     frames = frames_of_sender(probed(message.sent, name), command.is_in_call);
+    skip_command_wrappers(frames, name);
     const auto caller = std::ranges::find_if_not(frames, is_script_wrapper);
     if (boost::istarts_with(name, "EVAL") && caller != frames.end()) {
       frames.erase(frames.begin(), caller);
