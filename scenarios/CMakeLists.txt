@@ -1,2 +1,3 @@
 add_subdirectory(src)
+add_subdirectory(drivers/cpp)
 include(package/install.cmake)

@@ -236,6 +236,12 @@ foreach(suite Gevent Eventlet Node Java)
     ${python} tests/drivers/verdicts/platforms_test.py $<TARGET_FILE:holdfast> ${suite})
 endforeach()
 
+if(NOT HOLDFAST_SANITIZE)  # A sanitizer's own use of ptrace and memory would disturb the shipped driver.
+  holdfast_python_tests(cpp unit drivers/verdicts/cpp_test.py Starter BlockingLock)
+  holdfast_python_tests(cpp long drivers/verdicts/cpp_test.py Builds Host BlockingLockSearch)
+  holdfast_python_tests(cpp long-live drivers/verdicts/cpp_test.py Live)
+endif()
+
 holdfast_python_tests(applications unit applications/applications_test.py
   Applications Patterns NoFalsePass OrdinaryCalls Containers RealRedis)
 holdfast_command_test("applications: Walkthroughs" long

@@ -69,7 +69,7 @@ stage_fast() {
 
 stage_format() {
   install_missing clang-format-19
-  find lockcore sim scenarios/src reports tests -name node_modules -prune -o \( -name '*.h' -o -name '*.cc' \) \
+  find lockcore sim scenarios/{src,drivers/cpp} reports tests -name node_modules -prune -o \( -name '*.h' -o -name '*.cc' \) \
     -exec clang-format-19 --dry-run --Werror {} +
 }
 

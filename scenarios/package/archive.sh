@@ -32,7 +32,7 @@ package_of() {
 }
 
 mkdir "$bundled"
-programs=("$prefix/bin/holdfast" "$prefix/lib/holdfast/holdfast-runtime")
+programs=("$prefix/bin/holdfast" "$prefix/lib/holdfast"/holdfast-{runtime,lock-driver})
 libraries=$(ldd "${programs[@]}" | awk '$2 == "=>" { print $3 }' | sort -u)
 for library in $libraries; do
   package=$(package_of "$library") || {

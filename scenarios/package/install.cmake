@@ -12,6 +12,7 @@ set(data share/holdfast/scenarios)
 install(DIRECTORY catalogue comparisons docs drivers examples protocols DESTINATION ${data}
   REGEX "/(node_modules|packages|target|classes|__pycache__|\\.gitignore|update_[a-z]+\\.sh)$" EXCLUDE
   PATTERN architecture.md EXCLUDE  # It is a guide to the source.
+  REGEX "/cpp/(CMakeLists.txt|host)$" EXCLUDE  # The host is installed as a library.
   PATTERN "*.sh" PERMISSIONS OWNER_READ OWNER_WRITE OWNER_EXECUTE GROUP_READ GROUP_EXECUTE
     WORLD_READ WORLD_EXECUTE)
 install(FILES protocol.schema.json scenario.schema.json DESTINATION ${data})

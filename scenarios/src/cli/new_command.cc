@@ -22,7 +22,7 @@ namespace {
 namespace fs = std::filesystem;
 
 constexpr const char* kNewUsage =
-    "usage: holdfast new NAME [--driver python|node|typescript|go|java|php | --app]";
+    "usage: holdfast new NAME [--driver python|node|typescript|go|java|php|cpp | --app]";
 
 // Returns the nearest file with this name in the folder of `starter` or above it, or "".
 fs::path project_file(const fs::path& starter, const char* name) {
@@ -120,8 +120,10 @@ std::vector<NewFile> starter_files(const std::string& name, const std::string& l
     return {{name + ".java", java_starter(name).value_or(shipped_text("java/starter.java"))}};
   }
   if (language == "php") return {{name + ".php", php_starter(name)}};
+  if (language == "cpp") return {{name + ".cc", shipped_text("cpp/starter.cc")}};
   if (language != "go") {
-    bad_input("new: --driver " + language + ": expected python, node, typescript, go, java or php");
+    bad_input("new: --driver " + language +
+              ": expected python, node, typescript, go, java, php or cpp");
   }
   if (project_file(name, "go.mod").empty()) return {{name + ".go", shipped_text("go/starter.go")}};
 

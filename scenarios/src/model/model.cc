@@ -42,6 +42,9 @@ std::string_view driver_language(std::string_view file) {
   for (const char* extension : {".js", ".cjs", ".mjs", ".ts"}) {
     if (file.ends_with(extension)) return "node";
   }
+  for (const char* extension : {".cc", ".cpp", ".cxx"}) {
+    if (file.ends_with(extension)) return "cpp";
+  }
   if (file.ends_with(".py")) return "python";
   if (file.ends_with(".java")) return "java";
   if (file.ends_with(".go")) return "go";

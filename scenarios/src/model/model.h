@@ -544,7 +544,7 @@ bool has_driver(const Scenario& scenario, std::string_view client);
 // Returns true if runs need child processes: drivers, or the programs of an application.
 bool uses_drivers(const Scenario& scenario);
 bool is_driver_failpoint(Failpoint point);
-// Returns "node", "python", "java", "go" or "php" according to the file's extension, or "".
+// Returns "node", "python", "java", "go", "php" or "cpp" for the file's extension, or "".
 std::string_view driver_language(std::string_view file);
 
 std::vector<std::string> server_names(const Scenario& scenario);
