@@ -491,5 +491,13 @@ TEST(Contract, UndisturbedWriterMustReenterWithinItsLease) {
   EXPECT_EQ(calls.verdict(), "");
 }
 
+TEST(Contract, FailoverExcusesOnlyTheHoldsThatBeganBeforeItsEnd) {
+  Calls calls;
+  calls.holds(kA, 20'000, 30'000).extends = {{in_ms(28'000), in_ms(28'001), true}};
+  calls.holds(kB, 29'000, 29'100);
+  EXPECT_EQ(calls.with(FaultType::failover, 100, 10'000, 0, 2).verdict(), "two-holders");
+  EXPECT_EQ(calls.with(FaultType::failover, 100, 21'000, 0, 2).verdict(), "");
+}
+
 }  // namespace
 }  // namespace holdfast::contract

@@ -86,6 +86,9 @@ Excuse why_unprotected(const Run& run, const Turn& holder, Nanos at) {
   const bool has_run_out = !holder.watchdog && at >= std::max(end, call.end + usable);
   if (has_run_out) return why_outlasted(run, holder, call, at);
   if (const Excuse loss = data_loss(run, time); loss != Excuse::none) return loss;
+  // A successful extend does not prove that a failover has kept all of the state, such as a count.
+  const Interval hold{decided_at(run, holder, holder.acquire), at};
+  if (data_loss(run, hold) == Excuse::failover) return Excuse::failover;
   if (run.needs_connection && is_hindered(run, holder, time)) return Excuse::outage;
 
   // Before that end, only a wrong clock can take the lease. After it, only a watchdog can keep it.
