@@ -30,11 +30,12 @@ struct CredentialsRequest {
 // to that server, which all use its result. Calls for different servers can run concurrently.
 //
 // If it throws, or the server rejects the result, the client calls it again after at most 250 ms,
-// for as long as it needs the connection. Cache a token that is expensive to get. The text of an
+// for as long as it needs the connection. Until then, the server counts as unreachable.
+// Cache a token that is expensive to get. The text of an
 // exception may contain a secret, so the client discards it.
 //
 // The callback must not use its Client or EventLoop. Their destructors wait for it to return, so it
-// needs a timeout of its own.
+// needs a timeout of its own. Its thread blocks all signals, and a child process inherits that.
 using CredentialsCallback = std::function<Credentials(const CredentialsRequest&)>;
 
 }  // namespace holdfast

@@ -128,7 +128,11 @@ void ServerConnection::on_handshake_reply(Socket& socket, const Reply& reply) {
     socket.set_timer(std::max(now + grace, replace_at_));
   } else if (reply.is_error()) {
     backoff_ = kMaxReconnectDelay;  // A quick retry would be rejected too.
-    const std::string prefix = is_permanent_error(reply.text) ? "" : "AUTH or SELECT was refused: ";
+    // The next call of a CredentialsCallback may return the new password.
+    const bool may_rotate =
+        socket.transport->credentials() != nullptr && reply.text.starts_with("WRONGPASS");
+    const bool is_final = is_permanent_error(reply.text) && !may_rotate;
+    const std::string prefix = is_final ? "" : "AUTH or SELECT was refused: ";
     drop(socket, prefix + shorten_error(reply.text));
   } else if (socket.unanswered == 0) {
     establish();

@@ -127,6 +127,16 @@ TEST(RotatingCredentials, ThrowingCallbackIsRetriedAndRevealsNothing) {
   EXPECT_NO_THROW(Lock(client, "job").lock());
 }
 
+TEST(RotatingCredentials, AcquireOutlastsAStalePassword) {
+  LiveServer redis({"--requirepass", "new"});
+  std::atomic<int> calls = 0;
+  const auto supply = [&](const CredentialsRequest&) {
+    return Credentials{.password = ++calls < 3 ? "old" : "new"};
+  };
+  Client client({.nodes = {redis.address()}, .credentials = supply});
+  EXPECT_NO_THROW(Lock(client, "job").lock());
+}
+
 Credentials fixed_secret(const CredentialsRequest&) { return {"app", "s3cret"}; }
 
 TEST(RotatingCredentials, PasswordThatTheServerEchoesIsRemoved) {
