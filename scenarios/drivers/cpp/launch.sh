@@ -24,19 +24,23 @@ digest=$(printf '%s\n' "$file" "$HOLDFAST_LIB" "$compiler_path" "$compiler" "$CP
   "$CPLUS_INCLUDE_PATH" "$LIBRARY_PATH" "$@" | sha256sum)
 build=$state/cpp/packages/${digest%% *}
 
+# Prints the inode of each file in the list $1. It changes when a symbolic link leads elsewhere.
+inodes() { xargs -d '\n' -a "$1" stat -L -c %i 2>&1; }
+
 # Unlike the time of modification, that of the last change also reveals a file that was moved back.
 is_current() {
-  [ -e "$build/inputs" ] && [ -z "$(
+  [ -e "$build/inputs" ] && inodes "$build/inputs" | cmp -s - "$build/inodes" && [ -z "$(
     xargs -d '\n' -a "$build/inputs" sh -c 'find -L "$@" -cnewer "$0"' "$build/started" 2>&1
   )" ]
 }
 
-# Prints the files in the compiler's rules for make, and in the linker's trace.
+# Prints the files in the compiler's rules for make, in the linker's trace, and in @FILE arguments.
 inputs() {
   sed 's/\([^\]\) /\1\n/g; s/\\\([ #]\)/\1/g; s/\$\$/$/g' "$build/trace" |
     sed 's/\.a(.*)$/.a/' - "$build/trace" | sort -u |
     while read -r input; do [ ! -f "$input" ] || printf '%s\n' "$input"; done
   printf '%s\n' "$compiler_path" "$0"
+  printf '%s\n' "$@" | sed -n 's/^@//p'
 }
 
 compile() {
@@ -45,7 +49,8 @@ compile() {
   $compiler -std=c++20 -g -pthread -w -Wfatal-errors -I"$here/include" -MD -MF - -Wl,--trace \
     "$file" "$@" "$HOLDFAST_LIB/libholdfast_driver.a" -o "$build/driver" \
     >"$build/trace" 2>"$build/errors" 3>&- 9>&- &&
-    inputs >"$build/inputs.new" && mv "$build/inputs.new" "$build/inputs"
+    inputs "$@" >"$build/inputs.new" && inodes "$build/inputs.new" >"$build/inodes" &&
+    mv "$build/inputs.new" "$build/inputs"
 }
 
 if ! is_current; then
