@@ -47,7 +47,7 @@ class FakeRedis {
   //
   // A blocking call advances the time until it can return. Watchdogs and loss callbacks run
   // whenever time passes. A wait without a limit throws std::logic_error if it is still blocked
-  // 500,000 events after the last scheduled action. By default, those take over three simulated
+  // 500,000 events after the last scheduled action. By default, those take over two simulated
   // hours. Such an exception may close the client.
   Client make_client(Observer* observer = nullptr);
 

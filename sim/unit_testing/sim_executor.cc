@@ -9,7 +9,7 @@
 namespace holdfast::sim {
 namespace {
 
-// With the default options, a waiter needs over three simulated hours for this many events. They
+// With the default options, a waiter needs over two simulated hours for this many events. They
 // take about a second.
 constexpr std::uint64_t kMaxEventsOfWait = 500'000;
 

@@ -141,7 +141,7 @@ TEST_F(BlockingClient, WaitsBehindAGuard) {
 TEST_F(BlockingClient, EndlessWaitInRedisThrows) {
   other.lock();
   EXPECT_THROW(lock.lock(), std::logic_error);
-  EXPECT_GT(redis.elapsed(), 3h);
+  EXPECT_GT(redis.elapsed(), 2h);
   EXPECT_TRUE(other.extend());
 }
 

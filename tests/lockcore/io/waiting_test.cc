@@ -137,7 +137,8 @@ TEST(WaitingOnRedis, LockIsHandedOverRepeatedly) {
 }
 
 // Releases the lock to a waiter and immediately acquires it again.
-Task<void> take_twice(RedisAndLoop& redis, LockOptions lock, Duration& between) {
+Task<void> take_twice(RedisAndLoop& redis, LockOptions lock, const TurnsTaken& rival,
+                      int& between) {
   LockClient client(redis.loop, {redis.server.by_port()}, redis.observer);
   const std::string key = "jobs/42";
   const std::stop_token never;
@@ -150,9 +151,8 @@ Task<void> take_twice(RedisAndLoop& redis, LockOptions lock, Duration& between) 
     co_await RedisAndLoop::query_on(redis.loop, node, std::move(question), channels);
   }
   co_await first.lease->release();
-  const Instant released = redis.loop.now();
   const AcquireResult second = co_await client.acquire(key, lock, never);
-  between = redis.loop.now() - released;
+  between = rival.taken;
   if (!second.lease) co_return;
   co_await second.lease->release();
 }
@@ -161,12 +161,12 @@ TEST(WaitingOnRedis, ReleasingClientYieldsToWaiters) {
   RedisAndLoop redis;
   LockOptions lock = published();
   lock.retry = 1s;
-  Duration between{};
+  int between = 0;
   TurnsTaken turns;
-  redis.loop.spawn(take_twice(redis, lock, between), ThreadRole::caller);
+  redis.loop.spawn(take_twice(redis, lock, turns, between), ThreadRole::caller);
   redis.loop.spawn(take_turns(redis, 1, 0ms, lock, turns), ThreadRole::caller);
   run_all(redis);
-  EXPECT_GT(between, lock.retry / 20);
+  EXPECT_EQ(between, 1);
   EXPECT_EQ(turns.taken, 1);
 }
 

@@ -18,7 +18,7 @@ TEST(Sessions, ExpireAfterHalfAnHour) {
 TEST(Sessions, ExpireWhenTheServerClockJumps) {
   holdfast::sim::FakeRedis redis;
   redis.call({"SET", "session:7", "ada", "PX", "1800000"});
-  redis.server().step_wall(31min);  // Other faults: pause(), crash(), inject_error(), ...
+  redis.server().step_wall(31min);  // sim/redis/server.h has the other faults.
   EXPECT_TRUE(redis.call({"GET", "session:7"}).is_nil());
 }
 // [sessions]
