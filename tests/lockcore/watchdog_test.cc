@@ -373,6 +373,13 @@ TEST(Watchdog, RenewsTheOldestLeasesFirstAndDoublesItsRateAfterReconnect) {
   EXPECT_TRUE(std::ranges::is_sorted(by_age));
 }
 
+TEST(Watchdog, RenewalAfterReconnectKeepsTheSchedule) {
+  LockFixture fixture(1);
+  EXPECT_EQ(renewals_after_reconnect(fixture, 1, 0ms).size(), 1U);
+  fixture.run(12s);
+  EXPECT_EQ(fixture.a.all(Kind::renewal_sent).back().when / 1s, 10);
+}
+
 TEST(Watchdog, SlowRepliesLimitTheRenewalsAfterReconnectButLoseNoLease) {
   LockFixture fixture(1);
   EXPECT_LE(renewals_after_reconnect(fixture, 3000, 400ms).size(), 4U * 64);

@@ -100,7 +100,14 @@ Task<void> watchdog_loop(WatchdogGuard guard) {
     } else if (requested || (renews && now >= next) || (early && early->is_admitted())) {
       const bool renewed = co_await renew(lease, give_up);
       lease->revoke_stale_votes(env.now());
-      next = renewed ? lease->next_renewal() : now + resolved.renew_retry;
+      // An early renewal keeps the schedule. Otherwise all leases would be due together from now
+      // on.
+      const bool was_early = early && env.now() < next;
+      if (!renewed) {
+        next = now + resolved.renew_retry;
+      } else if (!was_early) {
+        next = lease->next_renewal();
+      }
       // A doubled window can double the delay. At half of the timeout, that looks like a stall.
       if (early && renewed && env.now() - now < resolved.request_timeout / 4) queue.widen();
       early.reset();
