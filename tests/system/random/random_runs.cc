@@ -122,6 +122,8 @@ std::uint64_t find_counterexample(const Row& row, Deployment servers,
         FaultClass::failover_with_skew) {  // The result of hours of slight drift.
       scenario.servers.back().clock_offset = scenario.lock.options.ttl / 2;
     }
+    // WAIT must succeed again within the old lease, which is mostly shorter than Redis's delay.
+    for (auto& server : scenario.servers) server.repl_diskless_sync_delay = {};
     simulated::SimRun run(scenario);
     if (run.run(seed)[part.invariant].state != State::violated) continue;
     if (is_only_cause(Conditions(scenario, run.history()), row, part)) return seed;
