@@ -44,6 +44,7 @@ struct SourceLocation {
   std::vector<std::string> excerpt = {};
   std::uint32_t first_line = 0;
   std::vector<RequestStep> steps = {};  // In chronological order. Only applications have them.
+  bool is_background = false;  // A call was in progress, but another thread or task was the sender.
 };
 
 // A line that a driver wrote to its standard output or error.

@@ -10,9 +10,9 @@
 #include <vector>
 
 #include "reports/check/checker.h"
+#include "reports/check/finding.h"
 #include "reports/check/label.h"
 #include "reports/driver_evidence.h"
-#include "reports/explain/diagnosis/diagnosis.h"
 #include "reports/history/history.h"
 #include "reports/tested_fix.h"
 
@@ -51,9 +51,16 @@ struct FaultyCommand {
   bool is_in_call = false;  // An acquire, extend or release sent it, and no watchdog.
   // If the mistake is that its caller stayed blocked, the last time at which it was.
   std::optional<history::Nanos> blocked_at = {};
-  // If no command shows a mistake, this is the last one of the other holder, with its message.
-  std::string rival = {};
-  std::optional<std::size_t> rival_message = {};
+  history::ActorId process = 0;      // The sender, or the process that was blocked.
+  std::string background_text = {};  // Replaces `text` if SourceLocation::is_background.
+
+  // Something else that the reader needs to know, such as a failed call.
+  struct Fact {
+    std::string_view label;
+    std::string text;
+    std::optional<std::size_t> message = {};  // If set, its source line is appended to the text.
+  };
+  std::vector<Fact> facts = {};
 
   // Returns the texts that are not empty, in order, each after a label such as "command".
   std::vector<std::pair<std::string_view, std::string>> rows() const;
@@ -61,22 +68,19 @@ struct FaultyCommand {
 
 // Describes one violation and how it came about.
 struct Explanation {
-  std::string sentence;  // The text of `summary`.
-  check::Invariant invariant = check::Invariant::mutual_exclusion;
-  check::Blame blame = check::Blame::none;
-  std::string blame_text;  // States whether the lock or the application is at fault. May be empty.
+  std::string sentence;            // The text of `summary`.
+  check::Finding finding = {};     // With its diagnosis. It has no events if nothing was violated.
   std::vector<CausalStep> causes;  // At most 7, in chronological order.
   // Lists the injected faults that `causes` does not mention. May be empty.
   std::string other_faults = {};
-  // Another invariant that the same run violated. `also` lists the most severe first.
+  // Another check that the same run violated. `also` lists the most severe first.
   struct Also {
-    check::Invariant invariant = check::Invariant::mutual_exclusion;
+    check::Check check = check::Check::mutual_exclusion;
     std::string sentence;
     CausalStep cause =
         {};  // The decisive step, which may be one of `causes`. Its text may be empty.
   };
   std::vector<Also> also = {};
-  Diagnosis diagnosis = {};
   Summary summary = {};
   FaultyCommand command = {};
 };
@@ -92,10 +96,15 @@ using RedundantFaults = std::optional<Redundancy>;
 // Explains the violation of `focus`. If `focus` is unset or was not violated, explains the most
 // severe violation instead.
 Explanation explain(const history::History& history, const check::CheckResult& check_result,
-                    std::optional<check::Invariant> focus = std::nullopt,
+                    std::optional<check::Check> focus = std::nullopt,
                     const RedundantFaults& redundant_faults = std::nullopt);
 
-// The full record of a run that violated an invariant or was traced.
+// Explains one finding of the run, which must have its diagnosis.
+Explanation explain(const history::History& history, const check::CheckResult& check_result,
+                    const check::Finding& finding,
+                    const RedundantFaults& redundant_faults = std::nullopt);
+
+// The full record of a run that violated a check or was traced.
 struct ViolationRun {
   std::uint64_t seed = 0;
   std::string reproduce;         // The command line that repeats the run.
@@ -115,20 +124,14 @@ struct ViolationRun {
   std::vector<OutputLine> output = {};
 };
 
-struct InvariantCount {
-  check::Invariant invariant = check::Invariant::mutual_exclusion;
+struct CheckCount {
+  check::Check check = check::Check::mutual_exclusion;
   std::string expected;  // "holds", "violated" or "can-be-violated".
   std::uint64_t held = 0, violated = 0, not_checked = 0;
   bool met = true;
   std::string not_checked_reason = {};
   std::optional<std::uint64_t> first_violated_seed = {};
-};
-
-// The number of runs with one class of overlap between lock holders.
-struct KindCount {
-  check::Blame blame = check::Blame::none;
-  std::uint64_t runs = 0;
-  std::uint64_t first_seed = 0;
+  std::optional<std::uint64_t> first_bug_seed = {};  // Saved reports omit it.
 };
 
 struct ScenarioResult {
@@ -144,10 +147,9 @@ struct ScenarioResult {
   std::uint64_t grants = 0, contended_grants = 0;
   std::uint64_t kernel_events = 0;
   double seconds = 0;  // Wall-clock time. It does not affect the verdict.
-  std::vector<InvariantCount> invariants;
-  std::vector<KindCount> kinds = {};  // Most severe first.
-  std::string expectation_text;       // For example, "stale-write violated".
-  std::string verdict_text;           // For example, "violated in 1,000 of 1,000".
+  std::vector<CheckCount> checks;
+  std::string expectation_text;  // For example, "stale-write violated".
+  std::string verdict_text;      // For example, "violated in 1,000 of 1,000".
   bool met = false;
   bool starved = false;  // No run had a violation, but a client starved in one.
   bool has_warning =
@@ -162,8 +164,8 @@ struct ScenarioResult {
   std::string unmet_requirement = {};
   std::string environment_failure = {};
   std::string retry_reason = {};  // Why a live run was retried, or empty.
-  // One example for each violated invariant and each class of overlap. Unexpected violations come
-  // first.
+  // One example for each violated check and, if it has any, for its bugs. Unexpected violations
+  // come first.
   std::vector<ViolationRun> violations;
   std::string text = {};  // The scenario's source text. If empty, it is read from `file`.
   // For a lock log, the lines that list its overlaps and skipped lines. Saved reports omit them.

@@ -37,7 +37,7 @@ struct TestedFix {
   std::string detail = {};  // Qualifies the outcome. May be empty.
   // Saved reports omit these two.
   FixScope scope = FixScope::option;
-  bool violates_another = false;  // The fix breaks an invariant that held. `detail` names it.
+  bool violates_another = false;  // The fix breaks a check that held. `detail` names it.
 
   // Returns all of the above in one line.
   std::string text() const {

@@ -168,6 +168,7 @@ foreach(shard 1/4 2/4 3/4 4/4)
     ${python} tests/scenarios/analysis/causes_test.py $<TARGET_FILE:holdfast> ${shard})
   set_tests_properties(${name} PROPERTIES COST 100)
 endforeach()
+holdfast_command_test("docs: the generated vocabulary is up to date" unit ${python} tests/support/vocabulary.py)
 holdfast_tests(scenarios/commands unit holdfast_compare holdfast_sweep holdfast_explore
   AND scenarios/commands/* scenarios/clients/external
   LONG *BoostedAccuracy* *.IntervalCoversCorrelated* PlannedTrials.AreValid* PlanGrid.EveryDeclaration*)
@@ -214,7 +215,8 @@ endif()
 holdfast_python_tests(verdicts unit drivers/verdicts/verdicts_test.py
   Excuses Renewals Findings Guesses Timings Servers)
 holdfast_python_tests(verdicts live drivers/verdicts/verdicts_test.py Live)
-holdfast_python_tests(contract unit drivers/verdicts/contract_test.py Clauses Search)
+holdfast_python_tests(contract unit drivers/verdicts/contract_test.py Properties Search)
+holdfast_python_tests(findings unit drivers/verdicts/findings_test.py Identity Facts Names)
 holdfast_python_tests(fixes unit drivers/verdicts/fixes_test.py Protocols)
 foreach(suite Drivers Workloads)
   holdfast_command_test("fixes: ${suite}" drivers

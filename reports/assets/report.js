@@ -18,7 +18,7 @@
     form.querySelector("output").value = `${rows.filter((row) => !row.hidden).length} of ${rows.length}`;
   }
 
-  // Omits collapsed lists, because they name every invariant in every row.
+  // Omits collapsed lists, because they name every property in every row.
   function searchText(row) {
     const parts = row.querySelectorAll("td:not(:has(details)), .links, summary");
     return [...parts].map((part) => part.textContent).join(" ").toLowerCase();

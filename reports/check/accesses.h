@@ -1,4 +1,4 @@
-// Helpers for workload invariants, which inspect the accesses that a guarded resource accepted.
+// Helpers for workload checks, which inspect the accesses that a guarded resource accepted.
 #pragma once
 
 #include "reports/check/context.h"
@@ -20,17 +20,17 @@ void for_each_accepted(const CheckContext& context, ResourceId resource, Visit v
 
 // Reports a violation caused by one access to `resource` under `grant`. `other` is the grant that
 // the access conflicts with. Either grant may be 0.
-inline Witness& report_access(CheckContext& context, ResourceId resource, Moment access,
+inline Finding& report_access(CheckContext& context, ResourceId resource, Moment access,
                               GrantIndex grant, GrantIndex other) {
-  Witness& witness = context.add_violation_at(access.event, grant, other);
-  witness.resource = resource;
-  witness.node = context.event(access.event).node;
-  witness.first = context.grant(grant).section;
-  witness.second = context.grant(other).section;
-  return witness;
+  Finding& finding = context.add_violation_at(access.event, grant, other);
+  finding.resource = resource;
+  finding.node = context.event(access.event).node;
+  finding.first = context.grant(grant).section;
+  finding.second = context.grant(other).section;
+  return finding;
 }
 
-// Calls visit(workload) for each workload that declares the current invariant. Returns true if any
+// Calls visit(workload) for each workload that declares the current check. Returns true if any
 // call returned true.
 template <typename Visit>
 bool check_workloads(const CheckContext& context, Visit visit) {

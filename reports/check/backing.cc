@@ -80,7 +80,7 @@ Nanos QuorumTracker::next_begin() const {
 void QuorumTracker::step(Nanos now) {
   // Retire finished periods first, so that changes after their end do not count against them.
   // Periods that never end would pile up, so many violated ones are retired early.
-  const bool crowded = active_.size() > CheckContext::kMaxWitnesses;
+  const bool crowded = active_.size() > CheckContext::kMaxFindings;
   std::erase_if(active_, [&](GrantIndex index) {
     const bool early = crowded && quorum_lost_[index].happened();
     if (period_(timeline_.grants[index]).end > now && !early) return false;

@@ -12,7 +12,7 @@ struct Checker::Scratch {
   TimelineBuilder builder;
   Workspace workspace;
   CheckResult result;
-  std::vector<Witness> spare;
+  std::vector<Finding> spare;
 };
 
 Checker::Checker() : scratch_(std::make_unique<Scratch>()) {}
@@ -25,17 +25,6 @@ std::string_view name(RunVerdict verdict) {
 }
 
 namespace {
-
-// Returns the most severe classification among all overlaps in the run.
-Blame worst_blame(const CheckResult& result) {
-  Blame worst = Blame::none;
-  for (const Invariant invariant : {Invariant::mutual_exclusion, Invariant::lease_exclusion}) {
-    for (const Witness& witness : result[invariant].witnesses) {
-      if (worst == Blame::none || witness.blame == Blame::lock_unsafe) worst = witness.blame;
-    }
-  }
-  return worst;
-}
 
 // Returns true if the fault was injected before the last client was done, and its effect was seen.
 bool took_effect(const Timeline& timeline, std::size_t fault) {
@@ -103,8 +92,8 @@ RunVerdict verdict_of(const CheckContext& context, std::string_view unmet_requir
   result.has_required_facts = unmet_requires.empty();
   result.vacuous_reason = vacuous_reason(context, unmet_requires);
 
-  for (const Finding& finding : result.findings) {
-    if (finding.state == State::violated) return RunVerdict::violated;
+  for (const Status& status : result.statuses) {
+    if (status.state == State::violated) return RunVerdict::violated;
   }
   if (context.timeline.environment_failed != kNoEvent) return RunVerdict::environment_failure;
   if (context.timeline.out_of_budget) return RunVerdict::out_of_budget;
@@ -113,14 +102,14 @@ RunVerdict verdict_of(const CheckContext& context, std::string_view unmet_requir
 
 }  // namespace
 
-// Indexes the history, runs every invariant on it, and derives the verdict.
+// Indexes the history, runs every check on it, and derives the verdict.
 const CheckResult& Checker::check(const history::History& history,
                                   std::string_view unmet_requires) {
-  // Keep the previous run's witnesses, to reuse their memory.
+  // Keep the previous run's findings, to reuse their memory.
   CheckResult& result = scratch_->result;
-  for (Finding& finding : result.findings) {
-    for (Witness& witness : finding.witnesses) scratch_->spare.push_back(std::move(witness));
-    finding.witnesses.clear();
+  for (Status& status : result.statuses) {
+    for (Finding& finding : status.findings) scratch_->spare.push_back(std::move(finding));
+    status.findings.clear();
   }
 
   const Timeline& timeline = scratch_->builder.build(history);
@@ -129,11 +118,10 @@ const CheckResult& Checker::check(const history::History& history,
   result.ttl_margin = 0;
   count_grants(context);
   result.jobs = history.setup.is_application() ? count_jobs(history) : 0;
-  for (const InvariantInfo& invariant : kRegistry) context.run(invariant);
+  for (const CheckInfo& check : all_checks()) context.run(check);
 
   find_unserved(context);
   find_random_faults(context);
-  result.blame = worst_blame(result);
   result.verdict = verdict_of(context, unmet_requires);
   return result;
 }

@@ -1,4 +1,4 @@
-// The input and output of an invariant's check function.
+// The input and output of a check function.
 #pragma once
 
 #include <algorithm>
@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "reports/check/checker.h"
+#include "reports/check/contract/conditions.h"
 #include "reports/check/contract/contract.h"
 #include "reports/check/thresholds.h"
 #include "reports/check/timeline.h"
@@ -29,10 +30,10 @@ struct Workspace {
 
 class CheckContext {
  public:
-  static constexpr std::size_t kMaxWitnesses = 8;  // Per invariant and run.
+  static constexpr std::size_t kMaxFindings = 8;  // Per check and run.
 
   CheckContext(const history::History& run_history, const Timeline& run_timeline,
-               CheckResult& output, Workspace& scratch, std::vector<Witness>& spare)
+               CheckResult& output, Workspace& scratch, std::vector<Finding>& spare)
       : history(run_history),
         timeline(run_timeline),
         result(output),
@@ -41,34 +42,33 @@ class CheckContext {
   CheckContext(const CheckContext&) = delete;
   CheckContext& operator=(const CheckContext&) = delete;
 
-  // Judges the history by the contract. Each later run() reports the breaches of its invariant.
+  // Judges the history by the contract. Each later run() reports the breaches of its check.
   void apply_contract();
 
-  // Runs the invariant's check function if it applies to the history, and stores the finding.
-  void run(const InvariantInfo& invariant);
-  // Returns true if `workload` asks for the invariant that is being checked.
+  // Runs the check if it applies to the history, and stores its status.
+  void run(const CheckInfo& check);
+  // Returns true if `workload` asks for the current check.
   bool is_declared_by(const history::Workload& workload) const {
-    return workload.invariants.contains(current_->name);
+    return workload.checks.contains(current_->name);
   }
 
-  // Reports a violation and returns an empty witness for the caller to fill in. The reference is
-  // valid until the next call. Only the earliest kMaxWitnesses are kept.
-  Witness& add_violation();
-  // Reports a violation by one or two grants (`second` may be 0). The returned witness already
+  // Reports a violation and returns an empty finding for the caller to fill in. The reference is
+  // valid until the next call. Only the earliest kMaxFindings are kept. It is a bug only if the
+  // caller sets Finding::harmed.
+  Finding& add_violation();
+  // Reports a violation by one or two grants (`second` may be 0). The returned finding already
   // names their clients, the lock and the acquire events.
-  Witness& add_violation(GrantIndex first, GrantIndex second);
+  Finding& add_violation(GrantIndex first, GrantIndex second);
   // Reports a violation at the instant of one event, by that event's client. The grants may be 0.
-  Witness& add_violation_at(EventIndex index, GrantIndex first = 0, GrantIndex second = 0);
+  Finding& add_violation_at(EventIndex index, GrantIndex first = 0, GrantIndex second = 0);
   // Reports a call whose result was not true.
   void add_false_result(GrantIndex caller, Moment called, Moment returned);
-  // Returns true if there are enough witnesses, so that a grant need not be reported twice.
-  bool has_enough_witnesses() const {
-    return result[current_->id].witnesses.size() >= kMaxWitnesses;
-  }
+  // Returns true if there are enough findings, so that a grant need not be reported twice.
+  bool has_enough_findings() const { return result[current_->id].findings.size() >= kMaxFindings; }
   bool has_violation() const {
-    return std::ranges::count(result[current_->id].witnesses, Rule::general, &Witness::rule) > 0;
+    return std::ranges::count(result[current_->id].findings, Cause::none, &Finding::seen) > 0;
   }
-  // Ends the check. Without a violation, the invariant held if `reason` is empty. Otherwise it
+  // Ends the check. Without a violation, the check held if `reason` is empty. Otherwise it
   // counts as not checked for that reason.
   void finish(std::string_view reason);
 
@@ -76,6 +76,8 @@ class CheckContext {
   const history::LockSetup& lock(LockIndex index) const { return history.setup.locks[index]; }
   const Grant& grant(GrantIndex index) const { return timeline.grants[index]; }
 
+  // Returns true if the grant's process had these conditions during all of `time`.
+  bool has(contract::Needs needs, const Grant& grant, Interval time) const;
   // Returns true if a fault hit the grant's process or the lock's servers during `time`, or so
   // shortly before it that the client may not have reconnected.
   bool is_disturbed(const Grant& grant, Interval time) const;
@@ -89,22 +91,23 @@ class CheckContext {
   Workspace& workspace;
 
  private:
-  // Ends the check of an invariant that does not apply to the scenario.
+  // Ends a check that does not apply to the scenario.
   void skip();
 
-  void keep_earliest(std::vector<Witness>& witnesses);
+  void keep_earliest(std::vector<Finding>& findings);
 
   void add_breach(const contract::Breach& breach);
+  void judge_damage(Finding& finding) const;
 
   std::vector<contract::Breach> breaches_;
   std::optional<OverlapIndex> uses_;  // Built on first use, because most runs need none.
-  const InvariantInfo* current_ = nullptr;
-  std::vector<Witness>& spare_;     // Witnesses of earlier runs, kept to reuse their memory.
-  std::vector<GrantId> violators_;  // The first grant of each completed witness.
+  const CheckInfo* current_ = nullptr;
+  std::vector<Finding>& spare_;     // Witnesses of earlier runs, kept to reuse their memory.
+  std::vector<GrantId> violators_;  // The first grant of each completed finding.
 };
 
-// Adds an event to a witness, keeping the events sorted and unique. Ignores kNoEvent.
-void add_event(Witness& witness, EventIndex event);
+// Adds an event to a finding, keeping the events sorted and unique. Ignores kNoEvent.
+void add_event(Finding& finding, EventIndex event);
 
 // Returns true if a holder rewrote its key, or changed its TTL, during a lease.
 bool has_write_during_lease(const CheckContext& context);

@@ -47,29 +47,29 @@ class Exclusion {
       return holders.push_back(grant.index);
     }
 
-    // Forget the periods that have ended and, once there are enough witnesses, the reported ones.
+    // Forget the periods that have ended and, once there are enough findings, the reported ones.
     const auto is_done = [&](GrantIndex other) {
       if (has_ended(other)) return true;
       if (!conflicts(other)) return false;
       report(std::span<const GrantIndex>(&other, 1));
-      return context_.has_enough_witnesses();
+      return context_.has_enough_findings();
     };
     std::erase_if(holders, is_done);
     if (!grant.reads) std::erase_if(readers, is_done);
     (grant.reads ? readers : holders).push_back(grant.index);
   }
 
-  // Reports that `grant` entered despite `holders`. The witness names the first of them and
+  // Reports that `grant` entered despite `holders`. The finding names the first of them and
   // `grant`. Its events include the acquire of each, and its overlap is common to all.
-  Witness& add_violation(std::span<const GrantIndex> holders, const Grant& grant) {
-    Witness& witness = context_.add_violation(holders.front(), grant.index);
-    witness.first = period_of(holders.front());
-    witness.overlap = witness.second = grant.*period_;
+  Finding& add_violation(std::span<const GrantIndex> holders, const Grant& grant) {
+    Finding& finding = context_.add_violation(holders.front(), grant.index);
+    finding.first = period_of(holders.front());
+    finding.overlap = finding.second = grant.*period_;
     for (const GrantIndex holder : holders) {
-      witness.overlap = intersection(witness.overlap, period_of(holder));
-      add_event(witness, context_.grant(holder).returned.event);
+      finding.overlap = intersection(finding.overlap, period_of(holder));
+      add_event(finding, context_.grant(holder).returned.event);
     }
-    return witness;
+    return finding;
   }
 
  private:

@@ -1,4 +1,4 @@
-// Whose fault a violation is. reports/check/contract/ has the rules.
+// Whose fault a finding is. Finding::label() decides that.
 #pragma once
 
 #include <array>
@@ -13,10 +13,13 @@ enum class Label : std::uint8_t {
   bug,           // A caller was harmed, and no fault excuses that.
   weakness,      // It is avoidable, but it harmed nobody, or no lock promises to avoid it.
   design_limit,  // A correct lock of the same kind has it, too.
+  violation,     // A production log has no record of the faults, so it may be any of the above.
 };
-inline constexpr std::array<std::string_view, 3> kLabelNames = {"bug", "weakness", "design limit"};
+inline constexpr std::array<std::string_view, 4> kLabelNames = {"bug", "weakness", "design limit",
+                                                                "violation"};
 inline std::string_view name(Label label) { return kLabelNames[static_cast<std::size_t>(label)]; }
 
+// A finding as reports print and save it.
 struct LabelledCause {
   Label label = Label::bug;
   std::string name;            // For example, "key-without-ttl".

@@ -1,4 +1,4 @@
-// The index of a history that invariants, explanations and pictures share. It lists the grants with
+// The index of a history that checks, explanations and pictures share. It lists the grants with
 // their critical sections and validity windows, and the lifetime of each key on each node.
 // TimelineBuilder fills it in.
 //
@@ -15,6 +15,7 @@
 #include <tuple>
 #include <vector>
 
+#include "reports/check/finding.h"
 #include "reports/check/interval.h"
 #include "reports/check/overlap_index.h"
 #include "reports/history/history.h"
@@ -31,9 +32,6 @@ using history::NodeId;
 using history::ResourceId;
 using history::TokenId;
 
-using EventIndex = std::uint32_t;  // An index into History::events.
-inline constexpr EventIndex kNoEvent = 0xFFFF'FFFF;
-using GrantIndex = std::uint32_t;    // An index into Timeline::grants. 0 means none.
 using KeySpanIndex = std::uint32_t;  // An index into Timeline::key_spans. 0 means none.
 using LockIndex = std::uint16_t;     // An index into Setup::locks.
 inline constexpr LockIndex kNoLock = 0xFFFF;
@@ -156,7 +154,7 @@ struct StoredKey : KeyIdentity {
   KeySpanIndex last_span = 0;  // The span that gave the key its last deadline.
 };
 
-// A period in which a lock key on one node has the same token and deadline. Invariants check these.
+// A period in which a lock key on one node has the same token and deadline. Checks check these.
 // A change of the TTL or of the node's clock starts a new span. Unlike its StoredKey, a span
 // continues while the node is down, because no other client can take the key then.
 struct KeySpan : KeyIdentity {

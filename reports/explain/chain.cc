@@ -153,7 +153,7 @@ void Chain::add(EventIndex event, int weight) {
   add(Step{event, weight, describe(record_.history, record_.event(event))});
 }
 
-// Adds a mergeable step, unless the effect was unnecessary or had ended before the witness's
+// Adds a mergeable step, unless the effect was unnecessary or had ended before the finding's
 // grants.
 void Chain::add_effect(EventIndex effect, int weight) {
   if (effect >= record_.history.events.size()) return;

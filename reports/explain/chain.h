@@ -6,7 +6,7 @@
 #include <string>
 #include <vector>
 
-#include "reports/explain/diagnosis/diagnosis.h"
+#include "reports/check/finding.h"
 #include "reports/explain/record.h"
 #include "reports/report.h"
 
@@ -35,6 +35,9 @@ struct Suspect {
   EventIndex write = kNoEvent;
   EventIndex related = kNoEvent;  // The event of another command that the reader needs to see.
 };
+
+// Points to the last command of the grant's acquire call, which must have returned.
+inline Suspect suspect_acquire(const Grant& grant) { return {&grant, grant.returned.at - 1}; }
 
 // Tracers offer every step that may matter, in any order, and build() selects from them. Each step
 // belongs to one event of the history. add() and add_effect() ignore kNoEvent.

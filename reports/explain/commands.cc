@@ -11,8 +11,6 @@
 #include <tuple>
 #include <utility>
 
-#include "reports/explain/tracing.h"
-
 namespace holdfast::report {
 namespace {
 
@@ -23,11 +21,6 @@ using history::Message;
 constexpr Nanos kNoticeableDelay = 20'000'000;
 // Four earlier commands cover the other nodes of a Redlock with five.
 constexpr std::size_t kMaxBefore = 4, kMaxAfter = 2;
-
-std::string name_of(const Message& command) {
-  if (command.text.starts_with("EVAL")) return "script";
-  return command.text.substr(0, command.text.find(' '));
-}
 
 // Returns false for a message that is no command, only sets up a connection, or goes to a server
 // without locks.
@@ -45,21 +38,6 @@ bool can_cause(const Record& record, const Message& command, const Event& e) {
   return e.is_command() && e.actor != 0 && !command.is_reply &&
          std::tuple(command.ran, command.sent, command.node, command.client) ==
              std::tuple(e.at, e.sent_at(), e.node, record.history.setup.process_of(e.actor));
-}
-
-// Returns the command that caused an event, or null. The commands of a pipeline share their times.
-// Of those, the first write creates a key, and the last one changes or deletes it.
-const Message* command_behind(const Record& record, EventIndex index) {
-  if (index == kNoEvent) return nullptr;
-  const Event& e = record.event(index);
-  const Message* found = nullptr;
-  for (const Message& command : record.history.messages) {
-    if (!can_cause(record, command, e)) continue;
-    const bool is_better =
-        command.writes && !(found != nullptr && found->writes && e.is(Kind::key_set));
-    if (found == nullptr || is_better) found = &command;
-  }
-  return found;
 }
 
 // Returns what the grant's client was doing with it at the time `at`, which is after its call.
@@ -114,11 +92,12 @@ std::string effect_text(const Record& record, const SentCommand& sent) {
 }
 
 // Describes a command from its sending to the arrival of its reply.
-std::string command_text(const Record& record, const SentCommand& sent) {
+std::string command_text(const Record& record, const SentCommand& sent,
+                         const std::string& sender = {}) {
   const Message& command = *sent.message;
   const std::string node = record.node(command.node);
   std::string text = fmt::format("At {} {} sent {}; ", seconds(command.sent),
-                                 sender_text(record, sent), command.text);
+                                 sender.empty() ? sender_text(record, sent) : sender, command.text);
   if (command.ran < 0 && command.reply.empty()) {
     return text + (command.arrived < 0 ? "it never reached " + node : node + " never ran it");
   }
@@ -184,7 +163,65 @@ std::string silence_text(const Record& record, const SentCommand& last, Nanos un
                      record.actor(last.actor), was_answered ? "" : "got no reply and ");
 }
 
-// Describes the suspect's command. Adds the related command, and those of the same grant that
+// Returns the command that the diagnosis implies, if any.
+std::optional<Suspect> suspect_of_diagnosis(const Record& record, const check::Finding& finding,
+                                            const Chain& chain) {
+  const Event step = chain.decisive() == kNoEvent ? Event() : record.event(chain.decisive());
+  if (step.is_command() && step.actor != 0) {
+    return suspect_write(record, chain.decisive(), finding.overlap.begin);
+  }
+
+  const Grant* const holder = record.grant_at(chain.diagnosis.grant);
+  if (holder == nullptr || !holder->acquired) return std::nullopt;
+
+  // Of several keys on one node, only the one that expired matters.
+  const StoredKey* const key =
+      step.is(Kind::key_expired) ? record.changed_by(chain.decisive()) : nullptr;
+  if (key != nullptr && holder->setup->keys.size() > 1) {
+    return suspect_write(record, record.key_spans[key->last_span].opened, step.at);
+  }
+  const NodeId node = holder->setup->nodes.size() > 1 ? step.node : NodeId{0};
+  const Suspect last_command{holder, std::max(step.at, holder->returned.at - 1), node};
+
+  using enum Cause;
+  if (chain.blames(unchecked_validity)) {
+    return chain.diagnosis.call == LockCall::acquire ? suspect_acquire(*holder) : last_command;
+  }
+  // If the acquire sent a WAIT, that was its last command.
+  const bool is_unexplained = chain.blames(none) && finding.harmed == Property::mutual_exclusion;
+  if (is_unexplained || chain.blames(granted_without_quorum, granted_without_reply, shared_token,
+                                     Excuse::failover, wait_ignored)) {
+    return suspect_acquire(*holder);
+  }
+  const bool shows_last_command =
+      chain.blames(short_ttl, wrong_deadline, false_renewal, not_renewed, Excuse::wall_clock,
+                   Excuse::client_clock, Excuse::outage, Excuse::watchdog_gives_up);
+  return shows_last_command ? std::optional(last_command) : std::nullopt;
+}
+
+}  // namespace
+
+std::string name_of(const Message& command) {
+  if (command.text.starts_with("EVAL")) return "script";
+  return command.text.substr(0, command.text.find(' '));
+}
+
+// The commands of a pipeline share their times.
+// Of those, the first write creates a key, and the last one changes or deletes it.
+const Message* command_behind(const Record& record, EventIndex index) {
+  if (index == kNoEvent) return nullptr;
+  const Event& e = record.event(index);
+  const Message* found = nullptr;
+  for (const Message& command : record.history.messages) {
+    if (!can_cause(record, command, e)) continue;
+    const bool is_better =
+        command.writes && !(found != nullptr && found->writes && e.is(Kind::key_set));
+    if (found == nullptr || is_better) found = &command;
+  }
+  return found;
+}
+
+// Adds the related command, and those of the same grant that
 // belong to the same call, changed the key or were its release. Of repetitions, the last counts.
 FaultyCommand describe_suspect(const Record& record, const Suspect& suspect) {
   if (suspect.grant == nullptr) return {};
@@ -202,6 +239,10 @@ FaultyCommand describe_suspect(const Record& record, const Suspect& suspect) {
       {},
       static_cast<std::size_t>(command - record.history.messages.data()),
       faulty.call == Call::acquire || faulty.call == Call::release || faulty.in_extend};
+  result.process = command->client;
+  result.background_text =
+      command_text(record, faulty, "a background thread or task of " + record.actor(faulty.actor));
+  if (faulty.call == Call::acquire) result.background_text += "; the acquire had not got the lock";
   if (suspect.write == kNoEvent) result.text += silence_text(record, faulty, suspect.until);
 
   // Order the commands by when they ran. Their addresses are in the order of sending.
@@ -230,42 +271,18 @@ FaultyCommand describe_suspect(const Record& record, const Suspect& suspect) {
   return result;
 }
 
-// Returns the command that the diagnosis implies, if any.
-std::optional<Suspect> suspect_of_diagnosis(const Record& record, const check::Witness& witness,
-                                            const Chain& chain) {
-  const Event step = chain.decisive() == kNoEvent ? Event() : record.event(chain.decisive());
-  if (step.is_command() && step.actor != 0) {
-    return suspect_write(record, chain.decisive(), witness.overlap.begin);
+std::vector<const Message*> commands_during(const Record& record, history::ActorId client,
+                                            check::Interval time) {
+  std::vector<const Message*> all;
+  const history::ActorId process = record.history.setup.process_of(client);
+  for (const Message& command : record.history.messages) {
+    const bool is_in_time =
+        command.sent == time.begin || (command.sent > time.begin && command.sent < time.end);
+    if (is_in_time && command.client == process && is_lock_command(record, command))
+      all.push_back(&command);
   }
-
-  const Grant* const holder = record.grant_at(chain.diagnosis.grant);
-  if (holder == nullptr || !holder->acquired) return std::nullopt;
-
-  // Of several keys on one node, only the one that expired matters.
-  const StoredKey* const key =
-      step.is(Kind::key_expired) ? record.changed_by(chain.decisive()) : nullptr;
-  if (key != nullptr && holder->setup->keys.size() > 1) {
-    return suspect_write(record, record.key_spans[key->last_span].opened, step.at);
-  }
-  const NodeId node = holder->setup->nodes.size() > 1 ? step.node : NodeId{0};
-  const Suspect last_command{holder, std::max(step.at, holder->returned.at - 1), node};
-
-  using enum Cause;
-  if (chain.blames(unchecked_validity)) {
-    return chain.diagnosis.call == LockCall::acquire ? suspect_acquire(*holder) : last_command;
-  }
-  // If the acquire sent a WAIT, that was its last command.
-  if (chain.blames(granted_without_quorum, Clause::two_holders, shared_token, Excuse::failover,
-                   wait_ignored)) {
-    return suspect_acquire(*holder);
-  }
-  const bool shows_last_command =
-      chain.blames(short_ttl, wrong_deadline, false_renewal, not_renewed, Excuse::wall_clock,
-                   Excuse::client_clock, Excuse::outage, Excuse::watchdog_gives_up);
-  return shows_last_command ? std::optional(last_command) : std::nullopt;
+  return all;
 }
-
-}  // namespace
 
 SentCommand::SentCommand(const Record& record, const Message& command, history::ActorId client,
                          check::LockIndex lock)
@@ -320,25 +337,25 @@ Suspect suspect_write(const Record& record, EventIndex write, Nanos until) {
           key == nullptr ? kNoEvent : key->set.event};
 }
 
-FaultyCommand faulty_command(const Record& record, const check::Witness& witness,
+FaultyCommand faulty_command(const Record& record, const check::Finding& finding,
                              const Chain& chain) {
-  const auto culprit = chain.culprit ? chain.culprit : suspect_of_diagnosis(record, witness, chain);
+  const auto culprit = chain.culprit ? chain.culprit : suspect_of_diagnosis(record, finding, chain);
   FaultyCommand harmful = describe_suspect(record, culprit.value_or(Suspect()));
   FaultyCommand stuck = describe_suspect(record, chain.waiter.value_or(Suspect()));
   if (stuck.message) stuck.blocked_at = chain.waiter->until;
   if (harmful.text.empty()) return stuck;
 
-  // A renewal that was never sent has no line.
+  // A renewal that was never sent has no line, so the line of the last command is only a fact.
   if (chain.blames(Cause::not_renewed, Excuse::watchdog_gives_up) && harmful.is_in_call) {
-    harmful.message.reset();
+    harmful.facts.push_back(
+        {"note", "No renewal followed this command", std::exchange(harmful.message, {})});
   }
-  if (chain.diagnosis.cause == Cause::none && chain.diagnosis.clause != Clause::none &&
-      witness.second_grant != 0) {
-    const bool is_first = culprit->grant->id == witness.first_grant;
-    const Grant* const other = record.grant(is_first ? witness.second_grant : witness.first_grant);
-    const FaultyCommand last = describe_suspect(record, {other, witness.overlap.begin - 1});
-    harmful.rival = last.text;
-    harmful.rival_message = last.message;
+  if (chain.diagnosis.cause == Cause::none && finding.harmed != Property::none &&
+      finding.second_grant != 0) {
+    const bool is_first = culprit->grant->id == finding.first_grant;
+    const Grant* const other = record.grant(is_first ? finding.second_grant : finding.first_grant);
+    const FaultyCommand last = describe_suspect(record, {other, finding.overlap.begin - 1});
+    if (last.message) harmful.facts.push_back({"other", last.text, last.message});
   }
 
   const bool is_other_client = !stuck.text.empty() && chain.waiter->grant != culprit->grant;
@@ -378,7 +395,7 @@ std::vector<std::pair<std::string_view, std::string>> FaultyCommand::rows() cons
   if (!text.empty()) all.emplace_back("command", text);
   if (!script.empty()) all.emplace_back("script", script);
   for (const std::string& line : after) all.emplace_back("after", line);
-  if (!rival.empty()) all.emplace_back("other", rival);
+  for (const Fact& fact : facts) all.emplace_back(fact.label, fact.text);
   return all;
 }
 

@@ -30,12 +30,22 @@ struct SentCommand {
 // only set up a connection or a transaction.
 std::vector<SentCommand> lock_commands(const Record& record);
 
+// Returns those that the client's process sent during `time`, or at its instant if it is empty.
+std::vector<const history::Message*> commands_during(const Record& record, history::ActorId client,
+                                                     check::Interval time);
+// Returns the command that caused an event, or null. `index` may be kNoEvent.
+const history::Message* command_behind(const Record& record, EventIndex index);
+std::string name_of(const history::Message& command);  // Such as "GET", or "script".
+
+// Describes the suspect's command. The result is empty if it has none.
+FaultyCommand describe_suspect(const Record& record, const Suspect& suspect);
+
 // Points to the command behind `write`, which must be a command event. Later commands of the same
 // grant are shown up to the time `until`.
 Suspect suspect_write(const Record& record, EventIndex write, history::Nanos until = 0);
 
-// Describes the command that `chain`, the trace of `witness`, blames.
-FaultyCommand faulty_command(const Record& record, const check::Witness& witness,
+// Describes the command that `chain`, the trace of `finding`, blames.
+FaultyCommand faulty_command(const Record& record, const check::Finding& finding,
                              const Chain& chain);
 
 // Describes the command that was sent at the failpoint_hit event `hit` or, if `after_reply`, that

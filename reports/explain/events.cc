@@ -130,6 +130,10 @@ std::string describe_client(const History& h, const Event& e) {
       return fmt::format("{} sent {} of {}", client, e.cleanup() ? "the cleanup" : "the release",
                          lock);
     case Kind::release_returned:
+      if (e.release_outcome() != history::ReleaseOutcome::released &&
+          !h.setup.claims_of(e.actor).records_requests) {
+        return fmt::format("{}'s release of {} failed", client, lock);
+      }
       if (e.release_outcome() == history::ReleaseOutcome::not_owner &&
           !h.setup.claims.tracks_leases()) {
         return fmt::format("{}'s release of {} got an unexpected reply", client, lock);

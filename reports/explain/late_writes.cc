@@ -21,24 +21,6 @@ bool was_refused(const Record& record, EventIndex written) {
   return false;
 }
 
-// Returns true if the holder reacted correctly when it resumed: it learned of the loss, made no
-// further access, and left its critical section at once.
-bool left_immediately(const Record& record, const Grant& grant, EventIndex resumed) {
-  // On a busy host, a resumed process needs some time to notice the loss.
-  constexpr Nanos kReactionTime = 250'000'000;
-  if (grant.section_end == kNoEvent) return false;
-  if (record.event(grant.section_end).at - record.event(resumed).at > kReactionTime) return false;
-
-  bool learned_of_loss = false;
-  for (EventIndex i = resumed; i < grant.section_end; ++i) {
-    const Event& e = record.event(i);
-    if (e.grant != grant.id) continue;
-    if (e.is(Kind::write_sent, Kind::read_sent)) return false;
-    if (e.is(Kind::loss_notified) || reveals_loss(e)) learned_of_loss = true;
-  }
-  return learned_of_loss;
-}
-
 }  // namespace
 
 // Finds an access under the grant `first` that reached a resource after a write under `second`.
@@ -86,25 +68,6 @@ IgnoredLoss ignored_loss(const Record& record, const Grant& grant) {
     }
   }
   return {};
-}
-
-// Returns true if the application was paused when its validity window ended, and then either never
-// resumed or left its critical section at once.
-bool lease_ended_while_paused(const Record& record, const Grant& grant) {
-  bool paused = false;  // A pause that began within the validity window is in progress.
-  for (EventIndex i = grant.returned.event; i < record.history.events.size(); ++i) {
-    // A pause of only the watchdog does not stop the application.
-    const Event& e = record.event(i);
-    if (!e.is(Kind::process_paused, Kind::process_resumed) || e.actor != grant.actor) continue;
-    if (e.pause_scope() == history::PauseScope::watchdog) continue;
-
-    if (i < grant.window_end) {
-      paused = e.is(Kind::process_paused);
-    } else if (e.is(Kind::process_resumed)) {
-      return paused && left_immediately(record, grant, i);
-    }
-  }
-  return paused;
 }
 
 }  // namespace holdfast::report

@@ -26,8 +26,4 @@ struct IgnoredLoss {
 // because no check can prevent that.
 IgnoredLoss ignored_loss(const Record& record, const Grant& grant);
 
-// Returns true if the lease ended during a pause and the holder did no further work in its critical
-// section.
-bool lease_ended_while_paused(const Record& record, const Grant& grant);
-
 }  // namespace holdfast::report

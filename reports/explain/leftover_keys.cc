@@ -124,28 +124,28 @@ void add_leftover_key(Chain& chain, const Record& record, const StoredKey& key, 
 }  // namespace
 
 // Says which rule the key broke: it had no TTL, a TTL above the lease, or it outlasted its release.
-Summary summarize_leak(const Record& record, const check::Witness& witness) {
-  const std::string client = record.actor(witness.first_actor);
+Summary summarize_key_left_behind(const Record& record, const check::Finding& finding) {
+  const std::string client = record.actor(finding.first_actor);
   const std::string head =
-      fmt::format("At {} {}", seconds(witness.overlap.begin), record.node(witness.node));
+      fmt::format("At {} {}", seconds(finding.overlap.begin), record.node(finding.node));
   const std::string held =
-      fmt::format("held {} with {}'s token", record.resource(witness.resource), client);
-  const Grant* owner = record.grant(witness.first_grant);
-  const std::string ending = owner == nullptr ? "" : ending_text(*owner, witness.overlap.begin);
+      fmt::format("held {} with {}'s token", record.resource(finding.resource), client);
+  const Grant* owner = record.grant(finding.first_grant);
+  const std::string ending = owner == nullptr ? "" : ending_text(*owner, finding.overlap.begin);
   Summary summary{fmt::format("{} still {}", head, held)};
   if (!ending.empty()) {
     summary.headline += fmt::format(", although {} was done with the lock: {}", client, ending);
   }
 
-  const EventIndex index = index_after(record, witness.overlap.begin);
+  const EventIndex index = index_after(record, finding.overlap.begin);
   const StoredKey* key =
-      owner == nullptr ? nullptr : record.own_key_at(witness.node, *owner, index);
+      owner == nullptr ? nullptr : record.own_key_at(finding.node, *owner, index);
   if (key == nullptr) return summary;
   if (!record.has_ttl(*key)) {
     summary.headline =
         fmt::format("{} {} and no TTL, so Redis itself would not free the lock", head, held);
   } else if (const KeySpan& last = record.deadline_before(*key, index);
-             witness.rule == check::Rule::long_ttl) {
+             finding.seen == Cause::long_ttl) {
     summary.headline = fmt::format("{} {} and {}", head, held, excess_text(record, last));
   }
 
@@ -157,17 +157,17 @@ Summary summarize_leak(const Record& record, const check::Witness& witness) {
   return summary;
 }
 
-// Explains each key of the witness's lock that should no longer have existed.
-void trace_leftover_keys(Chain& chain, const Record& record, const check::Witness& witness) {
-  const Grant* grant = record.grant(witness.first_grant);
-  const history::ResourceId lock = grant != nullptr ? grant->resource : witness.resource;
+// Explains each key of the finding's lock that should no longer have existed.
+void trace_leftover_keys(Chain& chain, const Record& record, const check::Finding& finding) {
+  const Grant* grant = record.grant(finding.first_grant);
+  const history::ResourceId lock = grant != nullptr ? grant->resource : finding.resource;
 
   // A leak names one node and begins when the key is overdue. A blocked waiter names no node, and
   // the keys that count are those that are still there at the end of its wait.
-  const bool is_leak = witness.node != 0;
-  const Nanos until = is_leak ? witness.overlap.begin : witness.overlap.end - 1;
+  const bool is_leak = finding.node != 0;
+  const Nanos until = is_leak ? finding.overlap.begin : finding.overlap.end - 1;
   for (const history::NodeSetup& node : record.history.setup.nodes) {
-    if (is_leak && node.node != witness.node) continue;
+    if (is_leak && node.node != finding.node) continue;
     for (const StoredKey* key : record.keys_at(node.node, lock, index_after(record, until))) {
       // A key that its holder still relies on is in a waiter's way, but not left over.
       const Grant& owner = record.grants[key->grant];
@@ -175,10 +175,10 @@ void trace_leftover_keys(Chain& chain, const Record& record, const check::Witnes
                              until < owner.section.end &&
                              (!owner.window_known || until < owner.window.end);
       // An attempt's key that its owner is about to undo blocks nobody.
-      const bool is_undone = key->removed.happened() && key->set.at >= witness.overlap.begin &&
-                             key->setter == witness.first_actor &&
+      const bool is_undone = key->removed.happened() && key->set.at >= finding.overlap.begin &&
+                             key->setter == finding.first_actor &&
                              key->removed.at - key->set.at <= check::kBackgroundGrace;
-      if (is_leak ? key->setter == witness.first_actor : !is_in_use && !is_undone) {
+      if (is_leak ? key->setter == finding.first_actor : !is_in_use && !is_undone) {
         add_leftover_key(chain, record, *key, until);
       }
     }

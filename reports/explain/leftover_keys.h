@@ -5,10 +5,10 @@
 
 namespace holdfast::report {
 
-// Describes a violation of `leak` in one sentence.
-Summary summarize_leak(const Record& record, const check::Witness& witness);
+// Describes a violation of `key-left-behind` in one sentence.
+Summary summarize_key_left_behind(const Record& record, const check::Finding& finding);
 
 // Adds the keys that block a waiter or that should have been deleted, and why they stayed.
-void trace_leftover_keys(Chain& chain, const Record& record, const check::Witness& witness);
+void trace_leftover_keys(Chain& chain, const Record& record, const check::Finding& finding);
 
 }  // namespace holdfast::report

@@ -130,9 +130,9 @@ const StoredKey* Record::last_own_key(NodeId node, const Grant& grant, EventInde
   return found;
 }
 
-std::vector<const Grant*> holders_of(const Record& record, const check::Witness& witness) {
+std::vector<const Grant*> holders_of(const Record& record, const check::Finding& finding) {
   std::vector<const Grant*> holders;
-  for (const EventIndex index : witness.events) {
+  for (const EventIndex index : finding.events) {
     if (index >= record.history.events.size()) continue;
     const Grant* grant = record.grant(record.event(index).grant);
     if (grant != nullptr && grant->acquired && grant->returned.event == index) {

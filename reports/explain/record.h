@@ -119,13 +119,13 @@ struct Record : check::Timeline {
 // Returns the index of the first event later than `at`.
 EventIndex index_after(const Record& record, history::Nanos at);
 
-// Returns the grants whose successful acquires are in the witness, earliest first. For an overlap,
+// Returns the grants whose successful acquires are in the finding, earliest first. For an overlap,
 // those are the holders: two, or one more than a semaphore's permits.
-std::vector<const Grant*> holders_of(const Record& record, const check::Witness& witness);
+std::vector<const Grant*> holders_of(const Record& record, const check::Finding& finding);
 
-// Returns the witness's last event of one of these kinds, or kNoEvent.
-EventIndex witness_event(const Record& record, const check::Witness& witness, auto... kinds) {
-  for (const EventIndex index : witness.events | std::views::reverse) {
+// Returns the finding's last event of one of these kinds, or kNoEvent.
+EventIndex last_event_of(const Record& record, const check::Finding& finding, auto... kinds) {
+  for (const EventIndex index : finding.events | std::views::reverse) {
     if (index < record.history.events.size() && record.event(index).is(kinds...)) return index;
   }
   return kNoEvent;

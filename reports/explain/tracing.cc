@@ -14,7 +14,7 @@
 namespace holdfast::report {
 namespace {
 
-using check::Witness;
+using check::Finding;
 
 // Returns the masters that had stored the grant's token when the acquire returned.
 std::vector<NodeId> voters(const Record& record, const Grant& grant) {
@@ -198,13 +198,13 @@ void add_early_votes(Chain& chain, const Record& record, const Grant& grant) {
 }
 
 // Adds the acquires of a shared lock's other holders, and the write that admitted one too many.
-void add_shared_holders(Chain& chain, const Record& record, const Witness& witness,
+void add_shared_holders(Chain& chain, const Record& record, const Finding& finding,
                         const Grant& second) {
-  for (const Grant* holder : holders_of(record, witness)) {
+  for (const Grant* holder : holders_of(record, finding)) {
     if (holder != &second) add_acquired(chain, record, *holder, weight::kAccess);
   }
-  if (!chain.blames(Clause::two_holders) || chain.diagnosis.grant != second.index ||
-      voters(record, second).empty()) {
+  if (!chain.blames(Cause::none) || finding.harmed != Property::mutual_exclusion ||
+      chain.diagnosis.grant != second.index || voters(record, second).empty()) {
     return;
   }
 
@@ -225,9 +225,9 @@ EventIndex recent_restart(const Record& record, const history::LockSetup& lock, 
   return now - record.event(start).at < lock.restart_delay ? start : kNoEvent;
 }
 
-EventIndex violation_index(const Record& record, const Witness& witness) {
-  EventIndex index = index_after(record, witness.overlap.begin);
-  for (const std::uint32_t event : witness.events) {
+EventIndex violation_index(const Record& record, const Finding& finding) {
+  EventIndex index = index_after(record, finding.overlap.begin);
+  for (const std::uint32_t event : finding.events) {
     if (event < record.history.events.size()) index = std::max(index, event + 1);
   }
   return index;
@@ -263,10 +263,10 @@ void add_acquired(Chain& chain, const Record& record, const Grant& grant, int we
 
 // Explains how the second client could acquire the lock while the first one still relied on it.
 // Offers every step that may matter. The chain later keeps those with the highest weights.
-void trace_two_holders(Chain& chain, const Record& record, const Witness& witness,
+void trace_two_holders(Chain& chain, const Record& record, const Finding& finding,
                        int late_write_weight) {
-  const Grant* first = record.grant(witness.first_grant);
-  const Grant* second = record.grant(witness.second_grant);
+  const Grant* first = record.grant(finding.first_grant);
+  const Grant* second = record.grant(finding.second_grant);
   if (first == nullptr || second == nullptr || !second->acquired) return;
   const auto [entered_at, entered] = second->returned;  // When the second client got the lock.
 
@@ -292,7 +292,7 @@ void trace_two_holders(Chain& chain, const Record& record, const Witness& witnes
   add_delayed_acquire(chain, record, *second);
   add_early_votes(chain, record, *first);
   add_early_votes(chain, record, *second);
-  if (second->setup->is_shared()) add_shared_holders(chain, record, witness, *second);
+  if (second->setup->is_shared()) add_shared_holders(chain, record, finding, *second);
   if (first->resource != second->resource) chain.mark_decisive(entered);
 
   // 4. What happened to the first client in the meantime: faults, the end of its lease, and an
@@ -310,14 +310,14 @@ void trace_two_holders(Chain& chain, const Record& record, const Witness& witnes
   add_aftermath(chain, record, *first, *second, late_write_weight);
 }
 
-// Gives the general background of a violation: the life of the witness's first grant, and all
+// Gives the general background of a violation: the life of the finding's first grant, and all
 // earlier faults on the clients and servers that are involved.
-void trace_client(Chain& chain, const Record& record, const Witness& witness) {
-  const EventIndex violation = violation_index(record, witness);
-  EffectFilter involved{.actors = {witness.first_actor}, .to = violation};
+void trace_client(Chain& chain, const Record& record, const Finding& finding) {
+  const EventIndex violation = violation_index(record, finding);
+  EffectFilter involved{.actors = {finding.first_actor}, .to = violation};
 
   // Add the acquire, and the events that had ended the grant by the time of the violation.
-  if (const Grant* grant = record.grant(witness.first_grant)) {
+  if (const Grant* grant = record.grant(finding.first_grant)) {
     add_acquired(chain, record, *grant, weight::kAcquire);
     chain.add(grant->called.event, weight::kFiller);
     for (const EventIndex index : {grant->release_called.event, grant->lost.event,
@@ -327,8 +327,8 @@ void trace_client(Chain& chain, const Record& record, const Witness& witness) {
     involved.nodes = record.masters(*grant->setup, violation);
   }
 
-  if (witness.second_actor != 0) involved.actors.push_back(witness.second_actor);
-  if (witness.node != 0) involved.nodes.push_back(witness.node);
+  if (finding.second_actor != 0) involved.actors.push_back(finding.second_actor);
+  if (finding.node != 0) involved.nodes.push_back(finding.node);
   add_effects(chain, record, involved, weight::kFault);
 }
 

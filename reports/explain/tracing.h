@@ -1,4 +1,4 @@
-// Building blocks for tracing a violation back from its witness to the faults that caused it.
+// Building blocks for tracing a violation back from its finding to the faults that caused it.
 #pragma once
 
 #include "reports/check/checker.h"
@@ -7,8 +7,8 @@
 
 namespace holdfast::report {
 
-// Returns the first index after both the start of the violation and all of the witness's events.
-EventIndex violation_index(const Record& record, const check::Witness& witness);
+// Returns the first index after both the start of the violation and all of the finding's events.
+EventIndex violation_index(const Record& record, const check::Finding& finding);
 
 // Returns the node's last restart if the lock's restart delay had not passed at `now`, or else
 // kNoEvent.
@@ -19,15 +19,12 @@ EventIndex recent_restart(const Record& record, const history::LockSetup& lock,
 // if nothing had.
 std::string ending_text(const Grant& grant, history::Nanos at);
 
-// Points to the last command of the grant's acquire call, which must have returned.
-inline Suspect suspect_acquire(const Grant& grant) { return {&grant, grant.returned.at - 1}; }
-
 // Adds the grant's acquire and the end of its lease. For a failed acquire, adds only the call.
 void add_acquired(Chain& chain, const Record& record, const Grant& grant, int weight);
 // Adds the acquires of two holders, the loss of the first holder's key, and any late write.
-void trace_two_holders(Chain& chain, const Record& record, const check::Witness& witness,
+void trace_two_holders(Chain& chain, const Record& record, const check::Finding& finding,
                        int late_write_weight);
-// Adds the calls of the witness's first grant and all faults on its clients and servers.
-void trace_client(Chain& chain, const Record& record, const check::Witness& witness);
+// Adds the calls of the finding's first grant and all faults on its clients and servers.
+void trace_client(Chain& chain, const Record& record, const check::Finding& finding);
 
 }  // namespace holdfast::report

@@ -43,7 +43,7 @@ class Names {
 // their hexadecimal digits in lower case.
 std::string token_text(std::string_view bytes);
 
-// The kinds of events that the run was able to record. Invariants that need others are not checked.
+// The kinds of events that the run was able to record. Checks that need others are not checked.
 struct Evidence {
   bool server_keys = true;  // key_* events cover every change of every lock key.
   bool handle = true;       // Clients record valid_until_reached and loss_notified.
@@ -130,11 +130,11 @@ struct LockSetup {
   friend bool operator==(const LockSetup&, const LockSetup&) = default;
 };
 
-// The application-level invariants that a scenario declares for a guarded resource.
+// The application-level checks that a scenario declares for a guarded resource.
 struct Workload {
   ResourceId resource = 0;
-  std::int64_t start = 0;                              // The value before the first write.
-  std::set<std::string, std::less<>> invariants = {};  // Names, such as "oversold".
+  std::int64_t start = 0;                          // The value before the first write.
+  std::set<std::string, std::less<>> checks = {};  // Names, such as "oversold".
   friend bool operator==(const Workload&, const Workload&) = default;
 };
 
@@ -197,7 +197,7 @@ struct Setup {
   bool low_latency = false;
   Nanos slowest_round_trip = 0;  // Without a fault. Only a simulation knows it.
   bool replicas_lag = false;     // WAIT can time out although no event shows a fault.
-  bool checks_handover = false;  // That invariant is checked only on request.
+  bool checks_handover = false;  // That check is checked only on request.
   Evidence evidence;
   // The claims of every client that is not in `drivers`.
   LockClaims claims = {.claim = Claim::handle,
@@ -205,9 +205,9 @@ struct Setup {
                        .records_requests = true,
                        .plain_keys = true};
   std::vector<DriverSetup> drivers = {};
-  // Set if the clients are the programs of an application. It lists the only invariants to check.
+  // Set if the clients are the programs of an application. It lists the only checks to check.
   std::set<std::string, std::less<>> application = {};
-  // Set if the history is only the part of an external history that violates this invariant. Each
+  // Set if the history is only the part of an external history that violates this check. Each
   // event's note then describes the event.
   std::string excerpt_of = {}, summary = {};
 

@@ -9,34 +9,37 @@
 namespace holdfast::report {
 namespace {
 
-using check::Invariant;
+using check::Check;
 using history::Kind;
 
-// Presents all events of an excerpt as the witness and the causes of its violation.
+// Presents all events of an excerpt as the finding and the causes of its violation.
 void explain_excerpt(ViolationRun& run) {
   const history::History& excerpt = run.history;
-  const auto invariant = static_cast<Invariant>(check::find_invariant(excerpt.setup.excerpt_of));
-  run.explanation.invariant = invariant;
+  const auto check = static_cast<Check>(check::find_check(excerpt.setup.excerpt_of));
   run.explanation.sentence = run.explanation.summary.headline = excerpt.setup.summary;
-  check::Witness witness;
+  check::Finding& finding = run.explanation.finding;
+  finding.check = check;
+  finding.has_fault_record = false;
+  finding.detail = "Without a record of the faults, it may be a bug or a design limit.";
+  run.labels = {finding.labelled()};
   history::Nanos first_exit = excerpt.events.back().at;
   for (std::uint32_t i = 0; i < excerpt.events.size(); ++i) {
     const history::Event& event = excerpt.events[i];
-    witness.events.push_back(i);
-    witness.resource = event.resource;
-    if (event.grant == kEarlierGrant) witness.first_actor = event.actor;
-    if (event.grant == kViolatingGrant) witness.second_actor = event.actor;
+    finding.events.push_back(i);
+    finding.resource = event.resource;
+    if (event.grant == kEarlierGrant) finding.first_actor = event.actor;
+    if (event.grant == kViolatingGrant) finding.second_actor = event.actor;
     if (event.grant == kViolatingGrant &&
         event.is(Kind::acquire_returned, Kind::release_returned)) {
-      witness.overlap = {event.at, event.at};
+      finding.overlap = {event.at, event.at};
     }
     if (event.is(Kind::section_left)) first_exit = std::min(first_exit, event.at);
     run.explanation.causes.push_back({event.at, describe(excerpt, event), i});
   }
-  if (invariant == Invariant::mutual_exclusion) witness.overlap.end = first_exit;
+  if (check == Check::mutual_exclusion) finding.overlap.end = first_exit;
   run.check_result.verdict = check::RunVerdict::violated;
-  for (check::Finding& finding : run.check_result.findings) finding.applies = false;
-  run.check_result[invariant] = {check::State::violated, "", {witness}, 1};
+  for (check::Status& status : run.check_result.statuses) status.applies = false;
+  run.check_result[check] = {check::State::violated, "", {finding}, 1};
 }
 
 void check_own_history(LineReader& lines, ScenarioResult& result) {
@@ -49,11 +52,12 @@ void check_own_history(LineReader& lines, ScenarioResult& result) {
   result.grants = run.check_result.grants;
   result.contended_grants = run.check_result.contended_grants;
   result.description = "Holdfast history; events: " + grouped(run.history.events.size());
-  for (const Invariant invariant : check::kBySeverity) {
-    const check::Finding& finding = run.check_result[invariant];
-    if (finding.applies) add_verdict(result, invariant, finding.violations > 0, finding.why);
+  for (const Check check : check::kBySeverity) {
+    const check::Status& status = run.check_result[check];
+    if (status.applies) add_verdict(result, check, status.violations > 0, status.why);
   }
   if (run.check_result.verdict == check::RunVerdict::violated) {
+    run.labels = {run.explanation.finding.labelled()};
     result.violations.push_back(std::move(run));
   }
 }
@@ -73,18 +77,18 @@ bool is_jepsen_history(LineReader& lines) {
 
 }  // namespace
 
-void check_and_explain(ViolationRun& run, std::optional<Invariant> focus) {
+void check_and_explain(ViolationRun& run, std::optional<Check> focus) {
   if (!run.history.setup.excerpt_of.empty()) return explain_excerpt(run);
   run.check_result = check::Checker().check(run.history, {});
   run.explanation = explain(run.history, run.check_result, focus, run.redundant_faults);
 }
 
-void add_excerpt(ScenarioResult& result, Invariant invariant, const std::string& lock,
-                 std::string summary, std::vector<ExcerptStep> steps) {
+void add_excerpt(ScenarioResult& result, Check check, const std::string& lock, std::string summary,
+                 std::vector<ExcerptStep> steps) {
   history::History& excerpt = result.violations.emplace_back().history;
   history::Setup& setup = excerpt.setup;
   setup.world = result.world;
-  setup.excerpt_of = check::name(invariant);
+  setup.excerpt_of = check::name(check);
   setup.summary = std::move(summary);
   setup.evidence = {.server_keys = false, .handle = false, .resource = false};
   const auto resource = static_cast<history::ResourceId>(excerpt.resources.intern(lock));
@@ -108,13 +112,12 @@ void add_excerpt(ScenarioResult& result, Invariant invariant, const std::string&
   explain_excerpt(result.violations.back());
 }
 
-void add_verdict(ScenarioResult& result, Invariant invariant, bool violated,
-                 const std::string& reason) {
-  InvariantCount count{.invariant = invariant, .expected = "holds", .met = !violated};
+void add_verdict(ScenarioResult& result, Check check, bool violated, const std::string& reason) {
+  CheckCount count{.check = check, .expected = "holds", .met = !violated};
   if (count.met) count.not_checked_reason = reason;
   (violated ? count.violated : reason.empty() ? count.held : count.not_checked) = 1;
   result.checked |= count.violated | count.held;
-  result.invariants.push_back(count);
+  result.checks.push_back(count);
 }
 
 std::variant<ScenarioResult, HistoryError> check_history(std::istream& in,

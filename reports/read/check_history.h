@@ -30,7 +30,7 @@ std::variant<ScenarioResult, HistoryError> check_history(std::istream& in,
                                                          const LogOptions& options = {});
 
 // Computes the run's check result and explanation from its history. See explain() for `focus`.
-void check_and_explain(ViolationRun& run, std::optional<check::Invariant> focus = {});
+void check_and_explain(ViolationRun& run, std::optional<check::Check> focus = {});
 
 // Lock logs and Jepsen histories have uncertain times and any number of locks and clients, so they
 // do not fit into a History. Their checkers produce a History only for the excerpt that proves a
@@ -48,10 +48,10 @@ struct ExcerptStep {
 };
 
 // Adds a violation that `steps` prove. Times in its report count from the earliest step.
-void add_excerpt(ScenarioResult& result, check::Invariant invariant, const std::string& lock,
+void add_excerpt(ScenarioResult& result, check::Check check, const std::string& lock,
                  std::string summary, std::vector<ExcerptStep> steps);
-// Adds an invariant's verdict. Without a violation, a `reason` means that it was not checked.
-void add_verdict(ScenarioResult& result, check::Invariant invariant, bool violated,
+// Adds a check's verdict. Without a violation, a `reason` means that it was not checked.
+void add_verdict(ScenarioResult& result, check::Check check, bool violated,
                  const std::string& reason);
 
 }  // namespace holdfast::report

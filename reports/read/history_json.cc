@@ -6,7 +6,7 @@
 #include <charconv>
 #include <ostream>
 
-#include "reports/check/registry.h"
+#include "reports/check/vocabulary.h"
 #include "reports/history/kind_names.h"
 #include "reports/read/json_fields.h"
 
@@ -88,7 +88,7 @@ constexpr auto kSetupFields = [](auto& io, auto& setup) {
   io.objects("workloads", setup.workloads, [&](auto& inner, auto& workload) {
     inner.name("resource", workload.resource, history.resources);
     inner.field("start", workload.start);
-    inner.field("checked_by", workload.invariants);
+    inner.field("checked_by", workload.checks);
   });
   io.optional("low_latency", setup.low_latency);
   io.duration("slowest_round_trip", setup.slowest_round_trip);
@@ -299,9 +299,12 @@ void write_history(std::ostream& out, const History& history) {
 History read_history(LineReader& lines) {
   History history;
   FieldReader{history, lines.json()}.read(history, kHeaderFields);
-  const std::string& invariant = history.setup.excerpt_of;
-  if (!invariant.empty() && check::find_invariant(invariant) == check::kInvariants) {
-    throw FormatError("unknown invariant \"{}\"", invariant);
+  for (const std::string& name : std::set(history.setup.application)) {
+    history.setup.application.emplace(check::current_name(name));
+  }
+  const std::string& check = history.setup.excerpt_of;
+  if (!check.empty() && check::find_check(check) == check::kChecks) {
+    throw FormatError("unknown check \"{}\"", check);
   }
   if (history.setup.locks.size() >= UINT16_MAX) throw FormatError("\"locks\" has too many entries");
   for (Nanos previous = 0; lines.next(); previous = history.events.back().at) {

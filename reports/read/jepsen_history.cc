@@ -14,7 +14,7 @@
 namespace holdfast::report {
 namespace {
 
-using check::Invariant;
+using check::Check;
 using history::Kind;
 
 // Splits EDN or JSON into tokens and forms. It does not recurse, so any depth of nesting is safe.
@@ -231,7 +231,7 @@ struct JepsenHistory {
       lock.held = !entry.release;
       lock.last = i;
     }
-    add_verdict(result, Invariant::mutual_exclusion, false,
+    add_verdict(result, Check::mutual_exclusion, false,
                 result.grants < 2 ? "fewer than two acquires succeeded" : "");
   }
 
@@ -276,10 +276,9 @@ struct JepsenHistory {
     }
 
     add_steps(steps, failing, kViolatingGrant);
-    const auto invariant =
-        entry.release ? Invariant::truthful_outcome : Invariant::mutual_exclusion;
-    add_excerpt(result, invariant, locks[entry.lock], summary, steps);
-    add_verdict(result, invariant, true, "");
+    const auto check = entry.release ? Check::truthful_outcome : Check::mutual_exclusion;
+    add_excerpt(result, check, locks[entry.lock], summary, steps);
+    add_verdict(result, check, true, "");
   }
 };
 

@@ -18,7 +18,7 @@
 namespace holdfast::report {
 namespace {
 
-using check::Invariant;
+using check::Check;
 using history::Kind;
 using history::Nanos;
 
@@ -288,7 +288,7 @@ struct LockLog {
     return pairs;
   }
 
-  void add_violation(Invariant invariant, std::vector<Section> holders, std::string_view problem) {
+  void add_violation(Check check, std::vector<Section> holders, std::string_view problem) {
     std::ranges::sort(holders, {}, [](Section s) { return std::pair(s.begin->at, s.begin->line); });
     const auto text = [&](const Entry& e) {
       return fmt::format(
@@ -308,7 +308,7 @@ struct LockLog {
                        end->released ? text(*end) : "no release is paired with this acquisition"});
     }
     const std::uint32_t lock = holders[0].begin->lock;
-    add_excerpt(result, invariant, locks[lock], summary, steps);
+    add_excerpt(result, check, locks[lock], summary, steps);
     result.violations.back().history.setup.locks.front().permits =
         static_cast<std::uint32_t>(sharing.at(lock).permits);
   }
@@ -458,13 +458,13 @@ struct LockLog {
       doubt = fmt::format("no lock has {} and a critical section longer than the skew",
                           is_shared ? "clients that exclude each other" : "two clients");
     }
-    add_verdict(result, Invariant::mutual_exclusion, !overlaps.empty(), doubt);
+    add_verdict(result, Check::mutual_exclusion, !overlaps.empty(), doubt);
     if (overlaps.empty()) return;
 
     list_overlaps(overlaps);
     if (!doubt.empty()) result.listing.push_back("Not counted: " + doubt + ".");
     const Overlap& holders = overlaps.front();
-    add_violation(Invariant::mutual_exclusion, holders,
+    add_violation(Check::mutual_exclusion, holders,
                   holders.size() == 2 ? "Two holders"
                                       : fmt::format("{} holders of {} permits", holders.size(),
                                                     holders.size() - 1));
@@ -486,11 +486,11 @@ struct LockLog {
       reason.clear();
       const bool duplicate = entry.token == previous.token && entry.client != previous.client;
       if (!duplicate && entry.at + skew >= sections[latest].begin->at) continue;
-      add_violation(Invariant::token_order, {sections[i], sections[duplicate ? i - 1 : latest]},
+      add_violation(Check::token_order, {sections[i], sections[duplicate ? i - 1 : latest]},
                     "The fencing token did not increase");
-      return add_verdict(result, Invariant::token_order, true, "");
+      return add_verdict(result, Check::token_order, true, "");
     }
-    add_verdict(result, Invariant::token_order, false, reason);
+    add_verdict(result, Check::token_order, false, reason);
   }
 };
 
@@ -532,7 +532,7 @@ void check_lock_log(LineReader& lines, const LogOptions& options, ScenarioResult
   log.check_exclusion(pairs);
   log.check_tokens();
   // Ordered tokens alone do not make a log valid.
-  if (result.violations.empty()) result.checked = result.invariants.front().held;
+  if (result.violations.empty()) result.checked = result.checks.front().held;
 }
 
 }  // namespace holdfast::report

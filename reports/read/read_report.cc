@@ -29,12 +29,12 @@ void read_list(const Json& object, const char* key, auto& to, auto read) {
   for_each_object(object, key, [&](const Json& element) { to.push_back(read(element)); });
 }
 
-InvariantCount read_count(const Json& json) {
-  InvariantCount count;
+CheckCount read_count(const Json& json) {
+  CheckCount count;
   const std::string name = read_text(json, "invariant");
-  const std::size_t invariant = check::find_invariant(name);
-  if (invariant == check::kInvariants) throw FormatError("unknown invariant \"{}\"", name);
-  count.invariant = static_cast<check::Invariant>(invariant);
+  const std::size_t check = check::find_check(name);
+  if (check == check::kChecks) throw FormatError("unknown check \"{}\"", name);
+  count.check = static_cast<check::Check>(check);
   read_required(json, "expected", count.expected);
   read_required(json, "met", count.met);
   read_required(json, "held", count.held);
@@ -44,17 +44,6 @@ InvariantCount read_count(const Json& json) {
   if (json.contains("first_violated_seed")) {
     read_field(json, "first_violated_seed", count.first_violated_seed.emplace());
   }
-  return count;
-}
-
-KindCount read_kind(const Json& json) {
-  KindCount count;
-  const std::string word = read_text(json, "kind");
-  const auto blame = std::ranges::find(kBlamesBySeverity, std::string_view(word), blame_label);
-  if (blame == kBlamesBySeverity.end()) throw FormatError("unknown kind \"{}\"", word);
-  count.blame = *blame;
-  read_required(json, "runs", count.runs);
-  read_required(json, "first_seed", count.first_seed);
   return count;
 }
 
@@ -96,6 +85,7 @@ SourceLocation read_location(const Json& json) {
   read_required(json, "is_users", location.is_users);
   read_required(json, "is_wait", location.is_wait);
   read_required(json, "first_line", location.first_line);
+  read_field(json, "is_background", location.is_background);
   read_field(json, "excerpt", location.excerpt);
   for_each_object(json, "stack", [&](const Json& one) {
     Frame& frame = location.stack.emplace_back();
@@ -129,7 +119,7 @@ ViolationRun read_violation(const Json& json, const fs::path& dir) {
   }
   run.history = read_history_file(dir / history);
 
-  // Explain the same invariant as the original report, which chose it based on the expectations.
+  // Explain the same check as the original report, which chose it based on the expectations.
   std::string focus;
   if (json.contains("explanation")) {
     read_field(json["explanation"], "invariant", focus);
@@ -152,10 +142,12 @@ ViolationRun read_violation(const Json& json, const fs::path& dir) {
   }
   read_list(json, "output", run.output, read_output_line);
 
-  const std::size_t invariant = check::find_invariant(focus);
-  std::optional<check::Invariant> about;
-  if (invariant != check::kInvariants) about = static_cast<check::Invariant>(invariant);
+  const std::size_t check = check::find_check(focus);
+  std::optional<check::Check> about;
+  if (check != check::kChecks) about = static_cast<check::Check>(check);
   check_and_explain(run, about);
+  if (run.location.is_background)
+    run.explanation.command.text = run.explanation.command.background_text;
   return run;
 }
 
@@ -192,8 +184,7 @@ ScenarioResult read_scenario(const Json& json, const fs::path& dir) {
   read_required(json, "text", result.text);
 
   for_each_object(json, "invariants",
-                  [&](const Json& one) { result.invariants.push_back(read_count(one)); });
-  for_each_object(json, "kinds", [&](const Json& one) { result.kinds.push_back(read_kind(one)); });
+                  [&](const Json& one) { result.checks.push_back(read_count(one)); });
 
   const auto add_run = [&](const Json& one) {
     // Skip a violation whose history could not be written, for example because the disk was full.

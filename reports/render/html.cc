@@ -106,7 +106,7 @@ std::string render_html(const ScenarioResult& scenario, const ViolationRun& run,
   const bool is_simulated = scenario.world == history::World::sim;
   Html also;
   for (const Explanation::Also& other : why.also) {
-    also += html("<p><b>{}</b>: {}</p>\n", check::name(other.invariant), also_text(why, other));
+    also += html("<p><b>{}</b>: {}</p>\n", check::name(other.check), also_text(why, other));
   }
   const Html mistake = mistake_items(run);
   Html labels, output;
@@ -123,7 +123,7 @@ std::string render_html(const ScenarioResult& scenario, const ViolationRun& run,
     commands += html("<dt>{}</dt><dd class=\"{}-row\">{}</dd>\n", capitalized(part), part, shown);
   }
   const auto [rerun_label, rerun_note] = rerun_hint(scenario, run);
-  const std::string_view subject = run.is_trace ? "trace" : check::name(why.invariant);
+  const std::string_view subject = run.is_trace ? "trace" : check::name(why.finding.check);
   return html_page(
       fmt::format("{}: {}", scenario.name, subject), "run.html",
       {{"name", scenario.name},
@@ -132,7 +132,7 @@ std::string render_html(const ScenarioResult& scenario, const ViolationRun& run,
        {"headline", prose(why.summary.headline)},
        {"consequences", prose(why.summary.details_text())},
        {"diagnosis",
-        capitalized(why.causes.empty() ? run.check_result.vacuous_reason : why.blame_text)},
+        capitalized(why.causes.empty() ? run.check_result.vacuous_reason : std::string())},
        {"mistake", mistake},
        {"output", output},
        {"timeline", html_timeline(make_picture(record, run), rows)},

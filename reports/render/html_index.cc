@@ -27,11 +27,11 @@ Html page_links(const std::vector<ViolationRun>& runs) {
   return out;
 }
 
-// Lists how often each invariant held, was violated or was not checked.
-Html invariant_counts(const ScenarioResult& scenario) {
+// Lists how often each check held, was violated or was not checked.
+Html check_counts(const ScenarioResult& scenario) {
   Html out;
-  for (const InvariantCount& count : scenario.invariants) {
-    Html text = html("{}: held in {}", check::name(count.invariant), grouped(count.held));
+  for (const CheckCount& count : scenario.checks) {
+    Html text = html("{}: held in {}", check::name(count.check), grouped(count.held));
     if (count.violated > 0) text += html(", violated in {}", grouped(count.violated));
     if (count.first_violated_seed) text += html(" (seed {})", *count.first_violated_seed);
     if (count.not_checked > 0) {
@@ -44,8 +44,8 @@ Html invariant_counts(const ScenarioResult& scenario) {
 }
 
 bool has_violation(const ScenarioResult* result) {
-  const auto is_violated = [](const InvariantCount& count) { return count.violated > 0; };
-  return !result->violations.empty() || std::ranges::any_of(result->invariants, is_violated);
+  const auto is_violated = [](const CheckCount& count) { return count.violated > 0; };
+  return !result->violations.empty() || std::ranges::any_of(result->checks, is_violated);
 }
 
 Html result_cell(const ScenarioResult& result) {
@@ -59,7 +59,7 @@ Html result_cell(const ScenarioResult& result) {
                                        {"traces", page_links(result.traces)},
                                        {"verdict", full_verdict(result)},
                                        {"expectation", result.expectation_text},
-                                       {"invariants", invariant_counts(result)},
+                                       {"invariants", check_counts(result)},
                                        {"world", world_text(result)},
                                        {"seconds", html("{:.1f}", result.seconds)}});
 }

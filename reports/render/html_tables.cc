@@ -13,18 +13,18 @@ namespace {
 
 using history::History;
 
-Html invariant_rows(const check::CheckResult& result) {
+Html check_rows(const check::CheckResult& result) {
   Html out;
   for (const check::State state :
        {check::State::violated, check::State::held, check::State::not_checked}) {
-    for (const check::InvariantInfo& invariant : check::kRegistry) {
-      const check::Finding& finding = result[invariant.id];
-      if (finding.state != state || !finding.applies) continue;
+    for (const check::CheckInfo& check : check::all_checks()) {
+      const check::Status& status = result[check.id];
+      if (status.state != state || !status.applies) continue;
       Html text = html_badge("good", "held");
       if (state == check::State::violated) text = html_badge("bad", "violated");
-      if (finding.violations > 1) text += html(" {} times", grouped(finding.violations));
-      if (state == check::State::not_checked) text = "not checked: " + finding.why;
-      out += html_row(invariant.name, text, check::definition(invariant.id));
+      if (status.violations > 1) text += html(" {} times", grouped(status.violations));
+      if (state == check::State::not_checked) text = "not checked: " + status.why;
+      out += html_row(check.name, text, check::info(check.id).meaning);
     }
   }
   return out;
@@ -202,17 +202,17 @@ Html fault_rows(const ViolationRun& run) {
 
 Html html_tables(const Record& record, const ViolationRun& run, const Excerpt& rows) {
   const History& history = run.history;
-  const check::Witness* witness = explained_witness(run);
-  const Nanos at = witness == nullptr ? record.end : witness->overlap.begin;
+  const check::Finding* finding = explained_finding(run);
+  const Nanos at = finding == nullptr ? record.end : finding->overlap.begin;
   return html_template(
       "tables.html",
-      {{"invariants", invariant_rows(run.check_result)},
+      {{"invariants", check_rows(run.check_result)},
        {"filter_options", filter_options(history)},
        {"events", event_rows(run, rows)},
        {"all_events", rows.size() < history.events.size() ? grouped(history.events.size()) : ""},
        {"history", history_file(run)},
        {"keys", key_rows(record, rows)},
-       {"metrics", metric_rows(record, witness == nullptr ? -1 : at)},
+       {"metrics", metric_rows(record, finding == nullptr ? -1 : at)},
        {"locks", lock_rows(history)},
        {"servers", server_rows(history, at)},
        {"clock_time", seconds(at)},

@@ -25,7 +25,7 @@ OrderedJson name_or_null(const history::Names& names, std::uint32_t id) {
   return names[id];
 }
 
-OrderedJson witness_json(const History& h, const check::Witness& w) {
+OrderedJson finding_json(const History& h, const check::Finding& w) {
   OrderedJson json;
   json["resource"] = name_or_null(h.resources, w.resource);
   json["node"] = name_or_null(h.nodes, w.node);
@@ -48,13 +48,13 @@ OrderedJson check_result_json(const History& h, const check::CheckResult& check_
   json["grants"] = check_result.grants;
   json["contended_grants"] = check_result.contended_grants;
   json["findings"] = OrderedJson::object();
-  for (std::size_t i = 0; i < check::kInvariants; ++i) {
-    const check::Finding& finding = check_result.findings[i];
-    if (!finding.applies) continue;
-    OrderedJson& one = json["findings"][std::string(check::name(static_cast<check::Invariant>(i)))];
-    one["state"] = kStateNames[static_cast<std::size_t>(finding.state)];
-    if (!finding.why.empty()) one["why"] = finding.why;
-    for (const auto& w : finding.witnesses) one["witnesses"].push_back(witness_json(h, w));
+  for (std::size_t i = 0; i < check::kChecks; ++i) {
+    const check::Status& status = check_result.statuses[i];
+    if (!status.applies) continue;
+    OrderedJson& one = json["findings"][std::string(check::name(static_cast<check::Check>(i)))];
+    one["state"] = kStateNames[static_cast<std::size_t>(status.state)];
+    if (!status.why.empty()) one["why"] = status.why;
+    for (const auto& w : status.findings) one["witnesses"].push_back(finding_json(h, w));
   }
   return json;
 }
@@ -89,11 +89,10 @@ OrderedJson cause_json(const CausalStep& cause) {
 OrderedJson explanation_json(const Explanation& why) {
   OrderedJson json;
   json["sentence"] = why.sentence;
-  json["invariant"] = check::name(why.invariant);
-  json["definition"] = check::definition(why.invariant);
-  json["blame"] = why.blame_text;
-  json["cause"] = info(why.diagnosis.topic()).name;
-  json["call"] = name(why.diagnosis.call);
+  json["invariant"] = check::name(why.finding.check);
+  json["definition"] = check::info(why.finding.check).meaning;
+  json["cause"] = why.finding.entry().name;
+  json["call"] = name(why.finding.call);
   json["causes"] = OrderedJson::array();
   for (const CausalStep& cause : why.causes) json["causes"].push_back(cause_json(cause));
   if (!why.other_faults.empty()) json["other_faults"] = why.other_faults;
@@ -103,7 +102,7 @@ OrderedJson explanation_json(const Explanation& why) {
   }
   json["also"] = OrderedJson::array();
   for (const Explanation::Also& also : why.also) {
-    json["also"].push_back({{"invariant", check::name(also.invariant)},
+    json["also"].push_back({{"invariant", check::name(also.check)},
                             {"sentence", also.sentence},
                             {"cause", cause_json(also.cause)}});
   }
@@ -131,6 +130,7 @@ OrderedJson location_json(const SourceLocation& location) {
                       {"is_users", location.is_users},
                       {"is_wait", location.is_wait},
                       {"first_line", location.first_line}};
+  if (location.is_background) json["is_background"] = true;
   for (const std::string& line : location.excerpt) json["excerpt"].push_back(line);
   for (const auto& [file, line, function] : location.stack) {
     json["stack"].push_back({{"file", file}, {"line", line}, {"function", function}});
@@ -230,9 +230,9 @@ OrderedJson scenario_json(const ScenarioResult& s) {
   json["text"] = s.text;
 
   json["invariants"] = OrderedJson::array();
-  for (const InvariantCount& count : s.invariants) {
+  for (const CheckCount& count : s.checks) {
     OrderedJson& one = json["invariants"].emplace_back();
-    one["invariant"] = check::name(count.invariant);
+    one["invariant"] = check::name(count.check);
     one["expected"] = count.expected;
     one["met"] = count.met;
     one["held"] = count.held;
@@ -242,14 +242,6 @@ OrderedJson scenario_json(const ScenarioResult& s) {
       one["not_checked_reason"] = count.not_checked_reason;
     }
     if (count.first_violated_seed) one["first_violated_seed"] = *count.first_violated_seed;
-  }
-
-  json["kinds"] = OrderedJson::array();
-  for (const KindCount& kind : s.kinds) {
-    json["kinds"].push_back({{"kind", blame_label(kind.blame)},
-                             {"description", blame_text(kind.blame)},
-                             {"runs", kind.runs},
-                             {"first_seed", kind.first_seed}});
   }
 
   json["violations"] = OrderedJson::array();

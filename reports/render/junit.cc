@@ -41,23 +41,18 @@ std::string details(const ScenarioResult& scenario) {
     text += fmt::format("retried after an inconclusive attempt: {}\n", scenario.retry_reason);
   }
 
-  for (const KindCount& kind : scenario.kinds) {
-    text += fmt::format("{} in {} runs (seed {}): {}\n", blame_label(kind.blame),
-                        grouped(kind.runs), kind.first_seed, blame_text(kind.blame));
-  }
-  for (const InvariantCount& count : scenario.invariants) {
+  for (const CheckCount& count : scenario.checks) {
     if (!count.first_violated_seed) continue;
-    text += fmt::format("{}: violated in {} runs (seed {}), expected {}\n",
-                        check::name(count.invariant), grouped(count.violated),
-                        *count.first_violated_seed, count.expected);
+    text +=
+        fmt::format("{}: violated in {} runs (seed {}), expected {}\n", check::name(count.check),
+                    grouped(count.violated), *count.first_violated_seed, count.expected);
   }
 
   for (const ViolationRun& run : scenario.violations) {
     text += fmt::format("\n{}: {}\n", run_text(scenario, run), run.explanation.sentence);
-    if (!run.explanation.blame_text.empty()) text += run.explanation.blame_text + "\n";
     for (const LabelledCause& cause : run.labels) text += cause.text() + "\n";
     for (const Explanation::Also& also : run.explanation.also) {
-      text += fmt::format("also {}: {}\n", check::name(also.invariant), also.sentence);
+      text += fmt::format("also {}: {}\n", check::name(also.check), also.sentence);
     }
 
     for (std::size_t i = 0; i < run.explanation.causes.size(); ++i) {

@@ -41,9 +41,8 @@ std::string violation(const ScenarioResult& scenario, const ViolationRun& run) {
   const Explanation& why = run.explanation;
   std::string out = fmt::format("### {} ({})\n\n**{}**\n\n", md(scenario.name),
                                 md(run_text(scenario, run)), md(why.sentence));
-  out += fmt::format("- Invariant: {}: {}\n", code(check::name(why.invariant)),
-                     md(check::definition(why.invariant)));
-  if (!why.blame_text.empty()) out += fmt::format("- Diagnosis: {}\n", md(why.blame_text));
+  out += fmt::format("- Violated: {}: {}\n", code(check::name(why.finding.check)),
+                     md(check::info(why.finding.check).meaning));
   for (const auto& [part, text] : location_rows(run.location)) {
     out += fmt::format("- {}: {}\n", part.empty() ? "Source" : capitalized(part), code(text));
   }
@@ -52,7 +51,7 @@ std::string violation(const ScenarioResult& scenario, const ViolationRun& run) {
   }
   for (const LabelledCause& cause : run.labels) out += "- Label: " + md(cause.text()) + "\n";
   for (const Explanation::Also& also : why.also) {
-    out += fmt::format("- Also {}: {}\n", code(check::name(also.invariant)), md(also.sentence));
+    out += fmt::format("- Also {}: {}\n", code(check::name(also.check)), md(also.sentence));
   }
   if (!run.reproduce.empty()) {
     const auto [label, note] = rerun_hint(scenario, run);

@@ -19,23 +19,23 @@ std::string_view mark(const ScenarioResult& scenario) {
   return scenario.starved ? "starved" : "ok";
 }
 
-std::string what_happened(const std::vector<check::Invariant>& violated, bool is_semaphore) {
+std::string what_happened(const std::vector<check::Check>& violated, bool is_semaphore) {
   std::vector<std::string> felt;
   std::string most_severe;
-  for (const check::InvariantInfo& invariant : check::kRegistry) {
-    if (std::ranges::count(violated, invariant.id) == 0) continue;
-    const bool exceeds_permits = is_semaphore && invariant.id <= check::Invariant::lease_exclusion;
-    std::string harm(invariant.harm);
+  for (const check::CheckInfo& check : check::all_checks()) {
+    if (std::ranges::count(violated, check.id) == 0) continue;
+    const bool exceeds_permits = is_semaphore && check.id <= check::Check::lease_exclusion;
+    std::string harm(check.harm);
     if (exceeds_permits) harm.replace(0, harm.find(' '), "too many");
-    if (invariant.is_felt) felt.push_back(harm);
+    if (check.is_felt) felt.push_back(harm);
     if (most_severe.empty()) most_severe = harm;
   }
   return felt.empty() ? most_severe : listed(felt);
 }
 
 std::string what_happened(const ViolationRun& run) {
-  std::vector<check::Invariant> violated{run.explanation.invariant};
-  for (const Explanation::Also& also : run.explanation.also) violated.push_back(also.invariant);
+  std::vector<check::Check> violated{run.explanation.finding.check};
+  for (const Explanation::Also& also : run.explanation.also) violated.push_back(also.check);
   return what_happened(violated, is_semaphore(run));
 }
 

@@ -10,8 +10,8 @@
 #include <utility>
 
 #include "reports/explain/explain.h"
+#include "reports/explain/explainers.h"
 #include "reports/explain/failover.h"
-#include "reports/explain/invariants.h"
 #include "reports/render/wrap.h"
 #include "reports/text/plain_text.h"
 
@@ -19,23 +19,23 @@ namespace holdfast::report {
 namespace {
 
 // Marks the violation on the lanes that it involves, and returns a lane that names it.
-Lane mark_violation(Picture& picture, const Record& record, const check::Witness& witness,
-                    check::Invariant invariant) {
-  const Explainer entry = explainer(invariant);
-  const check::Interval time = picture.violation = witness.overlap;
-  std::string label(entry.label.empty() ? check::name(invariant) : entry.label);
+Lane mark_violation(Picture& picture, const Record& record, const check::Finding& finding,
+                    check::Check check) {
+  const Explainer entry = explainer(check);
+  const check::Interval time = picture.violation = finding.overlap;
+  std::string label(entry.label.empty() ? check::name(check) : entry.label);
   if (!time.empty()) label += " " + span(time.length());
   std::vector<history::ActorId> clients;
-  if (entry.lanes.first) clients.push_back(witness.first_actor);
-  if (entry.lanes.second) clients.push_back(witness.second_actor);
-  if (entry.has_blame) {
-    for (const Grant* holder : holders_of(record, witness)) clients.push_back(holder->actor);
+  if (entry.lanes.first) clients.push_back(finding.first_actor);
+  if (entry.lanes.second) clients.push_back(finding.second_actor);
+  if (entry.is_overlap) {
+    for (const Grant* holder : holders_of(record, finding)) clients.push_back(holder->actor);
   }
   for (Lane& lane : picture.lanes) {
     const bool is_client = lane.kind == "client" && contains(clients, lane.client);
-    const bool is_server = entry.lanes.node && lane.kind == "server" && lane.node == witness.node;
+    const bool is_server = entry.lanes.node && lane.kind == "server" && lane.node == finding.node;
     const bool is_resource =
-        entry.lanes.resource && lane.kind == "resource" && lane.resource == witness.resource;
+        entry.lanes.resource && lane.kind == "resource" && lane.resource == finding.resource;
     if (is_client || is_server || is_resource) lane.shapes.push_back({"involved", time});
   }
   Shape shape{.kind = "overlap", .time = time, .label = label, .floats = true};
@@ -55,9 +55,9 @@ Lane cause_lane(const Explanation& explanation) {
 
 // Returns the time range that covers the violation and its causes, plus a margin.
 check::Interval relevant_range(const Record& record, const ViolationRun& run,
-                               const check::Witness& witness) {
-  Nanos from = std::min(witness.first.begin, witness.overlap.begin);
-  Nanos to = std::max(witness.overlap.end, witness.overlap.begin);
+                               const check::Finding& finding) {
+  Nanos from = std::min(finding.first.begin, finding.overlap.begin);
+  Nanos to = std::max(finding.overlap.end, finding.overlap.begin);
   for (const CausalStep& cause : run.explanation.causes) {
     from = std::min(from, cause.at);
     to = std::max(to, cause.at);
@@ -67,7 +67,7 @@ check::Interval relevant_range(const Record& record, const ViolationRun& run,
     to = std::max(to, command->sent);
   }
   // Include the ends of both intervals, unless that would double the range.
-  for (const Nanos end : {witness.first.end, witness.second.end}) {
+  for (const Nanos end : {finding.first.end, finding.second.end}) {
     if (end > to && end - from < 2 * (to - from)) to = end;
   }
   const Nanos margin = std::max<Nanos>((to - from) / 20, 1'000'000);
@@ -113,13 +113,13 @@ bool involves_sentinels(const Record& record, const ViolationRun& run) {
          });
 }
 
-// Restyles the accepted writes that are witnesses of stale-write.
+// Restyles the accepted writes that are findings of stale-write.
 void mark_stale_writes(Picture& picture, const ViolationRun& run) {
-  for (const check::Witness& witness : run.check_result[check::Invariant::stale_write].witnesses) {
+  for (const check::Finding& finding : run.check_result[check::Check::stale_write].findings) {
     for (Lane& lane : picture.lanes) {
       for (Shape& shape : lane.shapes) {
-        // The other events of the witness come before the write.
-        if (shape.kind != "access" || shape.event != witness.events.back()) continue;
+        // The other events of the finding come before the write.
+        if (shape.kind != "access" || shape.event != finding.events.back()) continue;
         shape.variant = "stale";
         shape.label += " stale";
       }
@@ -168,8 +168,8 @@ Picture picture_of_lanes(const Record& record, const ViolationRun& run, check::I
 
   mark_stale_writes(picture, run);
   mark_output(picture, record, run);
-  if (const check::Witness* witness = explained_witness(run)) {
-    Lane lane = mark_violation(picture, record, *witness, run.explanation.invariant);
+  if (const check::Finding* finding = explained_finding(run)) {
+    Lane lane = mark_violation(picture, record, *finding, run.explanation.finding.check);
     picture.lanes.insert(picture.lanes.begin() + 2, std::move(lane));
   }
   for (Lane& lane : picture.lanes) {
@@ -251,23 +251,22 @@ void limit_arrows(Picture& picture) {
 
 }  // namespace
 
-const check::Witness* explained_witness(const ViolationRun& run) {
-  if (run.check_result[run.explanation.invariant].witnesses.empty()) return nullptr;
-  return &primary_witness(run.check_result, run.explanation.invariant);
+const check::Finding* explained_finding(const ViolationRun& run) {
+  return run.explanation.finding.events.empty() ? nullptr : &run.explanation.finding;
 }
 
 Picture make_picture(const Record& record, const ViolationRun& run) {
-  const check::Witness* witness = explained_witness(run);
+  const check::Finding* finding = explained_finding(run);
   check::Interval shown{0, std::max<Nanos>(record.end, 1)};
-  if (witness != nullptr && !run.is_trace) {
-    shown = relevant_range(record, run, *witness);
+  if (finding != nullptr && !run.is_trace) {
+    shown = relevant_range(record, run, *finding);
   }
   if (const auto& steps = run.location.steps; !steps.empty() && !run.is_trace) {
     const auto [first, last] = std::ranges::minmax(steps, {}, &RequestStep::at);
     const Nanos margin = (last.at - first.at) / 10 + 1'000'000;
     shown = {std::max<Nanos>(0, first.at - margin), last.at + margin};
   }
-  shown = narrowed(record, shown, witness == nullptr ? 0 : witness->overlap.begin);
+  shown = narrowed(record, shown, finding == nullptr ? 0 : finding->overlap.begin);
   Picture picture = picture_of_lanes(record, run, shown);
   picture.caption = fmt::format("{} to {} of a {} run.", seconds(shown.begin), seconds(shown.end),
                                 seconds(record.end));

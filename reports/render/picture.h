@@ -75,7 +75,7 @@ std::vector<Arrow> message_arrows(const Record& record, const Picture& picture,
 // Returns the commands of the call that made the run's mistake. A design limit has none.
 std::vector<const history::Message*> faulty_call(const Record& record, const ViolationRun& run);
 
-// Returns the witness of the explained violation, or null if the run has none.
-const check::Witness* explained_witness(const ViolationRun& run);
+// Returns the finding of the explained violation, or null if the run has none.
+const check::Finding* explained_finding(const ViolationRun& run);
 
 }  // namespace holdfast::report

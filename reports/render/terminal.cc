@@ -18,17 +18,17 @@ std::string short_verdict(const ScenarioResult& scenario) {
   if (scenario.interrupted) return "interrupted";
   if (!scenario.environment_failure.empty()) return "environment failure";
 
-  std::vector<check::Invariant> violated, unexpected;
-  for (const InvariantCount& count : scenario.invariants) {
+  std::vector<check::Check> violated, unexpected;
+  for (const CheckCount& count : scenario.checks) {
     if (count.violated == 0) continue;
-    violated.push_back(count.invariant);
-    if (count.expected == "holds") unexpected.push_back(count.invariant);
+    violated.push_back(count.check);
+    if (count.expected == "holds") unexpected.push_back(count.check);
   }
   if (violated.empty()) {
     if (scenario.checked == 0) return "not checked";
     if (scenario.met) return "no violation";
     const bool missing = std::ranges::any_of(
-        scenario.invariants, [](const InvariantCount& count) { return count.expected != "holds"; });
+        scenario.checks, [](const CheckCount& count) { return count.expected != "holds"; });
     return missing ? "the expected violation did not occur" : "too little was checked";
   }
 

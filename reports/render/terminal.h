@@ -22,7 +22,7 @@ std::string render_details(const Report& report, bool colour);
 std::string render_summary(const Report& report);
 
 // Explains a violation in at most kViolationLines lines, plus its commands and source line, the
-// violated invariants, the drivers' output and the remedies. Wraps at `columns` characters (at
+// violated checks, the drivers' output and the remedies. Wraps at `columns` characters (at
 // least 60), except for commands, paths and output.
 std::string render_violation(const ScenarioResult& scenario, const ViolationRun& run, bool colour,
                              std::size_t columns = kTerminalColumns);

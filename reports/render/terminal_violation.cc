@@ -92,9 +92,6 @@ std::string render_violation(const ScenarioResult& scenario, const ViolationRun&
         fmt::format("{} ({}): {}", name(cause.label), cause.name, cause.reason);
     append_labelled(head, std::exchange(heading, ""), text, columns);
   }
-  if (run.labels.empty() && !why.blame_text.empty()) {
-    append_labelled(head, heading, why.blame_text, columns);
-  }
 
   Lines tail;
   const auto [label, note] = rerun_hint(scenario, run);
@@ -105,7 +102,8 @@ std::string render_violation(const ScenarioResult& scenario, const ViolationRun&
   Lines violates;
   append_labelled(
       violates, "violates",
-      fmt::format("{}: {}", check::name(why.invariant), check::definition(why.invariant)), columns);
+      fmt::format("{}: {}", check::name(why.finding.check), check::info(why.finding.check).meaning),
+      columns);
 
   // Very long names can exceed the line limit. Truncate the heading first and then the causes.
   // `fixed` also counts the "causes" line and the list of other faults.
@@ -129,8 +127,7 @@ std::string render_violation(const ScenarioResult& scenario, const ViolationRun&
   for (const auto& [part, text] : why.command.rows()) append_labelled(lines, part, text, columns);
   lines.insert(lines.end(), violates.begin(), violates.end());
   for (const Explanation::Also& also : why.also) {
-    append_labelled(lines, "",
-                    fmt::format("{}: {}", check::name(also.invariant), also_text(why, also)),
+    append_labelled(lines, "", fmt::format("{}: {}", check::name(also.check), also_text(why, also)),
                     columns);
   }
   append_output(lines, run);

@@ -36,7 +36,7 @@ void BM_Scaling(benchmark::State& state, int clients, int keys, const std::strin
   const auto* const workload = std::get_if<model::Scenario>(&parsed);
   if (workload == nullptr) return state.SkipWithError(std::get<1>(parsed)[0].message.c_str());
 
-  constexpr auto kOverlap = check::Invariant::mutual_exclusion;
+  constexpr auto kOverlap = check::Check::mutual_exclusion;
   const std::clock_t start = std::clock();
   for (auto _ : state) {
     // Reusing the buffers would favour the small sizes, which run more than one iteration.

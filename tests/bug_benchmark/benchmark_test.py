@@ -45,8 +45,8 @@ class SearchScore(unittest.TestCase):
         self.expect(Outcome.MISSED, entry(), [Finding("bug", "long-ttl", "release")], [])
 
     def test_reported_harm_in_another_call_is_only_separated(self):
-        harm = Finding("bug", "short-ttl", "acquire", clause="two-holders")
-        self.expect(Outcome.SEPARATED, entry(cause="two-holders"), [harm], [])
+        harm = Finding("bug", "short-ttl", "acquire", property="mutual-exclusion")
+        self.expect(Outcome.SEPARATED, entry(cause="mutual-exclusion"), [harm], [])
 
     def test_fixed_version_may_keep_a_harmless_lead(self):
         lead = Finding("weakness", REPORTED.cause, REPORTED.call)
@@ -147,7 +147,7 @@ class Entries(unittest.TestCase):
         file = folder / "blpop-gets-milliseconds/entry.json"
         valid = json.loads(file.read_text())
         for change, text in [({"causes": ["stalled-water"]}, 'has "stalled-water"; use one of'),
-                             ({"causes": "stalled-waiter"}, "use an array"),
+                             ({"causes": "progress"}, "use an array"),
                              ({"fixed": 1.1}, "is 1.1; use a string"),
                              ({"fixd": "1.1"}, '"fixd" is unknown; use mistake'),
                              ({"harm": []}, '"harm" is missing or empty')]:

@@ -101,8 +101,8 @@ def check_choice(file, key, value, choices):
 
 @functools.cache
 def known_causes():
-    header = (ROOT / "reports/explain/diagnosis/causes.cc").read_text()
-    return re.findall(r'\{\w+::\w+,\s+"([\w-]+)"', header)
+    rows = "".join(file.read_text() for file in (ROOT / "reports/check/vocabulary").iterdir())
+    return re.findall(r'(?m)^\w+\(\w+, "([\w-]+)"', rows)
 
 
 def read_library(folder):

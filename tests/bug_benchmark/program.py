@@ -33,7 +33,7 @@ class Finding:
     call: str = ""  # The call that Holdfast blames.
     first_run: int = 0
     is_symptom: bool = False  # The report lists it under another bug, with the same line.
-    clause: str = ""  # The clause of the contract that it breaks.
+    property: str = ""  # The property that it harms.
 
     def __str__(self):
         return f"{self.label} {self.cause}" + (f" in {self.call}" if self.call else "")
@@ -76,7 +76,7 @@ class Program:
         (search,) = searches
         if not search["tested"]:
             raise Error(f"the search tested nothing; see {folder}/output.txt")
-        findings = [Finding(part["label"], part["cause"], part["call"], one["first_run"], part is not one, part["clause"])
+        findings = [Finding(part["label"], part["cause"], part["call"], one["first_run"], part is not one, part["property"])
                     for one in search["findings"] for part in [one, *one["also"]] if part["label"] != "design limit"]
         return Result(findings, seconds, folder, is_complete=not search["interrupted"] and search["runs"] >= (runs or 0),
                       share_after_search=search["seconds_after_search"] / search["seconds"])

@@ -26,7 +26,7 @@ class Score:
 
 def matches(entry, finding):
     """Returns true if a search's finding has the entry's cause, or is a bug with the entry's harm."""
-    return finding.cause in entry.causes or (finding.label == "bug" and finding.clause in entry.causes)
+    return finding.cause in entry.causes or (finding.label == "bug" and finding.property in entry.causes)
 
 
 def remains(finding, fixed):

@@ -17,7 +17,7 @@
 namespace holdfast {
 namespace {
 
-using check::Invariant;
+using check::Check;
 using check::State;
 using nlohmann::json;
 using Names = std::set<std::string_view>;
@@ -38,8 +38,8 @@ check::CheckResult run_once(const json& scenario) {
 
 Names violated_in(const check::CheckResult& result) {
   Names names;
-  for (const auto& invariant : check::kRegistry) {
-    if (result[invariant.id].state == State::violated) names.insert(invariant.name);
+  for (const auto& check : check::all_checks()) {
+    if (result[check.id].state == State::violated) names.insert(check.name);
   }
   return names;
 }
@@ -72,12 +72,12 @@ TEST(Evidence, ProtocolAndDriverGetTheSameVerdictsWithAnyToken) {
         json variant = as_driver(scenario, encoding);
         variant["lock"]["options"]["token"] = token;
         const check::CheckResult driver = run_once(variant);
-        for (const auto& invariant : check::kRegistry) {
+        for (const auto& check : check::all_checks()) {
           // A protocol cannot crash, and Holdfast itself paces its requests.
-          if (invariant.id == Invariant::library_crash) continue;
-          if (invariant.id == Invariant::request_rate) continue;
-          EXPECT_EQ(driver[invariant.id].state, protocol[invariant.id].state)
-              << invariant.name << " " << driver[invariant.id].why << " in " << variant;
+          if (check.id == Check::library_crash) continue;
+          if (check.id == Check::busy_loop) continue;
+          EXPECT_EQ(driver[check.id].state, protocol[check.id].state)
+              << check.name << " " << driver[check.id].why << " in " << variant;
         }
       }
     }
@@ -93,7 +93,7 @@ TEST(Evidence, CorrectedVersionsOfTheRegressionsPass) {
   EXPECT_EQ(corrected("gives-up-early"), Names());
   EXPECT_EQ(corrected("waiter-oversleeps"), Names());
   EXPECT_EQ(corrected("renewal-recreates-key"),
-            Names({"mutual-exclusion", "lease-exclusion", "quorum-backed"}));
+            Names({"mutual-exclusion", "lease-exclusion", "key-lost"}));
 }
 
 TEST(Evidence, LockThatBlocksWithoutATimeLimitHasNoBug) {
@@ -117,7 +117,7 @@ TEST(Evidence, WatchdogThatSurvivesTheReleaseIsAZombie) {
     scenario["lock"]["watchdog"] = true;
     scenario["clients"] = json::parse(
         R"({"A": [{"acquire": "job"}, {"work": "1s"}, {"release": "job"}, {"sleep": "3s"}]})");
-    EXPECT_EQ(run_once(scenario)[Invariant::zombie_renewal].state,
+    EXPECT_EQ(run_once(scenario)[Check::zombie_renewal].state,
               keeps_renewing ? State::violated : State::held);
   }
 }
@@ -130,7 +130,7 @@ TEST(Evidence, WatchdogMustReportAnEvictedKey) {
     scenario["lock"]["watchdog"] = true;
     scenario["clients"] = json::parse(R"({"A": [{"acquire": "job"}, {"work": "5s"}]})");
     scenario["faults"] = json::parse(R"([{"evict": "n1", "key": "job", "at": "1s"}])");
-    EXPECT_EQ(run_once(scenario)[Invariant::loss_notification].state,
+    EXPECT_EQ(run_once(scenario)[Check::loss_notification].state,
               checks ? State::held : State::violated);
   }
 }
@@ -147,8 +147,8 @@ TEST(Evidence, AcquireOfAnUnusedLockMustSucceed) {
 
 TEST(Evidence, KeylessLockIsNotJudgedByKeys) {
   const auto result = run_once(correct_driver({{"keyless", true}, {"release", "return 1"}}));
-  EXPECT_EQ(result[Invariant::leak].why, "the driver declares that its lock has no key");
-  EXPECT_EQ(result[Invariant::progress].state, State::held);
+  EXPECT_EQ(result[Check::key_left_behind].why, "the driver declares that its lock has no key");
+  EXPECT_EQ(result[Check::progress].state, State::held);
 }
 
 TEST(Evidence, UnknownWaitDeclarationIsRejected) {
@@ -179,7 +179,7 @@ TEST(Evidence, NoFaultMakesTheCheckerAccuseACorrectDriver) {
   for (const std::string& file : model::json_files(kDriverTests + "locks")) {
     if (file.find("/ok-") == file.npos) continue;
     for (const random::Violation& violation : random::run_correct_lock(file, 1, 25).violations) {
-      ADD_FAILURE() << check::name(violation.invariant) << " in " << violation.file;
+      ADD_FAILURE() << check::name(violation.check) << " in " << violation.file;
     }
   }
 }

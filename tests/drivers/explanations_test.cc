@@ -15,7 +15,7 @@ contract::Excuse cause_under(const std::string& fault) {
       HOLDFAST_SOURCE_DIR "/scenarios/comparisons/libraries/redlock5-partitioned-holder.json",
       {{"/faults", "[" + fault + "]"}}));
   const report::ViolationRun run = record_violation(scenario, 1, "");
-  return report::explain(run.history, run.check_result).diagnosis.excuse;
+  return report::explain(run.history, run.check_result).finding.excuse;
 }
 
 TEST(LibraryWatchdog, ExpiryIsAttributedToWhatStoppedTheRenewals) {
@@ -23,16 +23,16 @@ TEST(LibraryWatchdog, ExpiryIsAttributedToWhatStoppedTheRenewals) {
   EXPECT_EQ(cause_under(R"({ "pause": "A", "at": "2s", "for": "15s" })"), contract::Excuse::pause);
 }
 
-report::FaultyCommand command_of(const std::string& name, check::Invariant invariant) {
+report::FaultyCommand command_of(const std::string& name, check::Check check) {
   model::allow_exec();
   const auto scenario = std::get<model::Scenario>(
       model::parse_file(HOLDFAST_SOURCE_DIR "/tests/drivers/regressions/" + name + ".json"));
   const report::ViolationRun run = record_violation(scenario, 1, "");
-  return report::explain(run.history, run.check_result, invariant).command;
+  return report::explain(run.history, run.check_result, check).command;
 }
 
 TEST(LibraryCommands, ExplanationNamesTheCallAndTheCommand) {
-  using enum check::Invariant;
+  using enum check::Check;
   EXPECT_EQ(command_of("waiter-oversleeps", progress).id, "acquire BLPOP");
   EXPECT_EQ(command_of("gives-up-early", progress).id, "acquire SET");
   EXPECT_EQ(command_of("renewal-recreates-key", loss_notification).id, "renewal script");

@@ -61,10 +61,10 @@ TEST(OwnLock, ReconnectBackoffAfterAResetIsNotABug) {
                   "options": { "value": "{}" } } })",
       HOLDFAST_SOURCE_DIR "/tests/drivers/explore/own.json"));
   const SearchResult result = search(subject, {.filter = {{"drop_reply"}, 1},
-                                               .invariant = check::Invariant::bounded_calls,
+                                               .check = check::Check::bounded_calls,
                                                .has_random_runs = false});
   EXPECT_TRUE(result.examples.contains("weakness-no-timeout"));
-  EXPECT_FALSE(result.examples.contains("bug-unbounded-call"));
+  for (const auto& [key, example] : result.examples) EXPECT_FALSE(example.finding.is_bug()) << key;
 }
 
 TEST(OwnLock, SemaphoreIsCorrectWithItsOwnPermitsAndRejectedWithOthers) {

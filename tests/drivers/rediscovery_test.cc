@@ -19,15 +19,16 @@ void expect_rediscovery(const std::string& name, const std::string& group,
   bool found = false;
   SearchOptions options{.runs = 2'000};
   options.should_stop = [&] { return found; };
-  options.on_run = [&](const std::vector<analysis::Violation>& violations) {
-    found = std::ranges::count(violations, group, &analysis::Violation::group) > 0;
+  options.on_run = [&](const std::vector<check::Finding>& violations) {
+    found = std::ranges::count(violations, group, &check::Finding::group) > 0;
   };
   const SearchResult result = search(subject, options);
   ASSERT_TRUE(found);
 
-  const Shrunk shrunk = shrink(subject, group, result.examples.at(group), [] { return false; });
+  const Example shrunk =
+      shrink(subject, result.examples.lower_bound(group)->second, [] { return false; });
   std::cout << "found in run " << result.runs << ": " << subject.file_text(shrunk.trial);
-  EXPECT_EQ(shrunk.violation.group(), group);
+  EXPECT_EQ(shrunk.finding.group(), group);
   EXPECT_EQ(subject.parse(shrunk.trial).value().faults.empty(), !needs_fault);
 }
 
@@ -38,11 +39,11 @@ TEST(Rediscovery, RedlockMutexWaitsForOneNodeUntilItsKeysExpire) {
 
 TEST(Rediscovery, Redlock5ReturnsAnExpiredLock) {
   // It counts the validity from its first attempt, so a long wait is enough.
-  expect_rediscovery("redlock5", "bug-granted-after-expiry", /*needs_fault=*/false);
+  expect_rediscovery("redlock5", "bug-validity", /*needs_fault=*/false);
 }
 
 TEST(Rediscovery, Redlock5DoesNotNotifyAPartitionedHolder) {
-  expect_rediscovery("redlock5-using", "bug-loss-not-reported");
+  expect_rediscovery("redlock5-using", "bug-loss-notification");
 }
 
 }  // namespace

@@ -10,7 +10,7 @@
 namespace holdfast::report {
 namespace {
 
-// Returns "no violation", "not checked", the violated invariants, or "LINE: error".
+// Returns "no violation", "not checked", the violated checks, or "LINE: error".
 std::string history_verdict(const std::string& text, std::optional<history::Nanos> skew = {}) {
   std::istringstream in(text);
   const auto checked = check_history(in, {.clock_skew = skew});
@@ -19,7 +19,8 @@ std::string history_verdict(const std::string& text, std::optional<history::Nano
   const auto& result = std::get<ScenarioResult>(checked);
   std::string violated;
   for (const ViolationRun& run : result.violations)
-    violated += (violated.empty() ? "" : " ") + std::string(check::name(run.explanation.invariant));
+    violated +=
+        (violated.empty() ? "" : " ") + std::string(check::name(run.explanation.finding.check));
   return violated.empty() ? result.verdict_text : violated;
 }
 

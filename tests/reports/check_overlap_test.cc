@@ -1,4 +1,4 @@
-// Tests mutual-exclusion, lease-exclusion and quorum-backed.
+// Tests mutual-exclusion, lease-exclusion and key-lost.
 #include <gtest/gtest.h>
 
 #include "tests/reports/history_builder.h"
@@ -6,9 +6,9 @@
 namespace holdfast::check {
 namespace {
 
-constexpr auto kMutual = Invariant::mutual_exclusion;
-constexpr auto kLeases = Invariant::lease_exclusion;
-constexpr auto kBacked = Invariant::quorum_backed;
+constexpr auto kMutual = Check::mutual_exclusion;
+constexpr auto kLeases = Check::lease_exclusion;
+constexpr auto kBacked = Check::key_lost;
 
 // A stays in its critical section after its validity window ends at 9.9 s. B acquires at 10.1 s.
 HistoryBuilder outlived() {
@@ -27,13 +27,13 @@ TEST(MutualExclusion, DetectsOverlappingCriticalSections) {
   h.at(13'000).releases("B").key(Kind::key_deleted, "n1", "B", "b2").released("B").ends(20'000);
   const CheckResult check_result = h.check();
   EXPECT_EQ(violated(check_result), "mutual-exclusion");
-  const auto& witness = check_result[kMutual].witnesses.at(0);
-  EXPECT_EQ(h.history.actors[witness.first_actor], "A");
-  EXPECT_EQ(h.history.actors[witness.second_actor], "B");
-  EXPECT_EQ(witness.overlap.begin, 10'100 * kMs);
-  EXPECT_EQ(witness.overlap.end, 12'000 * kMs);
-  EXPECT_EQ(witness.blame, Blame::application_outlived_lease);
-  EXPECT_EQ(check_result.blame, Blame::application_outlived_lease);
+  const auto& finding = check_result[kMutual].findings.at(0);
+  EXPECT_EQ(h.history.actors[finding.first_actor], "A");
+  EXPECT_EQ(h.history.actors[finding.second_actor], "B");
+  EXPECT_EQ(finding.overlap.begin, 10'100 * kMs);
+  EXPECT_EQ(finding.overlap.end, 12'000 * kMs);
+  EXPECT_FALSE(finding.leases_overlap);
+  EXPECT_FALSE(holders_had_leases(check_result));
   EXPECT_EQ(check_result.grants, 2u);
   EXPECT_EQ(check_result.contended_grants, 2u);
 }
@@ -47,7 +47,7 @@ TEST(MutualExclusion, AllowsAdjacentCriticalSections) {
   const CheckResult check_result = h.check();
   EXPECT_EQ(state(check_result, kMutual), "held");
   EXPECT_EQ(state(check_result, kLeases), "held");
-  EXPECT_EQ(check_result.blame, Blame::none);
+  EXPECT_FALSE(holders_had_leases(check_result));
 }
 
 TEST(MutualExclusion, CrashEndsCriticalSectionButPauseDoesNot) {
@@ -72,7 +72,7 @@ TEST(MutualExclusion, LocksConflictIfTheyGuardSameResource) {
     h.on("M").at(100).acquires("B", "b1", 1'000).ends(500);
     const CheckResult check_result = h.check();
     EXPECT_EQ(state(check_result, kMutual), common ? "violated" : "not checked: no contention");
-    EXPECT_EQ(check_result.blame, Blame::none);
+    EXPECT_FALSE(holders_had_leases(check_result));
   }
 }
 
@@ -120,10 +120,10 @@ TEST(LeaseExclusion, DetectsOverlapOutsideCriticalSections) {
   h.at(2'000).acquires("B", "b1", 10'000);
   h.at(3'000).releases("A").released("A", 2).ends(4'000);
   const CheckResult check_result = h.check();
-  EXPECT_EQ(violated(check_result), "lease-exclusion quorum-backed");
-  EXPECT_EQ(check_result.blame, Blame::only_leases_overlap);
-  EXPECT_EQ(check_result[kLeases].witnesses.at(0).overlap.begin, 2'000 * kMs);
-  EXPECT_EQ(check_result[kLeases].witnesses.at(0).overlap.end, 3'000 * kMs);
+  EXPECT_EQ(violated(check_result), "lease-exclusion key-lost");
+  EXPECT_NE(check_result[Check::mutual_exclusion].state, State::violated);
+  EXPECT_EQ(check_result[kLeases].findings.at(0).overlap.begin, 2'000 * kMs);
+  EXPECT_EQ(check_result[kLeases].findings.at(0).overlap.end, 3'000 * kMs);
 }
 
 TEST(LeaseExclusion, WindowEndsOnReleaseLossCrashOrTimeout) {
@@ -142,8 +142,8 @@ TEST(LeaseExclusion, SuccessfulHeldCallDoesNotEndWindow) {
   h.at(0).acquires("A", "a1", 10'000);
   h.at(1'000).does(Kind::held_returned, "A", 1, 990 * kMs);
   h.at(1'000).key(Kind::key_dropped, "n1", "", "a1", 1).acquires("B", "b1", 10'000).ends(2'000);
-  EXPECT_EQ(violated(h.check()), "mutual-exclusion lease-exclusion quorum-backed");
-  EXPECT_EQ(h.check().blame, Blame::lock_unsafe);
+  EXPECT_EQ(violated(h.check()), "mutual-exclusion lease-exclusion key-lost");
+  EXPECT_TRUE(holders_had_leases(h.check()));
 }
 
 TEST(LeaseExclusion, WindowIsEmptyIfItEndsBeforeAcquireReturns) {
@@ -155,7 +155,7 @@ TEST(LeaseExclusion, WindowIsEmptyIfItEndsBeforeAcquireReturns) {
   h.at(11'000).does(Kind::process_resumed, "A").returns("A").ends(12'000);
   const CheckResult check_result = h.check();
   EXPECT_EQ(violated(check_result), "mutual-exclusion");
-  EXPECT_EQ(check_result.blame, Blame::application_outlived_lease);
+  EXPECT_FALSE(holders_had_leases(check_result));
 }
 
 TEST(LeaseExclusion, NotCheckedIfWindowEndIsUnknown) {
@@ -166,7 +166,7 @@ TEST(LeaseExclusion, NotCheckedIfWindowEndIsUnknown) {
   const std::string unknown = "not checked: no validity window with a known end";
   EXPECT_EQ(state(h.check(), kLeases), unknown);
   EXPECT_EQ(state(h.check(), kBacked), unknown);
-  EXPECT_EQ(h.check().blame, Blame::none);
+  EXPECT_FALSE(holders_had_leases(h.check()));
   h.setup().claims.claim = history::Claim::until_lost;  // This needs no lease events.
   EXPECT_EQ(state(h.check(), kLeases), "violated");
   h.setup().claims.claim = history::Claim::none;
@@ -180,11 +180,11 @@ TEST(QuorumBacked, NeedsAQuorumAtEveryInstant) {
   h.at(1'500).sets("A", "a1", 10'000, {"n3"});
   h.at(2'000).releases("A").ends(2'100);
   const CheckResult check_result = h.check();
-  EXPECT_EQ(violated(check_result), "quorum-backed");
-  const auto& witness = check_result[kBacked].witnesses.at(0);
-  EXPECT_EQ(witness.overlap.begin, 1'000 * kMs);
-  EXPECT_EQ(witness.overlap.end, 1'500 * kMs);
-  EXPECT_EQ(h.history.nodes[witness.node], "n2");
+  EXPECT_EQ(violated(check_result), "key-lost");
+  const auto& finding = check_result[kBacked].findings.at(0);
+  EXPECT_EQ(finding.overlap.begin, 1'000 * kMs);
+  EXPECT_EQ(finding.overlap.end, 1'500 * kMs);
+  EXPECT_EQ(h.history.nodes[finding.node], "n2");
 }
 
 TEST(QuorumBacked, IgnoresZeroLengthGap) {
@@ -210,8 +210,8 @@ TEST(QuorumBacked, ConstantTokenCountsOnlyForItsWriter) {
   h.at(2'000).releases("A").at(2'500).releases("B").ends(3'000);
   const CheckResult check_result = h.check();
   ASSERT_EQ(state(check_result, kBacked), "violated");
-  EXPECT_EQ(check_result[kBacked].witnesses.size(), 1u);
-  EXPECT_EQ(h.history.actors[check_result[kBacked].witnesses[0].first_actor], "A");
+  EXPECT_EQ(check_result[kBacked].findings.size(), 1u);
+  EXPECT_EQ(h.history.actors[check_result[kBacked].findings[0].first_actor], "A");
 }
 
 TEST(QuorumBacked, FollowsTheAddressToThePromotedReplica) {
@@ -235,8 +235,8 @@ TEST(QuorumBacked, KeyLostInCrashCountsUntilRestart) {
   h.at(1'050).at_node(Kind::node_started, "n1", 0, 2);
   h.at(2'000).releases("A").ends(2'100);
   const CheckResult check_result = h.check();
-  ASSERT_EQ(violated(check_result), "quorum-backed");
-  EXPECT_EQ(check_result[kBacked].witnesses[0].overlap.begin, 1'050 * kMs);
+  ASSERT_EQ(violated(check_result), "key-lost");
+  EXPECT_EQ(check_result[kBacked].findings[0].overlap.begin, 1'050 * kMs);
 }
 
 TEST(QuorumBacked, HoldsIfRestartKeepsKeyOrNodeStaysDown) {

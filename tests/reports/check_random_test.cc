@@ -1,4 +1,4 @@
-// Compares mutual-exclusion, lease-exclusion and quorum-backed with a brute-force model on small
+// Compares mutual-exclusion, lease-exclusion and key-lost with a brute-force model on small
 // random histories.
 #include <gtest/gtest.h>
 
@@ -146,15 +146,14 @@ TEST(RandomHistories, MatchBruteForceModel) {
     run(trial, rng);
     const CheckResult check_result = trial.h.check();
     const bool expected[] = {trial.inside_twice, trial.leased_twice, trial.unbacked};
-    const Invariant which[] = {Invariant::mutual_exclusion, Invariant::lease_exclusion,
-                               Invariant::quorum_backed};
+    const Check which[] = {Check::mutual_exclusion, Check::lease_exclusion, Check::key_lost};
     for (int i = 0; i < 3; ++i) {
       const bool found = check_result[which[i]].state == State::violated;
       ASSERT_EQ(found, expected[i]) << name(which[i]) << ", seed " << seed;
       ++(found ? violations : holds)[i];
     }
     std::set<std::pair<int, int>> pairs;
-    for (const Witness& one : check_result[Invariant::mutual_exclusion].witnesses) {
+    for (const Finding& one : check_result[Check::mutual_exclusion].findings) {
       const int a = one.first_actor - 1, b = one.second_actor - 1;
       pairs.insert({std::min(a, b), std::max(a, b)});
       ASSERT_LE(one.overlap.begin, one.overlap.end);
@@ -166,7 +165,7 @@ TEST(RandomHistories, MatchBruteForceModel) {
       const std::pair<int, int> pair = std::minmax({named(a), named(b)});
       ASSERT_TRUE(pairs.count(pair) == 1 || pairs.size() >= 8) << "seed " << seed;
     }
-    // quorum-backed implies lease-exclusion, because two quorums intersect.
+    // key-lost implies lease-exclusion, because two quorums intersect.
     ASSERT_TRUE(trial.unbacked || !trial.leased_twice) << "seed " << seed;
   }
   for (int i = 0; i < 3; ++i) {  // Both results must be well represented.

@@ -1,4 +1,4 @@
-// Checks the exact set of violated invariants for complete histories modelled on the catalogue.
+// Checks the exact set of violated checks for complete histories modelled on the catalogue.
 #include <gtest/gtest.h>
 
 #include "tests/reports/history_builder.h"
@@ -43,17 +43,16 @@ TEST(Scenario, GcPauseOverlapsCriticalSectionsButNotLeases) {
   HistoryBuilder h = gc_pause(false);
   const CheckResult check_result = h.check();
   EXPECT_EQ(violated(check_result), "mutual-exclusion stale-write");
-  EXPECT_EQ(check_result.blame, Blame::application_outlived_lease);
+  EXPECT_FALSE(holders_had_leases(check_result));
   for (const auto kept :
-       {Invariant::lease_exclusion, Invariant::quorum_backed, Invariant::non_owner_write,
-        Invariant::leak, Invariant::progress, Invariant::loss_notification, Invariant::validity,
-        Invariant::bounded_calls}) {
+       {Check::lease_exclusion, Check::key_lost, Check::non_owner_write, Check::key_left_behind,
+        Check::progress, Check::loss_notification, Check::validity, Check::bounded_calls}) {
     EXPECT_EQ(state(check_result, kept), "held") << name(kept);
   }
-  const auto& overlap = check_result[Invariant::mutual_exclusion].witnesses.at(0).overlap;
+  const auto& overlap = check_result[Check::mutual_exclusion].findings.at(0).overlap;
   EXPECT_EQ(overlap.begin, 10'101 * kMs);
   EXPECT_EQ(overlap.end, 17'002 * kMs);
-  EXPECT_EQ(check_result[Invariant::stale_write].witnesses.size(),
+  EXPECT_EQ(check_result[Check::stale_write].findings.size(),
             2u);  // A writes after B, then B writes after A.
 }
 
@@ -61,7 +60,7 @@ TEST(Scenario, FencingPreventsStaleWriteButNotOverlap) {
   HistoryBuilder h = gc_pause(true);
   const CheckResult check_result = h.check();
   EXPECT_EQ(violated(check_result), "mutual-exclusion");
-  EXPECT_EQ(state(check_result, Invariant::stale_write), "held");
+  EXPECT_EQ(state(check_result, Check::stale_write), "held");
 }
 
 // A's key never reached the replica that takes over.
@@ -82,9 +81,9 @@ TEST(Scenario, KeyLostInFailoverViolatesLockSafety) {
   h.at(1'000).releases("A").at(1'001).released("A", 2);
   h.at(2'000).releases("B").key(Kind::key_deleted, "n1r", "B", "b1").released("B").ends(4'000);
   const CheckResult check_result = h.check();
-  EXPECT_EQ(violated(check_result), "mutual-exclusion lease-exclusion quorum-backed stale-write");
-  EXPECT_EQ(check_result.blame, Blame::lock_unsafe);
-  const auto& backed = check_result[Invariant::quorum_backed].witnesses.at(0);
+  EXPECT_EQ(violated(check_result), "mutual-exclusion lease-exclusion stale-write key-lost");
+  EXPECT_TRUE(holders_had_leases(check_result));
+  const auto& backed = check_result[Check::key_lost].findings.at(0);
   EXPECT_EQ(backed.overlap.begin, 100 * kMs);
   EXPECT_EQ(backed.overlap.end, 1'000 * kMs);
 }
@@ -111,7 +110,7 @@ TEST(Scenario, RestartWithinMinimalQuorumViolatesLockSafety) {
     }
     h.releases("A").released("A", four ? 0 : 3).ends(2'100);
     EXPECT_EQ(violated(h.check()),
-              four ? "" : "mutual-exclusion lease-exclusion quorum-backed stale-write");
+              four ? "" : "mutual-exclusion lease-exclusion stale-write key-lost");
   }
 }
 
@@ -127,7 +126,7 @@ TEST(Scenario, CrashBetweenSetnxAndExpireLeaksKey) {
     tries(h, "B", "b" + std::to_string(i));
   }
   h.at(30'500).returns("B", 1).does(Kind::client_done, "B").ends(31'500);
-  EXPECT_EQ(violated(h.check()), "leak progress");
+  EXPECT_EQ(violated(h.check()), "progress key-left-behind");
 }
 
 // A's delayed, unconditional DEL removes B's key, so C can acquire the lock.
@@ -150,7 +149,7 @@ TEST(Scenario, UnconditionalDelRemovesNewOwnersKey) {
   h.at(20'100).does(Kind::valid_until_reached, "B").at(25'100);
   h.does(Kind::valid_until_reached, "C").key(Kind::key_expired, "n1", "", "c1").ends(26'000);
   EXPECT_EQ(violated(h.check()),
-            "mutual-exclusion lease-exclusion quorum-backed stale-write non-owner-write");
+            "mutual-exclusion lease-exclusion stale-write key-lost non-owner-write");
 }
 
 }  // namespace

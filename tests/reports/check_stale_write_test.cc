@@ -5,7 +5,7 @@
 namespace holdfast::check {
 namespace {
 
-constexpr auto kStale = Invariant::stale_write;
+constexpr auto kStale = Check::stale_write;
 
 // B acquires the lock after A's key has expired. Each has written once.
 HistoryBuilder two_writers() {
@@ -24,11 +24,11 @@ TEST(StaleWrite, DetectsWriteFromEarlierHolder) {
   h.at(1'200).writes("A").ends(1'500);
   const CheckResult check_result = h.check();
   ASSERT_EQ(state(check_result, kStale), "violated");
-  const auto& witness = check_result[kStale].witnesses.at(0);
-  EXPECT_EQ(h.history.actors[witness.first_actor], "A");
-  EXPECT_EQ(h.history.actors[witness.second_actor], "B");
-  EXPECT_EQ(witness.overlap.begin, 1'200 * kMs);
-  EXPECT_EQ(h.history.resources[witness.resource], "stock");
+  const auto& finding = check_result[kStale].findings.at(0);
+  EXPECT_EQ(h.history.actors[finding.first_actor], "A");
+  EXPECT_EQ(h.history.actors[finding.second_actor], "B");
+  EXPECT_EQ(finding.overlap.begin, 1'200 * kMs);
+  EXPECT_EQ(h.history.resources[finding.resource], "stock");
 }
 
 // A client that holds two locks may write under either grant in any order.

@@ -1,4 +1,4 @@
-// Tests the invariants with time bounds: loss-notification and bounded-calls.
+// Tests the checks with time bounds: loss-notification and bounded-calls.
 #include <gtest/gtest.h>
 
 #include "tests/reports/history_builder.h"
@@ -6,8 +6,8 @@
 namespace holdfast::check {
 namespace {
 
-constexpr auto kNotification = Invariant::loss_notification;
-constexpr auto kBounded = Invariant::bounded_calls;
+constexpr auto kNotification = Check::loss_notification;
+constexpr auto kBounded = Check::bounded_calls;
 
 // A's validity window times out at 9.9 s.
 HistoryBuilder expired() {
@@ -25,8 +25,8 @@ TEST(LossNotification, MustBeImmediate) {
   late.at(12'000).does(Kind::loss_notified, "A").ends(20'000);
   const CheckResult check_result = late.check();
   ASSERT_EQ(state(check_result, kNotification), "violated");
-  EXPECT_EQ(check_result[kNotification].witnesses.at(0).overlap.begin, 9'900 * kMs);
-  EXPECT_EQ(check_result[kNotification].witnesses.at(0).overlap.end, 12'000 * kMs);
+  EXPECT_EQ(check_result[kNotification].findings.at(0).overlap.begin, 9'900 * kMs);
+  EXPECT_EQ(check_result[kNotification].findings.at(0).overlap.end, 12'000 * kMs);
   EXPECT_EQ(state(expired().ends(20'000).check(), kNotification), "violated");
   late.setup().slack = 3'000 * kMs;  // The tolerance of a live run.
   EXPECT_EQ(state(late.check(), kNotification), "held");

@@ -66,7 +66,7 @@ TEST(Timeline, LongWaitForLockWithoutNodesIsInconclusive) {
   HistoryBuilder h;
   h.lock().nodes.clear();
   h.at(0).calls("A").ends(60'000);
-  EXPECT_EQ(h.check()[Invariant::progress].state, State::not_checked);
+  EXPECT_EQ(h.check()[Check::progress].state, State::not_checked);
 }
 
 TEST(TimelineDeathTest, AbortsOnUnorderedEventsAndUnknownNames) {

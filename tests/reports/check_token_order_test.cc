@@ -5,7 +5,7 @@
 namespace holdfast::check {
 namespace {
 
-constexpr auto kOrder = Invariant::token_order;
+constexpr auto kOrder = Check::token_order;
 
 // Makes the client acquire the lock at `ms` with this fencing token and release it 50 ms later.
 void holds(HistoryBuilder& h, const std::string& client, std::int64_t ms, std::int64_t token) {
@@ -32,10 +32,10 @@ TEST(TokenOrder, DetectsLowerOrEqualToken) {
     holds(h, "C", 200, later);
     const CheckResult check_result = h.ends(300).check();
     ASSERT_EQ(state(check_result, kOrder), "violated");
-    const auto& witnesses = check_result[kOrder].witnesses;
-    ASSERT_EQ(witnesses.size(), 1u);
-    EXPECT_EQ(h.history.actors[witnesses[0].first_actor], "B");  // B has the highest token.
-    EXPECT_EQ(h.history.actors[witnesses[0].second_actor], "C");
+    const auto& findings = check_result[kOrder].findings;
+    ASSERT_EQ(findings.size(), 1u);
+    EXPECT_EQ(h.history.actors[findings[0].first_actor], "B");  // B has the highest token.
+    EXPECT_EQ(h.history.actors[findings[0].second_actor], "C");
   }
 }
 
@@ -54,7 +54,7 @@ TEST(TokenOrder, ConcurrentGrantsNeedOnlyDistinctTokens) {
   overlapping(shared, 2, 2);
   const CheckResult check_result = shared.check();
   ASSERT_EQ(state(check_result, kOrder), "violated");
-  EXPECT_EQ(check_result[kOrder].witnesses.size(), 1u);
+  EXPECT_EQ(check_result[kOrder].findings.size(), 1u);
 }
 
 TEST(TokenOrder, LocksAreIndependent) {

@@ -5,7 +5,7 @@
 namespace holdfast::check {
 namespace {
 
-constexpr auto kTruth = Invariant::truthful_outcome;
+constexpr auto kTruth = Check::truthful_outcome;
 constexpr std::int64_t kTaken = 1, kUnreachable = 4, kCancelled = 6;
 constexpr std::int64_t kReleased = 0, kAlreadyExpired = 1, kNotOwner = 2, kUnknown = 3;
 

@@ -1,4 +1,4 @@
-// Tests the invariant registry, the verdict of a run and the classification of overlaps.
+// Tests the check registry, the verdict of a run and the classification of overlaps.
 #include <gtest/gtest.h>
 
 #include "tests/reports/history_builder.h"
@@ -24,15 +24,15 @@ HistoryBuilder broken() {
   return h;
 }
 
-TEST(Registry, HasOneRowPerInvariant) {
-  for (std::size_t i = 0; i < kInvariants; ++i) {
-    const auto invariant = static_cast<Invariant>(i);
-    EXPECT_EQ(find_invariant(name(invariant)), i);
-    EXPECT_FALSE(definition(invariant).empty());
+TEST(Vocabulary, HasOneRowPerCheck) {
+  for (std::size_t i = 0; i < kChecks; ++i) {
+    const auto check = static_cast<Check>(i);
+    EXPECT_EQ(find_check(name(check)), i);
+    EXPECT_FALSE(info(check).meaning.empty());
   }
-  EXPECT_EQ(name(Invariant::mutual_exclusion), "mutual-exclusion");
-  EXPECT_EQ(name(Invariant::bounded_calls), "bounded-calls");
-  EXPECT_EQ(find_invariant("mutual_exclusion"), kInvariants);
+  EXPECT_EQ(name(Check::mutual_exclusion), "mutual-exclusion");
+  EXPECT_EQ(name(Check::bounded_calls), "bounded-calls");
+  EXPECT_EQ(find_check("mutual_exclusion"), kChecks);
   EXPECT_EQ(name(RunVerdict::no_violation), "no violation");
   EXPECT_EQ(name(RunVerdict::environment_failure), "environment failure");
 }
@@ -129,13 +129,13 @@ TEST(Verdict, CheckerKeepsNoStateBetweenRuns) {
   for (int round = 0; round < 3; ++round) {
     const CheckResult first = checker.check(bad.history, "");
     EXPECT_EQ(first.verdict, RunVerdict::violated);
-    EXPECT_EQ(first.blame, Blame::lock_unsafe);
-    EXPECT_EQ(first[Invariant::lease_exclusion].witnesses.size(), 1u);
-    EXPECT_EQ(first[Invariant::lease_exclusion].witnesses.at(0).events.size(), 2u);
+    EXPECT_TRUE(holders_had_leases(first));
+    EXPECT_EQ(first[Check::lease_exclusion].findings.size(), 1u);
+    EXPECT_EQ(first[Check::lease_exclusion].findings.at(0).events.size(), 2u);
     const CheckResult second = checker.check(good.history, "");
     EXPECT_EQ(second.verdict, RunVerdict::no_violation);
-    EXPECT_EQ(second.blame, Blame::none);
-    EXPECT_EQ(second[Invariant::lease_exclusion].witnesses.size(), 0u);
+    EXPECT_FALSE(holders_had_leases(second));
+    EXPECT_EQ(second[Check::lease_exclusion].findings.size(), 0u);
     EXPECT_EQ(checker.check(good.history, "x").verdict, RunVerdict::vacuous);
   }
 }
@@ -144,7 +144,7 @@ TEST(Verdict, EmptyHistoryChecksNoInvariant) {
   HistoryBuilder h;
   const CheckResult check_result = h.check();
   EXPECT_EQ(check_result.verdict, RunVerdict::no_violation);
-  for (const Finding& finding : check_result.findings) EXPECT_EQ(finding.state, State::not_checked);
+  for (const Status& status : check_result.statuses) EXPECT_EQ(status.state, State::not_checked);
 }
 
 TEST(Verdict, KeepsTheEarliestEightWitnesses) {
@@ -153,22 +153,22 @@ TEST(Verdict, KeepsTheEarliestEightWitnesses) {
     h.at(i * 10).acquires(std::string(1, static_cast<char>('A' + i)), "t" + std::to_string(i), 90);
   }
   const CheckResult check_result = h.ends(1'000).check();
-  const auto& witnesses = check_result[Invariant::mutual_exclusion].witnesses;
-  ASSERT_EQ(witnesses.size(), 8u);
-  EXPECT_EQ(witnesses[0].overlap.begin, 10 * kMs);
+  const auto& findings = check_result[Check::mutual_exclusion].findings;
+  ASSERT_EQ(findings.size(), 8u);
+  EXPECT_EQ(findings[0].overlap.begin, 10 * kMs);
 }
 
-TEST(Blame, RunTakesMostSevereOverlap) {
+TEST(Overlaps, EachSaysWhetherTheLeasesOverlapped) {
   HistoryBuilder h = broken();  // The validity windows of A and B overlap.
   h.at(2'000).does(Kind::loss_notified, "A").does(Kind::loss_notified, "B");
   h.at(3'000).key(Kind::key_dropped, "n1", "", "b1", 1).acquires("C", "c1", 10'000);
   const CheckResult check_result = h.ends(4'000).check();
-  const auto& witnesses = check_result[Invariant::mutual_exclusion].witnesses;
-  ASSERT_EQ(witnesses.size(), 3u);
-  EXPECT_EQ(witnesses[0].blame, Blame::lock_unsafe);
-  EXPECT_EQ(witnesses[1].blame, Blame::application_outlived_lease);
-  EXPECT_EQ(witnesses[2].blame, Blame::application_outlived_lease);
-  EXPECT_EQ(check_result.blame, Blame::lock_unsafe);
+  const auto& findings = check_result[Check::mutual_exclusion].findings;
+  ASSERT_EQ(findings.size(), 3u);
+  EXPECT_TRUE(findings[0].leases_overlap);
+  EXPECT_FALSE(findings[1].leases_overlap);
+  EXPECT_FALSE(findings[2].leases_overlap);
+  EXPECT_TRUE(holders_had_leases(check_result));
 }
 
 TEST(Contention, CountsGrantsThatAnotherClientWanted) {

@@ -1,4 +1,4 @@
-// Tests the workload invariants: lost-update, oversold, sum and runs-once.
+// Tests the workload checks: lost-update, oversold, sum and runs-once.
 #include <gtest/gtest.h>
 
 #include "tests/reports/history_builder.h"
@@ -26,37 +26,36 @@ TEST(Workload, NotCheckedUnlessDeclared) {
   HistoryBuilder h;
   holds(h, "A", 0);
   h.at(1).reads("A").writes("A").ends(100);
-  for (const auto invariant :
-       {Invariant::lost_update, Invariant::oversold, Invariant::sum, Invariant::runs_once}) {
-    EXPECT_EQ(state(h.check(), invariant), "not checked: not declared");
+  for (const auto check : {Check::lost_update, Check::oversold, Check::sum, Check::runs_once}) {
+    EXPECT_EQ(state(h.check(), check), "not checked: not declared");
   }
 }
 
 TEST(LostUpdate, DetectsWriteBasedOnOutdatedRead) {
-  HistoryBuilder h = declared({.invariants = {"lost-update"}});
+  HistoryBuilder h = declared({.checks = {"lost-update"}});
   holds(h, "A", 0);
   h.at(1).reads("A");
   holds(h, "B", 1'100);
   h.at(1'101).reads("B").at(1'102).writes("B");
   h.at(1'200).writes("A").ends(1'500);
   const CheckResult check_result = h.check();
-  ASSERT_EQ(state(check_result, Invariant::lost_update), "violated");
-  const auto& witness = check_result[Invariant::lost_update].witnesses.at(0);
-  EXPECT_EQ(h.history.actors[witness.first_actor], "A");
-  EXPECT_EQ(h.history.actors[witness.second_actor], "B");
-  EXPECT_EQ(witness.overlap.begin, 1'200 * kMs);
+  ASSERT_EQ(state(check_result, Check::lost_update), "violated");
+  const auto& finding = check_result[Check::lost_update].findings.at(0);
+  EXPECT_EQ(h.history.actors[finding.first_actor], "A");
+  EXPECT_EQ(h.history.actors[finding.second_actor], "B");
+  EXPECT_EQ(finding.overlap.begin, 1'200 * kMs);
 }
 
 TEST(LostUpdate, AllowsRefusedWritesAndFreshReads) {
   for (const bool refused : {true, false}) {
-    HistoryBuilder h = declared({.invariants = {"lost-update"}});
+    HistoryBuilder h = declared({.checks = {"lost-update"}});
     holds(h, "A", 0);
     h.at(1).reads("A");
     holds(h, "B", 1'100);
     h.at(1'101).reads("B").at(1'102).writes("B");
     if (!refused) h.at(1'150).reads("A");
     h.at(1'200).writes("A", !refused).ends(1'500);
-    EXPECT_EQ(state(h.check(), Invariant::lost_update), "held");
+    EXPECT_EQ(state(h.check(), Check::lost_update), "held");
   }
 }
 
@@ -68,7 +67,7 @@ TEST(LostUpdate, ChecksCounterWithoutExecutionOrder) {
     history::AccessOutcome outcome = accepted;
   };
   const auto result_of = [](const std::vector<Update>& updates) {
-    HistoryBuilder h = declared({.invariants = {"lost-update"}});
+    HistoryBuilder h = declared({.checks = {"lost-update"}});
     h.setup().evidence.resource = false;
     for (const auto& [client, from, to, outcome] : updates) {
       h.does(Kind::read_sent, client).does(Kind::access_returned, client, 1, from);
@@ -77,7 +76,7 @@ TEST(LostUpdate, ChecksCounterWithoutExecutionOrder) {
     }
     for (history::Event& event : h.history.events) event.resource = h.resource("stock");
     h.ends(100);
-    return h.check()[Invariant::lost_update].state;
+    return h.check()[Check::lost_update].state;
   };
   EXPECT_EQ(result_of({{"A", 0, 1}, {"B", 0, 5}}), check::State::violated);
   EXPECT_EQ(result_of({{"A", 0, 1}, {"A", 0, 1}}), check::State::violated);
@@ -88,16 +87,16 @@ TEST(LostUpdate, ChecksCounterWithoutExecutionOrder) {
 }
 
 TEST(LostUpdate, AllowsConsecutiveWritesByOneClient) {
-  HistoryBuilder h = declared({.invariants = {"lost-update"}});
+  HistoryBuilder h = declared({.checks = {"lost-update"}});
   holds(h, "A", 0);
   h.at(1).reads("A").at(2).writes("A").at(3).writes("A").ends(100);
-  EXPECT_EQ(state(h.check(), Invariant::lost_update), "held");
+  EXPECT_EQ(state(h.check(), Check::lost_update), "held");
 }
 
 // A reads before acquiring or under an earlier grant. A read before a crash does not count.
 TEST(LostUpdate, CountsReadsOutsideCriticalSection) {
   for (const std::string when : {"before", "earlier", "before a crash"}) {
-    HistoryBuilder h = declared({.invariants = {"lost-update"}});
+    HistoryBuilder h = declared({.checks = {"lost-update"}});
     if (when != "before") holds(h, "A", 0);
     h.at(1).reads("A");
     if (when == "before a crash") h.at(2).does(Kind::process_crashed, "A");
@@ -107,23 +106,22 @@ TEST(LostUpdate, CountsReadsOutsideCriticalSection) {
     leaves(h, "B", 1'103);
     holds(h, "A", 1'200);
     h.at(1'201).writes("A").ends(1'500);
-    EXPECT_EQ(state(h.check(), Invariant::lost_update),
-              when == "before a crash" ? "held" : "violated")
+    EXPECT_EQ(state(h.check(), Check::lost_update), when == "before a crash" ? "held" : "violated")
         << when;
   }
 }
 
 TEST(LostUpdate, NotCheckedForBlindWrites) {
-  HistoryBuilder h = declared({.invariants = {"lost-update"}});
+  HistoryBuilder h = declared({.checks = {"lost-update"}});
   holds(h, "A", 0);
   h.at(1).writes("A").ends(100);
-  EXPECT_EQ(state(h.check(), Invariant::lost_update),
+  EXPECT_EQ(state(h.check(), Check::lost_update),
             "not checked: nothing was written after it had been read");
 }
 
 TEST(Oversold, DetectsMoreWritesThanItems) {
   for (const int sold : {2, 3}) {
-    HistoryBuilder h = declared({.start = 2, .invariants = {"oversold"}});
+    HistoryBuilder h = declared({.start = 2, .checks = {"oversold"}});
     for (int i = 0; i < sold; ++i) {
       const std::string client = i % 2 == 0 ? "A" : "B";
       holds(h, client, 100 * i);
@@ -131,13 +129,13 @@ TEST(Oversold, DetectsMoreWritesThanItems) {
       leaves(h, client, 100 * i + 2);
     }
     h.ends(1'000);
-    EXPECT_EQ(state(h.check(), Invariant::oversold), sold > 2 ? "violated" : "held");
+    EXPECT_EQ(state(h.check(), Check::oversold), sold > 2 ? "violated" : "held");
   }
 }
 
 TEST(RunsOnce, DetectsSecondRunByAnyClient) {
   for (const std::string second : {"", "refused", "again", "A", "B"}) {
-    HistoryBuilder h = declared({.invariants = {"runs-once"}});
+    HistoryBuilder h = declared({.checks = {"runs-once"}});
     holds(h, "A", 0);
     h.at(1).writes("A");
     if (second == "again") h.writes("A");  // within the same grant
@@ -149,15 +147,14 @@ TEST(RunsOnce, DetectsSecondRunByAnyClient) {
     }
     h.ends(1'000);
     const bool twice = !second.empty() && second != "refused";
-    EXPECT_EQ(state(h.check(), Invariant::runs_once), twice ? "violated" : "held") << second;
+    EXPECT_EQ(state(h.check(), Check::runs_once), twice ? "violated" : "held") << second;
   }
 }
 
 // Two accounts start at 100. A withdraws 30 from one and deposits `put` in the other.
 HistoryBuilder transfer(std::int64_t put, bool done) {
-  HistoryBuilder h = declared({.start = 100, .invariants = {"sum"}});
-  h.setup().workloads.push_back(
-      {.resource = h.resource("other"), .start = 100, .invariants = {"sum"}});
+  HistoryBuilder h = declared({.start = 100, .checks = {"sum"}});
+  h.setup().workloads.push_back({.resource = h.resource("other"), .start = 100, .checks = {"sum"}});
   holds(h, "A", 0);
   h.at(1).accesses("A", "stock", kWrite, 70);
   if (put != 0) h.at(2).accesses("A", "other", kWrite, 100 + put);
@@ -167,10 +164,10 @@ HistoryBuilder transfer(std::int64_t put, bool done) {
 }
 
 TEST(Sum, DetectsChangedTotal) {
-  EXPECT_EQ(state(transfer(30, true).check(), Invariant::sum), "held");
-  EXPECT_EQ(state(transfer(29, true).check(), Invariant::sum), "violated");
-  EXPECT_EQ(state(transfer(0, true).check(), Invariant::sum), "violated");
-  EXPECT_EQ(state(transfer(0, false).check(), Invariant::sum),
+  EXPECT_EQ(state(transfer(30, true).check(), Check::sum), "held");
+  EXPECT_EQ(state(transfer(29, true).check(), Check::sum), "violated");
+  EXPECT_EQ(state(transfer(0, true).check(), Check::sum), "violated");
+  EXPECT_EQ(state(transfer(0, false).check(), Check::sum),
             "not checked: a client was still running at the end");
 }
 

@@ -1,4 +1,4 @@
-// Tests the contract on hand-written calls and faults. Each test has a run that breaks a clause,
+// Tests the contract on hand-written calls and faults. Each test has a run that breaks a rule,
 // and runs that come close and do not. tests/drivers/verdicts/contract_test.py does so with real
 // locks.
 #include "reports/check/contract/contract.h"
@@ -6,7 +6,7 @@
 #include <gtest/gtest.h>
 
 #include "reports/check/contract/leases.h"
-#include "reports/explain/diagnosis/causes.h"
+#include "reports/check/vocabulary.h"
 
 namespace holdfast::contract {
 namespace {
@@ -42,12 +42,16 @@ struct Calls {
     return changed;
   }
 
-  // Returns the clause of the first breach, or its excuse if it has one, or "".
-  std::string_view verdict() const {
+  // Returns the property of the first breach, or its excuse if it has one, or "".
+  std::string verdict() const {
     const std::vector<Breach> found = judge(run);
     if (found.empty()) return "";
-    return found[0].excuse == Excuse::none ? report::info(found[0].clause).name
-                                           : report::info(found[0].excuse).name;
+    const Breach& first = found[0];
+    if (first.excuse != Excuse::none) return std::string(info(first.excuse).name);
+    if (first.seen != Cause::none) return std::string(info(first.seen).name);
+    std::string text(name(first.check));
+    if (first.call == nullptr || first.call == &first.turn->acquire) return text;
+    return text.append(" in ").append(name(first.turn->kind_of(*first.call)));
   }
 
   Run run{.locks = {{.ttl = in_ms(10'000), .retry = in_ms(100), .request_timeout = in_ms(250)}},
@@ -67,18 +71,19 @@ Calls rival_at(Nanos at) {
 }
 
 TEST(Contract, LeaseLastsForNineTenthsOfTheTtlOrUntilItsDeadline) {
-  EXPECT_EQ(rival_at(8'900).verdict(), "two-holders");
+  EXPECT_EQ(rival_at(8'900).verdict(), "mutual-exclusion");
   Calls late = rival_at(9'500);
   EXPECT_EQ(late.verdict(), "");
   late.run.turns[0].deadline = in_ms(9'600);
-  EXPECT_EQ(late.verdict(), "two-holders");
+  EXPECT_EQ(late.verdict(), "mutual-exclusion");
 }
 
 TEST(Contract, OnlyAFaultThatCanEndTheLeaseExcusesTwoHolders) {
   const Calls calls = rival_at(5'000);
-  EXPECT_EQ(calls.with(FaultType::pause, 100, 20'000, kA).verdict(), "two-holders");
-  EXPECT_EQ(calls.with(FaultType::eviction, 6'000, 6'000, 0, 1).verdict(), "two-holders");
-  EXPECT_EQ(calls.with(FaultType::step, 100, 100, 0, 1, in_ms(3'000)).verdict(), "two-holders");
+  EXPECT_EQ(calls.with(FaultType::pause, 100, 20'000, kA).verdict(), "mutual-exclusion");
+  EXPECT_EQ(calls.with(FaultType::eviction, 6'000, 6'000, 0, 1).verdict(), "mutual-exclusion");
+  EXPECT_EQ(calls.with(FaultType::step, 100, 100, 0, 1, in_ms(3'000)).verdict(),
+            "mutual-exclusion");
   EXPECT_EQ(calls.with(FaultType::step, 100, 100, 0, 1, in_ms(5'000)).verdict(), "");
   EXPECT_EQ(calls.with(FaultType::step, 100, 100, kB, 0, in_ms(5'000)).verdict(), "wall-clock");
 
@@ -90,7 +95,7 @@ TEST(Contract, OnlyAFaultThatCanEndTheLeaseExcusesTwoHolders) {
 TEST(Contract, WatchdogKeepsTheLeaseUntilAFaultHindersItsHolder) {
   Calls calls = rival_at(30'000);
   calls.run.turns[0].watchdog = true;
-  EXPECT_EQ(calls.with(FaultType::pause, 100, 20'000, kC).verdict(), "two-holders");
+  EXPECT_EQ(calls.with(FaultType::pause, 100, 20'000, kC).verdict(), "mutual-exclusion");
   EXPECT_EQ(calls.with(FaultType::cut, 100, 2'000, kA, 1).verdict(), "watchdog-gives-up");
   EXPECT_EQ(calls.with(FaultType::cut, 100, 3'000, kA, 1).verdict(), "");
 }
@@ -100,7 +105,7 @@ TEST(Contract, LockMayBeGivenUpWithinAnExtendThatNeverSucceeds) {
   calls.run.turns[0].extends = {{in_ms(4'000)}};
   EXPECT_EQ(calls.verdict(), "");
   calls.run.turns[0].extends = {{in_ms(4'000), in_ms(6'000), true}};
-  EXPECT_EQ(calls.verdict(), "two-holders");
+  EXPECT_EQ(calls.verdict(), "mutual-exclusion");
 }
 
 TEST(Contract, ReadersAndPermitsMayShare) {
@@ -108,7 +113,7 @@ TEST(Contract, ReadersAndPermitsMayShare) {
   calls.run.locks[0].permits = 2;
   EXPECT_EQ(calls.verdict(), "");
   calls.holds(kC, 150, 300);
-  EXPECT_EQ(calls.verdict(), "two-holders");
+  EXPECT_EQ(calls.verdict(), "mutual-exclusion");
 
   calls.run.locks[0].permits = 1;
   for (Turn& turn : calls.run.turns) turn.reads = true;
@@ -120,7 +125,7 @@ TEST(Contract, ExtendThatBeganBeforeTheRivalsGrantMayHaveALateReply) {
   calls.run.turns[0].extends = {{in_ms(5'000), in_ms(21'000), true}};
   EXPECT_EQ(calls.verdict(), "");
   calls.run.turns[0].extends[0].begin = in_ms(20'999);
-  EXPECT_EQ(calls.verdict(), "extended-after-loss");
+  EXPECT_EQ(calls.verdict(), "loss-notification in renewal");
   EXPECT_EQ(calls.with(FaultType::failover, 100, 100'000, 0, 2).verdict(), "");
 }
 
@@ -128,7 +133,7 @@ TEST(Contract, PausedHolderHasMoreTimeToLearnOfItsLoss) {
   Calls calls = rival_at(20'000);
   calls.run.turns[0].reports_loss = true;
   calls.run.turns[0].told = in_ms(33'000);
-  EXPECT_EQ(calls.verdict(), "loss-not-reported");
+  EXPECT_EQ(calls.verdict(), "loss-notification");
   EXPECT_EQ(calls.with(FaultType::pause, 100, 21'000, kA).verdict(), "");
 }
 
@@ -137,7 +142,7 @@ TEST(Contract, LockIsFreeOnlyLongAfterAFailedRelease) {
     Calls calls;
     calls.holds(kA, 0, 20'000).release.ok = false;
     calls.fails(kB, at, at + 1);
-    EXPECT_EQ(calls.verdict(), at == 30'000 ? "" : "refused");
+    EXPECT_EQ(calls.verdict(), at == 30'000 ? "" : "progress");
   }
 }
 
@@ -152,7 +157,7 @@ TEST(Contract, FailedTryMayKeepItsPlaceInAQueue) {
 TEST(Contract, ReplacedHolderMayKeepOutOnlyItsOwnProcess) {
   Calls calls = rival_at(20'000);
   Turn& waiter = calls.fails(kC, 21'000, 59'000);
-  EXPECT_EQ(calls.verdict(), "stalled-waiter");
+  EXPECT_EQ(calls.verdict(), "progress");
   waiter.process = kA;
   EXPECT_EQ(calls.verdict(), "");
 }
@@ -162,17 +167,17 @@ TEST(Contract, LockMustWorkWithoutAMinorityOfItsMasters) {
   calls.run.locks[0].masters = 3;
   calls.fails(kA, 60'000, 60'001);
   const Calls one_down = calls.with(FaultType::cut, 0, 100'000, 0, 1);
-  EXPECT_EQ(one_down.verdict(), "refused");
+  EXPECT_EQ(one_down.verdict(), "progress");
   EXPECT_EQ(one_down.with(FaultType::cut, 0, 100'000, 0, 2).verdict(), "");
 }
 
 TEST(Contract, WaiterHasFiveMinutesToRecoverFromItsOwnFault) {
   Calls calls;
   Turn& waiter = calls.fails(kA, 0, 290'000);
-  EXPECT_EQ(calls.with(FaultType::cut, 0, 100, kB, 1).verdict(), "stalled-waiter");
+  EXPECT_EQ(calls.with(FaultType::cut, 0, 100, kB, 1).verdict(), "progress");
   EXPECT_EQ(calls.with(FaultType::cut, 0, 100, kA, 1).verdict(), "slow-recovery");
   waiter.acquire.end = in_ms(310'000);
-  EXPECT_EQ(calls.with(FaultType::cut, 0, 100, kA, 1).verdict(), "stalled-waiter");
+  EXPECT_EQ(calls.with(FaultType::cut, 0, 100, kA, 1).verdict(), "progress");
 }
 
 TEST(Contract, CallForSeveralLocksMayWaitForAnyOfThem) {
@@ -182,7 +187,7 @@ TEST(Contract, CallForSeveralLocksMayWaitForAnyOfThem) {
     calls.holds(kA, 0, released).lock = 1;
     calls.fails(kB, 100, 60'000);
     calls.fails(kB, 100, 60'000).lock = 1;
-    EXPECT_EQ(calls.verdict(), released == 1'000 ? "stalled-waiter" : "");
+    EXPECT_EQ(calls.verdict(), released == 1'000 ? "progress" : "");
   }
 }
 
@@ -201,7 +206,7 @@ TEST(Contract, VotesMaySplitOnlyIfWaitersRetryFasterThanAnAttempt) {
   calls.fails(kB, 0, 60'000);
   EXPECT_EQ(calls.verdict(), "split-vote");
   calls.run.locks[0].retry = in_ms(500);
-  EXPECT_EQ(calls.verdict(), "stalled-waiter");
+  EXPECT_EQ(calls.verdict(), "progress");
 }
 
 TEST(Contract, WaiterMayHangOnASilentMasterButNotOnItsErrors) {
@@ -209,13 +214,13 @@ TEST(Contract, WaiterMayHangOnASilentMasterButNotOnItsErrors) {
   calls.run.locks[0].masters = 3;
   calls.fails(kA, 0, 60'000);
   EXPECT_EQ(calls.with(FaultType::silence, 0, 100'000, 0, 1).verdict(), "no-timeout");
-  EXPECT_EQ(calls.with(FaultType::errors, 0, 100'000, 0, 1).verdict(), "stalled-waiter");
+  EXPECT_EQ(calls.with(FaultType::errors, 0, 100'000, 0, 1).verdict(), "progress");
 }
 
 TEST(Contract, BoundOfACallExcludesPauses) {
   Calls calls;
   calls.holds(kA, 0, 1'000).release = {in_ms(1'000), in_ms(3'000), true, in_ms(500)};
-  EXPECT_EQ(calls.verdict(), "unbounded-call");
+  EXPECT_EQ(calls.verdict(), "bounded-calls in release");
   EXPECT_EQ(calls.with(FaultType::silence, 1'000, 3'000, kA, 1).verdict(), "no-timeout");
   EXPECT_EQ(calls.with(FaultType::pause, 1'000, 3'000, kA).verdict(), "");
 }
@@ -233,7 +238,7 @@ TEST(Contract, TokensOfWritersIncreaseUnlessDataWasLost) {
   Calls calls;
   calls.holds(kA, 0, 100).fencing_token = 2;
   calls.holds(kB, 1'000, 1'100).fencing_token = 1;
-  EXPECT_EQ(calls.verdict(), "unordered-tokens");
+  EXPECT_EQ(calls.verdict(), "token-order");
   EXPECT_EQ(calls.with(FaultType::restart, 500, 500, 0, 1).verdict(), "");
   calls.run.turns[1].reads = true;
   EXPECT_EQ(calls.verdict(), "");
@@ -246,7 +251,7 @@ TEST(Contract, TokensOfConcurrentAcquiresNeedOnlyDiffer) {
   calls.holds(kB, 0, 200).fencing_token = 1;
   EXPECT_EQ(calls.verdict(), "");
   calls.run.turns[1].fencing_token = 2;
-  EXPECT_EQ(calls.verdict(), "unordered-tokens");
+  EXPECT_EQ(calls.verdict(), "token-order");
 }
 
 TEST(Contract, PauseExcusesAGrantAfterItsDeadline) {
@@ -254,14 +259,14 @@ TEST(Contract, PauseExcusesAGrantAfterItsDeadline) {
   Turn& holder = calls.holds(kA, 1'000, 1'100);
   holder.acquire.begin = 0;
   holder.first_deadline = in_ms(500);
-  EXPECT_EQ(calls.verdict(), "granted-after-expiry");
+  EXPECT_EQ(calls.verdict(), "validity");
   EXPECT_EQ(calls.with(FaultType::pause, 100, 900, kA).verdict(), "");
 }
 
 TEST(Contract, ReleaseMayFailOnABrokenConnectionOrABusyHost) {
   Calls calls;
   calls.holds(kA, 20'000, 21'000).release = {in_ms(21'000), in_ms(21'300), false};
-  EXPECT_EQ(calls.with(FaultType::pause, 0, 100, kA).verdict(), "release-failed");
+  EXPECT_EQ(calls.with(FaultType::pause, 0, 100, kA).verdict(), "undisturbed-hold in release");
   EXPECT_EQ(calls.with(FaultType::cut, 0, 100, kA, 1).verdict(), "");
   EXPECT_EQ(calls.with(FaultType::cancel, 20'500, 20'500, kA).verdict(), "");
   calls.run.slack = in_ms(1);
@@ -272,7 +277,7 @@ TEST(Contract, FailureOfALaterExtendIsOnlyAWeakness) {
   Calls calls;
   Turn& holder = calls.holds(kA, 0, 5'000);
   holder.extends = {{in_ms(1'000), in_ms(1'001), false}, {in_ms(2'000), in_ms(2'001), false}};
-  EXPECT_EQ(calls.verdict(), "extend-failed");
+  EXPECT_EQ(calls.verdict(), "undisturbed-hold in renewal");
   holder.extends[0].ok = true;
   EXPECT_EQ(calls.verdict(), "limited-extends");
 }
@@ -291,7 +296,7 @@ TEST(Contract, AcquireMayGiveUpAfterAFaultOrIfItTriesOnce) {
 
 TEST(Contract, LockWithoutAKeyMayEndWithItsConnection) {
   Calls calls = rival_at(5'000).with(FaultType::cut, 100, 200, kA, 1);
-  EXPECT_EQ(calls.verdict(), "two-holders");
+  EXPECT_EQ(calls.verdict(), "mutual-exclusion");
   calls.run.needs_connection = true;
   EXPECT_EQ(calls.verdict(), "");
 }
@@ -300,7 +305,7 @@ TEST(Contract, ServerThatIsBehindExcusesOnlyALockThatComparesClocks) {
   Calls calls = rival_at(5'000).with(FaultType::step, 100, 100, 0, 1, in_ms(-5'000));
   EXPECT_EQ(calls.verdict(), "");
   calls.run.compares_clocks = false;
-  EXPECT_EQ(calls.verdict(), "two-holders");
+  EXPECT_EQ(calls.verdict(), "mutual-exclusion");
 }
 
 TEST(Contract, FaultIsToBlameOnlyIfTheWorkWouldHaveFittedIntoTheTtl) {
@@ -318,7 +323,7 @@ TEST(Contract, ReleasedLockMayStayTakenForItsMinimumHold) {
   Calls calls;
   calls.holds(kA, 0, 100);
   calls.fails(kB, 1'000, 1'001);
-  EXPECT_EQ(calls.verdict(), "refused");
+  EXPECT_EQ(calls.verdict(), "progress");
   calls.run.locks[0].min_hold = in_ms(2'000);
   EXPECT_EQ(calls.verdict(), "");
 }
@@ -326,7 +331,7 @@ TEST(Contract, ReleasedLockMayStayTakenForItsMinimumHold) {
 TEST(Contract, NewServersMayRefuseDuringTheirRestartDelay) {
   Calls calls;
   calls.fails(kA, 1'000, 1'001);
-  EXPECT_EQ(calls.verdict(), "refused");
+  EXPECT_EQ(calls.verdict(), "progress");
   calls.run.locks[0].restart_delay = in_ms(10'000);
   EXPECT_EQ(calls.verdict(), "");
 }
@@ -339,7 +344,7 @@ TEST(Contract, WatchdogMustStopMovingTheDeadlineOfALostLock) {
   holder.deadline = in_ms(32'000);
   EXPECT_EQ(calls.verdict(), "");
   holder.deadline = in_ms(33'000);
-  EXPECT_EQ(calls.verdict(), "loss-not-reported");
+  EXPECT_EQ(calls.verdict(), "loss-notification");
   holder.watchdog = false;
   EXPECT_EQ(calls.verdict(), "");
 }
@@ -348,7 +353,7 @@ TEST(Contract, SoleHoldersReleaseMakesUpForTheRepliesThatItsAcquireLost) {
   Calls calls;
   calls.holds(kA, 1'000, 2'000).acquire.begin = 0;
   calls.fails(kB, 3'000, 3'001);
-  EXPECT_EQ(calls.with(FaultType::cut, 500, 600, kA, 1).verdict(), "refused");
+  EXPECT_EQ(calls.with(FaultType::cut, 500, 600, kA, 1).verdict(), "progress");
   EXPECT_EQ(calls.with(FaultType::cut, 500, 1'500, kA, 1).verdict(), "");
   EXPECT_EQ(calls.with(FaultType::cut, 500, 600, kC, 1).verdict(), "");
   EXPECT_EQ(calls.with(FaultType::silence, 500, 600, kA, 1).verdict(), "");
@@ -374,7 +379,7 @@ TEST(Contract, CancelledAcquireMayFailAtAnyTime) {
     Calls calls;
     Turn& waiter = calls.fails(kA, 100, 1'100);
     waiter.wait = in_ms(wait);
-    EXPECT_EQ(calls.verdict(), wait == 0 ? "refused" : "gives-up-early");
+    EXPECT_EQ(calls.verdict(), wait == 0 ? "progress" : "gives-up-early");
     waiter.was_cancelled = true;
     EXPECT_EQ(calls.verdict(), "");
   }
@@ -384,9 +389,9 @@ TEST(Contract, WatchdogNeedNotRenewACancelledHold) {
   for (const Nanos at : {5'000, 30'000}) {
     Calls calls = rival_at(at);
     calls.run.turns[0].watchdog = true;
-    EXPECT_EQ(calls.verdict(), "two-holders");
+    EXPECT_EQ(calls.verdict(), "mutual-exclusion");
     calls.run.turns[0].was_cancelled = true;
-    EXPECT_EQ(calls.verdict(), at == 5'000 ? "two-holders" : "");
+    EXPECT_EQ(calls.verdict(), at == 5'000 ? "mutual-exclusion" : "");
   }
 }
 
@@ -394,7 +399,7 @@ TEST(Contract, CancelledHoldMayBeReportedAsLost) {
   Calls calls;
   Turn& holder = calls.holds(kA, 0, 5'000);
   holder.told = in_ms(1'000);
-  EXPECT_EQ(calls.verdict(), "lost-undisturbed");
+  EXPECT_EQ(calls.verdict(), "undisturbed-hold");
   holder.was_cancelled = true;
   EXPECT_EQ(calls.verdict(), "");
 }
@@ -404,7 +409,7 @@ TEST(Contract, FaultDuringACallOfHeldMayMakeItFalse) {
   Turn& holder = calls.holds(kA, 0, 14'000);
   holder.told = in_ms(1'000);
   holder.checks = {{in_ms(1'000), in_ms(1'010)}};
-  EXPECT_EQ(calls.with(FaultType::silence, 2'000, 14'000, kA, 1).verdict(), "lost-undisturbed");
+  EXPECT_EQ(calls.with(FaultType::silence, 2'000, 14'000, kA, 1).verdict(), "undisturbed-hold");
   holder.checks = {{in_ms(1'000), in_ms(14'000)}};
   EXPECT_EQ(calls.with(FaultType::silence, 2'000, 14'000, kA, 1).verdict(), "");
 }
@@ -414,8 +419,8 @@ TEST(Contract, LateCopyOfAnAcquireMayGiveALostLockBack) {
   calls.run.turns[0].extends = {{in_ms(21'000), in_ms(21'001), true}};
   for (const FaultType type : {FaultType::silence, FaultType::cut}) {
     EXPECT_EQ(calls.with(type, 0, 200, kA, 1).verdict(), "");
-    EXPECT_EQ(calls.with(type, 100, 200, kA, 1).verdict(), "extended-after-loss");
-    EXPECT_EQ(calls.with(type, 0, 200, kC, 1).verdict(), "extended-after-loss");
+    EXPECT_EQ(calls.with(type, 100, 200, kA, 1).verdict(), "loss-notification in renewal");
+    EXPECT_EQ(calls.with(type, 0, 200, kC, 1).verdict(), "loss-notification in renewal");
   }
 }
 
@@ -425,9 +430,9 @@ TEST(Contract, ReplacedHolderMayKeepOthersOutOnceAnExtendSucceeds) {
   calls.run.turns[0].extends = {{in_ms(5'000), in_ms(20'500), true}};
   EXPECT_EQ(calls.verdict(), "");
   calls.run.turns[0].extends = {{in_ms(5'000), in_ms(20'500), false}};
-  EXPECT_EQ(calls.verdict(), "stalled-waiter");
+  EXPECT_EQ(calls.verdict(), "progress");
   calls.run.turns[0].extends = {{in_ms(5'000), in_ms(5'001), true}};
-  EXPECT_EQ(calls.verdict(), "stalled-waiter");
+  EXPECT_EQ(calls.verdict(), "progress");
 }
 
 TEST(Contract, ConsecutiveTriesOfOneCallerCountAsOneWait) {
@@ -439,7 +444,7 @@ TEST(Contract, ConsecutiveTriesOfOneCallerCountAsOneWait) {
     return calls.with(FaultType::crash, 0, 0, kC);
   };
   // A waiter may pause for a 25th of the TTL, and a message takes up to 50 ms.
-  EXPECT_EQ(tries_again(kA, 450).verdict(), "stalled-waiter");
+  EXPECT_EQ(tries_again(kA, 450).verdict(), "progress");
   EXPECT_EQ(tries_again(kA, 451).verdict(), "");
   EXPECT_EQ(tries_again(kB, 450).verdict(), "");
 }
@@ -451,7 +456,7 @@ TEST(Contract, ExtendAndHeldMustReturnWithinTheirBounds) {
     holder.*kind = {{in_ms(1'000), in_ms(1'515), true, in_ms(500)}};  // 1 % and 10 ms late.
     EXPECT_EQ(calls.verdict(), "");
     holder.*kind = {{in_ms(1'000), in_ms(1'516), true, in_ms(500)}};
-    EXPECT_EQ(calls.verdict(), "unbounded-call");
+    EXPECT_EQ(calls.verdict(), "bounded-calls in renewal");
   }
 }
 
@@ -459,7 +464,7 @@ TEST(Contract, OutageStopsExcusingAFailedCallUnlessAConnectionBroke) {
   for (const Nanos wait : {0, 8'000}) {
     Calls calls;
     calls.fails(kA, 400'000, 401'000).wait = in_ms(wait);
-    const std::string_view bug = wait == 0 ? "refused" : "gives-up-early";
+    const std::string_view bug = wait == 0 ? "progress" : "gives-up-early";
     EXPECT_EQ(calls.with(FaultType::silence, 0, 99'000, kA, 1).verdict(), bug);
     EXPECT_EQ(calls.with(FaultType::silence, 0, 101'000, kA, 1).verdict(), "");
     EXPECT_EQ(calls.with(FaultType::cut, 0, 100, kA, 1).verdict(), "");
@@ -471,7 +476,7 @@ TEST(Contract, WatchdogMustWorkWithoutAMinorityUnlessItHadABareMajority) {
   calls.run.locks[0].masters = 3;
   calls.run.turns[0].watchdog = true;
   Calls one_down = calls.with(FaultType::cut, 100, 90'000, 0, 1);
-  EXPECT_EQ(one_down.verdict(), "two-holders");
+  EXPECT_EQ(one_down.verdict(), "mutual-exclusion");
   EXPECT_EQ(one_down.with(FaultType::cut, 100, 90'000, 0, 2).verdict(), "");
   EXPECT_EQ(calls.with(FaultType::silence, 100, 90'000, 0, 1).verdict(), "watchdog-gives-up");
 
@@ -485,7 +490,7 @@ TEST(Contract, UndisturbedWriterMustReenterWithinItsLease) {
   holder.failed_reentry = {in_ms(11'000), in_ms(11'001)};
   EXPECT_EQ(calls.verdict(), "");
   holder.failed_reentry = {in_ms(1'000), in_ms(1'001)};
-  EXPECT_EQ(calls.verdict(), "reentry-failed");
+  EXPECT_EQ(calls.verdict(), "undisturbed-hold in reentry");
   EXPECT_EQ(calls.with(FaultType::cut, 500, 500, kA, 1).verdict(), "");
   holder.reads = true;
   EXPECT_EQ(calls.verdict(), "");
@@ -495,7 +500,7 @@ TEST(Contract, FailoverExcusesOnlyTheHoldsThatBeganBeforeItsEnd) {
   Calls calls;
   calls.holds(kA, 20'000, 30'000).extends = {{in_ms(28'000), in_ms(28'001), true}};
   calls.holds(kB, 29'000, 29'100);
-  EXPECT_EQ(calls.with(FaultType::failover, 100, 10'000, 0, 2).verdict(), "two-holders");
+  EXPECT_EQ(calls.with(FaultType::failover, 100, 10'000, 0, 2).verdict(), "mutual-exclusion");
   EXPECT_EQ(calls.with(FaultType::failover, 100, 21'000, 0, 2).verdict(), "");
 }
 

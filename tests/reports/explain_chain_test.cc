@@ -182,7 +182,7 @@ TEST(Chain, DatesKeyLossAtRestartInBothWorlds) {
     const check::CheckResult check_result = h.check();
     const Explanation why = explain(h.history, check_result);
     ASSERT_EQ(why.causes.size(), 4U) << why.sentence << live;
-    EXPECT_EQ(why.diagnosis.excuse, contract::Excuse::restart);
+    EXPECT_EQ(why.finding.excuse, contract::Excuse::restart);
     EXPECT_EQ(fault_at(h, why, Kind::node_crashed, "n1"), 1);
     EXPECT_EQ(why.causes[2].text, "n1 restarted without A's key");
     EXPECT_EQ(why.causes[2].at, 3'000 * kMs) << live;
@@ -267,8 +267,7 @@ TEST(Chain, MentionsPauseOnlyIfItLastedUntilExpiry) {
     h.at(6'002).key(Kind::key_expired, "n1", "", "A1");
     acquires(h.calls("B"), "B", "B1", 6'100);
     const Explanation why = explained(std::move(h.ends(20'000)));
-    EXPECT_EQ(why.diagnosis.excuse,
-              goes_on ? contract::Excuse::long_work : contract::Excuse::pause);
+    EXPECT_EQ(why.finding.excuse, goes_on ? contract::Excuse::long_work : contract::Excuse::pause);
     EXPECT_NE(text_of(why.causes).find("TTL of 5 s"), std::string::npos) << text_of(why.causes);
   }
 }
@@ -289,7 +288,7 @@ TEST(Chain, BlamesDelayForDeletionOfOtherClientsKey) {
   h.at(13'000).key(Kind::key_deleted, "n1", "A", "b1");
   acquires(h.at(13'100).calls("C"), "C", "c1", 13'100);
   const Explanation why = explained(h.ends(15'000));
-  EXPECT_EQ(why.diagnosis.cause, Cause::deleted_by_non_owner);
+  EXPECT_EQ(why.finding.cause, Cause::deleted_by_non_owner);
   EXPECT_EQ(fault_at(h, why, Kind::release_called, "A"), 0);
   EXPECT_EQ(fault_at(h, why, Kind::node_impaired, "n1"), 1);
   EXPECT_EQ(why.other_faults, "");

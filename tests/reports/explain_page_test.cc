@@ -8,7 +8,7 @@
 namespace holdfast::report {
 namespace {
 
-using check::Invariant;
+using check::Check;
 
 // Replication stalls at 100 ms and the master crashes at 1 s. No other client can acquire the lock
 // until clients are redirected to the replica at 6 s.
@@ -28,9 +28,9 @@ HistoryBuilder late_promotion() {
 
 TEST(Page, PictureAndTextAgreeOnLossOfQuorum) {
   const ViolationRun run = run_of(late_promotion());
-  EXPECT_EQ(run.explanation.invariant, Invariant::quorum_backed);
-  const check::Witness& witness = *explained_witness(run);
-  EXPECT_EQ(witness.overlap.begin, 6'000 * kMs);
+  EXPECT_EQ(run.explanation.finding.check, Check::key_lost);
+  const check::Finding& finding = *explained_finding(run);
+  EXPECT_EQ(finding.overlap.begin, 6'000 * kMs);
   EXPECT_TRUE(run.explanation.sentence.starts_with("From 6.000 s until 8.000 s"));
   // B acquires after A's release, so B is not involved.
   for (const CausalStep& cause : run.explanation.causes) {
@@ -54,7 +54,6 @@ TEST(Page, MentionsThatFencingRefusedWriteAfterLoss) {
   access(h, "B", 2, 2, kAcceptedWrite, 12'002);
   access(h, "A", 3, 1, kRefusedWrite, 22'001);
   const Explanation why = run_of(h.ends(23'000)).explanation;
-  EXPECT_TRUE(why.blame_text.ends_with("; fencing rejected its write")) << why.blame_text;
   std::string causes;
   for (const CausalStep& cause : why.causes) causes += cause.text + "\n";
   EXPECT_NE(causes.find("a write anyway at 22.001 s, which fencing rejected"), std::string::npos)
@@ -70,8 +69,8 @@ TEST(Page, DiagnosesTwoLocksGuardingOneResource) {
   h.lock(1).guards.push_back(h.resource("stock"));
   acquires(h.at(0).calls("A"), "A", "a1", 0);
   acquires(h.on("jobs/43").at(1'000).calls("B"), "B", "b1", 1'000);
-  EXPECT_EQ(run_of(h.ends(2'000)).explanation.blame_text,
-            "the clients used different locks: jobs/42 does not exclude the holder of jobs/43");
+  EXPECT_EQ(run_of(h.ends(2'000)).explanation.summary.details.at(1),
+            "they used different locks, jobs/42 and jobs/43");
 }
 
 }  // namespace

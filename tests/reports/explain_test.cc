@@ -8,14 +8,15 @@
 namespace holdfast::report {
 namespace {
 
-using check::Invariant;
-using check::Witness;
+using check::Check;
+using check::Finding;
 
-// Explains the history as if `witness` were its only violation.
-Explanation explained_as(const HistoryBuilder& builder, Invariant invariant, Witness witness) {
+// Explains the history as if `finding` were its only violation.
+Explanation explained_as(const HistoryBuilder& builder, Check check, Finding finding) {
   check::CheckResult check_result;
-  check_result[invariant].state = check::State::violated;
-  check_result[invariant].witnesses.push_back(std::move(witness));
+  finding.check = check;
+  check_result[check].state = check::State::violated;
+  check_result[check].findings.push_back(std::move(finding));
   return explain(builder.history, check_result);
 }
 
@@ -24,9 +25,8 @@ TEST(Explain, TheSentenceNamesBothHoldersTheOverlapAndTheLateWrite) {
   EXPECT_EQ(why.sentence,
             "At 10.900 s two clients held jobs/42: A (since 0.200 s) and B (since 10.900 s); "
             "overlap 6.304 s; at 17.202 s A wrote value 3 after B's write had been accepted");
-  EXPECT_EQ(why.invariant, Invariant::mutual_exclusion);
-  EXPECT_EQ(why.blame, check::Blame::application_outlived_lease);
-  EXPECT_EQ(why.blame_text, blame_text(why.blame));
+  EXPECT_EQ(why.finding.check, Check::mutual_exclusion);
+  EXPECT_FALSE(why.finding.leases_overlap);
   EXPECT_EQ(why.summary.details.size(), 2U);
 }
 
@@ -107,7 +107,7 @@ TEST(Explain, AClockStepIsTheCauseOfAnEarlyExpiry) {
 TEST(Explain, TracesNonOwnerDeleteToPause) {
   const HistoryBuilder h = bare_del();
   const Explanation why = explained(h);
-  EXPECT_EQ(why.diagnosis.cause, Cause::deleted_by_non_owner);
+  EXPECT_EQ(why.finding.cause, Cause::deleted_by_non_owner);
   EXPECT_EQ(fault_at(h, why, Kind::process_paused, "A"), 1);
   EXPECT_EQ(fault_at(h, why, Kind::key_expired, "n1"), 0);
   EXPECT_EQ(fault_at(h, why, Kind::acquire_returned, "C"), 0);
@@ -117,7 +117,7 @@ TEST(Explain, TracesNonOwnerDeleteToPause) {
 TEST(Explain, TracesFailoverToStalledReplicationAndCrash) {
   const HistoryBuilder h = failover();
   const Explanation why = explained(h);
-  EXPECT_EQ(why.diagnosis.excuse, contract::Excuse::failover);
+  EXPECT_EQ(why.finding.excuse, contract::Excuse::failover);
   EXPECT_EQ(fault_at(h, why, Kind::replication_held, "n1r"), 1);
   EXPECT_EQ(fault_at(h, why, Kind::node_crashed, "n1"), 2);
   const std::string chain = text_of(why.causes);
@@ -151,7 +151,7 @@ TEST(Explain, TracesKeyOnFormerMasterToFailover) {
   h.at(3'500).releases("B").at(3'501).released("B");
   h.ends(3'501);
   const Explanation why = explained(h);
-  EXPECT_EQ(why.diagnosis.excuse, contract::Excuse::failover);
+  EXPECT_EQ(why.finding.excuse, contract::Excuse::failover);
   EXPECT_EQ(fault_at(h, why, Kind::node_paused, "n1"), 1);
   EXPECT_EQ(fault_at(h, why, Kind::node_promoted, "n1r"), 0);
   const std::string chain = text_of(why.causes);
@@ -162,7 +162,7 @@ TEST(Explain, TracesKeyOnFormerMasterToFailover) {
       0U)
       << chain;
   // A run without a failover must not mention one.
-  EXPECT_EQ(explained(gc_pause()).diagnosis.excuse, contract::Excuse::pause);
+  EXPECT_EQ(explained(gc_pause()).finding.excuse, contract::Excuse::pause);
 }
 
 // A live run observes a replica's keys only after its promotion.
@@ -182,7 +182,7 @@ TEST(Explain, KeyFirstObservedAfterPromotionExpiresOnTime) {
   access(h, "A", 3, 0, kAcceptedWrite, 17'202);
   h.ends(18'901);
   const Explanation why = explained(h);
-  EXPECT_EQ(why.diagnosis.excuse, contract::Excuse::long_work);
+  EXPECT_EQ(why.finding.excuse, contract::Excuse::long_work);
   EXPECT_EQ(fault_at(h, why, Kind::key_expired, "n1r"), 0);
 }
 
@@ -203,21 +203,21 @@ TEST(Explain, ARunThatViolatesNothingHasNoCauses) {
   HistoryBuilder h = sample_history({"n1"}, "quiet");
   h.at(0).acquires("A", "a1", 10'000).ends(1'000);
   const Explanation why = explained(std::move(h));
-  EXPECT_EQ(why.sentence, "No invariant was violated.");
+  EXPECT_EQ(why.sentence, "Nothing was violated.");
   EXPECT_TRUE(why.causes.empty());
 }
 
 TEST(Explain, ExplainsFocusInvariantAndListsOthers) {
   HistoryBuilder h = gc_pause();
   const check::CheckResult check_result = h.check();
-  const Explanation why = explain(h.history, check_result, Invariant::stale_write);
-  EXPECT_EQ(why.invariant, Invariant::stale_write);
+  const Explanation why = explain(h.history, check_result, Check::stale_write);
+  EXPECT_EQ(why.finding.check, Check::stale_write);
   EXPECT_NE(why.sentence, explain(h.history, check_result).sentence);
   ASSERT_FALSE(why.also.empty());
-  EXPECT_EQ(why.also[0].invariant, Invariant::mutual_exclusion);
+  EXPECT_EQ(why.also[0].check, Check::mutual_exclusion);
   EXPECT_EQ(why.also[0].sentence, explain(h.history, check_result).sentence);
-  EXPECT_EQ(explain(h.history, check_result, Invariant::non_owner_write).invariant,
-            Invariant::mutual_exclusion);
+  EXPECT_EQ(explain(h.history, check_result, Check::non_owner_write).finding.check,
+            Check::mutual_exclusion);
 }
 
 // C outlives its lease first. The later overlap of A's and B's leases is more severe.
@@ -234,7 +234,7 @@ TEST(Explain, ExplainsMostSevereOverlap) {
   acquires(h, "B", "B1:1", 8'000);
   h.ends(9'000);
   const Explanation why = explained(h);
-  EXPECT_EQ(why.blame, check::Blame::lock_unsafe);
+  EXPECT_TRUE(why.finding.leases_overlap);
   EXPECT_EQ(fault_at(h, why, Kind::acquire_returned, "B"), 0);
   EXPECT_EQ(fault_at(h, why, Kind::acquire_returned, "C"), kNoStep);
 }
@@ -258,9 +258,6 @@ HistoryBuilder writes_after_loss(bool access_started) {
 
 TEST(Explain, ReportsIgnoredLossNotification) {
   const Explanation why = explained(writes_after_loss(false));
-  EXPECT_EQ(why.blame_text,
-            std::string(blame_text(check::Blame::application_outlived_lease)) +
-                "; the client ignored the loss notification at 22.000 s (abort_on_loss is off)");
   EXPECT_NE(
       text_of(why.causes)
           .find("A learned that it had lost jobs/42 (expired) but sent a write anyway at 22.001 s"),
@@ -270,7 +267,6 @@ TEST(Explain, ReportsIgnoredLossNotification) {
 
 TEST(Explain, WriteStartedBeforePauseDoesNotIgnoreLoss) {
   const Explanation why = explained(writes_after_loss(true));
-  EXPECT_EQ(why.blame_text, blame_text(check::Blame::application_outlived_lease));
   EXPECT_EQ(text_of(why.causes).find("anyway"), std::string::npos);
 }
 
@@ -283,40 +279,38 @@ TEST(Explain, DiagnosisMentionsEarlierKeyLoss) {
   h.at(4'000).calls("B");
   acquires(h, "B", "B1:1", 4'000);
   h.ends(6'000);
-  EXPECT_EQ(
-      explained(h).blame_text,
-      "no quorum of servers held the key from 2.000 s until 3.000 s; then the application outlived "
-      "its lease: the client was still in its critical section when the lease ended");
+  EXPECT_TRUE(
+      explained(h).also.back().sentence.starts_with("From 2.000 s until 3.000 s A believed"));
 }
 
-TEST(MostSevere, MutualExclusionComesBeforeAllAndBoundedCallsLast) {
+TEST(MostSevere, MutualExclusionComesBeforeAllAndCausesLast) {
   check::CheckResult check_result;
-  EXPECT_EQ(most_severe(check_result), check::kInvariants);
-  check_result[Invariant::bounded_calls].state = check::State::violated;
-  EXPECT_EQ(most_severe(check_result), static_cast<std::size_t>(Invariant::bounded_calls));
-  check_result[Invariant::non_owner_write].state = check::State::violated;
-  EXPECT_EQ(most_severe(check_result), static_cast<std::size_t>(Invariant::non_owner_write));
-  check_result[Invariant::stale_write].state = check::State::violated;
-  EXPECT_EQ(most_severe(check_result), static_cast<std::size_t>(Invariant::stale_write));
-  check_result[Invariant::mutual_exclusion].state = check::State::violated;
-  EXPECT_EQ(most_severe(check_result), static_cast<std::size_t>(Invariant::mutual_exclusion));
+  EXPECT_EQ(most_severe(check_result), check::kChecks);
+  check_result[Check::non_owner_write].state = check::State::violated;
+  EXPECT_EQ(most_severe(check_result), static_cast<std::size_t>(Check::non_owner_write));
+  check_result[Check::bounded_calls].state = check::State::violated;
+  EXPECT_EQ(most_severe(check_result), static_cast<std::size_t>(Check::bounded_calls));
+  check_result[Check::stale_write].state = check::State::violated;
+  EXPECT_EQ(most_severe(check_result), static_cast<std::size_t>(Check::stale_write));
+  check_result[Check::mutual_exclusion].state = check::State::violated;
+  EXPECT_EQ(most_severe(check_result), static_cast<std::size_t>(Check::mutual_exclusion));
 }
 
-// The following tests use hand-made witnesses to cover the summary of each invariant.
+// The following tests use hand-made findings to cover the summary of each check.
 
-Witness of(const HistoryBuilder& h, const std::string& first, const std::string& second,
+Finding of(const HistoryBuilder& h, const std::string& first, const std::string& second,
            std::int64_t from_ms, std::int64_t to_ms) {
   HistoryBuilder copy = h;
-  Witness witness;
-  witness.resource = copy.resource("jobs/42");
-  witness.first_actor = copy.actor(first);
-  witness.first_grant = copy.grant(first);
+  Finding finding;
+  finding.resource = copy.resource("jobs/42");
+  finding.first_actor = copy.actor(first);
+  finding.first_grant = copy.grant(first);
   if (!second.empty()) {
-    witness.second_actor = copy.actor(second);
-    witness.second_grant = copy.grant(second);
+    finding.second_actor = copy.actor(second);
+    finding.second_grant = copy.grant(second);
   }
-  witness.overlap = {from_ms * kMs, to_ms * kMs};
-  return witness;
+  finding.overlap = {from_ms * kMs, to_ms * kMs};
+  return finding;
 }
 
 std::uint32_t first_event(const HistoryBuilder& h, Kind kind) {
@@ -328,10 +322,10 @@ std::uint32_t first_event(const HistoryBuilder& h, Kind kind) {
 
 TEST(ExplainSentence, LeaseExclusionNamesBothHolders) {
   const HistoryBuilder h = clock_step();
-  Witness witness = of(h, "A", "B", 1'100, 3'104);
-  witness.first = {100 * kMs, 3'104 * kMs};
-  witness.second = {1'100 * kMs, 4'100 * kMs};
-  const Summary summary = explained_as(h, Invariant::lease_exclusion, witness).summary;
+  Finding finding = of(h, "A", "B", 1'100, 3'104);
+  finding.first = {100 * kMs, 3'104 * kMs};
+  finding.second = {1'100 * kMs, 4'100 * kMs};
+  const Summary summary = explained_as(h, Check::lease_exclusion, finding).summary;
   EXPECT_EQ(summary.headline,
             "At 1.100 s two clients had a valid lease on jobs/42: A (since 0.100 s) and B "
             "(since 1.100 s)");
@@ -340,30 +334,30 @@ TEST(ExplainSentence, LeaseExclusionNamesBothHolders) {
 
 TEST(ExplainSentence, StaleWriteNamesBothWritesInTheOrderOfTheResource) {
   const HistoryBuilder h = gc_pause();
-  Witness witness = of(h, "A", "B", 17'202, 17'202);
+  Finding finding = of(h, "A", "B", 17'202, 17'202);
   HistoryBuilder copy = h;
-  witness.resource = copy.resource("stock");
-  EXPECT_EQ(explained_as(h, Invariant::stale_write, witness).sentence,
+  finding.resource = copy.resource("stock");
+  EXPECT_EQ(explained_as(h, Check::stale_write, finding).sentence,
             "At 17.202 s stock accepted A's write of value 3, although it had accepted B's write "
             "of value 2 at 10.902 s; A had acquired at 0.200 s, B at 10.900 s");
 }
 
 TEST(ExplainSentence, QuorumBackedCountsServersWithKey) {
   const HistoryBuilder h = clock_step();
-  EXPECT_EQ(explained_as(h, Invariant::quorum_backed, of(h, "A", "", 1'000, 3'104)).sentence,
+  EXPECT_EQ(explained_as(h, Check::key_lost, of(h, "A", "", 1'000, 3'104)).sentence,
             "From 1.000 s until 3.104 s A believed that it held jobs/42, but 2 of 5 servers held "
             "its key (3 needed); missing on n3, n4 and n5");
   const HistoryBuilder one = failover();
-  EXPECT_EQ(explained_as(one, Invariant::quorum_backed, of(one, "A", "", 300, 3'000)).sentence,
+  EXPECT_EQ(explained_as(one, Check::key_lost, of(one, "A", "", 300, 3'000)).sentence,
             "From 0.300 s until 3.000 s A believed that it held jobs/42, but n1r, the current "
             "master, did not hold its key");
 }
 
 TEST(ExplainSentence, NonOwnerWriteNamesWriterAndOwner) {
   const HistoryBuilder h = bare_del();
-  Witness witness = of(h, "A", "B", 15'000, 15'000);
-  witness.events = {first_event(h, Kind::key_deleted)};
-  const Explanation why = explained_as(h, Invariant::non_owner_write, witness);
+  Finding finding = of(h, "A", "B", 15'000, 15'000);
+  finding.events = {first_event(h, Kind::key_deleted)};
+  const Explanation why = explained_as(h, Check::non_owner_write, finding);
   EXPECT_EQ(why.sentence,
             "At 15.000 s A deleted the key jobs/42 on n1, owned by B since 10.150 s; C then "
             "acquired the lock while B was still in its critical section");
@@ -371,26 +365,26 @@ TEST(ExplainSentence, NonOwnerWriteNamesWriterAndOwner) {
 }
 
 TEST(ExplainSentence, LeakDistinguishesMissingTtlFromLeftoverKey) {
-  HistoryBuilder h = sample_history({"n1"}, "leak");
+  HistoryBuilder h = sample_history({"n1"}, "key-left-behind");
   fault(h, "crash A after its acquire sends SETNX jobs/42");
   h.at(100).calls("A").sends("A", "a1").sets("A", "a1", -1);
   inject_fault(h, 1, 101);
   h.does(Kind::process_crashed, "A").ends(30'000);
-  Witness witness = of(h, "A", "", 351, 30'000);
-  witness.node = h.node("n1");
-  witness.first = {100 * kMs, 30'000 * kMs};
-  witness.events = {first_event(h, Kind::key_set)};
-  const Explanation why = explained_as(h, Invariant::leak, witness);
+  Finding finding = of(h, "A", "", 351, 30'000);
+  finding.node = h.node("n1");
+  finding.first = {100 * kMs, 30'000 * kMs};
+  finding.events = {first_event(h, Kind::key_set)};
+  const Explanation why = explained_as(h, Check::key_left_behind, finding);
   EXPECT_EQ(why.sentence,
             "At 0.351 s n1 held jobs/42 with A's token and no TTL, so Redis itself would not free "
             "the lock; "
             "still present at the end of the run, 30.000 s");
-  EXPECT_EQ(why.diagnosis.cause, Cause::key_without_ttl);
+  EXPECT_EQ(why.finding.cause, Cause::key_without_ttl);
   EXPECT_EQ(fault_at(h, why, Kind::process_crashed, "A"), 1);
   EXPECT_NE(text_of(why.causes).find("n1 stored A's key, without TTL"), std::string::npos)
       << text_of(why.causes);
-  h.history.events[witness.events[0]].set_deadline(10'100 * kMs);
-  EXPECT_EQ(explained_as(h, Invariant::leak, witness).sentence,
+  h.history.events[finding.events[0]].set_deadline(10'100 * kMs);
+  EXPECT_EQ(explained_as(h, Check::key_left_behind, finding).sentence,
             "At 0.351 s n1 still held jobs/42 with A's token");
 }
 
@@ -398,14 +392,14 @@ TEST(ExplainSentence, ProgressNamesWaiterAndBlockingKey) {
   HistoryBuilder h = sample_history({"n1"}, "stuck");
   h.at(100).calls("A").sends("A", "a1").sets("A", "a1", -1).does(Kind::process_crashed, "A");
   h.at(1'000).calls("B", 60'000).ends(61'000);
-  Witness witness = of(h, "B", "", 1'000, 31'000);
-  EXPECT_EQ(explained_as(h, Invariant::progress, witness).sentence,
+  Finding finding = of(h, "B", "", 1'000, 31'000);
+  EXPECT_EQ(explained_as(h, Check::progress, finding).sentence,
             "From 1.000 s to 31.000 s B waited 30 s for jobs/42 and no client acquired it, "
             "although no lease was valid; blocked by the key jobs/42 without TTL on n1, which A "
             "wrote at 0.100 s");
   std::erase_if(h.history.events, [](const history::Event& e) { return e.kind == Kind::key_set; });
   // That no key was recognized does not mean that there was none.
-  EXPECT_EQ(explained_as(h, Invariant::progress, witness).sentence.find("key"), std::string::npos);
+  EXPECT_EQ(explained_as(h, Check::progress, finding).sentence.find("key"), std::string::npos);
 }
 
 // n2 and n3 lose A's key in a restart and are then excluded from the quorum for `delay`.
@@ -420,8 +414,7 @@ TEST(ExplainSentence, ProgressNamesServersThatHaveNoVoteYet) {
       h.history.events.back().set_incarnation(2);
     }
     h.at(3'000).calls("B", 60'000).ends(61'000).sorted();
-    const Summary summary =
-        explained_as(h, Invariant::progress, of(h, "B", "", 3'000, 10'500)).summary;
+    const Summary summary = explained_as(h, Check::progress, of(h, "B", "", 3'000, 10'500)).summary;
     std::vector<std::string> details = {
         "blocked by the key jobs/42 on n1, which A wrote at 0.100 s"};
     if (delay == 30'000)
@@ -437,13 +430,13 @@ TEST(ExplainSentence, LossNotificationDistinguishesWrongHeldFromNoNotification) 
   h.at(9'900).does(Kind::valid_until_reached, "A");
   h.at(12'000).does(Kind::held_called, "A").does(Kind::held_returned, "A", 1, 12'000 * kMs);
   h.ends(13'000);
-  Witness witness = of(h, "A", "", 12'000, 12'000);
-  witness.events = {first_event(h, Kind::held_returned)};
+  Finding finding = of(h, "A", "", 12'000, 12'000);
+  finding.events = {first_event(h, Kind::held_returned)};
   EXPECT_EQ(
-      explained_as(h, Invariant::loss_notification, witness).sentence,
+      explained_as(h, Check::loss_notification, finding).sentence,
       "At 12.000 s A's held() returned true for jobs/42, although its lease had ended at 9.900 s");
-  witness.events.clear();
-  EXPECT_EQ(explained_as(h, Invariant::loss_notification, witness).sentence,
+  finding.events.clear();
+  EXPECT_EQ(explained_as(h, Check::loss_notification, finding).sentence,
             "At 12.000 s A kept running without being notified that jobs/42 was lost: its lease "
             "had ended at 9.900 s");
 }
@@ -452,9 +445,9 @@ TEST(ExplainSentence, ValidityNamesWhatWasClaimed) {
   HistoryBuilder h = sample_history({"n1"}, "validity");
   acquires(h.calls("A"), "A", "a1", 200);
   h.history.events[first_event(h, Kind::key_set)].set_deadline(8'000 * kMs);
-  Witness witness = of(h, "A", "", 200, 200);
-  witness.events = {first_event(h, Kind::validity_checked)};
-  EXPECT_EQ(explained_as(h, Invariant::validity, witness).sentence,
+  Finding finding = of(h, "A", "", 200, 200);
+  finding.events = {first_event(h, Kind::validity_checked)};
+  EXPECT_EQ(explained_as(h, Check::validity, finding).sentence,
             "At 0.200 s A's lease on jobs/42 was considered valid until 10.098 s, longer than a "
             "quorum of servers would keep its key: n1 until 8.000 s");
 }
@@ -463,9 +456,9 @@ TEST(ExplainSentence, ValidityReportsLeaseExpiredAtAcquire) {
   HistoryBuilder h = sample_history({"n1"}, "validity");
   h.calls("A").sends("A", "a1").at(12'000);
   h.does(Kind::validity_checked, "A", 9'900 * kMs, 0, "a1");
-  Witness witness = of(h, "A", "", 12'000, 12'000);
-  witness.events = {first_event(h, Kind::validity_checked)};
-  EXPECT_EQ(explained_as(h, Invariant::validity, witness).sentence,
+  Finding finding = of(h, "A", "", 12'000, 12'000);
+  finding.events = {first_event(h, Kind::validity_checked)};
+  EXPECT_EQ(explained_as(h, Check::validity, finding).sentence,
             "At 12.000 s A was granted jobs/42, although its lease had already ended at 9.900 s");
 }
 
@@ -474,9 +467,9 @@ TEST(ExplainSentence, ValidityMarksFormerMaster) {
   h.at(100).at_node(Kind::master_changed, "n1r", h.node("n1"));
   // The key on the replica n1s must not be listed.
   acquires(h.calls("A"), "A", "a1", 200, {"n1", "n1s"});
-  Witness witness = of(h, "A", "", 200, 200);
-  witness.events = {first_event(h, Kind::validity_checked)};
-  const std::string sentence = explained_as(h, Invariant::validity, witness).sentence;
+  Finding finding = of(h, "A", "", 200, 200);
+  finding.events = {first_event(h, Kind::validity_checked)};
+  const std::string sentence = explained_as(h, Check::validity, finding).sentence;
   EXPECT_TRUE(sentence.ends_with(": n1 until 10.200 s (no longer the master)")) << sentence;
 }
 
@@ -524,9 +517,6 @@ TEST(Explain, ReportsHolderThatLeavesRightAfterPause) {
   EXPECT_NE(text_of(why.causes).find("A resumed and left its critical section at once"),
             std::string::npos)
       << text_of(why.causes);
-  EXPECT_EQ(why.blame_text,
-            "the application outlived its lease: the lease ended while the client was paused in "
-            "its critical section");
 }
 
 // A loses its key while working and releases much later.
@@ -544,7 +534,7 @@ TEST(Explain, ALostKeyNamesItsFaultAndNoLaterRelease) {
     acquires(h.at(1'000).calls("B"), "B", "b1", 1'000);
     h.at(5'000).releases("A").released("A").ends(8'000);
     const Explanation why = explained(h);
-    EXPECT_EQ(why.diagnosis.cause, flushed ? Cause::none : Cause::deleted_by_owner);
+    EXPECT_EQ(why.finding.cause, flushed ? Cause::none : Cause::deleted_by_owner);
     EXPECT_EQ(fault_at(h, why, Kind::key_dropped, "n1"), flushed ? 1 : kNoStep);
     EXPECT_EQ(fault_at(h, why, Kind::fault_fired, "n1"), kNoStep);
     EXPECT_EQ(fault_at(h, why, Kind::release_called, "A"), kNoStep);
@@ -560,9 +550,9 @@ TEST(Explain, ReportsReadOutsideLock) {
     acquires(h.calls("A"), "A", "a1", 200);
     if (!before) access(h, "A", 0, 0, 2, 300);
     access(h, "A", 1, 0, kAcceptedWrite, 400);
-    Witness witness = of(h, "A", "", 401, 401);
-    witness.resource = h.resource("stock");
-    const Explanation why = explained_as(h, Invariant::oversold, witness);
+    Finding finding = of(h, "A", "", 401, 401);
+    finding.resource = h.resource("stock");
+    const Explanation why = explained_as(h, Check::oversold, finding);
     const std::string result = "stock served A's read, made without the lock";
     EXPECT_EQ(text_of(why.causes).find(result) != std::string::npos, before) << text_of(why.causes);
   }
@@ -572,7 +562,7 @@ TEST(ExplainSentence, SumNamesTotalAndCrashedClient) {
   HistoryBuilder h = sample_history({"n1"}, "transfer");
   history::Workload account;
   account.resource = h.resource("stock");
-  account.invariants = {"sum"};
+  account.checks = {"sum"};
   account.start = 100;
   h.setup().workloads.push_back(account);
   fault(h, "crash A before its 2nd write");
@@ -580,10 +570,10 @@ TEST(ExplainSentence, SumNamesTotalAndCrashedClient) {
   access(h, "A", 70, 0, kAcceptedWrite, 200);
   inject_fault(h, 1, 300);
   h.does(Kind::process_crashed, "A").ends(30'000);
-  Witness witness = of(h, "A", "", 200, 200);
-  witness.resource = h.resource("stock");
-  witness.events = {first_event(h, Kind::run_ended)};
-  const Explanation why = explained_as(h, Invariant::sum, witness);
+  Finding finding = of(h, "A", "", 200, 200);
+  finding.resource = h.resource("stock");
+  finding.events = {first_event(h, Kind::run_ended)};
+  const Explanation why = explained_as(h, Check::sum, finding);
   EXPECT_EQ(why.sentence,
             "After all clients finished, stock held 70 in total, not 100 as at the start; the last "
             "write was A's to stock at 0.200 s");
@@ -595,19 +585,19 @@ TEST(ExplainSentence, ZombieRenewalNamesTheReleaseBeforeIt) {
   HistoryBuilder h = sample_history({"n1"}, "zombie");
   h.at(0).acquires("A", "a1", 10'000).at(4'000).releases("A").released("A");
   h.at(5'000).does(Kind::renewal_sent, "A", 0, 0, "a1").ends(6'000);
-  Witness witness = of(h, "A", "", 5'000, 5'000);
-  witness.events = {first_event(h, Kind::renewal_sent)};
+  Finding finding = of(h, "A", "", 5'000, 5'000);
+  finding.events = {first_event(h, Kind::renewal_sent)};
   EXPECT_EQ(
-      explained_as(h, Invariant::zombie_renewal, witness).sentence,
+      explained_as(h, Check::zombie_renewal, finding).sentence,
       "At 5.000 s A sent a renewal of jobs/42, although it had begun to release it at 4.000 s");
 }
 
 TEST(ExplainSentence, BoundedCallsNamesTheBound) {
   HistoryBuilder h = sample_history({"n1"}, "hang");
   h.at(1'000).calls("A", 750).at(9'000).returns("A", 4).ends(9'000);
-  Witness witness = of(h, "A", "", 1'750, 9'000);
-  witness.events = {first_event(h, Kind::acquire_called)};
-  EXPECT_EQ(explained_as(h, Invariant::bounded_calls, witness).sentence,
+  Finding finding = of(h, "A", "", 1'750, 9'000);
+  finding.events = {first_event(h, Kind::acquire_called)};
+  EXPECT_EQ(explained_as(h, Check::bounded_calls, finding).sentence,
             "A's acquire of jobs/42, called at 1.000 s, had not returned within its bound of 750 "
             "ms at 1.750 s");
 }
@@ -626,16 +616,16 @@ TEST(ExplainSentence, SemicolonInLibraryErrorStaysInHeadline) {
 
 TEST(ExplainSentence, ToleratesWitnessWithUnknownIds) {
   const HistoryBuilder h = gc_pause();
-  for (std::size_t i = 0; i < check::kInvariants; ++i) {
-    Witness witness;
-    witness.resource = 999;
-    witness.node = 999;
-    witness.first_actor = 999;
-    witness.first_grant = 4'000'000'000;
-    witness.second_actor = 998;
-    witness.second_grant = 12;
-    witness.events = {0, 4'000'000'000};
-    const Explanation why = explained_as(h, static_cast<Invariant>(i), witness);
+  for (std::size_t i = 0; i < check::kChecks; ++i) {
+    Finding finding;
+    finding.resource = 999;
+    finding.node = 999;
+    finding.first_actor = 999;
+    finding.first_grant = 4'000'000'000;
+    finding.second_actor = 998;
+    finding.second_grant = 12;
+    finding.events = {0, 4'000'000'000};
+    const Explanation why = explained_as(h, static_cast<Check>(i), finding);
     EXPECT_FALSE(why.sentence.empty());
   }
 }

@@ -221,24 +221,29 @@ class HistoryBuilder {
   std::map<std::string, std::uint32_t> counts_;
 };
 
-inline std::string state(const CheckResult& check_result, Invariant invariant) {
-  switch (check_result[invariant].state) {
+inline std::string state(const CheckResult& check_result, Check check) {
+  switch (check_result[check].state) {
     case State::held:
       return "held";
     case State::violated:
       return "violated";
     default:
-      return "not checked: " + std::string(check_result[invariant].why);
+      return "not checked: " + std::string(check_result[check].why);
   }
 }
 
-// Returns the names of all violated invariants, separated by spaces.
+// Returns true if some two holders overlapped while both had a valid lease.
+inline bool holders_had_leases(const CheckResult& result) {
+  return std::ranges::any_of(result[Check::mutual_exclusion].findings, &Finding::leases_overlap);
+}
+
+// Returns the names of all violated checks, separated by spaces.
 inline std::string violated(const CheckResult& check_result) {
   std::string names;
-  for (std::size_t i = 0; i < kInvariants; ++i) {
-    if (check_result.findings[i].state != State::violated) continue;
+  for (std::size_t i = 0; i < kChecks; ++i) {
+    if (check_result.statuses[i].state != State::violated) continue;
     if (!names.empty()) names += ' ';
-    names += name(static_cast<Invariant>(i));
+    names += name(static_cast<Check>(i));
   }
   return names;
 }

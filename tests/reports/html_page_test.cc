@@ -54,7 +54,6 @@ TEST(HtmlPage, PartsAppearInOrder) {
   const char* kOrder[] = {
       ">two holders and a stale write<",
       "<h1>At 10.900&#160;s two clients held jobs/42",
-      "The application outlived its lease",
       "id=\"timeline\"",
       "class=\"overlap\"",
       "id=\"cause-1\"",
@@ -177,12 +176,14 @@ TEST(HtmlIndex, ListsAllScenariosAndLinksToTheirPages) {
   report.scenarios[0].violations[0].html_path = "some/where/gc-pause-sim-seed-7.html";
   report.scenarios[1].met = false;
   report.scenarios[1].not_met_reason = "held <3> times";
-  report.scenarios[1].invariants = {
-      {check::Invariant::leak, "holds", 7, 3, 2, false, "no <key>", 17}};
+  report.scenarios[1].checks = {
+      {check::Check::key_left_behind, "holds", 7, 3, 2, false, "no <key>", 17}};
   const std::string page = render_index(report);
-  EXPECT_NE(page.find("<li class=\"bad\">leak: held in 7, violated in 3 (seed 17), not checked in "
-                      "2 (no &lt;key&gt;)</li>"),
-            std::string::npos);
+  EXPECT_NE(
+      page.find(
+          "<li class=\"bad\">key-left-behind: held in 7, violated in 3 (seed 17), not checked in "
+          "2 (no &lt;key&gt;)</li>"),
+      std::string::npos);
   EXPECT_NE(page.find("1 of 2 expectations met"), std::string::npos);
   EXPECT_NE(page.find("<a href=\"gc-pause-sim-seed-7.html\""), std::string::npos);
   EXPECT_NE(page.find("shows &amp; tells"), std::string::npos);

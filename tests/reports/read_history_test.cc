@@ -34,7 +34,7 @@ History full() {
       .locks = {},
       .nodes = {{1, 0, false}, {2, 1, false}, {3, 0, true}},
       .guarded = {2},
-      .workloads = {{.resource = 2, .start = 7, .invariants = {"lost-update", "sum", "runs-once"}}},
+      .workloads = {{.resource = 2, .start = 7, .checks = {"lost-update", "sum", "runs-once"}}},
       .clients = {1, 2},
       .fault_unconditional = {true, false},
       .slack = 20'000'000,

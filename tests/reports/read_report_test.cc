@@ -34,14 +34,13 @@ Report finished_run() {
   report.scenarios[2].vacuous = 3;
   report.scenarios[2].out_of_budget = 4;
   report.scenarios[2].kernel_events = 1'000'000'000'000'000'007;
-  report.scenarios[2].invariants.push_back(
-      {check::Invariant::leak, "holds", 1, 0, 2, true, "no key was left"});
+  report.scenarios[2].checks.push_back(
+      {check::Check::key_left_behind, "holds", 1, 0, 2, true, "no key was left"});
   report.scenarios[2].retry_reason = "link A->n1 does not refuse";
   ScenarioResult& first = report.scenarios[0];
-  first.kinds = {{check::Blame::lock_unsafe, 3, 17}, {check::Blame::only_leases_overlap, 1, 2}};
-  first.invariants[0].first_violated_seed = 0;
+  first.checks[0].first_violated_seed = 0;
   ViolationRun& run = first.violations[0];
-  run.explanation = explain(run.history, run.check_result, check::Invariant::stale_write);
+  run.explanation = explain(run.history, run.check_result, check::Check::stale_write);
   run.fixes = {{"WAIT", "replicas: 1", FixOutcome::blocks_lock, "acquisitions drop from 2 to 0"}};
   report.interrupted = true;
   return report;

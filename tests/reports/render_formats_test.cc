@@ -34,7 +34,7 @@ ScenarioResult hostile_result() {
   result.expectation_text = result.verdict_text = result.not_met_reason = kHostile;
   ViolationRun& run = result.violations.front();
   run.explanation.summary = {kHostile, {kHostile}};
-  run.explanation.sentence = run.reproduce = run.explanation.blame_text = kHostile;
+  run.explanation.sentence = run.reproduce = kHostile;
   run.html_path = kHostile;
   for (CausalStep& cause : run.explanation.causes) cause.text = kHostile;
   return result;
@@ -52,9 +52,9 @@ TEST(Json, HoldsTheWholeReport) {
   EXPECT_EQ(run.at("fingerprint"), "123456789abcdef0");
   EXPECT_EQ(run.at("explanation").at("invariant"), "mutual-exclusion");
   EXPECT_EQ(run.at("check_result").at("findings").at("mutual-exclusion").at("state"), "violated");
-  const auto& witness =
+  const auto& finding =
       run.at("check_result").at("findings").at("mutual-exclusion").at("witnesses").at(0);
-  EXPECT_EQ(witness.at("overlap_ns"), nlohmann::json::array({1'000 * kMs, 2'000 * kMs}));
+  EXPECT_EQ(finding.at("overlap_ns"), nlohmann::json::array({1'000 * kMs, 2'000 * kMs}));
   EXPECT_EQ(run.at("events").size(),
             short_report().scenarios[0].violations[0].history.events.size());
 }
@@ -87,20 +87,13 @@ TEST(JUnit, MatchesGoldenFile) {
   expect_golden("junit.xml", render_junit(report));
 }
 
-TEST(Kinds, AreCountedWithASeedOfEachInJUnitAndJson) {
+TEST(Violations, AreCountedWithASeedOfEachInJUnitAndJson) {
   Report report = short_report();
   ScenarioResult& result = report.scenarios.front();
-  result.kinds = {{check::Blame::lock_unsafe, 47, 3},
-                  {check::Blame::application_outlived_lease, 1'053, 1}};
-  result.invariants[0].first_violated_seed = 3;
+  result.checks[0].first_violated_seed = 3;
   const std::string xml = render_junit(report);
-  EXPECT_NE(xml.find("lock unsafe in 47 runs (seed 3): lock safety violation"), std::string::npos)
-      << xml;
-  EXPECT_NE(xml.find("lease outlived in 1,053 runs (seed 1)"), std::string::npos) << xml;
   EXPECT_NE(xml.find("mutual-exclusion: violated in 1,000 runs (seed 3)"), std::string::npos);
   const auto json = nlohmann::json::parse(render_json(report)).at("scenarios").at(0);
-  EXPECT_EQ(json.at("kinds").at(1).at("kind"), "lease outlived");
-  EXPECT_EQ(json.at("kinds").at(1).at("runs"), 1'053);
   EXPECT_EQ(json.at("invariants").at(0).at("first_violated_seed"), 3);
 }
 

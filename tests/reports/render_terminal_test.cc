@@ -112,15 +112,15 @@ TEST(TerminalLine, IsOneLine) {
 
 TEST(TerminalLine, LeadsWithWhatTheApplicationFelt) {
   ScenarioResult result = small_report().scenarios[0];
-  result.invariants.push_back({check::Invariant::leak, "violated", 0, 1});
+  result.checks.push_back({check::Check::key_left_behind, "violated", 0, 1});
   EXPECT_TRUE(render_line(result, 0, false).ends_with("  two holders, as expected\n"));
-  result.invariants.push_back({check::Invariant::progress, "violated", 0, 1});
+  result.checks.push_back({check::Check::progress, "violated", 0, 1});
   EXPECT_TRUE(
       render_line(result, 0, false).ends_with("  two holders and a stuck lock, as expected\n"));
-  result.invariants.push_back({check::Invariant::token_order, "holds", 0, 1});
+  result.checks.push_back({check::Check::token_order, "holds", 0, 1});
   EXPECT_TRUE(
       render_line(result, 0, false).ends_with("  unexpected: a fencing token out of order\n"));
-  result.invariants.clear();
+  result.checks.clear();
   EXPECT_TRUE(render_line(result, 0, false).ends_with("no violation\n"));
   result.checked = 0;
   EXPECT_TRUE(render_line(result, 0, false).ends_with("not checked\n"));

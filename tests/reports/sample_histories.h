@@ -269,7 +269,7 @@ inline ScenarioResult result_of(HistoryBuilder builder, const std::string& descr
   result.expectation_text = "mutual-exclusion, stale-write violated";
   result.verdict_text = "violated in 1,000 of 1,000";
   result.met = true;
-  result.invariants.push_back({run.explanation.invariant, "violated", 0, 1'000, 0, true, ""});
+  result.checks.push_back({run.explanation.finding.check, "violated", 0, 1'000, 0, true, ""});
   result.text = "{ \"holdfast\": 1, \"name\": \"" + result.name + "\" }\n";
   return result;
 }

@@ -11,7 +11,7 @@ log=$build/ctest-${label//|/-}.log
 fatal_patterns=(
   'SAFETY FINDING'  # kFinding in finding.h
   # mutual-exclusion is not listed, because a busy machine can make a client outlive its lease.
-  'unexpected violation: [^;]*(lease-exclusion|quorum-backed|non-owner-write|zombie-renewal|token-order)'
+  'unexpected violation: [^;]*(lease-exclusion|key-lost|non-owner-write|zombie-renewal|token-order)'
   '(Address|Leak|Thread|Memory)Sanitizer'
   'runtime error: '  # UBSan
   '\*\*\*Exception: (SegFault|Illegal|Numerical)|Subprocess aborted'

@@ -22,7 +22,7 @@ expect() {  # pass or fail, output of the first attempt, command that ends the f
 expect pass 'the server did not start in time'
 expect pass 'killed' 'kill -KILL $$'
 expect pass 'unexpected violation: progress in 1 of 1'
-expect fail 'unexpected violation: leak and lease-exclusion in 1 of 1'
+expect fail 'unexpected violation: key-left-behind and lease-exclusion in 1 of 1'
 expect fail "$(sed -n 's/.*kFinding = "\(.*\)";/\1/p' "$here/finding.h") two clients held the lock"
 expect fail '==7==ERROR: AddressSanitizer: heap-use-after-free on address 0x1'
 expect fail 'WARNING: ThreadSanitizer: data race (pid=7)'

@@ -1,4 +1,4 @@
-// Derives from the faults of a run when a process works under the conditions that a clause needs.
+// Derives from the faults of a run when a process works under the conditions that a rule needs.
 // This is the only part of the contract that reads a fault.
 //
 // A condition *lapses* while a fault that breaks it lasts. Intervals include both ends. Each
@@ -7,8 +7,8 @@
 
 #include <optional>
 
-#include "reports/check/contract/clauses.h"
 #include "reports/check/contract/run.h"
+#include "reports/check/vocabulary.h"
 
 namespace holdfast::contract {
 

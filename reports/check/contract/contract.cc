@@ -1,4 +1,4 @@
-// The clauses about holders.
+// The rules about holders.
 #include "reports/check/contract/contract.h"
 
 #include <span>
@@ -12,9 +12,9 @@ namespace {
 // Forgetting the oldest of this many overlapping holders keeps the time linear.
 constexpr std::size_t kMostOverlaps = 8;
 
-class HolderClauses {
+class HolderRules {
  public:
-  HolderClauses(const Run& run, std::vector<Breach>& found) : run_(run), found_(found) {}
+  HolderRules(const Run& run, std::vector<Breach>& found) : run_(run), found_(found) {}
 
   // Judges the holds of one lock, which must be in the order of their grants. Sets their
   // successors.
@@ -34,7 +34,7 @@ class HolderClauses {
 
   // Ending the process is a common reaction to a lost lock, and only a weakness.
   void judge_crash(ActorId process, Nanos at) {
-    Breach crash{Clause::library_crash, nullptr, {at, at}};
+    Breach crash{Check::library_crash, nullptr, {at, at}};
     for (const Turn& turn : run_.turns) {
       if (turn.process != process || turn.acquire.begin > at) continue;
       crash.turn = &turn;
@@ -72,7 +72,7 @@ class HolderClauses {
     std::ranges::sort(leases);
     const auto [excuse, holder] = leases[permits - 1];
     const Interval overlap{at, std::min({holder->left, turn.left, run_.end})};
-    found_.push_back({Clause::two_holders, holder, overlap,
+    found_.push_back({Check::mutual_exclusion, holder, overlap,
                       std::max(excuse, why_unprotected(run_, turn, at)), &turn});
   }
 
@@ -94,7 +94,7 @@ class HolderClauses {
     const auto untrue = std::ranges::find_if(
         holder.extends, [lost](const Call& extend) { return extend.ok && extend.begin > lost; });
     if (untrue != holder.extends.end() && untrue->end < holder.left) {
-      found_.push_back({Clause::extended_after_loss,
+      found_.push_back({Check::loss_notification,
                         &holder,
                         {untrue->end, untrue->end},
                         Excuse::none,
@@ -110,7 +110,7 @@ class HolderClauses {
         holder.watchdog && holder.deadline != kNever && holder.deadline > due;
     if ((holder.reports_loss || moves_deadline) && unaware.end > due) {
       found_.push_back(
-          {Clause::loss_not_reported, &holder, {due, unaware.end}, Excuse::none, &successor});
+          {Check::loss_notification, &holder, {due, unaware.end}, Excuse::none, &successor});
     }
     if (holder.told <= lost) check_undisturbed_hold(holder);
   }
@@ -120,7 +120,7 @@ class HolderClauses {
     const Nanos at = holder.acquire.end;
     if (holder.first_deadline > at) return;
     if (all_.of(holder).missed_time({holder.acquire.begin, at}) > check::kRounding) return;
-    found_.push_back({Clause::granted_after_expiry, &holder, {at, at}});
+    found_.push_back({Check::validity, &holder, {at, at}});
   }
 
   // Readers may share a token, and concurrent acquires may get theirs in either order.
@@ -136,32 +136,30 @@ class HolderClauses {
     const Nanos at = later.acquire.end;
     const Excuse excuse =
         std::max(data_loss(run_, {0, at}), wrong_clock(run_, at, check::kRounding));
-    found_.push_back({Clause::unordered_tokens, highest_, {at, at}, excuse, &later});
+    found_.push_back({Check::token_order, highest_, {at, at}, excuse, &later});
   }
 
   // Reports the first failure of a hold, if nothing had hindered the holder until then.
   void check_undisturbed_hold(const Turn& holder) {
     // `told` is the start of a call of held(), but its answer may be about any time until it
     // returns.
-    Breach first{Clause::lost_undisturbed, &holder, {holder.told, holder.told}};
+    Breach first{Check::undisturbed_hold, &holder, {holder.told, holder.told}};
     for (const Call& check : holder.checks) {
       const bool may_have_told = check.begin - run_.slack <= holder.told && check.end != kNever;
       if (may_have_told) first.time.end = std::max(first.time.end, check.end);
     }
 
-    // Find the earliest of that report and the failed calls. Its clause is `none` if that
-    // failure is allowed.
-    const auto consider = [&](const Call& call, Clause clause) {
+    // Find the earliest of that report and the failed calls.
+    const auto consider = [&](const Call& call) {
       if (call.ok || call.end == kNever || call.begin > first.time.begin) return;
-      first.clause = has_failed(run_, holder, call) ? clause : Clause::none;
       first.time = {call.begin, call.end};
       first.call = &call;
     };
-    consider(holder.release, Clause::release_failed);
-    for (const Call& extend : holder.extends) consider(extend, Clause::extend_failed);
+    consider(holder.release);
+    for (const Call& extend : holder.extends) consider(extend);
     // A waiting writer may keep a reader out, and a semaphore may have no second permit.
     if (!holder.reads && run_.locks[holder.lock].permits == 1) {
-      consider(holder.failed_reentry, Clause::reentry_failed);
+      consider(holder.failed_reentry);
     }
 
     // In real time, the release begins a little after the end of the critical section.
@@ -170,13 +168,15 @@ class HolderClauses {
 
     // A broken connection may wait in a pool, and a cancellation may close a shared one.
     const Interval hold{holder.acquire.begin - run_.reconnect, first.time.end};
-    if (first.clause == Clause::none || !all_.of(holder).hold(kUndisturbed, hold)) return;
+    const bool may_fail = first.call != nullptr && !has_failed(run_, holder, *first.call);
+    if (may_fail || !all_.of(holder).hold(kUndisturbed, hold)) return;
 
     // The report of a loss ends the lease, but must not excuse itself.
     Turn untold = holder;
     untold.told = kNever;
-    const bool is_later_extend =
-        first.clause == Clause::extend_failed && first.call != holder.extends.data();
+    const bool is_later_extend = first.call != nullptr &&
+                                 holder.kind_of(*first.call) == LockCall::renewal &&
+                                 first.call != holder.extends.data();
     first.excuse = std::max({is_later_extend ? Excuse::limited_extends : Excuse::none,
                              why_unprotected(run_, untold, hold.end),
                              data_loss(run_, {decided_at(run_, holder, holder.acquire), hold.end}),
@@ -203,12 +203,12 @@ std::vector<Breach> judge(const Run& run) {
   });
 
   std::vector<Breach> found;
-  HolderClauses clauses(run, found);
+  HolderRules rules(run, found);
   for (std::size_t lock = 0; lock < run.locks.size(); ++lock) {
-    clauses.judge(
+    rules.judge(
         std::ranges::equal_range(holds, lock, {}, [](Hold hold) { return hold.turn->lock; }));
   }
-  for (const auto& [process, at] : run.library_crashes) clauses.judge_crash(process, at);
+  for (const auto& [process, at] : run.library_crashes) rules.judge_crash(process, at);
   judge_waiters(run, holds, found);
 
   // A lock that reads the wall clock can go wrong in any way once that has jumped.

@@ -4,22 +4,24 @@
 
 #include <vector>
 
-#include "reports/check/contract/clauses.h"
 #include "reports/check/contract/run.h"
+#include "reports/check/vocabulary.h"
 
 namespace holdfast::contract {
 
-// A broken clause. Its pointers are into the Run.
+// Harm to a caller. It has no events, which CheckContext adds to make a Finding.
+// Its pointers are into the Run.
 struct Breach {
-  Clause clause = Clause::none;
+  Check check = Check::mutual_exclusion;
   const Turn* turn = nullptr;    // The harmed caller. It is null for a crash before any call.
   Interval time;                 // When the harm occurred. It may be an instant.
   Excuse excuse = Excuse::none;  // judge() drops the breach if this is a design limit.
-  const Turn* rival = nullptr;   // The later holder, if the clause is about two.
+  const Turn* rival = nullptr;   // The later holder, if the rule is about two.
   const Call* call = nullptr;    // The call of `turn` that failed or was late, if one was.
+  Cause seen = Cause::none;      // The mistake, if the calls alone show it.
 };
 
-// Returns the breaches of all clauses.
+// Returns the breaches of all rules.
 std::vector<Breach> judge(const Run& run);
 
 // -- What the two halves of the contract share
@@ -31,7 +33,7 @@ struct Hold {
   const Turn* successor = nullptr;
 };
 
-// Appends the breaches of the clauses about waiting, which are in waiters.cc. `holds` has those of
+// Appends the breaches of the rules about waiting, which are in waiters.cc. `holds` has those of
 // all locks.
 void judge_waiters(const Run& run, const std::vector<Hold>& holds, std::vector<Breach>& found);
 

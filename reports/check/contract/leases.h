@@ -8,9 +8,9 @@
 // Each function takes time in proportion to the number of faults.
 #pragma once
 
-#include "reports/check/contract/clauses.h"
 #include "reports/check/contract/conditions.h"
 #include "reports/check/contract/run.h"
+#include "reports/check/vocabulary.h"
 
 namespace holdfast::contract {
 

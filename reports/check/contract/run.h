@@ -7,11 +7,16 @@
 #include <vector>
 
 #include "reports/check/interval.h"
+#include "reports/check/vocabulary.h"
 #include "reports/history/history.h"
 
 namespace holdfast::contract {
 
+using check::Cause;
+using check::Check;
+using check::Excuse;
 using check::Interval;
+using check::LockCall;
 using history::ActorId;
 using history::Nanos;
 
@@ -60,6 +65,12 @@ struct Turn {
   Nanos left = kNever;  // The caller left its critical section, or crashed.
   Nanos crashed = kNever;
 
+  // Returns which of this turn's calls `call` is. Asking whether it is held counts as a renewal.
+  LockCall kind_of(const Call& call) const {
+    if (&call == &acquire) return LockCall::acquire;
+    if (&call == &release) return LockCall::release;
+    return &call == &failed_reentry ? LockCall::reentry : LockCall::renewal;
+  }
   bool excludes(const Turn& other) const {
     return client != other.client && !(reads && other.reads);
   }

@@ -1,4 +1,4 @@
-// The clauses about waiting.
+// The rules about waiting.
 //
 // A lock is *unheld* while one of its permits has no holder. It is *free* if, in addition, no fault
 // and no failed release can have left a key or a place in a queue behind. Locks that are acquired
@@ -94,7 +94,7 @@ class Waiter {
     const bool retries_fast = lock_.retry < check::longest_attempt(lock_.request_timeout);
     if (lock_.masters > 1 && has_rivals && retries_fast) excuse = Excuse::split_vote;
     if (lacks_a_server(*first)) excuse = Excuse::no_timeout;
-    return breach(Clause::stalled_waiter, lasting.value_or(*first), excuse);
+    return breach(Check::progress, lasting.value_or(*first), excuse);
   }
 
   // Checks a call that no other waiter can have been in the way of. A successful one may take as
@@ -110,7 +110,7 @@ class Waiter {
     }
 
     const bool has_waited = time.length() >= std::min(run_.transit, lock_.request_timeout);
-    return breach(Clause::refused, time,
+    return breach(Check::progress, time,
                   has_waited && lacks_a_server(time) ? Excuse::no_timeout : Excuse::none);
   }
 
@@ -125,13 +125,13 @@ class Waiter {
         Conditions(run_).without_pauses_below(std::min(lock_.request_timeout, kBackgroundGrace));
     const Interval before = with_recovery({time.begin - stall_, time.end});
     if (!all.hold(kCalm | kOpenConnections, before)) return std::nullopt;
-    return breach(Clause::stalled_waiter, time, Excuse::slow_handover);
+    return breach(Check::slow_handover, time, Excuse::none);
   }
 
  private:
-  Breach breach(Clause clause, Interval time, Excuse excuse) const {
+  Breach breach(Check check, Interval time, Excuse excuse) const {
     const Excuse clock = wrong_clock(run_, time.end, check::lease_margin(turn_.ttl));
-    return {clause, &turn_, time, std::max(excuse, clock), nullptr, &turn_.acquire};
+    return {check, &turn_, time, std::max(excuse, clock), nullptr, &turn_.acquire};
   }
 
   // Returns true if a library that waits for all masters may be waiting for a timeout.
@@ -178,7 +178,7 @@ void check_bound(const Run& run, const Turn& turn, const Call& call, std::vector
 
   // A library may count its attempts instead of the time, and a request may have no timeout.
   const bool was_slowed = is_hindered(run, turn, with_recovery({call.begin, due}));
-  found.push_back({Clause::unbounded_call,
+  found.push_back({Check::bounded_calls,
                    &turn,
                    {due, time.end},
                    was_slowed ? Excuse::no_timeout : Excuse::none,
@@ -205,9 +205,9 @@ void check_durations(const Run& run, const Turn& turn, std::vector<Breach>& foun
 
   if (!Conditions(run).of(turn).hold(kUndisturbed | kLives | kIntactKeys, with_recovery(call)))
     return;
-  found.push_back({Clause::gives_up_early, &turn, call,
+  found.push_back({Check::progress, &turn, call,
                    wrong_clock(run, call.end, check::lease_margin(turn.ttl)), nullptr,
-                   &turn.acquire});
+                   &turn.acquire, Cause::gives_up_early});
 }
 
 // Returns true if another caller in the waiter's process had not released the lock that it had

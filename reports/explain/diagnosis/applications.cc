@@ -34,7 +34,7 @@ bool is_late_start(const Record& record, EventIndex index) {
          std::none_of(&record.event(0), &pause, has_worked);
 }
 
-// Returns a weakness that is named after the event's pattern, or else `otherwise`.
+// Returns the cause for the event's pattern, or else `otherwise`.
 Diagnosis name_pattern(const Record& record, const Event* event, Cause otherwise) {
   using enum Cause;
   constexpr std::array kCauses{deleted_by_non_owner, call_outlasts_ttl,
@@ -74,8 +74,8 @@ std::vector<EventIndex> unusual_faults(const Record& record, history::Nanos at) 
   return found;
 }
 
-const Event* pattern_event(const history::History& history, const check::Witness& witness) {
-  const Event& last = history.events[witness.events.back()];
+const Event* pattern_event(const history::History& history, const check::Finding& finding) {
+  const Event& last = history.events[finding.events.back()];
   if (last.is(Kind::pattern_seen, Kind::work_stopped)) return &last;
   const auto found = std::ranges::find_if(history.events, [&](const Event& event) {
     if (event.is(Kind::requests_collided)) return last.is(Kind::check_returned, Kind::job_started);
@@ -85,29 +85,34 @@ const Event* pattern_event(const history::History& history, const check::Witness
   return found == history.events.end() ? nullptr : &*found;
 }
 
-Diagnosis diagnose_application(const Record& record, check::Invariant invariant,
-                               const check::Witness& witness) {
-  if (invariant == check::Invariant::printed_overlap) return {Cause::printed_overlap};
-  if (invariant == check::Invariant::non_owner_write) {
-    Diagnosis foreign = diagnose_foreign_write(record, witness.events.back());
-    foreign.call = info(foreign.cause).usual_call;
-    if (foreign.excuse == Excuse::none) foreign.label = Label::bug;
-    return foreign;
+check::Finding diagnose_application(const Record& record, check::Finding finding) {
+  using check::Check;
+  Diagnosis& found = finding;
+  if (finding.check == Check::printed_overlap) {
+    found = {Cause::printed_overlap};
+    return finding;
+  }
+  // The file has declared this key as its lock, so the change has ended a holder's exclusion.
+  if (finding.check == Check::non_owner_write) {
+    found = diagnose_foreign_write(record, finding.events.back());
+    found.call = finding.entry().usual_call;
+    finding.harmed = Property::mutual_exclusion;
+    return finding;
   }
 
-  const Event* const seen = pattern_event(record.history, witness);
-  std::vector<EventIndex> unusual = unusual_faults(record, witness.overlap.begin);
-  if (invariant == check::Invariant::keeps_working) {
+  const Event* const seen = pattern_event(record.history, finding);
+  std::vector<EventIndex> unusual = unusual_faults(record, finding.overlap.begin);
+  if (finding.check == Check::keeps_working) {
     // A TTL exists to survive a crash. Any other stall may just be a long back-off.
-    Diagnosis outage = name_pattern(record, seen, seen ? Cause::work_stops : Cause::program_dies);
-    if (outage.is(Cause::key_without_ttl) || (outage.is(Cause::program_dies) && unusual.empty())) {
-      outage.label = Label::bug;
+    found = name_pattern(record, seen, seen ? Cause::work_stops : Cause::program_dies);
+    if (found.is(Cause::key_without_ttl) || (found.is(Cause::program_dies) && unusual.empty())) {
+      finding.harmed = Property::keeps_working;
     }
-    return outage;
+    return finding;
   }
 
-  Diagnosis found = name_pattern(record, seen, Cause::race);
-  if (invariant == check::Invariant::lock_use) return found;
+  found = name_pattern(record, seen, Cause::race);
+  if (finding.check == Check::lock_misuse) return finding;
 
   // A dependency may be slow at any time, and a timeout would have kept the work within the TTL.
   std::erase_if(unusual, [&](EventIndex index) {
@@ -115,9 +120,12 @@ Diagnosis diagnose_application(const Record& record, check::Invariant invariant,
     return found.is(Cause::call_outlasts_ttl) && fault.is(Kind::fault_fired) &&
            fault.symptom() == history::Symptom::slow_replies && fault.node == seen->node;
   });
-  if (!unusual.empty()) return {Cause::breaks_after};
-  found.label = Label::bug;
-  return found;
+  if (unusual.empty()) {
+    finding.harmed = property_of(finding.check);
+  } else {
+    found = {Cause::breaks_after};
+  }
+  return finding;
 }
 
 }  // namespace holdfast::report

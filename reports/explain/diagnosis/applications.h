@@ -5,7 +5,7 @@
 #include <vector>
 
 #include "reports/check/checker.h"
-#include "reports/explain/diagnosis/diagnosis.h"
+#include "reports/check/finding.h"
 #include "reports/explain/record.h"
 
 namespace holdfast::report {
@@ -18,9 +18,10 @@ inline constexpr history::Nanos kOrdinaryDelay = 50'000'000, kOrdinaryOffset = 1
 std::vector<EventIndex> unusual_faults(const Record& record, history::Nanos at);
 
 // Returns the event that has the pattern behind a violation, or null.
-const history::Event* pattern_event(const history::History& history, const check::Witness& witness);
+const history::Event* pattern_event(const history::History& history, const check::Finding& finding);
 
-Diagnosis diagnose_application(const Record& record, check::Invariant invariant,
-                               const check::Witness& witness);
+// Returns the finding with its cause. Also sets Finding::harmed, if the application had the
+// conditions under which it must work.
+check::Finding diagnose_application(const Record& record, check::Finding finding);
 
 }  // namespace holdfast::report

@@ -109,14 +109,14 @@ Diagnosis leftover_key(const Record& record, const KeySpan& key, Nanos at) {
 
 }  // namespace
 
-Diagnosis diagnose_leak(const Record& record, const Grant& owner, const check::Witness& witness) {
+Diagnosis diagnose_leak(const Record& record, const Grant& owner, const check::Finding& finding) {
   const auto key = std::ranges::find_if(record.key_spans, [&](const KeySpan& span) {
-    return span.grant == owner.index && span.node == witness.node &&
-           span.from == witness.first.begin && span.to == witness.first.end;
+    return span.grant == owner.index && span.node == finding.node &&
+           span.from == finding.first.begin && span.to == finding.first.end;
   });
   if (key == record.key_spans.end()) return {Cause::key_left_behind, kNoEvent, owner.index};
-  if (witness.rule == check::Rule::long_ttl) return wrong_ttl(record, *key);
-  return leftover_key(record, *key, witness.overlap.begin);
+  if (finding.seen == Cause::long_ttl) return wrong_ttl(record, *key);
+  return leftover_key(record, *key, finding.overlap.begin);
 }
 
 Diagnosis diagnose_blocked_waiter(const Record& record, const Grant& waiter, check::Interval time) {

@@ -2,13 +2,13 @@
 #pragma once
 
 #include "reports/check/checker.h"
-#include "reports/explain/diagnosis/diagnosis.h"
+#include "reports/check/finding.h"
 #include "reports/explain/record.h"
 
 namespace holdfast::report {
 
-// Diagnoses a witness of `leak`, whose first grant is `owner`.
-Diagnosis diagnose_leak(const Record& record, const Grant& owner, const check::Witness& witness);
+// Diagnoses a finding of `key-left-behind`, whose first grant is `owner`.
+Diagnosis diagnose_leak(const Record& record, const Grant& owner, const check::Finding& finding);
 
 // Diagnoses the keys that kept `waiter` out during `time`. Names no cause unless there were enough.
 Diagnosis diagnose_blocked_waiter(const Record& record, const Grant& waiter, check::Interval time);

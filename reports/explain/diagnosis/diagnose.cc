@@ -9,12 +9,13 @@
 #include "reports/explain/diagnosis/applications.h"
 #include "reports/explain/diagnosis/blocking_keys.h"
 #include "reports/explain/diagnosis/lost_locks.h"
+#include "reports/explain/facts.h"
 
 namespace holdfast::report {
 namespace {
 
-using check::Invariant;
-using check::Witness;
+using check::Check;
+using check::Finding;
 
 // Returns the write by which an acquire took over a key, because this holder and another had the
 // same token at the same time. Returns kNoEvent if there was none by `at`.
@@ -99,9 +100,9 @@ Diagnosis misleading_fault(const Record& record, Nanos at) {
 }
 
 // Diagnoses wrong data. The lock is involved only if its earlier holder had lost it.
-Diagnosis diagnose_access(const Record& record, const Witness& witness) {
-  const Grant* earlier = record.grant(witness.first_grant);
-  const Grant* later = record.grant(witness.second_grant);
+Diagnosis diagnose_access(const Record& record, const Finding& finding) {
+  const Grant* earlier = record.grant(finding.first_grant);
+  const Grant* later = record.grant(finding.second_grant);
   if (earlier == nullptr || later == nullptr) return {.excuse = Excuse::late_access};
   earlier = &record.grants[earlier->outer];
   later = &record.grants[later->outer];
@@ -138,24 +139,28 @@ std::optional<Diagnosis> find_blind_renewal(const Record& record, const Grant& h
 
 // Diagnoses a holder that did not learn of its loss in time.
 Diagnosis diagnose_unreported_loss(const Record& record, const Grant& holder,
-                                   const Witness& witness) {
-  const Nanos lost = witness.clause == Clause::none ? witness.first.end : witness.second.begin;
-  if (auto blind = find_blind_renewal(record, holder, {lost - 1, witness.overlap.end})) {
-    return *blind;
+                                   const Finding& finding) {
+  const bool has_rival = finding.second_grant != 0;
+  const Nanos lost = has_rival ? finding.second.begin : finding.first.end;
+  const Nanos at = finding.harmed_at();
+  if (auto blind = find_blind_renewal(record, holder, {lost - 1, at})) return *blind;
+
+  if (has_rival && diagnose_lost_lock(record, holder, at)) {
+    if (finding.harmed_call == LockCall::renewal)
+      return {Cause::false_renewal, kNoEvent, holder.index};
+    return {.grant = holder.index,
+            .remedy =
+                "Report a loss if a renewal is refused, and also if none has succeeded for a TTL."};
   }
-  const bool is_unbacked = diagnose_lost_lock(record, holder, witness.overlap.begin).has_value();
-  if (witness.clause == Clause::extended_after_loss && is_unbacked) {
-    return {Cause::false_renewal, kNoEvent, holder.index};
-  }
-  if (witness.clause != Clause::none || holder.tracks_lease()) return {.grant = holder.index};
-  return diagnose_holder(record, holder, witness.overlap.begin);
+  if (has_rival || holder.tracks_lease()) return {.grant = holder.index};
+  return diagnose_holder(record, holder, finding.overlap.begin);
 }
 
 // Diagnoses a renewal that reported success, but did not extend the holder's key. The cause is
 // false_renewal, unless there is a more specific one.
-Diagnosis diagnose_renewal(const Record& record, const Grant& holder, const Witness& witness) {
-  const check::Interval call = witness.first;
-  const Nanos returned_at = witness.overlap.begin;
+Diagnosis diagnose_renewal(const Record& record, const Grant& holder, const Finding& finding) {
+  const check::Interval call = finding.first;
+  const Nanos returned_at = finding.overlap.begin;
 
   // The renewal wrote without checking whose key it was.
   if (auto blind = find_blind_renewal(record, holder, call)) return *blind;
@@ -168,18 +173,18 @@ Diagnosis diagnose_renewal(const Record& record, const Grant& holder, const Witn
   const Excuse clock =
       wrong_clock(record.contract_input, returned_at, check::gross_shortfall(holder.lease));
   const Cause cause = clock == Excuse::none ? Cause::false_renewal : Cause::none;
-  return {.cause = cause, .event = witness.events.back(), .grant = holder.index, .excuse = clock};
+  return {.cause = cause, .event = finding.events.back(), .grant = holder.index, .excuse = clock};
 }
 
 // Diagnoses a deadline that had passed at the grant, or that is later than the expiry of the keys.
-Diagnosis diagnose_deadline(const Record& record, const Grant& holder, const Witness& witness) {
-  const Nanos at = witness.overlap.begin;
+Diagnosis diagnose_deadline(const Record& record, const Grant& holder, const Finding& finding) {
+  const Nanos at = finding.overlap.begin;
   const auto loss = diagnose_lost_lock(record, holder, at);
-  if (witness.clause != Clause::none) {
+  if (finding.harmed != Property::none) {
     // If the key is still there, the lock may just have miscalculated its deadline.
     return {loss ? Cause::unchecked_validity : Cause::none, kNoEvent, holder.index};
   }
-  if (witness.rule == check::Rule::late_grant) return diagnose_holder(record, holder, at);
+  if (finding.seen == Cause::unchecked_validity) return diagnose_holder(record, holder, at);
   if (loss && !loss->is(Cause::none)) return *loss;
 
   // Ask what would have taken the lock from the holder if it had stayed.
@@ -194,10 +199,10 @@ Diagnosis diagnose_deadline(const Record& record, const Grant& holder, const Wit
   }
   if (first_to_expire == nullptr) return misleading_fault(record, at);
 
-  const Nanos gap = witness.first.end - first_to_expire->deadline;
+  const Nanos gap = finding.first.end - first_to_expire->deadline;
   const Excuse excuse =
       std::max(data_loss(record.contract_input, {holder.called.at, at}),
-               wrong_clock(record.contract_input, witness.first.end,
+               wrong_clock(record.contract_input, finding.first.end,
                            std::min(gap / 2, check::harmless_drift(holder.lease))));
   if (excuse != Excuse::none) return {.grant = holder.index, .excuse = excuse};
 
@@ -217,10 +222,10 @@ Diagnosis diagnose_deadline(const Record& record, const Grant& holder, const Wit
   return {is_short ? Cause::short_ttl : Cause::wrong_deadline, kNoEvent, holder.index};
 }
 
-Diagnosis diagnose_busy_loop(const Record& record, const Witness& witness) {
-  const EventIndex last = witness_event(record, witness, Kind::command_executed);
+Diagnosis diagnose_busy_loop(const Record& record, const Finding& finding) {
+  const EventIndex last = last_event_of(record, finding, Kind::command_executed);
   if (last == kNoEvent) return {Cause::busy_loop};
-  const Nanos took = std::max<Nanos>(1, witness.first.length());
+  const Nanos took = std::max<Nanos>(1, finding.first.length());
   const auto rate = (check::kBusyCommands - 1) * check::kSecond / static_cast<std::size_t>(took);
   return {.cause = Cause::busy_loop,
           .event = last,
@@ -228,107 +233,96 @@ Diagnosis diagnose_busy_loop(const Record& record, const Witness& witness) {
           .detail = fmt::format("That is {} commands per second.", grouped(rate))};
 }
 
-// Returns what the keys and commands show about a witness, with an excuse if they show no mistake.
-Diagnosis find_cause(const Record& record, Invariant invariant, const Witness& witness) {
-  if (invariant == Invariant::library_crash) return {Cause::none, witness.events.back()};
-  if (invariant == Invariant::request_rate) return diagnose_busy_loop(record, witness);
-  if (invariant == Invariant::non_owner_write) {
-    return diagnose_foreign_write(record, witness_event(record, witness, Kind::key_set,
+// Returns what the keys and commands show about a finding, with an excuse if they show no mistake.
+Diagnosis find_cause(const Record& record, const Finding& finding) {
+  const Check check = finding.check;
+  if (finding.seen == Cause::unchecked_write || finding.seen == Cause::gives_up_early) {
+    return {finding.excuse == Excuse::none ? finding.seen : Cause::none};
+  }
+  if (check::info(check).needs(check::kDeclaration) || check == Check::stale_write)
+    return diagnose_access(record, finding);
+  if (check == Check::library_crash) return {Cause::none, finding.events.back()};
+  if (check == Check::busy_loop) return diagnose_busy_loop(record, finding);
+  if (check == Check::non_owner_write) {
+    return diagnose_foreign_write(record, last_event_of(record, finding, Kind::key_set,
                                                         Kind::key_deleted, Kind::key_ttl_changed));
   }
 
-  const Grant* const first = record.grant(witness.first_grant);
-  if (first == nullptr) return diagnose_access(record, witness);
-  const Nanos at = witness.overlap.begin;
-  switch (invariant) {
-    case Invariant::mutual_exclusion:
-    case Invariant::lease_exclusion:
-      return diagnose_overlap(record, holders_of(record, witness), at);
-    case Invariant::quorum_backed:
-    case Invariant::undisturbed_hold:
+  const Grant* const first = record.grant(finding.first_grant);
+  if (first == nullptr) return {};
+  const Nanos at = finding.overlap.begin;
+  switch (check) {
+    case Check::mutual_exclusion:
+    case Check::lease_exclusion:
+      return diagnose_overlap(record, holders_of(record, finding), at);
+    case Check::key_lost:
+    case Check::undisturbed_hold:
       return diagnose_holder(record, *first, at);
-    case Invariant::validity:
-      return diagnose_deadline(record, *first, witness);
-    case Invariant::effective_renewal:
-      return diagnose_renewal(record, *first, witness);
-    case Invariant::loss_notification:
-      return diagnose_unreported_loss(record, *first, witness);
-    case Invariant::zombie_renewal:
+    case Check::validity:
+      return diagnose_deadline(record, *first, finding);
+    case Check::false_renewal:
+      return diagnose_renewal(record, *first, finding);
+    case Check::loss_notification:
+      return diagnose_unreported_loss(record, *first, finding);
+    case Check::zombie_renewal:
       return {Cause::zombie_renewal, kNoEvent, first->index};
-    case Invariant::leak:
-      return diagnose_leak(record, *first, witness);
-    case Invariant::progress:
-    case Invariant::handover:
-      if (witness.clause == Clause::gives_up_early) return {.grant = first->index};
-      return diagnose_blocked_waiter(record, *first, witness.overlap);
-    case Invariant::bounded_calls:
-      return {.grant = first->index};
-    case Invariant::token_order:
-    case Invariant::truthful_outcome:
-      return misleading_fault(record, witness.overlap.end);
+    case Check::key_left_behind:
+      return diagnose_leak(record, *first, finding);
+    case Check::progress:
+    case Check::slow_handover:
+      return diagnose_blocked_waiter(record, *first, finding.overlap);
+    case Check::token_order:
+    case Check::truthful_outcome:
+      return misleading_fault(record, finding.overlap.end);
     default:
-      return diagnose_access(record, witness);
+      return {.grant = first->index};
   }
 }
 
-// Returns the witness with the contract's verdict. Wrong data and overlapping leases share that of
-// the same two holders.
-Witness judged(const check::CheckResult& result, Invariant invariant, const Witness& witness) {
-  if (witness.clause != Clause::none || invariant == Invariant::non_owner_write) return witness;
-  for (const Witness& overlap : result[Invariant::mutual_exclusion].witnesses) {
-    const bool is_same_pair = std::minmax(overlap.first_grant, overlap.second_grant) ==
-                              std::minmax(witness.first_grant, witness.second_grant);
-    if (is_same_pair) return overlap;
-  }
-  return witness;
+// Returns the call that a finding without a cause is about.
+LockCall call_without_cause(const Finding& finding) {
+  if (finding.harmed_call == LockCall::reentry) return LockCall::acquire;
+  return finding.harmed_call == LockCall::hold ? finding.entry().usual_call : finding.harmed_call;
+}
+
+// Returns true if a design limit hit a holder that also worked past its lease.
+bool is_overdetermined(const Finding& finding, const Grant* holder) {
+  if (holder == nullptr || !holder->acquired || holder->watchdog || !finding.is_limit())
+    return false;
+  const Nanos usable = holder->lease - check::lease_margin(holder->lease);
+  return holder->section.end - holder->confirmed_at() > usable &&
+         !finding.is(Excuse::pause, Excuse::long_work, Excuse::client_clock);
 }
 
 }  // namespace
 
-Diagnosis diagnose(const Record& record, const check::CheckResult& result, Invariant invariant,
-                   const Witness& witness) {
-  // The witnesses of an external history may lack events.
+Finding diagnose(const Record& record, Finding finding) {
+  // The findings of an external history may lack events.
   const history::Setup& setup = record.history.setup;
   const bool has_event =
-      !witness.events.empty() && witness.events.back() < record.history.events.size();
-  if (!has_event || !setup.excerpt_of.empty()) return {};
-  if (setup.is_application()) return diagnose_application(record, invariant, witness);
+      !finding.events.empty() && finding.events.back() < record.history.events.size();
+  if (!has_event || !setup.excerpt_of.empty()) return finding;
+  if (setup.is_application()) return diagnose_application(record, std::move(finding));
 
-  // A store has no lock, and must reject an outdated write by itself.
-  const bool is_store =
-      !setup.evidence.resource && setup.locks.empty() && witness.clause == Clause::none;
-  Diagnosis found =
-      is_store ? Diagnosis{.excuse = data_loss(record.contract_input, {0, witness.overlap.end})}
-               : find_cause(record, invariant, witness);
-  if (is_store && found.is(Cause::none)) {
-    return {.cause = Cause::unchecked_write, .label = Label::bug};
+  // A cause precedes its harm.
+  const bool is_harm = finding.harmed != Property::none;
+  Diagnosis found = find_cause(record, finding);
+  if (is_harm && found.event != kNoEvent && record.event(found.event).at > finding.harmed_at()) {
+    found = {.grant = found.grant};
   }
 
-  // The contract decides the label. An excuse that the keys suggest counts only if no clause is
-  // broken and no command shows a mistake.
-  const Witness verdict = judged(result, invariant, witness);
-  found.clause = verdict.clause;
-  if (found.clause != Clause::none || found.cause != Cause::none) found.excuse = verdict.excuse;
-  found.label = label_of(found.clause, found.excuse);
-  HOLDFAST_CHECK(found.label != Label::bug || verdict.excuse == Excuse::none);
-  if (found.cause != Cause::none) return found;
+  // An excuse that the keys suggest counts only if nobody was harmed and no command shows a
+  // mistake.
+  const bool was_bug = finding.is_bug();
+  if (found.cause == Cause::none && found.excuse != Excuse::none) found.detail = found.remedy = "";
+  if (is_harm || found.cause != Cause::none) found.excuse = finding.excuse;
+  static_cast<Diagnosis&>(finding) = std::move(found);
+  HOLDFAST_CHECK(finding.is_bug() == was_bug);
 
-  // Without a mistake, the clause or the excuse names the finding and the call.
-  found.detail = found.remedy = "";
-  found.call = info(found.topic()).usual_call;
-  const Grant* const first = record.grant(witness.first_grant);
-  if (first == nullptr || !first->acquired) return found;
-  if (invariant == Invariant::bounded_calls && witness.first.begin > first->called.at) {
-    found.call =
-        witness.first.begin == first->release_called.at ? LockCall::release : LockCall::renewal;
-  }
-
-  const Nanos usable = first->lease - check::lease_margin(first->lease);
-  found.is_overdetermined = !first->watchdog &&
-                            first->section.end - first->confirmed_at() > usable &&
-                            found.label == Label::design_limit &&
-                            !found.is(Excuse::pause, Excuse::long_work, Excuse::client_clock);
-  return found;
+  if (finding.cause == Cause::none) finding.call = call_without_cause(finding);
+  finding.is_overdetermined = is_overdetermined(finding, record.grant(finding.first_grant));
+  if (finding.is_bug()) identify(record, finding);
+  return finding;
 }
 
 }  // namespace holdfast::report

@@ -5,14 +5,13 @@
 #pragma once
 
 #include "reports/check/checker.h"
-#include "reports/explain/diagnosis/diagnosis.h"
+#include "reports/check/finding.h"
 #include "reports/explain/record.h"
 
 namespace holdfast::report {
 
-// `witness` must be one of `result[invariant]`, and `result` must be that of the record's history.
-// Takes time in proportion to the length of the history.
-Diagnosis diagnose(const Record& record, const check::CheckResult& result,
-                   check::Invariant invariant, const check::Witness& witness);
+// Returns `finding` with its cause and its origin. It must come directly from the check of the
+// record's history. Takes time in proportion to the length of the history.
+check::Finding diagnose(const Record& record, check::Finding finding);
 
 }  // namespace holdfast::report

@@ -6,6 +6,7 @@
 
 #include "reports/check/contract/leases.h"
 #include "reports/check/contract_input.h"
+#include "reports/explain/commands.h"
 
 namespace holdfast::report {
 namespace {
@@ -37,6 +38,7 @@ class LostLock {
   std::vector<Loss> losses(EventIndex end) const;
   Diagnosis unless_excused(Diagnosis mistake, Nanos at) const;
   Diagnosis cause_of(const Loss& loss) const;
+  bool got_no_reply() const;
   bool ignored_wait() const;
   bool reentered_foreign_key() const;
   Diagnosis own_removal(EventIndex index) const;
@@ -142,8 +144,8 @@ Diagnosis LostLock::cause_of(const Loss& loss) const {
 
   // The acquire succeeded, although this server never had a key of the holder.
   if (loss.event == 0 || loss.event < holder_.called.event) {
-    const Cause cause =
-        reentered_foreign_key() ? Cause::shared_token : Cause::granted_without_quorum;
+    Cause cause = got_no_reply() ? Cause::granted_without_reply : Cause::granted_without_quorum;
+    if (reentered_foreign_key()) cause = Cause::shared_token;
     return unless_excused({cause, holder_.returned.event}, holder_.returned.at);
   }
 
@@ -170,6 +172,24 @@ Diagnosis LostLock::cause_of(const Loss& loss) const {
   const bool is_own = record_.same_process(event.actor, holder_.actor) &&
                       (writer == 0 || record_.grants[writer].actor == holder_.actor);
   return is_own ? own_removal(loss.event) : diagnose_foreign_write(record_, loss.event);
+}
+
+// Returns true if a fault hit the acquire of a simulated driver, which then got only errors.
+bool LostLock::got_no_reply() const {
+  const check::Interval call{holder_.called.at, holder_.returned.at};
+  const contract::Turn* const turn = find_turn(record_.contract_input, holder_);
+  const bool has_replies =
+      record_.history.setup.world == history::World::sim && !holder_.records_requests;
+  if (!has_replies || turn == nullptr || call.empty()) return false;
+
+  const auto fault = contract::Conditions(record_.contract_input)
+                         .of(*turn)
+                         .first_lapse(contract::kUndisturbed, call);
+  return fault &&
+         std::ranges::none_of(commands_during(record_, holder_.actor, call), [&](const auto* one) {
+           return !one->failed && one->answered >= std::max<Nanos>(0, *fault) &&
+                  one->answered <= call.end;
+         });
 }
 
 // Returns true if the last WAIT of the holder's acquire fell short.

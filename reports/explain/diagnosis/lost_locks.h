@@ -7,7 +7,7 @@
 
 #include <optional>
 
-#include "reports/explain/diagnosis/diagnosis.h"
+#include "reports/check/finding.h"
 #include "reports/explain/record.h"
 
 namespace holdfast::report {

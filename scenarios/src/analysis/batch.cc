@@ -52,8 +52,8 @@ std::vector<report::OutputLine> output_around(history::Nanos focus,
 }  // namespace
 
 void BatchResult::add(const history::History& history, const check::CheckResult& result,
-                      const Outcome& outcome) {
-  statistics.add(history, result, outcome);
+                      const model::Scenario* scenario) {
+  statistics.add(history, result, scenario);
   ttl_margin = std::max(ttl_margin, result.ttl_margin);
   version_warnings.insert(history.version_warnings.begin(), history.version_warnings.end());
 
@@ -64,9 +64,9 @@ void BatchResult::add(const history::History& history, const check::CheckResult&
     vacuous_reason = result.vacuous_reason + unserved;
     unmet_requirement = result.unmet_requirement.empty() ? "" : result.unmet_requirement + unserved;
   }
-  for (std::size_t i = 0; i < check::kInvariants; ++i) {
-    if (statistics.invariants[i].first_not_checked_seed != seed) continue;
-    not_checked_reasons[i] = result.findings[i].why;
+  for (std::size_t i = 0; i < check::kChecks; ++i) {
+    if (statistics.checks[i].first_not_checked_seed != seed) continue;
+    not_checked_reasons[i] = result.statuses[i].why;
     had_key_gap[i] = !history.setup.evidence.server_keys;
   }
 }
@@ -82,9 +82,9 @@ void BatchResult::add(const BatchResult& other) {
     vacuous_reason = other.vacuous_reason;
     unmet_requirement = other.unmet_requirement;
   }
-  for (std::size_t i = 0; i < check::kInvariants; ++i) {
-    const auto& seed = other.statistics.invariants[i].first_not_checked_seed;
-    if (statistics.invariants[i].first_not_checked_seed != seed) continue;
+  for (std::size_t i = 0; i < check::kChecks; ++i) {
+    const auto& seed = other.statistics.checks[i].first_not_checked_seed;
+    if (statistics.checks[i].first_not_checked_seed != seed) continue;
     not_checked_reasons[i] = other.not_checked_reasons[i];
     had_key_gap[i] = other.had_key_gap[i];
   }
@@ -94,14 +94,13 @@ void BatchResult::add(const BatchResult& other) {
 BatchResult run_seeds(const model::Scenario& scenario, std::uint64_t first, std::uint64_t count,
                       unsigned jobs, const std::atomic<bool>& stop, Share share) {
   const auto start = std::chrono::steady_clock::now();
-  const Outcome outcome = expected_outcome(scenario);
   BatchResult all = run_batch(count, share, jobs, [&](Share mine) {
     BatchResult batch;
     const auto run_share = [&] {
       simulated::SimRun run(scenario);
       for (std::uint64_t i = 0, size = mine.size(count); i < size; ++i) {
         const check::CheckResult& check_result = run.run(first + mine[i]);
-        batch.add(run.history(), check_result, outcome);
+        batch.add(run.history(), check_result, &scenario);
       }
     };
     util::run_unless([&] { return stop.load(); }, run_share);
@@ -129,8 +128,8 @@ report::ViolationRun record_violation(const model::Scenario& scenario, std::uint
   const check::CheckResult& result = violation.check_result;
   const std::size_t worst = report::most_severe(result);
   history::Nanos focus = 0;
-  if (worst != check::kInvariants && !result.findings[worst].witnesses.empty()) {
-    focus = report::primary_witness(result, static_cast<check::Invariant>(worst)).overlap.begin;
+  if (worst != check::kChecks && !result.statuses[worst].findings.empty()) {
+    focus = report::worst_finding(result, static_cast<check::Check>(worst)).overlap.begin;
   }
 
   // Repeat the run in a new world. Equal fingerprints confirm that it is deterministic.

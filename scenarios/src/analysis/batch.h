@@ -21,16 +21,16 @@ struct BatchResult {
   RunStatistics statistics;
   std::string vacuous_reason = {};
   std::string unmet_requirement = {};  // Set if `vacuous_reason` is about an entry of `requires`.
-  std::array<std::string, check::kInvariants> not_checked_reasons = {};
+  std::array<std::string, check::kChecks> not_checked_reasons = {};
   // Whether the run that supplied each of those reasons lacked evidence about the servers' keys.
-  std::array<bool, check::kInvariants> had_key_gap = {};
+  std::array<bool, check::kChecks> had_key_gap = {};
   std::string environment_failure = {};         // Set by the caller of a live run.
   history::Nanos ttl_margin = 0;                // The largest CheckResult::ttl_margin.
   std::set<std::string> version_warnings = {};  // See history::History.
   double seconds = 0;  // The wall-clock time of the runs. Adding batches adds their times.
 
   void add(const history::History& history, const check::CheckResult& result,
-           const Outcome& outcome = {});
+           const model::Scenario* scenario = nullptr);
   void add(const BatchResult& other);
 };
 

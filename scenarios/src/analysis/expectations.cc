@@ -16,16 +16,16 @@
 
 namespace holdfast::analysis {
 
-using check::Invariant;
+using check::Check;
 using model::Expectation;
 using model::Scenario;
+using report::CheckCount;
 using report::grouped;
-using report::InvariantCount;
 using report::ScenarioResult;
 
 namespace {
 
-// Returns true if an invariant's counts satisfy its expectation. "violated" needs a violation in
+// Returns true if a check's counts satisfy its expectation. "violated" needs a violation in
 // every checked run, each of which must have gone as the scenario intended.
 bool met(Expectation expectation, const RunStatistics::Count& count,
          const RunStatistics& statistics) {
@@ -40,7 +40,7 @@ bool met(Expectation expectation, const RunStatistics::Count& count,
   }
 }
 
-// The ways in which an invariant can miss its expectation, in the order in which they are reported.
+// The ways in which a check can miss its expectation, in the order in which they are reported.
 enum class Mismatch : std::uint8_t { unexpected, not_checked, not_always, never };
 constexpr std::array kMismatchNames = {"unexpected violation", "not checked", "expected violated",
                                        "expected can-be-violated"};
@@ -50,17 +50,17 @@ Mismatch mismatch_of(Expectation unmet) {
   return unmet == Expectation::violated ? Mismatch::not_always : Mismatch::never;
 }
 
-// Collects unmet expectations and groups the invariants that failed in the same way.
+// Collects unmet expectations and groups the checks that failed in the same way.
 class Mismatches {
  public:
-  void add(Mismatch kind, const std::string& frequency, Invariant invariant) {
+  void add(Mismatch kind, const std::string& frequency, std::string_view name) {
     auto& groups = kinds_[kind];
     const auto same = std::ranges::find(groups, frequency, &Group::frequency);
     Group& group = same == groups.end() ? groups.emplace_back(Group{frequency}) : *same;
-    group.names.emplace_back(name(invariant));
+    group.names.emplace_back(name);
   }
 
-  // Returns, for example, "unexpected violation: leak and progress in 9 of 10 (seed 1)".
+  // Returns, for example, "unexpected violation: progress and key-lost in 9 of 10 (seed 1)".
   std::string text() const {
     std::string text;
     for (const auto& [kind, groups] : kinds_) {
@@ -88,7 +88,7 @@ std::string out_of_checked(std::uint64_t count, const RunStatistics& statistics)
 }
 
 // Describes the runs that missed an expectation, as in "9 of 10 (seed 1)".
-std::string how_often_violated(Expectation expectation, const InvariantCount& count,
+std::string how_often_violated(Expectation expectation, const CheckCount& count,
                                const BatchResult& batch) {
   const RunStatistics& statistics = batch.statistics;
   std::string text = out_of_checked(count.violated, statistics);
@@ -112,78 +112,77 @@ bool is_checked_enough(const Scenario& scenario, const RunStatistics::Count& cou
   return checked >= scenario.min_checked * static_cast<double>(statistics.checked);
 }
 
-// Returns true for the invariants in `expect`. Without any, the runs must have tested the lock
+// Returns true for the checks in `expect`. Without any, the runs must have tested the lock
 // somehow. Contention is not required of a lock that was taken and given back, because only a
 // broken version may make the clients of a scenario contend.
-bool must_be_checked(const Scenario& scenario, Invariant invariant,
-                     const RunStatistics& statistics) {
-  if (!scenario.expect.empty()) return scenario.expect.contains(std::string(name(invariant)));
+bool must_be_checked(const Scenario& scenario, Check check, const RunStatistics& statistics) {
+  if (!scenario.expect.empty() || !statistics.named.empty())
+    return scenario.expect.contains(std::string(name(check)));
   if (scenario.application) return true;
 
-  const auto was_checked = [&](Invariant other) {
-    return is_checked_enough(scenario, statistics.invariants[static_cast<std::size_t>(other)],
+  const auto was_checked = [&](Check other) {
+    return is_checked_enough(scenario, statistics.checks[static_cast<std::size_t>(other)],
                              statistics);
   };
-  const bool was_used = was_checked(Invariant::progress) && was_checked(Invariant::leak);
-  return invariant == Invariant::mutual_exclusion && !was_used;
+  const bool was_used = was_checked(Check::progress) && was_checked(Check::key_left_behind);
+  return check == Check::mutual_exclusion && !was_used;
 }
 
-// Returns true for a workload invariant that no guarded resource declares.
-bool is_undeclared(const Scenario& scenario, Invariant invariant) {
-  const bool is_expected = scenario.expect.contains(std::string(name(invariant)));
+// Returns true for a workload check that no guarded resource declares.
+bool is_undeclared(const Scenario& scenario, Check check) {
+  const bool is_expected = scenario.expect.contains(std::string(name(check)));
   if (scenario.application) {
-    return !is_expected &&
-           std::ranges::count(application_invariants(scenario), name(invariant)) == 0;
+    return !is_expected && std::ranges::count(application_checks(scenario), name(check)) == 0;
   }
-  if (check::info(invariant).needs(check::kApplication)) return !is_expected;
-  if (check::info(invariant).needs(check::kDriver)) {
+  if (check::info(check).needs(check::kApplication)) return !is_expected;
+  if (check::info(check).needs(check::kDriver)) {
     return !uses_drivers(scenario) && !is_expected;
   }
-  if (invariant == check::Invariant::handover) return !checks_handover(scenario);
-  if (!check::info(invariant).needs(check::kDeclaration)) return false;
+  if (check == check::Check::slow_handover) return !checks_handover(scenario);
+  if (!check::info(check).needs(check::kDeclaration)) return false;
   return std::ranges::none_of(scenario.guarded, [&](const auto& guarded) {
-    return std::ranges::count(guarded.checked_by, name(invariant)) > 0;
+    return std::ranges::count(guarded.checked_by, name(check)) > 0;
   });
 }
 
-// Returns the invariant's row of the result. Adds it to `mismatches` if it missed its expectation
+// Returns the check's row of the result. Adds it to `mismatches` if it missed its expectation
 // or was checked too rarely.
-InvariantCount count_of(const Scenario& scenario, Invariant invariant, const BatchResult& batch,
-                        history::World world, Mismatches& mismatches) {
+CheckCount count_of(const Scenario& scenario, Check check, const BatchResult& batch,
+                    history::World world, Mismatches& mismatches) {
   const RunStatistics& statistics = batch.statistics;
-  const RunStatistics::Count& counted = statistics.invariants[static_cast<std::size_t>(invariant)];
-  const auto found = scenario.expect.find(std::string(name(invariant)));
+  const RunStatistics::Count& counted = statistics.checks[static_cast<std::size_t>(check)];
+  const auto found = scenario.expect.find(std::string(name(check)));
   const bool is_covered = counted.violated > 0 && !counted.first_unrelated_seed;
   Expectation expected = is_covered ? Expectation::can_be_violated : Expectation::holds;
   if (found != scenario.expect.end()) expected = found->second;
   if (expected == Expectation::outcome) expected = Expectation::violated;
 
-  InvariantCount count;
-  count.invariant = invariant;
+  CheckCount count;
+  count.check = check;
   count.expected = model::kExpectationNames.word(expected);
   count.held = counted.held;
   count.violated = counted.violated;
   count.not_checked = counted.not_checked;
-  count.not_checked_reason = batch.not_checked_reasons[static_cast<std::size_t>(invariant)];
+  count.not_checked_reason = batch.not_checked_reasons[static_cast<std::size_t>(check)];
+  count.first_bug_seed = counted.first_bug_seed;
   count.first_violated_seed =
       expected == Expectation::holds ? counted.first_unrelated_seed : counted.first_violated_seed;
 
-  const bool is_warning =
-      (invariant == Invariant::printed_overlap || invariant == Invariant::lock_use) &&
-      found == scenario.expect.end();
+  const bool is_warning = (check == Check::printed_overlap || check == Check::lock_misuse) &&
+                          found == scenario.expect.end();
   // A file that was written for many seeds cannot require a rare violation of its one live run.
   const bool is_optional = expected == Expectation::can_be_violated &&
                            world == history::World::live && !scenario.lists_worlds;
   count.met = is_warning || is_optional || met(expected, counted, statistics);
   if (!count.met) {
-    mismatches.add(mismatch_of(expected), how_often_violated(expected, count, batch), invariant);
-  } else if (must_be_checked(scenario, invariant, statistics) &&
+    mismatches.add(mismatch_of(expected), how_often_violated(expected, count, batch), name(check));
+  } else if (must_be_checked(scenario, check, statistics) &&
              !is_checked_enough(scenario, counted, statistics)) {
     count.met = false;
     mismatches.add(Mismatch::not_checked,
                    fmt::format("{} ({})", out_of_checked(count.not_checked, statistics),
                                count.not_checked_reason),
-                   invariant);
+                   name(check));
   }
   return count;
 }
@@ -205,7 +204,7 @@ bool lacks_required_effect(const Scenario& scenario, std::size_t index,
   return true;
 }
 
-// Sets `invariants`, `met` and `not_met_reason` of the result.
+// Sets `checks`, `met` and `not_met_reason` of the result.
 void evaluate_expectations(const Scenario& scenario, const BatchResult& batch,
                            ScenarioResult& result) {
   const RunStatistics& statistics = batch.statistics;
@@ -237,12 +236,17 @@ void evaluate_expectations(const Scenario& scenario, const BatchResult& batch,
     fail(fmt::format("fault {} ({}) took effect in no run", i + 1, scenario.faults[i].describe()));
   }
 
-  // Each invariant must meet its expectation.
+  // Each check must meet its expectation.
   Mismatches mismatches;
-  for (std::size_t i = 0; i < check::kInvariants; ++i) {
-    if (is_undeclared(scenario, static_cast<Invariant>(i))) continue;
-    result.invariants.push_back(
-        count_of(scenario, static_cast<Invariant>(i), batch, result.world, mismatches));
+  for (std::size_t i = 0; i < check::kChecks; ++i) {
+    if (is_undeclared(scenario, static_cast<Check>(i))) continue;
+    result.checks.push_back(
+        count_of(scenario, static_cast<Check>(i), batch, result.world, mismatches));
+  }
+  for (const auto& [name, expected] : scenario.expect_causes) {
+    const std::uint64_t runs = statistics.named.contains(name) ? statistics.named.at(name) : 0;
+    if (!met(expected, {.violated = runs}, statistics))
+      mismatches.add(mismatch_of(expected), out_of_checked(runs, statistics), name);
   }
   // If no run was checked, the reason above already explains every mismatch.
   const std::string text = mismatches.text();
@@ -253,14 +257,15 @@ void evaluate_expectations(const Scenario& scenario, const BatchResult& batch,
 // Returns an "expect" that the runs meet, as JSON, or "" if they fail for another reason as well.
 std::string fitting_expect(Scenario scenario, const BatchResult& batch) {
   scenario.expect.clear();
+  scenario.expect_causes.clear();
   std::string members;
-  for (const Invariant invariant : check::kBySeverity) {
-    const auto& count = batch.statistics.invariants[static_cast<std::size_t>(invariant)];
+  for (const Check check : check::kBySeverity) {
+    const auto& count = batch.statistics.checks[static_cast<std::size_t>(check)];
     if (count.violated == 0) continue;
     const bool always = met(Expectation::violated, count, batch.statistics);
     const Expectation fitting = always ? Expectation::violated : Expectation::can_be_violated;
-    scenario.expect.emplace(name(invariant), fitting);
-    members += fmt::format(R"({} "{}": "{}")", members.empty() ? "" : ",", name(invariant),
+    scenario.expect.emplace(name(check), fitting);
+    members += fmt::format(R"({} "{}": "{}")", members.empty() ? "" : ",", name(check),
                            model::kExpectationNames.word(fitting));
   }
 
@@ -269,18 +274,9 @@ std::string fitting_expect(Scenario scenario, const BatchResult& batch) {
   return result.met ? R"("expect": {)" + members + " }" : "";
 }
 
-std::vector<report::KindCount> kinds_of(const RunStatistics& statistics) {
-  std::vector<report::KindCount> kinds;
-  for (const check::Blame blame : report::kBlamesBySeverity) {
-    const RunStatistics::BlameCount& kind = statistics.kinds[static_cast<std::size_t>(blame)];
-    if (kind.runs > 0) kinds.push_back({blame, kind.runs, kind.first_seed.value_or(0)});
-  }
-  return kinds;
-}
-
 }  // namespace
 
-bool is_expected(const Scenario& scenario, const check::CheckResult& run, Invariant violated) {
+bool is_expected(const Scenario& scenario, const check::CheckResult& run, Check violated) {
   if (is_cause_or_effect(run, expected_outcome(scenario), violated)) return true;
   const auto found = scenario.expect.find(std::string(check::name(violated)));
   return found != scenario.expect.end() && found->second != Expectation::holds;
@@ -320,18 +316,17 @@ ScenarioResult conclude(const Scenario& scenario, history::World world, std::uin
   result.expectation_text = expectation_text(scenario);
   evaluate_expectations(scenario, batch, result);
   if (!result.met) result.fitting_expect = fitting_expect(scenario, batch);
-  result.kinds = kinds_of(statistics);
   result.starved = statistics.runs_violated == 0 && !statistics.starved.empty();
   result.verdict_text = verdict_text(scenario, result, statistics);
 
   // Without contention or evidence about keys, "no violation" covers less than a reader would
   // assume.
-  const InvariantCount& exclusion = result.invariants.front();
+  const CheckCount& exclusion = result.checks.front();
   if (result.met && scenario.expect.empty() && exclusion.held == 0 && statistics.checked > 0) {
     result.verdict_text += "; mutual-exclusion not checked: " + exclusion.not_checked_reason;
   }
-  constexpr auto kBacked = static_cast<std::size_t>(Invariant::quorum_backed);
-  constexpr auto kLeak = static_cast<std::size_t>(Invariant::leak);
+  constexpr auto kBacked = static_cast<std::size_t>(Check::key_lost);
+  constexpr auto kLeak = static_cast<std::size_t>(Check::key_left_behind);
   if (batch.had_key_gap[kBacked] && batch.had_key_gap[kLeak]) {
     result.verdict_text += scenario.is_redis() ? "; lock keys not checked: " : "; ";
     result.verdict_text += batch.not_checked_reasons[kBacked];

@@ -28,9 +28,9 @@ struct Milestone {
 };
 struct Milestones {
   std::map<Promotion, Milestone> promotions;
-  std::array<int, check::kInvariants> violated{};  // The number of violating seeds.
-  int ineffective = 0;                // The number of seeds with a fault without effect.
-  std::size_t ineffective_fault = 0;  // One such fault, numbered from 1.
+  std::array<int, check::kChecks> violated{};  // The number of violating seeds.
+  int ineffective = 0;                         // The number of seeds with a fault without effect.
+  std::size_t ineffective_fault = 0;           // One such fault, numbered from 1.
 };
 
 bool is_under_every_seed(int seeds) { return seeds == kSeeds; }
@@ -73,8 +73,8 @@ Milestones sample_milestones(const Scenario& scenario) try {
   Milestones sampled;
   for (int seed = 1; seed <= kSeeds; ++seed) {
     const check::CheckResult& check_result = run.run(static_cast<std::uint64_t>(seed));
-    for (std::size_t i = 0; i < check::kInvariants; ++i) {
-      if (check_result.findings[i].state == check::State::violated) ++sampled.violated[i];
+    for (std::size_t i = 0; i < check::kChecks; ++i) {
+      if (check_result.statuses[i].state == check::State::violated) ++sampled.violated[i];
     }
     if (check_result.ineffective_fault > 0) {
       ++sampled.ineffective;
@@ -97,9 +97,9 @@ std::optional<std::string> milestone_lost_at_scale(const Scenario& scenario, dou
   Milestones shortened = sample_milestones(model::for_live_run(scenario, scale));
 
   // A violation must neither disappear nor appear.
-  for (const check::Invariant invariant : check::kBySeverity) {
-    const auto i = static_cast<std::size_t>(invariant);
-    const std::string name(check::name(invariant));
+  for (const check::Check check : check::kBySeverity) {
+    const auto i = static_cast<std::size_t>(check);
+    const std::string name(check::name(check));
     if (is_lost(original.violated[i], shortened.violated[i])) return name + " is violated";
     if (original.violated[i] == 0 && 2 * shortened.violated[i] > kSeeds) return name + " holds";
   }

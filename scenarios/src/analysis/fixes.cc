@@ -219,18 +219,18 @@ std::set<std::int64_t> effective_faults(const history::History& history, history
   return verified;
 }
 
-using Invariants = std::bitset<check::kInvariants>;
+using Checks = std::bitset<check::kChecks>;
 
-Invariants violated_in(const check::CheckResult& result) {
-  Invariants all;
-  for (std::size_t i = 0; i < all.size(); ++i) all[i] = result.findings[i].state == State::violated;
+Checks violated_in(const check::CheckResult& result) {
+  Checks all;
+  for (std::size_t i = 0; i < all.size(); ++i) all[i] = result.statuses[i].state == State::violated;
   return all;
 }
 
-std::vector<std::string> invariant_names(const Invariants& invariants) {
+std::vector<std::string> check_names(const Checks& checks) {
   std::vector<std::string> names;
-  for (const check::Invariant one : check::kBySeverity) {
-    if (invariants[static_cast<std::size_t>(one)]) names.emplace_back(check::name(one));
+  for (const check::Check one : check::kBySeverity) {
+    if (checks[static_cast<std::size_t>(one)]) names.emplace_back(check::name(one));
   }
   return names;
 }
@@ -261,14 +261,14 @@ bool became_unavailable(const history::History& history) {
 class FixTrial {
  public:
   // Runs the scenario without a fix, and records what the later runs are compared with.
-  FixTrial(const Scenario& scenario, std::uint64_t seed, check::Invariant invariant)
-      : scenario_(scenario), seed_(seed), invariant_(invariant) {
+  FixTrial(const Scenario& scenario, std::uint64_t seed, check::Check check)
+      : scenario_(scenario), seed_(seed), check_(check) {
     simulated::SimRun run(scenario);
     before_ = run.run(seed);
-    HOLDFAST_CHECK(before_[invariant].state == State::violated);
-    const check::Witness& witness = report::primary_witness(before_, invariant);
-    diagnosis_ = diagnose(report::Record(run.history()), before_, invariant, witness);
-    faults_ = effective_faults(run.history(), witness.overlap.begin);
+    HOLDFAST_CHECK(before_[check].state == State::violated);
+    const check::Finding& finding = report::worst_finding(before_, check);
+    diagnosis_ = diagnose(report::Record(run.history()), finding);
+    faults_ = effective_faults(run.history(), finding.overlap.begin);
     events_ = run.history().events;
     violated_ = violated_in(before_);
     finished_ = run.history().events.back().run_end() == history::RunEnd::clients_done;
@@ -277,9 +277,9 @@ class FixTrial {
                                   uses_drivers(scenario) ? kMaxSeeds / 10 : kMaxSeeds);
   }
 
-  // Tests the fix, and adds a warning if it breaks an invariant that held in all runs without it.
+  // Tests the fix, and adds a warning if it breaks a check that held in all runs without it.
   report::TestedFix test(Fix fix) {
-    Invariants violated;
+    Checks violated;
     auto [outcome, detail] = judge(fix, violated);
     const bool is_useful = outcome < FixOutcome::inconclusive;
     if (is_useful && (violated & ~violated_).any()) run_seeds_without_fix();
@@ -287,7 +287,7 @@ class FixTrial {
     const bool warns = is_useful && violated.any();
     if (warns) {
       detail += fmt::format("{}but it violates {}", detail.empty() ? "" : "; ",
-                            report::listed(invariant_names(violated)));
+                            report::listed(check_names(violated)));
     }
     return {fix.name, fix.change, outcome, detail, fix.scope, warns};
   }
@@ -309,7 +309,7 @@ class FixTrial {
 
   // Replays the violation in the changed scenario, and rules out the ways in which a useless change
   // can hide it. Adds what the replays violate to `violated`.
-  Verdict judge(Fix& fix, Invariants& violated) {
+  Verdict judge(Fix& fix, Checks& violated) {
     // A fix that delays the clients must not push the violation past the end of the run.
     Scenario& fixed = fix.scenario;
     fixed.until += 2 * fixed.lock.options.ttl + (finished_ ? fixed.until : Duration());
@@ -317,7 +317,7 @@ class FixTrial {
     const check::CheckResult after = run.run(seed_);
     violated = violated_in(after);
     const std::string gap = coverage_gap(run.history());
-    if (after[invariant_].state == State::violated) {
+    if (after[check_].state == State::violated) {
       const std::string saved = gap.empty() ? protected_data(after) : "";
       return {saved.empty() ? FixOutcome::still_violated : FixOutcome::protects_data, saved};
     }
@@ -332,13 +332,13 @@ class FixTrial {
     }
     if (!gap.empty()) return {FixOutcome::inconclusive, gap};
 
-    // A library's delay can be what made the clients contend. quorum-backed needs no contention.
-    constexpr auto kBacked = check::Invariant::quorum_backed;
+    // A library's delay can be what made the clients contend. key-lost needs no contention.
+    constexpr auto kBacked = check::Check::key_lost;
     const bool now_backed =
         !run.history().setup.all_claim(&history::LockClaims::records_requests) && fewer.empty() &&
         before_[kBacked].state == State::violated && after[kBacked].state == State::held;
-    if (after[invariant_].state == State::not_checked && !now_backed) {
-      return {FixOutcome::inconclusive, "the invariant is not checked: " + after[invariant_].why};
+    if (after[check_].state == State::not_checked && !now_backed) {
+      return {FixOutcome::inconclusive, "the property is not checked: " + after[check_].why};
     }
 
     // The violation must not return with other timing. Runs with drivers are slow, and one of them
@@ -354,21 +354,20 @@ class FixTrial {
     if (const auto verdict = compare_seeds(fix, run, violated)) return *verdict;
     if (recurs_when_slower(fixed)) return when_slower;
     const bool changes_foreign_key =
-        before_[check::Invariant::non_owner_write].state == State::violated;
+        before_[check::Check::non_owner_write].state == State::violated;
     if (fix.scope == report::FixScope::ttl && changes_foreign_key) {
       return {FixOutcome::moves_window, "the mistake remains, and returns whenever a key is lost"};
     }
 
     // An acquisition that overlapped with another holder is no loss.
-    const std::size_t overlaps =
-        std::max(before_[check::Invariant::mutual_exclusion].witnesses.size(),
-                 before_[check::Invariant::lease_exclusion].witnesses.size());
+    const std::size_t overlaps = std::max(before_[check::Check::mutual_exclusion].findings.size(),
+                                          before_[check::Check::lease_exclusion].findings.size());
     return {FixOutcome::prevents, after.grants + overlaps < before_.grants ? fewer : ""};
   }
 
   // Runs the other seeds with the fix. Returns nothing if that shows the violation to be gone.
   std::optional<Verdict> compare_seeds(const Fix& fix, simulated::SimRun& run,
-                                       Invariants& violated) const {
+                                       Checks& violated) const {
     const bool can_act = fix.acts_on == nullptr || std::ranges::any_of(events_, fix.acts_on);
     const std::uint64_t without = violations_ - 1;  // The first seed was chosen because it fails.
     std::uint64_t with = 0;
@@ -391,13 +390,13 @@ class FixTrial {
                                                          with, without, seeds_ - 1)};
   }
 
-  // Returns true if `seed` violates the invariant for a cause like the original one. Adds all
+  // Returns true if `seed` violates the check for a cause like the original one. Adds all
   // that it violates to `violated`.
-  bool recurs(simulated::SimRun& run, std::uint64_t seed, Invariants& violated) const {
+  bool recurs(simulated::SimRun& run, std::uint64_t seed, Checks& violated) const {
     const check::CheckResult& result = run.run(seed);
     violated |= violated_in(result);
-    return std::ranges::any_of(result[invariant_].witnesses, [&](const check::Witness& one) {
-      const auto found = diagnose(report::Record(run.history()), result, invariant_, one);
+    return std::ranges::any_of(result[check_].findings, [&](const check::Finding& one) {
+      const auto found = diagnose(report::Record(run.history()), one);
       // A fix must not get the credit if the TTL merely runs out for another reason.
       return diagnosis_.persists_as(found) || (diagnosis_.is_end_of_ttl() && found.is_end_of_ttl());
     });
@@ -416,7 +415,7 @@ class FixTrial {
     for (auto& client : slower.clients) scale_step_ttls(client.steps, 1, kTtlFactor);
 
     simulated::SimRun run(slower);
-    Invariants ignored;  // The original scenario was not run at this speed.
+    Checks ignored;  // The original scenario was not run at this speed.
     for (std::uint64_t i = 0; i < seeds_; ++i) {
       if (recurs(run, seed_ + i, ignored)) return true;
     }
@@ -440,24 +439,24 @@ class FixTrial {
   // Names the damage to guarded resources if all of it is gone, as with fencing, or returns "".
   std::string protected_data(const check::CheckResult& after) const {
     std::vector<std::string> names;
-    for (const check::InvariantInfo& one : check::kRegistry) {
+    for (const check::CheckInfo& one : check::all_checks()) {
       if (!one.needs(check::kAccessLog) && !one.needs(check::kDeclaration)) continue;
       if (before_[one.id].state != State::violated) continue;
       if (after[one.id].state != State::held) return "";
       names.emplace_back(one.harm);
     }
     if (names.empty()) return "";
-    return fmt::format("this run still has {}, but no longer {}", check::info(invariant_).harm,
+    return fmt::format("this run still has {}, but no longer {}", check::info(check_).harm,
                        report::listed(names));
   }
 
   const Scenario& scenario_;
   std::uint64_t seed_, max_seeds_ = 0;
-  check::Invariant invariant_;
+  check::Check check_;
   check::CheckResult before_;
-  report::Diagnosis diagnosis_;
+  check::Finding diagnosis_;
   std::vector<history::Event> events_;
-  Invariants violated_;  // By any seed without a fix.
+  Checks violated_;  // By any seed without a fix.
   std::set<std::int64_t> faults_;
   bool finished_ = false;
   std::uint64_t seeds_ = 1, violations_ = 1;  // Without a fix, counting from seed_.
@@ -488,10 +487,10 @@ std::vector<Fix> applicable_fixes(const Scenario& scenario) {
 }
 
 std::vector<report::TestedFix> test_fixes(const Scenario& scenario, std::uint64_t seed,
-                                          check::Invariant invariant,
+                                          check::Check check,
                                           const std::function<bool()>& should_stop) {
   if (scenario.application) return {};
-  FixTrial trial(scenario, seed, invariant);
+  FixTrial trial(scenario, seed, check);
   std::vector<report::TestedFix> results;
   for (Fix& fix : applicable_fixes(scenario)) {
     const auto test = [&] { results.push_back(trial.test(std::move(fix))); };
@@ -503,13 +502,13 @@ std::vector<report::TestedFix> test_fixes(const Scenario& scenario, std::uint64_
 std::vector<std::string> new_violations(const Scenario& original, const Scenario& changed,
                                         std::uint64_t seeds) {
   const auto violated_by = [seeds](const Scenario& scenario) {
-    Invariants all;
+    Checks all;
     simulated::SimRun run(scenario);
     for (std::uint64_t seed = 1; seed <= seeds; ++seed) all |= violated_in(run.run(seed));
     return all;
   };
-  const Invariants after = violated_by(changed);
-  return invariant_names(after.any() ? after & ~violated_by(original) : after);
+  const Checks after = violated_by(changed);
+  return check_names(after.any() ? after & ~violated_by(original) : after);
 }
 
 }  // namespace holdfast::analysis

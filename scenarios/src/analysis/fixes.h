@@ -6,7 +6,7 @@
 #include <string>
 #include <vector>
 
-#include "reports/check/registry.h"
+#include "reports/check/vocabulary.h"
 #include "reports/history/event.h"
 #include "reports/tested_fix.h"
 #include "scenarios/src/model/model.h"
@@ -27,16 +27,16 @@ struct Fix {
 // on the servers, the lock and the guarded resources, but not on the faults.
 std::vector<Fix> applicable_fixes(const model::Scenario& scenario);
 
-// Tests each of applicable_fixes(scenario), in that order, against the violation of `invariant`
-// that `seed` must produce. A fix prevents the violation only if the invariant is checked and
+// Tests each of applicable_fixes(scenario), in that order, against the violation of `check`
+// that `seed` must produce. A fix prevents the violation only if the check is checked and
 // holds, the same faults take effect, and the clients still get the lock and finish. It moves the
 // window only if it makes the violation significantly rarer.
 // Skips the remaining fixes once `should_stop` returns true.
 std::vector<report::TestedFix> test_fixes(
-    const model::Scenario& scenario, std::uint64_t seed, check::Invariant invariant,
+    const model::Scenario& scenario, std::uint64_t seed, check::Check check,
     const std::function<bool()>& should_stop = [] { return false; });
 
-// Returns the names of the invariants that `changed` violates with a seed from 1 to `seeds`, and
+// Returns the names of the checks that `changed` violates with a seed from 1 to `seeds`, and
 // `original` with none of them.
 std::vector<std::string> new_violations(const model::Scenario& original,
                                         const model::Scenario& changed, std::uint64_t seeds);

@@ -27,12 +27,12 @@ std::string uncaught_control(const model::Scenario& scenario, std::uint64_t seed
     variant.max_events = scenario.max_events;
     simulated::SimRun run(variant);
 
-    // Try seeds until each invariant that the control must break has been violated once.
+    // Try seeds until each check that the control must break has been violated once.
     std::vector<std::string> unseen = control.violates;
     for (std::uint64_t seed = 1; seed <= seeds && !unseen.empty() && !stop; ++seed) {
       const check::CheckResult& result = run.run(seed);
-      std::erase_if(unseen, [&](const std::string& invariant) {
-        return result.findings[check::find_invariant(invariant)].state == check::State::violated;
+      std::erase_if(unseen, [&](const std::string& check) {
+        return result.statuses[check::find_check(check)].state == check::State::violated;
       });
     }
 

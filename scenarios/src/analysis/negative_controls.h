@@ -13,7 +13,7 @@ namespace holdfast::analysis {
 model::ParseResult parse_control(const model::Scenario& scenario,
                                  const model::NegativeControl& control);
 
-// Simulates each control from seed 1 until it has violated all of its invariants, for at most
+// Simulates each control from seed 1 until it has violated all of its checks, for at most
 // `seeds` runs or until `stop` is set. Describes the first control that has not, or returns "". The
 // controls must parse.
 std::string uncaught_control(const model::Scenario& scenario, std::uint64_t seeds,

@@ -6,28 +6,28 @@
 namespace holdfast::analysis {
 namespace {
 
-bool is_damage_to_data(check::Invariant invariant) {
-  using enum check::Invariant;
+bool is_damage_to_data(check::Check check) {
+  using enum check::Check;
   constexpr std::array kDamage{stale_write, lost_update, oversold, sum, runs_once, final_check};
-  return std::ranges::count(kDamage, invariant) > 0;
+  return std::ranges::count(kDamage, check) > 0;
 }
 
 // A holder loses its key, and another client enters.
-bool is_stage_of_two_holders(check::Invariant invariant) {
-  using enum check::Invariant;
-  constexpr std::array kStages{validity,         effective_renewal, non_owner_write,  quorum_backed,
-                               undisturbed_hold, lease_exclusion,   mutual_exclusion, token_order};
-  return std::ranges::count(kStages, invariant) > 0;
+bool is_stage_of_two_holders(check::Check check) {
+  using enum check::Check;
+  constexpr std::array kStages{validity,         false_renewal,   non_owner_write,  key_lost,
+                               undisturbed_hold, lease_exclusion, mutual_exclusion, token_order};
+  return std::ranges::count(kStages, check) > 0;
 }
 
 // A key stays, and the waiters do not get the lock.
-bool is_stage_of_stuck_lock(check::Invariant invariant) {
-  using enum check::Invariant;
-  return invariant == zombie_renewal || invariant == leak || invariant == progress;
+bool is_stage_of_stuck_lock(check::Check check) {
+  using enum check::Check;
+  return check == zombie_renewal || check == key_left_behind || check == progress;
 }
 
 // Wrong data names no holder, so it may have any cause.
-bool share_holder(const check::Witness& one, const check::Witness& harm) {
+bool share_holder(const check::Finding& one, const check::Finding& harm) {
   if (harm.first_actor == 0) return true;
   const auto is_harmed = [&](history::GrantId grant) {
     return grant != 0 && (grant == harm.first_grant || grant == harm.second_grant);
@@ -36,13 +36,11 @@ bool share_holder(const check::Witness& one, const check::Witness& harm) {
 }
 
 // Returns true if a result line would name `other` beside `expected`, or instead of it.
-bool is_further_harm(check::Invariant expected, check::Invariant other) {
-  if (check::info(other).is_felt) return true;
-  const auto rank = [](check::Invariant one) { return std::ranges::find(check::kBySeverity, one); };
-  return !check::info(expected).is_felt && rank(other) < rank(expected);
+bool is_further_harm(check::Check expected, check::Check other) {
+  return check::info(other).is_felt || (!check::info(expected).is_felt && other < expected);
 }
 
-bool covers(const check::CheckResult& run, check::Invariant expected, check::Invariant other) {
+bool covers(const check::CheckResult& run, check::Check expected, check::Check other) {
   if (run[expected].state != check::State::violated) return false;
   if (other == expected) return true;
 
@@ -52,16 +50,16 @@ bool covers(const check::CheckResult& run, check::Invariant expected, check::Inv
       leads_to_damage || (is_stage_of_two_holders(expected) && is_stage_of_two_holders(other));
   if (is_further_harm(expected, other) && !leads_to_damage) return false;
 
-  // One link for each resource is enough, because the checker keeps only the first few witnesses.
+  // One link for each resource is enough, because the checker keeps only the first few findings.
   std::vector<history::ResourceId> linked;
-  for (const check::Witness& one : run[other].witnesses) {
-    for (const check::Witness& harm : run[expected].witnesses) {
+  for (const check::Finding& one : run[other].findings) {
+    for (const check::Finding& harm : run[expected].findings) {
       if ((is_stuck && one.resource == harm.resource) || (is_shared && share_holder(one, harm))) {
         linked.push_back(one.resource);
       }
     }
   }
-  return std::ranges::all_of(run[other].witnesses, [&](const check::Witness& one) {
+  return std::ranges::all_of(run[other].findings, [&](const check::Finding& one) {
     return std::ranges::count(linked, one.resource) > 0;
   });
 }
@@ -70,17 +68,15 @@ bool covers(const check::CheckResult& run, check::Invariant expected, check::Inv
 
 Outcome expected_outcome(const model::Scenario& scenario) {
   Outcome outcome;
-  for (const check::InvariantInfo& invariant : check::kRegistry) {
-    const auto found = scenario.expect.find(std::string(invariant.name));
-    if (found != scenario.expect.end() && found->second == model::Expectation::outcome) {
-      outcome.push_back(invariant.id);
-    }
+  for (const auto& [name, expectation] : scenario.expect) {
+    if (expectation == model::Expectation::outcome)
+      outcome.push_back(check::kBySeverity.at(check::find_check(name)));
   }
+  std::ranges::sort(outcome);
   return outcome;
 }
 
-bool is_cause_or_effect(const check::CheckResult& run, const Outcome& outcome,
-                        check::Invariant other) {
+bool is_cause_or_effect(const check::CheckResult& run, const Outcome& outcome, check::Check other) {
   return std::ranges::any_of(outcome, [&](auto expected) { return covers(run, expected, other); });
 }
 

@@ -8,8 +8,8 @@
 
 namespace holdfast::analysis {
 
-// The invariants whose harm `expect` names, as in "two holders and a stale write".
-using Outcome = std::vector<check::Invariant>;
+// The checks whose harm `expect` names, as in "two holders and a stale write".
+using Outcome = std::vector<check::Check>;
 
 // Returns the outcome, most severe harm first. It is empty if `expect` has another form.
 Outcome expected_outcome(const model::Scenario& scenario);
@@ -18,7 +18,6 @@ Outcome expected_outcome(const model::Scenario& scenario);
 // effects of that harm. Both must be stages of one kind of failure. On each lock where `other` is
 // violated, that must involve a harmed holder or, for a stuck lock, the same lock. Damage to data
 // is never covered, because a scenario must notice when fencing no longer prevents it.
-bool is_cause_or_effect(const check::CheckResult& run, const Outcome& outcome,
-                        check::Invariant other);
+bool is_cause_or_effect(const check::CheckResult& run, const Outcome& outcome, check::Check other);
 
 }  // namespace holdfast::analysis

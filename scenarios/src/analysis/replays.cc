@@ -16,10 +16,9 @@
 
 namespace holdfast::analysis {
 
-using check::Witness;
+using check::Finding;
 using model::FaultSpec;
 using model::Scenario;
-using report::Diagnosis;
 using report::Redundancy;
 
 namespace {
@@ -38,9 +37,9 @@ bool are_interchangeable(const Scenario& scenario, history::ActorId one, history
   return std::ranges::equal(clients[one - 1U].steps, clients[other - 1U].steps, is_same_step);
 }
 
-// Returns true if two witnesses describe the same violation. They must involve the same acquire
+// Returns true if two findings describe the same violation. They must involve the same acquire
 // calls, or interchangeable clients within the longest retry delay, up to a second.
-bool is_same_violation(const Scenario& scenario, const Witness& one, const Witness& other) {
+bool is_same_violation(const Scenario& scenario, const Finding& one, const Finding& other) {
   if (scenario.application) return true;  // Any change gives its jobs to other copies.
   const history::Nanos poll = std::min(check::kSecond, scenario.lock.options.retry.count() * 3 / 2);
   const bool same_actors =
@@ -51,7 +50,7 @@ bool is_same_violation(const Scenario& scenario, const Witness& one, const Witne
                          are_interchangeable(scenario, one.first_actor, other.first_actor) &&
                          are_interchangeable(scenario, one.second_actor, other.second_actor);
   return (same_acquires || same_time) && one.resource == other.resource && one.node == other.node &&
-         one.blame == other.blame;
+         one.leases_overlap == other.leases_overlap;
 }
 
 // Removes the initial offset or drift that `clock` records. Ids count from 1 in file order.
@@ -74,12 +73,10 @@ void correct_clock(Scenario& scenario, const history::Event& clock) {
 // Finding k causes among n suspects takes O(k log n) replays.
 class CauseSearch {
  public:
-  CauseSearch(const Scenario& scenario, const report::ViolationRun& run, check::Invariant invariant)
+  CauseSearch(const Scenario& scenario, const report::ViolationRun& run, check::Check check)
       : scenario_(scenario),
         run_(run),
-        violation_(report::primary_witness(run.check_result, invariant)),
-        invariant_(invariant),
-        diagnosis_(diagnose(record_, run.check_result, invariant, violation_)),
+        violation_(diagnose(record_, report::worst_finding(run.check_result, check))),
         replays_left_(
             std::clamp<std::uint64_t>(kReplayEvents / (run.history.kernel_events + 1), 4, 200)) {
     for (const auto clock : report::initial_clocks(record_)) {
@@ -159,10 +156,9 @@ class CauseSearch {
 
     simulated::SimRun run(variant);
     const check::CheckResult& result = run.run(run_.history.setup.seed, omitted);
-    return std::ranges::any_of(result[invariant_].witnesses, [&](const Witness& one) {
+    return std::ranges::any_of(result[violation_.check].findings, [&](const Finding& one) {
       return is_same_violation(scenario_, one, violation_) &&
-             diagnosis_.persists_as(
-                 diagnose(report::Record(run.history()), result, invariant_, one));
+             violation_.persists_as(diagnose(report::Record(run.history()), one));
     });
   }
 
@@ -184,9 +180,7 @@ class CauseSearch {
   const Scenario& scenario_;
   const report::ViolationRun& run_;
   const report::Record record_{run_.history};
-  const Witness& violation_;
-  const check::Invariant invariant_;
-  const Diagnosis diagnosis_;
+  const Finding violation_;
   std::uint64_t replays_left_;
   std::vector<Redundancy> suspects_;  // In chronological order. Each is removed as a whole.
   // The indices of the faults that first fired after the violation.
@@ -197,9 +191,9 @@ class CauseSearch {
 }  // namespace
 
 report::RedundantFaults redundant_faults(const Scenario& scenario, const report::ViolationRun& run,
-                                         check::Invariant invariant) {
-  if (run.check_result[invariant].witnesses.empty()) return std::nullopt;
-  return CauseSearch(scenario, run, invariant).result();
+                                         check::Check check) {
+  if (run.check_result[check].findings.empty()) return std::nullopt;
+  return CauseSearch(scenario, run, check).result();
 }
 
 }  // namespace holdfast::analysis

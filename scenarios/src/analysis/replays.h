@@ -8,14 +8,13 @@
 namespace holdfast::analysis {
 
 // Returns the faults and initial clock errors without which `run` still has the same primary
-// violation of `invariant`, with a diagnosis that is no milder. Returns nullopt if that takes too
+// violation of `check`, with a diagnosis that is no milder. Returns nullopt if that takes too
 // many replays.
 // - If either of two faults would suffice, the later one is redundant.
 // - Faults with the same kind and trigger are removed or kept together.
 // - A master's crash or pause is kept if the promotion of its replica is kept.
 // - Faults injected after the violation began are never listed.
 report::RedundantFaults redundant_faults(const model::Scenario& scenario,
-                                         const report::ViolationRun& run,
-                                         check::Invariant invariant);
+                                         const report::ViolationRun& run, check::Check check);
 
 }  // namespace holdfast::analysis

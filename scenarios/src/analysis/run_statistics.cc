@@ -4,6 +4,7 @@
 #include <set>
 #include <vector>
 
+#include "scenarios/src/analysis/classify.h"
 #include "scenarios/src/analysis/related_violations.h"
 #include "scenarios/src/analysis/verdict_text.h"
 
@@ -65,6 +66,28 @@ std::set<history::ActorId> holders_at_time_limit(const history::History& history
   return timed_out ? inside : std::set<history::ActorId>();
 }
 
+// Adds to `names` what `expect` lists of the causes and design limits behind a violated check.
+// Returns true if that allows the violation. Harm must be expected by its own name.
+bool has_expected_causes(const model::Scenario& scenario, const history::History& history,
+                         const check::CheckResult& result, check::Check check,
+                         std::set<std::string>& names) {
+  // A diagnosis costs about as much as a run, and most scenarios need none.
+  if (scenario.expect_causes.empty()) return false;
+
+  bool are_expected = true;
+  for (const check::Finding& finding : classify(scenario, history, result, check)) {
+    bool is_expected = false;
+    for (const auto& [name, expectation] : scenario.expect_causes) {
+      if (name != finding.title() && name != finding.entry().name) continue;
+      names.insert(name);
+      is_expected |= expectation != model::Expectation::holds;
+    }
+    are_expected &= is_expected &&
+                    (property_of(check) == check::Property::none || finding.is(check::Cause::none));
+  }
+  return are_expected;
+}
+
 using Seed = std::optional<std::uint64_t>;
 
 void keep_lowest(Seed& first, Seed seed) {
@@ -74,7 +97,7 @@ void keep_lowest(Seed& first, Seed seed) {
 }  // namespace
 
 void RunStatistics::add(const history::History& history, const check::CheckResult& check_result,
-                        const Outcome& outcome) {
+                        const model::Scenario* scenario) {
   const std::uint64_t seed = history.setup.seed;
   ++runs;
   kernel_events += history.kernel_events;
@@ -123,25 +146,36 @@ void RunStatistics::add(const history::History& history, const check::CheckResul
 
   // Count the verdicts, and keep the lowest seed of each as its example.
   if (check_result.verdict == RunVerdict::violated) ++runs_violated;
-  BlameCount& kind = kinds[static_cast<std::size_t>(check_result.blame)];
-  ++kind.runs;
-  keep_lowest(kind.first_seed, seed);
-  for (std::size_t i = 0; i < check::kInvariants; ++i) {
-    const State state = check_result.findings[i].state;
-    Count& count = invariants[i];
+  add_checks(history, check_result, scenario);
+}
+
+void RunStatistics::add_checks(const history::History& history,
+                               const check::CheckResult& check_result,
+                               const model::Scenario* scenario) {
+  const std::uint64_t seed = history.setup.seed;
+  std::set<std::string> names;
+  for (std::size_t i = 0; i < check::kChecks; ++i) {
+    const State state = check_result.statuses[i].state;
+    Count& count = checks[i];
     if (state == State::held) {
       ++count.held;
     } else if (state == State::violated) {
       ++count.violated;
       keep_lowest(count.first_violated_seed, seed);
-      if (!is_cause_or_effect(check_result, outcome, static_cast<check::Invariant>(i))) {
-        keep_lowest(count.first_unrelated_seed, seed);
-      }
+      const auto check = static_cast<check::Check>(i);
+      if (std::ranges::any_of(check_result[check].findings, &check::Finding::is_bug))
+        keep_lowest(count.first_bug_seed, seed);
+      const bool is_related =
+          scenario != nullptr &&
+          (has_expected_causes(*scenario, history, check_result, check, names) ||
+           is_cause_or_effect(check_result, expected_outcome(*scenario), check));
+      if (!is_related) keep_lowest(count.first_unrelated_seed, seed);
     } else {
       ++count.not_checked;
       keep_lowest(count.first_not_checked_seed, seed);
     }
   }
+  for (const std::string& name : names) ++named[name];
 }
 
 void RunStatistics::add(const RunStatistics& other) {
@@ -167,20 +201,18 @@ void RunStatistics::add(const RunStatistics& other) {
   }
   for (const auto& [node, count] : other.promoted_with_key) promoted_with_key[node] += count;
 
-  for (std::size_t i = 0; i < check::kInvariants; ++i) {
-    Count& mine = invariants[i];
-    const Count& more = other.invariants[i];
+  for (std::size_t i = 0; i < check::kChecks; ++i) {
+    Count& mine = checks[i];
+    const Count& more = other.checks[i];
     mine.held += more.held;
     mine.violated += more.violated;
     mine.not_checked += more.not_checked;
     keep_lowest(mine.first_violated_seed, more.first_violated_seed);
     keep_lowest(mine.first_unrelated_seed, more.first_unrelated_seed);
     keep_lowest(mine.first_not_checked_seed, more.first_not_checked_seed);
+    keep_lowest(mine.first_bug_seed, more.first_bug_seed);
   }
-  for (std::size_t i = 0; i < kinds.size(); ++i) {
-    kinds[i].runs += other.kinds[i].runs;
-    keep_lowest(kinds[i].first_seed, other.kinds[i].first_seed);
-  }
+  for (const auto& [name, count] : other.named) named[name] += count;
   keep_lowest(first_vacuous_seed, other.first_vacuous_seed);
 }
 

@@ -21,11 +21,7 @@ struct RunStatistics {
     std::optional<std::uint64_t> first_not_checked_seed = {};
     // The first violation that was no cause or effect of the expected outcome.
     std::optional<std::uint64_t> first_unrelated_seed = {};
-  };
-  // The runs whose most severe overlap has a given classification.
-  struct BlameCount {
-    std::uint64_t runs = 0;
-    std::optional<std::uint64_t> first_seed = {};
+    std::optional<std::uint64_t> first_bug_seed = {};
   };
   std::uint64_t runs = 0, checked = 0, vacuous = 0, out_of_budget = 0, environment_failures = 0;
   std::uint64_t runs_violated = 0;
@@ -45,15 +41,20 @@ struct RunStatistics {
   std::map<std::string, std::uint64_t> promoted_with_key = {};
   // By index (from 0) of a fault with a `probability`: it took effect.
   std::map<std::size_t, std::uint64_t> random_faults = {};
-  std::array<Count, check::kInvariants> invariants;
-  std::array<BlameCount, check::kBlames> kinds;          // Indexed by Blame.
+  std::array<Count, check::kChecks> checks;
+  // By each name in `expect` that only a diagnosis gives, such as "pause": a finding had it.
+  std::map<std::string, std::uint64_t> named = {};
   std::optional<std::uint64_t> first_vacuous_seed = {};  // Includes violated_vacuous runs.
   std::uint64_t fingerprints = 0;                        // An order-independent hash of all runs.
 
-  // `outcome` is the one that the scenario expects, if any.
+  // Without a scenario, nothing is expected.
   void add(const history::History& history, const check::CheckResult& check_result,
-           const Outcome& outcome = {});
+           const model::Scenario* scenario = nullptr);
   void add(const RunStatistics& other);
+
+ private:
+  void add_checks(const history::History& history, const check::CheckResult& check_result,
+                  const model::Scenario* scenario);
 };
 
 }  // namespace holdfast::analysis

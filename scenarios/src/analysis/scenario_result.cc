@@ -26,37 +26,24 @@ bool is_fast_to_replay(const history::History& history) {
   return !history.setup.has_child_processes() && history.kernel_events <= 10'000;
 }
 
-using check::Blame;
-using check::Invariant;
+using check::Check;
 
 // A kind of violation for which the report needs an example.
 struct Example {
-  Invariant focus = Invariant::mutual_exclusion;
-  Blame blame = Blame::none;  // Blame::none matches any overlap.
-  std::uint64_t seed = 0;     // The lowest seed with this violation.
+  Check focus = Check::mutual_exclusion;
+  bool is_bug = false;
+  std::uint64_t seed = 0;  // The lowest seed with this violation.
   bool expected = true;
 };
 
-// Lists each kind of overlap and each violated invariant. Unexpected ones come first, and otherwise
+// Lists each violated check, after its bugs. Unexpected ones come first, and otherwise
 // the most severe.
 std::vector<Example> examples(const report::ScenarioResult& result) {
-  const auto count_of = [&](Invariant invariant) {
-    return std::ranges::find(result.invariants, invariant, &report::InvariantCount::invariant);
-  };
-  const auto none = result.invariants.end();
-
   std::vector<Example> all;
-  for (const auto& kind : result.kinds) {
-    const bool sections_overlap = kind.blame != Blame::only_leases_overlap;
-    const Invariant focus =
-        sections_overlap ? Invariant::mutual_exclusion : Invariant::lease_exclusion;
-    all.push_back(
-        {focus, kind.blame, kind.first_seed, count_of(focus) == none || count_of(focus)->met});
-  }
-  for (const Invariant invariant : check::kBySeverity) {
-    const auto count = count_of(invariant);
-    if (count == none || !count->first_violated_seed) continue;
-    all.push_back({invariant, Blame::none, *count->first_violated_seed, count->met});
+  for (const report::CheckCount& count : result.checks) {
+    if (count.first_bug_seed) all.push_back({count.check, true, *count.first_bug_seed, count.met});
+    if (count.first_violated_seed)
+      all.push_back({count.check, false, *count.first_violated_seed, count.met});
   }
 
   std::ranges::stable_sort(all, {}, &Example::expected);
@@ -65,8 +52,9 @@ std::vector<Example> examples(const report::ScenarioResult& result) {
 
 // Returns true if `run` already shows the kind of violation that `example` stands for.
 bool covers(const report::ViolationRun& run, const Example& example) {
-  if (example.blame != Blame::none) return run.check_result.blame == example.blame;
-  return run.check_result[example.focus].state == check::State::violated;
+  const check::Status& status = run.check_result[example.focus];
+  if (example.is_bug) return std::ranges::any_of(status.findings, &check::Finding::is_bug);
+  return status.state == check::State::violated;
 }
 
 }  // namespace
@@ -80,10 +68,9 @@ report::ScenarioResult simulated_result(const model::Scenario& scenario, const R
   const auto record = [&](std::uint64_t seed) {
     return record_violation(scenario, seed, plan.rerun_command(seed));
   };
-  result.violations =
-      witness_runs(result, record, [&](const auto& run, check::Invariant invariant) {
-        return redundant_faults(scenario, run, invariant);
-      });
+  result.violations = witness_runs(result, record, [&](const auto& run, check::Check check) {
+    return redundant_faults(scenario, run, check);
+  });
 
   for (report::ViolationRun& run : result.violations) {
     add_labels(scenario, run);
@@ -94,7 +81,7 @@ report::ScenarioResult simulated_result(const model::Scenario& scenario, const R
     const bool is_wanted = plan.always_test_fixes || is_fast_to_replay(run.history);
     if (!is_violated || !is_wanted || stop) continue;
     run.fixes =
-        test_fixes(scenario, run.seed, run.explanation.invariant, [&] { return stop.load(); });
+        test_fixes(scenario, run.seed, run.explanation.finding.check, [&] { return stop.load(); });
   }
 
   if (plan.trace && !stop) {
@@ -130,8 +117,7 @@ void check_completeness(const model::Scenario& scenario, const RunPlan& plan,
 std::vector<report::ViolationRun> witness_runs(
     const report::ScenarioResult& result,
     const std::function<report::ViolationRun(std::uint64_t seed)>& record,
-    const std::function<report::RedundantFaults(const report::ViolationRun&, Invariant)>&
-        redundant) {
+    const std::function<report::RedundantFaults(const report::ViolationRun&, Check)>& redundant) {
   std::vector<report::ViolationRun> runs;
   for (const Example& example : examples(result)) {
     const auto shows_it = [&](const auto& run) { return covers(run, example); };

@@ -42,13 +42,13 @@ void check_completeness(const model::Scenario& scenario, const RunPlan& plan,
 // The maximum number of explained runs per scenario.
 inline constexpr std::size_t kMaxWitnessRuns = 5;
 
-// Returns explained runs that together cover each kind of overlap and each violated invariant.
+// Returns explained runs that together cover each kind of overlap and each violated check.
 // Unexpected violations come first, then the most severe. `record` returns the full record of a
 // seed. The optional `redundant` returns the faults that a violation does not depend on.
 std::vector<report::ViolationRun> witness_runs(
     const report::ScenarioResult& result,
     const std::function<report::ViolationRun(std::uint64_t seed)>& record,
-    const std::function<report::RedundantFaults(const report::ViolationRun&, check::Invariant)>&
+    const std::function<report::RedundantFaults(const report::ViolationRun&, check::Check)>&
         redundant = {});
 
 }  // namespace holdfast::analysis

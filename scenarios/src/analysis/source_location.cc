@@ -146,7 +146,8 @@ Frames frames_of_calls(std::vector<Stack> stacks) {
   return common_frames(stacks);
 }
 
-Frames frames_of_sender(external::StackProbe probe, bool is_in_call) {
+// Sets `is_background` if a call was in progress, but stood still while another stack was sending.
+Frames frames_of_sender(external::StackProbe probe, bool is_in_call, bool& is_background) {
   std::ranges::sort(probe.before);
   std::ranges::sort(probe.after);
   std::vector<Stack> moved;
@@ -156,6 +157,9 @@ Frames frames_of_sender(external::StackProbe probe, bool is_in_call) {
   std::erase_if(senders, [](const Stack& one) {
     return one.frames.empty() || !is_in_client(one.frames.front());
   });
+  is_background = is_in_call && !common_frames(senders).empty() &&
+                  std::ranges::any_of(probe.after, &Stack::in_call) &&
+                  std::ranges::none_of(moved, &Stack::in_call);
   if (Frames frames = common_frames(senders); !frames.empty() || !is_in_call) return frames;
 
   // A lock that writes to a socket itself, or through an extension, has no frames in a client.
@@ -223,8 +227,9 @@ report::SourceLocation describe_location(Frames frames, const model::DriverSpec&
 report::SourceLocation locate_command(const model::Scenario& scenario,
                                       const report::ViolationRun& run,
                                       const report::FaultyCommand& command) {
-  if (!command.message) return {};
-  const history::Message& message = run.history.messages[*command.message];
+  if (!command.message && !command.blocked_at) return {};
+  const history::Message message = command.message ? run.history.messages[*command.message]
+                                                   : history::Message{.client = command.process};
   const model::DriverSpec* const driver =
       driver_of(scenario, scenario.clients[message.client - 1U]);
   if (driver == nullptr || !external::describe(scenario, *driver).stacks) return {};
@@ -242,9 +247,10 @@ report::SourceLocation locate_command(const model::Scenario& scenario,
   Frames frames;
   if (command.blocked_at) frames = frames_of_calls(probed(*command.blocked_at - 1, "").after);
   const bool is_wait = !frames.empty();
-  if (!is_wait) {
+  bool is_background = false;
+  if (!is_wait && command.message) {
     const std::string name = message.text.substr(0, message.text.find(' '));
-    frames = frames_of_sender(probed(message.sent, name), command.is_in_call);
+    frames = frames_of_sender(probed(message.sent, name), command.is_in_call, is_background);
     skip_command_wrappers(frames, name);
     const auto caller = std::ranges::find_if_not(frames, is_script_wrapper);
     if (boost::istarts_with(name, "EVAL") && caller != frames.end()) {
@@ -253,6 +259,7 @@ report::SourceLocation locate_command(const model::Scenario& scenario,
   }
   report::SourceLocation location = describe_location(std::move(frames), *driver);
   location.is_wait = is_wait;
+  location.is_background = is_background;
   return location;
 }
 
@@ -373,8 +380,7 @@ model::Scenario spared_at(model::Scenario scenario, const report::ViolationRun& 
 // Sets run.location to the requests behind an application's violation, from a replay. Each step of
 // a bug gets its source line, and of a weakness only the faulty one.
 void show_collision(const model::Scenario& scenario, report::ViolationRun& run) {
-  const history::Event* const event = report::pattern_event(
-      run.history, report::primary_witness(run.check_result, run.explanation.invariant));
+  const history::Event* const event = report::pattern_event(run.history, run.explanation.finding);
   if (event == nullptr) return;
   simulated::SimRun replay(scenario);
   replay.run(run.seed);
@@ -392,7 +398,7 @@ void show_collision(const model::Scenario& scenario, report::ViolationRun& run) 
       }
 
       step.is_faulty =
-          call == misuse.culprit && !run.explanation.diagnosis.is(report::Cause::breaks_after);
+          call == misuse.culprit && !run.explanation.finding.is(report::Cause::breaks_after);
       if (call->thread != 0 && (step.is_faulty || run.labels.front().label == report::Label::bug)) {
         const report::SourceLocation place =
             locate_call(spared_at(scenario, run, *call), run.seed, *call);
@@ -421,10 +427,21 @@ void locate_source(const model::Scenario& scenario, report::ViolationRun& run) {
   if (scenario.application) return show_collision(scenario, run);
   run.location = locate_command(scenario, run, command);
 
-  report::FaultyCommand rival;
-  rival.message = command.rival_message;
-  const report::SourceLocation other = locate_command(scenario, run, rival);
-  if (!other.stack.empty()) command.rival += " (" + other.stack[other.chosen].text() + ")";
+  if (run.location.is_background) {
+    command.text = command.background_text;
+    const check::Finding& finding = run.explanation.finding;
+    if (finding.is(check::Cause::extended_by_non_owner) &&
+        finding.call == check::LockCall::acquire && scenario.lock.options.watchdog) {
+      run.labels.front().remedy += " Start the watchdog only after the acquire has succeeded.";
+    }
+  }
+
+  for (report::FaultyCommand::Fact& fact : command.facts) {
+    report::FaultyCommand other;
+    other.message = fact.message;
+    const report::SourceLocation place = locate_command(scenario, run, other);
+    if (!place.stack.empty()) fact.text += " (" + place.stack[place.chosen].text() + ")";
+  }
 }
 
 }  // namespace holdfast::analysis

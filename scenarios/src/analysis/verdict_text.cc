@@ -13,7 +13,7 @@
 
 namespace holdfast::analysis {
 
-using check::Invariant;
+using check::Check;
 using model::Expectation;
 using model::Scenario;
 using report::grouped;
@@ -21,14 +21,13 @@ using report::ScenarioResult;
 
 namespace {
 
-// Lists the number of runs for each kind of overlap. Returns "" if there is only one kind.
-std::string kinds_text(const std::vector<report::KindCount>& kinds) {
-  std::string text;
-  for (const auto& kind : kinds) {
-    text += fmt::format("{}{} in {} (seed {})", text.empty() ? "" : ", ",
-                        report::blame_label(kind.blame), grouped(kind.runs), kind.first_seed);
+// Points to a seed with a bug, if the first violation of its check was none. May return "".
+std::string rare_bug_text(const RunStatistics& statistics) {
+  for (const RunStatistics::Count& count : statistics.checks) {
+    if (count.first_bug_seed > count.first_violated_seed)
+      return fmt::format("; seed {} shows a bug", *count.first_bug_seed);
   }
-  return kinds.size() > 1 ? ": " + text : "";
+  return "";
 }
 
 // Returns, for example, " in 9 of 10 runs", or "" if only one run was checked.
@@ -81,21 +80,21 @@ std::string random_faults_text(const Scenario& scenario, const RunStatistics& st
 
 std::string expectation_text(const Scenario& scenario) {
   std::vector<std::string> harms;
-  for (const Invariant one : expected_outcome(scenario)) harms.emplace_back(check::info(one).harm);
-  if (!harms.empty()) return report::listed(harms);
+  for (const Check one : expected_outcome(scenario)) harms.emplace_back(check::info(one).harm);
 
-  std::string violated;
-  std::string possible;
-  for (std::size_t i = 0; i < check::kInvariants; ++i) {
-    const std::string invariant(name(static_cast<Invariant>(i)));
-    const auto found = scenario.expect.find(invariant);
-    if (found == scenario.expect.end()) continue;
-    std::string* list = nullptr;
-    if (found->second == Expectation::violated) list = &violated;
-    if (found->second == Expectation::can_be_violated) list = &possible;
-    if (list != nullptr) *list += (list->empty() ? "" : ", ") + invariant;
+  std::vector<std::pair<std::string, Expectation>> all(scenario.expect.begin(),
+                                                       scenario.expect.end());
+  std::ranges::sort(all, {}, [](const auto& one) { return check::find_check(one.first); });
+  all.insert(all.end(), scenario.expect_causes.begin(), scenario.expect_causes.end());
+  std::string violated, possible;
+  for (const auto& [name, expectation] : all) {
+    if (expectation == Expectation::violated) violated += (violated.empty() ? "" : ", ") + name;
+    if (expectation == Expectation::can_be_violated)
+      possible += (possible.empty() ? "" : ", ") + name;
   }
 
+  if (!harms.empty())
+    return (violated.empty() ? "" : violated + " causes ") + report::listed(harms);
   if (violated.empty() && possible.empty()) return "all hold";
   std::string text = violated.empty() ? "" : "violated: " + violated;
   if (!possible.empty()) text += (text.empty() ? "" : "; ") + ("can be violated: " + possible);
@@ -107,7 +106,7 @@ std::string verdict_text(const Scenario& scenario, const ScenarioResult& result,
   if (statistics.environment_failures > 0) return "environment failure";
   if (statistics.runs_violated > 0) {
     return fmt::format("violated in {} of {}{}", grouped(statistics.runs_violated),
-                       grouped(statistics.runs), kinds_text(result.kinds));
+                       grouped(statistics.runs), rare_bug_text(statistics));
   }
 
   if (statistics.checked == 0 && statistics.vacuous > 0) {

@@ -54,7 +54,7 @@ std::optional<history::Nanos> read_clock_skew(const po::variables_map& values) {
   return skew->count();
 }
 
-const char* state_text(const report::InvariantCount& count) {
+const char* state_text(const report::CheckCount& count) {
   if (count.violated > 0) return "violated";
   return count.held > 0 ? "held" : "not checked: ";
 }
@@ -113,8 +113,8 @@ int check_command(const Arguments& arguments) {
 
   print_escaped_line(
       fmt::format("{}: {} ({})", fmt::join(files, ", "), result.verdict_text, result.description));
-  for (const report::InvariantCount& count : result.invariants) {
-    print(fmt::format("  {:<18} {}{}\n", check::name(count.invariant), state_text(count),
+  for (const report::CheckCount& count : result.checks) {
+    print(fmt::format("  {:<18} {}{}\n", check::name(count.check), state_text(count),
                       report::escape_terminal(count.not_checked_reason)));
   }
   print("\n");

@@ -34,19 +34,21 @@ source prefixes (scenarios/catalogue/README.md lists every id):
 // Prints the scenario's expectations, sources, worlds and file.
 void print_details(const Scenario& scenario) {
   std::vector<std::string> broken;
-  for (const auto& [invariant, expectation] : scenario.expect) {
+  auto expected = scenario.expect;
+  expected.insert(scenario.expect_causes.begin(), scenario.expect_causes.end());
+  for (const auto& [check, expectation] : expected) {
     if (expectation == Expectation::violated || expectation == Expectation::outcome) {
-      broken.push_back(invariant + " violated");
+      broken.push_back(check + " violated");
     }
     if (expectation == Expectation::can_be_violated) {
-      broken.push_back(invariant + " can be violated");
+      broken.push_back(check + " can be violated");
     }
   }
   std::vector<std::string> worlds;
   if (scenario.sim) worlds.emplace_back("sim");
   if (scenario.live) worlds.emplace_back("live");
 
-  print_escaped_line("    expects " + (broken.empty() ? "all invariants hold" : join(broken)));
+  print_escaped_line("    expects " + (broken.empty() ? "no violation" : join(broken)));
   print_escaped_line("    source  " + join(scenario.source));
   print_escaped_line("    worlds  " + join(worlds));
   print_escaped_line("    file    " + scenario.file);

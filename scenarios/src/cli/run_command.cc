@@ -30,12 +30,11 @@
 namespace holdfast::analysis {
 
 HOLDFAST_SHARD_MEMBERS(RunStatistics::Count, held, violated, not_checked, first_violated_seed,
-                       first_not_checked_seed, first_unrelated_seed)
-HOLDFAST_SHARD_MEMBERS(RunStatistics::BlameCount, runs, first_seed)
+                       first_not_checked_seed, first_unrelated_seed, first_bug_seed)
 HOLDFAST_SHARD_MEMBERS(RunStatistics, runs, checked, vacuous, out_of_budget, environment_failures,
                        runs_violated, violated_vacuous, missed_facts, grants, contended_grants,
                        kernel_events, unserved, starved, timed_out, down_without_failover,
-                       promoted_with_key, random_faults, invariants, kinds, first_vacuous_seed,
+                       promoted_with_key, random_faults, checks, named, first_vacuous_seed,
                        fingerprints)
 HOLDFAST_SHARD_MEMBERS(BatchResult, statistics, vacuous_reason, unmet_requirement,
                        not_checked_reasons, had_key_gap, environment_failure, ttl_margin,
@@ -52,7 +51,7 @@ namespace {
 po::options_description run_options_description() {
   po::options_description options(
       "usage: holdfast run [SCENARIO...] [options]\n"
-      "Runs scenarios and checks their invariants. SCENARIO is a file, a folder (searched\n"
+      "Runs scenarios and checks their properties. SCENARIO is a file, a folder (searched\n"
       "recursively) or a name from `holdfast list`. The default is the whole catalogue.\n\n"
       "example: holdfast run gc-pause --seeds 10000 --explain\n\noptions");
   auto add = options.add_options();

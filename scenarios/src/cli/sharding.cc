@@ -26,7 +26,7 @@ constexpr int kMaxShardDepth = 32;  // Real shards nest less than 10 levels deep
 
 // The options that a shard carries to the merge.
 constexpr std::array kSavedOptions = {"--brute-force", "--budget",     "--explain",    "--faults",
-                                      "--invariant",   "--max-events", "--max-faults", "--seed",
+                                      "--property",    "--max-events", "--max-faults", "--seed",
                                       "--seeds",       "--set",        "--strict",     "--target",
                                       "--trace",       "--vary"};
 // The options that apply only to the shard's own process. All others must be given to the merge.

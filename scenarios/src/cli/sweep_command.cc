@@ -47,7 +47,7 @@ po::options_description sweep_options() {
       "PATH=A,B,C, PATH=FROM..TO (in steps of 1, 2, 5, 10, ...) or PATH=FROM..TO:STEP");
   add("set", po::value<Arguments>(), kSetHelp);
   add("allow-exec", kAllowExecHelp);
-  add("invariant", po::value<std::string>(), "what to count (default: mutual-exclusion)");
+  add("property,invariant", po::value<std::string>(), "what to count (default: mutual-exclusion)");
   add("target", po::value<double>(), "acceptable violations per day (default: 1)");
   add("seeds", po::value<Count>(), "runs per value (default: 100)");
   add("budget", po::value<std::string>(),
@@ -128,11 +128,11 @@ sweep::Budget read_sweep_budget(const po::variables_map& values, bool sharded,
   return {Unit::runs, static_cast<double>(runs)};
 }
 
-check::Invariant parse_invariant(const std::string& name) {
-  const std::size_t found = check::find_invariant(name);
-  if (found < check::kInvariants) return static_cast<check::Invariant>(found);
-  bad_input("--invariant " + name + ": no such invariant" +
-            model::suggestion(name, model::invariant_names()));
+check::Check parse_check(const std::string& name) {
+  const std::size_t found = check::find_check(name);
+  if (found < check::kChecks) return static_cast<check::Check>(found);
+  bad_input("--property " + name + ": no such property" +
+            model::suggestion(name, model::check_names()));
 }
 
 // Returns the sweep that the arguments describe, without measurements. Throws Exit on bad input.
@@ -155,8 +155,8 @@ sweep::Sweep plan_sweep(const ParsedArguments& parsed, bool sharded) {
   if (sweep.target && !(sweep.target >= 1e-9 && sweep.target <= 1e9)) {
     bad_input(fmt::format("--target {}: expected 1e-9 to 1e9", *sweep.target));
   }
-  if (values.contains("invariant")) {
-    sweep.invariant = parse_invariant(values["invariant"].as<std::string>());
+  if (values.contains("property")) {
+    sweep.check = parse_check(values["property"].as<std::string>());
   }
   sweep.run_options = allow_exec_option();
   sweep.first_seed = *read_count(values, "seed", 0, INT64_MAX);
@@ -165,7 +165,7 @@ sweep::Sweep plan_sweep(const ParsedArguments& parsed, bool sharded) {
   for (const model::Scenario& scenario : sweep.scenarios) {
     sweep.boostings.push_back(values.contains("brute-force")
                                   ? sweep::Boosting{.refusal = "--brute-force was given"}
-                                  : sweep::plan_boosting(scenario, sweep.invariant));
+                                  : sweep::plan_boosting(scenario, sweep.check));
   }
   sweep.budget = read_sweep_budget(values, sharded, sweep);
   return sweep;

@@ -23,8 +23,13 @@
 #include "scenarios/src/model/trust.h"
 #include "scenarios/src/worlds/common/lock_claims.h"
 
+namespace holdfast::check {
+NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE(Finding, check, harmed, cause, excuse, call, suffix, origin,
+                                   needs_no_fault)
+}  // namespace holdfast::check
+
 namespace holdfast::explore {
-HOLDFAST_SHARD_MEMBERS(Example, trial, invariant, rank, first_run, seed)
+HOLDFAST_SHARD_MEMBERS(Example, trial, finding, rank, first_run, seed, complete)
 HOLDFAST_SHARD_MEMBERS(PlannedRun, site, command, fault, state, worst)
 HOLDFAST_SHARD_MEMBERS(SearchResult, runs, unfinished, grants, contended_grants, jobs, faults,
                        checked, examples, planned, ttl_margin, version_warnings, key_gap,
@@ -37,20 +42,20 @@ namespace {
 using std::chrono::steady_clock;
 
 // Replays a finding on real Redis and records the result. Returns false if the environment failed.
-bool confirm_live(explore::Finding& finding) {
+bool confirm_live(explore::ExplainedExample& example) {
   std::map<std::string, std::string> set{{"/worlds", R"(["live"])"}};
-  set["/expect"] = fmt::format(R"({{"{}": "can-be-violated"}})", name(finding.violation.invariant));
+  set["/expect"] = fmt::format(R"({{"{}": "can-be-violated"}})", name(example.finding.check));
 
-  const auto parsed = model::parse_text(finding.text, finding.name, set);
+  const auto parsed = model::parse_text(example.text, example.name, set);
   if (const auto* errors = std::get_if<std::vector<model::ParseError>>(&parsed)) {
-    finding.live = "not run: " + errors->front().message;  // The advice is for a file's author.
+    example.live = "not run: " + errors->front().message;  // The advice is for a file's author.
     return true;
   }
 
-  const auto& events = finding.run.history.events;
+  const auto& events = example.run.history.events;
   if (!events.empty() && Duration(events.back().at) > std::chrono::minutes(1)) {
     print_note(fmt::format("{} takes about {} s on real Redis; a lower lock.ttl shortens it.",
-                           finding.violation.title(),
+                           example.finding.title(),
                            Duration(events.back().at) / std::chrono::seconds(1)));
   }
 
@@ -59,45 +64,50 @@ bool confirm_live(explore::Finding& finding) {
     result = run_live(std::get<model::Scenario>(parsed), RunOptions());
   } catch (const external::Failure& failure) {
     if (failure.exit_code != external::Failure::kRejected) throw;
-    finding.live = std::string("not run: ") + failure.what();
+    example.live = std::string("not run: ") + failure.what();
     return true;
   } catch (const model::NotPermitted& error) {
-    finding.live = std::string("not run: ") + error.what();
+    example.live = std::string("not run: ") + error.what();
     return true;
   }
 
-  const bool confirmed = std::ranges::any_of(result.invariants, [&](const auto& count) {
-    return count.invariant == finding.violation.invariant && count.violated > 0;
+  const bool confirmed = std::ranges::any_of(result.checks, [&](const auto& count) {
+    return count.check == example.finding.check && count.violated > 0;
   });
-  finding.live = confirmed ? "confirmed" : "not reproduced in one run";
-  if (result.interrupted) finding.live = "interrupted";
-  if (result.environment_failures > 0) finding.live = "failed: " + result.environment_failure;
+  example.live = confirmed ? "confirmed" : "not reproduced in one run";
+  if (result.interrupted) example.live = "interrupted";
+  if (result.environment_failures > 0) example.live = "failed: " + result.environment_failure;
   return result.environment_failures == 0;
 }
 
 // Prints the result for one file, and ends with its worst finding.
 void print_exploration(const TestOptions& options, const explore::Subject& subject,
                        const explore::Exploration& done) {
-  for (const explore::Finding& finding : done.findings) {
-    if (options.finding.empty() || !finding.is_explained) continue;
+  for (const explore::ExplainedExample& example : done.findings) {
+    if (options.finding.empty() || !example.is_explained) continue;
     report::ScenarioResult steps;
     steps.world = history::World::sim;
-    steps.name = finding.violation.title();
-    steps.violations.emplace_back(finding.run).fixes = finding.fixes;
+    steps.name = example.finding.title();
+    steps.violations.emplace_back(example.run).fixes = example.fixes;
     print_violations(steps);
-    if (!finding.live.empty()) print("On real Redis: " + finding.live + "\n");
+    if (!example.live.empty()) print("On real Redis: " + example.live + "\n");
   }
   if (!options.finding.empty()) return;
 
   std::string text = done.result.is_replay ? "" : render_overview(done, options.is_verbose);
-  for (const auto& [title, reason] : subject.accepted) {
-    const auto has_title = [&, wanted = title](const auto& example) {
-      return example.first.ends_with("-" + wanted);
+  for (const explore::Subject::Accepted& entry : subject.accepted) {
+    const auto is_covered = [&](const auto& example) {
+      return entry.name.covers(example.second.finding);
     };
-    if (!done.why_failed().empty() || std::ranges::any_of(done.result.examples, has_title)) {
-      continue;
+    const auto has_title = [&](const explore::ExplainedExample& one) {
+      return one.fails && std::ranges::count(entry.name.titles, one.finding.title()) > 0;
+    };
+    if (std::ranges::any_of(done.findings, has_title)) {
+      text += fmt::format("The accepted \"{}\" does not cover the id below.\n", entry.written);
+    } else if (done.why_failed().empty() &&
+               std::ranges::none_of(done.result.examples, is_covered)) {
+      text += fmt::format("{} was not found; you can remove it from \"accept\".\n", entry.written);
     }
-    text += fmt::format("{} was not found; you can remove it from \"accept\".\n", title);
   }
   print(text + render_findings(done.findings, options.is_verbose));
 }
@@ -138,11 +148,12 @@ class LockTest {
 
     // The last quarter of a time budget is for shrinking and for testing fixes.
     search.should_stop = [this] { return has_used(0.75); };
-    search.ends_search = [this](const analysis::Violation& one) {
+    search.ends_search = [this](const check::Finding& one) {
       return !options_.keeps_going && one.is_bug() && fails(one);
     };
+    search.is_accepted = [this](const auto& one) { return subject_.accepts(one); };
     search.on_plan = [&](std::size_t count) { planned = count; };
-    search.on_run = [&](const std::vector<analysis::Violation>& found) {
+    search.on_run = [&](const std::vector<check::Finding>& found) {
       // The run's other bugs may be the same mistake.
       const auto bug = std::ranges::find_if(
           found, [this](const auto& one) { return one.is_bug() && fails(one); });
@@ -172,12 +183,12 @@ class LockTest {
     }
 
     const auto search_end = steady_clock::now();
-    std::vector<explore::Finding> findings = findings_of(result);
-    for (explore::Finding& finding : findings) judge_and_save(finding);
-    for (explore::Finding& finding : findings) {
+    std::vector<explore::ExplainedExample> findings = findings_of(result);
+    for (explore::ExplainedExample& example : findings) judge_and_save(example);
+    for (explore::ExplainedExample& example : findings) {
       if (!options_.confirm_live || interrupted) break;
-      status_.show([&] { return "replaying " + finding.name + " on real Redis"; });
-      has_environment_failure |= !confirm_live(finding);
+      status_.show([&] { return "replaying " + example.name + " on real Redis"; });
+      has_environment_failure |= !confirm_live(example);
     }
     show_status("");
 
@@ -204,11 +215,11 @@ class LockTest {
 
   // A finding that the user asks for by name fails for as long as it reproduces. The name of its
   // scenario ends with its group.
-  bool fails(const analysis::Violation& one) const {
+  bool fails(const check::Finding& one) const {
     if (!options_.finding.empty() && saved_.scenarios.at(0).name.ends_with("-" + one.group())) {
       return true;
     }
-    return (one.is_bug() || options_.strict) && !subject_.accepted.contains(one.title());
+    return (one.is_bug() || options_.strict) && !subject_.accepts(one);
   }
 
   explore::SearchResult replay() {
@@ -217,7 +228,8 @@ class LockTest {
     }
     explore::SearchResult result =
         saved_.replay({.should_stop = [] { return interrupted.load(); },
-                       .ends_search = [this](const auto& one) { return fails(one); }});
+                       .ends_search = [this](const auto& one) { return fails(one); },
+                       .is_accepted = [this](const auto& one) { return !fails(one); }});
     if (saved_.scenarios.empty() || interrupted || !options_.finding.empty()) return result;
 
     const char* const failure =
@@ -227,10 +239,11 @@ class LockTest {
     return result;
   }
 
-  std::vector<explore::Finding> findings_of(explore::SearchResult& result) const {
+  std::vector<explore::ExplainedExample> findings_of(explore::SearchResult& result) const {
     for (const auto& [group, example] : result.examples) {
-      const bool is_known = static_cast<std::size_t>(example.invariant) < check::kInvariants;
-      if (!is_known || example.seed - 1 >= explore::kSeedsPerFinding) {
+      const bool is_known = static_cast<std::size_t>(example.finding.check) < check::kChecks;
+      const bool is_file_name = example.finding.suffix.find('/') == std::string::npos;
+      if (!is_known || !is_file_name || example.seed - 1 >= explore::kSeedsPerFinding) {
         throw explore::NotReproducible();  // A shard is forged.
       }
     }
@@ -249,14 +262,13 @@ class LockTest {
   }
 
   // Decides whether the finding fails the test, and saves it if so.
-  void judge_and_save(explore::Finding& finding) {
-    const auto accepted = subject_.accepted.find(finding.violation.title());
-    if (accepted != subject_.accepted.end()) finding.accepted = accepted->second;
-    finding.fails = fails(finding.violation);
-    if (!finding.fails) return;
+  void judge_and_save(explore::ExplainedExample& example) {
+    example.accepted = subject_.why_accepted(example.finding);
+    example.fails = fails(example.finding);
+    if (!example.fails) return;
 
     try {
-      finding.run.reproduce = program_name + " test " + model::shell_word(saved_.save(finding)) +
+      example.run.reproduce = program_name + " test " + model::shell_word(saved_.save(example)) +
                               model::as_options(subject_.scenario.overrides);
     } catch (const std::runtime_error& error) {
       has_environment_failure =
@@ -329,8 +341,8 @@ bool print_verdict(const TestOptions& options, const std::vector<explore::Explor
         !one.result.stopped_at_bug &&
         (!one.result.was_planned || one.result.count(explore::PlannedRun::State::not_run) > 0);
     if (was_cut && !one.was_interrupted) failures.emplace_back("raise or remove --budget");
-    for (const explore::Finding& finding : one.findings) {
-      has_accepted_bug |= finding.violation.is_bug();
+    for (const explore::ExplainedExample& example : one.findings) {
+      has_accepted_bug |= example.finding.is_bug();
     }
   }
   if (all.back().was_interrupted) failures.emplace_back("the test was interrupted");

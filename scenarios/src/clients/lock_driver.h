@@ -18,7 +18,7 @@ class ObserverBridge;
 struct ClientSetup;
 
 // The maximum number of sequential round trips in one acquire attempt and in one release. The
-// bounded-calls invariant allows one request timeout for each. The default is a script plus WAIT.
+// bounded-calls check allows one request timeout for each. The default is a script plus WAIT.
 struct RoundTrips {
   int acquire = 2;
   int release = 2;

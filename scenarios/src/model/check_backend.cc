@@ -1,7 +1,7 @@
 // Rejects what etcd, ZooKeeper and PostgreSQL do not support.
 #include <fmt/format.h>
 
-#include "reports/check/registry.h"
+#include "reports/check/vocabulary.h"
 #include "scenarios/src/model/fault_kinds.h"
 #include "scenarios/src/model/read.h"
 
@@ -70,10 +70,10 @@ void check_backend(const Value& document, const Scenario& scenario, Errors& erro
   }
 
   // The keys of these backends are not observed, so an expectation about them cannot be met.
-  for (const check::InvariantInfo& invariant : check::kRegistry) {
-    const std::string name(invariant.name);
-    if (invariant.needs(check::kServerKeys) && scenario.expect.contains(name)) {
-      reject(document.find("expect")->find(name)->origin, "the invariant \"" + name + '"');
+  for (const check::CheckInfo& check : check::all_checks()) {
+    const std::string name(check.name);
+    if (check.needs(check::kServerKeys) && scenario.expect.contains(name)) {
+      reject(document.find("expect")->origin, "the check \"" + name + '"');
     }
   }
 }

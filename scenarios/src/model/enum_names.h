@@ -62,9 +62,9 @@ inline constexpr EnumNames<AcquireOutcome> kAcquireOutcomeNames{
 inline constexpr EnumNames<ReleaseOutcome> kReleaseOutcomeNames{"released", "already_expired",
                                                                 "not_owner", "unknown"};
 
-// Returns the invariant names that "expect" and "violates" accept.
-std::vector<std::string> invariant_names();
-// Returns the invariant names that "checked_by" accepts.
-std::vector<std::string> workload_invariant_names();
+// Returns the check names that "expect" and "violates" accept.
+std::vector<std::string> check_names();
+// Returns the check names that "checked_by" accepts.
+std::vector<std::string> data_property_names();
 
 }  // namespace holdfast::model

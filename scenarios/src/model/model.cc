@@ -97,8 +97,8 @@ bool is_service(const Scenario& scenario, std::string_view name) {
   return client != scenario.clients.end() && client->is(ProgramSpec::Role::service);
 }
 
-std::vector<std::string> application_invariants(const Scenario& scenario) {
-  std::vector<std::string> names{"keeps-working", "lock-use"};
+std::vector<std::string> application_checks(const Scenario& scenario) {
+  std::vector<std::string> names{"keeps-working", "lock-misuse"};
   if (scenario.clients.back().is(ProgramSpec::Role::check)) names.emplace_back("final-check");
   if (scenario.application->job.has_group()) names.emplace_back("runs-once");
   if (!scenario.application->key.empty()) names.emplace_back("non-owner-write");

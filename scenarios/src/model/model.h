@@ -96,7 +96,7 @@ struct GuardedSpec {
   std::string name;
   bool fencing = false;    // Rejects accesses whose token is below the highest seen.
   std::int64_t start = 0;  // The initial value.
-  std::vector<std::string> checked_by = {};  // Application invariants, such as "oversold".
+  std::vector<std::string> checked_by = {};  // Application checks, such as "oversold".
   bool fence_reads = true;  // If false, reads neither check nor advance the fencing token.
   std::vector<std::string> guarded_by = {};  // The lock keys that protect this resource.
   Origin origin = {};
@@ -443,19 +443,19 @@ struct FaultSpec {
 };
 
 enum class Expectation : std::uint8_t {
-  holds,            // No checked run violates the invariant.
-  violated,         // Every checked run violates the invariant.
-  can_be_violated,  // At least one checked run violates the invariant.
+  holds,            // No checked run violates the check.
+  violated,         // Every checked run violates the check.
+  can_be_violated,  // At least one checked run violates the check.
   outcome,  // Like `violated`, and related violations are allowed. See related_violations.h.
 };
 
-// A variant of the scenario that must violate an invariant. It applies the overrides in `set` (see
+// A variant of the scenario that must violate a check. It applies the overrides in `set` (see
 // overrides.h). Without them, it is the scenario as written.
 struct NegativeControl {
   std::string name;
 
   std::map<std::string, std::string> set = {};
-  std::vector<std::string> violates = {};  // The invariants that must be violated.
+  std::vector<std::string> violates = {};  // The checks that must be violated.
   Origin origin = {};
 };
 
@@ -492,11 +492,13 @@ struct Scenario {
   // A simulated run with more events than this stops with the verdict "out of budget".
   std::uint64_t max_events = 10'000'000;
   std::vector<NegativeControl> negative_controls;
-  std::map<std::string, Expectation> expect;  // Invariants that are not listed must hold.
-  bool checks_handover = false;               // Set by commands that look for weaknesses.
-  double min_checked = 0.9;                   // The fraction of runs that must be checked.
-  std::uint64_t seeds = 1000;                 // The default --seeds for simulated runs.
-  std::optional<double> live_scale = {};      // The default --scale for live runs.
+  std::map<std::string, Expectation> expect;  // Checks that are not listed must hold.
+  // The names in "expect" that are no checks: further causes, and design limits.
+  std::map<std::string, Expectation> expect_causes = {};
+  bool checks_handover = false;           // Set by commands that look for weaknesses.
+  double min_checked = 0.9;               // The fraction of runs that must be checked.
+  std::uint64_t seeds = 1000;             // The default --seeds for simulated runs.
+  std::optional<double> live_scale = {};  // The default --scale for live runs.
   std::optional<FindingSource> finding = {};
   std::string file = {};
   std::string text = {};                         // The file's contents, for reports.
@@ -521,13 +523,13 @@ bool is_service(const Scenario& scenario, std::string_view name);
 inline Duration time_to_heal(const FaultSpec& fault) {
   return fault.duration.value_or(fault.restart_after().value_or(Duration()));
 }
-// Returns the names of the invariants for which an application has evidence.
-std::vector<std::string> application_invariants(const Scenario& scenario);
+// Returns the names of the checks for which an application has evidence.
+std::vector<std::string> application_checks(const Scenario& scenario);
 // Returns the first client of the process that the client `name` runs in, or else `name` itself.
 std::string process_of(const Scenario& scenario, const std::string& name);
-// Returns true if the scenario asks for the invariant `handover`, which is off by default.
+// Returns true if the scenario asks for the check `slow-handover`, which is off by default.
 inline bool checks_handover(const Scenario& scenario) {
-  return scenario.checks_handover || scenario.expect.contains("handover");
+  return scenario.checks_handover || scenario.expect.contains("slow-handover");
 }
 // Returns true if a cancel fault targets the client.
 bool may_be_cancelled(const Scenario& scenario, const std::string& client);

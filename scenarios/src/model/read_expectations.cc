@@ -2,40 +2,38 @@
 #include <fmt/ranges.h>
 
 #include <algorithm>
-#include <boost/algorithm/string/replace.hpp>
 #include <filesystem>
-#include <sstream>
 
-#include "reports/check/registry.h"
+#include "reports/check/finding_name.h"
 #include "scenarios/src/model/checkout.h"
 #include "scenarios/src/model/fields.h"
 #include "scenarios/src/model/file_text.h"
+#include "scenarios/src/model/nearest_name.h"
 #include "scenarios/src/model/read.h"
 #include "scenarios/src/model/requires.h"
 
 namespace holdfast::model {
 namespace {
 
-// Returns true if the invariant exists and the scenario enables it. Otherwise reports an error.
-bool check_invariant(const std::string& name, const Scenario& scenario, const Origin& origin,
-                     Errors& errors) {
-  if (!check_known(name, invariant_names(), "invariant", origin, errors)) return false;
+// Returns true if the check exists and the scenario enables it. Otherwise reports an error.
+bool check_is_enabled(const std::string& name, const Scenario& scenario, const Origin& origin,
+                      Errors& errors) {
+  if (!check_known(name, check_names(), "property or checked cause", origin, errors)) return false;
 
-  // An application invariant is enabled only by a resource's "checked_by".
+  // An application check is enabled only by a resource's "checked_by".
   const auto has = [&](const auto& words) { return std::ranges::count(words, name) > 0; };
   if (scenario.application) {
-    if (!errors.empty() || has(application_invariants(scenario))) return true;
-    errors.add(origin, R"("app" has no evidence for invariant "{}"; remove it)", name);
+    if (!errors.empty() || has(application_checks(scenario))) return true;
+    errors.add(origin, R"("app" has no evidence for "{}"; remove it)", name);
     return false;
   }
-  if (!has(workload_invariant_names())) return true;
+  if (!has(data_property_names())) return true;
   for (const GuardedSpec& resource : scenario.guarded) {
     if (has(resource.checked_by)) return true;
   }
 
   errors.add(origin,
-             "invariant \"{}\" is not enabled; add it to a guarded resource's \"checked_by\"",
-             name);
+             "property \"{}\" is not enabled; add it to a guarded resource's \"checked_by\"", name);
   return false;
 }
 
@@ -70,44 +68,42 @@ NegativeControl read_negative_control(const Value& value, const Scenario& scenar
   fields.read("violates", control.violates);
   const Value* violates = fields.find("violates");
   if (violates != nullptr && violates->type == Value::Type::array && violates->items.empty()) {
-    fields.error("violates", "\"violates\" must list at least one invariant");
+    fields.error("violates", "\"violates\" must list at least one property");
   }
   for (std::size_t i = 0; violates != nullptr && i < control.violates.size(); ++i) {
-    check_invariant(control.violates[i], scenario, violates->items[i].origin, errors);
+    control.violates[i] = std::string(check::current_name(control.violates[i]));
+    check_is_enabled(control.violates[i], scenario, violates->items[i].origin, errors);
   }
 
   control.set = read_set(fields);
   return control;
 }
 
-// Reads an outcome in the words of a result line: "no violation", or the harms of some invariants,
-// as in "two holders, a lost update and a stale write".
-void read_outcome(const Value& outcome, Scenario& scenario, Errors& errors) {
-  constexpr const char* kNone = "no violation";
-  if (!string_of(outcome, "\"expect\"", errors) || outcome.text == kNone) return;
-
-  std::vector<std::string> usual{kNone};
-  for (const check::InvariantInfo& invariant : check::kRegistry) {
-    if (invariant.is_felt) usual.emplace_back(invariant.harm);
+// Adds an expectation for each name or harm in `text`, which has the words of a result.
+void add_expected(const std::string& text, Expectation expectation, const Origin& origin,
+                  Scenario& scenario, Errors& errors) {
+  check::FindingName wanted(text);
+  if (wanted.unknown) {
+    errors.add(origin,
+               R"(unknown result "{}" in "expect"; use a printed one, such as "two holders"{})",
+               *wanted.unknown, suggestion(*wanted.unknown, check::all_names()));
+    return;
+  }
+  if (!wanted.origin.empty() || wanted.needs_no_fault) {
+    errors.add(origin,
+               R"(only "accept" can name a call, as in "{}"; remove the part in parentheses)",
+               check::current_name(text));
   }
 
-  std::string list = boost::replace_all_copy(outcome.text, ", and ", ",");
-  boost::replace_all(list, " and ", ",");
-  boost::replace_all(list, "too many ", "two ");  // The wording for a semaphore.
-  std::istringstream harms(list + ",");
-  for (std::string harm; std::getline(harms >> std::ws, harm, ',');) {
-    const auto row = std::ranges::find(check::kRegistry, harm, &check::InvariantInfo::harm);
-    if (row == check::kRegistry.end()) {
-      errors.add(
-          outcome.origin,
-          R"(unknown outcome "{}" in "expect"; use the words of a result line, such as "{}")", harm,
-          fmt::join(usual, R"(", ")"));
-      return;
-    }
-
-    const std::string name(row->name);
-    if (check_invariant(name, scenario, outcome.origin, errors)) {
-      scenario.expect[name] = Expectation::outcome;
+  for (const check::Check harm : wanted.harms) wanted.titles.emplace_back(name(harm));
+  for (const std::string& name : wanted.titles) {
+    const bool is_check = check::find_check(name) < check::kChecks;
+    if (is_check && !check_is_enabled(name, scenario, origin, errors)) continue;
+    const Expectation value =
+        !is_check && expectation == Expectation::outcome ? Expectation::violated : expectation;
+    if ((is_check ? scenario.expect : scenario.expect_causes).emplace(name, value).first->second !=
+        value) {
+      errors.add(origin, R"("expect" already has another value for "{}"; remove one)", name);
     }
   }
 }
@@ -151,7 +147,11 @@ void read_finding(const Value& finding, Scenario& scenario, Errors& errors) {
 }
 
 void check_accept(const Value& accept, Errors& errors) {
-  if (!check_named_members(accept, "accept", 0, errors)) return;
+  if (accept.type != Value::Type::object) {
+    errors.add(accept.origin,
+               R"("accept" must be an object with a reason for each finding, not {})",
+               describe(accept));
+  }
   for (const Member& member : accept.members) {
     if (!member.value.text.empty()) continue;
     errors.add(member.value.origin, "\"{}\" needs a reason, as a string that is not empty",
@@ -160,12 +160,15 @@ void check_accept(const Value& accept, Errors& errors) {
 }
 
 void read_expect(const Value& expect, Scenario& scenario, Errors& errors) {
-  if (expect.type != Value::Type::object) return read_outcome(expect, scenario, errors);
+  if (expect.type != Value::Type::object) {
+    if (!string_of(expect, "\"expect\"", errors) || expect.text == "no violation") return;
+    return add_expected(expect.text, Expectation::outcome, expect.origin, scenario, errors);
+  }
 
   for (const Member& member : expect.members) {
-    if (!check_invariant(member.key, scenario, member.origin, errors)) continue;
     if (!check_choice(member.value, member.key, kExpectationNames.words(), errors)) continue;
-    scenario.expect[member.key] = *kExpectationNames.find(member.value.text);
+    add_expected(member.key, *kExpectationNames.find(member.value.text), member.origin, scenario,
+                 errors);
   }
 }
 

@@ -238,8 +238,7 @@ void read_guarded(const Value& guarded, Scenario& scenario, Errors& errors) {
     }
 
     fields.read("start", resource.start, -kMaxValue, kMaxValue);
-    fields.read("checked_by", resource.checked_by, workload_invariant_names(),
-                "application invariant");
+    fields.read("checked_by", resource.checked_by, data_property_names(), "property of data");
     scenario.guarded.push_back(std::move(resource));
   }
 }

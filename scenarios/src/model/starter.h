@@ -73,7 +73,7 @@ inline constexpr const char* kStarterLockFile = R"({
     "watchdog": false   // Set to true if your lock renews itself. Otherwise that is not tested.
   },
 
-  // The findings that must not fail the test, as in "stalled-waiter": "The reason".
+  // The findings that must not fail the test, each by its id: "ID": "The reason".
   "accept": {}
 }
 )";

@@ -1,6 +1,6 @@
 """Usage: contract_test.py HOLDFAST [TEST...]
 
-Checks the contract with real locks: each clause, the trials that lead to harm, and what is printed.
+Checks the contract with real locks: each rule, the trials that lead to harm, and what is printed.
 """
 
 import json
@@ -28,7 +28,7 @@ def search(subject, options="--max-faults 0", **keys):
     return Result(f"test {options}", subject, keep_going=False, **keys)
 
 
-class Clauses(unittest.TestCase):
+class Properties(unittest.TestCase):
     def check(self, mistake, bug, harm, faults=(), watchdog=False, with_block=False, **clients):
         """Expects the bug with the mistake, and none in the same scenario without it."""
         broken, correct = (run(lock(watchdog=watchdog, mistake=one, with_block=with_block), clients=clients, faults=faults)
@@ -38,58 +38,64 @@ class Clauses(unittest.TestCase):
         self.assertEqual(correct.bugs, set(), correct.text)
         self.assertIn(correct.status, (0, 1), correct.text)
 
-    def test_two_holders(self):
+    def test_mutual_exclusion(self):
         self.check("seconds-as-milliseconds", "short-ttl", "two clients held", A=works("3s"), B=turn("1s"))
 
-    def test_extended_after_loss(self):
+    def test_loss_notification_by_extend(self):
         self.check("ignores-refusal", "false-renewal", "successfully extended job, although B", [LONG_PAUSE],
                    A=works("500ms", EXTEND, {"work": "1ms"}), B=turn("1s"))
 
-    def test_granted_after_expiry(self):
+    def test_validity(self):
         # The first turn connects. Since redis-py 5, the late reply would otherwise be that of CLIENT SETINFO.
         late = {"partition": ["A", "n1"], "direction": "to_client", "at": "900ms", "for": "3s"}
         self.check("accepts-late-reply", "unchecked-validity", "was granted job", [late], A=works("1ms") + turn("1s"))
 
     def test_expired_deadline_of_a_fresh_key_is_no_late_reply(self):  # redlock 5.0.0-beta.2
-        self.check("counts-from-first-try", "granted-after-expiry", "was granted job",
+        self.check("counts-from-first-try", "validity", "was granted job",
                    A=works("1.5s", EXTEND, {"work": "1.5s"}), B=turn("100ms"))
 
-    def test_loss_not_reported(self):
-        self.check("ignores-refusal", "loss-not-reported", "loss-notification", [LONG_PAUSE], watchdog=True,
+    def test_loss_notification(self):
+        self.check("ignores-refusal", "loss-notification", "loss-notification", [LONG_PAUSE], watchdog=True,
                    A=works("4s"), B=turn("1s"))
 
-    def test_unordered_tokens(self):
-        self.check("constant-number", "unordered-tokens", "both got fencing token 1", A=turn(), B=turn("100ms"))
+    def test_token_order(self):
+        self.check("constant-number", "token-order", "both got fencing token 1", A=turn(), B=turn("100ms"))
 
-    def test_lost_undisturbed(self):
-        self.check("swaps-arguments", "lost-undisturbed", "was told that it had lost", watchdog=True, A=works("3s"))
+    def test_undisturbed_hold(self):
+        self.check("swaps-arguments", "undisturbed-hold", "was told that it had lost", watchdog=True, A=works("3s"))
 
     def test_extend_failed(self):
-        self.check("extend-throws", "extend-failed", "no such script", A=works("1.9s", EXTEND))
+        self.check("extend-throws", "undisturbed-hold", "no such script", A=works("1.9s", EXTEND))
 
     def test_reentry_failed(self):
         reenters = {"script": "return redis.call('GET', KEYS[1]) == ARGV[1] and 'OK' or redis.call('SET', KEYS[1], ARGV[1], 'NX', 'PX', 2000)",
                     "expect": "OK"}
         nested = [{"acquire": "job"}, {"acquire": "job", "wait": "0s"}, {"work": "100ms"}]
-        for acquire, bugs in ((SET, {"reentry-failed"}), (reenters, set())):
+        for acquire, bugs in ((SET, {"undisturbed-hold"}), (reenters, set())):
             result = run({**protocol(acquire=[acquire]), "reentrant": True}, clients={"A": nested, "B": turn("50ms", "0s")}, until="1s")
             self.assertEqual((result.status, result.bugs), (len(bugs), bugs), result.text)
 
     def test_release_failed(self):
-        self.check("releases-other-token", "release-failed", "failed to release", A=works("1.9s"))
+        self.check("releases-other-token", "undisturbed-hold", "failed to release", A=works("1.9s"))
 
-    def test_refused(self):
+    def test_progress_of_one_attempt(self):
         self.check("no-finally", "key-left-behind", "nobody else held or wanted it", with_block=True,
                    A=turn()[:-1] + [{"release": "job", "throws": True}], B=turn("1s", "0s"))
 
-    def test_stalled_waiter(self):
-        self.check("oversleeps", "stalled-waiter", "B waited", [{"crash": "A", "at": "200ms"}], A=turn(), B=turn("100ms"))
+    def test_progress_of_a_waiter(self):
+        self.check("oversleeps", "progress", "B waited", [{"crash": "A", "at": "200ms"}], A=turn(), B=turn("100ms"))
 
     def test_gives_up_early(self):
         self.check("short-wait", "gives-up-early", "could have waited", watchdog=True, A=works("9s"), B=turn("100ms"))
 
-    def test_unbounded_call(self):
-        self.check("endless-wait", "unbounded-call", "within its bound", watchdog=True, A=works("5s"), B=turn("1s", "1s"))
+    def test_library_crash(self):
+        error = {"error": "n1", "text": "OOM", "client": "A", "at": "500ms", "for": "300ms"}
+        for mistake, crashes in (("exits-on-error", True), ("", False)):
+            result = run(lock(watchdog=True, mistake=mistake), clients={"A": works("3s"), "B": turn("1s")}, faults=[error])
+            self.assertEqual([bug.startswith("library-crash") for bug in result.bugs], [True] * crashes, result.text)
+
+    def test_bounded_calls(self):
+        self.check("endless-wait", "bounded-calls", "within its bound", watchdog=True, A=works("5s"), B=turn("1s", "1s"))
 
 
 class Search(unittest.TestCase):
@@ -134,11 +140,11 @@ class Search(unittest.TestCase):
 
     def test_minority_replies_with_errors(self):
         result = search(flawed(mistake="error-fails-attempt"), "--faults error", servers=THREE_MASTERS)
-        self.assert_bug(result, "refused", "n3")
+        self.assert_bug(result, "progress", "n3")
 
     def test_lock_must_follow_a_failover(self):
         servers = {"n1": {"sentinels": 3, "down_after": "1s", "failover_timeout": "5s"}, "n1r": {"replica_of": "n1"}}
-        for mistake, bugs in (("asks-sentinel-once", {"stalled-waiter"}), ("", set())):
+        for mistake, bugs in (("asks-sentinel-once", {"progress"}), ("", set())):
             result = run(lock("any_topology", mistake=mistake), servers=servers, until="400s",
                          clients={"A": turn() + turn("360s")}, faults=[{"crash": "n1", "at": "3s", "restart_after": "10s"}])
             self.assertEqual((result.status, result.bugs), (len(bugs), bugs), result.text)

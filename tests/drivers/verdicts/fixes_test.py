@@ -91,14 +91,14 @@ class Workloads(unittest.TestCase):
             self.assertIn("pause", result.labels)
 
     def test_failures_add_up_in_a_long_outage(self):  # redlock-universal 0.8.2
-        for options, bugs in (({"mistake": "failure-leaks-connection"}, {"stalled-waiter"}), ({}, set())):
+        for options, bugs in (({"mistake": "failure-leaks-connection"}, {"progress"}), ({}, set())):
             result = Result("test --faults error", flawed(**options))
             self.assertEqual(result.bugs, bugs, result.text)
 
     def test_quitter_is_alone_with_the_holder_in_its_process(self):  # rueidis 1.0.11
         for options, is_found in (({"mistake": "quitter-drops-state"}, True), ({}, False)):
             result = Result("test --max-faults 0", flawed(**options))
-            self.assertEqual("unbounded-call" in result.bugs, is_found, result.text)
+            self.assertEqual("bounded-calls" in result.bugs, is_found, result.text)
 
 
 if __name__ == "__main__":

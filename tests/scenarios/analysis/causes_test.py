@@ -1,7 +1,8 @@
 """Usage: causes_test.py HOLDFAST [K/N]
 
-Checks that each cause of reports/explain/diagnosis/causes.cc has an example, and that `holdfast run`
-gives the example that cause, also after a negligible drift, pause and eviction have been added.
+Checks that each cause and design limit has an example, and that `holdfast run` gives the example that
+name, also after a negligible drift, pause and eviction have been added. The example of an excuse has a
+lock without a bug, and a violation that needs the excuse. Each property must have a pair of locks.
 Shard K/N runs every Nth example.
 """
 
@@ -14,6 +15,11 @@ import sys
 import tempfile
 
 ROOT = pathlib.Path(__file__).resolve().parents[3]
+sys.path.append(str(ROOT / "tests/support"))
+sys.dont_write_bytecode = True
+
+import vocabulary
+
 os.environ["HOLDFAST_PYTHON"] = "/usr/bin/python3"  # Debian's redis module, whatever else is installed.
 SET = ["SET", "$key", "$token", "NX", "PX", "$lease_ms"]
 IF_OWNER = "if redis.call('GET', KEYS[1]) == ARGV[1] then return redis.call(%s) end return 0"
@@ -82,7 +88,7 @@ EXAMPLES = {
     "acquire-ran-twice": "acquire-runs-twice",
     "deleted-by-owner": "release-races-retry-one-token",
     "granted-without-quorum": scenario({"acquire": [{"send": SET}]}, "1s", [OTHER_CLOCK]),
-    "two-holders": "semaphore-count-then-add",
+    "mutual-exclusion": "semaphore-count-then-add",
     "renewal-recreates-key": "renewal-recreates-evicted-key",
     "wrong-deadline": scenario(
         {"claim": "deadline_from_reply"}, "3s", [{**LATE_REPLY, "for": "400ms"}, OTHER_KEY]
@@ -90,7 +96,7 @@ EXAMPLES = {
     "false-renewal": scenario({**RENEWS, "renew": [{"send": ["GET", "$key"]}]}, network=SLOW_NETWORK),
     "not-renewed": scenario({**RENEWS, "every": "3s"}),
     "key-left-behind": "transfer-wrong-release-token",
-    "stalled-waiter": "split-vote-livelock",
+    "progress": "split-vote-livelock",
     "wait-ignored": scenario(
         {"acquire": [{"send": SET, "expect": "OK"}, {"send": ["WAIT", "1", "50"]}]},
         "1s",
@@ -116,23 +122,28 @@ EXAMPLES = {
     ),
     "split-vote": "split-vote-livelock --set lock.retry=400ms",
     # No protocol can make the following mistakes.
+    "granted-without-reply": scenario(
+        lock=driver("verdicts/locks/home_made.py", mistakes="error-is-success"),
+        work="1s",
+        faults=[{"error": "n1", "text": "OOM", "client": "B", "at": "400ms", "for": "300ms"}],
+    ),
     "zombie-renewal": scenario(
         lock=driver("locks/bug-py-orphan-renewed.py", watchdog=True),
         clients={"A": [GIVES_UP, {"release": "job"}, {"sleep": "20s"}], "B": section("1s", "1s")},
         faults=[{**LATE_REPLY, "for": "400ms"}],
     ),
-    "loss-not-reported": scenario(
+    "loss-notification": scenario(
         lock=mistaken("ignores-refusal", watchdog=True),
         faults=[{"pause": "A", "at": "100ms", "for": "3s"}],
     ),
-    "unordered-tokens": scenario(lock=mistaken("constant-number"), work="1s"),
+    "token-order": scenario(lock=mistaken("constant-number"), work="1s"),
     "unchecked-write": scenario(
         lock=driver("regressions/unconditional-store.py"),
         guarded={"n": {"checked_by": ["lost-update"]}},
         clients={"w": {"count": 2, "steps": [{"read": "n"}, {"work": "1s"}, {"write": "n", "add": 1}]}},
     ),
     "gives-up-early": "gives-up-early",
-    "unbounded-call": scenario(
+    "bounded-calls": scenario(
         lock=mistaken("endless-wait", watchdog=True),
         clients={"A": section("5s"), "B": section("1s", "1s", "1s")},
     ),
@@ -147,7 +158,7 @@ EXAMPLES = {
         lock=mistaken("extends-once"), clients={"A": section("1s")[:-1] + [{"extend": "job"}] * 2 + [{"release": "job"}]}
     ),
     "slow-handover": scenario(
-        lock=mistaken("sleeps-for-one-ttl"), work="550ms", expect={"handover": "violated"}
+        lock=mistaken("sleeps-for-one-ttl"), work="550ms", expect={"slow-handover": "violated"}
     ),
     "no-timeout": scenario(
         lock=mistaken(""),
@@ -166,7 +177,7 @@ EXAMPLES = {
         lock=driver("verdicts/locks/receipt_key.py"),
         clients={"A": [GIVES_UP, {"release": "job"}, {"sleep": "5s"}], "B": section("1s", "1s")},
         faults=[{"cancel": "A", "on": {"client": "A", "point": "command_sent"}}],
-        expect={"leak": "violated"},
+        expect={"key-left-behind": "violated"},
     ),
 }
 # Further examples, which once got another cause.
@@ -222,17 +233,8 @@ ONLY_CAUSE = [
         ),
     ),
 ]
-# A finding has these names only if no command shows a cause. The two contract tests check the clauses.
-CLAUSES = {
-    "unconfirmed",
-    "extended-after-loss",
-    "granted-after-expiry",
-    "lost-undisturbed",
-    "extend-failed",
-    "reentry-failed",
-    "release-failed",
-    "refused",
-}
+# A diagnosis nearly always replaces these by a more specific name. Many scenarios expect them.
+GENERAL_CAUSES = {"key-lost", "non-owner-write", "lock-misuse"}
 # tests/applications checks these.
 APPLICATION_CAUSES = {
     "race",
@@ -269,6 +271,11 @@ def negligible_faults(document):
     ]
 
 
+def read_scenario(file):
+    without_comments = re.sub(r'("(?:\\.|[^"\\])*")|//.*', lambda match: match[1] or "", file.read_text())
+    return json.loads(without_comments)
+
+
 def locate(example, folder):
     """Returns the file of an example, its content, and the options for `run`."""
     if not isinstance(example, str):
@@ -282,8 +289,7 @@ def locate(example, folder):
         "tests/drivers/regressions",
     ]
     file = next(found for place in places for found in (ROOT / place).rglob(name + ".json"))
-    without_comments = re.sub(r'("(?:\\.|[^"\\])*")|//.*', lambda match: match[1] or "", file.read_text())
-    return file, json.loads(without_comments), options
+    return file, read_scenario(file), options
 
 
 def causes_of(file, options, folder):
@@ -304,6 +310,10 @@ def check(name, example, folder):
     labels = causes_of(file, options, folder)
     if not any(label.startswith(name) for label in labels):
         yield f"the example of {name} has {labels}"
+    elif name in vocabulary.names("TOLERATED_CAUSE", "DESIGN_LIMIT"):
+        result = json.loads((folder / "report.json").read_text())["scenarios"][0]
+        if any(label["label"] == "bug" for run in result["violations"] for label in run["labels"]):
+            yield f"the example of the excuse {name} has a bug"
 
     faults = negligible_faults(document)
     changed = ["--set", "faults=" + json.dumps(document.get("faults", []) + faults)]
@@ -311,13 +321,25 @@ def check(name, example, folder):
         yield f"with {faults}, the example of {name} has {found} instead of {labels}"
 
 
+def properties_with_twins():
+    """Returns the properties for which some test has a broken lock and its correct twin."""
+    found = {"final-check", "keeps-working"}  # tests/applications has broken and fixed programs.
+    found.add("truthful-outcome")  # Only the lock core has it. Its twins are in tests/system/mutants.
+    for file in (ROOT / "scenarios/catalogue").rglob("*.json"):
+        document = read_scenario(file)
+        expect = document["expect"] if isinstance(document.get("expect"), dict) else {}
+        found.update(name for control in document.get("negative_controls", []) for name in control["violates"]
+                     if expect.get(name) == "holds")
+    tests = (ROOT / "tests/drivers/verdicts/contract_test.py").read_text()
+    return found | {name for name in vocabulary.names("PROPERTY") if "def test_" + name.replace("-", "_") in tests}
+
+
 def main():
-    table = re.findall(
-        r'\{\w+::\w+,\s+"([\w-]+)"', (ROOT / "reports/explain/diagnosis/causes.cc").read_text()
-    )
-    problems = [
+    properties = set(vocabulary.names("PROPERTY"))
+    problems = [f"{name} needs a test in contract_test.py" for name in properties - properties_with_twins()]
+    problems += [
         f"{name} needs both a row and an example"
-        for name in set(table) ^ {*EXAMPLES, *CLAUSES, *APPLICATION_CAUSES}
+        for name in set(vocabulary.names()) ^ {*EXAMPLES, *properties, *GENERAL_CAUSES, *APPLICATION_CAUSES}
     ]
 
     number, count = map(int, sys.argv[2].split("/")) if sys.argv[2:] else (1, 1)

@@ -38,13 +38,14 @@ struct Overlap {
 
   // Returns the cause of the two holders. Expects the explanation to have the same one.
   std::string_view cause() const {
-    constexpr auto kOverlap = check::Invariant::mutual_exclusion;
+    constexpr auto kOverlap = check::Check::mutual_exclusion;
     const model::Scenario parsed = scenario();
     const report::ViolationRun run = record_violation(parsed, 1, "");
-    const report::Topic labelled =
-        classify(parsed, run.history, run.check_result, kOverlap).at(0).topic();
-    EXPECT_EQ(report::explain(run.history, run.check_result, kOverlap).diagnosis.topic(), labelled);
-    return report::info(labelled).name;
+    const std::string_view labelled =
+        classify(parsed, run.history, run.check_result, kOverlap).at(0).entry().name;
+    EXPECT_EQ(report::explain(run.history, run.check_result, kOverlap).finding.entry().name,
+              labelled);
+    return labelled;
   }
 };
 
@@ -111,11 +112,12 @@ TEST(Diagnosis, EvictionIsTheCauseOnlyIfItRemovedTheKey) {
 }
 
 TEST(Diagnosis, MistakeInAnUnusualCallIsAnotherFinding) {
-  Violation deleted{.diagnosis = {.cause = Cause::deleted_by_owner, .label = report::Label::bug}};
+  check::Finding deleted;
+  deleted.cause = Cause::deleted_by_owner;
+  deleted.harmed = check::Property::mutual_exclusion;
   EXPECT_EQ(deleted.group(), "bug-deleted-by-owner");
-  deleted.diagnosis.call = report::LockCall::renewal;
+  deleted.call = report::LockCall::renewal;
   EXPECT_EQ(deleted.group(), "bug-deleted-by-owner-in-renewal");
-  EXPECT_EQ(topic_of_title(deleted.title()), report::Topic(Cause::deleted_by_owner));
 }
 
 }  // namespace

@@ -8,8 +8,8 @@
 namespace holdfast::analysis {
 namespace {
 
+using check::Check;
 using check::CheckResult;
-using check::Invariant;
 using check::RunVerdict;
 using check::State;
 using model::Expectation;
@@ -30,7 +30,7 @@ report::ScenarioResult concluded(const std::vector<RunOutcome>& runs, Expectatio
     check_result.verdict = run.verdict;
     check_result.vacuous_reason = run.vacuous_reason;
     const bool violated = run.verdict == RunVerdict::violated;
-    check_result[Invariant::lease_exclusion].state = violated ? State::violated : State::held;
+    check_result[Check::lease_exclusion].state = violated ? State::violated : State::held;
     batch.add(history, check_result);
   }
   return conclude(scenario, history::World::sim, 1, batch);
@@ -61,14 +61,14 @@ TEST(Expectations, CanBeViolatedAcceptsVacuousViolation) {
 TEST(Expectations, OutcomeDoesNotCoverAnotherKindOfFailureOfTheSameHolder) {
   model::Scenario scenario;
   scenario.expect["mutual-exclusion"] = Expectation::outcome;
-  check::Witness witness;
-  witness.first_actor = 1;
-  witness.first_grant = 1;
+  check::Finding finding;
+  finding.first_actor = 1;
+  finding.first_grant = 1;
   CheckResult run;
-  run[Invariant::mutual_exclusion] = {.state = State::violated, .witnesses = {witness}};
-  run[Invariant::leak] = run[Invariant::validity] = run[Invariant::mutual_exclusion];
-  EXPECT_TRUE(is_expected(scenario, run, Invariant::validity));
-  EXPECT_FALSE(is_expected(scenario, run, Invariant::leak));
+  run[Check::mutual_exclusion] = {.state = State::violated, .findings = {finding}};
+  run[Check::key_left_behind] = run[Check::validity] = run[Check::mutual_exclusion];
+  EXPECT_TRUE(is_expected(scenario, run, Check::validity));
+  EXPECT_FALSE(is_expected(scenario, run, Check::key_left_behind));
 }
 
 TEST(Expectations, VacuousRunsAreNotChecked) {
@@ -91,7 +91,7 @@ report::ScenarioResult injected_in(int runs, int of_all) {
     CheckResult check_result;
     if (i < runs) check_result.random_faults = {1};
     check_result.verdict = RunVerdict::no_violation;
-    check_result[Invariant::mutual_exclusion].state = State::held;
+    check_result[Check::mutual_exclusion].state = State::held;
     batch.add(history, check_result);
   }
   return conclude(scenario, history::World::sim, 1, batch);
@@ -124,12 +124,11 @@ TEST(Expectations, BatchesMergeInAnyOrder) {
   for (const BatchResult& sum : {forwards, backwards}) {
     EXPECT_EQ(sum.statistics.violated_vacuous, 2U);
     EXPECT_EQ(sum.vacuous_reason, "first");
-    EXPECT_EQ(sum.statistics.kinds.front().first_seed, 1U);
   }
 }
 
-// Returns the result of runs with the given invariant states for a scenario with `expect`.
-report::ScenarioResult run_checked(const std::vector<std::map<Invariant, State>>& runs,
+// Returns the result of runs with the given check states for a scenario with `expect`.
+report::ScenarioResult run_checked(const std::vector<std::map<Check, State>>& runs,
                                    const std::map<std::string, Expectation>& expect,
                                    const std::string& why = "no contention") {
   model::Scenario scenario;
@@ -140,9 +139,9 @@ report::ScenarioResult run_checked(const std::vector<std::map<Invariant, State>>
     ++history.setup.seed;
     CheckResult check_result;
     check_result.verdict = RunVerdict::no_violation;
-    for (auto& finding : check_result.findings) finding.why = why;
-    for (const auto& [invariant, state] : states) {
-      check_result[invariant].state = state;
+    for (auto& status : check_result.statuses) status.why = why;
+    for (const auto& [check, state] : states) {
+      check_result[check].state = state;
       if (state == State::violated) check_result.verdict = RunVerdict::violated;
     }
     batch.add(history, check_result);
@@ -151,20 +150,21 @@ report::ScenarioResult run_checked(const std::vector<std::map<Invariant, State>>
 }
 
 TEST(Expectations, ExpectedInvariantsMustBeChecked) {
-  using Runs = std::vector<std::map<Invariant, State>>;
+  using Runs = std::vector<std::map<Check, State>>;
   const Runs nothing(20);
   const auto none = run_checked(nothing, {}, "no client acquired a lock");
   EXPECT_FALSE(none.met);
   EXPECT_EQ(none.not_met_reason,
             "not checked: mutual-exclusion in 20 of 20 (no client acquired a lock)");
-  EXPECT_FALSE(none.invariants[0].met);
-  EXPECT_TRUE(none.invariants[1].met) << "the scenario does not list lease-exclusion";
-  EXPECT_EQ(run_checked(nothing, {{"leak", Expectation::holds}}, "no lock key").not_met_reason,
-            "not checked: leak in 20 of 20 (no lock key)");
+  EXPECT_FALSE(none.checks[0].met);
+  EXPECT_TRUE(none.checks[1].met) << "the scenario does not list lease-exclusion";
+  EXPECT_EQ(
+      run_checked(nothing, {{"key-left-behind", Expectation::holds}}, "no lock key").not_met_reason,
+      "not checked: key-left-behind in 20 of 20 (no lock key)");
 }
 
 TEST(Expectations, TenPercentOfRunsMayBeUnchecked) {
-  std::vector<std::map<Invariant, State>> runs(20, {{Invariant::mutual_exclusion, State::held}});
+  std::vector<std::map<Check, State>> runs(20, {{Check::mutual_exclusion, State::held}});
   runs[0] = runs[1] = {};
   EXPECT_TRUE(run_checked(runs, {}).met);
   runs[2] = {};
@@ -174,28 +174,30 @@ TEST(Expectations, TenPercentOfRunsMayBeUnchecked) {
 
 TEST(Expectations, ListsEveryUnmetExpectation) {
   const auto result = run_checked(
-      {{{Invariant::mutual_exclusion, State::held}},
-       {{Invariant::mutual_exclusion, State::violated}, {Invariant::leak, State::violated}}},
+      {{{Check::mutual_exclusion, State::held}},
+       {{Check::mutual_exclusion, State::violated}, {Check::key_left_behind, State::violated}}},
       {{"mutual-exclusion", Expectation::holds}});
-  EXPECT_EQ(result.not_met_reason,
-            "unexpected violation: mutual-exclusion in 1 of 2 (seed 2), leak in 1 of 2 (seed "
-            "2), not checked in 1 (no contention)");
+  EXPECT_EQ(
+      result.not_met_reason,
+      "unexpected violation: mutual-exclusion in 1 of 2 (seed 2), key-left-behind in 1 of 2 (seed "
+      "2), not checked in 1 (no contention)");
 }
 
 TEST(Expectations, GroupsIdenticalMismatches) {
-  const std::map<Invariant, State> all_three = {{Invariant::mutual_exclusion, State::violated},
-                                                {Invariant::lease_exclusion, State::violated},
-                                                {Invariant::quorum_backed, State::violated}};
-  std::map<Invariant, State> one = all_three;
-  one[Invariant::mutual_exclusion] = one[Invariant::lease_exclusion] = State::held;
+  const std::map<Check, State> all_three = {{Check::mutual_exclusion, State::violated},
+                                            {Check::lease_exclusion, State::violated},
+                                            {Check::key_lost, State::violated}};
+  std::map<Check, State> one = all_three;
+  one[Check::mutual_exclusion] = one[Check::lease_exclusion] = State::held;
   const std::map<std::string, Expectation> expect = {{"stale-write", Expectation::violated},
                                                      {"token-order", Expectation::violated},
-                                                     {"leak", Expectation::holds},
+                                                     {"key-left-behind", Expectation::holds},
                                                      {"progress", Expectation::holds}};
   EXPECT_EQ(
       run_checked({one, all_three}, expect).not_met_reason,
       "unexpected violation: mutual-exclusion and lease-exclusion in 1 of 2 (seed 2), "
-      "quorum-backed in 2 of 2 (seed 1); not checked: leak and progress in 2 of 2 (no contention); "
+      "key-lost in 2 of 2 (seed 1); not checked: progress and key-left-behind in 2 of 2 (no "
+      "contention); "
       "expected violated: stale-write and token-order in 0 of 2, not checked in 2 (no contention)");
 }
 
@@ -205,7 +207,7 @@ TEST(Expectations, VerdictMentionsAGapInTheKeysButNoOtherSharedReason) {
     if (has_gap) history.setup.evidence.add_key_gap("REASON");
     CheckResult check_result;
     check_result.verdict = RunVerdict::no_violation;
-    for (check::Finding& finding : check_result.findings) finding.why = "REASON";
+    for (check::Status& status : check_result.statuses) status.why = "REASON";
     BatchResult batch;
     batch.add(history, check_result);
     EXPECT_EQ(conclude({}, history::World::sim, 1, batch).verdict_text.ends_with("REASON"),
@@ -213,25 +215,20 @@ TEST(Expectations, VerdictMentionsAGapInTheKeysButNoOtherSharedReason) {
   }
 }
 
-TEST(Expectations, VerdictCountsEachKindOfOverlap) {
+TEST(Expectations, VerdictPointsToABugBehindDesignLimits) {
   BatchResult batch;
   history::History history;
-  for (const auto blame : {check::Blame::none, check::Blame::application_outlived_lease,
-                           check::Blame::lock_unsafe, check::Blame::application_outlived_lease}) {
-    ++history.setup.seed;
+  for (history.setup.seed = 2; history.setup.seed <= 4; ++history.setup.seed) {
     CheckResult check_result;
-    check_result.blame = blame;
-    const bool violated = blame != check::Blame::none;
-    check_result.verdict = violated ? RunVerdict::violated : RunVerdict::no_violation;
-    if (violated) check_result[Invariant::mutual_exclusion].state = State::violated;
+    check_result.verdict = RunVerdict::violated;
+    check_result[Check::mutual_exclusion].state = State::violated;
+    check::Finding& finding = check_result[Check::mutual_exclusion].findings.emplace_back();
+    if (history.setup.seed == 3) finding.harmed = check::Property::mutual_exclusion;
     batch.add(history, check_result);
   }
-  const auto result = conclude({}, history::World::sim, 1, batch);
-  EXPECT_EQ(result.verdict_text,
-            "violated in 3 of 4: lock unsafe in 1 (seed 3), lease outlived in 2 (seed 2)");
-  ASSERT_EQ(result.kinds.size(), 2U);
-  EXPECT_EQ(result.kinds[0].blame, check::Blame::lock_unsafe);
-  EXPECT_EQ(result.invariants[0].first_violated_seed, 2U);
+  const auto result = conclude({}, history::World::sim, 2, batch);
+  EXPECT_EQ(result.verdict_text, "violated in 3 of 3; seed 3 shows a bug");
+  EXPECT_EQ(result.checks[0].first_violated_seed, 2U);
 }
 
 TEST(Expectations, LiveVerdictShowsTheExceptionOfAnUnservedDriver) {
@@ -254,7 +251,7 @@ TEST(Expectations, LiveVerdictShowsTheExceptionOfAnUnservedDriver) {
       conclude({}, history::World::live, 1, batch).verdict_text.ends_with("[connection closed]"));
 }
 
-// A lock that is never granted violates no safety invariant, so the verdict must point it out.
+// A lock that is never granted violates no safety check, so the verdict must point it out.
 TEST(Expectations, VerdictListsUnservedClients) {
   BatchResult batch;
   history::History history;

@@ -24,10 +24,10 @@ class Explanations : public testing::Test {
     ASSERT_EQ(parsed.index(), 0U) << std::get<1>(parsed).front().text();
     run_ = record_violation(std::get<0>(parsed), 1, "");
     ASSERT_EQ(run_.check_result.verdict, check::RunVerdict::violated);
-    const auto invariant = static_cast<check::Invariant>(report::most_severe(run_.check_result));
-    run_.redundant_faults = redundant_faults(std::get<0>(parsed), run_, invariant);
+    const auto check = static_cast<check::Check>(report::most_severe(run_.check_result));
+    run_.redundant_faults = redundant_faults(std::get<0>(parsed), run_, check);
     run_.explanation =
-        report::explain(run_.history, run_.check_result, invariant, run_.redundant_faults);
+        report::explain(run_.history, run_.check_result, check, run_.redundant_faults);
     text_ = report::render_violation({}, run_, false, 1'000);
   }
   void explain(const std::string& name, const std::map<std::string, std::string>& set) {
@@ -61,7 +61,7 @@ class Explanations : public testing::Test {
 
 TEST_F(Explanations, SemaphoreNamesAllHoldersAndBlamesTheOneThatLostItsPermit) {
   explain("explanations/semaphore-loses-one-permit", {});
-  EXPECT_EQ(run_.explanation.diagnosis.excuse, contract::Excuse::pause);
+  EXPECT_EQ(run_.explanation.finding.excuse, contract::Excuse::pause);
   for (const char* words : {"A (since", "B (since", "C (since", "B's permit expired"}) {
     EXPECT_NE(text_.find(words), std::string::npos) << text_;
   }
@@ -73,7 +73,7 @@ TEST_F(Explanations, ClockStepInflatesUptime) {
   EXPECT_TRUE(says("(F4: step the clock"));
   EXPECT_TRUE(says("restart delay of 10 s: the clock error had inflated its uptime"));
   EXPECT_FALSE(says("not needed"));
-  EXPECT_EQ(run_.explanation.diagnosis.excuse, contract::Excuse::restart);
+  EXPECT_EQ(run_.explanation.finding.excuse, contract::Excuse::restart);
 }
 
 TEST_F(Explanations, EachViolatedInvariantHasDecisiveStep) {
@@ -102,7 +102,7 @@ TEST_F(Explanations, InitialClockOffsetIsCause) {
   EXPECT_TRUE(says("B's clock started with an offset of +5 s"));
   EXPECT_TRUE(says("the key was removed at"));
   EXPECT_FALSE(says("never"));
-  EXPECT_EQ(run_.explanation.diagnosis.excuse, contract::Excuse::wall_clock);
+  EXPECT_EQ(run_.explanation.finding.excuse, contract::Excuse::wall_clock);
 }
 
 TEST_F(Explanations, ClockOffsetIsNotBlamedForSetWithoutNx) {
@@ -129,7 +129,7 @@ TEST_F(Explanations, NamesWaiterThatExtendsTheBlockingKey) {
 TEST_F(Explanations, NamesTtlAboveLease) {
   explain("verdicts/renewal-in-wrong-unit", {});
   EXPECT_TRUE(says("although the lease is 2 s"));
-  EXPECT_EQ(run_.explanation.diagnosis.cause, Cause::long_ttl);
+  EXPECT_EQ(run_.explanation.finding.cause, Cause::long_ttl);
 }
 
 TEST_F(Explanations, ShowsErrorReplyToRelease) {
@@ -206,12 +206,12 @@ TEST_F(Explanations, HolderThatWorksOnIsNotSaidToLeave) {
 
 TEST_F(Explanations, KeyThatExpiresDuringAnOutageIsNotLostInTheRestart) {
   explain("explanations/expiry-during-outage", {});
-  EXPECT_EQ(run_.explanation.diagnosis.excuse, contract::Excuse::long_work);
+  EXPECT_EQ(run_.explanation.finding.excuse, contract::Excuse::long_work);
   EXPECT_TRUE(says("reached the end of its TTL of 3 s at 5.00"));
 
   explain("explanations/expiry-during-outage",
           {{"/servers/n1/persistence", R"("none")"}, {"/faults/0/restart_after", R"("1s")"}});
-  EXPECT_EQ(run_.explanation.diagnosis.excuse, contract::Excuse::restart);
+  EXPECT_EQ(run_.explanation.finding.excuse, contract::Excuse::restart);
 }
 
 TEST_F(Explanations, UsefulFixesComeFirstAndUselessOnesShareALine) {
@@ -243,7 +243,7 @@ TEST_F(Explanations, RecurringFaultsDoNotCrowdOutCause) {
   explain_workers(20, R"(, { "pause": "each w", "every": "20ms", "for": "1ms" })");
   EXPECT_TRUE(says("w1 acquired k"));
   EXPECT_TRUE(says("(F1: pause w1 for 2 s"));
-  EXPECT_EQ(run_.explanation.diagnosis.excuse, contract::Excuse::pause);
+  EXPECT_EQ(run_.explanation.finding.excuse, contract::Excuse::pause);
 }
 
 // One replay per fault would exceed the limit on replays.

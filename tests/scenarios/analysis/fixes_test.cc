@@ -18,7 +18,7 @@ class TestedFixes : public testing::Test {
 
   // Without the overrides, A works for 1 s under a 2 s lease while B waits.
   void test(const std::map<std::string, std::string>& set,
-            check::Invariant invariant = check::Invariant::mutual_exclusion) {
+            check::Check check = check::Check::mutual_exclusion) {
     const auto parsed = model::parse_text(R"({ "holdfast": 1, "name": "f", "description": "x",
       "servers": { "n1": {} }, "guarded": { "db": {} },
       "lock": { "ttl": "2s", "watchdog": false, "retry": "100ms", "wait": "10s" },
@@ -27,22 +27,21 @@ class TestedFixes : public testing::Test {
         "B": [ { "sleep": "500ms" }, { "acquire": "k" }, { "write": "db" }, { "release": "k" } ]
       } })",
                                           "f.json", set);
-    test_scenario(parsed, 1, invariant);
+    test_scenario(parsed, 1, check);
   }
   void test_file(const std::string& name, std::uint64_t seed) {
     test_scenario(
         model::parse_file(HOLDFAST_SOURCE_DIR "/tests/scenarios/regressions/explanations/" + name +
                           ".json"),
-        seed, check::Invariant::mutual_exclusion);
+        seed, check::Check::mutual_exclusion);
   }
   // Tests the fixes on the first violating seed from `seed` on.
-  void test_scenario(const model::ParseResult& parsed, std::uint64_t seed,
-                     check::Invariant invariant) {
+  void test_scenario(const model::ParseResult& parsed, std::uint64_t seed, check::Check check) {
     ASSERT_EQ(parsed.index(), 0U) << std::get<1>(parsed).front().text();
     simulated::SimRun run(std::get<0>(parsed));
-    while (run.run(seed)[invariant].state != check::State::violated) ASSERT_LT(++seed, 100U);
+    while (run.run(seed)[check].state != check::State::violated) ASSERT_LT(++seed, 100U);
     fixes_.clear();
-    for (const auto& fix : test_fixes(std::get<0>(parsed), seed, invariant)) fixes_[fix.name] = fix;
+    for (const auto& fix : test_fixes(std::get<0>(parsed), seed, check)) fixes_[fix.name] = fix;
   }
   testing::AssertionResult is(const std::string& name, Outcome outcome,
                               const std::string& detail = "") {
@@ -57,7 +56,7 @@ class TestedFixes : public testing::Test {
 
 TEST_F(TestedFixes, OnlyFencingSurvivesPause) {
   const std::string pause = R"([{ "pause": "A", "at": "100ms", "for": "3s" }])";
-  test({{"/faults", pause}}, check::Invariant::stale_write);
+  test({{"/faults", pause}}, check::Check::stale_write);
   EXPECT_TRUE(is("fencing", Outcome::prevents));
   EXPECT_TRUE(is("longer TTL", Outcome::moves_window));
   EXPECT_TRUE(is("watchdog", Outcome::still_violated));
@@ -95,7 +94,7 @@ TEST_F(TestedFixes, DurabilityCoversRestart) {
 TEST_F(TestedFixes, DriftAllowanceCoversFastServerClock) {
   test({{"/faults", R"([{ "clock": "n1", "rate_ppm": 80000, "at": "0s" }])"},
         {"/clients/A/1/work", R"("3s")"}},
-       check::Invariant::lease_exclusion);
+       check::Check::lease_exclusion);
   EXPECT_TRUE(is("drift allowance", Outcome::prevents));
 }
 
@@ -128,8 +127,7 @@ TEST_F(TestedFixes, TimeLimitDoesNotHideLaterViolation) {
 
 // With a watchdog, B gives up and never writes.
 TEST_F(TestedFixes, UncheckedInvariantProvesNothing) {
-  test({{"/clients/A/1/work", R"("4s")"}, {"/lock/wait", R"("2s")"}},
-       check::Invariant::stale_write);
+  test({{"/clients/A/1/work", R"("4s")"}, {"/lock/wait", R"("2s")"}}, check::Check::stale_write);
   EXPECT_TRUE(is("watchdog", Outcome::inconclusive, "not checked"));
 }
 

@@ -13,7 +13,7 @@
 namespace holdfast::analysis {
 namespace {
 
-using check::Invariant;
+using check::Check;
 
 // A works for 12 s under a 10 s lease, and B waits from 1 s on. C uses no lock.
 std::vector<std::uint32_t> redundant(const std::string& faults) {
@@ -30,8 +30,8 @@ std::vector<std::uint32_t> redundant(const std::string& faults) {
   const auto parsed = model::parse_text(text, "small.json");
   const auto& scenario = std::get<model::Scenario>(parsed);
   const report::ViolationRun run = record_violation(scenario, 1, "");
-  EXPECT_EQ(run.check_result[Invariant::mutual_exclusion].state, check::State::violated);
-  return redundant_faults(scenario, run, Invariant::mutual_exclusion).value().faults;
+  EXPECT_EQ(run.check_result[Check::mutual_exclusion].state, check::State::violated);
+  return redundant_faults(scenario, run, Check::mutual_exclusion).value().faults;
 }
 
 using Faults = std::vector<std::uint32_t>;
@@ -45,8 +45,8 @@ TEST(RedundantFaults, HandlesScenarioWithoutLocks) {
                                         "none.json");
   const auto& scenario = std::get<model::Scenario>(parsed);
   const report::ViolationRun run = record_violation(scenario, 1, "");
-  EXPECT_EQ(run.check_result[Invariant::lost_update].state, check::State::violated);
-  EXPECT_EQ(redundant_faults(scenario, run, Invariant::lost_update).value().faults, (Faults{}));
+  EXPECT_EQ(run.check_result[Check::lost_update].state, check::State::violated);
+  EXPECT_EQ(redundant_faults(scenario, run, Check::lost_update).value().faults, (Faults{}));
 }
 
 // Without the pause, other clients hold the lock during the flush, but the violation is the same.
@@ -62,8 +62,7 @@ TEST(RedundantFaults, IdenticalClientsAreInterchangeable) {
                                         "turns.json");
   const auto& scenario = std::get<model::Scenario>(parsed);
   const report::ViolationRun run = record_violation(scenario, 1, "");
-  EXPECT_EQ(redundant_faults(scenario, run, Invariant::mutual_exclusion).value().faults,
-            (Faults{1}));
+  EXPECT_EQ(redundant_faults(scenario, run, Check::mutual_exclusion).value().faults, (Faults{1}));
 }
 
 // Without A's pause, B and C overlap at the same time, which is a different violation.
@@ -81,8 +80,7 @@ TEST(RedundantFaults, DifferentClientsMeanDifferentViolation) {
                                         "pairs.json");
   const auto& scenario = std::get<model::Scenario>(parsed);
   const report::ViolationRun run = record_violation(scenario, 1, "");
-  EXPECT_EQ(redundant_faults(scenario, run, Invariant::mutual_exclusion).value().faults,
-            (Faults{}));
+  EXPECT_EQ(redundant_faults(scenario, run, Check::mutual_exclusion).value().faults, (Faults{}));
 }
 
 TEST(RedundantFaults, ListsUnrelatedFaultButNotLaterFault) {

@@ -78,7 +78,7 @@ std::string behaviour(const Json& document) {
   std::string text =
       analysis::conclude(scenario, history::World::sim, 1, batch).met ? "met" : "not met";
   text += analysis::uncaught_control(scenario, 1, false);
-  for (const auto& count : batch.statistics.invariants)
+  for (const auto& count : batch.statistics.checks)
     text += fmt::format(" {}/{}", count.held, count.violated);
   for (const history::Event& e : run.history().events) {
     if (e.kind <= acquire_called || e.kind > command_executed || e.is(release_called)) continue;

@@ -22,7 +22,7 @@ report::ViolationRun run_with_two_replicas(const std::string& faults) {
 
 std::vector<std::string> causes_from_first_fault(const report::ViolationRun& run) {
   const auto explanation =
-      report::explain(run.history, run.check_result, check::Invariant::mutual_exclusion);
+      report::explain(run.history, run.check_result, check::Check::mutual_exclusion);
   std::vector<std::string> texts;
   for (const report::CausalStep& cause : explanation.causes) {
     if (cause.fault == 1) texts.push_back(cause.text);

@@ -26,7 +26,7 @@ TEST(BadScenarios, BusyLoopExhaustsTheEventBudget) {
 }
 
 TEST(BadScenarios, HarmlessNegativeControlFailsTheRun) {
-  expect_failure("harmless-control", 1, "did not violate leak");
+  expect_failure("harmless-control", 1, "did not violate key-left-behind");
 }
 
 TEST(BadScenarios, InvalidNegativeControlIsRejected) {

@@ -12,7 +12,7 @@ TEST(CompareCommand, SeparatesBugsFromLimitsAndLinksEachCell) {
   const Sandbox sandbox;
   sandbox.write("mine.json", R"({ "holdfast": 1, "name": "mine", "description": "<no TTL>",
     "servers": { "redis": {} }, "lock": { "protocol": "setnx-only", "nodes": ["redis"] },
-    "clients": { "X": [ { "acquire": "k" } ] }, "expect": { "leak": "violated" } })");
+    "clients": { "X": [ { "acquire": "k" } ] }, "expect": { "key-left-behind": "violated" } })");
   const Outcome outcome =
       run_program(sandbox, {"compare", "holdfast", "set-nx-px", "mine.json", "--seeds=2",
                             "--fault=holder-crash", "--fault=holder-pause", "--fault=lost-reply",

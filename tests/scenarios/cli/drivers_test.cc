@@ -61,7 +61,7 @@ TEST_F(FakeDriver, DoesNotStartWithoutPermission) {
   expect({"sweep", "s.json", "--vary", "lock.ttl=1s,2s"}, 2, "pass --allow-exec");
   scenario_["negative_controls"][0] = {{"name", "hidden"},
                                        {"set", {{"/lock/driver", scenario_["lock"]["driver"]}}},
-                                       {"violates", {"leak"}}};
+                                       {"violates", {"key-left-behind"}}};
   scenario_["lock"].erase("driver");
   expect({"run", "s.json"}, 2, "pass --allow-exec");
   scenario_["lock"]["driver"] = "../starter";

@@ -67,20 +67,20 @@ TEST_F(ExpectedOutcome, MayBeNoViolation) {
 }
 
 TEST_F(ExpectedOutcome, LesserHarmDoesNotCoverAWorseOne) {
-  scenario_["expect"] = "a lease without its key";
+  scenario_["expect"] = "a lease that outlasts its key";
   expect(1, "unexpected: two holders");
   scenario_["clients"]["B"][0]["sleep"] = "20s";
-  expect(0, "a lease without its key, as expected");
+  expect(0, "a lease that outlasts its key, as expected");
 }
 
 TEST_F(ExpectedOutcome, DoesNotCoverTheSameInvariantOnAnotherLock) {
   patch(R"({ "clients": { "C": [ { "acquire": "x" }, { "work": "9s" }, { "release": "x" } ] } })");
-  expect(1, "unexpected violation: quorum-backed");
+  expect(1, "unexpected violation: validity and key-lost");
 }
 
 TEST_F(ExpectedOutcome, CoversNothingUnlessItOccurs) {
   scenario_["clients"]["B"][0]["sleep"] = "20s";
-  expect(1, "unexpected violation: quorum-backed");
+  expect(1, "unexpected violation: validity and key-lost");
 }
 
 TEST_F(ExpectedOutcome, PrintedExpectCanBePasted) {

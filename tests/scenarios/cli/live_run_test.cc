@@ -59,18 +59,20 @@ TEST(LiveRun, VerifiesFaultsByTheirEffect) {
 // B crashes at its first acquire. The second fault needs hits from both of B's incarnations.
 TEST(LiveRun, FailpointCountsSurviveClientRestart) {
   const Sandbox sandbox;
-  sandbox.write("restart.json",
-                short_live("restart", R"(
+  sandbox.write(
+      "restart.json",
+      short_live("restart", R"(
     { "crash": "B", "restart_after": "10ms", "on": { "client": "B", "point": "acquired" } },
     { "pause": "B", "for": "50ms", "on": { "client": "B", "point": "quorum_counted", "nth": 2 } })",
-                           R"("requires": ["B released"], "expect": { "leak": "holds" })"));
+                 R"("requires": ["B released"], "expect": { "key-left-behind": "holds" })"));
   const Outcome outcome = run_program(sandbox, {"run", "restart.json", "--world", "live"});
   EXPECT_EQ(outcome.code, 0) << outcome.out << outcome.err;
 }
 
 TEST(LiveRun, RetriesAfterEnvironmentFailure) {
   const Sandbox sandbox;
-  sandbox.write("short.json", short_live("short", "", R"("expect": { "leak": "holds" })"));
+  sandbox.write("short.json",
+                short_live("short", "", R"("expect": { "key-left-behind": "holds" })"));
   const std::string path = path_with_server(sandbox, "exit 1");
   const Outcome outcome =
       run_program(sandbox, {"run", "short.json", "--world", "live", "--json", "all.json"}, path);
@@ -154,7 +156,7 @@ TEST(LiveRun, FlushAndEvictWorkOnReplica) {
       "faults": [ )") + fault + R"("at": "500ms" }, { "crash": "n1", "at": "600ms" },
                   { "promote": "n1r", "at": "700ms" } ],
       "expect": { "lease-exclusion": "violated", "mutual-exclusion": "violated",
-    "quorum-backed": "violated" },
+    "key-lost": "violated" },
       "until": "20s" })");
     const Outcome outcome = run_program(sandbox, {"run", "short.json", "--world", "live"});
     EXPECT_EQ(outcome.code, 0) << outcome.out << outcome.err;

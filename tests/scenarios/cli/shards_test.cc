@@ -168,7 +168,7 @@ TEST_F(Shards, ForgedViolationOfAHarmlessSeedDoesNotCrashTheMerge) {
   ASSERT_EQ(run({"run", "s.json", "--set=faults=[]", "--seeds=1", "--shard=1/1", "--out=a"}).code,
             0);
   forge([](nlohmann::json& file) {
-    file["result"][0]["statistics"]["invariants"][0].update(
+    file["result"][0]["statistics"]["checks"][0].update(
         {{"violated", 1}, {"first_violated_seed", 1}, {"first_unrelated_seed", 1}});
   });
   EXPECT_EQ(run({"merge", "a"}).code, 1);

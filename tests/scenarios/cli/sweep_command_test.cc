@@ -122,7 +122,7 @@ TEST(SweepCommand, BadInputGivesOneErrorBeforeAnythingRuns) {
   refused("lock.ttl=2s", "--target=1", "--target needs runs of at least 20 TTLs");
   refused("lock.ttl=2s", "--budget=soon", "--budget soon: expected a positive time");
   refused("lock.ttl=2s,3s", "--budget=3runs", "--budget 3runs: expected 4 to");
-  refused("lock.ttl=2s", "--invariant=laek", "no such invariant");
+  refused("lock.ttl=2s", "--invariant=laek", "no such property");
   refused("lock.ttl=2s", "--set=lock.ttl=3s", "both --set and --vary");
   refused("lock.ttl=2s", "--set=seeds=5", "use --seeds");
   refused("lock.ttl=2s", R"(--set=faults.0.every={"samples":["0s"]})", "is always zero");

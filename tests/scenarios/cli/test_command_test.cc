@@ -59,7 +59,8 @@ TEST_F(TestCommand, StopsAtTheSameFirstBugWithAnyNumberOfJobs) {
 }
 
 TEST_F(TestCommand, AcceptedBugDoesNotStopTheSearch) {
-  const Outcome found = test("--set accept.deleted-by-non-owner=known");
+  const Outcome found = run_program(
+      sandbox, {"test", "lock.json", "--set=accept.deleted-by-non-owner (no fault)=known"});
   EXPECT_FALSE(has_text(found.out, "Stopped")) << found.out;
   EXPECT_TRUE(has_text(found.out, "clock error")) << found.out;  // The last trials have that.
 }

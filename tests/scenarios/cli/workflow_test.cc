@@ -106,7 +106,7 @@ TEST_F(Workflow, AcceptedFindingNeedsAReasonAndHidesNoOther) {
   write_lock("get-then-del");
   expect("test", 1);
   const std::string accepting = "test --set accept.deleted-by-non-owner=known";
-  expect(accepting, 0, "Accepted deleted-by-non-owner: known");
+  expect(accepting, 0, "Accepted deleted-by-non-owner causes two holders (release DEL): known");
   expect(accepting + " --set lock.protocol=setnx-only", 1, "BUG: key-without-ttl");
   expect(accepting + " --set lock.protocol=set-nx-px", 0, "you can remove it");
   expect("test --set accept.deleted-by-non-owner=true", 2, "needs a reason");

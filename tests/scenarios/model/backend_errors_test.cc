@@ -42,7 +42,7 @@ TEST(Backends, RejectRedisSettingsAndFaults) {
   expect_backend_error("/lock", R"({"driver": "any", "fencing": true})", "up to the driver");
   expect_backend_error("/faults/0", R"({"partition": ["n1", "n2"], "at": "1s"})", "pause a member");
   expect_backend_error("/cluster", "{}", "\"cluster\"");
-  expect_backend_error("/expect", R"({"leak": "holds"})", "\"leak\"");
+  expect_backend_error("/expect", R"({"key-left-behind": "holds"})", "\"key-left-behind\"");
   expect_backend_error("/requires", R"(["n1 expired"])", "only on Redis");
   for (const std::string fault :
        {R"("flush": "leader")", R"("clock": "n1", "step": "1s")", R"("drop_reply": ["A", "n1"])",

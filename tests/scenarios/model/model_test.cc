@@ -103,12 +103,14 @@ TEST(NegativeControls, RejectUnknownInvariantsAndInvalidPointers) {
   EXPECT_EQ(
       errors_of(good_file(), {{"/negative_controls",
                                R"([ { "name": "x", "violates": [ "lease-exclusions" ] } ])"}}),
-      Texts{"set /negative_controls:1:1: no invariant is named \"lease-exclusions\"; did you mean "
+      Texts{"set /negative_controls:1:1: no property or checked cause is named "
+            "\"lease-exclusions\"; did you mean "
             "\"lease-exclusion\"?"});
   EXPECT_EQ(
-      errors_of(good_file(),
-                {{"/negative_controls",
-                  R"([ { "name": "x", "set": { "lock": 1 }, "violates": ["leak"] } ])"}}),
+      errors_of(
+          good_file(),
+          {{"/negative_controls",
+            R"([ { "name": "x", "set": { "lock": 1 }, "violates": ["key-left-behind"] } ])"}}),
       Texts{"set /negative_controls:1:1: \"lock\" is not a JSON pointer; expected a path as in "
             "\"/lock/watchdog\""});
 }

@@ -275,9 +275,8 @@ TEST(Steps, AddRequiresReadAndExcludesValue) {
 }
 
 TEST(Guarded, CheckedByNamesApplicationInvariants) {
-  EXPECT_EQ(
-      errors_of(changed("{ \"fencing\": false }", "{ \"checked_by\": [\"oversolt\"] }")),
-      Texts{"3:40: no application invariant is named \"oversolt\"; did you mean \"oversold\"?"});
+  EXPECT_EQ(errors_of(changed("{ \"fencing\": false }", "{ \"checked_by\": [\"oversolt\"] }")),
+            Texts{"3:40: no property of data is named \"oversolt\"; did you mean \"oversold\"?"});
   const Scenario shop = scenario_of(
       changed("{ \"fencing\": false }", "{ \"start\": 7, \"checked_by\": [\"oversold\"] }"));
   EXPECT_EQ(shop.guarded.at(0).start, 7);
@@ -286,10 +285,11 @@ TEST(Guarded, CheckedByNamesApplicationInvariants) {
 
 TEST(Expectations, RequireKnownInvariantsAndValues) {
   EXPECT_EQ(errors_of(changed("\"mutual-exclusion\": ", "\"mutual-exclusoin\": ")),
-            Texts{"10:13: no invariant is named \"mutual-exclusoin\"; did you mean "
+            Texts{"10:13: unknown result \"mutual-exclusoin\" in \"expect\"; use a printed one, "
+                  "such as \"two holders\"; did you mean "
                   "\"mutual-exclusion\"?"});
   EXPECT_EQ(errors_of(changed("\"mutual-exclusion\": ", "\"lost-update\": ")),
-            Texts{"10:13: invariant \"lost-update\" is not enabled; add it to a guarded resource's "
+            Texts{"10:13: property \"lost-update\" is not enabled; add it to a guarded resource's "
                   "\"checked_by\""});
   EXPECT_EQ(errors_of(changed("\"violated\"", "\"broken\"")),
             Texts{"10:33: \"mutual-exclusion\" must be one of \"holds\", \"violated\", "

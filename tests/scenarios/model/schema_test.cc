@@ -94,7 +94,7 @@ TEST(Schema, EnumValuesMatchParser) {
   EXPECT_EQ(words_of(property("fault_pause", "thread")), as_set(kThreadRoleNames.words()));
   EXPECT_EQ(words_of(property("fault_partition", "mode")), as_set(kPartitionModeNames.words()));
   EXPECT_EQ(words_of(property("fault_partition", "direction")), as_set(kDirectionNames.words()));
-  EXPECT_EQ(words_of(defs.at("invariant")), as_set(invariant_names()));
+  EXPECT_EQ(words_of(defs.at("check")), as_set(check_names()));
   EXPECT_EQ(words_of(schema(false).at("properties").at("expect").at("additionalProperties")),
             as_set(kExpectationNames.words()));
   const Json protocol = schema(true).at("properties");

@@ -102,8 +102,8 @@ TEST(Catalogue, UnmodifiedControlMatchesExpectations) {
     for (const NegativeControl& control : scenario.negative_controls) {
       if (!control.set.empty()) continue;
       Texts expected;
-      for (const auto& [invariant, expectation] : scenario.expect) {
-        if (expectation == Expectation::violated) expected.push_back(invariant);
+      for (const auto& [check, expectation] : scenario.expect) {
+        if (expectation == Expectation::violated) expected.push_back(check);
       }
       EXPECT_THAT(control.violates, testing::UnorderedElementsAreArray(expected)) << file;
     }

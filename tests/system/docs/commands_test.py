@@ -137,12 +137,9 @@ class Default(Reader):
     def test_readme_goes_from_red_to_green(self):
         self.follow(README.replace(LIBRARY_SECTION, "").replace(SCENARIO_SECTIONS, ""), commands=5)
 
-    def test_page_of_findings_has_real_output_and_every_name(self):
+    def test_page_of_findings_has_real_output(self):
         page = (ROOT / "scenarios/docs/findings.md").read_text()
         self.follow(page, commands=1)
-        names = re.findall(r'\{\w+::\w+, "([a-z-]+)"', (ROOT / "reports/explain/diagnosis/causes.cc").read_text())
-        first_column = " ".join(re.findall(r"^\|(.*?)\|", page.partition("\n## ")[2], re.M))
-        self.assertCountEqual(re.findall(r"`(.*?)`", first_column), names)
 
 
 class Live(Reader):

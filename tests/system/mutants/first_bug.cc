@@ -50,17 +50,17 @@ std::vector<Search> searches_for(const std::string& protocol) {
 
 // Shrinks a violation, and returns the columns "faults", "clients" and "finding".
 std::string describe(const Search& search, const model::Scenario& scenario,
-                     const analysis::Violation& bug) {
-  const explore::Example example{explore::trial_text(scenario), bug.invariant};
-  const auto shrunk = explore::shrink(search.subject, bug.group(), example, [] { return false; });
+                     const check::Finding& bug) {
+  const explore::Example example{explore::trial_text(scenario), bug};
+  const auto shrunk = explore::shrink(search.subject, example, [] { return false; });
   const auto found = search.subject.parse(shrunk.trial).value_or(model::Scenario());
   return fmt::format("{:6} {:7}  {}: {} ({})", found.faults.size(), found.clients.size(),
-                     found.name, shrunk.violation.group(), name(bug.invariant));
+                     found.name, shrunk.finding.group(), name(bug.check));
 }
 
 // The search would follow a lead up, and a protocol's reliance on the wall clock is never a bug.
-bool is_mistake(const analysis::Violation& one) {
-  return one.is_bug() || random::is_lead(one) || one.diagnosis.is(contract::Excuse::wall_clock);
+bool is_mistake(const check::Finding& one) {
+  return one.is_bug() || random::is_lead(one) || one.is(contract::Excuse::wall_clock);
 }
 
 }  // namespace

@@ -1,5 +1,5 @@
 // Runs the scenarios that scenarios.json lists for a mutant, using the linked lock library.
-//   caught NAME     With the mutant: each listed invariant must be violated in some run.
+//   caught NAME     With the mutant: each listed check must be violated in some run.
 //   silent NAME     Without it: none may be violated, unless the scenario expects that.
 //   named NAMES...  scenarios.json must list exactly these mutants.
 //   explore SECONDS [PROTOCOL]  Searches for a bug instead. See first_bug.h.
@@ -47,8 +47,8 @@ std::variant<Scenario, std::string> parse(const std::string& file,
   return std::move(std::get<Scenario>(parsed));
 }
 
-bool expects(const Scenario& scenario, const std::string& invariant) {
-  const auto found = scenario.expect.find(invariant);
+bool expects(const Scenario& scenario, const std::string& check) {
+  const auto found = scenario.expect.find(check);
   return found != scenario.expect.end() && found->second != model::Expectation::holds;
 }
 
@@ -69,17 +69,17 @@ bool check_control(const NegativeControl& control, Scenario scenario, bool mutat
               static_cast<unsigned long long>(batch.statistics.checked),
               static_cast<unsigned long long>(batch.statistics.runs));
   if (batch.statistics.checked == 0) good = fail("no run was checked: " + batch.vacuous_reason);
-  for (const std::string& invariant : control.violates) {
-    const auto& count = batch.statistics.invariants[check::find_invariant(invariant)];
-    std::printf("  %s: violated in %llu, held in %llu; %s\n", invariant.c_str(),
+  for (const std::string& check : control.violates) {
+    const auto& count = batch.statistics.checks[check::find_check(check)];
+    std::printf("  %s: violated in %llu, held in %llu; %s\n", check.c_str(),
                 static_cast<unsigned long long>(count.violated),
                 static_cast<unsigned long long>(count.held),
-                batch.not_checked_reasons[check::find_invariant(invariant)].c_str());
-    const bool expected = expects(scenario, invariant);
+                batch.not_checked_reasons[check::find_check(check)].c_str());
+    const bool expected = expects(scenario, check);
     distinguishes = distinguishes || (!expected && (mutated || count.held > 0));
-    if (mutated && count.violated == 0) good = fail("the bug does not violate " + invariant);
+    if (mutated && count.violated == 0) good = fail("the bug does not violate " + check);
     if (!mutated && !expected && count.violated > 0) {
-      good = fail(invariant + " is violated without the bug, too");
+      good = fail(check + " is violated without the bug, too");
     }
   }
   if (!distinguishes)

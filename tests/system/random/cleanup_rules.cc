@@ -45,11 +45,11 @@ void check_leftover(CheckContext& context, Cleanup& cleanup, const KeySpan& span
                    : cleanup.execution_deadline(grant, span.node, {from, span.to});
 
   if (from >= span.to || cleanup.is_excused(span, from)) return;
-  Witness& witness = context.add_violation(span.grant, 0);
-  witness.node = span.node;
-  witness.first = {span.from, span.to};
-  witness.overlap = {from, span.to};
-  add_event(witness, end.event);
+  Finding& finding = context.add_violation(span.grant, 0);
+  finding.node = span.node;
+  finding.first = {span.from, span.to};
+  finding.overlap = {from, span.to};
+  add_event(finding, end.event);
 }
 
 // Returns the span that replaced this one after a change of TTL or value. It must exist.
@@ -120,9 +120,9 @@ void check_ttl_changes(CheckContext& context) {
     const Nanos due = release_due(context, cleanup, owner, write.event, nth);
     if (cleaned_up(context, owner, due, write.next)) continue;
     if (cleanup.is_excused(context.timeline.key_spans[write.next], due)) continue;
-    Witness& witness = context.add_violation(owner, 0);
-    witness.overlap = {event.at, event.at};
-    add_event(witness, write.event);
+    Finding& finding = context.add_violation(owner, 0);
+    finding.overlap = {event.at, event.at};
+    add_event(finding, write.event);
   }
 }
 

@@ -6,9 +6,9 @@
 
 namespace holdfast::check {
 
-// `leak`: a key disappears from each node within one request timeout. The timeout starts when the
-// release has been sent, the node is reachable and the grant's last command has executed there. A
-// release that is not sent at once may use the call's whole time bound.
+// `key-left-behind`: a key disappears from each node within one request timeout. The timeout starts
+// when the release has been sent, the node is reachable and the grant's last command has executed
+// there. A release that is not sent at once may use the call's whole time bound.
 void check_prompt_cleanup(CheckContext& context);
 
 // `zombie-renewal`: no renewal changes a key after release has returned `released`. One that was

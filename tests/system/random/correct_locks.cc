@@ -34,9 +34,9 @@ void run_trial(const explore::Subject& subject, std::uint64_t number, Outcome& o
   const check::CheckResult& result = run.run(explore::kTrialSeed);
   ++outcome.runs;
 
-  for (const check::Invariant invariant : kUnconditionalInvariants) {
-    const check::State state = result[invariant].state;
-    Count& count = outcome.counts[static_cast<std::size_t>(invariant)];
+  for (const check::Check check : kUnconditionalInvariants) {
+    const check::State state = result[check].state;
+    Count& count = outcome.counts[static_cast<std::size_t>(check)];
     if (state == check::State::held) ++count.held;
     if (state == check::State::violated) ++count.violated;
   }

@@ -10,10 +10,10 @@
 
 namespace holdfast::random {
 
-// The invariants that no fault excuses.
+// The checks that no fault excuses.
 inline constexpr std::array kUnconditionalInvariants{
-    check::Invariant::progress, check::Invariant::zombie_renewal, check::Invariant::leak,
-    check::Invariant::non_owner_write, check::Invariant::loss_notification};
+    check::Check::progress, check::Check::zombie_renewal, check::Check::key_left_behind,
+    check::Check::non_owner_write, check::Check::loss_notification};
 
 // Runs `count` of explore's trials from number `first` on, each with an epilogue, on the servers
 // and lock of `file`. Divides them evenly among TTLs from 1 s to 60 s. Outcome::violations has

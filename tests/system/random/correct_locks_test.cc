@@ -13,10 +13,10 @@ TEST(CorrectLocks, NoFaultMakesTheCheckerAccuseThem) {
   for (const std::string& file : files) {
     const Outcome outcome = run_correct_lock(file, 1, 25);
     for (const Violation& violation : outcome.violations) {
-      ADD_FAILURE() << check::name(violation.invariant) << " in " << violation.file;
+      ADD_FAILURE() << check::name(violation.check) << " in " << violation.file;
     }
-    EXPECT_GT(outcome.of(check::Invariant::progress).held, 0U) << file;
-    EXPECT_GT(outcome.of(check::Invariant::leak).held, 0U) << file;
+    EXPECT_GT(outcome.of(check::Check::progress).held, 0U) << file;
+    EXPECT_GT(outcome.of(check::Check::key_left_behind).held, 0U) << file;
   }
 }
 

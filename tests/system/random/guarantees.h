@@ -22,8 +22,8 @@ enum class Deployment : std::uint8_t {
 };
 inline constexpr std::size_t kDeployments = 4;
 
-// The guarantees that a fault can void. The invariants non-owner-write, zombie-renewal, leak,
-// loss-notification and bounded-calls hold under all faults.
+// The guarantees that a fault can void. The checks non-owner-write, zombie-renewal,
+// key-left-behind, loss-notification and bounded-calls hold under all faults.
 struct Guarantees {
   bool lease_exclusion = false;  // No two clients have a valid lease at once.
   bool quorum_backed = false;    // A quorum holds the key of each lease, and waiters progress.

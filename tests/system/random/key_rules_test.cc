@@ -1,4 +1,4 @@
-// Tests the invariants that inspect lock keys: non-owner-write, zombie-renewal, leak and validity.
+// Tests the checks that inspect lock keys: non-owner-write, zombie-renewal, leak and validity.
 // The clients use the lock core, so its stricter rules apply.
 #include <gtest/gtest.h>
 
@@ -8,10 +8,10 @@
 namespace holdfast::check {
 namespace {
 
-constexpr auto kNonOwner = Invariant::non_owner_write;
-constexpr auto kZombie = Invariant::zombie_renewal;
-constexpr auto kLeak = Invariant::leak;
-constexpr auto kValidity = Invariant::validity;
+constexpr auto kNonOwner = Check::non_owner_write;
+constexpr auto kZombie = Check::zombie_renewal;
+constexpr auto kLeak = Check::key_left_behind;
+constexpr auto kValidity = Check::validity;
 const std::string kNoKeys = "not checked: no record of the servers' keys";
 
 CheckResult by_all_rules(HistoryBuilder h) { return with_lock_core_rules(h.history, h.check()); }
@@ -31,10 +31,10 @@ TEST(NonOwnerWrite, DetectsDeleteOverwriteAndExtend) {
     h.at(2'000).key(kind, "n1", "B", set ? "b1" : "a1", 12'000 * kMs).ends(3'000);
     const CheckResult check_result = by_all_rules(h);
     ASSERT_EQ(state(check_result, kNonOwner), "violated");
-    const auto& witness = check_result[kNonOwner].witnesses.at(0);
-    EXPECT_EQ(h.history.actors[witness.first_actor], "B");
-    EXPECT_EQ(h.history.actors[witness.second_actor], "A");
-    EXPECT_EQ(witness.overlap.begin, 2'000 * kMs);
+    const auto& finding = check_result[kNonOwner].findings.at(0);
+    EXPECT_EQ(h.history.actors[finding.first_actor], "B");
+    EXPECT_EQ(h.history.actors[finding.second_actor], "A");
+    EXPECT_EQ(finding.overlap.begin, 2'000 * kMs);
   }
 }
 
@@ -215,10 +215,10 @@ TEST(Leak, DetectsKeyLeftAfterFailedAcquireOrRelease) {
   h.at(10'000).key(Kind::key_expired, "n1", "", "a1").ends(11'000);
   const CheckResult check_result = by_all_rules(h);
   ASSERT_EQ(state(check_result, kLeak), "violated");
-  const auto& witness = check_result[kLeak].witnesses.at(0);
-  EXPECT_EQ(witness.overlap.begin, 550 * kMs);
-  EXPECT_EQ(witness.overlap.end, 10'000 * kMs);
-  EXPECT_EQ(h.history.nodes[witness.node], "n1");
+  const auto& finding = check_result[kLeak].findings.at(0);
+  EXPECT_EQ(finding.overlap.begin, 550 * kMs);
+  EXPECT_EQ(finding.overlap.end, 10'000 * kMs);
+  EXPECT_EQ(h.history.nodes[finding.node], "n1");
   HistoryBuilder released;
   released.at(0).acquires("A", "a1", 10'000).at(500).releases("A").released("A", 3).ends(5'000);
   EXPECT_EQ(state(by_all_rules(released), kLeak), "violated");
@@ -478,7 +478,7 @@ TEST(Leak, PartitionDoesNotExcuseKeyWithoutTtl) {
     h.at(300).returns("A", 4);
     const CheckResult check_result = by_all_rules(h.ends(20'000));
     ASSERT_EQ(state(check_result, kLeak), "violated");
-    EXPECT_EQ(check_result[kLeak].witnesses.at(0).overlap.begin, 550 * kMs);
+    EXPECT_EQ(check_result[kLeak].findings.at(0).overlap.begin, 550 * kMs);
   }
 }
 
@@ -495,7 +495,7 @@ TEST(Leak, IgnoresKeyWithoutTtlWhileServerIsDown) {
     const CheckResult check_result = by_all_rules(h.ends(20'000));
     ASSERT_EQ(state(check_result, kLeak), read_back ? "violated" : "held");
     if (!read_back) continue;
-    EXPECT_EQ(check_result[kLeak].witnesses.at(0).overlap.begin, 3'250 * kMs);
+    EXPECT_EQ(check_result[kLeak].findings.at(0).overlap.begin, 3'250 * kMs);
   }
 }
 

@@ -10,8 +10,8 @@
 namespace holdfast::random {
 namespace {
 
-using check::Invariant;
-using check::Witness;
+using check::Check;
+using check::Finding;
 using history::Event;
 using history::Kind;
 using history::Nanos;
@@ -25,40 +25,39 @@ class LockCoreRules {
   LockCoreRules(const model::Scenario& scenario, const history::History& history)
       : scenario_(scenario), history_(history), record_(history) {}
 
-  // Returns true if the witness breaks a guarantee that no fault of the run voids.
-  bool is_broken(const check::CheckResult& result, Invariant invariant,
-                 const Witness& witness) const {
-    if (invariant == Invariant::mutual_exclusion && granted_lost_lease(witness)) return true;
+  // Returns true if the finding breaks a guarantee that no fault of the run voids.
+  bool is_broken(Check check, const Finding& finding) const {
+    if (check == Check::mutual_exclusion && granted_lost_lease(finding)) return true;
 
-    const report::Diagnosis found = diagnose(record_, result, invariant, witness);
+    const Finding found = diagnose(record_, finding);
     const contract::Excuse cause = found.excuse;
-    if (is_lead({.diagnosis = found}) || invariant == Invariant::bounded_calls ||
-        witness.rule == check::Rule::late_grant)
+    if (is_lead(found) || check == Check::bounded_calls ||
+        finding.seen == Cause::unchecked_validity)
       return true;
-    if (invariant == Invariant::loss_notification && found.is(Cause::none)) return true;
-    const auto guarantee = guarantee_of(invariant, witness);
+    if (check == Check::loss_notification && found.is(Cause::none)) return true;
+    const auto guarantee = guarantee_of(check, finding);
     if (guarantee == nullptr || cause == contract::Excuse::split_vote) {
       return false;
     }
 
     const bool had_time_to_notice =
-        (cause == contract::Excuse::eviction && invariant == Invariant::lease_exclusion &&
-         ignored_key_loss(witness)) ||
-        (cause == contract::Excuse::failover && invariant == Invariant::quorum_backed &&
-         ignored_failover(witness));
+        (cause == contract::Excuse::eviction && check == Check::lease_exclusion &&
+         ignored_key_loss(finding)) ||
+        (cause == contract::Excuse::failover && check == Check::key_lost &&
+         ignored_failover(finding));
     return had_time_to_notice || !is_voided(guarantee);
   }
 
  private:
-  // Returns the guarantee that the witness violates, or null if the invariant is none of them.
-  static bool Guarantees::* guarantee_of(Invariant invariant, const Witness& witness) {
-    using enum Invariant;
-    if (invariant == token_order) return &Guarantees::order;
-    if (invariant == lease_exclusion || witness.blame == check::Blame::lock_unsafe) {
+  // Returns the guarantee that the finding violates, or null if the check is none of them.
+  static bool Guarantees::* guarantee_of(Check check, const Finding& finding) {
+    using enum Check;
+    if (check == token_order) return &Guarantees::order;
+    if (check == lease_exclusion || finding.leases_overlap) {
       return &Guarantees::lease_exclusion;
     }
-    const bool needs_backing = invariant == quorum_backed || invariant == validity ||
-                               invariant == truthful_outcome || invariant == progress;
+    const bool needs_backing =
+        check == key_lost || check == validity || check == truthful_outcome || check == progress;
     return needs_backing ? &Guarantees::quorum_backed : nullptr;
   }
 
@@ -72,7 +71,7 @@ class LockCoreRules {
 
   // Returns true if a holder kept its lease after an undisturbed renewal must have shown the loss:
   // it was sent after the second grant, and had time to return before the first one ended.
-  bool ignored_key_loss(const Witness& overlap) const {
+  bool ignored_key_loss(const Finding& overlap) const {
     const bool only_key_loss =
         std::ranges::all_of(scenario_.faults, &model::FaultSpec::is<model::Evict, model::Flush>);
     if (!only_key_loss || !history_.setup.low_latency) return false;
@@ -86,7 +85,7 @@ class LockCoreRules {
 
   // Returns true if all faults and failovers had long ended when the lease was granted, and no new
   // one began before the violation.
-  bool ignored_failover(const Witness& unbacked) const {
+  bool ignored_failover(const Finding& unbacked) const {
     if (scenario_.sentinels.empty()) return false;
     return std::ranges::none_of(history_.events, [&](const Event& event) {
       // Find when the disturbance ended. A fault without a length lasts until the end of the run.
@@ -106,7 +105,7 @@ class LockCoreRules {
 
   // Returns true if a multi-key acquire succeeded although one of its leases had been reported as
   // lost before its last request.
-  bool granted_lost_lease(const Witness& overlap) const {
+  bool granted_lost_lease(const Finding& overlap) const {
     bool lost = false;
     for (const Event& event : history_.events) {
       if (event.at >= overlap.second.begin) break;
@@ -123,23 +122,22 @@ class LockCoreRules {
 
 }  // namespace
 
-bool is_lead(const analysis::Violation& violation) {
-  const report::Diagnosis& found = violation.diagnosis;
+bool is_lead(const check::Finding& found) {
   return found.cause != Cause::none && !found.is(Cause::unchecked_validity);
 }
 
-std::optional<Invariant> find_bug(const model::Scenario& scenario, const history::History& history,
-                                  const check::CheckResult& result) {
+std::optional<Check> find_bug(const model::Scenario& scenario, const history::History& history,
+                              const check::CheckResult& result) {
   const auto found = analysis::classify(scenario, history, result);
-  if (!found.empty() && found.front().is_bug()) return found.front().invariant;
+  if (!found.empty() && found.front().is_bug()) return found.front().check;
   if (!history.setup.all_claim(&history::LockClaims::tracks_leases)) return std::nullopt;
 
   const check::CheckResult strict = check::with_lock_core_rules(history, result);
   if (strict.verdict != check::RunVerdict::violated) return std::nullopt;
   const LockCoreRules rules(scenario, history);
-  for (const Invariant invariant : check::kBySeverity) {
-    for (const Witness& witness : strict[invariant].witnesses) {
-      if (rules.is_broken(strict, invariant, witness)) return invariant;
+  for (const Check check : check::kBySeverity) {
+    for (const Finding& finding : strict[check].findings) {
+      if (rules.is_broken(check, finding)) return check;
     }
   }
   return std::nullopt;

@@ -10,14 +10,14 @@
 
 namespace holdfast::random {
 
-// Returns the most severe invariant that shows a bug in a simulated run, or nullopt. A lock other
+// Returns the most severe check that shows a bug in a simulated run, or nullopt. A lock other
 // than the lock core has a bug only if its diagnosis says so. `result` is the checker's.
-std::optional<check::Invariant> find_bug(const model::Scenario& scenario,
-                                         const history::History& history,
-                                         const check::CheckResult& result);
+std::optional<check::Check> find_bug(const model::Scenario& scenario,
+                                     const history::History& history,
+                                     const check::CheckResult& result);
 
 // Returns true if a command shows a mistake that a correct lock never makes, even if it was
 // harmless.
-bool is_lead(const analysis::Violation& violation);
+bool is_lead(const check::Finding& found);
 
 }  // namespace holdfast::random

@@ -14,12 +14,12 @@
 namespace holdfast::random {
 namespace {
 
-using check::Invariant;
+using check::Check;
 
 TEST(RandomFaults, DocumentedGuaranteesHold) {
   const Outcome outcome = run_random(1, 1'500, std::nullopt);
   for (const Violation& violation : outcome.violations) {
-    ADD_FAILURE() << check::name(violation.invariant) << " violated with --seed " << violation.seed
+    ADD_FAILURE() << check::name(violation.check) << " violated with --seed " << violation.seed
                   << " of\n"
                   << violation.file;
   }
@@ -27,12 +27,11 @@ TEST(RandomFaults, DocumentedGuaranteesHold) {
   EXPECT_GT(outcome.fully_guaranteed, 300U);
   EXPECT_GT(outcome.contended_grants, 1'000U);
   EXPECT_EQ(outcome.out_of_budget, 0U);
-  for (const auto invariant :
-       {Invariant::lease_exclusion, Invariant::quorum_backed, Invariant::non_owner_write,
-        Invariant::zombie_renewal, Invariant::leak, Invariant::progress,
-        Invariant::loss_notification, Invariant::validity, Invariant::bounded_calls,
-        Invariant::token_order, Invariant::truthful_outcome}) {
-    EXPECT_GT(outcome.of(invariant).held, 100U) << check::name(invariant);
+  for (const auto check :
+       {Check::lease_exclusion, Check::key_lost, Check::non_owner_write, Check::zombie_renewal,
+        Check::key_left_behind, Check::progress, Check::loss_notification, Check::validity,
+        Check::bounded_calls, Check::token_order, Check::truthful_outcome}) {
+    EXPECT_GT(outcome.of(check).held, 100U) << check::name(check);
   }
   for (const Row& row : kGuaranteeTable) {
     for (std::size_t i = 0; i < kDeployments; ++i) {
@@ -41,9 +40,9 @@ TEST(RandomFaults, DocumentedGuaranteesHold) {
       for (const Count& part : coverage) EXPECT_GT(part.held + part.violated, 0U) << row.name << i;
     }
   }
-  // The faults must be severe enough to violate invariants that are not guaranteed.
-  EXPECT_GT(outcome.of(Invariant::mutual_exclusion).violated, 20U);
-  EXPECT_GT(outcome.of(Invariant::lease_exclusion).violated, 0U);
+  // The faults must be severe enough to violate checks that are not guaranteed.
+  EXPECT_GT(outcome.of(Check::mutual_exclusion).violated, 20U);
+  EXPECT_GT(outcome.of(Check::lease_exclusion).violated, 0U);
 }
 
 std::string_view word(std::optional<Guarantees> guarantees) {
@@ -72,15 +71,15 @@ TEST(GuaranteeTable, EveryOmittedGuaranteeHasACounterexample) {
         const auto servers = static_cast<Deployment>(i);
         if (row.guarantees(servers).*part.guarantees) continue;
         EXPECT_NE(find_counterexample(row, servers, part), 0U)
-            << row.name << ", " << i << ": " << check::name(part.invariant);
+            << row.name << ", " << i << ": " << check::name(part.check);
       }
     }
   }
 }
 
 TEST(RandomFaults, CatchKnownBrokenLocks) {
-  EXPECT_GT(run_random(1, 300, "bare-del").of(Invariant::non_owner_write).violated, 0U);
-  EXPECT_GT(run_random(1, 300, "setnx-expire").of(Invariant::leak).violated, 0U);
+  EXPECT_GT(run_random(1, 300, "bare-del").of(Check::non_owner_write).violated, 0U);
+  EXPECT_GT(run_random(1, 300, "setnx-expire").of(Check::key_left_behind).violated, 0U);
   EXPECT_GT(run_random(1, 300, "one-token-for-retries").violation_count, 0U);
 }
 

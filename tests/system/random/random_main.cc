@@ -23,15 +23,15 @@ bool check_correct_lock(const std::string& file, std::uint64_t first, std::uint6
   const Outcome outcome = run_correct_lock(file, first, count);
   const std::string name = std::filesystem::path(file).stem();
   fmt::print("{}: {} runs, {} violations; held:", name, outcome.runs, outcome.violation_count);
-  for (const check::Invariant invariant : kUnconditionalInvariants) {
-    fmt::print(" {} {}", check::name(invariant), outcome.of(invariant).held);
+  for (const check::Check check : kUnconditionalInvariants) {
+    fmt::print(" {} {}", check::name(check), outcome.of(check).held);
   }
   fmt::print("\n");
 
   for (const Violation& violation : outcome.violations) {
     const std::string saved = fmt::format("{}-{}.json", name, violation.seed);
     std::ofstream(saved) << violation.file;
-    fmt::print("VIOLATED {}: holdfast run {} --seed 1\n", check::name(violation.invariant), saved);
+    fmt::print("VIOLATED {}: holdfast run {} --seed 1\n", check::name(violation.check), saved);
   }
   std::fflush(stdout);
   return outcome.violation_count == 0;
@@ -61,14 +61,14 @@ int main(int argc, char** argv) {
               static_cast<unsigned long long>(outcome.fully_guaranteed),
               static_cast<unsigned long long>(outcome.grants),
               static_cast<unsigned long long>(outcome.contended_grants));
-  for (std::size_t i = 0; i < check::kInvariants; ++i) {
-    const auto invariant = static_cast<check::Invariant>(i);
-    std::printf("  %-18s held %8llu  violated %8llu\n", std::string(check::name(invariant)).c_str(),
+  for (std::size_t i = 0; i < check::kChecks; ++i) {
+    const auto check = static_cast<check::Check>(i);
+    std::printf("  %-18s held %8llu  violated %8llu\n", std::string(check::name(check)).c_str(),
                 static_cast<unsigned long long>(outcome.counts[i].held),
                 static_cast<unsigned long long>(outcome.counts[i].violated));
   }
   std::printf(
-      "held:violated for lease-exclusion, quorum-backed and token-order, by fault class and "
+      "held:violated for lease-exclusion, key-lost and token-order, by fault class and "
       "deployment\n");
   for (const random::Row& row : random::kGuaranteeTable) {
     std::printf("%s\n", std::string(row.name).c_str());
@@ -86,7 +86,7 @@ int main(int argc, char** argv) {
     const std::string name = "random-" + std::to_string(violation.seed) + ".json";
     std::ofstream(name) << violation.file;
     std::printf("VIOLATED %s: holdfast run %s --seed %llu\n",
-                std::string(check::name(violation.invariant)).c_str(), name.c_str(),
+                std::string(check::name(violation.check)).c_str(), name.c_str(),
                 static_cast<unsigned long long>(violation.seed));
   }
   std::printf("%llu guarantee violations\n",

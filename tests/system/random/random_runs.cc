@@ -73,15 +73,15 @@ void record_coverage(Outcome& outcome, const Conditions& one,
                                          [static_cast<std::size_t>(one.servers)];
     for (std::size_t i = 0; i < kCheckedGuarantees.size(); ++i) {
       if (is_only_cause(one, row, kCheckedGuarantees[i]))
-        count(coverage[i], check_result[kCheckedGuarantees[i].invariant].state);
+        count(coverage[i], check_result[kCheckedGuarantees[i].check].state);
     }
   }
 }
 
 void record_result(Outcome& outcome, const model::Scenario& scenario,
                    const history::History& history, const check::CheckResult& check_result) {
-  for (std::size_t i = 0; i < check::kInvariants; ++i) {
-    count(outcome.counts[i], check_result.findings[i].state);
+  for (std::size_t i = 0; i < check::kChecks; ++i) {
+    count(outcome.counts[i], check_result.statuses[i].state);
   }
   const auto bug = find_bug(scenario, history, check_result);
   if (!bug || ++outcome.violation_count > 20) return;
@@ -125,7 +125,7 @@ std::uint64_t find_counterexample(const Row& row, Deployment servers,
     // WAIT must succeed again within the old lease, which is mostly shorter than Redis's delay.
     for (auto& server : scenario.servers) server.repl_diskless_sync_delay = {};
     simulated::SimRun run(scenario);
-    if (run.run(seed)[part.invariant].state != State::violated) continue;
+    if (run.run(seed)[part.check].state != State::violated) continue;
     if (is_only_cause(Conditions(scenario, run.history()), row, part)) return seed;
   }
   return 0;

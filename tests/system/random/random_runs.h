@@ -14,7 +14,7 @@ namespace holdfast::random {
 
 struct Violation {
   std::uint64_t seed = 0;
-  check::Invariant invariant = check::Invariant::lease_exclusion;
+  check::Check check = check::Check::lease_exclusion;
   std::string file;  // Text of the scenario file. Run it with `seed` to reproduce.
 };
 
@@ -23,32 +23,30 @@ struct Count {
 };
 
 using GuaranteeFlag = bool Guarantees::*;
-// Pairs a guarantee with the invariant that checks it.
+// Pairs a guarantee with the check that checks it.
 struct CheckedGuarantee {
   GuaranteeFlag guarantees;
-  check::Invariant invariant;
+  check::Check check;
 };
 inline constexpr std::array<CheckedGuarantee, 3> kCheckedGuarantees{
-    {{&Guarantees::lease_exclusion, check::Invariant::lease_exclusion},
-     {&Guarantees::quorum_backed, check::Invariant::quorum_backed},
-     {&Guarantees::order, check::Invariant::token_order}}};
+    {{&Guarantees::lease_exclusion, check::Check::lease_exclusion},
+     {&Guarantees::quorum_backed, check::Check::key_lost},
+     {&Guarantees::order, check::Check::token_order}}};
 using Coverage = std::array<Count, kCheckedGuarantees.size()>;
 
 struct Outcome {
   std::uint64_t runs = 0, out_of_budget = 0;
   std::uint64_t fully_guaranteed = 0;  // Runs whose faults void no guarantee.
   std::uint64_t grants = 0, contended_grants = 0;
-  // Over all runs, whether or not the invariant was guaranteed.
-  std::array<Count, check::kInvariants> counts;
+  // Over all runs, whether or not the check was guaranteed.
+  std::array<Count, check::kChecks> counts;
   // Indexed by fault class and deployment. Counts only runs in which no other fault class voids the
   // guarantee.
   std::array<std::array<Coverage, kDeployments>, kGuaranteeTable.size()> coverage;
   std::vector<Violation> violations;  // The first 20.
   std::uint64_t violation_count = 0;
 
-  const Count& of(check::Invariant invariant) const {
-    return counts[static_cast<std::size_t>(invariant)];
-  }
+  const Count& of(check::Check check) const { return counts[static_cast<std::size_t>(check)]; }
 };
 
 // Runs `count` consecutive seeds starting at `first`. See random_scenario() for `protocol`.

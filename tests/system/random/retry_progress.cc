@@ -98,7 +98,7 @@ class Progress {
   bool reaches_group(ActorId actor) const;
   void on_wait_abandoned(Waiter waiter, Nanos now);
   std::string inconclusive_reason(const Waiter& waiter, Nanos since, Nanos now) const;
-  void witness(const Waiter& waiter, Nanos due);
+  void finding(const Waiter& waiter, Nanos due);
 
   CheckContext& context_;
   const Timeline& timeline_;
@@ -247,7 +247,7 @@ void Progress::report_overdue(Nanos now) {
 
     if (!was_served(waiter)) continue;
     waiter.reported = true;
-    witness(waiter, due(waiter));
+    finding(waiter, due(waiter));
   }
   next_due_ = next_due;
 }
@@ -456,7 +456,7 @@ void Progress::on_wait_abandoned(Waiter waiter, Nanos now) {
   if (waiter.split) {
     assess_one(waiter, now);  // The key of an attempt may have become a leftover.
     waiter.split = false;
-    if (waiter.since >= 0 && now > due(waiter) && was_served(waiter)) return witness(waiter, now);
+    if (waiter.since >= 0 && now > due(waiter) && was_served(waiter)) return finding(waiter, now);
   }
 
   const Nanos since = std::max(context_.grant(waiter.grant).called.at, free_since_);
@@ -504,19 +504,19 @@ std::string Progress::inconclusive_reason(const Waiter& waiter, Nanos since, Nan
 
 // Reports a waiter whose timer expired at `due`. The evidence is its call, and the lock's current
 // keys.
-void Progress::witness(const Waiter& waiter, Nanos due) {
-  Witness& witness = context_.add_violation();
+void Progress::finding(const Waiter& waiter, Nanos due) {
+  Finding& finding = context_.add_violation();
   const Grant& grant = context_.grant(waiter.grant);
-  witness.resource = setup_.resource;
-  witness.first_actor = grant.actor;
-  witness.first_grant = grant.id;
-  witness.first = {grant.called.at, grant.returned.happened() ? grant.returned.at : timeline_.end};
-  witness.overlap = {waiter.since, due};
+  finding.resource = setup_.resource;
+  finding.first_actor = grant.actor;
+  finding.first_grant = grant.id;
+  finding.first = {grant.called.at, grant.returned.happened() ? grant.returned.at : timeline_.end};
+  finding.overlap = {waiter.since, due};
 
-  add_event(witness, grant.called.event);
+  add_event(finding, grant.called.event);
   for (std::uint32_t slot = 0; slot < setup_.nodes.size(); ++slot) {
     const KeySpanIndex held = key_in(cells_, first_cell_ + slot);
-    if (held != 0) add_event(witness, timeline_.key_spans[held].opened);
+    if (held != 0) add_event(finding, timeline_.key_spans[held].opened);
   }
 }
 
@@ -548,24 +548,24 @@ CheckResult with_lock_core_rules(const history::History& history, CheckResult re
 
   TimelineBuilder builder;
   Workspace workspace;
-  std::vector<Witness> spare;
+  std::vector<Finding> spare;
   CheckContext context(history, builder.build(history), result, workspace, spare);
-  InvariantInfo progress = info(Invariant::progress);
-  progress.check = [](CheckContext& one) { one.finish(check_retry_progress(one)); };
+  CheckInfo progress = info(Check::progress);
+  progress.find = [](CheckContext& one) { one.finish(check_retry_progress(one)); };
   if (result[progress.id].state != State::violated) context.run(progress);
 
   // These rules can only add violations.
-  for (const auto& [id, rule] : {std::pair(Invariant::leak, &check_prompt_cleanup),
-                                 std::pair(Invariant::zombie_renewal, &check_late_renewals)}) {
-    const Finding before = result[id];
-    InvariantInfo stricter = info(id);
-    stricter.check = rule;
-    result[id].witnesses.clear();
+  for (const auto& [id, rule] : {std::pair(Check::key_left_behind, &check_prompt_cleanup),
+                                 std::pair(Check::zombie_renewal, &check_late_renewals)}) {
+    const Status before = result[id];
+    CheckInfo stricter = info(id);
+    stricter.find = rule;
+    result[id].findings.clear();
     context.run(stricter);
     if (result[id].state != State::violated) result[id] = before;
   }
 
-  if (std::ranges::count(result.findings, State::violated, &Finding::state) > 0)
+  if (std::ranges::count(result.statuses, State::violated, &Status::state) > 0)
     result.verdict = RunVerdict::violated;
   return result;
 }

@@ -9,7 +9,7 @@ namespace {
 
 CheckResult strict(HistoryBuilder h) { return with_lock_core_rules(h.history, h.check()); }
 
-constexpr auto kProgress = Invariant::progress;
+constexpr auto kProgress = Check::progress;
 const std::string kNone = "not checked: a waiter could not reach a quorum";
 const std::string kNoGrant =
     "not checked: no client acquired the lock, and no wait reached the time bound";
@@ -29,11 +29,11 @@ TEST(RetryProgress, DetectsWaiterThatMissesFreeLock) {
   h.ends(20'000);
   const CheckResult check_result = strict(h);
   ASSERT_EQ(state(check_result, kProgress), "violated");
-  const auto& witness = check_result[kProgress].witnesses.at(0);
-  EXPECT_EQ(h.history.actors[witness.first_actor], "B");
-  EXPECT_EQ(witness.overlap.begin, 1'000 * kMs);
-  EXPECT_EQ(witness.overlap.end, 6'500 * kMs);
-  EXPECT_EQ(check_result[kProgress].witnesses.size(), 1u);
+  const auto& finding = check_result[kProgress].findings.at(0);
+  EXPECT_EQ(h.history.actors[finding.first_actor], "B");
+  EXPECT_EQ(finding.overlap.begin, 1'000 * kMs);
+  EXPECT_EQ(finding.overlap.end, 6'500 * kMs);
+  EXPECT_EQ(check_result[kProgress].findings.size(), 1u);
 }
 
 TEST(RetryProgress, HoldsIfAcquiredWithinBound) {
@@ -108,7 +108,8 @@ TEST(RetryProgress, KeyWithoutTtlExcusesOneLeaseDuration) {
     waits(h, waited);
     h.at(waited).returns("B", 1).ends(40'000);
     const CheckResult check_result = strict(h);
-    EXPECT_EQ(violated(check_result), waited == 31'000 ? "leak progress" : "leak");
+    EXPECT_EQ(violated(check_result),
+              waited == 31'000 ? "progress key-left-behind" : "key-left-behind");
   }
 }
 
@@ -213,7 +214,7 @@ TEST(RetryProgress, NotCheckedIfQuorumIsUnreachable) {
             few);
   // No server executed the attempts, although no fault explains it.
   EXPECT_EQ(blocked([](H&) {}), "not checked: a waiter's attempts did not execute on a quorum");
-  // Two of three nodes are a quorum, so a waiter that sends no attempts violates the invariant.
+  // Two of three nodes are a quorum, so a waiter that sends no attempts violates the check.
   HistoryBuilder idle({"n1", "n2", "n3"});
   idle.at(0).at_node(Kind::node_crashed, "n2").at(1'000).calls("B").ends(30'000);
   EXPECT_EQ(state(strict(idle), kProgress), "violated");
@@ -256,8 +257,8 @@ TEST(RetryProgress, TimerStartsWhenWaiterFindsNewMaster) {
   EXPECT_EQ(state(until(25'000, true), kProgress), "held");
   const CheckResult never = until(30'000, true);
   ASSERT_EQ(state(never, kProgress), "violated");
-  EXPECT_EQ(never[kProgress].witnesses.at(0).overlap.begin, 20'000 * kMs);
-  EXPECT_EQ(never[kProgress].witnesses.at(0).overlap.end, 25'500 * kMs);
+  EXPECT_EQ(never[kProgress].findings.at(0).overlap.begin, 20'000 * kMs);
+  EXPECT_EQ(never[kProgress].findings.at(0).overlap.end, 25'500 * kMs);
   EXPECT_EQ(state(until(12'000, false), kProgress), "violated");
 }
 

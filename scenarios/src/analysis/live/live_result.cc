@@ -66,23 +66,22 @@ report::ViolationRun live_record(CheckedRun run, const RunPlan& plan) {
   return record;
 }
 
-// Returns true if `seed` is the first with a class of overlap or with a kind of violation.
+// Returns true if `seed` is the first with a kind of violation.
 bool is_first_example(const RunStatistics& statistics, std::uint64_t seed) {
   const auto is_first = [seed](const RunStatistics::Count& count) {
-    return count.first_violated_seed == seed || count.first_unrelated_seed == seed;
+    return count.first_violated_seed == seed || count.first_unrelated_seed == seed ||
+           count.first_bug_seed == seed;
   };
-  return std::ranges::any_of(statistics.invariants, is_first) ||
-         std::ranges::count(statistics.kinds, std::optional(seed),
-                            &RunStatistics::BlameCount::first_seed) > 0;
+  return std::ranges::any_of(statistics.checks, is_first);
 }
 
 // A busy host may wake a client late when its lease ends. That can explain an overlap of critical
 // sections up to this length, provided that the leases did not overlap.
 constexpr history::Nanos kLateWakeUp = 50'000'000;
 
-bool is_late_wake_up(const check::Witness& witness) {
-  return witness.blame == check::Blame::application_outlived_lease &&
-         witness.overlap.end - witness.overlap.begin < kLateWakeUp;
+bool is_late_wake_up(const check::Finding& finding) {
+  return !finding.leases_overlap && finding.harmed == check::Property::none &&
+         finding.overlap.end - finding.overlap.begin < kLateWakeUp;
 }
 
 // Omits the later lines of a failure, which may contain a server's log.
@@ -98,12 +97,12 @@ std::string inconclusive_reason(const model::Scenario& scenario, const CheckedRu
   }
 
   bool woke_late = false;
-  for (const check::Invariant invariant : check::kBySeverity) {
-    const check::Finding& finding = run.check_result[invariant];
-    if (finding.state != check::State::violated) continue;
-    if (is_expected(scenario, run.check_result, invariant)) continue;
-    woke_late = invariant == check::Invariant::mutual_exclusion &&
-                std::ranges::all_of(finding.witnesses, is_late_wake_up);
+  for (const check::Check check : check::kBySeverity) {
+    const check::Status& status = run.check_result[check];
+    if (status.state != check::State::violated) continue;
+    if (is_expected(scenario, run.check_result, check)) continue;
+    woke_late = check == check::Check::mutual_exclusion &&
+                std::ranges::all_of(status.findings, is_late_wake_up);
     if (!woke_late) return {};
   }
   if (!woke_late) return run.check_result.vacuous_reason;
@@ -141,7 +140,7 @@ report::ScenarioResult live_result(const model::Scenario& scenario, const RunPla
     // Ctrl-C also kills the servers and clients, so ignore the resulting failure.
     if (failed && stop) break;
 
-    batch.add(run.history, run.check_result, expected_outcome(scenario));
+    batch.add(run.history, run.check_result, &scenario);
     if (failed) batch.environment_failure = run.environment_failure;
     if (batch.statistics.first_vacuous_seed == options.seed) {
       first_vacuous_reason = run.check_result.vacuous_reason;
@@ -173,21 +172,21 @@ report::ScenarioResult live_result(const model::Scenario& scenario, const RunPla
 
 bool may_be_caused_by_stall(Duration stall, const model::Scenario& scenario,
                             const check::CheckResult& check_result) {
-  using check::Invariant;
+  using check::Check;
   bool has_unexpected = false;
-  for (const Invariant invariant : check::kBySeverity) {
-    const check::Finding& finding = check_result[invariant];
-    if (finding.state != check::State::violated) continue;
-    if (analysis::is_expected(scenario, check_result, invariant)) continue;
+  for (const Check check : check::kBySeverity) {
+    const check::Status& status = check_result[check];
+    if (status.state != check::State::violated) continue;
+    if (analysis::is_expected(scenario, check_result, check)) continue;
     has_unexpected = true;
 
-    // These invariants do not depend on timing.
-    if (invariant == Invariant::non_owner_write || invariant == Invariant::zombie_renewal ||
-        invariant == Invariant::token_order) {
+    // These checks do not depend on timing.
+    if (check == Check::non_owner_write || check == Check::zombie_renewal ||
+        check == Check::token_order) {
       return false;
     }
 
-    for (const check::Witness& one : finding.witnesses) {
+    for (const check::Finding& one : status.findings) {
       if (one.overlap.end - one.overlap.begin > stall.count()) return false;
     }
   }

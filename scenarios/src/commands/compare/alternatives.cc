@@ -93,7 +93,7 @@ void evaluate_alternative(const Matrix& matrix, LockRow& row, std::size_t column
     cell.verdict = waited_for_holder ? Verdict::stall : Verdict::ok;
   } else {
     const report::ViolationRun& found = result.violations.front();
-    const auto writes = found.check_result[check::Invariant::stale_write].state;
+    const auto writes = found.check_result[check::Check::stale_write].state;
     cell.verdict = writes == check::State::held ? Verdict::fenced : Verdict::limit;
     cell.detail = result.expectation_text + ". " + found.explanation.sentence + ".";
   }

@@ -17,11 +17,11 @@
 namespace holdfast::compare {
 namespace {
 
-// Moves the run with the worst violation to the front. The label counts more than the invariant.
-analysis::Violation select_worst(const model::Scenario& scenario,
-                                 std::vector<report::ViolationRun>& runs) {
+// Moves the run with the worst violation to the front. The label counts more than the check.
+check::Finding select_worst(const model::Scenario& scenario,
+                            std::vector<report::ViolationRun>& runs) {
   HOLDFAST_CHECK(!runs.empty());
-  const auto rank = [](const analysis::Violation& one) {
+  const auto rank = [](const check::Finding& one) {
     return std::pair(one.label(), one.severity_rank());
   };
   const auto classify = [&](const report::ViolationRun& run) {
@@ -45,16 +45,16 @@ bool is_remedy(const report::TestedFix& fix) {
 
 // Returns the worst that the user saw. This does not depend on what the lock claims.
 Verdict verdict_of(const report::ScenarioResult& result) {
-  using enum check::Invariant;
-  const auto violates = [&](auto... invariants) {
-    return std::ranges::any_of(result.invariants, [&](const report::InvariantCount& count) {
-      return count.violated > 0 && ((count.invariant == invariants) || ...);
+  using enum check::Check;
+  const auto violates = [&](auto... checks) {
+    return std::ranges::any_of(result.checks, [&](const report::CheckCount& count) {
+      return count.violated > 0 && ((count.check == checks) || ...);
     });
   };
   if (violates(mutual_exclusion, stale_write)) return Verdict::two_holders;
   if (violates(library_crash)) return Verdict::crash;
   const bool is_late =
-      violates(progress, handover, bounded_calls) || !result.unmet_requirement.empty();
+      violates(progress, slow_handover, bounded_calls) || !result.unmet_requirement.empty();
   return is_late ? Verdict::stall : Verdict::nothing;
 }
 
@@ -75,7 +75,7 @@ std::vector<std::string> fixes_for_stall(const model::Scenario& scenario, std::u
   return found;
 }
 
-// Sets the verdict of a cell whose runs violated no invariant.
+// Sets the verdict of a cell whose runs violated no check.
 void evaluate_without_violation(Cell& cell, const report::ScenarioResult& result) {
   if (result.met) {
     cell.verdict = Verdict::nothing;
@@ -94,14 +94,12 @@ void evaluate_without_violation(Cell& cell, const report::ScenarioResult& result
 }
 
 // Says how often the `worst` violation occurred, and why it did in the first run of `result`.
-std::string violation_text(const analysis::Violation& worst, const report::ScenarioResult& result) {
+std::string violation_text(const check::Finding& worst, const report::ScenarioResult& result) {
   const report::Explanation& why = result.violations.front().explanation;
-  const auto count =
-      std::ranges::find(result.invariants, worst.invariant, &report::InvariantCount::invariant);
-  HOLDFAST_CHECK(count != result.invariants.end());
-  std::string text =
-      fmt::format("{} is violated in {} of {} runs. {}", check::name(worst.invariant),
-                  count->violated, result.runs, why.sentence);
+  const auto count = std::ranges::find(result.checks, worst.check, &report::CheckCount::check);
+  HOLDFAST_CHECK(count != result.checks.end());
+  std::string text = fmt::format("{} is violated in {} of {} runs. {}", check::name(worst.check),
+                                 count->violated, result.runs, why.sentence);
   if (text.back() != '.') text += '.';
 
   return fmt::format("{} Cause ({}): {}", text, worst.title(), worst.labelled().reason);
@@ -159,7 +157,7 @@ void evaluate(Cell& cell, report::ScenarioResult& result) {
   if (result.violations.empty()) return evaluate_without_violation(cell, result);
 
   // The cell shows the worst violation, so its report must explain that one.
-  const analysis::Violation worst = select_worst(*cell.scenario, result.violations);
+  const check::Finding worst = select_worst(*cell.scenario, result.violations);
   report::ViolationRun& run = result.violations.front();
   analysis::explain_violation(worst, run);
   cell.verdict = verdict_of(result);
@@ -167,7 +165,7 @@ void evaluate(Cell& cell, report::ScenarioResult& result) {
   cell.detail = violation_text(worst, result);
 
   if (result.world == history::World::sim) {
-    run.fixes = analysis::test_fixes(*cell.scenario, run.seed, worst.invariant);
+    run.fixes = analysis::test_fixes(*cell.scenario, run.seed, worst.check);
   }
   for (const report::TestedFix& fix : run.fixes) {
     if (!is_remedy(fix)) continue;

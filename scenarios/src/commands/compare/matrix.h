@@ -87,7 +87,7 @@ struct Matrix {
 void evaluate(Cell& cell, report::ScenarioResult& result);
 
 // Tries each fix that a cell of the evaluated `row` recommends under the row's other faults, and
-// appends a warning to the recommendation for each invariant that the fix breaks there.
+// appends a warning to the recommendation for each check that the fix breaks there.
 void warn_of_side_effects(const Matrix& matrix, LockRow& row);
 
 // Like evaluate(), for the one live run of a scenario that states its expectations. If they are

@@ -10,23 +10,25 @@
 
 namespace holdfast::explore {
 
-struct Finding : Shrunk {
+struct ExplainedExample : Example {
   std::string name = {};  // Of the scenario and its file.
-  // If this is false, `explanation` and `run` are empty, and `violation` has only its group.
+  // If this is false, `run` is empty.
   bool is_explained = false;
-  report::Explanation explanation = {};
   std::vector<model::FaultSpec> faults = {};
-  std::string harm = {};        // What the cause did to the user, such as "two holders".
-  std::uint64_t first_run = 0;  // As in Example.
+  std::string harm = {};  // What the cause did to the user, such as "two holders".
   std::vector<report::TestedFix> fixes = {};
-  std::vector<analysis::Violation> same_line = {};  // Further findings with its faulty line.
-  std::string text = {};                            // A scenario file with the violation.
-  report::ViolationRun run = {};                    // The history and its check result.
+  std::vector<check::Finding> same_line = {};  // Further findings with its faulty line.
+  std::string text = {};                       // A scenario file with the violation.
+  report::ViolationRun run = {};               // The history and its check result.
 
   // The caller sets these.
   std::string live = {};      // The result on real Redis.
   std::string accepted = {};  // The reason for which the lock file accepts it, if it does.
   bool fails = false;         // It fails the command.
+
+  report::LabelledCause labelled() const {
+    return is_explained ? run.labels.at(0) : finding.labelled();
+  }
 };
 
 // How much work goes into the findings. Each level includes the ones before it.
@@ -40,9 +42,9 @@ enum class Depth : std::uint8_t {
 // prevents a finding. No example may have late timers.
 // Once options.should_stop() is true, the remaining findings are kept without shrinking or fixes.
 // Once runs are abandoned (see util::Stopped), they are also kept without an explanation.
-std::vector<Finding> make_findings(const Subject& subject, const SearchResult& result,
-                                   const SearchOptions& options,
-                                   Depth depth = Depth::design_limits);
+std::vector<ExplainedExample> make_findings(const Subject& subject, const SearchResult& result,
+                                            const SearchOptions& options,
+                                            Depth depth = Depth::design_limits);
 
 // Returns the start of the names of the subject's findings.
 std::string finding_prefix(const Subject& subject);

@@ -23,7 +23,7 @@ void lengthen_waits(std::vector<model::Step>& steps, Duration least, Duration mo
 }
 
 std::optional<model::Scenario> with_patient_waiter(const model::Scenario& scenario,
-                                                   const check::Witness& stall) {
+                                                   const check::Finding& stall) {
   const Duration more(check::kLongestRecovery);
   Clients clients = scenario.clients;
   model::ClientSpec& waiter = clients[stall.first_actor - 1U];
@@ -83,33 +83,29 @@ std::optional<model::Scenario> with_idle_owner(const model::Scenario& scenario,
 
 std::optional<model::Scenario> follow_lead(const model::Scenario& scenario,
                                            const history::History& history,
-                                           const check::CheckResult& result,
-                                           const analysis::Violation& lead) {
+                                           const check::Finding& lead) {
   using enum report::Cause;
-  const report::Diagnosis& found = lead.diagnosis;
-  const check::Witness& witness = result[lead.invariant].witnesses[lead.witness];
-  if (found.is(report::Excuse::slow_recovery)) return with_patient_waiter(scenario, witness);
+  if (lead.is(report::Excuse::slow_recovery)) return with_patient_waiter(scenario, lead);
 
   // No rival can harm a holder whose lease is over.
-  const bool is_lead =
-      found.cause != none && !found.is(unchecked_validity, wait_ignored, busy_loop);
-  if (!is_lead || found.grant == 0) return std::nullopt;
+  const bool is_lead = lead.cause != none && !lead.is(unchecked_validity, wait_ignored, busy_loop);
+  if (!is_lead || lead.grant == 0) return std::nullopt;
 
   const report::Record record(history);
-  const report::Grant& owner = record.grants[found.grant];
+  const report::Grant& owner = record.grants[lead.grant];
   history::Nanos at =
-      found.event == check::kNoEvent ? witness.overlap.begin : record.event(found.event).at;
-  if (found.is(acquire_ran_twice)) at = witness.overlap.begin + check::kTransit;
-  if (found.is(short_ttl, wrong_deadline, false_renewal)) {
+      lead.event == check::kNoEvent ? lead.overlap.begin : record.event(lead.event).at;
+  if (lead.is(acquire_ran_twice)) at = lead.overlap.begin + check::kTransit;
+  if (lead.is(short_ttl, wrong_deadline, false_renewal)) {
     at = record.key_spans[owner.last_key].to;
     if (at >= owner.section.end) {
-      if (lead.invariant != check::Invariant::validity) return std::nullopt;
-      return with_idle_owner(scenario, record, owner, witness.first);
+      if (lead.check != check::Check::validity) return std::nullopt;
+      return with_idle_owner(scenario, record, owner, lead.first);
     }
   }
 
   Faults faults = scenario.faults;
-  if (found.is(key_without_ttl, long_ttl, extended_by_non_owner)) {
+  if (lead.is(key_without_ttl, long_ttl, extended_by_non_owner)) {
     const std::string process = process_of(scenario, record.actor(owner.actor));
     faults.push_back(on_process(model::Crash{}, process, {.at = Duration(at + 1)}));
   }
@@ -117,7 +113,7 @@ std::optional<model::Scenario> follow_lead(const model::Scenario& scenario,
 
   // A key that outlives its release may expire too soon to harm a caller that waits. Only the sole
   // caller of a free lock is owed it at once.
-  if (next && found.is(acquire_ran_twice)) {
+  if (next && lead.is(acquire_ran_twice)) {
     for (std::size_t i = 0; i < scenario.clients.size(); ++i) {
       if (next->clients[i].name != record.actor(owner.actor)) next->clients[i].steps.clear();
     }

@@ -14,7 +14,6 @@ namespace holdfast::explore {
 // Returns nullopt if nothing would.
 std::optional<model::Scenario> follow_lead(const model::Scenario& scenario,
                                            const history::History& history,
-                                           const check::CheckResult& result,
-                                           const analysis::Violation& lead);
+                                           const check::Finding& lead);
 
 }  // namespace holdfast::explore

@@ -16,13 +16,13 @@ namespace holdfast::explore {
 namespace {
 
 // Returns the scenario of the finding's clients and faults, if the subject's lock supports them.
-std::optional<model::Scenario> with_current_lock(const Subject& subject, model::Value finding) {
+std::optional<model::Scenario> with_current_lock(const Subject& subject, model::Value saved) {
   constexpr std::array kTrialKeys{"clients", "faults", "until", "abort_on_loss"};
-  std::erase_if(finding.members, [&](const model::Member& member) {
+  std::erase_if(saved.members, [&](const model::Member& member) {
     return std::ranges::count(kTrialKeys, member.key) == 0 ||
            (member.key == "clients" && subject.scenario.application);
   });
-  auto scenario = subject.parse(to_json(finding));
+  auto scenario = subject.parse(to_json(saved));
   return scenario && external::drivers_accept(*scenario) ? scenario : std::nullopt;
 }
 
@@ -66,26 +66,26 @@ SavedFindings::SavedFindings(const Subject& subject, const std::string& parent,
 
 SearchResult SavedFindings::replay(const SearchOptions& options) {
   SearchResult result = explore::replay(scenarios, options);
-  std::erase_if(result.examples, [&](const auto& entry) {
-    return !options.ends_search(
-        analysis::violation_of_group(entry.first, entry.second.invariant).value());
-  });
+  std::erase_if(result.examples,
+                [&](const auto& entry) { return !options.ends_search(entry.second.finding); });
   for (const auto& [group, example] : result.examples) {
     reproducing_[group] = scenarios.at(example.trial_number()).finding->file;
   }
   return result;
 }
 
-std::string SavedFindings::save(const Finding& finding) const {
-  const auto known = reproducing_.find(finding.violation.group());
+std::string SavedFindings::save(const ExplainedExample& example) const {
+  const auto known = std::ranges::find_if(reproducing_, [&](const auto& one) {
+    return check::begins_with_words(example.finding.key(), one.first);
+  });
   if (known != reproducing_.end()) return known->second;
 
   auto problem = report::create_folder(folder.parent_path(), folder.filename());
-  const std::string start = folder / finding.violation.title();
+  const std::string start = folder / example.finding.title();
   for (int number = 1; !problem; ++number) {
     std::string file = number == 1 ? start + ".json" : fmt::format("{}-{}.json", start, number);
-    problem = report::write_file(file, finding.text, report::IfExists::keep);
-    if (report::is_plain_file(file) && model::read_text_file(file) == finding.text) return file;
+    problem = report::write_file(file, example.text, report::IfExists::keep);
+    if (report::is_plain_file(file) && model::read_text_file(file) == example.text) return file;
   }
   throw std::runtime_error(*problem);
 }

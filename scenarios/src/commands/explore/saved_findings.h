@@ -23,7 +23,7 @@ class SavedFindings {
 
   // Returns the file that reproduces the finding, and writes one if there is none. Never replaces a
   // file, and is safe while another process saves. Throws std::runtime_error if it cannot write.
-  std::string save(const Finding& finding) const;
+  std::string save(const ExplainedExample& example) const;
 
   const std::filesystem::path folder;
   std::vector<model::Scenario> scenarios;  // Each `finding` has the saved file.
@@ -32,7 +32,7 @@ class SavedFindings {
   std::vector<model::ParseError> errors;  // Of files that are no findings.
 
  private:
-  std::map<std::string, std::string> reproducing_;  // The file for each Violation::group().
+  std::map<std::string, std::string> reproducing_;  // The file for each Finding::key().
 };
 
 }  // namespace holdfast::explore

@@ -32,7 +32,7 @@ using ShouldStop = std::function<bool()>;
 struct SearchOptions {
   FaultFilter filter = {};
   // If set, other violations are ignored. The search that tests a fix uses this.
-  std::optional<check::Invariant> invariant = {};
+  std::optional<check::Check> check = {};
   std::uint64_t seed = 1;  // Selects the random trials.
   // The search runs the trials of `share` below `runs`.
   std::uint64_t runs = std::numeric_limits<std::int64_t>::max();
@@ -40,29 +40,33 @@ struct SearchOptions {
   unsigned jobs = 1;
   ShouldStop should_stop = [] { return false; };
   bool has_random_runs = true;  // Random trials follow the planned ones.
-  // The search ends with the first trial that has such a violation.
-  std::function<bool(const analysis::Violation&)> ends_search = [](const auto&) { return false; };
+  // The search ends with the first trial that has such a finding, unless a later one is likely to
+  // name its cause.
+  std::function<bool(const check::Finding&)> ends_search = [](const auto&) { return false; };
+  std::function<bool(const check::Finding&)> is_accepted = [](const auto&) { return false; };
   std::function<void(std::size_t planned_runs)> on_plan = [](std::size_t) {};
   // Called for each run in order, by one thread at a time, with the violations that count as
   // findings.
-  std::function<void(const std::vector<analysis::Violation>&)> on_run = [](const auto&) {};
+  std::function<void(const std::vector<check::Finding>&)> on_run = [](const auto&) {};
   // Called often after the search, by several threads, with a text such as "shrinking
   // bug-short-ttl".
   std::function<void(const std::string&)> on_progress = [](const auto&) {};
 };
 
+// A finding with a trial that shows it.
 struct Example {
-  std::string trial;  // See trial_text(). It may come from a shard.
-  check::Invariant invariant = check::Invariant::mutual_exclusion;
-  // The example with the lowest rank represents its group. The elements are: late timers, no
-  // evidence about the keys, a second cause, unusualness() (0 for a design limit), severity, the
-  // numbers of faults and of events, and the trial's number.
-  std::array<std::uint64_t, 8> rank = {};
+  std::string trial;            // See trial_text(). It may come from a shard.
+  check::Finding finding = {};  // From a shard, it has only its names and its label.
+  // The example with the lowest rank represents its key. The elements are: late timers, that it is
+  // accepted, no evidence about the keys, a second cause, unusualness() (0 for a design limit),
+  // severity, the numbers of faults and of events, and the trial's number.
+  std::array<std::uint64_t, 9> rank = {};
   std::uint64_t first_run = 0;  // The first trial of the whole group, counted from 1.
   std::uint64_t seed = kTrialSeed;
+  bool complete = true;  // The work on it was not stopped.
 
   bool has_late_timers() const { return rank[0] != 0; }
-  bool lacks_keys() const { return rank[1] != 0; }
+  bool lacks_keys() const { return rank[2] != 0; }
   std::uint64_t trial_number() const { return rank.back(); }
 };
 
@@ -71,7 +75,7 @@ struct PlannedRun {
   enum class State : std::uint8_t { not_run, unfinished, no_effect, tested };
   std::string site, command, fault;  // As in PlannedTrial.
   State state = State::not_run;
-  std::string worst = {};  // The Violation::group() of its first violation, if it had one.
+  std::string worst = {};  // The Finding::group() of its first violation, if it had one.
 };
 
 struct SearchResult {
@@ -79,8 +83,8 @@ struct SearchResult {
   std::uint64_t unfinished = 0;  // Trials that were invalid or exceeded the event budget.
   std::uint64_t grants = 0, contended_grants = 0, jobs = 0;
   std::map<std::string, std::uint64_t> faults = {};   // How often each kind of fault fired.
-  std::map<std::string, std::uint64_t> checked = {};  // How many runs checked each invariant.
-  std::map<std::string, Example> examples = {};       // By Violation::group().
+  std::map<std::string, std::uint64_t> checked = {};  // How many runs checked each check.
+  std::map<std::string, Example> examples = {};       // By Finding::key().
   std::vector<PlannedRun> planned = {};
   history::Nanos ttl_margin = 0;                // The largest CheckResult::ttl_margin.
   std::set<std::string> version_warnings = {};  // See history::History.

@@ -10,25 +10,25 @@ namespace holdfast::explore {
 namespace {
 
 // Returns the finding's card, which is open if the finding fails the test. `file` may be empty.
-report::Html finding_card(const Finding& finding, const std::string& file) {
+report::Html finding_card(const ExplainedExample& example, const std::string& file) {
   constexpr std::array kTones = {"bad", "warn", "info"};
-  const report::LabelledCause cause = finding.violation.labelled();
-  const report::Html mistake = report::mistake_items(finding.run);
+  const report::LabelledCause cause = example.labelled();
+  const report::Html mistake = report::mistake_items(example.run);
   return report::html_template(
-      "finding.html", {{"fails", finding.fails ? "yes" : ""},
+      "finding.html", {{"fails", example.fails ? "yes" : ""},
                        {"badge", report::html_badge(kTones[static_cast<std::size_t>(cause.label)],
                                                     name(cause.label))},
-                       {"heading", heading(finding)},
+                       {"heading", heading(example)},
                        {"file", file},
-                       {"result", finding.explanation.summary.headline},
+                       {"result", example.run.explanation.summary.headline},
                        {"mistake", mistake},
                        {"reason", mistake.markup.empty() ? cause.reason + " " + cause.remedy : ""},
-                       {"needs", needs_text(finding)},
-                       {"fixes", fixes_text(finding)},
-                       {"live", finding.live},
-                       {"accepted", finding.accepted},
-                       {"replay", finding.run.reproduce},
-                       {"page", finding.is_explained ? finding.name : ""}});
+                       {"needs", needs_text(example)},
+                       {"fixes", fixes_text(example)},
+                       {"live", example.live},
+                       {"accepted", example.accepted},
+                       {"replay", example.run.reproduce},
+                       {"page", example.is_explained ? example.name : ""}});
 }
 
 // Returns a cell of the table of sites. `run` is null if the fault does not apply to the site.
@@ -87,11 +87,11 @@ std::string render_search_page(const std::vector<Exploration>& explorations) {
     if (!one.result.why_incomplete().empty()) untested = "; incomplete for " + one.name;
     if (!one.why_untested().empty()) untested = "; nothing was tested in " + one.name;
 
-    for (const Finding& finding : one.findings) {
-      const char* const folded = finding.violation.is_limit() ? "limits" : "passing";
-      fields[finding.fails ? "failing" : folded] +=
-          finding_card(finding, is_single ? "" : one.name);
-      ++counts[static_cast<std::size_t>(finding.violation.label())];
+    for (const ExplainedExample& example : one.findings) {
+      const char* const folded = example.finding.is_limit() ? "limits" : "passing";
+      fields[example.fails ? "failing" : folded] +=
+          finding_card(example, is_single ? "" : one.name);
+      ++counts[static_cast<std::size_t>(example.finding.label())];
     }
   }
 

@@ -76,15 +76,11 @@ void remove_from_splits(Json& faults, const std::string& host) {
 // Edits the JSON form of a trial, so that the parser rejects each edit that makes it invalid.
 class Shrinker {
  public:
-  Shrinker(const Subject& subject, const std::string& group, const Example& example,
-           const ShouldStop& should_stop, std::uint64_t max_runs)
-      : subject_(subject),
-        should_stop_(should_stop),
-        group_(group),
-        max_runs_(max_runs),
-        seed_(example.seed) {
-    // Any violation of the group is acceptable at first.
-    violation_ = {.invariant = example.invariant, .diagnosis = {.is_overdetermined = true}};
+  Shrinker(const Subject& subject, const Example& example, const ShouldStop& should_stop,
+           std::uint64_t max_runs)
+      : subject_(subject), should_stop_(should_stop), max_runs_(max_runs), seed_(example.seed) {
+    finding_ = example.finding;
+    finding_.is_overdetermined = true;  // Any finding of the same mistake is acceptable at first.
 
     // A forged trial may nest deeply enough to overflow the stack. Only our parser limits the
     // depth.
@@ -94,7 +90,7 @@ class Shrinker {
   }
 
   // Repeats all simplifications until none succeeds.
-  Shrunk run() {
+  Example run() {
     for (Json before; before != best_;) {
       before = best_;
       remove_faults();
@@ -107,30 +103,32 @@ class Shrinker {
       }
       simplify(Path());  // The faults and the other keys.
     }
-    return {best_.dump(), violation_, !stopped_, seed_};
+    return {.trial = best_.dump(), .finding = finding_, .seed = seed_, .complete = !stopped_};
   }
 
  private:
   // Simulates one seed. Returns its violation of the group or, better, one with a worse label. The
   // violation must not gain a second cause, which would defeat the fixes for the first.
-  std::optional<analysis::Violation> reproduce(const model::Scenario& scenario,
-                                               simulated::SimRun& run, std::uint64_t seed) {
+  std::optional<check::Finding> reproduce(const model::Scenario& scenario, simulated::SimRun& run,
+                                          std::uint64_t seed) {
     ++runs_;
     const check::CheckResult& result = run.run(seed);
-    auto all = analysis::classify(scenario, run.history(), result, violation_.invariant);
-    const auto same = std::ranges::find(all, group_, &analysis::Violation::group);
+    auto all = analysis::classify(scenario, run, result, finding_.check);
+    // A smaller trial may show the command of a finding that had only a call.
+    const auto same = std::ranges::find_if(all, [this](const check::Finding& one) {
+      return check::begins_with_words(one.key(), finding_.key()) &&
+             (one.needs_no_fault || !finding_.needs_no_fault);
+    });
     if (same != all.end()) {
-      last_was_instant_ = result[same->invariant].witnesses[same->witness].overlap.empty();
-      const bool gained_cause =
-          same->diagnosis.is_overdetermined && !violation_.diagnosis.is_overdetermined;
+      const bool gained_cause = same->is_overdetermined && !finding_.is_overdetermined;
       return gained_cause ? std::nullopt : std::optional(*same);
     }
     if (all.empty() || best_.is_null()) return std::nullopt;
 
     // The lock may have a bug elsewhere, too, so only one that replaces the violation counts.
-    const analysis::Violation& other = all.front();
+    const check::Finding& other = all.front();
     const bool is_worse =
-        other.label() < violation_.label() && result[other.invariant].witnesses.size() == 1;
+        other.label() < finding_.label() && result[other.check].findings.size() == 1;
     return is_worse ? std::optional(other) : std::nullopt;
   }
 
@@ -154,14 +152,14 @@ class Shrinker {
 
     // Two holders for no time at all would not convince a reader.
     const bool is_instant =
-        found->invariant == check::Invariant::mutual_exclusion && last_was_instant_;
+        found->check == check::Check::mutual_exclusion && found->overlap.empty();
     if (is_instant && !best_is_instant_) return false;
 
     // A violation that also occurs with other seeds is worth more than a rounder number, but less
     // than the removal of a fault or a client.
     const bool robust = is_thorough &&
-                        run.run(seed + 1)[found->invariant].state == check::State::violated &&
-                        run.run(seed + 2)[found->invariant].state == check::State::violated;
+                        run.run(seed + 1)[found->check].state == check::State::violated &&
+                        run.run(seed + 2)[found->check].state == check::State::violated;
     const auto size = std::pair(scenario->faults.size(), scenario->clients.size());
     if (robust_ && !robust && size == size_) return false;
 
@@ -169,8 +167,7 @@ class Shrinker {
     best_is_instant_ = is_instant;
     size_ = size;
     seed_ = seed;
-    violation_ = *found;
-    group_ = found->group();
+    finding_ = *found;
     best_ = std::move(candidate);
     return true;
   }
@@ -207,7 +204,7 @@ class Shrinker {
   // Tries a pause and a lost reply in place of the faults that real Redis seldom has.
   void replace_unusual_faults() {
     const auto scenario = subject_.parse(best_.dump());
-    if (violation_.is_limit() || unusualness(scenario->faults) < kMostUnusual) return;
+    if (finding_.is_limit() || unusualness(scenario->faults) < kMostUnusual) return;
 
     const auto is_unusual = [](const auto& fault) { return unusualness({fault}) == kMostUnusual; };
     const model::FaultSpec unusual = *std::ranges::find_if(scenario->faults, is_unusual);
@@ -327,23 +324,22 @@ class Shrinker {
 
   const Subject& subject_;
   const ShouldStop& should_stop_;
-  std::string group_;
   std::uint64_t max_runs_, runs_ = 0;
-  analysis::Violation violation_;
+  check::Finding finding_;
   Json best_;
   std::pair<std::size_t, std::size_t> size_;  // The numbers of faults and clients in `best_`.
   std::uint64_t seed_;
   bool robust_ = false;  // `best_` also has the violation with the two seeds after `seed_`.
   // Whether the violation lasted for no time, in `best_` and in the last run that had it.
-  bool best_is_instant_ = true, last_was_instant_ = false;
+  bool best_is_instant_ = true;
   bool stopped_ = false;
 };
 
 }  // namespace
 
-Shrunk shrink(const Subject& subject, const std::string& group, const Example& example,
-              const ShouldStop& should_stop, std::uint64_t max_runs) {
-  return Shrinker(subject, group, example, should_stop, max_runs).run();
+Example shrink(const Subject& subject, const Example& example, const ShouldStop& should_stop,
+               std::uint64_t max_runs) {
+  return Shrinker(subject, example, should_stop, max_runs).run();
 }
 
 }  // namespace holdfast::explore

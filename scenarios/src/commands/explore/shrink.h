@@ -11,13 +11,6 @@ namespace holdfast::explore {
 // A finding's violation occurs with one of the seeds from 1 to this.
 inline constexpr std::uint64_t kSeedsPerFinding = 10;
 
-struct Shrunk {
-  std::string trial;
-  analysis::Violation violation;
-  bool complete = false;  // Shrinking was not stopped.
-  std::uint64_t seed = kTrialSeed;
-};
-
 // The example comes from a forged shard, or from a driver that is not deterministic.
 struct NotReproducible : std::runtime_error {
   NotReproducible()
@@ -25,10 +18,10 @@ struct NotReproducible : std::runtime_error {
 };
 
 // Removes faults, clients, steps and options, makes faults more ordinary and rounds numbers, while
-// the example keeps the violation of its `group`, or proves to have one with a worse label. Makes
+// the example keeps its finding, or proves to have one with a worse label. Makes
 // no further attempt after `max_runs` simulations. Throws NotReproducible if the example does not
 // have its violation.
-Shrunk shrink(const Subject& subject, const std::string& group, const Example& example,
-              const ShouldStop& should_stop, std::uint64_t max_runs = UINT64_MAX);
+Example shrink(const Subject& subject, const Example& example, const ShouldStop& should_stop,
+               std::uint64_t max_runs = UINT64_MAX);
 
 }  // namespace holdfast::explore

@@ -26,6 +26,7 @@ void remove_faults_and_expectations(model::Scenario& scenario) {
   scenario.required_facts.clear();
   scenario.negative_controls.clear();
   scenario.expect.clear();
+  scenario.expect_causes.clear();
   scenario.guarded_server.persistence = model::Persistence::none;
   scenario.live = false;
   scenario.checks_handover = true;
@@ -64,13 +65,12 @@ void keep_shared_keys(Subject& subject, Json document) {
 }
 
 void read_accepted(const model::Value& accept, Subject& subject, model::Errors& errors) {
-  std::vector<std::string> causes(report::all_topics().size());
-  std::ranges::transform(report::all_topics(), causes.begin(), &report::TopicInfo::name);
   for (const model::Member& member : accept.members) {
-    subject.accepted[member.key] = member.value.text;
-    if (analysis::topic_of_title(member.key)) continue;
-    errors.add(member.origin, R"(unknown finding "{}"{})", member.key,
-               model::suggestion(member.key, causes));
+    subject.accepted.push_back({member.key, member.value.text});
+    if (const auto& unknown = subject.accepted.back().name.unknown) {
+      errors.add(member.origin, R"(unknown finding "{}"{})", *unknown,
+                 model::suggestion(*unknown, check::all_names()));
+    }
   }
 }
 
@@ -175,6 +175,12 @@ std::variant<Subject, std::vector<model::ParseError>> parse_subject(
   document.update(Json::parse(model::to_json(*located)));
   keep_shared_keys(subject, std::move(document));
   return subject;
+}
+
+std::string Subject::why_accepted(const check::Finding& finding) const {
+  const auto entry =
+      std::ranges::find_if(accepted, [&](const Accepted& one) { return one.name.covers(finding); });
+  return entry == accepted.end() ? "" : entry->reason;
 }
 
 }  // namespace holdfast::explore

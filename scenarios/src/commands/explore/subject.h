@@ -9,6 +9,7 @@
 #include <variant>
 #include <vector>
 
+#include "reports/check/finding_name.h"
 #include "scenarios/src/commands/explore/workload.h"
 #include "scenarios/src/model/model.h"
 
@@ -47,8 +48,15 @@ struct Subject {
   std::string setup = {};                 // A JSON object with the keys that all trials share.
   std::optional<Workload> workload = {};  // The file's own clients, if it has any.
   std::vector<std::string> ignored = {};  // The keys of the file that the search replaces.
-  // The file's "accept": a reason for each Violation::title().
-  std::map<std::string, std::string> accepted = {};
+  struct Accepted {
+    std::string written, reason;
+    check::FindingName name{written};
+  };
+  std::vector<Accepted> accepted = {};  // The file's "accept".
+
+  // Returns the reason for which the file accepts the finding, or "".
+  std::string why_accepted(const check::Finding& finding) const;
+  bool accepts(const check::Finding& finding) const { return !why_accepted(finding).empty(); }
 
   // Returns the scenario of a generated trial, or nullopt if it exceeds a limit of the file format.
   std::optional<model::Scenario> scenario_of(const Trial& trial) const;

@@ -41,19 +41,19 @@ std::string row(std::string_view label, const std::string& text, std::size_t col
 }
 
 // Returns the finding as the result of its scenario.
-report::ScenarioResult finding_result(const Finding& finding) {
+report::ScenarioResult finding_result(const ExplainedExample& example) {
   report::ScenarioResult result;
-  result.name = finding.name;
+  result.name = example.name;
   result.world = history::World::sim;
   result.met = true;
-  result.description = finding.violation.reason();
-  if (finding.is_explained) result.violations.emplace_back(finding.run).fixes = finding.fixes;
+  result.description = example.finding.reason();
+  if (example.is_explained) result.violations.emplace_back(example.run).fixes = example.fixes;
   return result;
 }
 
-std::size_t count_labelled(const std::vector<Finding>& findings, report::Label label) {
+std::size_t count_labelled(const std::vector<ExplainedExample>& findings, report::Label label) {
   return static_cast<std::size_t>(std::ranges::count(
-      findings, label, [](const Finding& finding) { return finding.violation.label(); }));
+      findings, label, [](const ExplainedExample& example) { return example.finding.label(); }));
 }
 
 // Returns each search and each finding as the result of a scenario, which is met unless it fails
@@ -74,16 +74,16 @@ report::Report as_report(const std::vector<Exploration>& explorations) {
     search.verdict_text = one.headline();
     for (const auto& warning : one.result.version_warnings) search.verdict_text += "; " + warning;
 
-    for (const Finding& finding : one.findings) {
-      report::ScenarioResult& result = all.scenarios.emplace_back(finding_result(finding));
+    for (const ExplainedExample& example : one.findings) {
+      report::ScenarioResult& result = all.scenarios.emplace_back(finding_result(example));
       result.file = one.file;
-      result.met = !finding.fails;
-      result.expectation_text = finding.fails ? "no such finding" : "accepted";
-      result.verdict_text = fmt::format("{}, {}", finding.harm, name(finding.violation.label()));
-      if (!finding.accepted.empty()) result.verdict_text += "; accepted: " + finding.accepted;
-      if (finding.fails) result.not_met_reason = finding.violation.labelled().text();
+      result.met = !example.fails;
+      result.expectation_text = example.fails ? "no such finding" : "accepted";
+      result.verdict_text = fmt::format("{}, {}", example.harm, name(example.finding.label()));
+      if (!example.accepted.empty()) result.verdict_text += "; accepted: " + example.accepted;
+      if (example.fails) result.not_met_reason = example.labelled().text();
       // Its own page explains a weakness or design limit that passes.
-      if (!finding.fails && !finding.violation.is_bug()) result.violations.clear();
+      if (!example.fails && !example.finding.is_bug()) result.violations.clear();
     }
   }
   return all;
@@ -111,54 +111,44 @@ struct Tried {
   std::vector<std::string> sites, commands, faults, others;
 };
 
-// Returns what a design limit gives no protection against.
-std::string event_of(report::Excuse limit) {
-  using enum report::Excuse;
-  static const std::map<report::Excuse, std::string> events{
-      {pause, "a long pause"},         {long_work, "work that outlasts the TTL"},
-      {outage, "a long outage"},       {late_access, "a late write to the data"},
-      {failover, "a failover"},        {restart, "a server restart"},
-      {eviction, "an eviction"},       {server_clock, "a clock error"},
-      {client_clock, "a clock error"}, {abandoned_key, "a cancelled acquire"}};
-  return events.at(limit);
-}
-
 // Describes a finding for a terminal: its harm, the code, the faults that it needs, and the remedy.
-std::string render_finding(const Finding& finding) {
+std::string render_finding(const ExplainedExample& example) {
   constexpr std::array kTitles{"BUG", "WEAKNESS", "DESIGN LIMIT"};
-  const report::LabelledCause cause = finding.violation.labelled();
+  const report::LabelledCause cause = example.labelled();
   std::string text =
-      fmt::format("\n{}: {}\n", kTitles[static_cast<std::size_t>(cause.label)], heading(finding));
-  text += row("result", finding.explanation.summary.headline) + row("reason", cause.reason);
-  std::vector<std::string> others(finding.same_line.size());
-  std::ranges::transform(finding.same_line, others.begin(), &analysis::Violation::title);
+      fmt::format("\n{}: {}\n", kTitles[static_cast<std::size_t>(cause.label)], heading(example));
+  text += row("result", example.run.explanation.summary.headline) + row("reason", cause.reason);
+  std::vector<std::string> others(example.same_line.size());
+  std::ranges::transform(example.same_line, others.begin(), &check::Finding::title);
   if (!others.empty()) {
     text += row("", "The same command also shows " + report::listed(others) + ".");
   }
-  if (finding.violation.diagnosis.cause == report::Cause::none && finding.violation.is_bug() &&
-      !finding.explanation.command.text.empty()) {
+  if (example.finding.cause == report::Cause::none && example.finding.is_bug() &&
+      !example.run.explanation.command.text.empty()) {
     text += row("", "The cause is not known. These commands came last before the harm.");
   }
 
-  for (const auto& [part, line] : report::location_rows(finding.run.location)) {
+  for (const auto& [part, line] : report::location_rows(example.run.location)) {
     text += row(part, line);
   }
-  if (!finding.violation.is_limit()) {
-    text += row("command", finding.explanation.command.text) +
-            row("script", finding.explanation.command.script) +
-            row("other", finding.explanation.command.rival);
+  if (!example.finding.is_limit()) {
+    text += row("command", example.run.explanation.command.text) +
+            row("script", example.run.explanation.command.script);
+    for (const auto& fact : example.run.explanation.command.facts)
+      text += row(fact.label, fact.text);
   }
 
-  text += row("needs", needs_text(finding));
-  text += row("real Redis", finding.live) + row("accepted", finding.accepted);
-  text += row("replay", finding.run.reproduce, SIZE_MAX);  // It must work when it is pasted.
-  return text + row("remedy", cause.remedy) + row("", fixes_text(finding));
+  text += row("needs", needs_text(example));
+  text += row("id", example.finding.id(), SIZE_MAX);
+  text += row("real Redis", example.live) + row("accepted", example.accepted);
+  text += row("replay", example.run.reproduce, SIZE_MAX);  // It must work when it is pasted.
+  return text + row("remedy", cause.remedy) + row("", fixes_text(example));
 }
 
 // Returns the rows about what the search could not check, or only with a tolerance.
 std::string render_caveats(const SearchResult& result) {
   std::string text;
-  if (!result.checked.contains("leak") && !result.key_gap.empty()) {
+  if (!result.checked.contains("key-left-behind") && !result.key_gap.empty()) {
     text += row("keys", "not checked: " + result.key_gap);
   }
   if (result.checked.contains("mutual-exclusion") && result.checked.size() > 1 &&
@@ -199,14 +189,14 @@ std::string render_annotations(const std::vector<Exploration>& explorations) {
 
   std::string text;
   for (const Exploration& one : explorations) {
-    for (const Finding& finding : one.findings) {
-      if (!finding.fails) continue;
-      const report::SourceLocation& location = finding.run.location;
+    for (const ExplainedExample& example : one.findings) {
+      if (!example.fails) continue;
+      const report::SourceLocation& location = example.run.location;
       const auto place =
           location.is_users ? location.stack[location.chosen] : report::Frame{one.file, 1, ""};
-      const report::LabelledCause cause = finding.violation.labelled();
+      const report::LabelledCause cause = example.labelled();
       text += fmt::format("::error file={},line={},title={}::{}\n", encoded(place.file, "%:,"),
-                          place.line, encoded(heading(finding), "%:,"),
+                          place.line, encoded(heading(example), "%:,"),
                           encoded(cause.reason + " " + cause.remedy, "%"));
     }
   }
@@ -215,26 +205,27 @@ std::string render_annotations(const std::vector<Exploration>& explorations) {
 
 // Returns the searches and their findings for other programs. test.md lists the keys.
 std::string render_findings_json(const std::vector<Exploration>& explorations) {
-  const auto describe = [](const analysis::Violation& one) {
-    return Json{{"label", name(one.label())},
-                {"cause", report::info(one.topic()).name},
-                {"clause", one.diagnosis.clause == report::Clause::none
-                               ? ""
-                               : report::info(one.diagnosis.clause).name},
-                {"call", one.is_limit() ? "" : name(one.diagnosis.call)}};
+  const auto describe = [](const check::Finding& one) {
+    return Json{
+        {"label", name(one.label())},
+        {"id", report::valid_utf8(one.id())},
+        {"cause", one.entry().name},
+        {"property",
+         one.harmed == check::Property::none ? "" : name(static_cast<check::Check>(one.harmed))},
+        {"call", one.is_limit() ? "" : name(one.call)}};
   };
 
   Json searches = Json::array();
   for (const Exploration& one : explorations) {
     Json findings = Json::array();
-    for (const Finding& finding : one.findings) {
-      Json entry = {{"name", report::valid_utf8(finding.name)}, {"first_run", finding.first_run}};
-      entry.update(describe(finding.violation));
-      for (const report::Frame& frame : finding.run.location.stack) {
+    for (const ExplainedExample& example : one.findings) {
+      Json entry = {{"name", report::valid_utf8(example.name)}, {"first_run", example.first_run}};
+      entry.update(describe(example.finding));
+      for (const report::Frame& frame : example.run.location.stack) {
         entry["stack"].push_back(report::valid_utf8(frame.text()));
       }
       entry["also"] = Json::array();
-      for (const auto& other : finding.same_line) entry["also"].push_back(describe(other));
+      for (const auto& other : example.same_line) entry["also"].push_back(describe(other));
       findings.push_back(std::move(entry));
     }
     searches.push_back({{"name", report::valid_utf8(one.name)},
@@ -252,11 +243,11 @@ std::string render_findings_json(const std::vector<Exploration>& explorations) {
 
 }  // namespace
 
-std::string fixes_text(const Finding& finding) {
+std::string fixes_text(const ExplainedExample& example) {
   std::vector<std::string> sentences;
   const auto add = [&](FixOutcome outcome, const std::string& heading) {
     std::vector<std::string> names;
-    for (const report::TestedFix& fix : finding.fixes) {
+    for (const report::TestedFix& fix : example.fixes) {
       if (fix.outcome != outcome) continue;
       const bool warns = fix.violates_another && outcome == FixOutcome::prevents;
       names.push_back(warns ? fix.name + " (" + fix.detail + ")" : fix.name);
@@ -279,20 +270,20 @@ std::string count_findings(std::size_t bugs, std::size_t weaknesses, std::size_t
                      weaknesses == 1 ? "" : "es", counted(limits, "design limit"));
 }
 
-std::string needs_text(const Finding& finding) {
-  std::vector<std::string> faults = finding.run.history.fault_text;
+std::string needs_text(const ExplainedExample& example) {
+  std::vector<std::string> faults = example.run.history.fault_text;
   std::erase(faults, "");
-  if (!finding.is_explained) {
-    for (const model::FaultSpec& fault : finding.faults) faults.push_back(fault.describe());
+  if (!example.is_explained) {
+    for (const model::FaultSpec& fault : example.faults) faults.push_back(fault.describe());
   }
   return faults.empty() ? "no fault" : fmt::to_string(fmt::join(faults, "; "));
 }
 
-// A finding that is named after a clause already names its harm.
-std::string heading(const Finding& finding) {
-  const bool is_harm = std::holds_alternative<report::Clause>(finding.violation.topic());
-  const bool is_felt = check::info(finding.violation.invariant).is_felt;
-  return finding.violation.title() + (is_harm || !is_felt ? "" : " causes " + finding.harm);
+std::string heading(const ExplainedExample& example) {
+  const check::Finding& finding = example.finding;
+  if (finding.is(check::Cause::none))
+    return finding.title() + (finding.is_bug() ? " violated" : "");
+  return finding.title() + (check::info(finding.check).is_felt ? " causes " + example.harm : "");
 }
 
 std::string render_overview(const Exploration& search, bool is_verbose) {
@@ -305,19 +296,19 @@ std::string render_overview(const Exploration& search, bool is_verbose) {
   }
 
   std::vector<std::string> limits;
-  for (const Finding& finding : search.findings) {
-    const analysis::Violation& violation = finding.violation;
-    if (finding.fails || is_verbose) continue;
-    if (!finding.accepted.empty()) {
-      text += paragraph(fmt::format("Accepted {}: {}", violation.title(), finding.accepted));
-    } else if (violation.is_limit()) {
-      limits.push_back(event_of(std::get<report::Excuse>(violation.topic())));
-    } else if (violation.diagnosis.cause >= report::Cause::breaks_after) {
-      text += paragraph(fmt::format("Weakness {}: {}. It needs: {}.", violation.title(),
-                                    finding.explanation.summary.headline, needs_text(finding)));
+  for (const ExplainedExample& example : search.findings) {
+    const check::Finding& finding = example.finding;
+    if (example.fails || is_verbose) continue;
+    if (!example.accepted.empty()) {
+      text += paragraph(fmt::format("Accepted {}: {}", finding.id(), example.accepted));
+    } else if (finding.is_limit()) {
+      limits.emplace_back(finding.entry().harm);
+    } else if (finding.cause >= report::Cause::breaks_after) {
+      text += paragraph(fmt::format("Weakness {}: {}. It needs: {}.", finding.title(),
+                                    example.run.explanation.summary.headline, needs_text(example)));
     } else {
-      text += paragraph(fmt::format("{} {}: {}", report::capitalized(name(violation.label())),
-                                    violation.title(), violation.reason()));
+      text += paragraph(fmt::format("{} {}: {}", report::capitalized(name(finding.label())),
+                                    finding.title(), finding.reason()));
     }
   }
   limits.erase(std::ranges::unique(limits).begin(), limits.end());
@@ -326,22 +317,22 @@ std::string render_overview(const Exploration& search, bool is_verbose) {
                       report::listed(limits) + ".");
   }
   if (search.result.stopped_at_bug) text += "Stopped at the first bug; --keep-going searches on.\n";
-  if (!std::ranges::all_of(search.findings, &Finding::complete)) {
+  if (!std::ranges::all_of(search.findings, &ExplainedExample::complete)) {
     text += "The search ended before every finding was fully analysed.\n";
   }
   return text;
 }
 
-std::string render_findings(const std::vector<Finding>& findings, bool is_verbose) {
+std::string render_findings(const std::vector<ExplainedExample>& findings, bool is_verbose) {
   std::string text;
-  for (const Finding& finding : findings | std::views::reverse) {
-    if (finding.fails || is_verbose) text += render_finding(finding);
+  for (const ExplainedExample& example : findings | std::views::reverse) {
+    if (example.fails || is_verbose) text += render_finding(example);
   }
   return text;
 }
 
 std::string Exploration::why_untested() const {
-  if (std::ranges::any_of(findings, &Finding::fails) || result.is_replay) return "";
+  if (std::ranges::any_of(findings, &ExplainedExample::fails) || result.is_replay) return "";
   if (!result.was_planned) return result.why_incomplete();
   if (result.unfinished == result.runs)
     return "no run finished; end any busy loop, or lower lock.ttl (a run lasts about 40 TTLs, and "
@@ -353,7 +344,7 @@ std::string Exploration::why_untested() const {
   if (result.lacks_sites && result.unfinished == 0) {
     return "no command for the lock reached a server";
   }
-  return result.checked.empty() ? "no run could check any invariant" : "";
+  return result.checked.empty() ? "no run could check any property" : "";
 }
 
 std::string Exploration::headline() const {
@@ -368,8 +359,10 @@ std::string Exploration::headline() const {
 
 std::string Exploration::why_failed() const {
   std::vector<std::string> titles;
-  for (const Finding& finding : findings) {
-    if (finding.fails) titles.push_back(finding.violation.title());
+  for (const ExplainedExample& example : findings) {
+    if (example.fails)
+      titles.push_back(example.finding.is(check::Cause::none) ? example.finding.id()
+                                                              : example.finding.title());
   }
   if (!titles.empty()) return report::listed(titles);
   if (!why_untested().empty()) return "nothing was tested, because " + why_untested();
@@ -395,19 +388,18 @@ std::string render_coverage(const SearchResult& result) {
       row("random runs", result.runs > planned ? report::grouped(result.runs - planned) : "none");
   text += row("all faults", kinds.empty() ? "none" : fmt::format("{}", fmt::join(kinds, ", ")));
 
-  // Name the invariants that the user could expect, but that no run checked.
+  // Name the checks that the user could expect, but that no run checked.
   std::vector<std::string> missed;
-  for (const check::InvariantInfo& invariant : check::kRegistry) {
-    const bool applies_to_all = result.jobs == 0 && !invariant.needs(check::kDeclaration) &&
-                                !invariant.needs(check::kDriver) &&
-                                !invariant.needs(check::kApplication);
-    if (applies_to_all && !result.checked.contains(std::string(invariant.name))) {
-      missed.emplace_back(invariant.name);
+  for (const check::CheckInfo& check : check::all_checks()) {
+    const bool applies_to_all = result.jobs == 0 && !check.needs(check::kDeclaration) &&
+                                !check.needs(check::kDriver) && !check.needs(check::kApplication);
+    if (applies_to_all && !result.checked.contains(std::string(check.name))) {
+      missed.emplace_back(check.name);
     }
   }
-  text += row("invariants",
-              fmt::format("{} checked{}{}", result.checked.size(),
-                          missed.empty() ? "" : "; not checked: ", fmt::join(missed, ", ")));
+  text +=
+      row("checks", fmt::format("{} checked{}{}", result.checked.size(),
+                                missed.empty() ? "" : "; not checked: ", fmt::join(missed, ", ")));
   return text + render_caveats(result);
 }
 
@@ -420,11 +412,11 @@ std::map<std::string, std::string> render_pages(const std::vector<Exploration>& 
 
   pages["index.html"] = render_search_page(explorations);
   for (const Exploration& one : explorations) {
-    for (const Finding& finding : one.findings) {
-      if (!finding.is_explained) continue;
-      const report::ScenarioResult shown = finding_result(finding);
-      pages[finding.name + ".html"] =
-          report::render_html(shown, shown.violations.front(), finding.text);
+    for (const ExplainedExample& example : one.findings) {
+      if (!example.is_explained) continue;
+      const report::ScenarioResult shown = finding_result(example);
+      pages[example.name + ".html"] =
+          report::render_html(shown, shown.violations.front(), example.text);
     }
   }
   return pages;

@@ -13,7 +13,7 @@ namespace holdfast::explore {
 struct Exploration {
   std::string name;
   SearchResult result;
-  std::vector<Finding> findings;
+  std::vector<ExplainedExample> findings;
   bool was_interrupted = false;
   std::string file = {};
   bool lacks_watchdog = false;  // The lock has a driver, and its file declares no watchdog.
@@ -32,17 +32,17 @@ struct Exploration {
 std::string render_overview(const Exploration& search, bool is_verbose);
 
 // Describes each finding that fails or, if `is_verbose`, every finding. The worst comes last.
-std::string render_findings(const std::vector<Finding>& findings, bool is_verbose);
+std::string render_findings(const std::vector<ExplainedExample>& findings, bool is_verbose);
 
 // States what the search covered.
 std::string render_coverage(const SearchResult& result);
 
 // Returns the finding's name and harm: "deleted-by-non-owner causes two holders".
-std::string heading(const Finding& finding);
+std::string heading(const ExplainedExample& example);
 // Lists the faults that the finding needs, or returns "no fault".
-std::string needs_text(const Finding& finding);
+std::string needs_text(const ExplainedExample& example);
 // Returns one sentence for each outcome, such as "Prevented by: fencing, longer TTL."
-std::string fixes_text(const Finding& finding);
+std::string fixes_text(const ExplainedExample& example);
 // Returns "Found 1 bug, 0 weaknesses and 7 design limits".
 std::string count_findings(std::size_t bugs, std::size_t weaknesses, std::size_t limits);
 

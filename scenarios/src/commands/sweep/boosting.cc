@@ -146,9 +146,9 @@ bool is_steady(const model::ClientSpec& client) {
 }
 
 // Returns why the scenario has no steady state that the method understands, or "".
-std::string unsupported_feature(const Scenario& scenario, check::Invariant invariant) {
+std::string unsupported_feature(const Scenario& scenario, check::Check check) {
   const LockOptions& lock = scenario.lock.options;
-  if (invariant != check::Invariant::mutual_exclusion) {
+  if (check != check::Check::mutual_exclusion) {
     return "boosting supports only mutual-exclusion";
   }
   if (!scenario.lock.is_built_in() || uses_drivers(scenario)) {
@@ -511,8 +511,8 @@ class Planner {
 
 }  // namespace
 
-Boosting plan_boosting(const Scenario& scenario, check::Invariant invariant) {
-  std::string refusal = unsupported_feature(scenario, invariant);
+Boosting plan_boosting(const Scenario& scenario, check::Check check) {
+  std::string refusal = unsupported_feature(scenario, check);
   return refusal.empty() ? Planner(scenario).plan() : Boosting{.refusal = std::move(refusal)};
 }
 

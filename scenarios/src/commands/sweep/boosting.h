@@ -8,7 +8,7 @@
 #include <string>
 #include <vector>
 
-#include "reports/check/registry.h"
+#include "reports/check/vocabulary.h"
 #include "scenarios/src/model/model.h"
 
 namespace holdfast::sweep {
@@ -58,7 +58,7 @@ struct Boosting {
 };
 
 // Returns the variants of `scenario`, or the first assumption of the method that it does not meet.
-Boosting plan_boosting(const model::Scenario& scenario, check::Invariant invariant);
+Boosting plan_boosting(const model::Scenario& scenario, check::Check check);
 
 // Returns what a run of `scenario` is too short for, such as "20 TTLs", or "".
 std::string too_long_for_a_run(const model::Scenario& scenario);

@@ -21,7 +21,7 @@ struct RunResult {
 
 RunResult run_once(const model::Scenario& scenario, std::uint64_t seed) {
   simulated::SimRun simulator(scenario);
-  RunResult result{simulator.run(seed)[check::Invariant::mutual_exclusion].violations};
+  RunResult result{simulator.run(seed)[check::Check::mutual_exclusion].violations};
   result.cut_short = simulator.history().events.back().run_end() != history::RunEnd::time_limit;
   for (const history::Event& event : simulator.history().events) {
     result.cut_short |= event.kind == history::Kind::client_done;
@@ -126,7 +126,7 @@ Estimate estimate(const Boosting& boosting, const Evidence& evidence) {
     const std::vector<std::uint64_t>& violations = evidence.tallies[i].violations;
     const auto rate = estimate_rate(observations_of(variant, evidence.tallies[i]));
     if (!rate) return refuse("the sweep stopped before each cause had two runs");
-    if (!plain) return refuse("too few runs checked the invariant");
+    if (!plain) return refuse("too few runs checked the property");
 
     if (variant.role == Role::background) {
       if (rate->estimate > 0) return refuse("a violation occurred without any rare cause");

@@ -112,7 +112,7 @@ std::string dominant_inputs(const Sweep& sweep, const std::vector<Estimate>& est
     const Estimate& estimate = estimates[i];
     if (!estimate.per_day || estimate.per_day->estimate == 0) continue;
     const model::LockSpec& lock = sweep.scenarios[i].lock;
-    if (!lock.is_built_in() || sweep.invariant != check::Invariant::mutual_exclusion) break;
+    if (!lock.is_built_in() || sweep.check != check::Check::mutual_exclusion) break;
 
     std::string text =
         lock.options.watchdog

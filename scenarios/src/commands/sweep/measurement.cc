@@ -170,13 +170,12 @@ std::optional<Rate> violations_per(const Measurement& measurement, double unit,
 
 }  // namespace
 
-void Measurement::measure(simulated::SimRun& simulator, std::uint64_t seed,
-                          check::Invariant invariant) {
+void Measurement::measure(simulated::SimRun& simulator, std::uint64_t seed, check::Check check) {
   const check::CheckResult& result = simulator.run(seed);
-  const check::Finding& finding = result[invariant];
+  const check::Status& status = result[check];
   Run run{.seed = seed,
-          .violations = finding.violations,
-          .checked = finding.state == check::State::not_checked ? 0U : 1U,
+          .violations = status.violations,
+          .checked = status.state == check::State::not_checked ? 0U : 1U,
           .commands = simulator.client_commands()};
   HistoryScanner scanner(simulator.history().setup, *this, run);
   for (const Event& event : simulator.history().events) scanner.scan(event);
@@ -184,13 +183,13 @@ void Measurement::measure(simulated::SimRun& simulator, std::uint64_t seed,
 
   // Note what the numbers alone would hide.
   if (run.checked == 0) {
-    ++remarks[fmt::format("{} was not checked ({})", name(invariant), finding.why)];
+    ++remarks[fmt::format("{} was not checked ({})", name(check), status.why)];
   }
   if (!result.vacuous_reason.empty()) {
     ++remarks["a fault had no effect or a required fact did not occur"];
   }
-  for (const check::Invariant other : check::kBySeverity) {
-    if (other == invariant || result[other].state != check::State::violated) continue;
+  for (const check::Check other : check::kBySeverity) {
+    if (other == check || result[other].state != check::State::violated) continue;
     ++remarks[fmt::format("{} was violated", name(other))];
   }
 }
@@ -219,13 +218,13 @@ std::optional<Rate> Measurement::violations_per_day() const {
   return violations_per(*this, 86'400e9, &Run::nanoseconds);
 }
 
-Measurement measure_seeds(const model::Scenario& scenario, const Seeds& seeds,
-                          check::Invariant invariant, unsigned jobs, const Proceed& proceed) {
+Measurement measure_seeds(const model::Scenario& scenario, const Seeds& seeds, check::Check check,
+                          unsigned jobs, const Proceed& proceed) {
   Measurement all = analysis::run_batch(seeds.count, seeds.share, jobs, [&](analysis::Share mine) {
     Measurement part;
     simulated::SimRun simulator(scenario);
     for (std::uint64_t i = 0; i < mine.size(seeds.count); ++i) {
-      if (!proceed([&] { part.measure(simulator, seeds.first + mine[i], invariant); })) break;
+      if (!proceed([&] { part.measure(simulator, seeds.first + mine[i], check); })) break;
     }
     return part;
   });

@@ -18,7 +18,7 @@ struct Measurement {
   struct Run {
     std::uint64_t seed = 0;
     std::uint64_t violations = 0;
-    std::uint64_t checked = 0;  // 1 if the run checked the invariant, otherwise 0.
+    std::uint64_t checked = 0;  // 1 if the run checked the check, otherwise 0.
     std::uint64_t acquisitions = 0;
     std::uint64_t failed_calls = 0;  // Acquire calls that returned without the lock.
     std::uint64_t commands = 0;
@@ -36,12 +36,12 @@ struct Measurement {
   // budget ran out.
   bool cut_short = false;
 
-  // Simulates one seed and counts the violations of `invariant`.
-  void measure(simulated::SimRun& simulator, std::uint64_t seed, check::Invariant invariant);
+  // Simulates one seed and counts the violations of `check`.
+  void measure(simulated::SimRun& simulator, std::uint64_t seed, check::Check check);
   void add(const Measurement& other);
 
   double total(std::uint64_t Run::* counter) const;
-  // Return nullopt if no run checked the invariant, or if estimate_rate() does.
+  // Return nullopt if no run checked the check, or if estimate_rate() does.
   std::optional<Rate> violations_per_million() const;
   std::optional<Rate> violations_per_day() const;
 };
@@ -57,7 +57,7 @@ struct Seeds {
 using Proceed = std::function<bool(const std::function<void()>&)>;
 
 // Measures the seeds on `jobs` threads. The runs of the result are sorted by seed.
-Measurement measure_seeds(const model::Scenario& scenario, const Seeds& seeds,
-                          check::Invariant invariant, unsigned jobs, const Proceed& proceed);
+Measurement measure_seeds(const model::Scenario& scenario, const Seeds& seeds, check::Check check,
+                          unsigned jobs, const Proceed& proceed);
 
 }  // namespace holdfast::sweep

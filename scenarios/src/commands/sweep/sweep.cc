@@ -127,8 +127,7 @@ class Rounds {
       started_[row][i] += counts[i];
       total_ += counts[i];
       if (i == 0) {
-        latest.plain =
-            measure_seeds(sweep_.scenarios[row], seeds, sweep_.invariant, jobs_, proceed_);
+        latest.plain = measure_seeds(sweep_.scenarios[row], seeds, sweep_.check, jobs_, proceed_);
       } else {
         latest.tallies.push_back(
             tally_seeds(sweep_.boostings[row].variants[i - 1], seeds, jobs_, proceed_));

@@ -26,7 +26,7 @@ struct Sweep {
   std::vector<model::Scenario> scenarios;  // One per value.
   std::vector<Boosting> boostings;         // One per value.
   std::vector<Evidence> evidence;          // One per value.
-  check::Invariant invariant = check::Invariant::mutual_exclusion;
+  check::Check check = check::Check::mutual_exclusion;
   std::optional<double> target;  // The acceptable violations per day, if the user gave any.
   Budget budget;
   std::uint64_t first_seed = 1;

@@ -138,7 +138,7 @@ Table tabulate(const Sweep& sweep, std::string_view program) {
   table.title = first.description;
   table.subtitle =
       fmt::format("{}{}: {} in {}, {:.1f} simulated hours", first.name, model::as_options(fixed),
-                  name(sweep.invariant), report::counted(all.runs.size(), "run"),
+                  name(sweep.check), report::counted(all.runs.size(), "run"),
                   all.total(&Run::nanoseconds) / 3600e9);
   if (variant_runs > 0) table.subtitle += ", and " + report::counted(variant_runs, "extra run");
   table.parameter = sweep.parameter;

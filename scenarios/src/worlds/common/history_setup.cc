@@ -197,7 +197,7 @@ void init_history(const Scenario& scenario, history::World world, History& histo
   setup.claims = claims_of(scenario);
   if (scenario.application) {
     setup.claims = {.plain_keys = true};
-    for (const std::string& name : application_invariants(scenario)) setup.application.insert(name);
+    for (const std::string& name : application_checks(scenario)) setup.application.insert(name);
   }
   for (const auto& client : scenario.clients) {
     setup.clients.push_back(static_cast<history::ActorId>(history.actors.intern(client.name)));

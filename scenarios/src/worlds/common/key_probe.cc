@@ -52,8 +52,7 @@ std::optional<model::Scenario> key_probe(const model::Scenario& scenario) {
 }
 
 std::string key_misfit(const history::History& history, const check::CheckResult& result) {
-  const bool took_turns =
-      result[check::Invariant::mutual_exclusion].state != check::State::violated;
+  const bool took_turns = result[check::Check::mutual_exclusion].state != check::State::violated;
   if (!took_turns || !history.setup.evidence.server_keys) return "";
 
   check::TimelineBuilder builder;

@@ -1,5 +1,5 @@
 // LockKeys turns what happened to the keys on the servers into the key events of a history, in both
-// worlds. scenarios/docs/invariants.md has the rules. They use only the history, not the lock's
+// worlds. scenarios/docs/properties.md has the rules. They use only the history, not the lock's
 // code.
 //
 // During a run, key events and command_executed events carry ids from this class in `resource` and

@@ -1,4 +1,4 @@
-"""A correct lock that reports all that a lock can. The option "mistake" makes it break one clause."""
+"""A correct lock that reports all that a lock can. The option "mistake" makes it break one rule of the contract."""
 
 import contextlib
 import os

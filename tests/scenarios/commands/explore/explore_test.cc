@@ -45,30 +45,30 @@ Subject with_protocol(const std::string& name, const std::string& patch = "{}") 
                  {{"/lock", Json({{"protocol", protocol}, {"request_timeout", "250ms"}}).dump()}});
 }
 
-std::optional<Shrunk> first_bug(const Subject& subject, std::uint64_t runs) {
+std::optional<Example> first_bug(const Subject& subject, std::uint64_t runs) {
   std::string group;
   SearchOptions options{.runs = runs, .should_stop = [&] { return !group.empty(); }};
-  options.on_run = [&](const std::vector<analysis::Violation>& found) {
-    if (!found.empty() && found.front().is_bug()) group = found.front().group();
+  options.on_run = [&](const std::vector<check::Finding>& found) {
+    if (!found.empty() && found.front().is_bug()) group = found.front().key();
   };
   const SearchResult result = search(subject, options);
   EXPECT_EQ(result.unfinished, 0U);
   EXPECT_GT(result.grants, 0U);
   if (group.empty()) return std::nullopt;
-  return shrink(subject, group, result.examples.at(group), [] { return false; });
+  return shrink(subject, result.examples.at(group), [] { return false; });
 }
 
 void expect_small_bug(const Subject& subject) {
   const auto bug = first_bug(subject, 3'000);
   if (!bug) FAIL() << "no bug in " << subject.setup;
-  EXPECT_TRUE(bug->violation.is_bug());
+  EXPECT_TRUE(bug->finding.is_bug());
   EXPECT_LE(Json::parse(bug->trial)["faults"].size(), 3U) << bug->trial;
   EXPECT_LE(Json::parse(bug->trial)["clients"].size(), 3U) << bug->trial;
 }
 
 void expect_no_bug(const Subject& subject, std::uint64_t runs) {
   const auto bug = first_bug(subject, runs);
-  if (bug) FAIL() << bug->violation.group() << "\n" << subject.file_text(bug->trial);
+  if (bug) FAIL() << bug->finding.group() << "\n" << subject.file_text(bug->trial);
 }
 
 std::string renewal(const std::string& every, const std::string& ttl = "$lease_ms") {
@@ -323,9 +323,9 @@ TEST(Swarm, ExceedsThePermitsAndMixesTheModes) {
   expect_no_bug(shared("semaphore", 2), 200);
   expect_no_bug(shared("read-write", 1), 200);
 
-  const Shrunk crowd = first_bug(shared("semaphore-count-then-add", 4), 1'000).value();
+  const Example crowd = first_bug(shared("semaphore-count-then-add", 4), 1'000).value();
   EXPECT_EQ(Json::parse(crowd.trial)["clients"].size(), 5U);
-  const Shrunk mixed = first_bug(shared("read-write-check-then-set", 1), 1'000).value();
+  const Example mixed = first_bug(shared("read-write-check-then-set", 1), 1'000).value();
   EXPECT_NE(mixed.trial.find(R"("mode":"read")"), std::string::npos);
 }
 
@@ -352,7 +352,7 @@ TEST(Swarm, MistakesBeyondTheContractAreWeaknesses) {
 
 TEST(Swarm, BlamesOnlyARenewalThatIgnoresItsReply) {
   const SearchOptions options{.filter = {{"evict"}}, .runs = 100};
-  const std::string bug = "bug-loss-not-reported";
+  const std::string bug = "bug-loss-notification hold";
   Json patch = Json::parse(renewal("700ms"));
   patch["claim"] = "deadline";
   EXPECT_FALSE(search(with_protocol("set-nx-px", patch.dump()), options).examples.contains(bug));
@@ -424,7 +424,8 @@ TEST(PlannedTrials, FindTheGapBetweenTwoCommandsAndNameItsSite) {
 TEST(PlannedTrials, FindTheGapAlsoIfWaitersPollSeldom) {
   const Subject subject = example(
       "single", {{"/lock", R"({ "protocol": "get-then-del", "ttl": "1s", "retry": "3s" })"}});
-  EXPECT_TRUE(search(subject, kPlannedOnly).examples.contains("bug-deleted-by-non-owner"));
+  EXPECT_TRUE(
+      search(subject, kPlannedOnly).examples.contains("bug-deleted-by-non-owner release DEL"));
 }
 
 TEST(PlannedTrials, TakeEffect) {
@@ -439,14 +440,14 @@ TEST(PlannedTrials, AreIncompleteIfTheBudgetEndsFirst) {
       testing::EndsWith("5 of its " + std::to_string(result.planned.size()) + " planned runs"));
 }
 
-std::vector<Finding> findings_of(const Subject& subject, const SearchOptions& options) {
+std::vector<ExplainedExample> findings_of(const Subject& subject, const SearchOptions& options) {
   return make_findings(subject, search(subject, options), options);
 }
 
 TEST(Findings, ANewSearchExposesAFixThatOnlyPreventsOneRun) {
-  const auto findings = findings_of(
-      with_protocol("set-nx-px"),
-      {.filter = {{"restart"}}, .invariant = check::Invariant::lease_exclusion, .runs = 200});
+  const auto findings =
+      findings_of(with_protocol("set-nx-px"),
+                  {.filter = {{"restart"}}, .check = check::Check::lease_exclusion, .runs = 200});
   ASSERT_EQ(findings.size(), 1U);
   std::map<std::string, report::TestedFix> fixes;
   for (const auto& fix : findings[0].fixes) fixes[fix.name] = fix;
@@ -458,8 +459,8 @@ TEST(Findings, ANewSearchExposesAFixThatOnlyPreventsOneRun) {
 TEST(Findings, ExampleOfARestartNeedsTheRestart) {
   const auto findings = findings_of(with_protocol("set-nx-px"), {.runs = 150});
   const auto restart =
-      std::ranges::find(findings, contract::Excuse::restart,
-                        [](const Finding& one) { return one.violation.diagnosis.excuse; });
+      std::ranges::find(findings, check::Excuse::restart,
+                        [](const ExplainedExample& one) { return one.finding.excuse; });
   ASSERT_NE(restart, findings.end());
   const auto fix = std::ranges::find(restart->fixes, "AOF always", &report::TestedFix::name);
   ASSERT_NE(fix, restart->fixes.end());
@@ -467,9 +468,9 @@ TEST(Findings, ExampleOfARestartNeedsTheRestart) {
 }
 
 TEST(Findings, RedlockDoesNotPreventEvictionEvenIfTheNewSearchMissesIt) {
-  const auto findings = findings_of(
-      with_protocol("set-nx-px"),
-      {.filter = {{"evict"}, 1}, .invariant = check::Invariant::quorum_backed, .runs = 30});
+  const auto findings =
+      findings_of(with_protocol("set-nx-px"),
+                  {.filter = {{"evict"}, 1}, .check = check::Check::key_lost, .runs = 30});
   ASSERT_EQ(findings.size(), 1U);
   const report::TestedFix& fix = findings[0].fixes.back();
   EXPECT_EQ(fix.name, "Redlock");
@@ -481,14 +482,14 @@ TEST(Findings, ReproduceEvenWithoutTimeToShrink) {
   const auto findings =
       make_findings(subject, search(subject, {.runs = 30}), {.should_stop = [] { return true; }});
   ASSERT_FALSE(findings.empty());
-  EXPECT_TRUE(findings.front().violation.is_bug());
-  for (const Finding& finding : findings) {
-    EXPECT_FALSE(finding.complete);
-    const auto model = std::get<Scenario>(model::parse_text(finding.text, "finding.json"));
-    if (finding.violation.invariant == check::Invariant::handover) continue;  // Only on request.
-    EXPECT_EQ(simulated::SimRun(model).run(model.seeds)[finding.violation.invariant].state,
+  EXPECT_TRUE(findings.front().finding.is_bug());
+  for (const ExplainedExample& example : findings) {
+    EXPECT_FALSE(example.complete);
+    const auto model = std::get<Scenario>(model::parse_text(example.text, "finding.json"));
+    if (example.finding.check == check::Check::slow_handover) continue;  // Only on request.
+    EXPECT_EQ(simulated::SimRun(model).run(model.seeds)[example.finding.check].state,
               check::State::violated)
-        << finding.text;
+        << example.text;
   }
 }
 

@@ -26,17 +26,23 @@ Subject subject_with(const std::string& protocol) {
   return std::get<Subject>(parse_subject(text, "subject.json"));
 }
 
-Shrunk shrink_noisy_trial(const std::string& protocol, bool stop = false) {
-  return shrink(subject_with(protocol), "weakness-deleted-by-non-owner",
-                {.trial = kNoisyTrial, .invariant = check::Invariant::non_owner_write},
-                [stop] { return stop; });
+Example foreign_delete_in(const std::string& trial) {
+  Example example{trial};
+  example.finding.check = check::Check::non_owner_write;
+  example.finding.cause = check::Cause::deleted_by_non_owner;
+  example.finding.call = check::LockCall::release;
+  return example;
+}
+
+Example shrink_noisy_trial(const std::string& protocol, bool stop = false) {
+  return shrink(subject_with(protocol), foreign_delete_in(kNoisyTrial), [stop] { return stop; });
 }
 
 TEST(Shrinker, RemovesWhatTheViolationDoesNotNeed) {
-  const Shrunk shrunk = shrink_noisy_trial("bare-del");
+  const Example shrunk = shrink_noisy_trial("bare-del");
   const auto trial = nlohmann::json::parse(shrunk.trial);
   EXPECT_TRUE(shrunk.complete);
-  EXPECT_EQ(shrunk.violation.diagnosis.cause, report::Cause::deleted_by_non_owner);
+  EXPECT_EQ(shrunk.finding.cause, report::Cause::deleted_by_non_owner);
   EXPECT_FALSE(trial["clients"].contains("C"));
   ASSERT_EQ(trial["faults"].size(), 1U) << shrunk.trial;
   EXPECT_TRUE(trial["faults"][0].contains("pause"));
@@ -46,10 +52,8 @@ TEST(Shrinker, ReplacesAFlushByAPause) {
   auto trial = nlohmann::ordered_json::parse(kNoisyTrial);
   trial["clients"]["B"][0]["sleep"] = "300ms";
   trial["faults"] = nlohmann::ordered_json::parse(R"([ { "flush": "n1", "at": "200ms" } ])");
-  const Shrunk shrunk =
-      shrink(subject_with("bare-del"), "weakness-deleted-by-non-owner",
-             {.trial = trial.dump(), .invariant = check::Invariant::non_owner_write},
-             [] { return false; });
+  const Example shrunk =
+      shrink(subject_with("bare-del"), foreign_delete_in(trial.dump()), [] { return false; });
   EXPECT_EQ(shrunk.trial.find("flush"), std::string::npos) << shrunk.trial;
 }
 
@@ -71,15 +75,13 @@ TEST(Shrinker, KeepsEachReleaseWithItsAcquire) {
 }
 
 TEST(Shrinker, ResultCannotBeShrunkFurther) {
-  const Shrunk once = shrink_noisy_trial("bare-del");
-  const Shrunk twice =
-      shrink(subject_with("bare-del"), once.violation.group(),
-             {.trial = once.trial, .invariant = once.violation.invariant}, [] { return false; });
+  const Example once = shrink_noisy_trial("bare-del");
+  const Example twice = shrink(subject_with("bare-del"), once, [] { return false; });
   EXPECT_EQ(twice.trial, once.trial);
 }
 
 TEST(Shrinker, ReturnsTheExampleItselfWhenStopped) {
-  const Shrunk shrunk = shrink_noisy_trial("bare-del", /*stop=*/true);
+  const Example shrunk = shrink_noisy_trial("bare-del", /*stop=*/true);
   EXPECT_FALSE(shrunk.complete);
   EXPECT_EQ(nlohmann::json::parse(shrunk.trial), nlohmann::json::parse(kNoisyTrial));
 }

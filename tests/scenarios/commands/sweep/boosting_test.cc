@@ -63,7 +63,7 @@ Sweep sweep_of(const char* text, const std::vector<Texts>& values, Budget budget
       throw std::invalid_argument(errors->front().text());
     }
     sweep.scenarios.push_back(std::get<model::Scenario>(std::move(parsed)));
-    sweep.boostings.push_back(plan_boosting(sweep.scenarios.back(), sweep.invariant));
+    sweep.boostings.push_back(plan_boosting(sweep.scenarios.back(), sweep.check));
   }
   return sweep;
 }
@@ -200,15 +200,15 @@ TEST(BoostingRefusal, NamesTheAssumptionThatTheScenarioBreaks) {
   }
 
   const model::Scenario supported = sweep_of(kWorkers, {{}}).scenarios[0];
-  EXPECT_EQ(plan_boosting(supported, check::Invariant::mutual_exclusion).refusal, "");
-  EXPECT_THAT(plan_boosting(supported, check::Invariant::progress).refusal,
+  EXPECT_EQ(plan_boosting(supported, check::Check::mutual_exclusion).refusal, "");
+  EXPECT_THAT(plan_boosting(supported, check::Check::progress).refusal,
               HasSubstr("only mutual-exclusion"));
 }
 
 TEST(BoostingRefusal, RunsThatEndEarlyAreNoEvidence) {
   Sweep sweep = sweep_of(kWorkers, {{}}, seeds(2));
   sweep.scenarios[0].max_events = 1000;
-  sweep.boostings[0] = plan_boosting(sweep.scenarios[0], sweep.invariant);
+  sweep.boostings[0] = plan_boosting(sweep.scenarios[0], sweep.check);
   EXPECT_THAT(estimate_first(sweep).refusal, HasSubstr("ended early"));
 }
 

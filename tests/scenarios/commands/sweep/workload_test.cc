@@ -171,7 +171,7 @@ TEST(ReplicationLag, WaitTimeoutIsNotBlamedOnTheLock) {
                                       R"({"n1": {}, "r": {"replica_of": "n1"}})");
   simulated::SimRun run(scenario);
   EXPECT_EQ(run.run(1).grants, 0U);
-  EXPECT_EQ(run.run(1)[check::Invariant::progress].state, check::State::not_checked);
+  EXPECT_EQ(run.run(1)[check::Check::progress].state, check::State::not_checked);
 }
 
 TEST(ReplicationLag, BusyReplicaLagsByTheGivenPercentiles) {

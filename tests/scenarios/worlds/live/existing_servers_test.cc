@@ -185,7 +185,7 @@ TEST(ExistingServers, OneServerCanHoldLockAndResource) {
       nlohmann::json::parse(holdfast::test::contents(place.work() / "reports-out/report.json"));
   const auto& findings =
       all.at("scenarios").at(0).at("violations").at(0).at("check_result").at("findings");
-  EXPECT_EQ(findings.at("quorum-backed").at("state"), "held")
+  EXPECT_EQ(findings.at("key-lost").at("state"), "held")
       << "MONITOR must have provided server-side evidence";
 }
 

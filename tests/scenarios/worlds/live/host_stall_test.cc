@@ -12,7 +12,7 @@ namespace {
 
 using analysis::may_be_caused_by_stall;
 
-using check::Invariant;
+using check::Check;
 using namespace std::chrono_literals;
 
 class HostStall : public testing::Test {
@@ -25,10 +25,10 @@ class HostStall : public testing::Test {
                                     "x.json");
     scenario = std::get<model::Scenario>(std::move(parsed));
   }
-  void violate(Invariant invariant, Duration for_time) {
-    check::Finding& finding = check_result[invariant];
-    finding.state = check::State::violated;
-    finding.witnesses.emplace_back().overlap = {7, 7 + for_time.count()};
+  void violate(Check check, Duration for_time) {
+    check::Status& status = check_result[check];
+    status.state = check::State::violated;
+    status.findings.emplace_back().overlap = {7, 7 + for_time.count()};
   }
   model::Scenario scenario;
   check::CheckResult check_result;
@@ -36,25 +36,24 @@ class HostStall : public testing::Test {
 
 TEST_F(HostStall, IgnoresExpectedViolations) {
   EXPECT_FALSE(may_be_caused_by_stall(2s, scenario, check_result));
-  violate(Invariant::mutual_exclusion, 1s);
+  violate(Check::mutual_exclusion, 1s);
   EXPECT_FALSE(may_be_caused_by_stall(2s, scenario, check_result));
 }
 
 TEST_F(HostStall, ExplainsViolationsNoLongerThanTheStall) {
-  violate(Invariant::loss_notification, 1s);
-  violate(Invariant::bounded_calls, 2s);
+  violate(Check::loss_notification, 1s);
+  violate(Check::bounded_calls, 2s);
   EXPECT_TRUE(may_be_caused_by_stall(2s, scenario, check_result));
-  violate(Invariant::bounded_calls, 2001ms);
+  violate(Check::bounded_calls, 2001ms);
   EXPECT_FALSE(may_be_caused_by_stall(2s, scenario, check_result));
 }
 
 TEST_F(HostStall, DoesNotExplainTimingIndependentViolations) {
-  for (const Invariant invariant :
-       {Invariant::non_owner_write, Invariant::zombie_renewal, Invariant::token_order}) {
+  for (const Check check : {Check::non_owner_write, Check::zombie_renewal, Check::token_order}) {
     check_result = {};
-    violate(Invariant::loss_notification, 1s);
-    violate(invariant, 0s);
-    EXPECT_FALSE(may_be_caused_by_stall(2s, scenario, check_result)) << name(invariant);
+    violate(Check::loss_notification, 1s);
+    violate(check, 0s);
+    EXPECT_FALSE(may_be_caused_by_stall(2s, scenario, check_result)) << name(check);
   }
 }
 

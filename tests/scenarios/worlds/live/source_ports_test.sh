@@ -35,6 +35,6 @@ cat >"$folder/reused-port.json" <<END
   "faults": [{ "reset": ["B", "n1"], "every": "10ms" },
              { "crash": "n1", "at": "4s", "restart_after": "100ms" },
              { "evict": "n1", "key": "job", "at": "5s" }],
-  "until": "30s", "expect": { "quorum-backed": "violated" } }
+  "until": "30s", "expect": { "key-lost": "violated" } }
 END
 "$1" run "$folder/reused-port.json" --world live --seeds 3 --out "$folder/out"

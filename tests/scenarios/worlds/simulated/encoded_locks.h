@@ -29,18 +29,18 @@ struct Encoding {
   int database = 0;
 };
 
-// The lock's bug or the fault that breaks it, with exactly the invariants that it violates.
+// The lock's bug or the fault that breaks it, with exactly the checks that it violates.
 struct LockCase {
   std::string name;
   std::vector<std::string> violated;
 };
 inline const std::array<LockCase, 6> kLockCases{{
     {"correct", {}},
-    {"unchecked-release", {"non-owner-write", "quorum-backed", "undisturbed-hold"}},
-    {"no-release", {"leak", "undisturbed-hold"}},
-    {"no-ttl", {"leak"}},
+    {"unchecked-release", {"non-owner-write", "key-lost", "undisturbed-hold"}},
+    {"no-release", {"key-left-behind", "undisturbed-hold"}},
+    {"no-ttl", {"key-left-behind"}},
     {"restart-with-aof", {}},
-    {"restart-empty", {"mutual-exclusion", "lease-exclusion", "quorum-backed"}},
+    {"restart-empty", {"mutual-exclusion", "lease-exclusion", "key-lost"}},
 }};
 
 inline nlohmann::json encoded_lock(const LockCase& lock, const Encoding& encoding) {
@@ -53,9 +53,9 @@ inline nlohmann::json encoded_lock(const LockCase& lock, const Encoding& encodin
       "A": [{"acquire": "job"}, {"work": "1s"}, {"release": "job"}],
       "B": [{"sleep": "500ms"}, {"acquire": "job", "wait": "8s"}, {"work": "1200ms"},
             {"release": "job"}]},
-    "expect": {"quorum-backed": "holds", "non-owner-write": "holds", "leak": "holds"}})");
+    "expect": {"key-lost": "holds", "non-owner-write": "holds", "key-left-behind": "holds"}})");
   scenario["name"] = lock.name;
-  for (const auto& invariant : lock.violated) scenario["expect"][invariant] = "violated";
+  for (const auto& check : lock.violated) scenario["expect"][check] = "violated";
   const auto steps = [&](const std::string& body) {
     const Json select{{"send", Json::array({"SELECT", std::to_string(encoding.database)})}};
     const Json script{

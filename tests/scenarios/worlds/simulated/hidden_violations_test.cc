@@ -12,7 +12,7 @@
 namespace holdfast::analysis {
 namespace {
 
-using check::Invariant;
+using check::Check;
 using check::State;
 
 // Runs and checks a scenario. `more` holds its servers, lock, clients and faults as JSON.
@@ -53,7 +53,7 @@ TEST(HiddenViolations, DroppedReplyDoesNotDisableProgressCheck) {
       "clients": { "A": [ { "acquire": "a" }, { "work": "2s" }, { "release": "a" } ],
         "B": [ { "sleep": "1s" }, { "acquire": "a", "wait": "50s" }, { "release": "a" } ] },
       "faults": [ )" + faults + " ]");
-    EXPECT_EQ(found[Invariant::progress].state, State::violated) << faults;
+    EXPECT_EQ(found[Check::progress].state, State::violated) << faults;
   }
 }
 
@@ -67,7 +67,7 @@ TEST(HiddenViolations, SeedDecidesTheRacesOfAFailover) {
     simulated::SimRun run(std::get<model::Scenario>(parsed));
     int overlaps = 0;
     for (std::uint64_t seed = 1; seed <= 100; ++seed) {
-      overlaps += run.run(seed)[Invariant::mutual_exclusion].state == State::violated ? 1 : 0;
+      overlaps += run.run(seed)[Check::mutual_exclusion].state == State::violated ? 1 : 0;
     }
     EXPECT_GT(overlaps, 0) << name;
     EXPECT_LT(overlaps, 100) << name;
@@ -80,7 +80,7 @@ TEST(HiddenViolations, CommandsForOtherLocksDoNotExcuseLeak) {
       "clients": { "A": [ { "acquire": "k1" }, { "release": "k1" }, { "sleep": "200ms" },
         { "acquire": "k2" }, { "release": "k2" }, { "sleep": "200ms" },
         { "acquire": "k3" }, { "release": "k3" }, { "sleep": "9s" } ] }, "until": "600ms")");
-  EXPECT_EQ(found[Invariant::leak].state, State::violated);
+  EXPECT_EQ(found[Check::key_left_behind].state, State::violated);
 }
 
 // A's late DEL removes B's key from the promoted replica. Both clients use the token "1".
@@ -102,9 +102,9 @@ TEST(HiddenViolations, ReplicatedConstantTokenKeepsItsOwner) {
       "faults": [ { "pause": "A", "on": { "client": "A", "point": "before_release" }, "for": "7s" },
                   { "promote": "r1", "at": "6s" } ])",
                     seed);
-    if (found[Invariant::mutual_exclusion].state != State::violated) continue;
+    if (found[Check::mutual_exclusion].state != State::violated) continue;
     ++violated;
-    EXPECT_EQ(found[Invariant::non_owner_write].state, State::violated) << seed;
+    EXPECT_EQ(found[Check::non_owner_write].state, State::violated) << seed;
   }
   EXPECT_GT(violated, 5);
 }
@@ -117,8 +117,7 @@ TEST(HiddenViolations, CallBoundGrowsWithProtocolSteps) {
       "clients": { "A": [ { "acquire": "a" }, { "release": "a" }, { "sleep": "1s" },
         { "acquire": "a" }, { "release": "a" } ] },
       "faults": [ { "delay": ["A", "n1"], "by": "100ms", "at": "500ms" } ])");
-  EXPECT_EQ(found[Invariant::bounded_calls].state, State::held)
-      << found[Invariant::bounded_calls].why;
+  EXPECT_EQ(found[Check::bounded_calls].state, State::held) << found[Check::bounded_calls].why;
 }
 
 TEST(HiddenViolations, RandomFaultCountsOnlyIfEffective) {
@@ -144,7 +143,7 @@ TEST(HiddenViolations, PartitionSurvivesRoleSwap) {
                   { "restart": "n1", "replica_of": "n1r", "at": "3s" } ],
       "requires": ["A never acquired"])");
     EXPECT_EQ(found.vacuous_reason, "") << mode;
-    EXPECT_NE(found[Invariant::progress].state, State::violated) << mode;
+    EXPECT_NE(found[Check::progress].state, State::violated) << mode;
   }
 }
 
@@ -160,7 +159,7 @@ TEST(HiddenViolations, PartitionSurvivesSentinelFailover) {
                 { "crash": "n1", "at": "2s", "restart_after": "6s" } ],
     "requires": ["n1r promoted", "A never acquired"])");
   EXPECT_EQ(found.vacuous_reason, "");
-  EXPECT_NE(found[Invariant::progress].state, State::violated);
+  EXPECT_NE(found[Check::progress].state, State::violated);
 }
 
 // Healing the partition between n2 and n3r must not heal the one between n3 and n3r.
@@ -179,7 +178,7 @@ TEST(HiddenViolations, ClusterLinksArePartitionedIndependently) {
       { "partition": ["n2", "n3r"], "at": "500ms", "for": "1s" },
       { "crash": "n3", "at": "2500ms" } ])");
   EXPECT_EQ(found.vacuous_reason, "");
-  EXPECT_EQ(found[Invariant::mutual_exclusion].state, State::violated);
+  EXPECT_EQ(found[Check::mutual_exclusion].state, State::violated);
 }
 
 // Resuming the watchdog thread does not resume the caller thread.

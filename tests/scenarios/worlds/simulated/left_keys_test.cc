@@ -10,7 +10,7 @@
 namespace holdfast::analysis {
 namespace {
 
-// Returns the number of seeds, out of 100, for which `leak` does not hold.
+// Returns the number of seeds, out of 100, for which `key-left-behind` does not hold.
 int leaks(const std::string& more) {
   const auto parsed = model::parse_text(
       R"({ "holdfast": 1, "name": "small", "description": "x", "until": "60s", )" + more + " }",
@@ -21,7 +21,7 @@ int leaks(const std::string& more) {
   simulated::SimRun run(*scenario);
   int count = 0;
   for (std::uint64_t seed = 1; seed <= 100; ++seed) {
-    count += run.run(seed)[check::Invariant::leak].state == check::State::held ? 0 : 1;
+    count += run.run(seed)[check::Check::key_left_behind].state == check::State::held ? 0 : 1;
   }
   return count;
 }

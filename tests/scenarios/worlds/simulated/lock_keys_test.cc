@@ -36,11 +36,11 @@ std::vector<test::Encoding> all_encodings() {
 TEST(LockKeys, EveryEncodingGetsTheSameVerdicts) {
   for (const auto& lock : test::kLockCases) {
     const auto plain = check_encoded(test::encoded_lock(lock, {}));
-    ASSERT_NE(plain[check::Invariant::quorum_backed].state, check::State::not_checked);
-    for (const auto& invariant : check::kRegistry) {
-      EXPECT_EQ(plain[invariant.id].state == check::State::violated,
-                std::ranges::count(lock.violated, invariant.name) == 1)
-          << lock.name << ": " << invariant.name;
+    ASSERT_NE(plain[check::Check::key_lost].state, check::State::not_checked);
+    for (const auto& check : check::all_checks()) {
+      EXPECT_EQ(plain[check.id].state == check::State::violated,
+                std::ranges::count(lock.violated, check.name) == 1)
+          << lock.name << ": " << check.name;
     }
     for (const auto& encoding : all_encodings()) {
       // The score might be an expiry time, so that the key needs no TTL.
@@ -49,16 +49,16 @@ TEST(LockKeys, EveryEncodingGetsTheSameVerdicts) {
         auto json = test::encoded_lock(lock, encoding);
         json["lock"]["protocol"]["token"] = token;
         const auto result = check_encoded(json);
-        for (const auto& invariant : check::kRegistry) {
-          ASSERT_EQ(result[invariant.id].state, plain[invariant.id].state)
-              << invariant.name << " " << result[invariant.id].why << " in " << json;
+        for (const auto& check : check::all_checks()) {
+          ASSERT_EQ(result[check.id].state, plain[check.id].state)
+              << check.name << " " << result[check.id].why << " in " << json;
         }
       }
     }
   }
 }
 
-// Runs a correct lock, and returns why quorum-backed was not checked, or "" if it held.
+// Runs a correct lock, and returns why key-lost was not checked, or "" if it held.
 std::string key_gap_of(const std::string& acquire, const std::string& release,
                        const std::string& stored_at = {}) {
   auto json = test::encoded_lock({"no-fault", {}}, {});
@@ -68,8 +68,8 @@ std::string key_gap_of(const std::string& acquire, const std::string& release,
   if (!stored_at.empty()) protocol["stored_at"] = stored_at;
   const auto result = check_encoded(json);
   EXPECT_EQ(result.verdict, check::RunVerdict::no_violation);
-  EXPECT_EQ(result[check::Invariant::mutual_exclusion].state, check::State::held);
-  return result[check::Invariant::quorum_backed].why;
+  EXPECT_EQ(result[check::Check::mutual_exclusion].state, check::State::held);
+  return result[check::Check::key_lost].why;
 }
 
 const std::string kSetJob =
@@ -100,7 +100,7 @@ TEST(LockKeys, SecondKeyThatBlocksOthersMustBeReleased) {
         "redis.call('PEXPIRE', 'a', ARGV[2]) return redis.call('PEXPIRE', 'b', ARGV[2])";
     json["lock"]["protocol"]["release"][1]["script"] =
         forgets ? "return redis.call('DEL', 'a')" : "return redis.call('DEL', 'a', 'b') / 2";
-    EXPECT_EQ(check_encoded(json)[check::Invariant::leak].state,
+    EXPECT_EQ(check_encoded(json)[check::Check::key_left_behind].state,
               forgets ? check::State::violated : check::State::held);
   }
 }
@@ -165,7 +165,7 @@ TEST(LockKeys, ContenderMayRemoveOwnerOnlyAfterItsScoreHasPassed) {
     step["script"] =
         "redis.call('ZREMRANGEBYSCORE', KEYS[1], 0, ARGV[2] - ARGV[3]) return redis.call('ZCARD', "
         "KEYS[1]) == 0 and redis.call('ZADD', KEYS[1], ARGV[2], ARGV[1])";
-    EXPECT_EQ(check_encoded(json)[check::Invariant::non_owner_write].state,
+    EXPECT_EQ(check_encoded(json)[check::Check::non_owner_write].state,
               early ? check::State::violated : check::State::held);
   }
 }

@@ -11,7 +11,7 @@
 namespace holdfast::analysis {
 namespace {
 
-using check::Invariant;
+using check::Check;
 using check::State;
 
 // Runs and checks a one-server scenario. `more` holds the remaining JSON members.
@@ -40,8 +40,8 @@ TEST(SeveralLocks, OneCommonLockGivesExclusion) {
       "B": [ { "acquire": "u2" }, { "acquire": "u3" }, { "work": "3s" }, { "write": "y" },
              { "write": "z" }, { "release": "u3" }, { "release": "u2" } ] },
     "requires": ["A wrote", "B wrote"])");
-  EXPECT_EQ(found[Invariant::mutual_exclusion].state, State::held);
-  EXPECT_EQ(found[Invariant::stale_write].state, State::held);
+  EXPECT_EQ(found[Check::mutual_exclusion].state, State::held);
+  EXPECT_EQ(found[Check::stale_write].state, State::held);
 }
 
 // The fencing tokens of "log" and "k" differ. The write must carry the token of "k".
@@ -64,7 +64,7 @@ TEST(SeveralLocks, LateWriteBelongsToLostLock) {
              { "release": "j" }, { "release": "k" } ],
       "B": [ { "sleep": "1s" }, { "acquire": "k", "wait": "60s" }, { "write": "stock" },
              { "release": "k" } ] })");
-  EXPECT_EQ(found[Invariant::stale_write].state, State::violated);
+  EXPECT_EQ(found[Check::stale_write].state, State::violated);
 }
 
 TEST(SeveralLocks, UnguardedResourceHasNoStaleWrites) {
@@ -76,7 +76,7 @@ TEST(SeveralLocks, UnguardedResourceHasNoStaleWrites) {
       "B": [ { "sleep": "1s" }, { "acquire": "k", "wait": "60s" }, { "write": "stock" },
              { "write": "journal" }, { "release": "k" } ] },
     "requires": ["A wrote after B wrote"])");
-  EXPECT_EQ(found[Invariant::stale_write].state, State::held);
+  EXPECT_EQ(found[Check::stale_write].state, State::held);
 }
 
 // A loses k and releases j while it skips ahead to the release of k.
@@ -90,7 +90,7 @@ TEST(SeveralLocks, LosingOneLockAbortsAndReleasesOthers) {
              { "release": "k" } ],
       "C": [ { "sleep": "1s" }, { "acquire": "j", "wait": "60s" }, { "release": "j" } ] },
     "requires": ["A left before 2100ms", "B acquired", "C acquired before 5s"])");
-  EXPECT_EQ(found[Invariant::mutual_exclusion].state, State::held);
+  EXPECT_EQ(found[Check::mutual_exclusion].state, State::held);
 }
 
 TEST(SeveralLocks, ReacquireReplacesExpiredLease) {
@@ -102,7 +102,7 @@ TEST(SeveralLocks, ReacquireReplacesExpiredLease) {
       "B": [ { "sleep": "3500ms" }, { "acquire": "k", "wait": "60s" }, { "work": "1s" },
              { "release": "k" } ] },
     "requires": ["B acquired before 4500ms"])");
-  EXPECT_EQ(found[Invariant::mutual_exclusion].state, State::held);
+  EXPECT_EQ(found[Check::mutual_exclusion].state, State::held);
 }
 
 // The second iteration holds a different lock from the first.
@@ -117,7 +117,7 @@ TEST(SeveralLocks, GuardingLockIsChosenPerIteration) {
       "B": [ { "sleep": "500ms" }, { "acquire": "old", "wait": "40s" }, { "work": "5s" },
              { "write": "stock" }, { "release": "old" } ] },
     "requires": ["A wrote while B is inside"])");
-  EXPECT_EQ(found[Invariant::mutual_exclusion].state, State::violated);
+  EXPECT_EQ(found[Check::mutual_exclusion].state, State::violated);
 }
 
 // No step releases the lock, so each iteration makes a new attempt.
@@ -146,7 +146,7 @@ TEST(SeveralLocks, SkippingContinuesIntoNextIteration) {
       "B": [ { "sleep": "500ms" }, { "acquire": "k", "wait": "5s" }, { "read": "stock" },
              { "work": "4s" }, { "write": "stock", "add": -1 }, { "release": "k" } ] },
     "requires": ["A failed", "B wrote"])");
-  EXPECT_EQ(found[Invariant::lost_update].state, State::held);
+  EXPECT_EQ(found[Check::lost_update].state, State::held);
 }
 
 constexpr const char* kReentrant =
@@ -178,7 +178,7 @@ TEST(SeveralLocks, ReentrantLockGuardsUntilOutermostRelease) {
       "B": [ { "sleep": "500ms" }, { "acquire": "k", "wait": "20s" }, { "write": "stock" },
              { "work": "1s" }, { "release": "k" } ] },
     "requires": ["A wrote", "B wrote"])"));
-  EXPECT_EQ(found[Invariant::mutual_exclusion].state, State::held);
+  EXPECT_EQ(found[Check::mutual_exclusion].state, State::held);
 }
 
 // The matching release comes after the loop.

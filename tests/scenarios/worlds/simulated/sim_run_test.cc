@@ -12,7 +12,7 @@
 namespace holdfast::analysis {
 namespace {
 
-using check::Invariant;
+using check::Check;
 using check::RunVerdict;
 using check::State;
 using history::Event;
@@ -72,7 +72,7 @@ TEST(SimRun, DelayedFirstWriteSurvivesClientCrash) {
         "faults": [ )" +
                      fault + R"("direction": "to_server", "at": "0s" },
                     { "crash": "A", "at": "2s" } ])");
-    EXPECT_EQ(run.check_result[Invariant::stale_write].state, State::violated) << fault;
+    EXPECT_EQ(run.check_result[Check::stale_write].state, State::violated) << fault;
   }
 }
 
@@ -86,8 +86,7 @@ TEST(SimRun, CrashedMastersDataArrivesAfterHeal) {
                          (freed ? R"(, "for": "1500ms")" : "") + R"( },
                     { "crash": "n1", "at": "1500ms" }, { "promote": "n1r", "at": "2200ms" } ])",
                      kLock, R"({}, "n1r": { "replica_of": "n1" })");
-    EXPECT_EQ(run.check_result[Invariant::quorum_backed].state,
-              freed ? State::held : State::violated);
+    EXPECT_EQ(run.check_result[Check::key_lost].state, freed ? State::held : State::violated);
   }
 }
 
@@ -129,7 +128,7 @@ TEST(SimRun, SlowDiskDoesNotViolateProgress) {
   const auto impaired = run.all(Kind::node_impaired);
   ASSERT_EQ(impaired.size(), 2U);
   EXPECT_EQ(impaired[1].at - impaired[0].at, 5'400'000'000);
-  EXPECT_NE(run.check_result[Invariant::progress].state, State::violated);
+  EXPECT_NE(run.check_result[Check::progress].state, State::violated);
 }
 
 TEST(SimRun, DropReplyWithoutTrafficIsVacuous) {
@@ -229,7 +228,7 @@ TEST(SimRun, KeyWithoutTtlLeaksDespitePartition) {
       "faults": [ { "partition": ["A", "n1"], "mode": "refuse",
                     "on": { "client": "A", "point": "protocol_step" } } ])",
                    lock);
-  EXPECT_EQ(run.check_result[Invariant::leak].state, State::violated);
+  EXPECT_EQ(run.check_result[Check::key_left_behind].state, State::violated);
 }
 
 // A finishes at 1 s and B shortly after 2 s.
@@ -267,8 +266,8 @@ TEST(SimRun, KeyThatOutlastsAClockStepBackIsNotChecked) {
       "B": [ { "sleep": "500ms" }, { "acquire": "k", "wait": "40s" } ] },
       "faults": [ { "crash": "A", "at": "1100ms" },
                   { "clock": "n1", "step": "-60m", "at": "1s" } ])");
-  for (const Invariant invariant : {Invariant::progress, Invariant::leak}) {
-    EXPECT_EQ(run.check_result[invariant].state, State::not_checked) << name(invariant);
+  for (const Check check : {Check::progress, Check::key_left_behind}) {
+    EXPECT_EQ(run.check_result[check].state, State::not_checked) << name(check);
   }
 }
 

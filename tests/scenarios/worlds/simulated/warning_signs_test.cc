@@ -26,9 +26,9 @@ TEST(WarningSigns, AlertsFireWellBeforeViolation) {
   simulated::SimRun run(std::get<model::Scenario>(parsed));
   for (std::uint64_t seed = 1; seed <= 50; ++seed) {
     const check::CheckResult check_result = run.run(seed);
-    const check::Finding& finding = check_result[check::Invariant::mutual_exclusion];
-    ASSERT_EQ(finding.state, check::State::violated) << seed;
-    const history::Nanos violated = finding.witnesses.front().overlap.begin;
+    const check::Status& status = check_result[check::Check::mutual_exclusion];
+    ASSERT_EQ(status.state, check::State::violated) << seed;
+    const history::Nanos violated = status.findings.front().overlap.begin;
     const auto slices = report::metrics_timeline(report::Record(run.history()));
 
     // Returns true if the alert fires at least one lease duration (10 s) before the violation.

@@ -51,7 +51,7 @@ class TestCluster final : public Backend {
   // Returns when the server closed its MONITOR connection, which happens when Sentinel promotes or
   // demotes it. Returns nothing if the connection is open or stop_monitor() was called.
   std::optional<Instant> monitor_ended_at(const std::string& name);
-  // Records a gap in MONITOR coverage. Invariants that need server-side evidence are not checked.
+  // Records a gap in MONITOR coverage. Checks that need server-side evidence are not checked.
   void mark_commands_missed() { all_seen_ = false; }
   // Reads the lock keys after a restart or a full resync, because MONITOR does not show loaded
   // data. A key that has disappeared is recorded with the cause `drop_cause`.

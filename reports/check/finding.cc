@@ -1,0 +1,53 @@
+#include "reports/check/finding.h"
+
+namespace holdfast::check {
+
+report::Label Finding::label() const {
+  using enum report::Label;
+  if (!has_fault_record) return violation;
+  if (is_design_limit(excuse)) return design_limit;
+  return harmed != Property::none && excuse == Excuse::none ? bug : weakness;
+}
+
+const Entry& Finding::entry() const {
+  if (cause != Cause::none) return info(cause);
+  if (excuse != Excuse::none) return info(excuse);
+  return info(harmed == Property::none ? check : static_cast<Check>(harmed));
+}
+
+std::string Finding::title() const {
+  std::string text = std::string(entry().name) + suffix;
+  if (entry().names_call && call != entry().usual_call) text.append("-in-").append(name(call));
+  return text;
+}
+
+std::string Finding::group() const {
+  return std::string(is_limit() ? "limit" : name(label())) + "-" + title();
+}
+
+std::string Finding::id() const {
+  std::string text = title();
+  if (is_bug() && cause != Cause::none) text.append(" causes ").append(info(check).harm);
+  return origin.empty() ? text : text + " (" + origin + (needs_no_fault ? "; no fault)" : ")");
+}
+
+report::LabelledCause Finding::labelled() const {
+  const std::string_view usual = is(Cause::none) ? "" : entry().remedy;
+  return {label(), title(), std::string(reason()) + (detail.empty() ? "" : " ") + detail,
+          std::string(remedy.empty() ? usual : remedy)};
+}
+
+std::size_t Finding::severity_rank() const {
+  // Nothing prevents an overlap after a pause, but the stale write that follows has a fix.
+  if (check == Check::stale_write && is(Excuse::pause)) return 0;
+  // A stall that is no bug says less than the key behind it, which the search can follow up.
+  if (check == Check::progress && label() == report::Label::weakness) return 1 + kChecks;
+  return 1 + static_cast<std::size_t>(check);
+}
+
+bool Finding::persists_as(const Finding& other) const {
+  const bool ran_out = is_end_of_ttl() && other.is_end_of_ttl() && other.label() == label();
+  return other.entry().name == entry().name || other.label() < label() || ran_out;
+}
+
+}  // namespace holdfast::check

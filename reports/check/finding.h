@@ -1,0 +1,121 @@
+// A finding is one thing that went wrong in a run. A check creates it with its evidence, and
+// report::diagnose() completes it. Scenarios, tests, applications and logs all use this type.
+#pragma once
+
+#include <cstdint>
+#include <string>
+#include <string_view>
+#include <tuple>
+#include <vector>
+
+#include "reports/check/interval.h"
+#include "reports/check/label.h"
+#include "reports/check/vocabulary.h"
+#include "reports/history/event.h"
+
+namespace holdfast::check {
+
+using EventIndex = std::uint32_t;  // An index into History::events.
+inline constexpr EventIndex kNoEvent = 0xFFFF'FFFF;
+using GrantIndex = std::uint32_t;  // An index into Timeline::grants. 0 means none.
+
+// Why something went wrong. The cause may rest on a wrong guess about the lock's keys.
+struct Diagnosis {
+  Cause cause = Cause::none;
+  // The event that did the harm, such as a command or the expiry of a key. kNoEvent if no single
+  // event did.
+  EventIndex event = kNoEvent;
+  GrantIndex grant = 0;  // The acquire whose key was lost, left behind or wrong, or 0.
+  LockCall call = cause == Cause::none ? LockCall::acquire : info(cause).usual_call;
+  std::string detail = {};       // A sentence with a measurement, such as a rate. May be empty.
+  std::string_view remedy = {};  // If set, the evidence calls for this instead of the usual one.
+  Excuse excuse = Excuse::none;
+
+  // Return true if this is named after an argument. A cause has precedence over an excuse, and
+  // Cause::none means that there is neither.
+  bool is(Excuse one) const { return cause == Cause::none && excuse == one; }
+  bool is(Cause one) const { return one == Cause::none ? is(Excuse::none) : cause == one; }
+  bool is(auto first, auto second, auto... rest) const { return is(first) || is(second, rest...); }
+
+  // Returns true if the holder's key lasted for its whole TTL, and that was not enough.
+  bool is_end_of_ttl() const {
+    return is(Excuse::pause, Excuse::long_work, Excuse::outage, Excuse::watchdog_gives_up,
+              Cause::unchecked_validity, Cause::not_renewed, Cause::wrong_deadline,
+              Cause::false_renewal);
+  }
+};
+
+struct Finding : Diagnosis {
+  // -- The check sets these. The second actor and grant are 0 if only one client is involved.
+
+  Check check = Check::mutual_exclusion;
+  history::ResourceId resource = 0;
+  history::NodeId node = 0;
+  history::ActorId first_actor = 0, second_actor = 0;
+  history::GrantId first_grant = 0, second_grant = 0;
+  Interval first, second;          // The conflicting intervals, such as critical sections.
+  Interval overlap;                // Their intersection, or the instant of the violation.
+  std::vector<EventIndex> events;  // Sorted.
+  Cause seen = Cause::none;        // What the check has seen, if it looks for several things.
+  bool leases_overlap = false;     // Two holders also had valid leases at the same time.
+  bool has_fault_record = true;
+
+  // The property that a caller was owed and did not get. Set it only from calls and conditions,
+  // never from keys, because it makes the finding a bug unless there is an `excuse`. Damage that
+  // two holders did has mutual-exclusion here.
+  Property harmed = Property::none;
+  LockCall harmed_call = LockCall::hold;  // The call that went wrong. `first` is then its time.
+
+  // -- The diagnosis sets these.
+
+  // The holder also worked past its lease, so the violation might occur without its excuse.
+  bool is_overdetermined = false;
+  // For a library crash, a few words that tell it from other crashes. For breaks-after, the faults.
+  std::string suffix = {};
+  // What led to a lock's bug: a call and then, if it is known, its command or an earlier failure.
+  // Examples are "release DEL" and "acquire after failed release". Empty for other findings.
+  std::string origin = {};
+  bool needs_no_fault = false;  // A lock's bug occurred before any fault.
+
+  // Returns when the harm had occurred. Nothing later can have caused it.
+  history::Nanos harmed_at() const {
+    return harmed_call == LockCall::hold ? overlap.begin : overlap.end;
+  }
+
+  // The only place that decides a label. For a lock, no cause can change whether it is a bug.
+  report::Label label() const;
+  bool is_bug() const { return label() == report::Label::bug; }
+  bool is_limit() const { return label() == report::Label::design_limit; }
+
+  // Returns the row of the cause, or else of the excuse, the harmed property or the check.
+  const Entry& entry() const;
+  std::string_view reason() const { return entry().meaning; }
+  // Returns the row's name with any suffix: "key-without-ttl", "deleted-by-owner-in-renewal".
+  std::string title() const;
+  std::string group() const;  // Adds the label, as in "bug-key-without-ttl" or "limit-pause".
+  // Adds the origin. This is equal for two findings of the same mistake.
+  std::string key() const { return origin.empty() ? group() : group() + " " + origin; }
+  // Returns the name that accepts exactly this finding. See finding_name.h.
+  std::string id() const;
+  report::LabelledCause labelled() const;
+  // Sorts by label, and then those with a cause first, each in the order of the rows.
+  auto order() const {
+    return std::tuple(label(), cause == Cause::none, cause,
+                      cause == Cause::none ? excuse : Excuse::none);
+  }
+  std::size_t severity_rank() const;  // Is lower for a better example of the same mistake.
+
+  // Returns true if `other`, from a variant of the run, shows that the problem is still there: it
+  // has the same name or a worse label, or the TTL ran out in both.
+  bool persists_as(const Finding& other) const;
+};
+
+}  // namespace holdfast::check
+
+namespace holdfast::report {
+using check::Cause;
+using check::Diagnosis;
+using check::Excuse;
+using check::LockCall;
+using check::Property;
+}  // namespace holdfast::report

@@ -1,0 +1,69 @@
+#include "reports/check/finding_name.h"
+
+#include <algorithm>
+#include <boost/algorithm/string/replace.hpp>
+#include <sstream>
+
+namespace holdfast::check {
+namespace {
+
+// In 0.5.0, every weakness without a cause had this name.
+constexpr std::string_view kUnconfirmed = "unconfirmed";
+
+bool remove_end(std::string& text, std::string_view end) {
+  if (!text.ends_with(end)) return false;
+  text.resize(text.size() - end.size());
+  return true;
+}
+
+bool is_title(std::string title) {
+  for (const char* const start : {"library-crash-", "throws-on-loss-", "breaks-after-"}) {
+    if (title.starts_with(start)) return true;
+  }
+  for (const std::string call : kCallNames) remove_end(title, "-in-" + call);
+  return title == kUnconfirmed || std::ranges::count(all_names(), title) > 0;
+}
+
+}  // namespace
+
+FindingName::FindingName(std::string_view written) {
+  std::string text(current_name(written));
+  if (const std::size_t open = text.find(" ("); open != text.npos && remove_end(text, ")")) {
+    origin = text.substr(open + 2);
+    text.resize(open);
+    needs_no_fault = remove_end(origin, "; no fault") || remove_end(origin, "no fault");
+    const std::string call = origin.substr(0, origin.find(' '));
+    if (!origin.empty() && std::count(kCallNames.begin(), kCallNames.end(), call) == 0)
+      unknown = origin;
+  }
+
+  for (const char* const link : {", and ", " and ", " causes "})
+    boost::replace_all(text, link, ",");
+  boost::replace_all(text, "too many ", "two ");  // The wording for a semaphore.
+  std::istringstream parts(text + ",");
+  for (std::string part; std::getline(parts >> std::ws, part, ',');) {
+    remove_end(part, " violated");
+    if (const auto row = std::ranges::find(all_checks(), part, &Entry::harm);
+        row != all_checks().end()) {
+      harms.push_back(row->id);
+    } else if (!is_title(titles.emplace_back(current_name(part)))) {
+      unknown = part;
+    }
+  }
+}
+
+bool FindingName::covers(const Finding& finding) const {
+  const auto has = [this](std::string_view title) { return std::ranges::count(titles, title) > 0; };
+  if (has(kUnconfirmed)) return finding.is(Cause::none) && !finding.is_bug();
+
+  // A harm alone stands for the finding that has no cause.
+  if (titles.empty() ? name(harms.at(0)) != finding.title() : !has(finding.title())) return false;
+  if (!finding.is_bug()) return true;
+
+  const bool is_worse = !harms.empty() && finding.check < std::ranges::min(harms);
+  const bool has_origin =
+      begins_with_words(finding.origin, origin) || begins_with_words(origin, finding.origin);
+  return !is_worse && has_origin && (needs_no_fault || !finding.needs_no_fault);
+}
+
+}  // namespace holdfast::check

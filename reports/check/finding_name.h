@@ -1,0 +1,37 @@
+// Reads the words with which Holdfast prints a result, so that "expect" and "accept" can take them:
+//
+//   two holders and a stale write
+//   progress violated
+//   deleted-by-non-owner causes two holders (release DEL; no fault)
+#pragma once
+
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "reports/check/finding.h"
+
+namespace holdfast::check {
+
+struct FindingName {
+  // Also takes the names of Holdfast 0.5.0. Sets `unknown` if the text is invalid.
+  explicit FindingName(std::string_view written);
+
+  // Returns true if accepting this name accepts the finding. A name with a harm does not cover a
+  // worse one, and a name with an origin covers no other. Only "no fault" covers a bug that needs
+  // none.
+  bool covers(const Finding& finding) const;
+
+  std::vector<std::string> titles;  // As from Finding::title().
+  std::vector<Check> harms;
+  std::string origin;
+  bool needs_no_fault = false;
+  std::optional<std::string> unknown;  // A part that means nothing.
+};
+
+// Returns true if the words of `part` are the first words of `whole`.
+inline bool begins_with_words(const std::string& whole, const std::string& part) {
+  return part.empty() || (whole + " ").starts_with(part + " ");
+}
+
+}  // namespace holdfast::check

@@ -1,0 +1,119 @@
+// The words for findings: properties, causes and design limits. Each is one row in vocabulary/, and
+// everything here is generated from those rows.
+#pragma once
+
+#include <array>
+#include <cstddef>
+#include <cstdint>
+#include <span>
+#include <string_view>
+
+namespace holdfast::check {
+
+#define HOLDFAST_ENUMERATOR(id, ...) id,
+
+enum class Property : std::uint8_t {
+#define PROPERTY HOLDFAST_ENUMERATOR
+#include "reports/check/vocabulary/rows.def"
+  none
+};
+
+enum class Cause : std::uint8_t {
+  none,
+#define CAUSE HOLDFAST_ENUMERATOR
+#define CHECKED_CAUSE HOLDFAST_ENUMERATOR
+#include "reports/check/vocabulary/rows.def"
+};
+
+// Why harm is no bug: a tolerated cause or a design limit. A greater value is a better excuse.
+enum class Excuse : std::uint8_t {
+  none,
+#define EXCUSE HOLDFAST_ENUMERATOR
+#include "reports/check/vocabulary/rows.def"
+};
+constexpr bool is_design_limit(Excuse excuse) { return excuse >= Excuse::pause; }
+
+// A *check* is a row with a function that looks at every run: a property or a checked cause. The
+// properties come first, with the values that they have in Property.
+enum class Check : std::uint8_t {
+#define PROPERTY HOLDFAST_ENUMERATOR
+#define CHECKED_CAUSE HOLDFAST_ENUMERATOR
+#include "reports/check/vocabulary/rows.def"
+};
+
+#undef HOLDFAST_ENUMERATOR
+
+inline constexpr std::array kBySeverity{
+#define PROPERTY(id, ...) Check::id,
+#define CHECKED_CAUSE PROPERTY
+#include "reports/check/vocabulary/rows.def"
+};
+inline constexpr std::size_t kChecks = kBySeverity.size();
+
+// Returns Property::none for a checked cause.
+constexpr Property property_of(Check check) {
+  return std::min(static_cast<Property>(check), Property::none);
+}
+
+// A check function calls add_violation() for each violation that it finds, and then finish().
+class CheckContext;
+#define PROPERTY(id, ...) void check_##id(CheckContext& context);
+#define CHECKED_CAUSE PROPERTY
+#include <algorithm>
+#include <string>
+#include <vector>
+
+#include "reports/check/vocabulary/rows.def"
+
+// What a history must contain for a check. See history::Evidence. Every history has the calls.
+enum Requirement : std::uint8_t {
+  kServerKeys = 1,
+  kLeaseEvents = 2,
+  kAccessLog = 4,
+  kDeclaration = 8,  // A guarded resource must list the property in `checked_by`.
+  kDriver = 16,      // Some client's lock must be an external library.
+  kApplication = 32,
+};
+
+// Work in the background belongs to the call that started it. Extends and a watchdog's commands are
+// renewals. `hold` is the time between the calls.
+enum class LockCall : std::uint8_t { acquire, renewal, release, reentry, hold };
+inline constexpr std::array kCallNames{"acquire", "renewal", "release", "reentry", "hold"};
+inline std::string_view name(LockCall call) { return kCallNames.at(static_cast<unsigned>(call)); }
+
+// A row of any of the three lists.
+struct Entry {
+  std::string_view name;         // The spelling in files and reports.
+  std::string_view meaning;      // What went wrong, in complete sentences.
+  std::string_view remedy = {};  // Empty unless it follows from the meaning.
+  // A noun phrase for use in a sentence: what a check has found, or the fault of a design limit.
+  std::string_view harm = {};
+  int requirements = 0;  // A bit set of Requirement values.
+  // The application itself suffers the harm. Reports lead with these properties.
+  bool is_felt = false;
+  LockCall usual_call = LockCall::acquire;  // The call that makes the mistake.
+  bool names_call = false;                  // In another call, it is another mistake.
+
+  bool needs(Requirement requirement) const { return (requirements & requirement) != 0; }
+};
+
+struct CheckInfo : Entry {
+  Check id;
+  void (*find)(CheckContext&);
+};
+
+std::span<const CheckInfo> all_checks();  // In the order of Check.
+std::vector<std::string> all_names();     // Of all three lists.
+
+// Return the row of a value. Throw std::out_of_range if it has none, like `none`.
+const CheckInfo& info(Check check);
+const Entry& info(Cause cause);
+const Entry& info(Excuse excuse);
+inline std::string_view name(Check check) { return info(check).name; }
+
+// Returns what replaces a name of Holdfast 0.5.0, or else `name` itself. See finding_name.h.
+std::string_view current_name(std::string_view name);
+// Returns the numeric value of the check with this name or former name, or else kChecks.
+std::size_t find_check(std::string_view name);
+
+}  // namespace holdfast::check

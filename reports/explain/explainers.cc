@@ -1,0 +1,887 @@
+#include "reports/explain/explainers.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <map>
+#include <set>
+
+#include "reports/explain/commands.h"
+#include "reports/explain/effects.h"
+#include "reports/explain/key_loss.h"
+#include "reports/explain/late_writes.h"
+#include "reports/explain/leftover_keys.h"
+#include "reports/explain/text.h"
+#include "reports/explain/tracing.h"
+
+namespace holdfast::report {
+namespace {
+
+using check::Check;
+using check::Finding;
+
+// Returns the name of the first grant's lock, or else of the finding's resource.
+std::string lock_name(const Record& record, const Finding& finding) {
+  const Grant* grant = record.grant(finding.first_grant);
+  const bool known = grant != nullptr && grant->resource != 0;
+  return record.resource(known ? grant->resource : finding.resource);
+}
+
+// Returns ": " and the error with which a call or a process ended at `index`, or "" if there is
+// none.
+std::string error_clause(const Record& record, EventIndex index) {
+  const std::size_t note = index == kNoEvent ? 0 : record.event(index).note;
+  return note != 0 && note < record.history.notes.size() ? ": " + record.history.notes[note] : "";
+}
+
+// Formats a holder as "A (token 7, since 2.103 s)".
+std::string holder_text(const Record& record, history::ActorId actor, history::GrantId id,
+                        Nanos since) {
+  const Grant* grant = record.grant(id);
+  const std::string client = record.actor(actor);
+  if (grant != nullptr && grant->setup->has_readers) {
+    return fmt::format("{} ({} since {})", client, grant->reads ? "reading" : "writing",
+                       seconds(since));
+  }
+  if (grant != nullptr && grant->fencing_token != 0) {
+    return fmt::format("{} (token {}, since {})", client, grant->fencing_token, seconds(since));
+  }
+  return fmt::format("{} (since {})", client, seconds(since));
+}
+
+// Describes a late access, and why fencing did or did not stop it. `write.late` must be set.
+std::string late_clause(const Record& record, const LateWrite& write) {
+  const Event& late = record.event(write.late);
+  const Event& other = record.event(write.later_owner);
+  const std::string who = fmt::format("at {} {}", seconds(late.at), record.actor(late.actor));
+  if (!write.accepted) {
+    return fmt::format("{}'s late {} was refused: its fencing token {} is older than {}", who,
+                       late.is_write() ? "write" : "read", late.fencing_token(),
+                       other.fencing_token());
+  }
+
+  const std::string wrote = fmt::format("{} wrote value {}", who, late.value());
+  const bool both_fenced = late.fencing_token() != 0 && other.fencing_token() != 0;
+  if (!both_fenced) {
+    return fmt::format("{} after {}'s write had been accepted", wrote, record.actor(other.actor));
+  }
+  if (late.fencing_token() == other.fencing_token()) {
+    return fmt::format("{} after {}'s write with the same token {}", wrote,
+                       record.actor(other.actor), late.fencing_token());
+  }
+  return fmt::format("{} with token {} after token {} had been accepted", wrote,
+                     late.fencing_token(), other.fencing_token());
+}
+
+// Returns the name of the lock, or of the guarded resource if the two clients used different locks.
+std::string shared_resource(const Record& record, const Finding& finding) {
+  const Grant* first = record.grant(finding.first_grant);
+  const Grant* second = record.grant(finding.second_grant);
+  const bool one_lock =
+      first != nullptr && second != nullptr && first->resource == second->resource;
+  return record.resource(one_lock ? first->resource : finding.resource);
+}
+
+// Describes the stale write, the newer write that it followed, and when each writer had acquired.
+Summary summarize_stale_write(const Record& record, const Finding& finding) {
+  // The finding may name the two writers in either order.
+  LateWrite write = late_write(record, finding.first_grant, finding.second_grant);
+  if (!write.accepted) write = late_write(record, finding.second_grant, finding.first_grant);
+  if (write.late == kNoEvent) {
+    return {fmt::format("At {} {} accepted a write from {} after a write from the later holder {}",
+                        seconds(finding.overlap.begin), record.resource(finding.resource),
+                        record.actor(finding.first_actor), record.actor(finding.second_actor))};
+  }
+
+  const Event& late = record.event(write.late);
+  const Event& newer = record.event(write.later_owner);
+  const auto write_text = [&](const Event& e) {
+    const std::string token =
+        e.fencing_token() == 0 ? "" : fmt::format(" (token {})", e.fencing_token());
+    return fmt::format("{}'s write of value {}{}", record.actor(e.actor), e.value(), token);
+  };
+  Summary summary{fmt::format("At {} {} accepted {}, although it had accepted {} at {}",
+                              seconds(late.at), record.resource(late.resource), write_text(late),
+                              write_text(newer), seconds(newer.at))};
+
+  const Grant* first = record.grant(late.grant);
+  const Grant* second = record.grant(newer.grant);
+  if (first != nullptr && second != nullptr && first->acquired && second->acquired) {
+    summary.details = {fmt::format("{} had acquired at {}, {} at {}", record.actor(first->actor),
+                                   seconds(first->returned.at), record.actor(second->actor),
+                                   seconds(second->returned.at))};
+  }
+  return summary;
+}
+
+// Describes the clients that had the lock at once, the length of the overlap, and any late write.
+Summary summarize_overlap(const Record& record, const Finding& finding) {
+  const char* const verb =
+      finding.check == Check::mutual_exclusion ? "held" : "had a valid lease on";
+  Summary summary{fmt::format(
+      "At {} two clients {} {}: {} and {}", seconds(finding.overlap.begin), verb,
+      shared_resource(record, finding),
+      holder_text(record, finding.first_actor, finding.first_grant, finding.first.begin),
+      holder_text(record, finding.second_actor, finding.second_grant, finding.second.begin))};
+
+  const auto holders = holders_of(record, finding);
+  if (holders.size() > 2) {
+    std::vector<std::string> names;
+    names.reserve(holders.size());
+    for (const Grant* one : holders) {
+      names.push_back(holder_text(record, one->actor, one->id, one->returned.at));
+    }
+    summary.headline = fmt::format("At {} the {} permits of {} were exceeded: {} {} it",
+                                   seconds(finding.overlap.begin), names.size() - 1,
+                                   shared_resource(record, finding), listed(names), verb);
+  }
+
+  summary.details = {"overlap " + span(finding.overlap.length())};
+  if (holders.size() == 2 && holders[0]->resource != holders[1]->resource) {
+    summary.details.push_back(fmt::format("they used different locks, {} and {}",
+                                          record.resource(holders[0]->resource),
+                                          record.resource(holders[1]->resource)));
+  }
+  const LateWrite write = late_write(record, finding.first_grant, finding.second_grant);
+  if (write.late != kNoEvent) summary.details.push_back(late_clause(record, write));
+  return summary;
+}
+
+void trace_overlap(Chain& chain, const Record& record, const Finding& finding) {
+  trace_two_holders(chain, record, finding, weight::kLateWrite);
+}
+
+void trace_stale_write(Chain& chain, const Record& record, const Finding& finding) {
+  trace_two_holders(chain, record, finding, weight::kViolation);
+}
+
+// Describes when the client wrongly believed that it held the lock, and which masters lacked its
+// key.
+Summary summarize_key_lost(const Record& record, const Finding& finding) {
+  const std::string belief = fmt::format(
+      "From {} until {} {} believed that it held {}", seconds(finding.overlap.begin),
+      seconds(finding.overlap.end), record.actor(finding.first_actor), lock_name(record, finding));
+  const Grant* grant = record.grant(finding.first_grant);
+  if (grant == nullptr) return {belief + ", but too few servers held its key"};
+
+  const history::LockSetup& lock = *grant->setup;
+  const EventIndex index = index_after(record, finding.overlap.begin);
+  std::vector<std::string> missing;
+  for (const NodeId node : record.masters(lock, index)) {
+    if (record.own_key_at(node, *grant, index) == nullptr) missing.push_back(record.node(node));
+  }
+
+  if (lock.nodes.size() == 1) {
+    return {fmt::format("{}, but {}, the current master, did not hold its key", belief,
+                        listed(missing))};
+  }
+  Summary summary{fmt::format("{}, but {} of {} servers held its key ({} needed)", belief,
+                              lock.nodes.size() - missing.size(), lock.nodes.size(), lock.quorum)};
+  if (!missing.empty()) summary.details = {"missing on " + listed(missing)};
+  return summary;
+}
+
+// Explains why the masters lacked the holder's key when the violation began. Adds the acquire, the
+// loss of the key, the faults on the holder, and its last successful renewal.
+void trace_lost_quorum(Chain& chain, const Record& record, const Finding& finding) {
+  const Grant* grant = record.grant(finding.first_grant);
+  if (grant == nullptr) return;
+
+  const EventIndex violation = index_after(record, finding.overlap.begin);
+  add_acquired(chain, record, *grant, weight::kAcquire);
+  add_key_loss(chain, record, *grant, record.masters(*grant->setup, violation), violation);
+  add_effects(chain, record,
+              {.actors = {grant->actor}, .from = grant->called.event, .to = violation},
+              weight::kIndirect);
+  if (grant->renewed.event < violation) chain.add(grant->renewed.event, weight::kContext);
+}
+
+// Blames the last command that the finding's first grant sent before the violation.
+void trace_last_command(Chain& chain, const Record& record, const Finding& finding) {
+  // The next call may begin in the instant in which an extend returns.
+  const bool follows_call = finding.harmed_call == LockCall::renewal;
+  chain.culprit = {record.grant(finding.first_grant),
+                   finding.overlap.begin - (follows_call ? 1 : 0)};
+}
+
+// Blames the write that renewed a lease too late, or else the last command.
+void trace_late_renewal(Chain& chain, const Record& record, const Finding& finding) {
+  const EventIndex write = last_event_of(record, finding, Kind::key_ttl_changed, Kind::key_set);
+  trace_last_command(chain, record, finding);
+  if (write != kNoEvent) chain.culprit = suspect_write(record, write, finding.overlap.begin);
+}
+
+// Returns the first other holder that acquired the lock after `change`, while the owner of the
+// changed key was still in its critical section, or null.
+const Grant* next_holder(const Record& record, const Finding& finding, EventIndex change) {
+  const Grant* owner = record.grant(finding.second_grant);
+  if (owner == nullptr || !owner->acquired) return nullptr;
+  for (EventIndex i = change; i < owner->section_end && i < record.history.events.size(); ++i) {
+    const Event& e = record.event(i);
+    if (!e.is(Kind::acquire_returned) || e.resource != owner->resource) continue;
+    if (e.acquired() && e.actor != owner->actor) return record.grant(e.grant);
+  }
+  return nullptr;
+}
+
+// Describes what a client did to another grant's key, and who could then acquire the lock.
+Summary summarize_non_owner_write(const Record& record, const Finding& finding) {
+  const EventIndex change =
+      last_event_of(record, finding, Kind::key_deleted, Kind::key_ttl_changed, Kind::key_set);
+  const std::string writer = record.actor(finding.first_actor);
+  std::string owner = record.actor(finding.second_actor);
+  const Event& e = record.event(change);
+  std::string_view did = "changed the TTL of";
+  if (e.is(Kind::key_deleted)) did = "deleted";
+  if (e.is(Kind::key_set)) did = "overwrote";
+  const StoredKey* key = record.changed_by(change);
+  if (key != nullptr && finding.second_actor == 0) owner = record.actor(key->setter);
+  Summary summary{fmt::format("At {} {} {} the key {} on {}, owned by {}", seconds(e.at), writer,
+                              did, lock_name(record, finding), record.node(e.node), owner)};
+  if (key != nullptr) summary.headline += " since " + seconds(key->set.at);
+
+  if (const Grant* next = next_holder(record, finding, change)) {
+    summary.details = {
+        fmt::format("{} then acquired the lock while {} was still in its critical section",
+                    record.actor(next->actor), owner)};
+  }
+  return summary;
+}
+
+// Explains how one grant, the writer, came to change the key of another, the victim.
+void trace_non_owner_write(Chain& chain, const Record& record, const Finding& finding) {
+  const Grant* writer = record.grant(finding.first_grant);
+  const Grant* victim = record.grant(finding.second_grant);
+  const EventIndex change =
+      last_event_of(record, finding, Kind::key_deleted, Kind::key_ttl_changed, Kind::key_set);
+  if (victim != nullptr) add_acquired(chain, record, *victim, weight::kAcquire);
+  const Event& e = record.event(change);
+  chain.culprit = suspect_write(record, change);
+
+  // If the change removed the victim's key, add it, and any client that then acquired the lock.
+  if (victim != nullptr) add_key_loss(chain, record, *victim, {e.node}, change + 1);
+  if (const Grant* next = next_holder(record, finding, change)) {
+    chain.add(next->returned.event, weight::kAcquire);
+  }
+  if (writer == nullptr) return;
+  add_acquired(chain, record, *writer, weight::kIndirect);
+
+  // A change of the TTL removes no key, so it has no step yet. It is a renewal by a client that had
+  // lost its own key, so explain that loss, too.
+  if (!e.is(Kind::key_ttl_changed)) return;
+  if (writer->acquired) add_key_loss(chain, record, *writer, {e.node}, change);
+  chain.add(change, weight::kViolation,
+            fmt::format("{} changed the TTL of {}'s key on {}", record.actor(e.actor),
+                        record.actor(finding.second_actor), record.node(e.node)));
+}
+
+// Lists when each server was due to expire the grant's key, as of `index`: ": n1 until 5.000 s, n2
+// until 5.100 s". Skips replicas and keys without a TTL. Returns "" if no key remains.
+std::string key_deadlines(const Record& record, const Grant& grant, EventIndex index) {
+  const std::vector<NodeId> masters = record.masters(*grant.setup, index);
+  std::string text;
+  for (const StoredKey& key : record.keys) {
+    // A live run records a key again when it promotes a replica, so only the latest one counts.
+    if (key.grant != grant.index || &key != record.last_own_key(key.node, grant, index)) continue;
+    const Nanos deadline = record.deadline_before(key, index).deadline;
+    if (deadline < 0 || !record.was_master(*grant.setup, key.node, index)) continue;
+
+    text += fmt::format("{} {} until {}{}", text.empty() ? ":" : ",", record.node(key.node),
+                        seconds(deadline),
+                        contains(masters, key.node) ? "" : " (no longer the master)");
+  }
+  return text;
+}
+
+// Describes a lease that had already ended when it was granted, or that outlasts its keys.
+Summary summarize_validity(const Record& record, const Finding& finding) {
+  const EventIndex computed =
+      last_event_of(record, finding, Kind::validity_checked, Kind::valid_until);
+  const std::string client = record.actor(finding.first_actor);
+  const std::string lock = lock_name(record, finding);
+  if (finding.harmed != Property::none) {
+    return {fmt::format("At {} {} was granted {} with a deadline that had already passed",
+                        seconds(finding.overlap.begin), client, lock)};
+  }
+
+  const Event& e = record.event(computed);
+  if (e.validity_end() <= e.at) {
+    return {fmt::format("At {} {} was granted {}, although its lease had already ended at {}",
+                        seconds(e.at), client, lock, seconds(e.validity_end()))};
+  }
+
+  const bool is_renewal = e.is(Kind::validity_checked) && e.renewal();
+  Summary summary{fmt::format(
+      "At {} {}'s {} on {} was considered valid until {}, longer than a quorum of servers would "
+      "keep its key",
+      seconds(e.at), client, is_renewal ? "renewal" : "lease", lock, seconds(e.validity_end()))};
+  if (const Grant* grant = record.grant(finding.first_grant)) {
+    summary.headline += key_deadlines(record, *grant, computed);
+  }
+  const history::LockSetup* setup = record.lock(e.resource);
+  if (setup != nullptr &&
+      record.history.setup.claims.claim == history::Claim::deadline_from_reply) {
+    summary.details = {"the client counts the TTL from the reply instead of the request"};
+  }
+  return summary;
+}
+
+// Adds a step for each expiry time that a master had given the first grant's key by the time of the
+// violation, so that the reader can compare them with the lease.
+void trace_key_deadlines(Chain& chain, const Record& record, const Finding& finding) {
+  const Grant* grant = record.grant(finding.first_grant);
+  if (grant == nullptr) return;
+
+  const EventIndex violation = violation_index(record, finding);
+  for (const StoredKey& key : record.keys) {
+    if (key.grant != grant->index || !record.was_master(*grant->setup, key.node, violation)) {
+      continue;
+    }
+    const std::string node = record.node(key.node);
+    const std::string client = record.actor(key.setter);
+
+    // The first deadline comes from the acquire, and the others from renewals.
+    for (const KeySpan& set : record.deadlines(key)) {
+      if (set.from > finding.overlap.begin || set.deadline < 0) continue;
+      const std::string action =
+          set.opened == key.set.event
+              ? fmt::format("{} stored {}'s key, due to expire", node, client)
+              : fmt::format("{} changed {}'s key to expire", node, client);
+      if (chain.diagnosis.event == kNoEvent) chain.mark_decisive(set.opened);
+      chain.add(set.opened, weight::kKeyLoss,
+                fmt::format("{} at {}", action, seconds(set.deadline)));
+    }
+  }
+}
+
+// Describes a client that was not told that its lease had ended: held() returned true, or the
+// notification did not come.
+Summary summarize_loss_notification(const Record& record, const Finding& finding) {
+  const EventIndex held = last_event_of(record, finding, Kind::held_returned);
+  const std::string client = record.actor(finding.first_actor);
+  const std::string lock = lock_name(record, finding);
+
+  if (finding.second_grant != 0) {
+    return {fmt::format(
+        "At {} {} {} {}, although {} had acquired it at {}", seconds(finding.overlap.begin), client,
+        finding.harmed_call == LockCall::renewal ? "successfully extended"
+                                                 : "had still not been told that it had lost",
+        lock, record.actor(finding.second_actor), seconds(finding.second.begin))};
+  }
+  if (finding.seen == Cause::renewal_recreates_key) {
+    return {fmt::format(
+        "At {} {}'s renewal created its key of {} again, and {} was not told that it had lost the "
+        "lock at {}",
+        seconds(finding.overlap.begin), client, lock, client, seconds(finding.first.end))};
+  }
+
+  // Prefer the event that ended the validity window. The checker's own end is the fallback.
+  const Grant* grant = record.grant(finding.first_grant);
+  const bool expired = grant != nullptr && grant->window_end < held &&
+                       record.event(grant->window_end).at <= finding.overlap.begin;
+  const std::string ended =
+      seconds(expired ? record.event(grant->window_end).at : finding.first.end);
+
+  if (held != kNoEvent) {
+    return {
+        fmt::format("At {} {}'s held() returned true for {}, although its lease had ended at {}",
+                    seconds(record.event(held).at), client, lock, ended)};
+  }
+  return {fmt::format(
+      "At {} {} kept running without being notified that {} was lost: its lease had ended at {}",
+      seconds(finding.overlap.begin), client, lock, ended)};
+}
+
+// Blames the write that hid the loss from the holder, if there is one.
+void trace_recreated_key(Chain& chain, const Record& record, const Finding&) {
+  const EventIndex write = chain.diagnosis.event;
+  if (write == kNoEvent || !record.event(write).is_command()) return;
+  const Event& e = record.event(write);
+  chain.culprit = suspect_write(record, write);
+  if (!chain.blames(Cause::renewal_recreates_key)) return;
+  chain.add(write, weight::kViolation,
+            fmt::format("{} stored a new key from a renewal that {} sent at {}",
+                        record.node(e.node), record.actor(e.actor), seconds(e.sent_at())));
+}
+
+// Explains the loss of the holder's key, which may be long before the lock had to report it.
+void trace_unreported_loss(Chain& chain, const Record& record, const Finding& finding) {
+  Finding loss = finding;
+  if (last_event_of(record, finding, Kind::held_returned, Kind::valid_until_reached) == kNoEvent) {
+    loss.overlap.begin = finding.second_grant == 0 ? finding.first.end : finding.second.begin;
+  }
+  trace_lost_quorum(chain, record, loss);
+}
+
+// Describes a renewal that came after the grant was over, and what had ended the grant.
+Summary summarize_zombie_renewal(const Record& record, const Finding& finding) {
+  const Grant* grant = record.grant(finding.first_grant);
+  std::string ending = grant == nullptr ? "" : ending_text(*grant, finding.overlap.begin);
+  if (ending.empty()) ending = "its lease had ended at " + seconds(finding.first.end);
+
+  // The renewal was either sent too late, or it executed too late on a server.
+  const Event& renewal = record.event(
+      last_event_of(record, finding, Kind::renewal_sent, Kind::key_ttl_changed, Kind::key_set));
+  return {fmt::format("At {} {} {} {}, although {}", seconds(renewal.at),
+                      record.actor(finding.first_actor),
+                      renewal.changes_key() ? "still changed the key" : "sent a renewal of",
+                      lock_name(record, finding), ending)};
+}
+
+// Returns the names of the clients whose keys came and went during a wait in which no client
+// acquired the lock. These keys are the votes of failed attempts.
+std::vector<std::string> failed_contenders(const Record& record, check::LockIndex lock,
+                                           check::Interval wait) {
+  std::set<std::string> clients;
+  for (const StoredKey& key : record.keys) {
+    const bool within_wait = key.set.at >= wait.begin && key.removed.at < wait.end;
+    if (key.lock == lock && within_wait) clients.insert(record.actor(key.setter));
+  }
+  return {clients.begin(), clients.end()};
+}
+
+// Names the lock's masters that the waiter lacked during `time`, if it has several. May return "".
+std::string missing_servers(const Record& record, const Grant& waiter, check::Interval time) {
+  std::vector<NodeId> missing = waiter.setup->nodes;
+  std::erase_if(missing, [&](NodeId node) {
+    return std::ranges::none_of(record.contract_input.faults, [&](const contract::Fault& fault) {
+      return fault.node == node && fault.touches(time) && !fault.is(contract::Fault::Type::drift);
+    });
+  });
+  if (missing.empty() || waiter.setup->nodes.size() == 1) return "";
+  return fmt::format("a fault affected only {}", listed_nodes(record.history, missing));
+}
+
+// Describes an acquire that failed without a reason: long before its wait was over, or on a lock
+// that nobody was using.
+std::string failed_acquire_text(const Record& record, const Grant& grant, Cause seen) {
+  const char* const unused =
+      grant.setup->permits > 1 ? "a permit was free" : "nobody else held or wanted it";
+  return fmt::format("At {} {}'s acquire of {} failed after {}, although {}{}",
+                     seconds(grant.returned.at), record.actor(grant.actor),
+                     record.resource(grant.resource), span(grant.returned.at - grant.called.at),
+                     seen == Cause::none ? unused : "it could have waited for " + span(grant.wait),
+                     error_clause(record, grant.returned.event));
+}
+
+// Describes the call of an undisturbed holder that failed, or the loss that it was told of.
+Summary summarize_undisturbed_hold(const Record& record, const Finding& finding) {
+  std::string_view failure = "was told that it had lost";
+  if (finding.harmed_call == LockCall::renewal) failure = "failed to extend";
+  if (finding.harmed_call == LockCall::reentry) failure = "failed to reenter";
+  if (finding.harmed_call == LockCall::release) failure = "failed to release";
+  return {fmt::format(
+      "At {} {} {} {}, although no fault had disturbed it{}", seconds(finding.overlap.end),
+      record.actor(finding.first_actor), failure, lock_name(record, finding),
+      error_clause(record,
+                   last_event_of(record, finding, Kind::renewal_failed, Kind::release_returned)))};
+}
+
+// Points to the last command of the failed call, unless an earlier one shows the mistake.
+void trace_failed_hold(Chain& chain, const Record& record, const Finding& finding) {
+  if (chain.diagnosis.cause != Cause::none) return trace_lost_quorum(chain, record, finding);
+  chain.culprit = {record.grant(finding.first_grant), finding.overlap.end - 1};
+}
+
+// Notes the command on which the first grant's call was stuck at the end of `finding.overlap`, and
+// adds how the lock had become free.
+void trace_stall(Chain& chain, const Record& record, const Finding& finding) {
+  const Grant* grant = record.grant(finding.first_grant);
+  if (grant == nullptr) return;
+  const Nanos returned = grant->time_of(grant->returned, record.end);
+  const bool is_acquire = returned >= finding.overlap.begin;
+  const Nanos end = is_acquire ? std::min(finding.overlap.end, returned) : finding.overlap.end;
+
+  // The command that ends a stall may be sent in its last instant.
+  chain.waiter = {grant, end - 1};
+  if (!is_acquire || finding.seen == Cause::gives_up_early) return;
+
+  const StoredKey* last = nullptr;
+  for (const StoredKey& key : record.keys) {
+    if (key.lock != grant->lock || key.set.at > end) continue;
+    if (last == nullptr || key.removed.at >= last->removed.at) last = &key;
+  }
+  if (last != nullptr && last->removed.happened() && last->removed.at < end) {
+    const Event& removal = record.event(last->removed.event);
+    std::string how = removal.is(Kind::key_expired) ? "expired" : "was lost";
+    if (removal.is(Kind::key_deleted)) how = "was deleted";
+    chain.add(last->removed.event, weight::kKeyLoss,
+              fmt::format("{} {} on {}, so {} was free",
+                          record.key_of(record.grants[last->grant], last->setter), how,
+                          record.node(last->node), record.resource(grant->resource)));
+    chain.waiter->related = last->removed.event;
+  }
+}
+
+// Returns a clause with the error that ended the acquire, or "" if there was none.
+std::string acquire_error_text(const Record& record, const Grant& grant) {
+  if (grant.acquired || !grant.returned.happened()) return "";
+  const std::string& error = record.history.notes[record.event(grant.returned.event).note];
+  return error.empty() ? "" : "; its acquire failed with: " + error.substr(0, error.find('\n'));
+}
+
+// Describes a wait that was too long, and what was in the way at its end: a leftover key, split
+// votes, or masters in their restart delay.
+Summary summarize_progress(const Record& record, const Finding& finding) {
+  const check::Interval wait = finding.overlap;
+  const Grant* grant = record.grant(finding.first_grant);
+  const bool is_semaphore = grant != nullptr && grant->setup->permits > 1;
+  Summary summary{
+      fmt::format("From {} to {} {} waited {} for {} and no client acquired it, although {}",
+                  seconds(wait.begin), seconds(wait.end), record.actor(finding.first_actor),
+                  span(wait.length()), lock_name(record, finding),
+                  is_semaphore ? "not all permits were held" : "no lease was valid")};
+  if (grant == nullptr) return summary;
+  const bool has_failed =
+      grant->called.at == wait.begin && !grant->acquired && grant->returned.at == wait.end;
+  if (has_failed) summary.headline = failed_acquire_text(record, *grant, finding.seen);
+  if (!has_failed) summary.headline += acquire_error_text(record, *grant);
+  if (!record.history.setup.evidence.server_keys || finding.seen == Cause::gives_up_early) {
+    return summary;
+  }
+
+  // Find the masters that a key blocked, and those that were free but had just restarted.
+  const history::LockSetup& lock = *grant->setup;
+  const std::vector<std::string> contenders = failed_contenders(record, grant->lock, wait);
+  const bool votes_split = contenders.size() > 1;
+  const EventIndex end = index_after(record, wait.end - 1);
+  std::vector<std::string> blocked, restarted;
+  const StoredKey* blocker = nullptr;
+  for (const NodeId node : record.masters(lock, end)) {
+    const StoredKey* key = record.held_at(node, grant->resource, end);
+    // While votes are split, a key from after the start of the wait is just another short-lived
+    // vote.
+    const bool is_full = record.keys_at(node, grant->resource, end).size() >= lock.permits;
+    const bool is_own_attempt = key != nullptr && key->grant == grant->index &&
+                                key->removed.at - key->set.at <= check::kBackgroundGrace;
+    if (key != nullptr && is_full && !is_own_attempt &&
+        (!votes_split || key->set.at <= wait.begin)) {
+      blocked.push_back(record.node(node));
+      blocker = key;
+    } else if (recent_restart(record, lock, node, wait.end) != kNoEvent) {
+      restarted.push_back(record.node(node));
+    }
+  }
+
+  const auto is_in_wait = [&](const StoredKey& key) {
+    return key.lock == grant->lock && key.set.at < wait.end && key.removed.at > wait.begin;
+  };
+  if (blocker != nullptr) {
+    summary.details = {
+        fmt::format("blocked by the key {}{} on {}, which {} wrote at {}",
+                    lock.keys.empty() ? record.resource(lock.resource) : listed(lock.keys),
+                    record.has_ttl(*blocker) ? "" : " without TTL", listed(blocked),
+                    record.actor(blocker->setter), seconds(blocker->set.at))};
+  } else if (votes_split && lock.quorum != 1) {
+    summary.details = {listed(contenders) +
+                       " split the votes, so that no attempt reached a quorum"};
+  } else if (!record.keys.empty() && std::ranges::none_of(record.keys, is_in_wait)) {
+    summary.details = {"no key was blocking it"};
+  }
+  if (const std::string missing = missing_servers(record, *grant, wait); !missing.empty()) {
+    summary.details.push_back(missing);
+  }
+  if (grant->acquired) {
+    summary.details.push_back("it got the lock at " + seconds(grant->returned.at));
+  }
+  if (!restarted.empty()) {
+    summary.details.push_back(
+        fmt::format("free, but excluded from the quorum for {} after a restart: {}",
+                    span(lock.restart_delay), listed(restarted)));
+  }
+  return summary;
+}
+
+// Describes a call that took too long. Only an acquire or a release records its bound; a driver's
+// extend or held() call gets a general sentence.
+Summary summarize_bounded_calls(const Record& record, const Finding& finding) {
+  const EventIndex called =
+      last_event_of(record, finding, Kind::acquire_called, Kind::release_called);
+  const std::string client = record.actor(finding.first_actor);
+  const std::string lock = lock_name(record, finding);
+
+  if (called == kNoEvent || record.event(called).at > finding.overlap.begin) {
+    return {fmt::format("{}'s call on {}, made at {}, exceeded its time bound at {}", client, lock,
+                        seconds(finding.first.begin), seconds(finding.overlap.begin))};
+  }
+
+  const Event& e = record.event(called);
+  return {fmt::format("{}'s {} of {}, called at {}, had not returned within its bound of {} at {}",
+                      client, e.kind == Kind::acquire_called ? "acquire" : "release", lock,
+                      seconds(e.at), span(e.call_bound()), seconds(finding.overlap.begin))};
+}
+
+// Describes the crash, with the library's error message if the history has it.
+Summary summarize_library_crash(const Record& record, const Finding& finding) {
+  const EventIndex crash = last_event_of(record, finding, Kind::process_crashed);
+  return {fmt::format("At {} {}'s lock library crashed the application{}",
+                      seconds(finding.overlap.begin), record.actor(finding.first_actor),
+                      error_clause(record, crash))};
+}
+
+// Describes a renewal that reported success in vain.
+Summary summarize_false_renewal(const Record& record, const Finding& finding) {
+  const std::string client = record.actor(finding.first_actor);
+  const std::string lock = lock_name(record, finding);
+  Summary summary{
+      fmt::format("At {} {}'s renewal of {} reported success, but had not extended its key",
+                  seconds(finding.overlap.begin), client, lock)};
+  if (const Grant* grant = record.grant(finding.first_grant)) {
+    summary.headline += key_deadlines(record, *grant, index_after(record, finding.overlap.begin));
+  }
+  return summary;
+}
+
+// Adds how the key was lost, if it was, and the last command of the renewal.
+void trace_ineffective_renewal(Chain& chain, const Record& record, const Finding& finding) {
+  trace_lost_quorum(chain, record, finding);
+  // The next call may send its first command in the instant in which the renewal returns.
+  if (chain.blames(Cause::false_renewal)) {
+    chain.culprit = {record.grant(finding.first_grant), finding.overlap.begin - 1};
+  }
+}
+
+Summary summarize_busy_loop(const Record& record, const Finding& finding) {
+  return {fmt::format("From {} to {} {} sent {} commands for {} to {} in a row",
+                      seconds(finding.first.begin), seconds(finding.first.end),
+                      record.actor(finding.first_actor), check::kBusyCommands,
+                      lock_name(record, finding), record.node(finding.node))};
+}
+
+// Describes two grants with the same fencing token, or whose tokens are in the wrong order.
+Summary summarize_token_order(const Record& record, const Finding& finding) {
+  const std::int64_t first = record.grant(finding.first_grant)->fencing_token;
+  const std::int64_t second = record.grant(finding.second_grant)->fencing_token;
+  const std::string earlier = record.actor(finding.first_actor);
+  const std::string later = record.actor(finding.second_actor);
+  const std::string lock = lock_name(record, finding);
+
+  if (first == second) {
+    return {fmt::format("{} and {} both got fencing token {} for {}", earlier, later, first, lock)};
+  }
+  return {
+      fmt::format("{} had token {} for {}, and then {} had token {}: a later grant did not get a "
+                  "higher fencing token",
+                  earlier, first, lock, later, second)};
+}
+
+// Names the harm, and describes the finding's last event.
+Summary summarize_last_event(const Record& record, const Finding& finding) {
+  HOLDFAST_CHECK(!finding.events.empty());
+  return {fmt::format("At {} {} had {}: {}", seconds(finding.overlap.begin),
+                      record.actor(finding.first_actor), check::info(finding.check).harm,
+                      describe(record.history, record.event(finding.events.back())))};
+}
+
+// Describes a write that was based on an outdated read.
+Summary summarize_lost_update(const Record& record, const Finding& finding) {
+  const std::string at = seconds(finding.overlap.begin);
+  const std::string writer = record.actor(finding.first_actor);
+  const std::string other = record.actor(finding.second_actor);
+  const std::string what = record.resource(finding.resource);
+
+  // Without the resource's access log, the order of the two writes is unknown.
+  if (!record.history.setup.evidence.resource) {
+    return {fmt::format("At {} {} updated {} from the same value as {} had, so one update was lost",
+                        at, writer, what, other)};
+  }
+  return {fmt::format("At {} {} overwrote {}, which {} had changed since {} had read it", at,
+                      writer, what, other, writer)};
+}
+
+// Traces two conflicting writers as two holders of the lock. Adds nothing if only one held it.
+void trace_writers(Chain& chain, const Record& record, const Finding& finding) {
+  if (finding.second_grant == 0) return;
+
+  // trace_two_holders() expects the client that acquired the lock earlier to come first.
+  Finding ordered = finding;
+  const Grant* first = record.grant(finding.first_grant);
+  const Grant* second = record.grant(finding.second_grant);
+  if (first != nullptr && second != nullptr && second->returned.event < first->returned.event) {
+    std::swap(ordered.first_grant, ordered.second_grant);
+    std::swap(ordered.first_actor, ordered.second_actor);
+  }
+  trace_two_holders(chain, record, ordered, weight::kViolation);
+}
+
+// Adds the read that the violating write was based on, unless both were made under the same grant.
+void trace_unlocked_read(Chain& chain, const Record& record, const Finding& finding) {
+  // Search backwards for the writer's last successful read of the resource.
+  for (EventIndex i = index_after(record, finding.overlap.begin); i-- > 0;) {
+    const Event& e = record.event(i);
+    const bool is_read = e.is(Kind::access_executed) && e.is_accepted() && !e.is_write();
+    if (!is_read || e.actor != finding.first_actor || e.resource != finding.resource) continue;
+
+    if (e.grant == finding.first_grant) return;
+    const char* how = e.grant == 0 ? ", made without the lock" : ", made under an earlier lease";
+    return chain.add(i, weight::kFault, describe(record.history, e) + how);
+  }
+}
+
+Summary summarize_oversold(const Record& record, const Finding& finding) {
+  const auto& workloads = record.history.setup.workloads;
+  const auto stock = std::ranges::find(workloads, finding.resource, &history::Workload::resource);
+  return {fmt::format(
+      "At {} {} sold an item from {}, which was already sold out (initial quantity: {})",
+      seconds(finding.overlap.begin), record.actor(finding.first_actor),
+      record.resource(finding.resource), stock == workloads.end() ? 0 : stock->start)};
+}
+
+// Returns the value of the account after its last accepted write.
+std::int64_t balance(const Record& record, const history::Workload& account) {
+  std::int64_t value = account.start;
+  for (const Event& e : record.history.events) {
+    const bool written = e.kind == Kind::access_executed && e.is_accepted_write();
+    if (written && e.resource == account.resource) value = e.value();
+  }
+  return value;
+}
+
+// Compares the final total of the accounts that declare `sum` with their initial total.
+Summary summarize_sum(const Record& record, const Finding& finding) {
+  std::int64_t start = 0;
+  std::int64_t end = 0;
+  std::vector<std::string> names;
+  for (const history::Workload& account : record.history.setup.workloads) {
+    if (!account.checks.contains("sum")) continue;
+    start += account.start;
+    end += balance(record, account);
+    names.push_back(record.resource(account.resource));
+  }
+
+  return {fmt::format("After all clients finished, {} held {} in total, not {} as at the start",
+                      listed(names), end, start),
+          {fmt::format("the last write was {}'s to {} at {}", record.actor(finding.first_actor),
+                       record.resource(finding.resource), seconds(finding.overlap.begin))}};
+}
+
+// Adds each crash of a client that had written, together with its last accepted write. Such a crash
+// may have interrupted a transfer between two accounts.
+void trace_partial_updates(Chain& chain, const Record& record, const Finding& finding) {
+  const EventIndex violation = violation_index(record, finding);
+  std::map<history::ActorId, EventIndex> last_write;
+  for (EventIndex i = 0; i < violation; ++i) {
+    const Event& e = record.event(i);
+    if (e.is(Kind::access_executed) && e.is_accepted_write()) last_write[e.actor] = i;
+    if (!e.is(Kind::process_crashed) || !last_write.contains(e.actor)) continue;
+    chain.add(last_write[e.actor], weight::kIndirect);
+    chain.add_effects({i}, weight::kFault, describe(record.history, e));
+  }
+}
+
+// Describes the first and the repeated run of a task. Each run is one write, and the finding's
+// first access is the first run.
+Summary summarize_runs_once(const Record& record, const Finding& finding) {
+  const auto& events = record.history.events;
+  if (const EventIndex job = last_event_of(record, finding, Kind::job_started); job != kNoEvent) {
+    return {fmt::format(
+        "{} ran the job {} at {}, and {} ran it again at {}", record.actor(finding.second_actor),
+        record.history.tokens[events[job].token], seconds(events[finding.events.front()].at),
+        record.actor(finding.first_actor), seconds(finding.overlap.begin))};
+  }
+
+  const auto is_access = [&](EventIndex index) { return events[index].is(Kind::access_executed); };
+  const Event& first = events[*std::ranges::find_if(finding.events, is_access)];
+  return {fmt::format("{} was run at {} by {}, and again at {} by {}",
+                      record.resource(finding.resource), seconds(first.at),
+                      record.actor(first.actor), seconds(finding.overlap.begin),
+                      record.actor(finding.first_actor))};
+}
+
+// Describes the one event that shows a violation of an application.
+Summary summarize_application(const Record& record, const Finding& finding) {
+  const EventIndex index = last_event_of(record, finding, Kind::check_returned, Kind::client_done,
+                                         Kind::work_stopped, Kind::pattern_seen);
+
+  const Event& event = record.event(index);
+  const std::string at = seconds(event.at), copy = record.actor(event.actor);
+  const std::string& note = record.history.notes[event.note];
+  if (event.is(Kind::work_stopped)) return {"The work did not resume"};
+  if (event.is(Kind::pattern_seen)) return {copy + " left a gap for another request"};
+  if (event.is(Kind::client_done)) return {fmt::format("At {} {} ended with {}", at, copy, note)};
+  return {fmt::format("At {} the check of the data failed: {}", at, note)};
+}
+
+Summary summarize_printed_overlap(const Record& record, const Finding& finding) {
+  return {fmt::format("At {} {} printed its begin line, but {} had not printed its end line",
+                      seconds(finding.overlap.begin), record.actor(finding.second_actor),
+                      record.actor(finding.first_actor))};
+}
+
+constexpr HighlightedLanes kWriters{.second = true, .resource = true};
+constexpr HighlightedLanes kServer{.first = false, .node = true};
+
+}  // namespace
+
+// Returns how to present a violation of the check: the function that writes its summary, the
+// tracers that collect its causes, in that order, and the lanes to highlight in the picture.
+Explainer explainer(Check check) {
+  switch (check) {
+    case Check::mutual_exclusion:
+    case Check::lease_exclusion:
+      return {.summarize = summarize_overlap,
+              .tracers = {trace_overlap},
+              .lanes = {.second = true},
+              .label = "overlap",
+              .is_overlap = true,
+              .last_event_weight = weight::kFiller};
+    case Check::stale_write:
+      return {.summarize = summarize_stale_write,
+              .tracers = {trace_stale_write},
+              .lanes = kWriters,
+              .is_overlap = true,
+              .last_event_weight = weight::kFiller};
+    case Check::key_lost:
+      return {.summarize = summarize_key_lost,
+              .tracers = {trace_lost_quorum},
+              .lanes = {.node = true},
+              .label = "no quorum",
+              .is_overlap = true,
+              .last_event_weight = weight::kContext};
+    case Check::non_owner_write:
+      return {summarize_non_owner_write, {trace_non_owner_write}, {.node = true}};
+    case Check::zombie_renewal:
+      return {summarize_zombie_renewal, {trace_client, trace_late_renewal}};
+    case Check::key_left_behind:
+      return {summarize_key_left_behind, {trace_client, trace_leftover_keys}, kServer};
+    case Check::progress:
+    case Check::slow_handover:
+      return {summarize_progress, {trace_client, trace_leftover_keys, trace_stall}};
+    case Check::loss_notification:
+      return {summarize_loss_notification,
+              {trace_unreported_loss, trace_last_command, trace_recreated_key, trace_client}};
+    case Check::validity:
+      return {summarize_validity, {trace_key_deadlines, trace_client}};
+    case Check::bounded_calls:
+      return {summarize_bounded_calls, {trace_client, trace_stall}};
+    case Check::library_crash:
+      return {summarize_library_crash, {trace_client, trace_last_command}};
+    case Check::false_renewal:
+      return {summarize_false_renewal, {trace_ineffective_renewal, trace_client}};
+    case Check::undisturbed_hold:
+      return {summarize_undisturbed_hold, {trace_failed_hold, trace_client}};
+    case Check::busy_loop:
+      return {summarize_busy_loop, {trace_client}};
+    case Check::token_order:
+      return {summarize_token_order, {trace_overlap}, {.second = true}};
+    case Check::lost_update:
+      return {summarize_lost_update, {trace_writers, trace_unlocked_read, trace_client}, kWriters};
+    case Check::oversold:
+      return {summarize_oversold, {trace_writers, trace_unlocked_read, trace_client}, kWriters};
+    case Check::sum:
+      return {
+          summarize_sum, {trace_writers, trace_partial_updates, trace_client}, {.resource = true}};
+    case Check::final_check:
+    case Check::keeps_working:
+    case Check::lock_misuse:
+      return {summarize_application};
+    case Check::printed_overlap:
+      return {summarize_printed_overlap, {}, {.second = true}};
+    case Check::runs_once:
+      return {summarize_runs_once, {trace_writers, trace_client}, kWriters};
+    default:
+      return {summarize_last_event, {trace_client, trace_last_command}};
+  }
+}
+
+}  // namespace holdfast::report
