@@ -102,7 +102,8 @@ void CheckContext::run(const CheckInfo& check) {
       (check.needs(kDeclaration) && std::ranges::none_of(setup.workloads, declares));
 
   if (setup.is_application() ? !setup.application.contains(check.name) : is_unwanted) {
-    skip();
+    result[check.id] = {.why = "not declared", .applies = false};
+    current_ = nullptr;
   } else if (setup.is_application() && result.jobs == 0 && check.id != Check::keeps_working) {
     finish(kNoJobRan);
   } else if (check.needs(kServerKeys) && !setup.evidence.server_keys) {
@@ -175,12 +176,15 @@ Finding& CheckContext::add_violation_at(EventIndex index, GrantIndex first, Gran
   return finding;
 }
 
-void CheckContext::add_false_result(GrantIndex caller, Moment called, Moment returned) {
+Finding& CheckContext::add_violation_of_call(GrantIndex caller, LockCall call, Moment called,
+                                             Moment returned) {
   Finding& finding = add_violation(caller, 0);
   finding.first = {called.at, returned.at};
   finding.overlap = {returned.at, returned.at};
   add_event(finding, called.event);
   add_event(finding, returned.event);
+  finding.harmed_call = call;
+  return finding;
 }
 
 // Sets the state of the current check: violated if it has a finding, and otherwise held or, given
@@ -212,13 +216,6 @@ void CheckContext::finish(std::string_view reason) {
 
   status.state = reason.empty() ? State::held : State::not_checked;
   status.why = reason;
-}
-
-void CheckContext::skip() {
-  Status& status = result[current_->id];
-  std::erase_if(breaches_, [this](const auto& one) { return one.check == current_->id; });
-  finish("not declared");
-  status.applies = false;
 }
 
 bool CheckContext::has(contract::Needs needs, const Grant& of, Interval time) const {

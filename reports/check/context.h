@@ -61,8 +61,8 @@ class CheckContext {
   Finding& add_violation(GrantIndex first, GrantIndex second);
   // Reports a violation at the instant of one event, by that event's client. The grants may be 0.
   Finding& add_violation_at(EventIndex index, GrantIndex first = 0, GrantIndex second = 0);
-  // Reports a call whose result was not true.
-  void add_false_result(GrantIndex caller, Moment called, Moment returned);
+  // Reports a violation by one call, at its return.
+  Finding& add_violation_of_call(GrantIndex caller, LockCall call, Moment called, Moment returned);
   // Returns true if there are enough findings, so that a grant need not be reported twice.
   bool has_enough_findings() const { return result[current_->id].findings.size() >= kMaxFindings; }
   bool has_violation() const {
@@ -91,9 +91,6 @@ class CheckContext {
   Workspace& workspace;
 
  private:
-  // Ends a check that does not apply to the scenario.
-  void skip();
-
   void keep_earliest(std::vector<Finding>& findings);
 
   void add_breach(const contract::Breach& breach);

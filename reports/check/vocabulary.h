@@ -2,11 +2,14 @@
 // everything here is generated from those rows.
 #pragma once
 
+#include <algorithm>
 #include <array>
 #include <cstddef>
 #include <cstdint>
 #include <span>
+#include <string>
 #include <string_view>
+#include <vector>
 
 namespace holdfast::check {
 
@@ -59,9 +62,6 @@ constexpr Property property_of(Check check) {
 class CheckContext;
 #define PROPERTY(id, ...) void check_##id(CheckContext& context);
 #define CHECKED_CAUSE PROPERTY
-#include <algorithm>
-#include <string>
-#include <vector>
 
 #include "reports/check/vocabulary/rows.def"
 

@@ -198,8 +198,8 @@ void trace_lost_quorum(Chain& chain, const Record& record, const Finding& findin
 
 // Blames the last command that the finding's first grant sent before the violation.
 void trace_last_command(Chain& chain, const Record& record, const Finding& finding) {
-  // The next call may begin in the instant in which an extend returns.
-  const bool follows_call = finding.harmed_call == LockCall::renewal;
+  // The next call may begin in the instant in which the harmed one returns.
+  const bool follows_call = finding.harmed_call != LockCall::hold;
   chain.culprit = {record.grant(finding.first_grant),
                    finding.overlap.begin - (follows_call ? 1 : 0)};
 }

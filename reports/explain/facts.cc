@@ -94,19 +94,25 @@ struct HarmedCall {
   std::vector<const history::Message*> sent;  // By the caller's process.
 };
 
-// Describes the last change of the lock's key on a master before the event `end`.
-std::string last_change_text(const Record& record, const Grant& grant, EventIndex end) {
+// Describes the last change of the lock's key on a master before the event `end`. Skips the
+// key that `newcomer` has created, because what matters is why the lock was free.
+std::string last_change_text(const Record& record, const Grant& grant, EventIndex end,
+                             history::GrantId newcomer) {
   const history::Evidence& evidence = record.history.setup.evidence;
   if (!evidence.server_keys) return "Not followed: " + evidence.key_gap;
   for (EventIndex i = end; i-- > 0;) {
     const Event& event = record.event(i);
+    const StoredKey* const before = event.changes_key() ? record.changed_by(i) : nullptr;
+    if (newcomer != 0 && event.grant == newcomer &&
+        (before == nullptr || before->grant == grant.index))
+      continue;
     if (event.changes_key() && event.resource == grant.resource &&
         contains(record.masters(*grant.setup, i), event.node)) {
       return fmt::format("Last changed at {} on {}", seconds(event.at),
                          describe(record.history, event));
     }
   }
-  return "Never written";
+  return "Not changed before";
 }
 
 }  // namespace
@@ -143,7 +149,9 @@ void add_facts(const Record& record, const check::Finding& bug, FaultyCommand& c
   }
 
   const EventIndex end = index_after(record, bug.harmed_at());
-  command.facts.push_back({"key", last_change_text(record, *call.grant, end)});
+  command.facts.push_back(
+      {"key", last_change_text(record, *call.grant, end,
+                               bug.harmed == Property::mutual_exclusion ? call.grant->id : 0)});
 
   // List each client's first failure of each kind. More than a few would hide the rest.
   constexpr std::size_t kMostFailures = 6;
@@ -166,12 +174,16 @@ void add_facts(const Record& record, const check::Finding& bug, FaultyCommand& c
                      seconds(call.time.begin),
                      call.time.empty() ? ", so state in its process decided the result" : "")});
   }
-  for (const history::ActorId other :
-       std::set{bug.first_actor, bug.second_actor, record.grants[bug.grant].actor}) {
-    if (other == 0 || other == call.grant->actor || !record.same_process(other, call.grant->actor))
-      continue;
-    command.facts.push_back({"note", fmt::format("{} and {} are callers in the same process.",
-                                                 record.actor(other), caller)});
+
+  // Callers in one process may share more state than the library expects.
+  std::set<std::string> callers;
+  for (const Grant& other : record.all_grants()) {
+    if (other.called.event < end && record.same_process(other.actor, call.grant->actor))
+      callers.insert(record.actor(other.actor));
+  }
+  if (callers.size() > 1) {
+    command.facts.push_back({"note", listed(std::vector(callers.begin(), callers.end())) +
+                                         " are callers in the same process."});
   }
 }
 

@@ -45,7 +45,7 @@ def table(kinds):
     has_harm = kinds == ["PROPERTY"]
     lines = [["Name", *["Harm"] * has_harm, "What went wrong", "Example"], ["---"] * (3 + has_harm)]
     for row in rows(*kinds):
-        name = f"`{row.name}`" + (" †" if row.kind == "CHECKED_CAUSE" else "")
+        name = f"`{row.name}`" + (f" † ({row.text('harm')})" if row.kind == "CHECKED_CAUSE" else "")
         lines.append([name, *[row.text("harm")] * has_harm, row.text("meaning"), row.example])
     return "".join(f"| {' | '.join(cells)} |\n" for cells in lines)
 

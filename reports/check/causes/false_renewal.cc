@@ -32,7 +32,7 @@ void check_result(CheckContext& context, const Grant& grant, const Renewal& rene
     if (addresses.size() >= grant.setup->quorum) return;
   }
 
-  context.add_false_result(grant.index, renewal.called, renewal.returned);
+  context.add_violation_of_call(grant.index, LockCall::renewal, renewal.called, renewal.returned);
 }
 
 // Checks all renewals. Returns true if a renewal succeeded.

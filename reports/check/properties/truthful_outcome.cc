@@ -36,7 +36,7 @@ class Outcomes {
     const std::size_t spare = nodes - context_.lock(grant.lock).quorum;
     const bool taken = grant.acquire_outcome == AcquireOutcome::taken;
     if ((taken && !held_by_others(index, call, spare + 1)) || should_have_succeeded(index, call)) {
-      context_.add_false_result(index, grant.called, grant.returned);
+      context_.add_violation_of_call(index, LockCall::acquire, grant.called, grant.returned);
     }
     return taken || context_.history.setup.low_latency;
   }
@@ -65,7 +65,10 @@ class Outcomes {
       default:
         return false;
     }
-    if (!truth) context_.add_false_result(index, grant.release_called, grant.release_returned);
+    if (!truth) {
+      context_.add_violation_of_call(index, LockCall::release, grant.release_called,
+                                     grant.release_returned);
+    }
     return true;
   }
 

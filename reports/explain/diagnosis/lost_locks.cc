@@ -16,6 +16,18 @@ using history::Call;
 // Returns when the command behind `write` was sent, or when a copy of the key arrived.
 Nanos sent_at(const Event& write) { return write.is_command() ? write.sent_at() : write.at; }
 
+// Returns true if the write at `index` cannot have depended on the key's value: it is a
+// plain command, and so was the write that directly preceded it.
+bool is_blind_write(const Record& record, EventIndex index) {
+  const history::Message* const write = command_behind(record, index);
+  if (write == nullptr || name_of(*write) == "script" || name_of(*write) == "EXEC" ||
+      write->text.find("IFEQ") != std::string::npos) {
+    return false;
+  }
+  const auto earlier = commands_during(record, write->client, {0, write->sent});
+  return earlier.empty() || (earlier.back()->writes && earlier.back()->calls.empty());
+}
+
 // Follows the keys of one holder.
 class LostLock {
  public:
@@ -238,7 +250,9 @@ Diagnosis LostLock::own_removal(EventIndex index) const {
   const StoredKey* const key = record_.changed_by(index);
   if (key != nullptr && removal.sent_at() < sent_at(record_.event(key->set.event))) {
     deleted.remedy =
-        "Use a new token for each attempt, so that a late delete cannot match a later key.";
+        is_blind_write(record_, index)
+            ? info(Cause::deleted_by_non_owner).remedy
+            : "Use a new token for each attempt, so that a late delete cannot match a later key.";
   } else if (removal.sent_at() == holder_.returned.at && !record_.renewal_at(holder_, removal.at)) {
     deleted.detail = "It sent the delete just as the protected code began.";
     deleted.remedy = "Wait until the protected code has finished, and release the lock only then.";
@@ -348,7 +362,9 @@ Diagnosis diagnose_foreign_write(const Record& record, EventIndex index) {
            key.setter != 0 && record.same_process(key.setter, write.actor) &&
            record.grants[key.grant].outer != record.grants[owner].outer;
   };
-  if (victim != nullptr && victim->token != 0) {
+  // Only drivers have messages in every run, and a name must not depend on that.
+  const bool is_blind = !record.history.setup.drivers.empty() && is_blind_write(record, index);
+  if (victim != nullptr && victim->token != 0 && !is_blind) {
     const Grant& writer = record.grants[record.find(write.actor, write.grant)];
     const bool reported_it = writer.token == victim->token && writer.index != owner;
     if (reported_it || std::ranges::any_of(record.keys, has_same_token)) {

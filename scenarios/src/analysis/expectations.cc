@@ -165,8 +165,9 @@ CheckCount count_of(const Scenario& scenario, Check check, const BatchResult& ba
   count.not_checked = counted.not_checked;
   count.not_checked_reason = batch.not_checked_reasons[static_cast<std::size_t>(check)];
   count.first_bug_seed = counted.first_bug_seed;
-  count.first_violated_seed =
-      expected == Expectation::holds ? counted.first_unrelated_seed : counted.first_violated_seed;
+  count.first_violated_seed = expected == Expectation::holds && !is_covered
+                                  ? counted.first_unrelated_seed
+                                  : counted.first_violated_seed;
 
   const bool is_warning = (check == Check::printed_overlap || check == Check::lock_misuse) &&
                           found == scenario.expect.end();

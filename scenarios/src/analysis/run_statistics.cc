@@ -74,12 +74,16 @@ bool has_expected_causes(const model::Scenario& scenario, const history::History
   // A diagnosis costs about as much as a run, and most scenarios need none.
   if (scenario.expect_causes.empty()) return false;
 
+  // "pause causes two holders" asks for the cause of that harm, and not of anything else.
+  const Outcome harms = expected_outcome(scenario);
+  const bool counts = harms.empty() || std::ranges::count(harms, check) > 0;
+
   bool are_expected = true;
   for (const check::Finding& finding : classify(scenario, history, result, check)) {
     bool is_expected = false;
     for (const auto& [name, expectation] : scenario.expect_causes) {
       if (name != finding.title() && name != finding.entry().name) continue;
-      names.insert(name);
+      if (counts) names.insert(name);
       is_expected |= expectation != model::Expectation::holds;
     }
     are_expected &= is_expected &&

@@ -112,6 +112,8 @@ int merge_command(const Arguments& arguments) {
     return std::get<ShardedCommand>(row->run)(parsed.options, sharding);
   } catch (const nlohmann::json::exception&) {
     bad_input(kDamagedShards);
+  } catch (const std::out_of_range&) {  // A finding has a name that does not exist.
+    bad_input(kDamagedShards);
   } catch (const explore::NotReproducible&) {
     bad_input(kDamagedShards);
   }

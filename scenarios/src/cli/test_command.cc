@@ -29,7 +29,8 @@ NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE(Finding, check, harmed, cause, excuse, call, 
 }  // namespace holdfast::check
 
 namespace holdfast::explore {
-HOLDFAST_SHARD_MEMBERS(Example, trial, finding, rank, first_run, seed, complete)
+HOLDFAST_SHARD_MEMBERS(Example, trial, finding, rank, first_run, seed, complete, worst_harm,
+                       needs_no_fault)
 HOLDFAST_SHARD_MEMBERS(PlannedRun, site, command, fault, state, worst)
 HOLDFAST_SHARD_MEMBERS(SearchResult, runs, unfinished, grants, contended_grants, jobs, faults,
                        checked, examples, planned, ttl_margin, version_warnings, key_gap,

@@ -22,7 +22,7 @@ def search(subject, faults="pause", keep_going=False, **keys):
 
 
 def ids(result):
-    return sorted(re.findall(r" id ([\w -]+ \([^)]*\)) replay", result.text))
+    return sorted(re.findall(r" id ([\w -]+ \([^)]*\))", result.text))
 
 
 def works(length, start="0s"):
@@ -48,6 +48,17 @@ class Identity(Case):
         result = search(lock("bare-del"), accept={"deleted-by-non-owner": "known"})
         self.assertEqual((result.status, ids(result)), (1, [self.RACE.replace(")", "; no fault)")]), result.text)
         self.assertIn("does not cover", result.text)
+
+    def test_ids_of_a_whole_search_make_it_pass(self):
+        printed = ids(Result("test", {"protocol": "bare-del"}))
+        self.assertIn(self.RACE.replace(")", "; no fault)"), printed)
+        result = Result("test", {"protocol": "bare-del"}, accept=dict.fromkeys(printed, "known"))
+        self.assertEqual(result.status, 0, result.text)
+
+    def test_shared_token_is_no_cause_of_a_delete_that_compares_nothing(self):
+        clients = {"A": works("3s"), "B": works("1500ms", "100ms"), "C": turn("3100ms")}
+        for release, cause in (("bare-del", "deleted-by-non-owner"), ("get-then-del", "shared-token")):
+            self.assertEqual(run(lock(f"token-from-clock {release}"), clients=clients).bugs, {cause})
 
     def test_two_mistakes_with_the_same_harm_are_two_findings(self):
         clients = {"A": turn("0s", "0s", {"work": "3s"}, {"extend": "job"}) + turn("20s", "0s"),
@@ -104,6 +115,7 @@ class Names(Case):
         for expect in ("two holders", "mutual-exclusion violated", "two-holders", "long-work causes two holders"):
             self.assertEqual(self.status(expect), 0, expect)
         self.assertEqual(self.status("pause causes two holders"), 1)
+        self.assertEqual(self.status("deleted-by-non-owner causes two holders"), 1)  # The overlap came first.
         self.assertEqual(self.status("two holders (release DEL)"), 2)
 
     def test_expected_cause_allows_no_harm(self):

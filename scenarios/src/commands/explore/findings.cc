@@ -362,14 +362,12 @@ std::vector<ExplainedExample> make_findings(const Subject& subject, const Search
   analysis::for_each_index(findings.size(), options.jobs, [&](std::size_t i) {
     if (!is_wanted(findings[i])) return;
     Example& example = findings[i];
-    const std::uint64_t first_run = example.first_run;
     const SearchOptions shrinking = reporting(options, "shrinking " + example.finding.group());
     example.complete = false;
     if_time_remains([&] {
       example =
           shrink(subject, example, shrinking.should_stop, shrinking_runs(subject, result, example));
     });
-    example.first_run = first_run;
   });
 
   // Shrinking can give an example another key. Keep the most severe and smallest of each.

@@ -64,6 +64,17 @@ struct Example {
   std::uint64_t first_run = 0;  // The first trial of the whole group, counted from 1.
   std::uint64_t seed = kTrialSeed;
   bool complete = true;  // The work on it was not stopped.
+  // What any run with the same key has shown.
+  check::Check worst_harm = finding.check;
+  bool needs_no_fault = finding.needs_no_fault;
+
+  // Returns the Finding::id() that accepts all those runs.
+  std::string id() const {
+    check::Finding widest = finding;
+    widest.check = finding.is_bug() ? worst_harm : finding.check;
+    widest.needs_no_fault |= needs_no_fault;
+    return widest.id();
+  }
 
   bool has_late_timers() const { return rank[0] != 0; }
   bool lacks_keys() const { return rank[2] != 0; }

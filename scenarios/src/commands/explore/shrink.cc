@@ -90,7 +90,7 @@ class Shrinker {
   }
 
   // Repeats all simplifications until none succeeds.
-  Example run() {
+  Example run(Example example) {
     for (Json before; before != best_;) {
       before = best_;
       remove_faults();
@@ -103,7 +103,11 @@ class Shrinker {
       }
       simplify(Path());  // The faults and the other keys.
     }
-    return {.trial = best_.dump(), .finding = finding_, .seed = seed_, .complete = !stopped_};
+    example.trial = best_.dump();
+    example.finding = finding_;
+    example.seed = seed_;
+    example.complete = !stopped_;
+    return example;
   }
 
  private:
@@ -330,7 +334,7 @@ class Shrinker {
   std::pair<std::size_t, std::size_t> size_;  // The numbers of faults and clients in `best_`.
   std::uint64_t seed_;
   bool robust_ = false;  // `best_` also has the violation with the two seeds after `seed_`.
-  // Whether the violation lasted for no time, in `best_` and in the last run that had it.
+  // Whether the violation lasted for no time in `best_`.
   bool best_is_instant_ = true;
   bool stopped_ = false;
 };
@@ -339,7 +343,7 @@ class Shrinker {
 
 Example shrink(const Subject& subject, const Example& example, const ShouldStop& should_stop,
                std::uint64_t max_runs) {
-  return Shrinker(subject, example, should_stop, max_runs).run();
+  return Shrinker(subject, example, should_stop, max_runs).run(example);
 }
 
 }  // namespace holdfast::explore

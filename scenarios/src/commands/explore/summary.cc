@@ -139,7 +139,11 @@ std::string render_finding(const ExplainedExample& example) {
   }
 
   text += row("needs", needs_text(example));
-  text += row("id", example.finding.id(), SIZE_MAX);
+  text += row("id", example.id(), SIZE_MAX);
+  for (const check::Finding& other : example.same_line) {
+    if (other.is_bug() && !check::FindingName(example.id()).covers(other))
+      text += row("id", other.id(), SIZE_MAX);
+  }
   text += row("real Redis", example.live) + row("accepted", example.accepted);
   text += row("replay", example.run.reproduce, SIZE_MAX);  // It must work when it is pasted.
   return text + row("remedy", cause.remedy) + row("", fixes_text(example));
@@ -283,7 +287,8 @@ std::string heading(const ExplainedExample& example) {
   const check::Finding& finding = example.finding;
   if (finding.is(check::Cause::none))
     return finding.title() + (finding.is_bug() ? " violated" : "");
-  return finding.title() + (check::info(finding.check).is_felt ? " causes " + example.harm : "");
+  return finding.title() +
+         (finding.is_bug() || check::info(finding.check).is_felt ? " causes " + example.harm : "");
 }
 
 std::string render_overview(const Exploration& search, bool is_verbose) {
@@ -361,7 +366,7 @@ std::string Exploration::why_failed() const {
   std::vector<std::string> titles;
   for (const ExplainedExample& example : findings) {
     if (example.fails)
-      titles.push_back(example.finding.is(check::Cause::none) ? example.finding.id()
+      titles.push_back(example.finding.is(check::Cause::none) ? example.id()
                                                               : example.finding.title());
   }
   if (!titles.empty()) return report::listed(titles);

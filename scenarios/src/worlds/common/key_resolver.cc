@@ -391,6 +391,12 @@ class KeyResolver {
     const history::LockSetup& lock = *locks_.at(entry.lock);
     if (!entry.timed && (is_string(member) || !lock.is_shared())) return false;
 
+    // Redis does expire a string with a TTL, and another client's release is no clean-up.
+    const bool is_foreign_release =
+        !is_own(entry, write) &&
+        calls_.phase(write.actor, entry.lock, write.sent_at()).call == Call::release;
+    if (is_string(member) && entry.deadline >= 0 && is_foreign_release) return false;
+
     const bool is_over = write.at + check::kExpiryResolution >= entry.lease_from + lock.ttl;
     const bool looks_over = server_clocks_differ_ && (!is_string(member) || entry.deadline < 0);
     if (!is_over && !looks_over) return false;
