@@ -19,6 +19,7 @@
 #include "scenarios/src/model/document.h"
 #include "scenarios/src/model/enum_names.h"
 #include "scenarios/src/model/file_text.h"
+#include "scenarios/src/model/lock_file.h"
 #include "scenarios/src/model/overrides.h"
 #include "scenarios/src/model/parse.h"
 
@@ -84,6 +85,10 @@ void add_lock_row(compare::Matrix& matrix, const model::Scenario& lock) {
                           lock.file));
   }
 
+  if (has_lock_file(lock)) {
+    bad_input("compare: " + lock.file + " is a scenario; pass its lock file " +
+              lock.lock.origin.file);
+  }
   if (lock.lock.permits > 1) {
     bad_input(fmt::format(R"(compare: {} has "permits": {}, but the standard faults need a lock )"
                           R"(with one holder; remove "permits", or use holdfast test)",

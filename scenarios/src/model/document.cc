@@ -192,6 +192,12 @@ class TreeBuilder final : public Json::json_sax_t {
 
 }  // namespace
 
+void Value::set_ttl(Duration unit) {
+  ttl = unit;
+  for (Value& item : items) item.set_ttl(unit);
+  for (Member& member : members) member.value.set_ttl(unit);
+}
+
 const Value* Value::find(std::string_view key) const {
   for (const Member& member : members) {
     if (member.key == key) return &member.value;

@@ -25,6 +25,9 @@ struct Value {
   std::vector<Value> items = {};
   std::vector<Member> members;  // In file order.
   Origin origin = {};
+  Duration ttl{};  // The unit of a duration such as "1.5ttl". Zero if there is none.
+
+  void set_ttl(Duration unit);  // Also sets it in all nested values.
 
   const Value* find(std::string_view key) const;  // Returns the member `key` of an object, or null.
   Value* find(std::string_view key);

@@ -79,6 +79,19 @@ std::optional<Duration> parse_duration(std::string_view text) {
   return text.starts_with('-') ? -*length : *length;
 }
 
+std::string resolve_ttl(const std::string& text, Duration ttl) {
+  if (!text.ends_with("ttl") || ttl <= Duration::zero()) return text;
+  const std::string number = text.substr(0, text.size() - 3);
+  const auto as_seconds = parse_duration(number + "s");
+  if (!as_seconds || number.back() > '9') return text;
+
+  // The limit avoids an overflow, and is still too long for parse_duration().
+  const double limit = 2 * std::chrono::duration<double>(kMaxDuration) / ttl;
+  const double factor =
+      std::clamp(std::chrono::duration<double>(*as_seconds).count(), -limit, limit);
+  return duration_literal(std::chrono::round<std::chrono::microseconds>(factor * ttl));
+}
+
 bool is_too_long(std::string_view text) { return parse_magnitude(text) > kMaxDuration; }
 
 std::string display_duration(Duration duration) { return with_unit(duration, " "); }

@@ -25,6 +25,10 @@ std::optional<Integer> parse_number(std::string_view text) {
 // Returns nullopt if the text is malformed, finer than 1 ns or longer than kMaxDuration.
 std::optional<Duration> parse_duration(std::string_view text);
 
+// Converts a multiple of the TTL, such as "1.5ttl", to a duration such as "15s", rounded to 1 us.
+// Returns any other text as it is, and all text if `ttl` is zero.
+std::string resolve_ttl(const std::string& text, Duration ttl);
+
 // Returns true if `text`, which parse_duration() rejected, is well-formed but too long.
 bool is_too_long(std::string_view text);
 

@@ -11,7 +11,7 @@
 #include "scenarios/src/model/fields.h"
 #include "scenarios/src/model/file_text.h"
 #include "scenarios/src/model/guarding_keys.h"
-#include "scenarios/src/model/overrides.h"
+#include "scenarios/src/model/lock_file.h"
 #include "scenarios/src/model/read.h"
 
 namespace holdfast::model {
@@ -122,15 +122,17 @@ void add_default_keys(Value& document, Worlds worlds, Errors& errors) {
     document.members.push_back({key, document.origin, default_value(key, json, document.origin)});
   };
 
-  // The default clients write to a resource, which checks fencing tokens if the lock issues them.
+  // The default clients and those of a suite write to a resource, which checks fencing tokens if
+  // the lock issues them.
   const Value* const lock = document.find("lock");
   const bool has_lock = lock != nullptr;
   const bool is_application = document.find("app") != nullptr;
   if (has_lock && is_application) {
     errors.add(lock->origin, R"(an application brings its own lock; remove "lock")");
   }
-  if (!is_application && document.find("clients") == nullptr &&
-      document.find("guarded") == nullptr) {
+  const bool needs_resource =
+      document.find("clients") == nullptr || document.find("lock_file") != nullptr;
+  if (!is_application && needs_resource && document.find("guarded") == nullptr) {
     const Value* const fencing = has_lock ? lock->find("fencing") : nullptr;
     add("guarded", fmt::format(R"({{ "data": {{ "fencing": {} }} }})",
                                fencing != nullptr && fencing->boolean));
@@ -256,7 +258,6 @@ ParseResult parse_text(std::string_view text, const std::string& file,
   Errors errors;
   auto document = read_document(text, file, errors);
   if (!document) return errors.sorted();
-  apply_overrides(set, *document, errors);
 
   if (document->type == Value::Type::object && document->find("holdfast-protocol") != nullptr) {
     errors.add(document->origin,
@@ -269,11 +270,16 @@ ParseResult parse_text(std::string_view text, const std::string& file,
   scenario.file = file;
   scenario.text = text;
   scenario.overrides = set;
+  if (!include_lock_file(*document, scenario, errors)) return errors.sorted();
   const std::size_t earlier_errors = errors.size();
   include_sample_files(*document, scenario, errors);
   if (errors.size() > earlier_errors) return errors.sorted();
 
   if (document->type == Value::Type::object) add_default_keys(*document, worlds, errors);
+  if (const Value* lock = document->find("lock");
+      lock != nullptr && document->find("app") == nullptr) {
+    document->set_ttl(ttl_of(*lock, scenario));
+  }
 
   // Checks across sections assume valid sections, so they run only while there are no errors.
   Fields fields(*document, keys::scenario, errors);
@@ -303,8 +309,9 @@ ParseResult parse_workload(Scenario base, std::string_view text) {
       "", "a workload", {"abort_on_loss", "clients", "faults", "until"}, {"clients"}};
   static const ObjectKeys only_faults{"", "a workload", {"faults", "until"}, {"until"}};
   Errors errors;
-  const auto document = read_document(text, base.file, errors);
+  auto document = read_document(text, base.file, errors);
   if (!document) return errors.sorted();
+  document->set_ttl(base.lock.options.ttl);
   clear_workload(base);
   Fields fields(*document, base.application ? only_faults : workload, errors);
   fields.read("until", base.until, LowerBound::above_zero);

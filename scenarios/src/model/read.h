@@ -33,14 +33,17 @@ void read_expect(const Value& expect, Scenario& scenario, Errors& errors);
 // Does what read_faults() does after it has read the faults. Their targets must exist.
 void add_faults(std::vector<FaultSpec> faults, Scenario& scenario, Errors& errors);
 
+// Returns the TTL that read_lock() will find, or zero if it is invalid.
+Duration ttl_of(const Value& lock, const Scenario& scenario);
+
 // Reads a protocol file or an inline protocol.
 Protocol read_protocol(const Value& protocol, Errors& errors);
 
 // Reads "driver" and "options" from the "lock" of the scenario or of a client.
 std::optional<DriverSpec> read_driver(const Value& lock, const Scenario& scenario, Errors& errors);
 // Returns the absolute folder in which drivers and programs are found and run. A finding shares
-// that of its lock file.
-std::string launch_folder(const Scenario& scenario);
+// that of its lock file, and so does a driver whose `origin` is there.
+std::string launch_folder(const Scenario& scenario, const Origin& origin = {});
 // Rejects what drivers cannot do, and adds their files to Scenario::included_files.
 void check_driver_features(Scenario& scenario, Errors& errors);
 

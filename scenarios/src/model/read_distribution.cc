@@ -8,6 +8,7 @@
 #include "scenarios/src/model/distribution.h"
 #include "scenarios/src/model/duration.h"
 #include "scenarios/src/model/file_text.h"
+#include "scenarios/src/model/lock_file.h"
 #include "scenarios/src/model/trust.h"
 
 namespace holdfast::model {
@@ -90,8 +91,9 @@ void read_shape(const Value& value, Distribution& distribution, Errors& errors) 
 
 // Replaces the file name with an array of the file's durations, one per line. "#" starts a comment.
 void include_sample_file(Value& name, Scenario& scenario, Errors& errors) {
-  const std::string path = (name.text.starts_with('/') ? "" : folder_of(scenario.file)) + name.text;
-  const auto text = read_included_file(path, folder_of(scenario.file), name.origin, errors);
+  const std::string folder = folder_of(file_at(name.origin, scenario));
+  const std::string path = (name.text.starts_with('/') ? "" : folder) + name.text;
+  const auto text = read_included_file(path, folder, name.origin, errors);
   if (!text) return;
   scenario.included_files.push_back(path);
 

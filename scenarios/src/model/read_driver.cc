@@ -8,6 +8,7 @@
 #include "scenarios/src/model/fields.h"
 #include "scenarios/src/model/file_text.h"
 #include "scenarios/src/model/guarding_keys.h"
+#include "scenarios/src/model/lock_file.h"
 #include "scenarios/src/model/read.h"
 
 namespace holdfast::model {
@@ -67,8 +68,8 @@ void check_driver_fault(const Scenario& scenario, const FaultSpec& fault, Errors
 
 }  // namespace
 
-std::string launch_folder(const Scenario& scenario) {
-  const std::string& owner = scenario.finding ? scenario.finding->file : scenario.file;
+std::string launch_folder(const Scenario& scenario, const Origin& origin) {
+  const std::string& owner = scenario.finding ? scenario.finding->file : file_at(origin, scenario);
   return std::filesystem::absolute(folder_of(owner) + ".").lexically_normal();
 }
 
@@ -86,6 +87,13 @@ std::optional<DriverSpec> read_driver(const Value& lock, const Scenario& scenari
   for (const Member& member : lock.members) {
     const bool known = std::ranges::count(keys::lock.keys, member.key) > 0;
     if (known && !supported.contains(member.key)) {
+      if (value->origin.file != member.origin.file && member.origin.file == scenario.file) {
+        errors.add(value->origin,
+                   R"(the scenario sets "{}", which is up to the driver; )"
+                   R"(replace its whole lock with --set lock_file=FILE)",
+                   member.key);
+        return std::nullopt;
+      }
       errors.add(member.origin, "\"{}\" is up to the driver; remove it", member.key);
     }
   }
@@ -99,7 +107,7 @@ std::optional<DriverSpec> read_driver(const Value& lock, const Scenario& scenari
   }
 
   // An array is a command, which runs in the scenario's folder.
-  const std::filesystem::path folder = launch_folder(scenario);
+  const std::filesystem::path folder = launch_folder(scenario, lock.origin);
   if (!value->items.empty()) {
     driver.folder = folder;
     driver.command = strings_of(*value, "\"driver\"", errors);

@@ -6,6 +6,7 @@
 
 #include "reports/check/finding_name.h"
 #include "scenarios/src/model/checkout.h"
+#include "scenarios/src/model/duration.h"
 #include "scenarios/src/model/fields.h"
 #include "scenarios/src/model/file_text.h"
 #include "scenarios/src/model/nearest_name.h"
@@ -113,10 +114,13 @@ void add_expected(const std::string& text, Expectation expectation, const Origin
 void read_requires(const Value& facts, Scenario& scenario, Errors& errors) {
   if (strings_of(facts, "\"requires\"", errors).size() != facts.items.size()) return;
   for (const Value& item : facts.items) {
-    if (const auto error = validate_fact(item.text, scenario)) {
+    const std::size_t last_word = item.text.rfind(' ') + 1;
+    const std::string text =
+        item.text.substr(0, last_word) + resolve_ttl(item.text.substr(last_word), item.ttl);
+    if (const auto error = validate_fact(text, scenario)) {
       errors.add(item.origin, *error);
     } else {
-      scenario.required_facts.push_back(std::get<Fact>(parse_fact(item.text)));
+      scenario.required_facts.push_back(std::get<Fact>(parse_fact(text)));
     }
   }
 }

@@ -7,6 +7,7 @@
 #include "scenarios/src/model/duration.h"
 #include "scenarios/src/model/fields.h"
 #include "scenarios/src/model/file_text.h"
+#include "scenarios/src/model/lock_file.h"
 #include "scenarios/src/model/nearest_name.h"
 #include "scenarios/src/model/read.h"
 #include "scenarios/src/model/trust.h"
@@ -192,13 +193,23 @@ void reconcile_protocol(Fields& fields, LockSpec& lock) {
 
 }  // namespace
 
+Duration ttl_of(const Value& lock, const Scenario& scenario) {
+  if (const Value* ttl = lock.find("ttl")) return parse_duration(ttl->text).value_or(Duration());
+  if (const Value* name = lock.find("protocol")) {
+    Errors ignored;
+    const auto protocol = load_protocol(*name, folder_of(file_at(lock.origin, scenario)), ignored);
+    if (protocol && protocol->lease > Duration::zero()) return protocol->lease;
+  }
+  return LockOptions().ttl;
+}
+
 void read_lock(const Value& value, Scenario& scenario, Errors& errors) {
   Fields fields(value, keys::lock, errors);
   if (!fields.is_object()) return;
   LockSpec& lock = scenario.lock;
   lock.origin = value.origin;
 
-  read_algorithm(fields, folder_of(scenario.file), lock);
+  read_algorithm(fields, folder_of(file_at(value.origin, scenario)), lock);
   if (auto driver = read_driver(value, scenario, errors)) {
     lock.implementation = std::move(*driver);
     lock.options.watchdog = false;

@@ -155,6 +155,22 @@ void warn_of_non_durable_nodes(const Scenario& scenario, std::vector<ParseError>
   }
 }
 
+// Warns if the lock issues fencing tokens that no resource checks.
+void warn_of_unchecked_tokens(const Scenario& scenario, std::vector<ParseError>& warnings) {
+  // A scenario about leases or about the tokens themselves needs no such resource.
+  const bool is_intended =
+      scenario.expect.contains("lease-exclusion") || scenario.expect.contains("token-order");
+  if (!scenario.lock.options.fencing || scenario.guarded.empty() || is_intended ||
+      std::ranges::any_of(scenario.guarded, &GuardedSpec::fencing)) {
+    return;
+  }
+  const GuardedSpec& resource = scenario.guarded.front();
+  warnings.push_back(warning(
+      resource.origin,
+      fmt::format(R"("{}" ignores the lock's fencing tokens; set "fencing": true on it too)",
+                  resource.name)));
+}
+
 // Warns if a client wants to abort on a loss that its protocol can never detect.
 void warn_of_undetectable_loss(const Scenario& scenario, std::vector<ParseError>& warnings) {
   const auto* const protocol = scenario.lock.protocol();
@@ -179,6 +195,7 @@ std::vector<ParseError> warnings_of(const Scenario& scenario) {
 
   warn_of_different_locks(scenario, warnings);
   warn_of_no_lock(scenario, warnings);
+  warn_of_unchecked_tokens(scenario, warnings);
   warn_of_undetectable_loss(scenario, warnings);
   warn_of_non_durable_nodes(scenario, warnings);
   return warnings;

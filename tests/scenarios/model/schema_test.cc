@@ -58,7 +58,8 @@ TEST(Schema, KeysMatchParser) {
     const Set keys(defined.object->keys.begin(), defined.object->keys.end());
     EXPECT_EQ(properties(whole, object), keys) << defined.object->name;
     const Set required(defined.object->required.begin(), defined.object->required.end());
-    const Set listed = object.value("required", Set());
+    const Set listed =
+        object.value("required", object.value(Json::json_pointer("/then/required"), Set()));
     for (const std::string& key : required)
       EXPECT_TRUE(listed.contains(key)) << defined.object->name << " " << key;
     const bool closed =

@@ -144,6 +144,9 @@ std::variant<Subject, std::vector<model::ParseError>> parse_subject(
   auto located = model::read_document(text, file, errors);
   if (!located) return errors.sorted();
   apply_overrides(set, *located, errors);
+  if (const model::Value* name = located->find("lock_file")) {
+    errors.add(name->origin, "this is a scenario; pass it to holdfast run, or test its lock file");
+  }
   Subject subject;
   subject.scenario.file = file;
   include_sample_files(*located, subject.scenario, errors);
