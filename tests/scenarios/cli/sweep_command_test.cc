@@ -54,6 +54,7 @@ TEST(SweepCommand, RunBudgetGivesTheSameResultsForAnyJobsAndShards) {
         sandbox, rare_sweep(sandbox, {"--budget=160runs", "--target=5", "--out", out, option}));
   };
   const Outcome whole = sweep("one", "--jobs=1");
+  EXPECT_TRUE(has_text(whole.out, "Use a TTL of 60s.")) << whole.out;
   EXPECT_TRUE(has_text(whole.out, "met by 60s*; missed by 1s")) << whole.out;
   sweep("three", "--jobs=3");
   for (const char* shard : {"--shard=2/2", "--shard=1/2"}) sweep("shards", shard);

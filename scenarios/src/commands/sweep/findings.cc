@@ -6,6 +6,7 @@
 #include <cmath>
 
 #include "reports/text/plain_text.h"
+#include "scenarios/src/model/duration.h"
 
 namespace holdfast::sweep {
 namespace {
@@ -49,6 +50,25 @@ std::string advice_to_settle(const Rate& rate, double target, const Budget& budg
   return fmt::format("needs about --budget {}m", round_number(amount / 60));
 }
 
+// Recommends the first value that meets the target. Of TTLs it takes the shortest, because a
+// crashed holder blocks the lock for that long.
+std::string recommend(const Sweep& sweep, const std::vector<std::string>& verdicts) {
+  const auto& [path, values] = sweep.parameter;
+  const bool is_ttl = path == "lock.ttl" || path == "/lock/ttl";
+  std::vector<std::string> good;
+  for (std::size_t i = 0; i < verdicts.size(); ++i) {
+    if (verdicts[i] == "met") good.push_back(values[i]);
+  }
+
+  if (good.empty()) {
+    return std::ranges::count(verdicts, "open") > 0 ? "No value can be recommended yet."
+                                                    : "Use none of these values.";
+  }
+  if (!is_ttl)
+    return path.empty() ? "Keep these settings." : fmt::format("Set {} to {}.", path, good.front());
+  return fmt::format("Use a TTL of {}.", std::ranges::min(good, {}, model::parse_duration));
+}
+
 // Says which values meet the target, miss it, or have a confidence interval that includes it.
 void conclude(const Sweep& sweep, const std::vector<Estimate>& estimates, Findings& findings) {
   std::vector<std::string> met, missed, undecided;
@@ -76,6 +96,7 @@ void conclude(const Sweep& sweep, const std::vector<Estimate>& estimates, Findin
   findings.is_met = !met.empty();
   if (!any_violation && !sweep.target) return;
 
+  findings.recommendation = recommend(sweep, findings.verdicts);
   std::string& text = findings.conclusion;
   text =
       fmt::format("Target of at most {:g} per day: {}", findings.target,

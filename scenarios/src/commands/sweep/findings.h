@@ -12,6 +12,7 @@ struct Findings {
   double target = 1;    // In violations per day. This default applies without --target.
   bool is_met = false;  // The whole interval of some value is at or below the target.
   std::vector<std::string> verdicts;  // For each value: "met", "missed" or "open".
+  std::string recommendation;         // Says which value to use. Is empty if `conclusion` is.
   std::string conclusion;             // Says which values meet the target. May be empty.
   // Each value's rate, method and causes, followed by what the rates assume.
   std::vector<std::string> details;

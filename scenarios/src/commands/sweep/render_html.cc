@@ -138,6 +138,7 @@ std::string render_html(const Table& table, std::string_view scenario_text) {
   return report::html_page(table.title, "sweep.html",
                            {{"title", table.title},
                             {"subtitle", table.subtitle},
+                            {"recommendation", table.findings.recommendation},
                             {"conclusion", table.findings.conclusion},
                             {"details", paragraphs(table.findings.details)},
                             {"charts", charts},
