@@ -122,6 +122,9 @@ struct ViolationRun {
   // Only simulated drivers have these.
   SourceLocation location = {};
   std::vector<OutputLine> output = {};
+  std::string versions = {};  // Of Holdfast and the servers. Drivers have theirs in the history.
+  std::string on_real_redis =
+      {};  // For a simulated run that was also tried live, the result there.
 };
 
 struct CheckCount {
@@ -151,7 +154,8 @@ struct ScenarioResult {
   std::string expectation_text;  // For example, "stale-write violated".
   std::string verdict_text;      // For example, "violated in 1,000 of 1,000".
   bool met = false;
-  bool starved = false;  // No run had a violation, but a client starved in one.
+  bool is_fenced = false;  // It has guarded resources, and they all check fencing tokens.
+  bool starved = false;    // No run had a violation, but a client starved in one.
   bool has_warning =
       false;  // `verdict_text` must be shown even after a pass. Saved reports omit it.
   // True if a signal ended the scenario early. It then counts as neither passed nor failed.
@@ -162,6 +166,9 @@ struct ScenarioResult {
   std::string vacuous_reason = {};
   // Set if `vacuous_reason` is about an entry of `requires`. Saved reports omit it.
   std::string unmet_requirement = {};
+  // For a failed simulation without a violation: the first call or lease that went wrong, if any,
+  // and the command that traces that run. Saved reports omit both.
+  std::string missed_because = {}, replay = {};
   std::string environment_failure = {};
   std::string retry_reason = {};  // Why a live run was retried, or empty.
   // One example for each violated check and, if it has any, for its bugs. Unexpected violations
@@ -187,6 +194,7 @@ struct Report {
   std::size_t requested = 0;    // The number of (scenario, world) pairs that were requested.
   std::string index_path = {};  // Empty until index.html has been written.
   std::vector<SkippedScenario> skipped = {};
+  std::string headline = {};  // If set, replaces the number of expectations met. It is not saved.
 };
 
 }  // namespace holdfast::report

@@ -35,9 +35,10 @@ struct TestedFix {
   std::string change;  // The changed settings, such as "ttl: 30s".
   FixOutcome outcome = FixOutcome::inconclusive;
   std::string detail = {};  // Qualifies the outcome. May be empty.
-  // Saved reports omit these two.
+  // Saved reports omit these three.
   FixScope scope = FixScope::option;
   bool violates_another = false;  // The fix breaks a check that held. `detail` names it.
+  std::string advice = {};        // The change as an instruction, without a full stop.
 
   // Returns all of the above in one line.
   std::string text() const {

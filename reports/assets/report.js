@@ -1,4 +1,4 @@
-// Filters the table rows that have `data-tags`, and reveals the target of a link.
+// Filters the table rows that have `data-tags`, copies a finding, and reveals the target of a link.
 (() => {
   "use strict";
   const form = document.getElementById("filter");
@@ -34,6 +34,20 @@
     }
     target.scrollIntoView({ block: target.matches("tr") ? "center" : "start" });
   }
+
+  // A page from a plain HTTP server has no clipboard, so the reader gets the selected text.
+  const copy = document.getElementById("copy");
+  copy?.removeAttribute("hidden");
+  copy?.addEventListener("click", async () => {
+    const markdown = document.getElementById("markdown");
+    try {
+      await navigator.clipboard.writeText(markdown.textContent);
+      copy.textContent = "Copied";
+    } catch {
+      reveal("#markdown");
+      getSelection().selectAllChildren(markdown);
+    }
+  });
 
   if (form) {
     form.hidden = false;

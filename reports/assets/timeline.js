@@ -98,11 +98,13 @@
     }
   }
 
-  // Moves a message's label up or down its arrow, or to the left of it. Returns false if nothing is free.
+  // Moves a message's label to a free place in its sender's lane. Returns false if nothing is free.
   function findRoom({ node, box }, placed, edge) {
     const { x, y } = box;
-    for (const dy of [0, 15, -15]) {
-      for (const dx of [0, -box.width - 8]) {
+    const sender = lanes.selectAll(".lane").nodes()[node.parentNode.style.getPropertyValue("--from")];
+    const { top, bottom } = sender.getBoundingClientRect();
+    for (const dx of [0, -box.width - 8, 20, -box.width - 28, 45, -box.width - 53]) {
+      for (const dy of [bottom - box.height - y, 0, top - y]) {
         Object.assign(box, { x: x + dx, y: y + dy });
         node.style.setProperty("--shift", `${dx}px ${dy}px`);
         if (box.right <= edge && !placed.some((other) => intersect(box, other.box))) return true;
@@ -168,7 +170,7 @@
     placeTicks(zoomed, width);
     const routine = lanes.selectAll(".routine:not([hidden])").size();
     lanes.classed("zoomed", transform.k > 1).classed("sparse", transform.k > 4 && routine <= MAX_ROUTINE_MESSAGES);
-    lanes.classed("busy", lanes.selectAll(":is(.lost, .delayed):not([hidden])").size() > MAX_BOLD_MESSAGES);
+    lanes.classed("busy", lanes.selectAll(":is(.lost, .delayed):not([hidden], .routine)").size() > MAX_BOLD_MESSAGES);
     placeLabels();
     tooltip.property("hidden", true);
   }

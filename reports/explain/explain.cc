@@ -104,7 +104,7 @@ std::string also_text(const Explanation& explanation, const Explanation::Also& a
   const auto& causes = explanation.causes;
   const auto step = std::ranges::find(causes, also.cause.event, &CausalStep::event);
   if (step != causes.end() && step->text == also.cause.text) {
-    return fmt::format("{} (cause {})", also.sentence, step - causes.begin() + 1);
+    return fmt::format("{} (step {})", also.sentence, step - causes.begin() + 1);
   }
   return fmt::format("{} (cause: at {} {})", also.sentence, seconds(also.cause.at),
                      also.cause.text);
@@ -165,6 +165,7 @@ Explanation explain(const history::History& history, const check::CheckResult& c
   chain.add_remaining_faults(index_after(record, finding.overlap.begin),
                              violation_index(record, finding));
   explanation.command = faulty_command(record, finding, chain);
+  if (finding.is_limit()) explanation.command.script.clear();  // It has no mistake to show.
   if (finding.is_bug() && !history.setup.is_application())
     add_facts(record, finding, explanation.command);
   add_also(record, check_result, chain, explanation);

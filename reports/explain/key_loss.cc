@@ -278,8 +278,20 @@ void add_own_removal(Chain& chain, const Record& record, const Grant& grant, con
   const std::string owner = record.actor(grant.actor);
   const std::string where = listed_nodes(record.history, loss.nodes);
   if (record.event(loss.event).actor == 0) {
+    // MIGRATE deletes a key once another shard has it.
+    const auto copy = std::ranges::find_if(record.keys, [&](const StoredKey& key) {
+      return key.token == grant.token && key.set.event > grant.returned.event &&
+             key.set.event < loss.event && key.removed.event > loss.event &&
+             record.event(key.set.event).actor == 0 && !contains(loss.nodes, key.node) &&
+             !record.was_master(*grant.setup, key.node, grant.returned.event) &&
+             std::ranges::any_of(record.history.setup.nodes, [&](const auto& one) {
+               return one.node == key.node && one.replica_of == 0;
+             });
+    });
+    const std::string moved =
+        copy == record.keys.end() ? "" : "moved to " + record.node(copy->node) + ", and so ";
     chain.add(loss.event, weight::kKeyLoss,
-              fmt::format("{} was deleted on {}", record.key_of(grant), where));
+              fmt::format("{} was {}deleted on {}", record.key_of(grant), moved, where));
   } else {
     const bool is_early = grant.returned.happened() && loss.event < grant.returned.event;
     chain.add(loss.event, weight::kKeyLoss,

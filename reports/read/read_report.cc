@@ -112,6 +112,8 @@ ViolationRun read_violation(const Json& json, const fs::path& dir) {
   read_required(json, "reproduce", run.reproduce);
   read_required(json, "rerun_identical", run.rerun_identical);
   read_required(json, "page", run.html_path);
+  read_field(json, "versions", run.versions);
+  read_field(json, "on_real_redis", run.on_real_redis);
 
   const std::string history = read_text(json, "history");
   if (history.empty() || fs::path(history).filename() != history) {
@@ -161,6 +163,7 @@ ScenarioResult read_scenario(const Json& json, const fs::path& dir) {
   read_required(json, "file", result.file);
   read_field(json, "source", result.source);
   read_required(json, "met", result.met);
+  read_field(json, "fenced", result.is_fenced);
   read_field(json, "starved", result.starved);
   read_field(json, "interrupted", result.interrupted);
   read_required(json, "expectation", result.expectation_text);

@@ -109,6 +109,36 @@ Axis::Axis(Interval shown, const std::vector<Nanos>& interest, Interval importan
   add_piece(shown.begin + total);
 }
 
+void Axis::separate(const std::vector<Nanos>& times) {
+  // Lines that are under 2 pixels apart merge. The number of a step needs 20 pixels.
+  constexpr Tenths kMerged = 20, kApart = 200;
+  const Tenths left = pieces_.front().x0, width = pieces_.back().x1 - left;
+  for (std::size_t i = 1; i < times.size(); ++i) {
+    const Nanos from = times[i - 1], to = times[i];
+    auto piece = std::ranges::find_if(pieces_, [&](const Piece& one) {
+      return !one.is_break && one.from <= from && to <= one.to;
+    });
+    if (from >= to || piece == pieces_.end() || x(to) - x(from) >= kMerged) continue;
+
+    const Piece before{piece->from, from, piece->x0, x(from)};
+    const Piece gap{from, to, x(from), x(to) + kApart, false, true};
+    *piece = {to, piece->to, x(to), piece->x1};
+    for (auto later = piece; later != pieces_.end(); ++later) {
+      later->x0 += kApart;
+      later->x1 += kApart;
+    }
+    pieces_.insert(piece, {before, gap});
+  }
+
+  const Tenths widened = pieces_.back().x1 - left;
+  if (widened == width) return;
+  std::erase_if(pieces_, [](const Piece& one) { return one.from == one.to; });
+  for (Piece& piece : pieces_) {
+    for (Tenths* end : {&piece.x0, &piece.x1}) *end = left + (*end - left) * width / widened;
+  }
+  drawn_ = drawn_ * width / widened;
+}
+
 Tenths Axis::width_of(Nanos length) const {
   // Scale down before multiplying, to avoid 64-bit overflow for long runs.
   const Nanos whole = length / visible_;
@@ -143,7 +173,7 @@ std::vector<Nanos> Axis::ticks() const {
   const Nanos step = round_length(kApart);
   std::vector<Nanos> ticks;
   for (const Piece& piece : pieces_) {
-    if (piece.is_break) continue;
+    if (piece.is_break || piece.is_magnified) continue;
     bool any = false;
     for (Nanos at = (piece.from + step - 1) / step * step; at <= piece.to; at += step) {
       ticks.push_back(at);

@@ -19,6 +19,7 @@ class Axis {
     history::Nanos from = 0, to = 0;
     Tenths x0 = 0, x1 = 0;
     bool is_break = false;
+    bool is_magnified = false;
   };
 
   static constexpr Tenths kBreakWidth = 300;
@@ -28,6 +29,10 @@ class Axis {
   // makes `important` wide enough to see. `important` may be empty.
   Axis(check::Interval shown, const std::vector<history::Nanos>& interest,
        check::Interval important, Tenths left, Tenths right);
+
+  // Widens the gap between each two of these sorted times that would look like one instant. The
+  // rest of the axis shrinks evenly.
+  void separate(const std::vector<history::Nanos>& times);
 
   // Returns the position of a time, clamped to the axis.
   Tenths x(history::Nanos at) const;

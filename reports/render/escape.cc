@@ -6,6 +6,7 @@
 #include <bit>
 #include <cctype>
 #include <cstdint>
+#include <filesystem>
 
 namespace holdfast::report {
 namespace {
@@ -121,6 +122,34 @@ std::string escape_terminal(std::string_view text) {
     before = ends_escape ? '\\' : character.back();
     rest.remove_prefix(character.size());
   });
+  return out;
+}
+
+std::string without_local_paths(std::string_view text) {
+  namespace fs = std::filesystem;
+  constexpr std::string_view kBefore = " \n\t\"'`([=>;:", kAfter = " \n\t\"'`)]<&:,";
+  std::error_code error;
+  const std::string here = fs::current_path(error).string() + "/";
+
+  std::string out;
+  while (!text.empty()) {
+    const bool starts_path =
+        text[0] == '/' && (out.empty() || kBefore.find(out.back()) != kBefore.npos);
+    const std::string_view word = text.substr(0, starts_path ? text.find_first_of(kAfter) : 1);
+    if (starts_path && here.size() > 2 && text.starts_with(here)) {
+      text.remove_prefix(here.size());
+      continue;
+    }
+
+    text.remove_prefix(word.size());
+    const bool is_nested = starts_path && fs::path(word).parent_path().has_relative_path();
+    if (!is_nested || !fs::exists(word, error)) {
+      out += word;
+      continue;
+    }
+    const bool is_shipped = word.find("/scenarios/catalogue/") != word.npos;
+    out += (is_shipped ? fs::path(word).stem() : fs::path(word).filename()).string();
+  }
   return out;
 }
 

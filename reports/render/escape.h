@@ -16,6 +16,10 @@ std::string escape_markdown(std::string_view text);
 // one character of each workflow command such as "::error::" or "##[group]", are written as in C:
 // \n, \x1b or \u202e. Escaping the result again does not change it.
 std::string escape_terminal(std::string_view text);
+// Makes each absolute path of this machine relative to the working directory, or else shortens it
+// to its file name. A scenario of the catalogue becomes its name, which `run` accepts. Text that
+// only looks like a path, such as the key "/locks/job", stays. `text` may be HTML.
+std::string without_local_paths(std::string_view text);
 // Returns a safe file name of 1 to 200 bytes that does not start with a dot. Bytes other than
 // letters, digits, '.', '_' and '-' become '-'.
 std::string file_name(std::string_view text);

@@ -16,6 +16,8 @@ std::string render_junit(const Report& report);
 
 // Renders Markdown, for pull requests and wikis.
 std::string render_markdown(const Report& report);
+// Renders one finding for an issue, with a Mermaid diagram of its steps.
+std::string render_markdown(const ScenarioResult& scenario, const ViolationRun& run);
 
 // Renders the Chrome trace event format, which Perfetto opens. Each lane of the timeline becomes a
 // process, each shape a slice and each arrow a flow.

@@ -4,8 +4,10 @@
 #include <utility>
 
 #include "reports/explain/explain.h"
+#include "reports/render/formats.h"
 #include "reports/render/html_parts.h"
 #include "reports/render/outcome.h"
+#include "reports/render/story.h"
 #include "reports/text/plain_text.h"
 
 namespace holdfast::report {
@@ -32,7 +34,7 @@ Html cause_items(const Explanation& why) {
   for (const CausalStep& cause : why.causes) {
     out += html(R"(<li id="cause-{0}"><a class="number" href="#cause-{0}">{0}</a>)"
                 "<a class=\"time\" href=\"#e{1}\">{2}</a><span>{3}</span></li>\n",
-                ++number, cause.event, seconds(cause.at), prose(cause.text));
+                ++number, cause.event, step_time(why, cause), prose(cause.text));
   }
   return out;
 }
@@ -94,7 +96,6 @@ Html mistake_items(const ViolationRun& run) {
   if (const std::string& command = run.explanation.command.text; !command.empty()) {
     out += html("<dt>Command</dt><dd>{}</dd>\n", prose(command));
   }
-  if (!cause.remedy.empty()) out += html("<dt>Remedy</dt><dd>{}</dd>\n", cause.remedy);
   return out;
 }
 
@@ -108,12 +109,14 @@ std::string render_html(const ScenarioResult& scenario, const ViolationRun& run,
   for (const Explanation::Also& other : why.also) {
     also += html("<p><b>{}</b>: {}</p>\n", check::name(other.check), also_text(why, other));
   }
+  const Story story = story_of(run);
   const Html mistake = mistake_items(run);
   Html labels, output;
   for (const OutputLine& line : run.output) output += html("{}\n", output_text(line));
   for (const LabelledCause& cause : run.labels) {
     if (&cause == run.labels.data() && !mistake.markup.empty()) continue;
-    labels += html("      <p>{}</p>\n", capitalized(cause.text()));
+    labels += html("      <p>{}</p>\n",
+                   capitalized(LabelledCause{cause.label, cause.name, cause.reason, ""}.text()));
   }
   Html commands;
   for (const auto& [part, text] : why.command.rows()) {
@@ -129,8 +132,12 @@ std::string render_html(const ScenarioResult& scenario, const ViolationRun& run,
       {{"name", scenario.name},
        {"world", is_simulated ? fmt::format("simulated, seed {}", run.seed) : world_text(scenario)},
        {"badge", verdict_badge(run)},
-       {"headline", prose(why.summary.headline)},
-       {"consequences", prose(why.summary.details_text())},
+       {"harm", prose(story.harm)},
+       {"trigger", prose(story.trigger)},
+       {"action", prose(story.action)},
+       {"result", prose(why.causes.empty() ? "" : why.sentence)},
+       {"provenance", provenance(scenario, run)},
+       {"markdown", why.causes.empty() ? "" : render_markdown(scenario, run)},
        {"diagnosis",
         capitalized(why.causes.empty() ? run.check_result.vacuous_reason : std::string())},
        {"mistake", mistake},

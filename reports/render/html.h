@@ -13,7 +13,7 @@ namespace holdfast::report {
 std::string render_html(const ScenarioResult& scenario, const ViolationRun& run,
                         std::string_view scenario_text);
 
-// Returns the reason, code, command and remedy of a bug or weakness, as the items of a <dl>.
+// Returns the reason, code and command of a bug or weakness, as the items of a <dl>.
 // Returns nothing for a design limit.
 Html mistake_items(const ViolationRun& run);
 

@@ -1,5 +1,6 @@
 // Renders index.html: one row for each scenario and one column for each world.
 #include <algorithm>
+#include <array>
 #include <filesystem>
 #include <map>
 #include <set>
@@ -43,18 +44,49 @@ Html check_counts(const ScenarioResult& scenario) {
   return out;
 }
 
-bool has_violation(const ScenarioResult* result) {
-  const auto is_violated = [](const CheckCount& count) { return count.violated > 0; };
-  return !result->violations.empty() || std::ranges::any_of(result->checks, is_violated);
+// How the page shows each value of Safety. It filters the rows by `tag`.
+struct SafetyStyle {
+  const char *tag, *tone, *text;
+};
+constexpr auto kSafetyStyles = std::to_array<SafetyStyle>({
+    {"safe", "good", "safe"},
+    {"unchecked", "plain", "not checked"},
+    {"protected", "good", "overlap, data protected"},
+    {"unavailable", "warn", "unavailable, data intact"},
+    {"at-risk", "warn", "data at risk"},
+    {"damaged", "bad", "data damaged"},
+});
+const SafetyStyle& style_of(Safety safety) {
+  return kSafetyStyles.at(static_cast<std::size_t>(safety));
+}
+
+Safety worst_safety(const IndexRow& row) {
+  Safety worst = Safety::safe;
+  for (const ScenarioResult* result : row) worst = std::max(worst, safety_of(*result));
+  return worst;
+}
+
+std::string safety_headline(const std::map<Safety, std::uint64_t>& counts, std::size_t all) {
+  std::vector<std::string> parts;
+  for (const auto& [safety, words] : {std::pair(Safety::damaged, "damaged"),
+                                      {Safety::at_risk, "at risk"},
+                                      {Safety::not_checked, "not checked"}}) {
+    if (counts.contains(safety)) parts.push_back(fmt::format("{} in {}", words, counts.at(safety)));
+  }
+  if (parts.empty()) parts.push_back(fmt::format("safe in {}", all));
+  return fmt::format("The data is {} of {}", listed(parts), counted(all, "scenario"));
+}
+
+std::string column_name(history::World world) {
+  return world == history::World::sim ? "simulated" : world_name(world);
 }
 
 Html result_cell(const ScenarioResult& result) {
-  Html badge = html_badge(result.interrupted ? "plain" : "bad", mark(result));
-  if (result.met) badge = html_badge("good", "no violation");
-  if (result.met && result.starved) badge = html_badge("warn", "starved");
-  if (result.met && result.checked == 0) badge = html_badge("plain", "not checked");
-  if (result.met && has_violation(&result)) badge = html_badge("warn", "violated as expected");
-  return html_template("result.html", {{"badge", badge},
+  const SafetyStyle& style = style_of(safety_of(result));
+  const Html expected = result.met ? html("<span>as expected</span>")
+                                   : html_badge(result.interrupted ? "plain" : "bad", mark(result));
+  return html_template("result.html", {{"badge", html_badge(style.tone, style.text)},
+                                       {"expected", expected},
                                        {"violations", page_links(result.violations)},
                                        {"traces", page_links(result.traces)},
                                        {"verdict", full_verdict(result)},
@@ -70,10 +102,8 @@ std::string topic_of(const ScenarioResult& result) {
   return folder.empty() || folder.starts_with('.') ? "your files" : folder;
 }
 
-// Returns the tag by which the page filters and counts a row.
-std::string_view status_of(const IndexRow& row) {
-  if (!std::ranges::all_of(row, &ScenarioResult::met)) return "unmet";
-  return std::ranges::any_of(row, has_violation) ? "expected" : "clean";
+bool is_met_everywhere(const IndexRow& row) {
+  return std::ranges::all_of(row, &ScenarioResult::met);
 }
 
 Html index_row(const IndexRow& row, const std::vector<history::World>& worlds) {
@@ -83,14 +113,15 @@ Html index_row(const IndexRow& row, const std::vector<history::World>& worlds) {
     for (const ScenarioResult* result : row) {
       if (result->world == world) cell += result_cell(*result);
     }
-    cells += html("<td>{}</td>", cell.markup.empty() ? Html("not run") : cell);
+    cells += html(R"(<td data-world="{}">{}</td>)", column_name(world),
+                  cell.markup.empty() ? Html("not run") : cell);
   }
   const ScenarioResult& first = *row.front();
-  const bool differs =
-      first.met != row.back()->met || has_violation(&first) != has_violation(row.back());
-  return html("<tr data-tags=\"{}{} topic-{}\"><td><b>{}</b><p>{}</p></td>{}</tr>\n",
-              status_of(row), differs ? " differs" : "", file_name(topic_of(first)), first.name,
-              first.description, cells);
+  const bool differs = first.met != row.back()->met || safety_of(first) != safety_of(*row.back());
+  return html("<tr data-tags=\"{}{}{} topic-{}\"><td><b>{}</b><p>{}</p></td>{}</tr>\n",
+              style_of(worst_safety(row)).tag, is_met_everywhere(row) ? "" : " unmet",
+              differs ? " differs" : "", file_name(topic_of(first)), first.name, first.description,
+              cells);
 }
 
 }  // namespace
@@ -110,23 +141,31 @@ std::string render_index(const Report& report) {
   }
 
   std::map<std::pair<bool, std::string>, Html> groups;  // Unmet expectations sort first.
-  std::map<std::string_view, std::uint64_t> counts;
+  std::map<Safety, std::uint64_t> counts;
   for (const auto& [id, row] : rows) {
-    groups[{status_of(row) != "unmet", topic_of(*row.front())}] += index_row(row, worlds);
-    ++counts[status_of(row)];
+    groups[{is_met_everywhere(row), topic_of(*row.front())}] += index_row(row, worlds);
+    ++counts[worst_safety(row)];
   }
 
-  HtmlFields fields{{"version", report.program_version},
-                    {"headline", headline(report)},
-                    {"interruption", interruption(report)},
-                    {"runs", grouped(runs)}};
-  for (const char* status : {"unmet", "expected", "clean"}) {
-    fields[status] = grouped(counts[status]);
+  HtmlFields fields{
+      {"version", report.program_version},
+      {"answer", safety_headline(counts, rows.size())},
+      {"headline", headline(report)},
+      {"unmet", std::ranges::all_of(report.scenarios, &ScenarioResult::met) ? "" : "bad"},
+      {"totals", {}},
+      {"results", {}},
+      {"interruption", interruption(report)},
+      {"runs", counted(runs, "run")}};
+  for (const auto& [safety, count] : counts | std::views::reverse) {
+    const auto [tag, tone, text] = style_of(safety);
+    fields["totals"] +=
+        html(R"(<li class="card {}">{} <b>{}</b></li>)", tone, capitalized(text), grouped(count));
+    fields["results"] += html(R"(<option value="{}">{}</option>)", tag, capitalized(text));
   }
 
   Html& columns = fields["worlds"];
   for (const history::World world : worlds) {
-    columns += html("<th>{}</th>", world == history::World::sim ? "simulated" : world_name(world));
+    columns += html("<th>{}</th>", column_name(world));
   }
   Html& options = fields["topics"];
   for (const std::string& topic : topics) {

@@ -2,6 +2,7 @@
 #include <algorithm>
 #include <map>
 
+#include "reports/explain/commands.h"
 #include "reports/explain/text.h"
 #include "reports/history/kind_names.h"
 #include "reports/metrics_timeline.h"
@@ -42,7 +43,17 @@ Html filter_options(const History& history) {
   return out;
 }
 
-Html event_rows(const ViolationRun& run, const Excerpt& rows) {
+// Describes an event. For a command, gives its words and its reply if they were recorded.
+std::string event_text(const Record& record, EventIndex index) {
+  const Event& e = record.event(index);
+  const history::Message* const command =
+      e.is(Kind::command_executed) ? command_behind(record, index) : nullptr;
+  if (command == nullptr) return describe(record.history, e);
+  return fmt::format("{} ran {}{}{}", record.node(e.node), command->text,
+                     command->reply.empty() ? "" : " and replied ", command->reply);
+}
+
+Html event_rows(const Record& record, const ViolationRun& run, const Excerpt& rows) {
   Html out;
   for (const EventIndex index : rows) {
     const Event& e = run.history.events[index];
@@ -52,7 +63,7 @@ Html event_rows(const ViolationRun& run, const Excerpt& rows) {
                 index, e.actor, e.node, is_cause ? " cause" : "", exact_seconds(e.at),
                 e.actor == 0 ? "" : actor_name(run.history, e.actor),
                 e.node == 0 ? "" : node_name(run.history, e.node), history::kind_name(e.kind),
-                describe(run.history, e));
+                event_text(record, index));
   }
   return out;
 }
@@ -208,7 +219,7 @@ Html html_tables(const Record& record, const ViolationRun& run, const Excerpt& r
       "tables.html",
       {{"invariants", check_rows(run.check_result)},
        {"filter_options", filter_options(history)},
-       {"events", event_rows(run, rows)},
+       {"events", event_rows(record, run, rows)},
        {"all_events", rows.size() < history.events.size() ? grouped(history.events.size()) : ""},
        {"history", history_file(run)},
        {"keys", key_rows(record, rows)},

@@ -14,8 +14,9 @@ constexpr Tenths kPlotWidth = 10'000;
 double percent_of_plot(Tenths x) { return static_cast<double>(x) * 100 / kPlotWidth; }
 
 Axis axis_of(const Picture& picture) {
-  std::vector<Nanos> interest;
+  std::vector<Nanos> interest, steps;
   const auto add = [&](const Shape& shape) {
+    if (shape.kind == "cause") steps.push_back(shape.time.begin);
     for (const Nanos at : {shape.time.begin, shape.time.end}) {
       interest.push_back(std::clamp(at, picture.shown.begin, picture.shown.end));
     }
@@ -25,7 +26,9 @@ Axis axis_of(const Picture& picture) {
     if (arrow.shape.kind == "delayed") add(arrow.shape);
   }
   std::ranges::sort(interest);
-  return {picture.shown, interest, picture.violation, 0, kPlotWidth};
+  Axis axis(picture.shown, interest, picture.violation, 0, kPlotWidth);
+  axis.separate(steps);
+  return axis;
 }
 
 // Returns the class of a client's colour. Colours repeat after six clients.
@@ -50,12 +53,15 @@ Html key_elements(const Axis& axis, const Shape& key, const Html& link) {
   const auto height = [&](Nanos at) {
     return std::max(static_cast<double>(key.expiry - at) / static_cast<double>(key.ttl), 0.0);
   };
+  const auto widest = std::ranges::max_element(axis.pieces(), {}, [&](const Axis::Piece& piece) {
+    return std::min(axis.x(key.time.end), piece.x1) - std::max(axis.x(key.time.begin), piece.x0);
+  });
   Html out;
   for (const Axis::Piece& piece : axis.pieces()) {
     Shape part = key;
     part.time = {std::max(key.time.begin, piece.from), std::min(key.time.end, piece.to)};
     if (part.time.begin > part.time.end) continue;
-    if (!out.markup.empty()) part.label.clear();
+    if (&piece != &*widest) part.label.clear();
     const std::string style =
         fmt::format(";--ha:{:.3f};--hb:{:.3f}", height(part.time.begin), height(part.time.end));
     out += shape_element(axis, part, style, link);
@@ -91,6 +97,11 @@ Html ruler_elements(const Axis& axis) {
     out += shape_element(axis, {"tick", {at, at}, label});
   }
   for (const Axis::Piece& piece : axis.pieces()) {
+    if (piece.is_magnified) {
+      out += shape_element(
+          axis,
+          {"stretch", {piece.from, piece.to}, "", span(piece.to - piece.from) + ", magnified"});
+    }
     if (!piece.is_break) continue;
     const std::string tooltip = span(piece.to - piece.from) + " of idle time, compressed";
     out += shape_element(axis, {"break", {piece.from, piece.to}, "", tooltip});

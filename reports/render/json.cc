@@ -144,6 +144,8 @@ OrderedJson violation_json(const ViolationRun& run) {
   json["fingerprint"] = fmt::format("{:016x}", run.history.fingerprint);
   json["reproduce"] = run.reproduce;
   json["rerun_identical"] = run.rerun_identical;
+  if (!run.versions.empty()) json["versions"] = run.versions;
+  if (!run.on_real_redis.empty()) json["on_real_redis"] = run.on_real_redis;
   json["page"] = run.html_path;
   json["history"] = history_file(run);
   if (run.is_trace) json["chrome_trace"] = trace_file(run);
@@ -207,6 +209,7 @@ OrderedJson scenario_json(const ScenarioResult& s) {
   json["source"] = s.source;
 
   json["met"] = s.met;
+  if (s.is_fenced) json["fenced"] = true;
   if (s.starved) json["starved"] = true;
   json["interrupted"] = s.interrupted;
   json["expectation"] = s.expectation_text;

@@ -3,18 +3,19 @@
 #include "reports/render/escape.h"
 #include "reports/render/formats.h"
 #include "reports/render/outcome.h"
+#include "reports/render/story.h"
 #include "reports/text/plain_text.h"
 
 namespace holdfast::report {
 namespace {
 
-std::string md(std::string_view text) { return escape_markdown(text); }
+std::string md(std::string_view text) { return escape_markdown(without_local_paths(text)); }
 
 // Returns a code span whose delimiter is longer than any run of backticks in the text.
 std::string code(std::string_view text) {
   std::size_t longest = 0;
   std::size_t run = 0;
-  const std::string plain = escape_terminal(text);
+  const std::string plain = escape_terminal(without_local_paths(text));
   for (const char c : plain) {
     run = c == '`' ? run + 1 : 0;
     longest = run > longest ? run : longest;
@@ -28,7 +29,8 @@ std::string table(const Report& report) {
   std::string out =
       "| | Scenario | World | Description | Expectation | Verdict | Time |\n"
       "|---|---|---|---|---|---|---:|\n";
-  for (const ScenarioResult& s : report.scenarios) {
+  for (const ScenarioResult* one : failures_first(report)) {
+    const ScenarioResult& s = *one;
     out += fmt::format("| {} | {} | {} | {} | {} | {} | {:.1f} s |\n",
                        s.met ? std::string(mark(s)) : fmt::format("**{}**", mark(s)), md(s.name),
                        md(world_text(s)), md(s.description), md(s.expectation_text),
@@ -37,10 +39,19 @@ std::string table(const Report& report) {
   return out;
 }
 
-std::string violation(const ScenarioResult& scenario, const ViolationRun& run) {
+}  // namespace
+
+std::string render_markdown(const ScenarioResult& scenario, const ViolationRun& run) {
   const Explanation& why = run.explanation;
-  std::string out = fmt::format("### {} ({})\n\n**{}**\n\n", md(scenario.name),
-                                md(run_text(scenario, run)), md(why.sentence));
+  const Story story = story_of(run);
+  std::string out = fmt::format(
+      "### {} ({})\n\n**{}** {}\n\n", md(scenario.name), md(run_text(scenario, run)),
+      md(story.harm), md(story.trigger + (story.trigger.empty() ? "" : " ") + story.action));
+  if (const std::string diagram = sequence_diagram(run); !diagram.empty()) {
+    out += "```mermaid\n" + diagram + "```\n\n";
+  }
+
+  out += "- Result: " + md(why.sentence) + "\n";
   out += fmt::format("- Violated: {}: {}\n", code(check::name(why.finding.check)),
                      md(check::info(why.finding.check).meaning));
   for (const auto& [part, text] : location_rows(run.location)) {
@@ -53,12 +64,15 @@ std::string violation(const ScenarioResult& scenario, const ViolationRun& run) {
   for (const Explanation::Also& also : why.also) {
     out += fmt::format("- Also {}: {}\n", code(check::name(also.check)), md(also.sentence));
   }
+  for (const TestedFix& fix : by_usefulness(run.fixes)) out += "- Fix: " + md(fix.text()) + "\n";
+  if (const std::string source = provenance(scenario, run); !source.empty()) {
+    out += "- " + md(source) + "\n";
+  }
   if (!run.reproduce.empty()) {
     const auto [label, note] = rerun_hint(scenario, run);
     out += fmt::format("- {}: {}{}\n", capitalized(label), code(run.reproduce),
                        note.empty() ? "" : fmt::format(" ({})", note));
   }
-  if (!run.html_path.empty()) out += fmt::format("- Page: {}\n", code(run.html_path));
   out += "\n";
   for (std::size_t i = 0; i < why.causes.size(); ++i) {
     out += fmt::format("{}. {}: {}\n", i + 1, seconds(why.causes[i].at), md(why.causes[i].text));
@@ -67,12 +81,13 @@ std::string violation(const ScenarioResult& scenario, const ViolationRun& run) {
   return out + "\n";
 }
 
-}  // namespace
-
 std::string render_markdown(const Report& report) {
   std::string violations;
-  for (const ScenarioResult& scenario : report.scenarios) {
-    for (const ViolationRun& run : scenario.violations) violations += violation(scenario, run);
+  for (const ScenarioResult* scenario : failures_first(report)) {
+    for (const ViolationRun& run : scenario->violations) {
+      violations += render_markdown(*scenario, run);
+      if (!run.html_path.empty()) violations += fmt::format("Page: {}\n\n", code(run.html_path));
+    }
   }
   std::string out =
       fmt::format("# Holdfast report\n\n{}{}.{}\n\n", headline(report),

@@ -44,6 +44,87 @@ bool is_semaphore(const ViolationRun& run) {
                              [](const auto& lock) { return lock.permits > 1; });
 }
 
+bool is_damage(check::Check check) {
+  const check::Entry& row = check::info(check);
+  return row.needs(check::kAccessLog) || row.needs(check::kDeclaration) ||
+         check == check::Check::final_check;
+}
+
+std::vector<check::Check> violated_checks(const ScenarioResult& scenario) {
+  std::vector<check::Check> violated;
+  for (const CheckCount& count : scenario.checks) {
+    if (count.violated > 0) violated.push_back(count.check);
+  }
+  return violated;
+}
+
+Safety safety_of(const ScenarioResult& scenario) {
+  using enum check::Check;
+  std::vector<check::Check> violated = violated_checks(scenario);
+  for (const ViolationRun& run : scenario.violations)
+    violated.push_back(run.explanation.finding.check);
+  const auto has = [&](auto... checks) {
+    return ((std::ranges::count(violated, checks) > 0) || ...);
+  };
+  if (std::ranges::any_of(violated, is_damage)) return Safety::damaged;
+
+  // A lost key is harmless if rivals tried and still had to wait, as with a restart delay.
+  const bool excludes = std::ranges::any_of(scenario.checks, [](const CheckCount& count) {
+    return count.check == mutual_exclusion && count.held > 0;
+  });
+  const bool overlaps = has(mutual_exclusion, lease_exclusion);
+  const bool may_overlap =
+      overlaps || (has(key_lost) && !excludes) ||
+      has(non_owner_write, false_renewal, loss_notification, lock_misuse, printed_overlap);
+  if (has(token_order) || (may_overlap && !scenario.is_fenced)) return Safety::at_risk;
+  if (scenario.starved ||
+      has(progress, bounded_calls, library_crash, keeps_working, undisturbed_hold)) {
+    return Safety::unavailable;
+  }
+  if (overlaps) return Safety::data_protected;
+
+  const auto is_unchecked = [](const CheckCount& count) {
+    return !count.met && count.held + count.violated == 0;
+  };
+  return scenario.checked == 0 || std::ranges::any_of(scenario.checks, is_unchecked)
+             ? Safety::not_checked
+             : Safety::safe;
+}
+
+std::vector<const ScenarioResult*> failures_first(const Report& report) {
+  std::vector<const ScenarioResult*> all;
+  all.reserve(report.scenarios.size());
+  for (const ScenarioResult& one : report.scenarios) all.push_back(&one);
+  std::ranges::stable_partition(all,
+                                [](const auto* one) { return !one->met && !one->interrupted; });
+  return all;
+}
+
+void compare_worlds(Report& report) {
+  for (ScenarioResult& live : report.scenarios) {
+    const auto sim = std::ranges::find_if(report.scenarios, [&](const ScenarioResult& one) {
+      return one.world == history::World::sim && one.file == live.file;
+    });
+    if (live.world != history::World::live || sim == report.scenarios.end()) continue;
+
+    const std::vector<check::Check> violated = violated_checks(live);
+    for (ViolationRun& run : sim->violations) {
+      const std::string harm = what_happened(violated, is_semaphore(run));
+      const bool is_same = harm == what_happened(run) &&
+                           std::ranges::count(violated, run.explanation.finding.check) > 0;
+      const std::string other = "one run had " + (harm.empty() ? "no violation" : harm);
+      run.on_real_redis = live.checked == 0
+                              ? "the run tested nothing"
+                              : fmt::format("{} ({})", is_same ? "confirmed" : other, live.server);
+
+      for (ViolationRun& real : live.violations) {
+        if (!is_same || run.labels.empty() || real.labels.empty()) continue;
+        if (real.labels[0].name == run.labels[0].name) real.labels[0].remedy = run.labels[0].remedy;
+      }
+    }
+  }
+}
+
 std::string full_verdict(const ScenarioResult& scenario) {
   std::string text = scenario.verdict_text;
   if (!scenario.environment_failure.empty()) {
@@ -58,6 +139,7 @@ std::string full_verdict(const ScenarioResult& scenario) {
 }
 
 std::string headline(const Report& report) {
+  if (!report.headline.empty()) return report.headline;
   const auto met = std::ranges::count(report.scenarios, true, &ScenarioResult::met);
   const auto all = std::ranges::count(report.scenarios, false, &ScenarioResult::interrupted);
   return fmt::format(
@@ -90,7 +172,7 @@ RerunHint rerun_hint(const ScenarioResult& scenario, const ViolationRun& run) {
   if (scenario.world != history::World::sim) {
     return {"run again", "live runs are not deterministic, so the result may differ"};
   }
-  return {"reproduce", run.rerun_identical ? "a replay produced the same fingerprint" : ""};
+  return {"replay", run.rerun_identical ? "a replay produced the same fingerprint" : ""};
 }
 
 std::string history_file(const ViolationRun& run) {

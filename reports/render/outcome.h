@@ -22,6 +22,29 @@ std::string what_happened(const std::vector<check::Check>& violated, bool is_sem
 std::string what_happened(const ViolationRun& run);
 bool is_semaphore(const ViolationRun& run);
 
+// Returns true if a violation of the check means that guarded data is wrong.
+bool is_damage(check::Check check);
+
+std::vector<check::Check> violated_checks(const ScenarioResult& scenario);
+
+// The answer to "is my data safe?", whatever the scenario expects. Later ones are worse.
+enum class Safety : std::uint8_t {
+  safe,
+  not_checked,
+  data_protected,  // Holders overlapped, but fencing tokens kept their accesses in order.
+  unavailable,     // The data is intact, but a client starved, hung or crashed.
+  at_risk,         // The lock failed, and nothing but timing kept the data intact.
+  damaged,
+};
+Safety safety_of(const ScenarioResult& scenario);
+
+// Returns the scenarios in their order, but those that failed first.
+std::vector<const ScenarioResult*> failures_first(const Report& report);
+
+// Sets ViolationRun::on_real_redis of each simulated run whose scenario also ran live. A live run
+// with the same cause gets the remedy that the simulation has tested.
+void compare_worlds(Report& report);
+
 // Returns "sim" or, for example, "live on Redis 7.0.15".
 std::string world_text(const ScenarioResult& scenario);
 // Returns the same text, followed by the run's seed if it has one.
@@ -41,7 +64,7 @@ std::string interruption(const Report& report);
 // The label and note shown with ViolationRun::reproduce. Only simulated runs can be reproduced
 // exactly.
 struct RerunHint {
-  std::string_view label;  // "reproduce" or "run again".
+  std::string_view label;  // "replay" or "run again".
   std::string_view note;   // May be empty.
 };
 RerunHint rerun_hint(const ScenarioResult& scenario, const ViolationRun& run);

@@ -44,7 +44,7 @@ Lane mark_violation(Picture& picture, const Record& record, const check::Finding
 }
 
 Lane cause_lane(const Explanation& explanation) {
-  Lane lane{.kind = "steps", .title = "causes"};
+  Lane lane{.kind = "steps", .title = "steps"};
   for (const CausalStep& cause : explanation.causes) {
     const std::string number = std::to_string(lane.shapes.size() + 1);
     lane.shapes.push_back({"cause", {cause.at, cause.at}, number, cause.text, cause.event});

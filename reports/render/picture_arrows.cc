@@ -2,10 +2,13 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <array>
 #include <map>
+#include <set>
 #include <tuple>
 
 #include "reports/explain/commands.h"
+#include "reports/explain/failover.h"
 #include "reports/render/picture.h"
 #include "reports/text/plain_text.h"
 
@@ -38,6 +41,13 @@ Arrow message_arrow(const Picture& picture, const history::Message& message) {
     shape.label += " took " + span(message.arrived - message.sent);
   }
   return arrow;
+}
+
+// Returns true for a message that only checks a connection, or looks for the master.
+bool is_heartbeat(const Record& record, const history::Message& message) {
+  constexpr std::array kWords{"PING", "PONG", "ROLE", "INFO", "REPLCONF", "CLUSTER"};
+  return is_sentinel(record, message.node) ||
+         std::ranges::count(kWords, message.text.substr(0, message.text.find(' '))) > 0;
 }
 
 // A live run sees a command at the proxy and then in MONITOR, but not its arrival between them.
@@ -90,6 +100,7 @@ std::vector<Arrow> message_arrows(const Record& record, const Picture& picture,
   };
 
   const std::vector<const history::Message*> call = faulty_call(record, run);
+  std::set<std::tuple<std::size_t, std::size_t, std::string>> stuck;
   for (std::size_t i = 0; i < record.history.messages.size(); ++i) {
     // A message that was sent just before the end of the run is neither delivered nor lost.
     const history::Message& message = record.history.messages[i];
@@ -97,6 +108,16 @@ std::vector<Arrow> message_arrows(const Record& record, const Picture& picture,
     if (!has_outcome && message.ran < 0) continue;
 
     Arrow arrow = message_arrow(picture, has_outcome ? message : ending_at_execution(message));
+
+    // One arrow stands for the retries and renewals that follow it, until one arrives in time.
+    const std::tuple route(arrow.from, arrow.to, name_of(message));
+    if (!message.overdue) {
+      stuck.erase(route);
+    } else if ((!stuck.insert(route).second || is_heartbeat(record, message)) &&
+               !contains(call, &message)) {
+      arrow.shape.variant = "routine";
+      arrow.shape.floats = false;
+    }
     if (contains(call, &message) && arrow.shape.kind == "routine") {
       arrow.shape.kind = i == run.explanation.command.message ? "faulty" : "call";
       arrow.shape.floats = true;

@@ -210,7 +210,7 @@ void add_key(Lane& lane, const Record& record, const StoredKey& key) {
 
 // Returns the fault's number and a word or two, such as "F1: pause".
 std::string fault_label(const Record& record, const Event& fired) {
-  constexpr std::size_t kSplitColumns = 72;  // Enough for the groups of ten hosts.
+  constexpr std::size_t kSplitColumns = 76;  // Enough for the groups of ten hosts.
   if (record.is_split(fired.fault_number())) {
     return shortened(fault_name(record.history, fired.fault_number()), kSplitColumns);
   }

@@ -8,6 +8,7 @@
 
 #include "reports/render/escape.h"
 #include "reports/render/outcome.h"
+#include "reports/render/story.h"
 #include "reports/render/wrap.h"
 #include "reports/text/plain_text.h"
 
@@ -38,6 +39,34 @@ std::string short_verdict(const ScenarioResult& scenario) {
          (scenario.met ? ", as expected" : ", but not as expected");
 }
 
+// Says why a scenario failed, and how to see it again.
+std::string failure_rows(const ScenarioResult& scenario, bool is_alone) {
+  const auto row = [](std::string_view label, const std::string& text) {
+    return text.empty() ? "" : fmt::format("  {:<8}{}\n", label, escape_terminal(text));
+  };
+  std::string out;
+  const bool is_worse = std::ranges::any_of(scenario.checks, [](const CheckCount& count) {
+    return !count.met && count.violated > 0 && count.expected == "holds";
+  });
+  if (!scenario.violations.empty()) {
+    const ViolationRun& run = scenario.violations.front();
+    const Story story = story_of(run);
+    out += row("what:", story.harm + " " + story.trigger);
+    for (const LabelledCause& cause : run.labels) {
+      out += row("cause:", fmt::format("{} ({}): {}", name(cause.label), cause.name, cause.reason));
+    }
+    out += row("remedy:", story.action) + row("replay:", run.reproduce);
+  } else {
+    out += row("cause:", scenario.missed_because) + row("replay:", scenario.replay);
+  }
+
+  // The author of one scenario may intend its harm. In a suite, new harm is a regression.
+  if (!scenario.fitting_expect.empty() && (is_alone || !is_worse)) {
+    out += "  If this result is intended, write:\n    " + scenario.fitting_expect + "\n";
+  }
+  return out;
+}
+
 }  // namespace
 
 std::string render_line(const ScenarioResult& scenario, std::size_t name_width, bool colour) {
@@ -55,7 +84,8 @@ std::string render_details(const Report& report, bool colour) {
     return scenario.file == report.scenarios.front().file;
   });
   std::string out;
-  for (const ScenarioResult& scenario : report.scenarios) {
+  for (const ScenarioResult* one : failures_first(report)) {
+    const ScenarioResult& scenario = *one;
     if (!single && !scenario.has_warning && (scenario.met || scenario.interrupted)) continue;
     const auto title = fmt::format("{} ({}){}{}", scenario.name, world_text(scenario),
                                    scenario.description.empty() ? "" : ": ", scenario.description);
@@ -67,9 +97,7 @@ std::string render_details(const Report& report, bool colour) {
     for (std::string line; std::getline(verdict, line); prefix = "  | ") {
       out += prefix + escape_terminal(line) + "\n";
     }
-    if (!scenario.fitting_expect.empty() && !scenario.interrupted) {
-      out += "  If this result is intended, write:\n    " + scenario.fitting_expect + "\n";
-    }
+    if (!scenario.met && !scenario.interrupted) out += failure_rows(scenario, single);
     for (const ViolationRun& run : scenario.violations) {
       if (!run.html_path.empty()) out += "  report: " + escape_terminal(run.html_path) + "\n";
     }

@@ -14,8 +14,8 @@ inline constexpr std::size_t kViolationLines = 25;
 // Renders a scenario's result as one line. The name is padded to `name_width` characters.
 std::string render_line(const ScenarioResult& scenario, std::size_t name_width, bool colour);
 
-// Renders the description, expectation, full verdict and report paths of each failed scenario. If
-// the report covers only one scenario, includes it even if it passed.
+// Renders the description, expectation, full verdict, cause and report paths of each failed
+// scenario. If the report covers only one scenario, includes it even if it passed.
 std::string render_details(const Report& report, bool colour);
 
 // Renders the number of expectations met and the path of the index page.

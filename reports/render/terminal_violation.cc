@@ -106,7 +106,7 @@ std::string render_violation(const ScenarioResult& scenario, const ViolationRun&
       columns);
 
   // Very long names can exceed the line limit. Truncate the heading first and then the causes.
-  // `fixed` also counts the "causes" line and the list of other faults.
+  // `fixed` also counts the "steps" line and the list of other faults.
   const std::size_t fixed = violates.size() + (why.other_faults.empty() ? 1 : 2);
   const std::size_t max_head_lines = kViolationLines - tail.size() - violates.size() - 9;
   if (head.size() > max_head_lines) head.resize(max_head_lines);
@@ -116,7 +116,7 @@ std::string render_violation(const ScenarioResult& scenario, const ViolationRun&
     append_labelled(lines, part, text, columns);
   }
   if (!why.causes.empty()) {
-    lines.emplace_back("causes");
+    lines.emplace_back("steps");
     const std::size_t max_lines = kViolationLines - head.size() - tail.size() - fixed;
     const Lines causes = cause_lines(why.causes, columns, max_lines);
     lines.insert(lines.end(), causes.begin(),

@@ -34,8 +34,9 @@ std::string as_xml(std::string page) {
       page.insert(page.find('>', at), "/");
     }
   }
-  std::size_t hidden = page.find(" hidden>");
-  if (hidden != std::string::npos) page.erase(hidden, 7);
+  for (std::size_t at = 0; (at = page.find(" hidden>", at)) != std::string::npos;) {
+    page.erase(at, 7);
+  }
   page = without(page, "<!DOCTYPE html>", "\n");
   page = without(page, "<style>", "</style>");
   page = without(page, "<script>", "</script>");
@@ -53,15 +54,18 @@ TEST(HtmlPage, PartsAppearInOrder) {
   const std::string page = page_of(result_of(gc_pause(), "description"));
   const char* kOrder[] = {
       ">two holders and a stale write<",
-      "<h1>At 10.900&#160;s two clients held jobs/42",
+      "<h1>Clients A and B held the lock &quot;jobs/42&quot; at the same time",
+      "What to do:",
+      "On real Redis: not tried",
       "id=\"timeline\"",
       "class=\"overlap\"",
       "id=\"cause-1\"",
       "id=\"cause-7\"",
       "holdfast test --explain",
+      "At 10.900&#160;s two clients held jobs/42",
       "holdfast run scenarios/catalogue/gc-pause.json --seed 7",
       "the same fingerprint, 123456789abcdef0",
-      "Invariants",
+      "<summary>Checks",
       "id=\"events\"",
       "Lock keys",
       "Configuration",
@@ -174,6 +178,7 @@ TEST(HtmlIndex, ListsAllScenariosAndLinksToTheirPages) {
   report.scenarios.push_back(result_of(gc_pause(), "shows & tells"));
   report.scenarios.push_back(result_of(failover(), "not met"));
   report.scenarios[0].violations[0].html_path = "some/where/gc-pause-sim-seed-7.html";
+  report.scenarios[0].checks.push_back({check::Check::stale_write, "violated", 0, 1});
   report.scenarios[1].met = false;
   report.scenarios[1].not_met_reason = "held <3> times";
   report.scenarios[1].checks = {
@@ -188,7 +193,7 @@ TEST(HtmlIndex, ListsAllScenariosAndLinksToTheirPages) {
   EXPECT_NE(page.find("<a href=\"gc-pause-sim-seed-7.html\""), std::string::npos);
   EXPECT_NE(page.find("shows &amp; tells"), std::string::npos);
   EXPECT_NE(page.find("held &lt;3&gt; times"), std::string::npos);
-  EXPECT_NE(page.find(">violated as expected<"), std::string::npos);
+  EXPECT_NE(page.find(">data damaged</span> <span>as expected<"), std::string::npos);
   EXPECT_EQ(page.find("some/where"), std::string::npos) << "links are relative";
   EXPECT_LT(page.find("held &lt;3&gt; times"), page.find("shows &amp; tells"))
       << "failures must come first";

@@ -159,7 +159,8 @@ TEST(Markdown, NamesCannotBecomeMarkup) {
   for (std::size_t at = text.find("<script"); at != std::string::npos;
        at = text.find("<script", at + 1)) {
     const std::string line = text.substr(text.rfind('\n', at) + 1, 14);
-    EXPECT_TRUE(text[at - 1] == '\\' || line == "- Reproduce: `" || line.starts_with("- Page: `"))
+    EXPECT_TRUE(text[at - 1] == '\\' || line.starts_with("- Replay: `") ||
+                line.starts_with("Page: `"))
         << line;
   }
   EXPECT_NE(text.find("\\<script\\>"), std::string::npos);

@@ -147,7 +147,7 @@ TEST(TerminalViolation, OneViolationTakesAtMostTwentyFiveLines) {
     EXPECT_LE(lines.size(), kViolationLines);
     // Truncation must keep the command, the page and the start of each cause.
     const std::string all = render_violation(result, run, false, columns);
-    EXPECT_NE(all.find("reproduce  holdfast run"), std::string::npos);
+    EXPECT_NE(all.find("replay     holdfast run"), std::string::npos);
     EXPECT_NE(all.find("page       page.html"), std::string::npos);
     EXPECT_NE(all.find("\n  7. "), std::string::npos) << all;
   }

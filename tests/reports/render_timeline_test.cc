@@ -67,9 +67,12 @@ TEST(Picture, IsTrueToScale) {
   const std::string lanes = lanes_of(run_of(gc_pause()));
   // The axis covers 18.901 s without a break.
   ASSERT_EQ(lanes.find("class=\"break\""), std::string::npos);
-  EXPECT_NEAR(property(lanes, "A: holding", "--a"), 100 * 0.2004 / 18.901, 0.02);
-  EXPECT_NEAR(property(lanes, "A: holding", "--b"), 100 * 17.204 / 18.901, 0.02);
-  EXPECT_NEAR(property(lanes, "\"overlap\"", "--a"), 100 * 10.9004 / 18.901, 0.02);
+
+  // One instant after the start of the overlap is magnified, which adds 2 % to the axis.
+  ASSERT_EQ(lanes.find("class=\"stretch\""), lanes.rfind("class=\"stretch\""));
+  EXPECT_NEAR(property(lanes, "A: holding", "--a"), 100 * 0.2004 / 18.901 / 1.02, 0.02);
+  EXPECT_NEAR(property(lanes, "A: holding", "--b"), (100 * 17.204 / 18.901 + 2) / 1.02, 0.02);
+  EXPECT_NEAR(property(lanes, "\"overlap\"", "--a"), 100 * 10.9004 / 18.901 / 1.02, 0.02);
 }
 
 // Two partitions start at the same time, and F3 is injected before F2.

@@ -55,7 +55,7 @@ TEST(WriteReports, ASecondReportReplacesTheFirst) {
   const TestFolder folder;
   Report report = two_scenarios();
   ASSERT_EQ(write_reports(report, folder.path()), std::nullopt);
-  report.scenarios[0].violations[0].explanation.summary.headline = "something else";
+  report.scenarios[0].violations[0].explanation.sentence = "something else";
   ASSERT_EQ(write_reports(report, folder.path()), std::nullopt);
   EXPECT_NE(file_contents(folder / "gc-pause-sim-seed-7.html").find("something else"),
             std::string::npos);

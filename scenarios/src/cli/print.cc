@@ -12,6 +12,7 @@
 #include <system_error>
 
 #include "reports/render/escape.h"
+#include "reports/render/outcome.h"
 #include "reports/render/output_files.h"
 #include "reports/render/terminal.h"
 #include "scenarios/src/model/duration.h"
@@ -130,7 +131,8 @@ void print_violations(const report::ScenarioResult& result) {
 
 void print_report(const report::Report& report, bool explain) {
   print("\n" + render_details(report, use_colour()));
-  for (const auto& result : report.scenarios) {
+  for (const report::ScenarioResult* one : failures_first(report)) {
+    const report::ScenarioResult& result = *one;
     if (explain) print_violations(result);
     for (const report::ViolationRun& trace : result.traces) {
       const bool was_printed = explain && std::ranges::count(result.violations, trace.seed,

@@ -391,6 +391,7 @@ report::Report run_all(const std::vector<Scenario>& scenarios, const RunOptions&
   }
 
   run_all_live(live, options, name_width, report.scenarios);
+  compare_worlds(report);
   report.interrupted = interrupted;
   return report;
 }

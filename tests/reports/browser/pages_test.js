@@ -14,6 +14,7 @@ const REDLOCK = "run/redlock-clock-step-sim-seed-1.html";
 const FAILOVER = "run/failover-loses-lock-sim-seed-1.html";
 const TRACE = "run/slow-reply-sim-seed-1.trace.html";
 const CROWD = "crowd/crowd-sim-seed-1.html";
+const SPLIT = "split/split-sim-seed-1.html";
 const INDEX = "both/index.html";
 const SEARCH = "race/test/index.html";
 let browser;
@@ -55,6 +56,8 @@ function writeReports() {
     faults: [{ partition: ["n1", "n1r"], at: "0s" }, { crash: "n1", at: "2s" }],
     expect: "two holders",
   });
+  fs.copyFileSync(`${__dirname}/../../scenarios/cli/incidents/jepsen-split.json`, "split.json");
+  holdfast("run split.json --seeds 1 --out split");
   holdfast("run brief.json --seeds 1 --out brief");
   holdfast("run crowd.json --seeds 1 --explain --out crowd", 1);
   holdfast("run redlock sentinel --seeds 1 --out topologies");
@@ -145,10 +148,10 @@ describe("HTML reports", () => {
     assert.equal((await texts(page, ".access.c2 b")).length, 1);
   }));
 
-  it("no two labels collide with five nodes or with Sentinels", async () => {
+  for (const width of [SCREEN.width, 390]) it(`no two labels collide with five nodes or with Sentinels (${width} pixels)`, async () => {
     const files = fs.readdirSync("topologies").filter((file) => /seed-1.*html$/.test(file));
     assert.ok(files.length > 8);
-    for (const file of [CROWD, ...files.map((name) => `topologies/${name}`)]) {
+    for (const file of [CROWD, SPLIT, PAUSE, ...files.map((name) => `topologies/${name}`)]) {
       await visit(file, async (page) => assert.deepEqual(await page.$$eval(".lanes a > :is(b, i)", (nodes) => {
         const labels = nodes.filter((node) => node.checkVisibility({ visibilityProperty: true })).map((node) => {
           const text = document.createRange();
@@ -157,7 +160,7 @@ describe("HTML reports", () => {
         });
         const covers = (a, b) => Math.min(a.right - b.left, b.right - a.left, a.bottom - b.top, b.bottom - a.top) > 1;
         return labels.flatMap((a, i) => labels.slice(i + 1).filter((b) => covers(a.box, b.box)).map((b) => `${a.text} / ${b.text}`));
-      }), [], file));
+      }), [], file), { viewport: { ...SCREEN, width } });
     }
   });
 
@@ -169,7 +172,7 @@ describe("HTML reports", () => {
     await visit(FAILOVER, async (page) => assert.ok(!(await texts(page, ".name small")).includes("Sentinel")));
   });
 
-  for (const width of [SCREEN.width, 400]) {
+  for (const width of [SCREEN.width, 390]) {
     const options = { viewport: { ...SCREEN, width } };
     const assertFits = async (page) => assert.equal(await page.evaluate("document.documentElement.scrollWidth"), width);
 
@@ -186,6 +189,8 @@ describe("HTML reports", () => {
       await page.click(".leading a");
       await page.waitForSelector(".zoomable");
       assert.deepEqual((await texts(page, ".arrows b")).map((text) => text.slice(0, 3)), ["GET", "DEL"]);
+      const [label, sender] = [await box(page, ".faulty b"), await box(page, ".lane.c1")];
+      assert.ok(label.y > sender.y - 1 && label.y + label.height < sender.y + sender.height + 1);
       assert.match((await texts(page, ".fault b"))[0], /^F1: (pause|delay)$/);
       assert.equal(await page.locator(".lane:not(:has(a)), #fixes:not(:has(li))").count(), 0);
       await assertFits(page);
@@ -198,6 +203,41 @@ describe("HTML reports", () => {
       await assertFits(page);
     }, options));
   }
+
+  it("the index stacks its cells on a phone", () => visit(INDEX, async (page) => {
+    assert.equal(await page.evaluate("document.documentElement.scrollWidth"), 390);
+    assert.deepEqual(await page.$$eval("td", (all) => all.filter((cell) => cell.scrollWidth > cell.clientWidth).length), 0);
+  }, { viewport: { ...SCREEN, width: 390 } }));
+
+  it("a split brain is told in words, and hides its heartbeats", () => visit(SPLIT, async (page) => {
+    assert.match(await page.innerText(".story"), /same time.*split cut A off from n3.*What to do.*Holdfast \d.*not tried/s);
+    assert.doesNotMatch((await texts(page, ".arrows > a")).join(), /PING|ROLE|SUBSCRIBE/);
+  }));
+
+  it("steps within one millisecond are drawn apart", () => visit(SEARCH, async (page) => {
+    await page.click(".leading a");
+    await page.waitForSelector(".zoomable");
+    const steps = await page.$$eval(".lane .cause", (all) => all.map((a) => [a.dataset.ns, Math.round(a.getBoundingClientRect().x)]));
+    assert.equal(new Set(steps.map(([, x]) => x)).size, new Set(steps.map(([time]) => time)).size);
+    assert.ok(await page.locator(".ruler .stretch").count() > 0);
+  }));
+
+  it("the button copies the finding", () => visit("both/gc-pause-sim-seed-1.html", async (page) => {
+    await page.click("#copy");
+    await page.waitForSelector("text=Copied");
+    assert.match(await page.evaluate("navigator.clipboard.readText()"), /```mermaid.*confirmed.*holdfast run gc-pause /s);
+  }, { permissions: ["clipboard-read", "clipboard-write"] }));
+
+  it("Mermaid parses every diagram, also with hostile names", async () => {
+    const reports = ["run", "both", "split", "crowd", "topologies", "race/test"].map((name) => fs.readFileSync(`${name}/report.md`));
+    const diagrams = [...reports.join().matchAll(/```mermaid\n(.*?)```/gs)].map((match) => match[1]);
+    assert.ok(diagrams.length > 15);
+    const page = await browser.newPage();
+    await page.addScriptTag({ path: require.resolve("@mermaid-js/tiny/dist/mermaid.tiny.js") });
+    const parse = (diagram) => page.evaluate((text) => mermaid.parse(text), diagram);
+    for (const diagram of diagrams) assert.equal((await parse(diagram)).diagramType, "sequence", diagram);
+    await assert.rejects(parse(`${diagrams[0]}  c1->>c2: a; b`));
+  });
 
   it("a live run shows its commands", () => visit("both/gc-pause-live-seed-1.html", async (page) => {
     await page.check("#all-messages");
@@ -274,9 +314,9 @@ describe("HTML reports", () => {
     assert.deepEqual(await names(), ["unmet", "acquire-reply-lost", "gc-pause"]);
     await page.selectOption("[aria-label=Topic]", { label: "pauses" });
     assert.deepEqual(await texts(page, "th"), ["scenario", "simulated", "live", "pauses"]);
-    assert.deepEqual(await texts(page, ".badge"), ["violated as expected", "violated as expected"]);
+    assert.deepEqual(await texts(page, ".badge"), ["data damaged", "data damaged"]);
     await page.selectOption("[aria-label=Topic]", "");
-    await page.selectOption("[aria-label=Result]", "clean");
+    await page.selectOption("[aria-label=Result]", "safe");
     assert.deepEqual(await names(), ["acquire-reply-lost"]);
     await page.selectOption("[aria-label=Result]", "");
     await page.fill("[type=search]", "onerror");

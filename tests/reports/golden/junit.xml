@@ -13,7 +13,7 @@ also non-owner-write: At 1.000 s B overwrote the key jobs/42 on n1, owned by A s
   2. 1.000 s: B overwrote A&#39;s key on n1
   3. 1.000 s: B acquired jobs/42 while A was still in its critical section
 key: Last changed at 1.000 s on n1: jobs/42 = b1 until 11.000 s by B
-reproduce: holdfast run scenarios/catalogue/two-holders.json --seed 7
+replay: holdfast run scenarios/catalogue/two-holders.json --seed 7
 </system-out>
     </testcase>
   </testsuite>

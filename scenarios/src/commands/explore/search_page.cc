@@ -23,6 +23,7 @@ report::Html finding_card(const ExplainedExample& example, const std::string& fi
                        {"result", example.run.explanation.summary.headline},
                        {"mistake", mistake},
                        {"reason", mistake.markup.empty() ? cause.reason + " " + cause.remedy : ""},
+                       {"remedy", mistake.markup.empty() ? "" : cause.remedy},
                        {"needs", needs_text(example)},
                        {"fixes", fixes_text(example)},
                        {"live", example.live},

@@ -47,7 +47,10 @@ report::ScenarioResult finding_result(const ExplainedExample& example) {
   result.world = history::World::sim;
   result.met = true;
   result.description = example.finding.reason();
-  if (example.is_explained) result.violations.emplace_back(example.run).fixes = example.fixes;
+  if (example.is_explained) {
+    result.violations.emplace_back(example.run).fixes = example.fixes;
+    result.violations.back().on_real_redis = example.live;
+  }
   return result;
 }
 
@@ -62,6 +65,7 @@ report::Report as_report(const std::vector<Exploration>& explorations) {
   report::Report all;
   for (const Exploration& one : explorations) {
     report::ScenarioResult& search = all.scenarios.emplace_back();
+    all.headline += (all.headline.empty() ? "" : "; ") + one.name + ": " + one.headline();
     search.name = one.name;
     search.file = one.file;
     search.seconds = one.seconds;
@@ -78,7 +82,7 @@ report::Report as_report(const std::vector<Exploration>& explorations) {
       report::ScenarioResult& result = all.scenarios.emplace_back(finding_result(example));
       result.file = one.file;
       result.met = !example.fails;
-      result.expectation_text = example.fails ? "no such finding" : "accepted";
+      result.expectation_text = example.fails ? "no such finding" : "does not fail the test";
       result.verdict_text = fmt::format("{}, {}", example.harm, name(example.finding.label()));
       if (!example.accepted.empty()) result.verdict_text += "; accepted: " + example.accepted;
       if (example.fails) result.not_met_reason = example.labelled().text();
