@@ -4,10 +4,14 @@
 
 #include <algorithm>
 
+#include <holdfast/version.h>
+
 #include "reports/explain/commands.h"
 #include "reports/explain/explain.h"
+#include "reports/text/plain_text.h"
 #include "scenarios/src/analysis/related_violations.h"
 #include "scenarios/src/analysis/verdict_text.h"
+#include "scenarios/src/model/enum_names.h"
 #include "scenarios/src/model/trigger.h"
 #include "scenarios/src/util/stop.h"
 #include "scenarios/src/worlds/simulated/sim_run.h"
@@ -120,6 +124,15 @@ report::ViolationRun record_violation(const model::Scenario& scenario, std::uint
   report::ViolationRun violation;
   violation.seed = seed;
   violation.reproduce = std::move(reproduce);
+  std::set<std::string> servers;
+  for (const model::ServerSpec& server : scenario.servers) {
+    const auto version = server.version.value_or(model::RedisVersion::redis_7_0);
+    servers.insert((version < model::RedisVersion::valkey_8 ? "Redis " : "") +
+                   model::kVersionNames.word(version));
+  }
+  violation.versions = "Holdfast " HOLDFAST_VERSION " with simulated " +
+                       report::listed({servers.begin(), servers.end()});
+
   simulated::SimRun run(scenario);
   violation.check_result = run.run(seed);
   violation.history = run.history();

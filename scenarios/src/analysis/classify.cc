@@ -114,8 +114,9 @@ std::vector<Finding> classify(const model::Scenario& scenario, simulated::SimRun
 
 void add_labels(const model::Scenario& scenario, report::ViolationRun& run) {
   if (run.explanation.finding.events.empty()) return;
-  const Finding explained = with_suffix(scenario, report::Record(run.history),
-                                        run.explanation.finding, run.redundant_faults);
+  const report::Record record(run.history);
+  const Finding explained =
+      with_suffix(scenario, record, run.explanation.finding, run.redundant_faults);
   run.labels = {explained.labelled()};
   for (const Finding& other : classify(scenario, run.history, run.check_result)) {
     const auto known = std::ranges::find(run.labels, other.title(), &report::LabelledCause::name);
@@ -125,6 +126,20 @@ void add_labels(const model::Scenario& scenario, report::ViolationRun& run) {
       run.labels.push_back(other.labelled());
     }
   }
+
+  // Long work needs no fault and no mistake, so it does its harm whatever else is fixed.
+  Finding long_work;
+  long_work.excuse = report::Excuse::long_work;
+  const auto overlaps = classify(scenario, run.history, run.check_result, Check::mutual_exclusion);
+  const bool is_second_cause = std::ranges::any_of(overlaps, [&](const Finding& one) {
+    if (!one.is_overdetermined) return one.is(long_work.excuse);
+    const report::Grant& holder = *record.grant(one.first_grant);
+    const bool was_paused = record.next({history::Kind::process_paused, holder.actor},
+                                        holder.called.event) < holder.section_end;
+    return !was_paused && holder.section.end - holder.confirmed_at() > holder.lease;
+  });
+  if (is_second_cause && !explained.is(long_work.excuse))
+    run.labels.push_back(long_work.labelled());
 }
 
 void explain_violation(const Finding& finding, report::ViolationRun& run) {

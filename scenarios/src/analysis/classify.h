@@ -26,7 +26,8 @@ std::vector<check::Finding> classify(const model::Scenario& scenario, simulated:
                                      const check::CheckResult& result,
                                      std::optional<check::Check> only);
 
-// Sets run.labels to the explained violation, followed by the run's other bugs and weaknesses.
+// Sets run.labels to the explained violation, followed by the run's other bugs and weaknesses,
+// and by long work if that alone gives two holders.
 // The run must have its explanation.
 void add_labels(const model::Scenario& scenario, report::ViolationRun& run);
 

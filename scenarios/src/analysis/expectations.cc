@@ -12,6 +12,8 @@
 #include "scenarios/src/analysis/related_violations.h"
 #include "scenarios/src/analysis/verdict_text.h"
 #include "scenarios/src/model/enum_names.h"
+#include "scenarios/src/model/file_text.h"
+#include "scenarios/src/model/lock_file.h"
 #include "scenarios/src/model/overrides.h"
 
 namespace holdfast::analysis {
@@ -298,6 +300,11 @@ ScenarioResult conclude(const Scenario& scenario, history::World world, std::uin
   result.file = scenario.file;
   result.source = scenario.source;
   result.text = scenario.text;
+  if (const std::string& file = scenario.lock.origin.file; has_lock_file(scenario)) {
+    result.text += "\n// " + file + "\n" + model::read_text_file(file).value_or("");
+  }
+  result.is_fenced = !scenario.guarded.empty() &&
+                     std::ranges::all_of(scenario.guarded, &model::GuardedSpec::fencing);
   result.world = world;
 
   result.first_seed = first_seed;

@@ -14,6 +14,7 @@
 #include "reports/explain/diagnosis/diagnose.h"
 #include "reports/explain/explain.h"
 #include "reports/explain/record.h"
+#include "reports/render/outcome.h"
 #include "reports/text/plain_text.h"
 #include "scenarios/src/clients/external/description.h"
 #include "scenarios/src/model/duration.h"
@@ -85,7 +86,7 @@ std::string use_longer_ttl(Scenario& scenario) {
 }
 
 // Makes the lock wait for replicas. The built-in lock gets one step stricter: it first confirms its
-// renewals, and then waits for one more replica.
+// renewals, and then waits for one more replica, and at least for a majority of the servers.
 std::string use_wait(Scenario& scenario) {
   model::LockSpec& lock = scenario.lock;
   const auto replicas =
@@ -105,8 +106,26 @@ std::string use_wait(Scenario& scenario) {
     return fmt::format("WAIT {} after acquire", count);
   }
   if (!std::exchange(lock.options.confirm_renewals, true)) return "confirm_renewals: true";
-  return lock.options.replicas < replicas ? fmt::format("replicas: {}", ++lock.options.replicas)
-                                          : "";
+  if (lock.options.replicas >= replicas) return "";
+  lock.options.replicas = std::max(lock.options.replicas + 1, static_cast<int>(replicas + 1) / 2);
+  return fmt::format("replicas: {}", lock.options.replicas);
+}
+
+// WAIT makes the renewals on a deposed master fail. That helps only if the holder then stops, or if
+// the resource rejects it.
+std::string use_wait_and_stop(Scenario& scenario) {
+  if (!worlds::all_claim(scenario, &history::LockClaims::signals_loss) ||
+      std::ranges::all_of(scenario.clients, &model::ClientSpec::abort_on_loss)) {
+    return "";
+  }
+  for (auto& client : scenario.clients) client.abort_on_loss = true;
+  const std::string wait = use_wait(scenario);
+  return wait.empty() ? "" : wait + ", abort_on_loss: true";
+}
+
+std::string use_wait_and_fencing(Scenario& scenario) {
+  const std::string wait = use_wait(scenario);
+  return wait.empty() || use_fencing(scenario).empty() ? "" : wait + ", fencing: true";
 }
 
 // Makes every server sync each write to disk.
@@ -161,6 +180,17 @@ std::string use_redlock(Scenario& scenario) {
     lock.nodes.push_back(name);
   }
 
+  // A split spares no server. At worst, the added masters are on the other side.
+  bool is_split = false;
+  for (model::FaultSpec& fault : scenario.faults) {
+    if (!fault.is_split() || !fault.involves(first.name)) continue;
+    auto& groups = std::get<model::Partition>(fault.effect).groups;
+    auto& other =
+        std::ranges::count(groups.front(), first.name) > 0 ? groups.back() : groups.front();
+    other.insert(other.end(), lock.nodes.begin() + 1, lock.nodes.end());
+    is_split = true;
+  }
+
   lock.options.replicas = 0;
   if (lock.protocol()) {
     lock.protocol()->quorum = true;
@@ -168,7 +198,7 @@ std::string use_redlock(Scenario& scenario) {
   } else {
     lock.algorithm = model::LockSpec::Algorithm::redlock;
   }
-  return "two more masters without faults";
+  return is_split ? "two more masters beyond the split" : "two more masters without faults";
 }
 
 bool is_promotion(const history::Event& e) { return e.is(Kind::node_promoted); }
@@ -177,20 +207,63 @@ bool is_clock_error(const history::Event& e) { return e.changes_clock(); }
 
 struct Remedy {
   const char* name;
+  const char* advice;
   std::string (*apply)(Scenario&);
   report::FixScope scope = report::FixScope::option;
   bool (*acts_on)(const history::Event&) = nullptr;
 };
 constexpr auto kRemedies = std::to_array<Remedy>({
-    {"fencing", use_fencing},
-    {"watchdog", use_watchdog},
-    {"longer TTL", use_longer_ttl, report::FixScope::ttl},
-    {"WAIT", use_wait, report::FixScope::option, is_promotion},
-    {"AOF always", use_aof_always, report::FixScope::option, is_server_crash},
-    {"restart delay", use_restart_delay, report::FixScope::option, is_server_crash},
-    {"drift allowance", use_drift_allowance, report::FixScope::option, is_clock_error},
-    {"Redlock", use_redlock, report::FixScope::deployment},
+    {"fencing", "Make the resource check fencing tokens", use_fencing},
+    {"watchdog", "Renew the lease with a watchdog", use_watchdog},
+    {"longer TTL", "Use a longer TTL", use_longer_ttl, report::FixScope::ttl},
+    {"WAIT", "WAIT until replicas have confirmed the key", use_wait, report::FixScope::option,
+     is_promotion},
+    {"AOF always", "Make every server sync each write to disk", use_aof_always,
+     report::FixScope::option, is_server_crash},
+    {"restart delay", "Keep a restarted server out of service for one TTL", use_restart_delay,
+     report::FixScope::option, is_server_crash},
+    {"drift allowance", "Allow for more clock drift in the lease", use_drift_allowance,
+     report::FixScope::option, is_clock_error},
+    {"Redlock", "Use Redlock on independent masters", use_redlock, report::FixScope::deployment},
 });
+
+// These also change the application, which no option of the lock can do.
+constexpr auto kFailoverPairs = std::to_array<Remedy>({
+    {"WAIT with a stop on loss",
+     "WAIT until replicas have confirmed each acquire and renewal, and stop working once the lease "
+     "is lost",
+     use_wait_and_stop, report::FixScope::deployment},
+    {"WAIT with fencing",
+     "WAIT until replicas have confirmed the key, and make the resource check fencing tokens",
+     use_wait_and_fencing, report::FixScope::deployment},
+});
+
+// Adds the remedy, unless the scenario has it already or cannot use it.
+void add_fix(const Scenario& scenario, const Remedy& remedy, std::vector<Fix>& fixes) {
+  Fix fix{remedy.name, "", scenario, remedy.scope, remedy.acts_on, remedy.advice};
+  fix.change = remedy.apply(fix.scenario);
+  if (fix.change.empty()) return;
+  const model::LockSpec& lock = fix.scenario.lock;
+  if (lock.is_built_in() && !validate_options("key", lock.options, lock.nodes.size()).empty()) {
+    return;
+  }
+
+  // `requires` describes the way to the violation, which a fix may rightly block.
+  fix.scenario.required_facts.clear();
+  fix.scenario.text.clear();
+  fixes.push_back(std::move(fix));
+}
+
+// Returns the name of the fix that the design limit's own remedy recommends, or "".
+std::string_view usual_fix(report::Excuse limit) {
+  using enum report::Excuse;
+  if (limit == long_work) return "watchdog";
+  if (limit == failover) return "WAIT";
+  if (limit == restart) return "AOF always";
+  return limit == eviction || limit == abandoned_key ? "" : "fencing";
+}
+
+bool works(const report::TestedFix& fix) { return fix.outcome <= FixOutcome::protects_data; }
 
 // Adds the options that the driver of the scenario's lock proposes.
 void add_driver_fixes(const Scenario& scenario, std::vector<Fix>& fixes) {
@@ -201,6 +274,7 @@ void add_driver_fixes(const Scenario& scenario, std::vector<Fix>& fixes) {
     changed.update(nlohmann::json::parse(change));
     if (changed == options) continue;
     Fix fix{change, "driver options", scenario};
+    fix.advice = "Set " + change;
     std::get<model::DriverSpec>(fix.scenario.lock.implementation).options = changed.dump();
     fix.scenario.required_facts.clear();
     fixes.push_back(std::move(fix));
@@ -257,6 +331,37 @@ bool became_unavailable(const history::History& history) {
   });
 }
 
+// Returns true if the run has a violation that damaged guarded data.
+bool has_damage(const check::CheckResult& result) {
+  return std::ranges::any_of(check::kBySeverity, [&](check::Check one) {
+    return report::is_damage(one) && result[one].state == State::violated;
+  });
+}
+
+// Returns variants in which all timed faults come earlier or later, each after a clause that says
+// so. The faults keep their order. Those at a failpoint move with their client.
+std::vector<std::pair<std::string, Scenario>> shifted_faults(const Scenario& scenario) {
+  std::vector<std::pair<std::string, Scenario>> variants;
+  std::set<Duration> times;
+  for (const model::FaultSpec& fault : scenario.faults) {
+    if (fault.when.at && !fault.is_optional()) times.insert(*fault.when.at);
+  }
+  if (times.empty()) return variants;
+
+  // These reach back to the first acquire, and into each half of a renewal interval.
+  const Duration first = *times.begin(), ttl = scenario.lock.options.ttl;
+  for (const Duration shift : {-first, -first / 2, ttl / 10, ttl / 4}) {
+    if (shift == Duration::zero()) continue;
+    const std::string clause =
+        fmt::format("the faults come {} {}", report::span(abs(shift).count()),
+                    shift < Duration::zero() ? "earlier" : "later");
+    for (model::FaultSpec& fault : variants.emplace_back(clause, scenario).second.faults) {
+      if (fault.when.at && !fault.is_optional()) *fault.when.at += shift;
+    }
+  }
+  return variants;
+}
+
 // Decides whether fixes prevent one violation. Its absence alone does not show that.
 class FixTrial {
  public:
@@ -280,7 +385,15 @@ class FixTrial {
   // Tests the fix, and adds a warning if it breaks a check that held in all runs without it.
   report::TestedFix test(Fix fix) {
     Checks violated;
-    auto [outcome, detail] = judge(fix, violated);
+    Verdict verdict = judge(fix, violated);
+
+    // A fix that leaves some overlaps may still protect the data in all of them.
+    if (verdict.first == FixOutcome::moves_window && adds_fencing(fix.scenario) &&
+        has_damage(before_) && !report::is_damage(check_)) {
+      verdict.first = FixOutcome::protects_data;
+    }
+    if (verdict.first <= FixOutcome::protects_data) verdict = challenge(fix.scenario, verdict);
+    auto& [outcome, detail] = verdict;
     const bool is_useful = outcome < FixOutcome::inconclusive;
     if (is_useful && (violated & ~violated_).any()) run_seeds_without_fix();
     violated &= ~violated_;
@@ -289,8 +402,10 @@ class FixTrial {
       detail += fmt::format("{}but it violates {}", detail.empty() ? "" : "; ",
                             report::listed(check_names(violated)));
     }
-    return {fix.name, fix.change, outcome, detail, fix.scope, warns};
+    return {fix.name, fix.change, outcome, detail, fix.scope, warns, fix.advice};
   }
+
+  bool follows_failover() const { return diagnosis_.is(report::Excuse::failover); }
 
  private:
   // With five failing seeds besides the first, a useless change passes by chance in 1 of 32 tests.
@@ -365,6 +480,59 @@ class FixTrial {
     return {FixOutcome::prevents, after.grants + overlaps < before_.grants ? fewer : ""};
   }
 
+  bool adds_fencing(const Scenario& fixed) const {
+    return fixed.lock.options.fencing && !scenario_.lock.options.fencing;
+  }
+
+  // Tries to defeat a fix that has passed so far. Returns `passed` if that fails.
+  Verdict challenge(const Scenario& fixed, Verdict passed) const {
+    // These runs begin with a fresh counter, so its loss may go unnoticed.
+    using enum report::Excuse;
+    const bool loses_counter = diagnosis_.is(restart, eviction) ||
+                               (diagnosis_.is(failover) && fixed.lock.options.replicas == 0);
+    if (loses_counter && adds_fencing(fixed)) {
+      return {FixOutcome::inconclusive, "the same fault can set back the counter of the tokens"};
+    }
+
+    auto variants = shifted_faults(fixed);
+    variants.emplace(variants.begin(), "", fixed);
+
+    for (const auto& [condition, variant] : variants) {
+      // 60 seeds reveal a violation in 5 % of the runs with 95 % confidence. The variants share as
+      // many again. A driver's runs are too slow for more than a fifth of that.
+      const std::uint64_t all = std::min<std::uint64_t>(uses_drivers(fixed) ? 12 : 60, max_seeds_);
+      const bool is_original = &variant == &variants.front().second;
+      const std::uint64_t seeds = is_original ? all : all / (variants.size() - 1);
+      simulated::SimRun run(variant);
+      for (std::uint64_t i = 0; i < seeds; ++i) {
+        const check::CheckResult& result = run.run(seed_ + i);
+        if (harm_returns(run.history(), result, passed.first)) {
+          if (is_original && i == 0) return {FixOutcome::still_violated, ""};
+          return {FixOutcome::moves_window, is_original
+                                                ? fmt::format("it returns with seed {}", seed_ + i)
+                                                : "it returns if " + condition};
+        }
+        if (is_original && result.grants == 0 && before_.grants > 0)
+          return {FixOutcome::blocks_lock, "with another seed, nobody gets the lock"};
+
+        const bool overlaps = result[check::Check::mutual_exclusion].state == State::violated;
+        if (is_original && overlaps && report::is_damage(check_) && passed.second.empty())
+          passed.second = "two holders remain";
+      }
+    }
+    return passed;
+  }
+
+  // Returns true if a run has what a fix with this outcome claims to remove.
+  bool harm_returns(const history::History& history, const check::CheckResult& result,
+                    FixOutcome claimed) const {
+    if (claimed == FixOutcome::protects_data) return has_damage(result);
+    const bool led_to_damage =
+        check_ == check::Check::mutual_exclusion || report::is_damage(check_);
+    return has_same_cause(history, result) ||
+           (led_to_damage && has_damage(before_) && has_damage(result));
+  }
+
   // Runs the other seeds with the fix. Returns nothing if that shows the violation to be gone.
   std::optional<Verdict> compare_seeds(const Fix& fix, simulated::SimRun& run,
                                        Checks& violated) const {
@@ -395,8 +563,12 @@ class FixTrial {
   bool recurs(simulated::SimRun& run, std::uint64_t seed, Checks& violated) const {
     const check::CheckResult& result = run.run(seed);
     violated |= violated_in(result);
+    return has_same_cause(run.history(), result);
+  }
+
+  bool has_same_cause(const history::History& history, const check::CheckResult& result) const {
     return std::ranges::any_of(result[check_].findings, [&](const check::Finding& one) {
-      const auto found = diagnose(report::Record(run.history()), one);
+      const auto found = diagnose(report::Record(history), one);
       // A fix must not get the credit if the TTL merely runs out for another reason.
       return diagnosis_.persists_as(found) || (diagnosis_.is_end_of_ttl() && found.is_end_of_ttl());
     });
@@ -468,20 +640,7 @@ std::vector<Fix> applicable_fixes(const Scenario& scenario) {
   std::vector<Fix> fixes;
   if (scenario.application) return fixes;
   add_driver_fixes(scenario, fixes);
-  for (const Remedy& remedy : kRemedies) {
-    Fix fix{remedy.name, "", scenario, remedy.scope, remedy.acts_on};
-    fix.change = remedy.apply(fix.scenario);
-    if (fix.change.empty()) continue;
-    const model::LockSpec& lock = fix.scenario.lock;
-    if (lock.is_built_in() && !validate_options("key", lock.options, lock.nodes.size()).empty()) {
-      continue;
-    }
-
-    // `requires` describes the way to the violation, which a fix may rightly block.
-    fix.scenario.required_facts.clear();
-    fix.scenario.text.clear();
-    fixes.push_back(std::move(fix));
-  }
+  for (const Remedy& remedy : kRemedies) add_fix(scenario, remedy, fixes);
   std::erase_if(fixes, [](const Fix& fix) { return !external::drivers_accept(fix.scenario); });
   return fixes;
 }
@@ -492,11 +651,62 @@ std::vector<report::TestedFix> test_fixes(const Scenario& scenario, std::uint64_
   if (scenario.application) return {};
   FixTrial trial(scenario, seed, check);
   std::vector<report::TestedFix> results;
-  for (Fix& fix : applicable_fixes(scenario)) {
-    const auto test = [&] { results.push_back(trial.test(std::move(fix))); };
+  std::vector<Fix> fixes = applicable_fixes(scenario);
+  while (results.size() < fixes.size()) {
+    const auto test = [&] { results.push_back(trial.test(std::move(fixes[results.size()]))); };
     if (!util::run_unless(should_stop, test)) break;
+
+    const report::TestedFix& last = results.back();
+    const bool is_not_enough =
+        last.outcome == FixOutcome::still_violated || last.outcome == FixOutcome::moves_window;
+    if (trial.follows_failover() && last.name == usual_fix(report::Excuse::failover) &&
+        is_not_enough) {
+      for (const Remedy& pair : kFailoverPairs) add_fix(scenario, pair, fixes);
+    }
   }
   return results;
+}
+
+void advise(const Scenario& scenario, const std::vector<report::TestedFix>& fixes,
+            report::ViolationRun& run) {
+  const check::Finding& finding = run.explanation.finding;
+  if (run.labels.empty() || !finding.is_limit() || finding.cause != report::Cause::none) return;
+  std::string& remedy = run.labels.front().remedy;
+  const std::string_view usual_name = usual_fix(finding.excuse);
+  const auto usual = std::ranges::find(fixes, usual_name, &report::TestedFix::name);
+  const bool is_tested = usual != fixes.end();
+  const bool asks_for_fencing = usual_name == usual_fix(report::Excuse::pause);
+  if (usual_name.empty() || (asks_for_fencing && is_tested && works(*usual))) return;
+
+  // Prefer a fix without side effects, then the usual one, and then one on the same servers.
+  const auto best = std::ranges::min_element(fixes, {}, [&](const report::TestedFix& fix) {
+    return std::tuple(!works(fix), fix.violates_another, !fix.name.starts_with(usual_name),
+                      fix.scope, fix.outcome);
+  });
+  const bool is_fenced = !scenario.guarded.empty() &&
+                         std::ranges::all_of(scenario.guarded, &model::GuardedSpec::fencing);
+  const bool is_intact = !has_damage(run.check_result) &&
+                         run.check_result[check::Check::token_order].state != State::violated;
+
+  if (best != fixes.end() && works(*best)) {
+    const bool has_only_data =
+        best->outcome == FixOutcome::protects_data && !best->violates_another;
+    const std::string rest = has_only_data ? fmt::format("that protects the data, but leaves {}",
+                                                         check::info(finding.check).harm)
+                                           : best->detail;
+    remedy =
+        fmt::format("{} ({}){}{}.", best->advice, best->change, rest.empty() ? "" : "; ", rest);
+  } else if (asks_for_fencing && is_fenced && is_intact) {
+    remedy =
+        "Fencing already protects this data. Make sure that all other work under the lock checks "
+        "the token too.";
+  } else if (asks_for_fencing && is_tested && is_intact) {
+    remedy += " Fencing would protect the data, but does not change this run.";
+  } else if (is_tested) {
+    remedy =
+        "No tested setting prevents it and keeps the lock available. Make the resource reject "
+        "outdated writes by itself, for example with a version check.";
+  }
 }
 
 std::vector<std::string> new_violations(const Scenario& original, const Scenario& changed,

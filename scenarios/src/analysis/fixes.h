@@ -8,7 +8,7 @@
 
 #include "reports/check/vocabulary.h"
 #include "reports/history/event.h"
-#include "reports/tested_fix.h"
+#include "reports/report.h"
 #include "scenarios/src/model/model.h"
 
 namespace holdfast::analysis {
@@ -20,6 +20,7 @@ struct Fix {
   report::FixScope scope = report::FixScope::option;
   // If set, the fix can act only in a run that has such an event. Elsewhere it shifts the timing.
   bool (*acts_on)(const history::Event&) = nullptr;
+  std::string advice = {};  // As in report::TestedFix.
 };
 
 // Returns the fixes that the scenario supports and does not use yet, out of: fencing, watchdog,
@@ -31,10 +32,17 @@ std::vector<Fix> applicable_fixes(const model::Scenario& scenario);
 // that `seed` must produce. A fix prevents the violation only if the check is checked and
 // holds, the same faults take effect, and the clients still get the lock and finish. It moves the
 // window only if it makes the violation significantly rarer.
+// All that must also be true with other seeds, and with earlier and later faults. If WAIT is not
+// enough after a failover, it is also tested together with a second change.
 // Skips the remaining fixes once `should_stop` returns true.
 std::vector<report::TestedFix> test_fixes(
     const model::Scenario& scenario, std::uint64_t seed, check::Check check,
     const std::function<bool()>& should_stop = [] { return false; });
+
+// Replaces the usual remedy of the run's design limit, so that it agrees with the tested `fixes`
+// and with the protection that the scenario already has. The run must have its labels.
+void advise(const model::Scenario& scenario, const std::vector<report::TestedFix>& fixes,
+            report::ViolationRun& run);
 
 // Returns the names of the checks that `changed` violates with a seed from 1 to `seeds`, and
 // `original` with none of them.

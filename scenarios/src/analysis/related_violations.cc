@@ -3,14 +3,10 @@
 #include <algorithm>
 #include <array>
 
+#include "reports/render/outcome.h"
+
 namespace holdfast::analysis {
 namespace {
-
-bool is_damage_to_data(check::Check check) {
-  using enum check::Check;
-  constexpr std::array kDamage{stale_write, lost_update, oversold, sum, runs_once, final_check};
-  return std::ranges::count(kDamage, check) > 0;
-}
 
 // A holder loses its key, and another client enters.
 bool is_stage_of_two_holders(check::Check check) {
@@ -45,7 +41,7 @@ bool covers(const check::CheckResult& run, check::Check expected, check::Check o
   if (other == expected) return true;
 
   const bool is_stuck = is_stage_of_stuck_lock(expected) && is_stage_of_stuck_lock(other);
-  const bool leads_to_damage = is_damage_to_data(expected) && is_stage_of_two_holders(other);
+  const bool leads_to_damage = report::is_damage(expected) && is_stage_of_two_holders(other);
   const bool is_shared =
       leads_to_damage || (is_stage_of_two_holders(expected) && is_stage_of_two_holders(other));
   if (is_further_harm(expected, other) && !leads_to_damage) return false;

@@ -4,6 +4,7 @@
 #include <chrono>
 #include <utility>
 
+#include "reports/explain/text.h"
 #include "scenarios/src/analysis/classify.h"
 #include "scenarios/src/analysis/expectations.h"
 #include "scenarios/src/analysis/fixes.h"
@@ -21,9 +22,30 @@ void mark_interrupted(report::ScenarioResult& result) {
   result.verdict_text = result.runs == 0 ? "interrupted" : "interrupted; " + result.verdict_text;
 }
 
-// Returns true if the hundreds of replays that test the fixes take only about a second.
-bool is_fast_to_replay(const history::History& history) {
-  return !history.setup.has_child_processes() && history.kernel_events <= 10'000;
+// Returns true if the hundreds of replays that test the fixes take only about a second, or ten
+// seconds for a failure.
+bool is_fast_to_replay(const history::History& history, bool has_failed) {
+  return !history.setup.has_child_processes() &&
+         history.kernel_events <= (has_failed ? 100'000U : 10'000U);
+}
+
+// Describes the first lease that was lost, or else the last acquire that failed. May return "".
+std::string first_setback(const history::History& history) {
+  const auto text = [&](const history::Event& e) {
+    return "at " + report::seconds(e.at) + " " + report::describe(history, e);
+  };
+  std::string failure;
+  bool has_renewed = false;
+  for (const history::Event& e : history.events) {
+    has_renewed |= e.is(history::Kind::renewal_sent);
+    if (e.is(history::Kind::acquire_returned) && !e.acquired()) failure = text(e);
+    if (!e.is(history::Kind::loss_notified) || e.loss_reason() == history::LossReason::released)
+      continue;
+    const bool lacks_watchdog = e.loss_reason() == history::LossReason::expired && !has_renewed &&
+                                !history.setup.locks.front().watchdog;
+    return text(e) + (lacks_watchdog ? "; no watchdog renewed it" : "");
+  }
+  return failure;
 }
 
 using check::Check;
@@ -78,10 +100,19 @@ report::ScenarioResult simulated_result(const model::Scenario& scenario, const R
 
     // A forged shard can name a seed that has no violation.
     const bool is_violated = run.check_result.verdict == check::RunVerdict::violated;
-    const bool is_wanted = plan.always_test_fixes || is_fast_to_replay(run.history);
-    if (!is_violated || !is_wanted || stop) continue;
-    run.fixes =
-        test_fixes(scenario, run.seed, run.explanation.finding.check, [&] { return stop.load(); });
+    const bool is_wanted = plan.always_test_fixes || is_fast_to_replay(run.history, !result.met);
+    if (is_violated && is_wanted && !stop) {
+      run.fixes = test_fixes(scenario, run.seed, run.explanation.finding.check,
+                             [&] { return stop.load(); });
+    }
+    advise(scenario, run.fixes, run);
+  }
+
+  if (!result.met && result.violations.empty() && result.out_of_budget == 0 && !stop) {
+    const std::uint64_t seed = batch.statistics.first_vacuous_seed.value_or(plan.first_seed);
+    result.replay = plan.rerun_command(seed) + " --trace";
+    if (!result.unmet_requirement.empty())
+      result.missed_because = first_setback(record(seed).history);
   }
 
   if (plan.trace && !stop) {
@@ -112,6 +143,11 @@ void check_completeness(const model::Scenario& scenario, const RunPlan& plan,
   result.not_met_reason = uncaught_control(scenario, scenario.seeds, stop);
   result.met = result.not_met_reason.empty();
   if (!result.met && stop) mark_interrupted(result);
+  for (const model::NegativeControl& control : scenario.negative_controls) {
+    if (!result.met || control.set.empty()) continue;
+    result.verdict_text +=
+        "; the control \"" + control.name + "\" violates " + report::listed(control.violates);
+  }
 }
 
 std::vector<report::ViolationRun> witness_runs(

@@ -6,10 +6,13 @@
 #include <utility>
 #include <vector>
 
+#include <holdfast/version.h>
+
 #include "reports/text/plain_text.h"
 #include "scenarios/src/analysis/classify.h"
 #include "scenarios/src/analysis/expectations.h"
 #include "scenarios/src/analysis/expected_milestones.h"
+#include "scenarios/src/analysis/fixes.h"
 #include "scenarios/src/analysis/related_violations.h"
 #include "scenarios/src/model/requires.h"
 #include "scenarios/src/model/scale.h"
@@ -61,6 +64,7 @@ report::ViolationRun live_record(CheckedRun run, const RunPlan& plan) {
   report::ViolationRun record;
   record.seed = run.history.setup.seed;
   record.reproduce = plan.rerun_command(record.seed);
+  record.versions = "Holdfast " HOLDFAST_VERSION " with real " + run.history.setup.server;
   record.history = std::move(run.history);
   record.check_result = std::move(run.check_result);
   return record;
@@ -158,7 +162,10 @@ report::ScenarioResult live_result(const model::Scenario& scenario, const RunPla
   result.server = server;
   result.traces = std::move(traces);
   result.violations = witness_runs(result, [&](std::uint64_t seed) { return examples.at(seed); });
-  for (report::ViolationRun& run : result.violations) add_labels(scenario, run);
+  for (report::ViolationRun& run : result.violations) {
+    add_labels(scenario, run);
+    advise(scenario, {}, run);
+  }
 
   // If the retries did not help, the result already states their reason.
   const bool is_repetition = retry_reason == failure_headline(batch.environment_failure) ||

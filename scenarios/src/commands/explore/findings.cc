@@ -329,6 +329,7 @@ void complete_finding(const Subject& subject, const SearchOptions& options, bool
   if (tests_fixes && example.is_explained && deserves_replays(subject, example) &&
       !options.should_stop()) {
     if_time_remains([&] { add_tested_fixes(subject, *found, options, example); });
+    analysis::advise(*found, example.fixes, example.run);
   }
   if (tests_fixes && options.should_stop()) example.complete = false;
 
