@@ -53,6 +53,13 @@ void exit_on_error(const std::optional<std::string>& problem);
 // catalogue. Throws Exit if an argument matches nothing, or if a link leads out of a folder.
 std::vector<std::string> scenario_files(const std::vector<std::string>& paths);
 
+// Sorts the files at `path` by the command that takes them. In a folder, skips dependencies, saved
+// findings and the JSON files of other tools. Throws Exit if the path matches nothing.
+struct ProjectFiles {
+  Arguments lock_files, scenarios;
+};
+ProjectFiles project_files(const std::string& path);
+
 // Like scenario_files(), but expands a folder to its lock files alone. Those include a file with a
 // typo or a syntax error, so that it gets its message. The default is the working directory.
 Arguments lock_files(const Arguments& paths);

@@ -1,6 +1,7 @@
 // `holdfast list` prints scenarios, grouped by topic folder.
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <filesystem>
 #include <map>
 
@@ -19,6 +20,8 @@ namespace {
 constexpr const char* kListHelp = R"(usage: holdfast list [SCENARIO...]
 Lists scenarios by topic. SCENARIO is a file, a folder or a catalogue name; the default
 is the whole catalogue. For a single scenario, also prints expectations and sources.
+`holdfast list --files PATH` prints "test FILE" for each lock file of a project, and
+"run FILE" for each scenario.
 
 example: holdfast list gc-pause
 
@@ -57,6 +60,15 @@ void print_details(const Scenario& scenario) {
 }  // namespace
 
 int list_command(const Arguments& arguments) {
+  if (std::ranges::count(arguments, "--files") > 0) {
+    if (arguments.size() != 2 || arguments[0] != "--files")
+      bad_input("usage: holdfast list --files PATH");
+    const ProjectFiles found = project_files(arguments[1]);
+    for (const std::string& file : found.lock_files) print_escaped_line("test " + file);
+    for (const std::string& file : found.scenarios) print_escaped_line("run " + file);
+    return kOk;
+  }
+
   for (const auto& argument : arguments) {
     if (argument == "--help" || argument == "-h") {
       print(kListHelp + std::string("\n"));

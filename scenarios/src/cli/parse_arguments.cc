@@ -9,10 +9,31 @@
 
 #include "reports/render/output_files.h"
 #include "scenarios/src/model/duration.h"
+#include "scenarios/src/model/nearest_name.h"
 #include "scenarios/src/model/overrides.h"
 #include "scenarios/src/model/trust.h"
 
 namespace holdfast::cli {
+
+namespace {
+
+// Returns a hint such as " (did you mean --seeds?)", or "".
+std::string option_hint(std::string name, const po::options_description& options) {
+  name.erase(0, name.find_first_not_of('-'));
+  name = name.substr(0, name.find('='));
+  std::vector<std::string> known;
+  for (const auto& option : options.options()) known.push_back(option->long_name());
+
+  std::string meant = model::nearest_name(name, known);
+  const auto has = [&](const char* option) { return std::ranges::count(known, option) > 0; };
+  const bool asks_for_redis = name == "live" || name == "confirm-live" || name == "world";
+  if (asks_for_redis && has("world")) meant = "world live";
+  if (asks_for_redis && has("confirm-live")) meant = "confirm-live";
+  if (name == "lock" && has("world")) meant = "set lock_file=FILE";
+  return meant.empty() ? "" : " (did you mean --" + meant + "?)";
+}
+
+}  // namespace
 
 void validate(boost::any& result, const std::vector<std::string>& texts, Count*, int) {
   const std::string& text = po::validators::get_single_string(texts);
@@ -42,7 +63,10 @@ ParsedArguments parse_arguments(const std::string& command, const Arguments& arg
       parsed.options.push_back("--" + option.string_key + value);
     }
   } catch (const po::error& error) {
-    bad_input(command + ": " + error.what() + "; holdfast " + command +
+    const auto* const unknown = dynamic_cast<const po::unknown_option*>(&error);
+    const std::string hint =
+        unknown != nullptr ? option_hint(unknown->get_option_name(), options) : "";
+    bad_input(command + ": " + error.what() + hint + "; holdfast " + command +
               " --help lists the options");
   }
 

@@ -2,6 +2,7 @@
 #include <algorithm>
 #include <array>
 #include <filesystem>
+#include <sstream>
 
 #include "reports/text/plain_text.h"
 #include "scenarios/src/cli/command_line.h"
@@ -23,11 +24,22 @@ std::string unknown_scenario(const std::string& name) {
     return name + ": no such file, and " + folder + " is missing; reinstall or set HOLDFAST_DATA";
   }
 
-  std::vector<std::string> names;
+  std::vector<std::string> names, topics;
   for (const std::string& file : model::catalogue_files(folder)) {
     names.push_back(fs::path(file).stem());
+    topics.push_back(fs::path(file).parent_path().filename());
   }
-  const std::string nearest = model::nearest_name(fs::path(name).stem().string(), names);
+  const std::string wanted = fs::path(name).stem();
+  std::string nearest = model::nearest_name(wanted, names);
+
+  // Failing that, a word may be a topic, as in "clock-drift", or the name a part of another.
+  std::istringstream words(wanted);
+  for (std::string word; nearest.empty() && std::getline(words, word, '-');) {
+    nearest = model::nearest_name(word, topics);
+  }
+  for (const std::string& one : names) {
+    if (nearest.empty() && ("-" + one + "-").find("-" + wanted + "-") != one.npos) nearest = one;
+  }
   return name + ": no such file, folder or catalogue scenario; " +
          (nearest.empty() ? "see holdfast list" : "did you mean \"" + nearest + "\"?");
 }
@@ -114,27 +126,9 @@ bool resembles_lock_file(const std::string& text) {
 }
 
 Arguments lock_files_in(const std::string& folder) {
-  Arguments files;
-  std::uint64_t scenarios = 0;
-  for (const fs::path file : model::catalogue_files(folder)) {
-    const bool is_saved = file.parent_path().extension() == ".findings";
-    if (is_saved || is_foreign_file(file, folder)) continue;
-
-    const std::string text = model::read_text_file(file).value_or("");
-    model::Errors ignored;
-    const auto document = model::read_document(text, file, ignored);
-    if (!(document ? resembles_lock_file(*document) : resembles_lock_file(text))) continue;
-
-    const auto has = [&](const char* key) { return document && document->find(key) != nullptr; };
-    if (has("faults") || has("expect")) {
-      ++scenarios;
-    } else {
-      files.push_back(file.lexically_normal());
-    }
-  }
-
-  if (scenarios > 0) {
-    print_note("Skipped " + report::counted(scenarios, "scenario") +
+  const auto [files, scenarios] = project_files(folder);
+  if (!scenarios.empty()) {
+    print_note("Skipped " + report::counted(scenarios.size(), "scenario") +
                R"( with "faults" or "expect"; use holdfast run for those.)");
   }
   if (files.empty()) {
@@ -145,6 +139,35 @@ Arguments lock_files_in(const std::string& folder) {
 }
 
 }  // namespace
+
+ProjectFiles project_files(const std::string& path) {
+  ProjectFiles found;
+  const bool is_folder = fs::is_directory(path);
+  for (const fs::path file : is_folder ? model::catalogue_files(path) : scenario_files({path})) {
+    const bool is_saved = file.parent_path().extension() == ".findings";
+    if (is_folder && (is_saved || is_foreign_file(file, path))) continue;
+
+    const std::string text = model::read_text_file(file).value_or("");
+    model::Errors ignored;
+    const auto document = model::read_document(text, file, ignored);
+    const auto has = [&](const char* key) { return document && document->find(key) != nullptr; };
+
+    // Two signs suffice, so that a typo or a syntax error does not drop a scenario from its suite.
+    const auto mentions = [&](const std::string& key) {
+      return document ? has(key.c_str()) : text.find('"' + key + '"') != text.npos;
+    };
+    const bool is_in_suite =
+        !mentions("servers") &&
+        std::ranges::count_if(std::array{"lock_file", "clients", "faults", "expect"}, mentions) >=
+            2;
+    const bool has_lock = document ? resembles_lock_file(*document) : resembles_lock_file(text);
+    if (is_folder && !is_in_suite && !has_lock) continue;
+
+    const bool is_scenario = is_in_suite || (!is_saved && (has("faults") || has("expect")));
+    (is_scenario ? found.scenarios : found.lock_files).push_back(file.lexically_normal());
+  }
+  return found;
+}
 
 std::vector<std::string> scenario_files(const std::vector<std::string>& paths) {
   std::vector<std::string> files;
