@@ -301,6 +301,13 @@ if(NOT HOLDFAST_SANITIZE)  # An unsanitized project cannot link sanitized librar
     bash tests/system/package/workflow_test.sh ${PROJECT_BINARY_DIR})
 endif()
 
+holdfast_command_test("suite: generated suites guard their lock" unit
+  ${python} tests/scenarios/cli/suite_test.py $<TARGET_FILE:holdfast> LockFiles Suites)
+holdfast_command_test("suite: the remedies for public incidents remove their harm" long
+  ${python} tests/scenarios/cli/suite_test.py $<TARGET_FILE:holdfast> Advice)
+holdfast_command_test("suite: generated suites and public incidents pass on real Redis" long-live
+  ${python} tests/scenarios/cli/suite_test.py $<TARGET_FILE:holdfast> Live)
+
 holdfast_command_test("package: without apt, the set-up script lists what it needs" unit
   bash tests/system/package/without_apt_test.sh)
 holdfast_command_test("docs: the commands of the README print what is shown" unit

@@ -11,7 +11,9 @@
 #include "reports/text/plain_text.h"
 #include "scenarios/src/analysis/classify.h"
 #include "scenarios/src/analysis/fixes.h"
+#include "scenarios/src/commands/compare/roles.h"
 #include "scenarios/src/model/file_text.h"
+#include "scenarios/src/model/parse.h"
 #include "scenarios/src/worlds/simulated/sim_run.h"
 
 namespace holdfast::compare {
@@ -118,6 +120,7 @@ std::vector<StandardFault> read_standard_faults(const std::string& path) {
 
   std::vector<StandardFault> faults;
   for (const auto& entry : file.at("faults")) {
+    if (!entry.contains("name")) continue;
     StandardFault fault{entry.at("name"), entry.at("description"), entry.value("live", true)};
     fault.key = entry.value("key", "");
     if (entry.contains("measure")) {
@@ -125,14 +128,20 @@ std::vector<StandardFault> read_standard_faults(const std::string& path) {
       fault.measured_in = entry.at("measured_in");
     }
 
-    // The settings of the file, of the deployment and of the fault apply in that order.
+    // The settings of the file and of the fault apply in that order.
     for (const auto& [name, servers] : file.at("deployments").items()) {
-      if (!entry.contains(name)) continue;
+      const auto deployment = model::parse_text(R"({"servers": )" + servers.dump() + "}", path, {},
+                                                model::Worlds::served);
+      auto injected = faults_for(entry, roles_of(std::get<model::Scenario>(deployment)));
+      if (injected.is_null()) continue;
+      for (auto& one : injected) one.erase("suite");
+
       auto& overrides = fault.overrides[name];
-      for (const auto* set : {&file.at("set"), &servers, &entry.at("set")}) {
+      for (const auto* set : {&file.at("set"), &entry.at("set")}) {
         for (const auto& [key, value] : set->items()) overrides["/" + key] = value.dump();
       }
-      overrides["/faults"] = entry.at(name).dump();
+      overrides["/faults"] = injected.dump();
+      overrides["/servers"] = servers.dump();
     }
     faults.push_back(std::move(fault));
   }
@@ -166,6 +175,7 @@ void evaluate(Cell& cell, report::ScenarioResult& result) {
 
   if (result.world == history::World::sim) {
     run.fixes = analysis::test_fixes(*cell.scenario, run.seed, worst.check);
+    analysis::advise(*cell.scenario, run.fixes, run);
   }
   for (const report::TestedFix& fix : run.fixes) {
     if (!is_remedy(fix)) continue;

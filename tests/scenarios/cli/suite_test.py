@@ -1,0 +1,201 @@
+"""Tests shared lock files, generated suites, their logs, and the advice for public incidents.
+
+usage: suite_test.py HOLDFAST [TEST...]
+"""
+
+import json
+import os
+import re
+import subprocess
+import sys
+import tempfile
+import unittest
+from pathlib import Path
+
+PROGRAM = Path(sys.argv[1]).resolve()
+INCIDENTS = Path(__file__).resolve().parent / "incidents"
+CI_PAGE = (INCIDENTS.parents[3] / "scenarios/docs/ci.md").read_text()
+PROTECTED = re.search(r"```jsonc\n(.*?)```", CI_PAGE, re.S)[1]
+PLAIN = {"servers": {"n1": {}}, "lock": {"ttl": "2s", "watchdog": False}}
+DRIVER = {"servers": {"n1": {}, "n2": {"replica_of": "n1"}}, "lock": {"driver": "redis-py", "ttl": "3s"}}
+ENVIRONMENT = {"HOLDFAST_PYTHON": "/usr/bin/python3"} | os.environ | {"PATH": f"{PROGRAM.parent}:{os.environ['PATH']}"}
+
+
+class Project(unittest.TestCase):
+    def setUp(self):
+        self.work = Path(self.enterContext(tempfile.TemporaryDirectory()))
+
+    def write(self, name, content):
+        (self.work / name).parent.mkdir(parents=True, exist_ok=True)
+        (self.work / name).write_text(content if isinstance(content, str) else json.dumps(content))
+
+    def read(self, name):
+        return (self.work / name).read_text()
+
+    def holdfast(self, command, *more, status=0):
+        words = ["holdfast", *command.split(), *more]
+        result = subprocess.run(words, cwd=self.work, env=ENVIRONMENT, capture_output=True, text=True, timeout=600)
+        self.assertEqual(result.returncode, status, result.stdout + result.stderr)
+        return result.stdout + result.stderr
+
+    def record(self, lock, status=0):
+        self.write("mylock.json", lock)
+        return self.holdfast("new --suite mylock.json", status=status)
+
+
+class LockFiles(Project):
+    def setUp(self):
+        super().setUp()
+        turn = [{"acquire": "job", "wait": "3ttl"}, {"work": "1.5ttl"}, {"release": "job"}]
+        self.scenario = {
+            "lock_file": "../lock.json",
+            "seeds": 3,
+            "clients": {"A": turn, "B": [{"sleep": "0.5ttl"}, *turn]},
+            "requires": ["B acquired after 1ttl", "B acquired before 1.2ttl"],
+            "expect": "two holders",
+        }
+        self.write("lock.json", PLAIN)
+        self.write("suite/a.json", self.scenario)
+
+    def test_durations_follow_the_ttl(self):
+        self.assertIn("At 2.", self.holdfast("run suite --explain"))
+        self.assertIn("At 50.", self.holdfast("run suite --explain --set lock.ttl=50s"))
+
+    def test_command_line_replaces_the_lock_of_a_scenario(self):
+        self.write("lock.json", PLAIN | {"lock": {"protocol": "bare-del", "ttl": "10s"}})
+        self.holdfast("run gc-pause --seeds 1 --set lock_file=lock.json")
+        self.assertIn("n1 ran DEL jobs/42 and replied", self.read("reports-out/gc-pause-sim-seed-1.html"))
+
+    def test_errors_name_their_fix(self):
+        self.write("both.json", self.scenario | PLAIN | {"lock_file": "lock.json"})
+        for command, fix in {
+            "run both.json": "comes from the lock file lock.json; remove it here",
+            "run suite --set lock.ttl=2ttl": "write a time such as 10s",
+            "run suite --set until=1mttl": "must be a duration",
+            "run suite --set until=30000000ttl": "is too long",
+            "run suite --set servers.n1.maxmemory-policy=x": '"evict"',
+            "run suite --live": "--world live",
+            "run clock-drift": 'did you mean "clocks"',
+            "run gc-pause --set lock.driver=mylock.py": "--set lock_file=FILE",
+            "test suite/a.json": "holdfast run",
+            "compare suite/a.json": "pass its lock file lock.json",
+            "new --suite suite/a.json": "pass its lock file lock.json",
+        }.items():
+            self.assertIn(fix, self.holdfast(command, status=2))
+
+    def test_tokens_that_no_resource_checks_get_a_warning(self):
+        self.assertIn("ignores the lock's fencing tokens", self.holdfast("run suite --set lock.fencing=true --set guarded.x={}"))
+
+    def test_stranger_cannot_read_other_files(self):
+        self.write("deep/er/a.json", self.scenario | {"lock_file": "../../lock.json"})
+        self.assertIn("outside", self.holdfast("run deep", status=2))
+        self.write("lock.json", '{"hunter2')
+        self.assertNotIn("hunter2", self.holdfast("run suite", status=2))
+
+    def test_broken_scenario_stays_in_the_list(self):
+        self.write("suite/b.json", json.dumps(self.scenario)[:-1])
+        self.write("other.json", {"lock_file": "yarn.lock"})
+        self.assertEqual(self.holdfast("list --files ."), "test lock.json\nrun suite/a.json\nrun suite/b.json\n")
+
+
+class Suites(Project):
+    def test_each_protection_is_guarded(self):
+        self.assertIn(self.record(PROTECTED), CI_PAGE)
+        self.assertIn("7 of 7", self.holdfast("run mylock.suite"))
+        self.assertIn("The data is safe in 7 of 7", self.read("reports-out/index.html"))
+        self.assertIn(">overlap, data protected<", self.read("reports-out/index.html"))
+
+        for setting, off, scenario, reason in [
+            ('"fencing": true', '"fencing": false', "gc-pause", "remedy:.*fencing tokens"),
+            ('"replicas": 1', '"replicas": 0', "split-brain", "remedy: WAIT"),
+            ('"watchdog": true', '"watchdog": false', "long-work", "cause:.*no watchdog"),
+        ]:
+            self.write("mylock.json", PROTECTED.replace(setting, off))
+            log = self.holdfast("run mylock.suite --seeds 10", status=1)
+            failure = re.search(rf"^{scenario} \(sim\).*?\n\n", log, re.M | re.S)[0]
+            self.assertRegex(failure, reason)
+            self.assertNotIn('"expect"', failure)
+            self.assertIn("|---:|\n| **NOT MET**", self.read("reports-out/report.md"))
+            self.holdfast(re.search("replay: holdfast (.*)", failure)[1], status=1)
+
+    def test_bug_is_never_expected(self):
+        self.holdfast("new mylock --driver python")
+        self.write("mylock.py", self.read("mylock.py").replace("self.client.get(self.key) == self.token and ", ""))
+        self.assertRegex(self.holdfast("new --suite mylock.json", status=1), "gc-pause +BUG.*deleted-by-non-owner")
+        log = self.holdfast("run mylock.suite/gc-pause.json --allow-exec --seeds 2", status=1)
+        self.assertIn("cause:  bug (deleted-by-non-owner)", log)
+
+    def test_suite_is_not_overwritten(self):
+        self.assertRegex(self.record(PLAIN), "lost-replication +left out")
+        self.assertIn("already exists", self.record(PLAIN, status=2))
+
+    def test_faults_hit_a_majority_of_redlock(self):
+        lock = {"servers": {name: {} for name in "vwxyz"}, "lock": PLAIN["lock"] | {"algorithm": "redlock"}}
+        self.assertRegex(self.record(lock), "(?s)restart +survives.*clock-drift +does not survive: two holders")
+        self.holdfast("run mylock.suite")
+
+    def test_faults_hit_the_shard_of_the_lock(self):
+        servers = {name: {} for name in "xyz"} | {name + "r": {"replica_of": name} for name in "xyz"}
+        lock = {"servers": servers, "cluster": {"node_timeout": "1s"}, "lock": {"ttl": "10s"}}
+        self.assertRegex(self.record(lock), "lost-replication +does not survive: two holders")
+
+
+class Advice(Project):
+    def test_remedies_of_incidents_agree_with_the_tested_fixes(self):
+        self.assertIn("8 of 8", self.holdfast("run --explain", INCIDENTS))
+        results = {one["name"]: one for one in json.loads(self.read("reports-out/report.json"))["scenarios"]}
+        for name, remedy, useless in [
+            ("flash-sale", "random token.*Renew the lease", "longer TTL"),
+            ("redlock-clock", "fencing tokens", "watchdog"),
+            ("late-packet", "fencing tokens.*leaves two holders", "watchdog"),
+            ("jepsen-split", "replicas: 2, abort_on_loss: true", "WAIT"),
+            ("min-replicas", "^WAIT.*replicas: 1", "fencing"),
+            ("fast-restart", "appendfsync always", "fencing"),
+            ("migration-failover", "^No tested setting", "WAIT"),
+        ]:
+            with self.subTest(name):
+                run = results[name]["violations"][0]
+                self.assertRegex(" ".join(label["remedy"] for label in run["labels"]), remedy)
+                outcomes = {fix["name"]: fix["outcome"] for fix in run["fixes"]}
+                self.assertNotIn(outcomes[useless], ("prevents it", "protects the data"))
+        self.assertIn('"power cut" violates', results["aof-everysec"]["verdict"])
+        for page in [*self.work.glob("reports-out/*.html"), self.work / "reports-out/report.md"]:
+            self.assertNotIn(str(INCIDENTS), page.read_text())
+
+    def test_printed_remedies_remove_the_harm(self):
+        for name, settings in {
+            "flash-sale": ['lock={"ttl":"1s","watchdog":true}'],
+            "jepsen-split": ["lock.replicas=2", "abort_on_loss=true"],
+            "min-replicas": ["lock.replicas=1"],
+            "fast-restart": ["servers.n1.persistence=aof_always"],
+        }.items():
+            self.holdfast("run --seed 500 --set expect=null", INCIDENTS / f"{name}.json", *(f"--set={one}" for one in settings))
+
+    def test_fix_that_depends_on_the_time_of_the_fault_gets_no_credit(self):
+        # The clock gains 7 s. The key survives only if a renewal falls into that second.
+        turn = [{"acquire": "job", "wait": "20s"}, {"work": "8s"}, {"release": "job"}]
+        self.write("a.json", {
+            "servers": {"n1": {}},
+            "lock": {"ttl": "9s", "watchdog": False},
+            "clients": {"A": turn, "B": [{"sleep": "100ms"}, *turn]},
+            "faults": [{"clock": "n1", "rate_ppm": 7_000_000, "at": "2500ms", "for": "1s"}],
+            "expect": "two holders",
+        })
+        self.assertRegex(self.holdfast("run a.json --seeds 1 --explain"), "watchdog.*delays it; it returns if the faults come")
+
+
+class Live(Project):
+    def test_protected_lock(self):
+        self.record(PROTECTED)
+        self.assertIn("14 of 14", self.holdfast("run mylock.suite --world both"))
+        self.assertIn("On real Redis: confirmed", self.read("reports-out/gc-pause-sim-seed-1.html"))
+
+    def test_driver(self):
+        self.record(DRIVER)
+        self.assertIn("14 of 14", self.holdfast("run mylock.suite --world both"))
+
+    def test_incidents(self):
+        self.assertIn("16 of 16", self.holdfast("run --world both", INCIDENTS))
+
+
+unittest.main(argv=sys.argv[:1] + sys.argv[2:])
