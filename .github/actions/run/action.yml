@@ -3,16 +3,16 @@ description: Tests a project's locks, annotates each faulty line, and publishes 
 
 inputs:
   command:
-    description: test or run
-    default: test
+    description: test, run, or both, which tests each lock file and runs each scenario
+    default: both
   scenarios:
     description: A lock file, a scenario or a folder
     default: .
   world:
-    description: For run, sim, live or both
+    description: Where scenarios run; sim, live or both
     default: sim
   arguments:
-    description: More options for the command, separated by white space
+    description: More options for the command, separated by white space; with both, for test if there is a lock file
     default: ""
   drivers:
     description: The driver languages to install, such as "node python"
@@ -26,7 +26,7 @@ outputs:
     description: The folder with the reports
     value: ${{ steps.run.outputs.reports }}
   junit:
-    description: The JUnit XML file
+    description: The JUnit XML file of test, or else of run; that of run is always junit.xml in the reports
     value: ${{ steps.run.outputs.junit }}
 
 runs:
@@ -85,21 +85,42 @@ runs:
         ARGUMENTS: ${{ inputs.arguments }}
       run: |
         reports=$(mktemp -d "$RUNNER_TEMP/holdfast-reports.XXXXXX")
-        summaries=$reports
-        [ "$COMMAND" = run ] || summaries=$reports/test
-        printf '%s\n' "reports=$reports" "junit=$summaries/junit.xml" >>"$GITHUB_OUTPUT"
+        echo "reports=$reports" >>"$GITHUB_OUTPUT"
+        : "${SCENARIOS:?set the input scenarios}"
 
         read -ra arguments <<<"${ARGUMENTS//$'\n'/ }"
+        locks=() scenarios=()
         case "$COMMAND/$WORLD" in
-          run/*) arguments+=(--world "$WORLD") ;;
-          test/sim) ;;
-          *) echo "set the input command to run, or to test without a world" >&2; exit 2 ;;
+          run/*) scenarios=("$SCENARIOS" "${arguments[@]}") ;;
+          test/sim) locks=("$SCENARIOS") ;;
+          both/*)
+            files=$(holdfast list --files "$SCENARIOS")
+            mapfile -t locks < <(sed -n 's/^test //p' <<<"$files")
+            mapfile -t scenarios < <(sed -n 's/^run //p' <<<"$files")
+            if [ ${#scenarios[@]} = 0 ]; then
+              locks=("$SCENARIOS") # This also reports an empty folder.
+            else
+              scenarios+=(--allow-exec) # Like test, it runs the project's own drivers.
+            fi
+            [ ${#locks[@]} != 0 ] || scenarios+=("${arguments[@]}")
+            ;;
+          *) echo "set the input command to both, to run, or to test without a world" >&2; exit 2 ;;
         esac
-        status=0
-        holdfast "$COMMAND" "${SCENARIOS:?set the input scenarios}" --out "$reports" \
-          "${arguments[@]}" || status=$?
-        if [ -f "$summaries/report.md" ]; then cat "$summaries/report.md" >>"$GITHUB_STEP_SUMMARY"; fi
-        if [ -f "$summaries/annotations.txt" ]; then cat "$summaries/annotations.txt"; fi
+
+        status=0 junit=$reports/junit.xml
+        if [ ${#scenarios[@]} != 0 ]; then
+          holdfast run "${scenarios[@]}" --world "$WORLD" --out "$reports" || status=$?
+        fi
+        if [ ${#locks[@]} != 0 ]; then
+          holdfast test "${locks[@]}" --out "$reports" "${arguments[@]}" || status=$?
+          junit=$reports/test/junit.xml
+        fi
+
+        echo "junit=$junit" >>"$GITHUB_OUTPUT"
+        for summary in "$reports/report.md" "$reports/test/report.md"; do
+          if [ -f "$summary" ]; then cat "$summary" >>"$GITHUB_STEP_SUMMARY"; fi
+        done
+        if [ -f "$reports/test/annotations.txt" ]; then cat "$reports/test/annotations.txt"; fi
         find . -type d -name '*.findings' -exec cp -r --parents {} "$reports" ';' -prune
         exit "$status"
 

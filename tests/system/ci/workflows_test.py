@@ -140,6 +140,7 @@ class Job:
         }
         self.run(action["runs"]["steps"], context)
         assert "steps.run.outputs.reports" in context, self.log
+        context.setdefault("steps.run.outputs.junit", "")  # Bad input ends the step before it sets this.
         self.outputs = {name: expand(o["value"], context) for name, o in action["outputs"].items()}
 
 
@@ -243,6 +244,19 @@ class Workflows(unittest.TestCase):
         self.assertEqual(len(ElementTree.parse(job.outputs["junit"]).findall(".//failure")), 1)
         self.assertIn("deleted-by-non-owner", (job.home / "summary").read_text())
         self.assertTrue(list(self.store.glob("holdfast-reports/locks/bare-del.findings/*.json")))
+
+    def test_action_runs_the_scenarios_beside_a_lock_file(self):
+        for status, fencing in enumerate(["true", "false"]):
+            job = Job(self.store)
+            lock = job.work / "my lock.json"
+            lock.write_text('{"servers": {"n1": {}}, "lock": {"ttl": "2s", "fencing": true}}')
+            subprocess.run([BUILD / "holdfast", "new", "--suite", lock], check=True, capture_output=True)
+            lock.write_text(lock.read_text().replace("true", fencing))
+            (job.work / "tsconfig.json").write_text('{"compilerOptions": {}}')
+            job.composite({"artifact": fencing})
+            self.assertEqual(job.status, status, job.log)
+            self.assertIn("passed: no bug found in my lock.json", job.log)
+            self.assertEqual("NOT MET** | gc" in (job.home / "summary").read_text(), status == 1)
 
     def test_action_does_not_evaluate_its_inputs(self):
         job = Job(self.store)
