@@ -164,6 +164,7 @@ enum class Pattern : std::uint8_t {
   early_unlock,
   no_ttl,
   no_lock,
+  sequential,  // No two requests that changed data overlapped.
   none
 };
 enum class RunEnd : std::uint8_t { none, clients_done, time_limit, out_of_budget };

@@ -37,6 +37,22 @@ constexpr const char* kCommonName = "holdfast-program-XXXXXX";  // Also a templa
 std::string users_temporary_folder;  // The value of TMPDIR before it was removed.
 std::string workspace_folder;        // Empty until the Workspace exists.
 std::string workspace_name;          // The last part of that path.
+int workspace_lifeline = -1;
+
+// Reads lines of an inode and a path until the runtime ends, and then removes those files and the
+// folder $0. The inode is 0 while a file is being created. A dying program can still create a file
+// during the first attempt.
+constexpr const char* kCleaner = R"sh(trap "" PIPE; echo >&0
+while read -r inode file; do
+  if [ "$inode" = 0 ]; then latest=$file; else latest=; set -- "$inode" "$file" "$@"; fi
+  while [ $# -gt 2 ] && [ ! -e "$4" ]; do a=$1 b=$2; shift 4; set -- "$a" "$b" "$@"; done
+done
+while [ $# != 0 ]; do find "$2" -maxdepth 0 -inum "$1" -delete; shift 2; done
+rm -rf "$0" || { sleep 1; chmod -R u+rwX "$0"; rm -rf "$0"; }
+[ -z "$latest" ] || rm -f "$latest")sh";
+
+// A program may send the time of a file, so that must not be the time of copying.
+constexpr timespec kLongAgo{1'600'000'000, 0};
 
 // Creates a folder in /tmp or, if that fails, in the user's TMPDIR.
 fs::path make_temporary_folder() {
@@ -51,26 +67,46 @@ fs::path make_temporary_folder() {
                            "); set TMPDIR to a writable folder");
 }
 
-// Also removes the folders that a program has made read-only.
-void remove_folder(const fs::path& folder) {
-  std::error_code missing;
-  for (const fs::directory_entry& entry : fs::recursive_directory_iterator(folder, missing)) {
-    if (entry.is_symlink() || !entry.is_directory()) continue;
-    fs::permissions(entry, fs::perms::owner_all, fs::perm_options::add);
+// Removes a file or a folder, even one that a program has made read-only.
+void remove_tree(const fs::path& path) {
+  if (fs::is_directory(fs::symlink_status(path))) {
+    fs::permissions(path, fs::perms::owner_all, fs::perm_options::add);
+    for (const fs::directory_entry& entry : fs::directory_iterator(path)) remove_tree(entry);
   }
-  fs::remove_all(folder);
+  fs::remove(path);
 }
 
-// Replaces `to` by a copy of `from`.
-void replace_folder(const fs::path& from, const fs::path& to) {
-  remove_folder(to);
-  fs::copy(from, to, fs::copy_options::recursive | fs::copy_options::copy_symlinks);
+// Returns zeros if there is no such file.
+struct stat status_of(const fs::path& file) {
+  struct stat status{};
+  lstat(file.c_str(), &status);
+  return status;
+}
 
-  // A program may send the time of a file, so that must not be the time of copying.
-  const std::array<timespec, 2> long_ago{{{1'600'000'000, 0}, {1'600'000'000, 0}}};
-  for (const fs::directory_entry& entry : fs::recursive_directory_iterator(to)) {
-    utimensat(AT_FDCWD, entry.path().c_str(), long_ago.data(), AT_SYMLINK_NOFOLLOW);
+// Makes `to` a copy of `from`. Keeps each file of an earlier call that is unchanged, because a run
+// writes to few of a database's hundreds. `inodes` has those files, and reveals one that was moved.
+void mirror(const fs::path& from, const fs::path& to, std::map<std::string, ino_t>& inodes) {
+  const struct stat wanted = status_of(from), found = status_of(to);
+  const bool is_alike = found.st_mode == wanted.st_mode && found.st_ino == inodes[to];
+  const bool is_untouched = is_alike && found.st_mtim.tv_sec == kLongAgo.tv_sec;
+  if (!S_ISDIR(wanted.st_mode)) {
+    if (is_untouched && found.st_size == wanted.st_size) return;
+    remove_tree(to);
+    fs::copy(from, to, fs::copy_options::copy_symlinks);
+  } else {
+    if (!is_alike) remove_tree(to);
+    fs::create_directory(to, from);
+    for (const fs::path& file : std::vector<fs::path>(fs::directory_iterator(to), {})) {
+      if (!inodes.contains(file)) remove_tree(file);
+    }
+    for (const fs::directory_entry& entry : fs::directory_iterator(from)) {
+      mirror(entry, to / entry.path().filename(), inodes);
+    }
   }
+
+  const std::array times{kLongAgo, kLongAgo};
+  utimensat(AT_FDCWD, to.c_str(), times.data(), AT_SYMLINK_NOFOLLOW);
+  inodes[to] = status_of(to).st_ino;
 }
 
 }  // namespace
@@ -111,6 +147,19 @@ fs::path private_folder() {
   return workspace_folder;
 }
 
+void create_until_exit(const std::string& path, const std::function<bool()>& create) {
+  if (path.find('\n') != path.npos)
+    throw std::runtime_error("it creates shared memory with a line break in its name");
+  const auto tell_cleaner = [](const std::string& line) {
+    checked(TEMP_FAILURE_RETRY(send(workspace_lifeline, line.data(), line.size(), MSG_NOSIGNAL)),
+            "send");
+  };
+  private_folder();
+  tell_cleaner("0 " + path + "\n");
+  const ino_t inode = create() ? status_of(path).st_ino : 0;
+  tell_cleaner(inode == 0 ? "0\n" : std::to_string(inode) + " " + path + "\n");
+}
+
 std::string with_common_workspace(std::string bytes) {
   if (!workspace_name.empty()) boost::replace_all(bytes, workspace_name, kCommonName);
   return bytes;
@@ -136,15 +185,12 @@ Workspace::Workspace() : root_(make_temporary_folder()) {
   checked(socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, ends.data()), "socketpair");
   Descriptor childs_end(ends[0]);
   lifeline_ = Descriptor(ends[1]);
+  workspace_lifeline = ends[1];
   if (checked(fork(), "fork") == 0) {
     setsid();  // Holdfast kills the runtime's whole process group.
     dup2(ends[0], STDIN_FILENO);
     for (int number = STDOUT_FILENO; number <= kChannel; ++number) close(number);
-    // A dying program can still create a file during the first attempt.
-    execl("/bin/sh", "sh", "-c",
-          R"(trap "" PIPE; echo >&0; read -r _; )"
-          R"(rm -rf "$0" || { sleep 1; chmod -R u+rwX "$0"; rm -rf "$0"; })",
-          root_.c_str(), nullptr);
+    execl("/bin/sh", "sh", "-c", kCleaner, root_.c_str(), nullptr);
     _exit(1);
   }
 
@@ -157,13 +203,12 @@ Workspace::Workspace() : root_(make_temporary_folder()) {
   fs::create_directories(data());
 }
 
-void Workspace::clear_temporary() const {
-  remove_folder(temporary());
-  fs::create_directory(temporary());
+void Workspace::save() const {
+  remove_tree(root_ / "saved");
+  fs::copy(current(), root_ / "saved",
+           fs::copy_options::recursive | fs::copy_options::copy_symlinks);
 }
-
-void Workspace::save() const { replace_folder(current(), root_ / "saved"); }
-void Workspace::restore() const { replace_folder(root_ / "saved", current()); }
+void Workspace::restore() { mirror(root_ / "saved", current(), restored_); }
 
 void Workspace::change_user(const std::string& name, const std::function<void()>& prepare) const {
   if (geteuid() != 0 || name.empty()) return prepare();

@@ -3,6 +3,7 @@
 
 #include <filesystem>
 #include <functional>
+#include <map>
 #include <string>
 
 #include "sim/runtime/descriptor.h"
@@ -21,6 +22,10 @@ std::filesystem::path private_folder();
 // device, a pipe, or in the workspace.
 bool is_shared_file(const std::filesystem::path& file);
 
+// Has a file outside the Workspace removed when this process ends, even by SIGKILL. `create`
+// creates the file, or returns false. Another file that has its name by then stays.
+void create_until_exit(const std::string& path, const std::function<bool()>& create);
+
 // Replace the random name of the Workspace by a fixed one of the same length, and back. A program
 // that sends one of its paths thus sends the same bytes in every run.
 std::string with_common_workspace(std::string bytes);
@@ -34,9 +39,8 @@ class Workspace {
 
   std::filesystem::path temporary() const { return current() / "tmp"; }
   std::filesystem::path data() const { return current() / "data"; }
-  void clear_temporary() const;
   void save() const;
-  void restore() const;  // Returns both folders to their state at save().
+  void restore();  // Returns both folders to their state at save().
   // Gives the folders to the user, calls `prepare`, and makes this process run as that user. Only
   // calls `prepare` unless it runs as root and `name` is set. Throws if there is no such user, or
   // the change is not permitted.
@@ -46,7 +50,8 @@ class Workspace {
   std::filesystem::path current() const { return root_ / "current"; }
 
   std::filesystem::path root_;
-  Descriptor lifeline_;  // The folders are removed once this is closed.
+  std::map<std::string, ino_t> restored_;  // The inodes of the files that restore() has written.
+  Descriptor lifeline_;                    // The folders are removed once this is closed.
 };
 
 }  // namespace holdfast::runtime

@@ -64,6 +64,7 @@ class Supervisor {
   std::optional<Machine> machine_;
   Nanos origin_ = 0;  // The program's monotonic time when that of the client is zero.
   std::string from_channel_, output_;
+  bool keeps_order_ = false;  // run() sorts the traffic by the program's actions, not by socket.
 
  private:
   void step(const std::string& type, Json message);

@@ -8,9 +8,11 @@ import json
 import os
 import pathlib
 import shutil
+import signal
 import subprocess
 import sys
 import tempfile
+import textwrap
 import time
 import unittest
 
@@ -19,6 +21,12 @@ HOLDFAST = os.path.abspath(sys.argv.pop(1))
 # Shell scripts boot much faster than Python.
 COUNTER = "echo job; n=$(redis-cli GET n); sleep 0.1; redis-cli SET n $((n + 1)); redis-cli INCR done"
 COUNTS_MATCH = "return redis.call('GET', 'n') == redis.call('GET', 'done')"
+BUY = {"send": "POST /buy", "every": "150ms"}
+COUNT_FOR_USER = """
+    if headers["Authorization"] != "ann":
+        return 401, "log in first"
+    store.set("n", int(store.get("n") or 0) + 1)
+    return 200, str(store.incr("done"))"""
 
 
 def shell(script, **keys):
@@ -27,6 +35,24 @@ def shell(script, **keys):
 
 def python(code, **keys):
     return {"command": ["python3", "-c", code], **keys}
+
+
+def web(handler, before="", **keys):
+    """Returns an HTTP server. `handler` has `path`, `headers` and `body`, and returns a status and a text."""
+    return python(f"""import http.server, redis, time
+store = redis.Redis()
+{before}
+def handle(path, headers, body):
+{textwrap.indent(textwrap.dedent(handler), " ")}
+class Handler(http.server.BaseHTTPRequestHandler):
+    protocol_version = "HTTP/1.1"
+    def do_POST(self):
+        status, text = handle(self.path, self.headers, self.rfile.read(int(self.headers["Content-Length"])).decode())
+        self.send_response(status)
+        self.send_header("Transfer-Encoding", "chunked")
+        self.end_headers()
+        self.wfile.write(("".join(f"1\\r\\n{{c}}\\r\\n" for c in text) + "0\\r\\n\\r\\n").encode())
+http.server.HTTPServer(("", 8000), Handler).serve_forever()""", **keys)
 
 
 class Case(unittest.TestCase):
@@ -39,9 +65,16 @@ class Case(unittest.TestCase):
         self.assertEqual(result.returncode, code, result.stdout + result.stderr)
         return " ".join((result.stdout + result.stderr).split())
 
-    def run_file(self, code, clients, app, variables={}, **keys):
+    def write_file(self, clients, app, **keys):
         scenario = {"servers": {"n1": {}}, "clients": clients, "app": app, "until": "3s", "seeds": 1, **keys}
         (self.folder / "app.json").write_text(json.dumps(scenario))
+
+    def search(self, code, clients, app, *options, **keys):
+        self.write_file(clients, app, **keys)
+        return self.holdfast(code, "test", "app.json", "--jobs=1", *options)
+
+    def run_file(self, code, clients, app, variables={}, **keys):
+        self.write_file(clients, app, **keys)
         return self.holdfast(code, "run", "app.json", "--allow-exec", "--explain", "--trace", **variables)
 
     def assert_label(self, label, name, output):
@@ -104,7 +137,7 @@ class Walkthroughs(Case):
         self.assertIn("BUG: no-lock causes a repeated task", self.holdfast(1, "test", "--budget=2runs"))
         code = self.folder / "myapp.py"
         code.write_text(code.read_text().replace('not client.get(f"sent:{second}")', "client.setnx(second, 1)"))
-        self.assertNotIn("breaks-after", self.holdfast(0, "test"))
+        self.assertNotIn("breaks-after", self.holdfast(0, "test", "--strict"))
 
     def test_documented_file_is_the_example(self):
         example = (ROOT / "scenarios/examples/applications/stock-python/broken.json").read_text().split("\n", 1)[1]
@@ -147,6 +180,13 @@ class Applications(Case):
         clients = {"w": {"command": ["python3", "-c", code], "count": 2}}
         self.assertIn("ran it again at 1.0", self.run_file(1, clients, {"job": r"job (\d)"}))
         self.run_file(0, clients, {"job": r"job (\d)"}, faults=[{"crash": "w2", "at": "500ms"}])
+
+    def test_program_boots_once_although_it_probes_with_sockets(self):
+        code = ("import os, socket, time\n"
+                "for step in 'abc': open('boots', 'a').write(step); socket.socket().close()\n"
+                "server = socket.socket(); os.mkdir(os.environ['TMPDIR'] + '/new'); server.listen(); print('job')")
+        self.run_file(0, {"A": python(code)}, {"job": "(job)"})
+        self.assertEqual((self.folder / "boots").read_text(), "abc")
 
     def test_check_may_fail_with_its_exit_code_too(self):
         check = ["sh", "-c", "echo false $DATABASE; exit 1"]
@@ -227,6 +267,10 @@ class Applications(Case):
                 (2, shell("echo job"), {**job, "check": ["echo", "fine"]}, "gave no result"),
                 (2, shell("echo job"), {**job, "check": "retrun"}, "Error compiling script"),
                 (2, shell("echo job"), {"job": "job"}, '"app" checks nothing'),
+                (3, shell("echo job"), {**job, "setup": ["false"]}, "could not be set up"),
+                (2, shell("true", requests=[{"send": "GET /"}]), job, "the first request needs an interval"),
+                (2, shell("true", requests={**BUY, "headers": {"A": "b\nc"}}), job, "a value of one line"),
+                (2, shell("true", requests={**BUY, "headers": {"content-length": "1"}}), job, "remove it"),
                 (2, shell("echo job"), {"job": "(job"}, "no valid regular expression")]:
             with self.subTest(error):
                 self.assertIn(error, self.run_file(code, {"A": client}, app))
@@ -234,6 +278,242 @@ class Applications(Case):
     def test_programs_need_trust(self):
         self.run_file(0, {"A": shell("echo job")}, {"job": "(job)"})
         self.assertIn("pass --allow-exec", self.holdfast(2, "run", "app.json"))
+
+
+class Requests(Case):
+    def test_list_has_headers_numbers_and_an_order_and_the_check_sees_the_responses(self):
+        requests = [{"send": "POST /hold/$N", "every": "100ms", "headers": {"user": "u$N"}},
+                    {"send": "POST /buy", "body": "seat=$N$NO", "headers": {"content-type": "form"}}]
+        echo = 'return 409 if body else 200, f"{headers[\'user\']} {headers.get_all(\'content-type\')} {body}"'
+        check = ["sh", "-c", "cat $RESPONSES; echo true $SUCCEEDED; printenv SUCCEEDED RESPONSES >/dev/null"]
+        output = self.run_file(0, {"A": web(echo, requests=requests)}, {"check": check}, load={"burst": 3})
+        self.assertRegex(output, r"check: 200 POST /hold/3 u3 None .* 409 POST /buy None \['form'\] seat=3\$NO .* true 3 ")
+
+    def test_search_shows_the_responses_if_none_succeeds(self):
+        output = self.search(2, {"shop": web(COUNT_FOR_USER, requests=BUY)}, {"check": COUNTS_MATCH}, until="1s")
+        self.assertRegex(output, r"\d got status 401. For example: 401 POST /buy log in first")
+        self.assertIn('increase "until"', self.search(2, {"shop": shell("sleep 9", requests=BUY)}, {"check": "return 1"}))
+
+    def test_set_up_fills_redis_before_each_run(self):
+        app = {"setup": ["sh", "-c", "redis-cli -n 2 SET n $(redis-cli -h n1 INCRBY a 7)"], "job": "job 8",
+               "check": "return redis.call('GET', 'a') == '7'"}
+        self.run_file(0, {"A": shell("echo job $(redis-cli -a any -n 2 INCR n)")}, app, seeds=2, min_checked=1)
+
+    def test_own_port_refuses_until_the_program_listens(self):
+        self.assertIn("Connection refused", self.run_file(0, {"A": shell("redis-cli -p 8000 PING; echo job")}, {"job": "(job)"}))
+
+    def test_no_signal_leaves_shared_memory_or_removes_that_of_others(self):
+        own, reused = (pathlib.Path(f"/dev/shm/{self.folder.name}-{name}") for name in ("own", "reused"))
+        for file in own, reused:
+            self.addCleanup(file.unlink, missing_ok=True)
+        script = f": >{own}; : >{reused}; rm {reused}; echo $TMPDIR >folder; while sleep 0.01; do :; done"
+        self.write_file({"A": shell("sleep 1; " + script)}, {"job": "(job)"}, until="1h")
+        for number in signal.SIGTERM, signal.SIGINT, signal.SIGKILL:
+            (note := self.folder / "folder").write_text("")
+            with subprocess.Popen([HOLDFAST, "test", "--jobs=1"], cwd=self.folder, stdout=subprocess.DEVNULL) as test:
+                self.addCleanup(test.kill)
+                self.wait_until(note.read_text)
+                reused.touch()
+                test.send_signal(number)
+            self.wait_until(lambda: not os.path.exists(note.read_text().strip()))
+            self.assertEqual((own.exists(), reused.exists()), (False, True), number)
+            reused.unlink()
+
+    def wait_until(self, condition):
+        for _ in range(3000):
+            if condition():
+                return
+            time.sleep(0.02)
+        self.fail("gave up waiting")
+
+    def test_each_run_gets_the_data_as_it_was(self):
+        (self.folder / "data/sub").mkdir(parents=True)
+        for name in "a", "b", "c", "sub/d":
+            (self.folder / "data" / name).write_text(name[-1])
+        damage = 'cd $DATA; [ "$(cat ? sub/*)" = abcd ] || exit 1; mv a b; printf x >c; echo >e x; rm -r sub; touch sub; '
+        serve = "exec bash -c 'exec -a redis-server redis-check-rdb'"
+        self.run_file(0, {"A": shell("echo job")}, {"job": "(job)"}, services={"s": shell(damage + serve, data="data")},
+                      seeds=4, until="100ms")
+
+
+class Searches(Case):
+    SELL = """
+        left = int(store.get("stock"))
+        if left > 0:
+            time.sleep(0.2)
+            store.set("stock", left - 1)
+        return 200 if left > 0 else 409, "done" """
+    STOCK = ["redis-cli", "SET", "stock", "3"]
+
+    def test_burst_finds_a_narrow_race_behind_a_login_and_its_finding_replays(self):
+        requests = {**BUY, "every": "400ms", "headers": {"Authorization": "ann"}}
+        output = self.search(1, {"shop": web(COUNT_FOR_USER, count=2, requests=requests)}, {"check": COUNTS_MATCH})
+        self.assertIn("BUG: no-lock", output)
+        self.assertEqual(self.saved("no-lock")["load"], {"burst": 3})
+        self.assertIn("bug (no-lock)", self.holdfast(1, "test", "app.findings/no-lock.json"))
+
+    def saved(self, name):
+        lines = (self.folder / f"app.findings/{name}.json").read_text().splitlines()
+        return json.loads("".join(line for line in lines if not line.startswith("//")))
+
+    def test_lost_update_in_redis_is_a_weakness_until_the_check_counts_the_sales(self):
+        clients = {"shop": web(self.SELL, count=2, requests=BUY)}
+        app = {"setup": self.STOCK, "check": "return tonumber(redis.call('GET', 'stock')) >= 0 and ARGV[1] == '200 POST /buy done'"}
+        self.assert_label("weakness", "no-lock", self.run_file(0, clients, app, until="1s"))
+        output = self.run_file(1, clients, {**app, "check": "return $SUCCEEDED <= 3"}, until="1s")
+        self.assert_label("bug", "no-lock", output)
+        self.assertRegex(output, r"\([456] of \d+ requests succeeded\).* GET stock -> (\d) .* GET stock -> \1 ")
+
+    def test_script_calls_the_copies_by_name_and_is_never_attacked(self):
+        script = python("import http.client, os, redis\n"
+                        "redis.Redis().strlen('code')\n"
+                        "shop = http.client.HTTPConnection('shop' + os.environ['HOSTNAME'][-1])\n"
+                        "for user in 'eve', 'ann', 'ann':\n"
+                        "  shop.request('POST', '/buy', headers={'Authorization': user}); shop.getresponse().read()", count=2)
+        slow = COUNT_FOR_USER.replace("+ 1)", "+ (time.sleep(0.1) or 1))")
+        output = self.run_file(1, {"shop": web(slow, count=2, start="1s"), "user": script}, {"check": COUNTS_MATCH})
+        self.assert_label("bug", "no-lock", output)
+        self.assertRegex(output, r"shop1 #2 \S+ GET n -> nil")
+
+        clients = {"shop": web("return 200, str(store.incr('n'))", count=2), "user": script}
+        output = self.search(0, clients, {"check": "return tonumber(redis.call('GET', 'n')) >= $SUCCEEDED"},
+                             "--faults=crash", "--explain", until="1s")
+        self.assertIn("1 command site of INCRBY n ", output)
+
+    def test_check_may_call_a_copy_without_adding_a_response(self):
+        check = python("import urllib.request as u; print(int(u.urlopen('http://A', b'').read()) == $SUCCEEDED + 2)")
+        self.run_file(0, {"A": web("return 200, str(store.incr('n'))", requests=BUY)}, {"check": check["command"]})
+
+    def test_bug_that_needs_a_third_copy_says_so_and_replays(self):
+        clients = {"w": shell("echo job $(($(redis-cli INCR turn) % 2))", count=2)}
+        self.assertIn("needs a third copy", self.search(1, clients, {"job": r"job (\d)"}))
+        self.assertIn("w3 ran", self.holdfast(1, "test", "app.findings/race.json"))
+
+    def test_check_that_counts_on_the_load_of_its_file_gets_no_other(self):
+        self.search(0, {"w": shell("redis-cli INCR n; echo job", count=2)}, {"job": "job", "check": "return redis.call('GET', 'n') == '2'"})
+        self.search(0, {"A": web("return 200, str(store.incr('n'))", requests=BUY)}, {"check": "return $SUCCEEDED > 5"})
+
+    def test_only_a_strict_search_has_the_faults_for_weaknesses(self):
+        apart = {"A": shell(COUNTER), "B": shell(COUNTER, start="1s")}, {"job": "job", "check": COUNTS_MATCH}
+        output = self.search(0, *apart)
+        self.assertIn("--strict adds", output)
+        self.assertNotIn("breaks-after", output)
+        self.assertIn("WEAKNESS: breaks-after-pause", self.search(1, *apart, "--strict"))
+
+    def test_default_search_has_the_faults_for_bugs(self):
+        def copies(lock):
+            return {"w": shell(f"while sleep 0.3; do {lock} && echo job $(redis-cli INCR n) && sleep 0.2 && redis-cli DEL k; done", count=2)}
+
+        job = {"job": r"job (\d+)"}
+        self.assertIn("BUG: key-without-ttl", self.search(1, copies("[ $(redis-cli SETNX k 1) = 1 ] && redis-cli EXPIRE k 1"), job, until="2s"))
+        self.assertIn("BUG: deleted-by-non-owner", self.search(1, copies("[ $(redis-cli SET k $$ NX EX 1) ]"), {**job, "key": "k"}, until="2s"))
+
+
+class Databases(Case):
+    CONNECT = "import psycopg2; database = psycopg2.connect('')"
+
+    def run_sql(self, code, schema, clients, query, variables={}, app={}, **keys):
+        (self.folder / "a.sql").write_text(schema)
+        return self.run_file(code, clients, {"check": ["psql", "-XAtc", query], **app}, variables,
+                             services={"db": {"postgresql": "a.sql"}}, **keys)
+
+    def test_development_settings_work_and_one_set_up_fills_both_stores(self):
+        setup = "psql -c 'select 7 n into t' && redis-cli SET n $(psql -XAtc 'table t')"
+        database = {"postgresql": True, "user": "Shop", "database": "my-shop", "setup": ["sh", "-c", setup]}
+        script = "echo job $(psql postgresql://Shop:any@localhost/my-shop -XAtc 'table t') $(redis-cli GET n)"
+        self.run_file(0, {"A": shell(script)}, {"job": "(job) 7 7"}, services={"db": database})
+
+    def test_conditional_update_guards_only_its_own_rows(self):
+        shop = web("""
+            with database, database.cursor() as sql:
+                sql.execute("select count(*) from orders where buyer = 1")
+                if sql.fetchone() == (0,):
+                    time.sleep(0.3)
+                    sql.execute("update stock set n = n - 1 where id = 1 and n > 0")
+                    sql.execute("insert into orders values (%s, 1)", (time.time_ns(),))
+            return 200, "" """, self.CONNECT, count=2, requests=BUY)
+        output = self.run_sql(1, "create table orders (id bigint, buyer int); select 1 id, 100 n into stock", {"shop": shop},
+                              "select count(*) <= 1, count(*) orders from orders", until="1s")
+        self.assert_label("bug", "no-lock", output)
+        self.assertRegex(output, r"failed: orders = 2 .* > \S+ shop\d #1 insert into orders")
+
+    def test_wrong_data_without_an_overlap_is_no_race(self):
+        seats = web("""
+            if path == "/hold":
+                store.set("seat", "ann", nx=True, ex=60)
+            elif store.getdel("seat"):
+                database.cursor().execute("insert into tickets values (1)")
+            return 200, "" """, self.CONNECT + "; database.autocommit = True", requests=[{**BUY, "send": "POST /hold"}, BUY])
+        output = self.run_sql(1, "create table tickets (seat int)", {"A": seats}, "select count(*) <= 1 from tickets", until="1s")
+        self.assert_label("bug", "logic-error", output)
+        self.assertRegex(output, r"not a race.*( A #\d+ insert into tickets values \(1\).*){2}")
+
+    def test_requests_that_an_event_loop_reads_together_stay_apart(self):
+        shop = python(textwrap.dedent(f"""
+            import asyncio, redis, time; store = redis.Redis(); {self.CONNECT}
+            async def buy(reader, writer):
+                await reader.read(999)
+                with store.lock("lock", timeout=10), database, database.cursor() as sql:
+                    time.sleep(0.4)
+                    sql.execute("insert into sales values (1)")
+                    sql.execute("select count(*) from sales")
+                writer.write(b"HTTP/1.0 200 OK\\r\\n\\r\\n")
+                writer.close()
+            async def main():
+                await (await asyncio.start_server(buy, "0.0.0.0", 8000)).serve_forever()
+            asyncio.run(main())"""), count=2, requests=BUY)
+        output = self.run_sql(0, "create table sales (n int)", {"shop": shop}, "select count(*) > 0 from sales", seeds=3)
+        self.assertIn("no violation", output)
+        self.assertNotIn("read-before-lock", output)
+
+    def test_lock_of_a_client_with_an_io_thread_belongs_to_the_request_that_it_wakes(self):
+        shop = web("""
+            token = os.urandom(16).hex()
+            time.sleep(random.random() / 2)
+            while not io.submit(store.set, "k", token, nx=True, ex=9).result():
+                time.sleep(0.02)
+            with database, database.cursor() as sql:
+                sql.execute("select n from t")
+                sql.execute("update t set n = %s", [sql.fetchone()[0] + 1])
+            io.submit(store.eval, "redis.call('DEL', KEYS[1])", 1, "k", token).result()
+            return 200, "" """, self.CONNECT + "; import os, random, concurrent.futures as f; io = f.ThreadPoolExecutor(1)\n"
+                   "http.server.HTTPServer = http.server.ThreadingHTTPServer", requests=BUY)
+        self.assertIn("no violation", self.run_sql(0, "select 0 n into t", {"shop": shop}, "select n = $SUCCEEDED from t"))
+
+    def test_of_two_acquires_in_one_instant_the_one_that_arrives_first_has_the_lock(self):
+        for token in "1", "os.urandom(16).hex()":
+            shop = web(f"""
+                time.sleep(0.5 - time.monotonic() % 0.5)
+                if not store.set("k", {token}, nx=True, ex=9):
+                    return 409, ""
+                with database, database.cursor() as sql:
+                    sql.execute("select n from t")
+                    sql.execute("update t set n = %s", [sql.fetchone()[0] + 1])
+                return 200, str(store.delete("k"))""",
+                       self.CONNECT + "; import os; http.server.HTTPServer = http.server.ThreadingHTTPServer", requests=BUY)
+            self.assertIn("no violation", self.run_sql(0, "select 0 n into t", {"shop": shop}, "select n = $SUCCEEDED from t"))
+
+    def test_secrets_are_masked_in_every_encoding_and_change_no_finding(self):
+        (self.folder / "shop.py").write_text(textwrap.dedent(f"""\
+            import os, redis, time; {self.CONNECT}; database.autocommit = True
+            sql, key = database.cursor(), os.environ["KEY"]
+            def read():
+                sql.execute("select n, %s from orders", ["é" + key])
+                return sql.fetchone()[0]
+            left = read()
+            with redis.Redis().lock("x" * 24 + key + "y" * 40, timeout=2):
+                time.sleep(0.03)
+                redis.Redis().set("k", b"\\xff" + key.encode())
+                sql.execute("update orders set n = %s, note = %s", [left - 1, key])
+            print("job")"""))
+        variables = {"HOLDFAST_PASS_ENV": "KEY,SERVICE", "KEY": "hunter'123", "SERVICE": "orders"}
+        output = self.run_sql(1, "select 100 n, '' note into orders", {"a": {"command": ["python3", "shop.py"], "count": 2}},
+                              "select n = 98, note from orders", variables, {"job": "job"})
+        self.assert_label("bug", "read-before-lock", output)
+        self.assertIn("100|é***", output)
+        self.assertIn("shop.py:4, from shop.py:6", output)
+        for file in (self.folder / "reports-out").glob("**/*.*"):
+            self.assertNotRegex(output + file.read_text(), "hunter|" + b"hunter".hex(), file)
 
 
 class Patterns(Case):
@@ -335,6 +615,10 @@ class NoFalsePass(Case):
         clients = {"A": shell(r"echo job $QA; echo job $QB; printf 'job \351 1\njob \351 2\n'")}
         self.run_file(0, clients, {"job": "job (.*)"}, {"HOLDFAST_PASS_ENV": "Q*", "QA": "emails", "QB": "reports"})
 
+    def test_ids_that_differ_only_in_a_password_are_two_jobs(self):
+        output = self.run_file(0, {"A": shell("echo job a://u:$((6 * 7))@h; echo job a://u:1@h")}, {"job": "job (.*)"})
+        self.assertNotIn("42@", output)
+
     def test_work_must_resume_unless_it_was_finished(self):
         outage = [{"crash": "n1", "at": "1s", "restart_after": "500ms"}]
         gives_up = shell("while redis-cli PING; do echo job $((i += 1)); sleep 0.3; done; sleep 9")
@@ -397,6 +681,10 @@ class OrdinaryCalls(Case):
                        "assert len(r.read()) == 600000; print('job 1')")
         self.run_file(0, {"a": fetch}, self.JOB, services={"web": serve})
 
+    def test_two_reads_of_the_clock_differ_at_last(self):
+        for before in "", "now()":  # Time may pass at the even reads or at the odd ones.
+            self.assert_runs(f"from time import time_ns as now; {before}\nassert any(now() != now() for _ in range(50000))")
+
     def test_range_lock_of_a_file(self):
         self.assert_runs("import fcntl, os, time\n"
                          "f = open(os.environ['TMPDIR'] + '/l', 'w'); fcntl.lockf(f, fcntl.LOCK_EX)\n"
@@ -424,7 +712,7 @@ class OrdinaryCalls(Case):
                    "B": shell("flock -n lock echo job 2 || echo job 1", start="1s")}
         self.run_file(0, clients, self.JOB)
         # Two runs at once would share the file, too.
-        self.assertIn("Weakness breaks-after-pause", self.holdfast(0, "test", "--jobs", "1"))
+        self.assertIn("Weakness breaks-after-pause", self.holdfast(0, "test", "--jobs", "1", "--faults=pause"))
 
 
 @unittest.skipUnless(subprocess.run(["unshare", "-rm", "true"], capture_output=True).returncode == 0, "needs namespaces")

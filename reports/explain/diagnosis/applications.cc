@@ -37,11 +37,10 @@ bool is_late_start(const Record& record, EventIndex index) {
 // Returns the cause for the event's pattern, or else `otherwise`.
 Diagnosis name_pattern(const Record& record, const Event* event, Cause otherwise) {
   using enum Cause;
-  constexpr std::array kCauses{deleted_by_non_owner, call_outlasts_ttl,
-                               expired_under_holder, ignored_refusal,
-                               commit_after_unlock,  read_before_lock,
-                               different_keys,       early_unlock,
-                               key_without_ttl,      no_lock};
+  constexpr std::array kCauses{
+      deleted_by_non_owner, call_outlasts_ttl, expired_under_holder, ignored_refusal,
+      commit_after_unlock,  read_before_lock,  different_keys,       early_unlock,
+      key_without_ttl,      no_lock,           logic_error};
   static_assert(kCauses.size() == static_cast<std::size_t>(history::Pattern::none));
   if (event == nullptr) return {otherwise};
 

@@ -23,6 +23,7 @@
 #include "scenarios/src/model/file_text.h"
 #include "scenarios/src/model/trust.h"
 #include "scenarios/src/traffic/conclusions.h"
+#include "scenarios/src/traffic/secrets.h"
 #include "scenarios/src/traffic/traffic.h"
 #include "scenarios/src/worlds/simulated/sim_run.h"
 
@@ -270,8 +271,8 @@ bool is_in_project(const Frame& frame, const model::DriverSpec& program) {
           model::is_below(frame.file, model::checkout_root()));
 }
 
-// Reads what Java, Go and the hooks for Python and Node.js print. Cuts each stack after the user's
-// innermost frame.
+// Reads what Java, Go and the hooks for Python and Node.js print. Beyond the user's innermost
+// frame, keeps only the user's.
 std::multiset<Frames> read_stacks(const std::string& printed, const model::DriverSpec& program) {
   static const RE2 start(R"(^("|goroutine |Stack))"), of_hook(R"re(^  File "(.*)", line (\d+))re");
   static const RE2 of_go(R"(^\t(\S+\.go):(\d+))");
@@ -287,8 +288,9 @@ std::multiset<Frames> read_stacks(const std::string& printed, const model::Drive
     } else if (!RE2::PartialMatch(line, of_hook, &frame.file, &frame.line)) {
       RE2::PartialMatch(line, of_go, &frame.file, &frame.line);
     }
-    const bool is_complete = !stacks.back().empty() && is_in_project(stacks.back().back(), program);
-    if (frame.line > 0 && !is_complete) stacks.back().push_back(frame);
+    if (frame.line == 0 || (!stacks.back().empty() && stacks.back().back() == frame)) continue;
+    const bool is_caller = !stacks.back().empty() && is_in_project(stacks.back().back(), program);
+    if (!is_caller || is_in_project(frame, program)) stacks.back().push_back(frame);
   }
   std::erase(stacks, Frames());
   return {stacks.begin(), stacks.end()};
@@ -299,8 +301,8 @@ bool talks_to_redis(const Frame& frame) {
   return RE2::PartialMatch(short_path(frame.file), client);
 }
 
-// Returns the user's line that made the call or, if a framework made it alone, the line that
-// entered the Redis client. Returns nothing if several lines could have.
+// Returns the user's line that made the call, with its callers, or, if a framework made it alone,
+// the line that entered the Redis client. Returns nothing if several lines could have.
 report::SourceLocation locate_call(const model::Scenario& scenario, std::uint64_t seed,
                                    const traffic::Call& call) {
   const model::DriverSpec& program = scenario.clients[call.request->actor - 1U].program->launch;
@@ -314,9 +316,15 @@ report::SourceLocation locate_call(const model::Scenario& scenario, std::uint64_
     return read_stacks(probe.printed, program);
   };
 
+  const auto users_part = [&](const Frames& stack) {
+    return std::ranges::find_if(stack,
+                                [&](const Frame& one) { return is_in_project(one, program); });
+  };
+
   std::multiset<Frames> after = stacks_at(call.sent);
   std::erase_if(after, [&](const Frames& stack) {
-    const bool is_in_redis = std::any_of(stack.begin(), stack.end() - 1, talks_to_redis);
+    const bool is_in_redis =
+        std::any_of(stack.begin(), std::min(users_part(stack), stack.end() - 1), talks_to_redis);
     return is_in_redis != (call.kind == traffic::Call::Kind::redis);
   });
 
@@ -326,16 +334,18 @@ report::SourceLocation locate_call(const model::Scenario& scenario, std::uint64_
     std::ranges::set_difference(after, stacks_at(call.sent - 2), std::back_inserter(senders));
   }
   if (senders.empty()) senders.assign(after.begin(), after.end());
-  std::set<Frame> lines;
+
+  std::optional<Frames> lines;  // The inner frames on which all senders agree.
   for (const Frames& stack : senders) {
-    if (is_in_project(stack.back(), program)) lines.insert(stack.back());
+    const Frames own(users_part(stack), stack.end());
+    if (own.empty()) continue;
+    lines = Frames(own.begin(), lines ? std::ranges::mismatch(own, *lines).in1 : own.end());
   }
-  if (lines.empty() && senders.size() == 1 && call.kind == traffic::Call::Kind::redis) {
+  if (!lines && senders.size() == 1 && call.kind == traffic::Call::Kind::redis) {
     const Frames& stack = senders.front();
-    lines.insert(*std::find_if(stack.rbegin() + 1, stack.rend(), talks_to_redis).base());
+    lines = Frames{*std::find_if(stack.rbegin() + 1, stack.rend(), talks_to_redis).base()};
   }
-  return lines.size() == 1 ? describe_location({*lines.begin()}, program)
-                           : report::SourceLocation();
+  return describe_location(lines.value_or(Frames()), program);
 }
 
 std::string step_text(const traffic::Call& call) {
@@ -346,9 +356,9 @@ std::string step_text(const traffic::Call& call) {
   if (call.refused != nullptr) return "fails to lock " + call.refused->key;
   if (call.released != nullptr) return "unlocks " + call.released->key;
 
-  // An ORM lists all columns. The widths keep a step within two lines of a terminal.
+  // An ORM lists all columns. The widths keep a step within three lines of a terminal.
   static const RE2 columns("(?i)^(select) .{30,}? (from) ");
-  constexpr std::size_t kTextWidth = 90, kResultWidth = 24;
+  constexpr std::size_t kTextWidth = 90, kResultWidth = 60;
   std::string text = call.text;
   RE2::Replace(&text, columns, R"(\1 ... \2 )");
   text = report::shortened(text, kTextWidth);
@@ -360,7 +370,8 @@ std::string step_text(const traffic::Call& call) {
   if (call.kind == traffic::Call::Kind::redis && call.commit != &call) return text;  // In a MULTI.
   if (!call.reads.empty()) {
     return text + " -> " +
-           (call.result.empty() ? "nothing" : report::shortened(call.result, kResultWidth));
+           (call.result.empty() ? "nothing"
+                                : report::shortened(traffic::masked(call.result), kResultWidth));
   }
   if (call.commit != &call) return text;
   return fmt::format("{}, done at {:.4f}", text, static_cast<double>(call.done) / 1e9);
@@ -391,7 +402,8 @@ void show_collision(const model::Scenario& scenario, report::ViolationRun& run) 
     const std::vector<const traffic::Call*> calls = calls_of(misuse);
     for (const traffic::Call* const call : calls) {
       report::RequestStep step{call->sent, run.history.actors[call->request->actor],
-                               static_cast<std::uint32_t>(call->request->number), step_text(*call)};
+                               static_cast<std::uint32_t>(call->request->number),
+                               traffic::masked(step_text(*call))};
       const traffic::Span* const lock = call->acquired;
       if (lock != nullptr && lock->has_expired && lock->end <= calls.back()->done) {
         steps.push_back({lock->end, step.client, step.request, "(its key expires)"});
@@ -402,7 +414,8 @@ void show_collision(const model::Scenario& scenario, report::ViolationRun& run) 
       if (call->thread != 0 && (step.is_faulty || run.labels.front().label == report::Label::bug)) {
         const report::SourceLocation place =
             locate_call(spared_at(scenario, run, *call), run.seed, *call);
-        for (const report::Frame& frame : place.stack) {
+        if (!place.stack.empty()) {
+          const Frame& frame = place.stack.front();
           step.line = frame.text().substr(frame.file.rfind('/') + 1);
         }
 

@@ -15,6 +15,7 @@
 #include "scenarios/src/cli/sharding.h"
 #include "scenarios/src/cli/test_options.h"
 #include "scenarios/src/clients/external/description.h"
+#include "scenarios/src/commands/explore/application_trials.h"
 #include "scenarios/src/commands/explore/first_calls.h"
 #include "scenarios/src/commands/explore/saved_findings.h"
 #include "scenarios/src/commands/explore/summary.h"
@@ -306,6 +307,11 @@ void print_search_plan(const TestOptions& options, const explore::Subject& subje
     for (const std::string& sentence : explore::find_contradictions(subject.scenario)) {
       print_escaped_line(sentence);
     }
+  }
+  if (explore::omits_weaknesses(subject, options.search.filter) && options.finding.empty()) {
+    print(
+        "Searching for bugs. --strict adds the pauses and outages that can only show a "
+        "weakness.\n");
   }
   if (!subject.ignored.empty()) {
     print("The search replaces the file's " + report::listed(subject.ignored) + ".\n");

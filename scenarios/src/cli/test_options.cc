@@ -220,6 +220,7 @@ TestOptions parse_test_options(const Arguments& arguments, Sharding& sharding) {
   options.confirm_live = values["confirm-live"].as<bool>();
   options.is_verbose = values["explain"].as<bool>() || options.confirm_live;
   read_search_options(values, sharding.is_sharded(), options);
+  options.search.filter.only_for_bugs = !options.strict && !values.contains("faults");
   read_subjects(parsed, options);
   if (values.contains("faults")) read_fault_filter(values["faults"].as<std::string>(), options);
 

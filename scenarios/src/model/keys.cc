@@ -8,11 +8,11 @@ namespace keys {
 const ObjectKeys scenario{
     "scenario",
     "a scenario file",
-    {"$schema", "holdfast",      "name",     "description", "source",  "worlds",
-     "backend", "servers",       "cluster",  "network",     "guarded", "lock",
-     "clients", "abort_on_loss", "faults",   "requires",    "until",   "negative_controls",
-     "expect",  "min_checked",   "seeds",    "live_scale",  "finding", "accept",
-     "app",     "services",      "lock_file"},
+    {"$schema", "holdfast",      "name",      "description", "source",  "worlds",
+     "backend", "servers",       "cluster",   "network",     "guarded", "lock",
+     "clients", "abort_on_loss", "faults",    "requires",    "until",   "negative_controls",
+     "expect",  "min_checked",   "seeds",     "live_scale",  "finding", "accept",
+     "app",     "services",      "lock_file", "load"},
     {"servers"}};
 const ObjectKeys finding{
     "finding", "the finding", {"file", "set", "cause", "command"}, {"file", "cause"}};
@@ -72,18 +72,23 @@ const ObjectKeys client{
     {"steps"}};
 const ObjectKeys client_lock{
     "client_lock", "a client's lock", {"driver", "options", "watchdog"}, {"driver"}};
-const ObjectKeys app{"app", "the application", {"check", "job", "begin", "end", "key"}, {}};
+const ObjectKeys app{
+    "app", "the application", {"check", "job", "begin", "end", "key", "setup"}, {}};
+const ObjectKeys load{"load", "the load", {"burst", "extra_copy"}, {}};
 const ObjectKeys program{"program",
                          "a client of an application",
                          {"command", "count", "env", "start", "requests", "clock"},
                          {"command"}};
 const ObjectKeys requests{
-    "requests", "the requests", {"send", "every", "body", "port"}, {"send", "every"}};
+    "requests", "a request", {"send", "every", "headers", "body", "port"}, {"send"}};
 const ObjectKeys service{
     "service", "a service", {"command", "env", "data", "ready", "user"}, {"command"}};
-const ObjectKeys postgresql{
-    "postgresql", "a PostgreSQL service", {"postgresql", "setup", "env"}, {"postgresql"}};
-const ObjectKeys mysql{"mysql", "a MySQL service", {"mysql", "setup", "env"}, {"mysql"}};
+const ObjectKeys postgresql{"postgresql",
+                            "a PostgreSQL service",
+                            {"postgresql", "setup", "env", "user", "database"},
+                            {"postgresql"}};
+const ObjectKeys mysql{
+    "mysql", "a MySQL service", {"mysql", "setup", "env", "user", "database"}, {"mysql"}};
 const ObjectKeys negative_control{
     "negative_control", "a negative control", {"name", "set", "violates"}, {"name", "violates"}};
 
@@ -137,9 +142,10 @@ std::vector<DefinedKeys> all_object_keys() {
 
   // The flag says whether the object belongs in a protocol file.
   for (const ObjectKeys* object :
-       {&scenario,  &server, &cluster,     &clock,    &network,          &latency,    &guarded,
-        &lock,      &client, &client_lock, &finding,  &negative_control, &on_point,   &distribution,
-        &lognormal, &app,    &program,     &requests, &service,          &postgresql, &mysql}) {
+       {&scenario, &server,       &cluster,    &clock,       &network, &latency,
+        &guarded,  &lock,         &client,     &client_lock, &finding, &negative_control,
+        &on_point, &distribution, &lognormal,  &app,         &load,    &program,
+        &requests, &service,      &postgresql, &mysql}) {
     all.push_back({false, object});
   }
   for (const ObjectKeys& step : steps) all.push_back({false, &step});

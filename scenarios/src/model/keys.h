@@ -17,7 +17,7 @@ namespace keys {
 
 extern const ObjectKeys scenario, server, cluster, clock, network, latency, guarded, lock, client,
     finding, negative_control, distribution, lognormal;
-extern const ObjectKeys app, program, requests, service, postgresql, mysql;
+extern const ObjectKeys app, load, program, requests, service, postgresql, mysql;
 extern const ObjectKeys protocol, command, script;
 
 // Indexed by Step::Kind. The first key names the kind.

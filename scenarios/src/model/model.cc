@@ -97,6 +97,25 @@ bool is_service(const Scenario& scenario, std::string_view name) {
   return client != scenario.clients.end() && client->is(ProgramSpec::Role::service);
 }
 
+void set_load(Scenario& scenario, Load load) {
+  scenario.application.value().load = load;
+  std::vector<ClientSpec>& clients = scenario.clients;
+  std::erase_if(clients, [](const ClientSpec& one) { return one.program->is_extra; });
+  if (!load.extra_copy) return;
+
+  for (ClientSpec third : std::vector(clients)) {
+    if (third.group.empty() || third.name != third.group + "2") continue;
+    third.name = third.group + "3";
+    third.program->is_extra = true;
+    const bool is_taken = is_client(scenario, third.name) || is_sentinel(scenario, third.name) ||
+                          find_server(scenario, third.name) != nullptr;
+    if (is_taken || clients.size() >= kMaxDriverClients) continue;
+
+    // The other programs keep their numbers, and thus their snapshots. The check stays last.
+    clients.insert(clients.end() - (clients.back().is(ProgramSpec::Role::check) ? 1 : 0), third);
+  }
+}
+
 std::vector<std::string> application_checks(const Scenario& scenario) {
   std::vector<std::string> names{"keeps-working", "lock-misuse"};
   if (scenario.clients.back().is(ProgramSpec::Role::check)) names.emplace_back("final-check");

@@ -238,7 +238,8 @@ struct Step {
 struct RequestSpec {
   std::string line;  // Such as "POST /buy".
   std::string body = {};
-  Duration every{};  // The mean interval.
+  std::map<std::string, std::string> headers = {};
+  Duration every{};  // The mean interval. If zero, it follows each response to the one before it.
   int port = 0;      // 0 means the first port on which the program listens.
 };
 
@@ -247,13 +248,15 @@ struct ProgramSpec {
   enum class Role : std::uint8_t {
     copy,     // An entry of "clients".
     service,  // The others can connect to it. It has a node with its name.
+    setup,    // It only has `setup`, which fills Redis.
     check,    // It runs after the time limit. Without a command, it is ApplicationSpec::script.
   };
   Role role = Role::copy;
   DriverSpec launch = {};  // The command and its folder.
   std::map<std::string, std::string> env = {};
   Duration start{};
-  std::optional<RequestSpec> requests = {};
+  std::vector<RequestSpec> requests = {};
+  bool is_extra = false;  // See Load::extra_copy.
 
   // These are for services.
   std::string data = {};   // The absolute path of the file or folder that is copied to $DATA.
@@ -261,7 +264,15 @@ struct ProgramSpec {
   std::string user = {};
   // "postgresql" or "mysql", if Holdfast supplies the command. `data` is then an SQL file or empty.
   std::string database = {};
-  std::vector<std::string> setup = {};  // A command that prepares that database.
+  std::string database_name = {}, database_user = {};
+  std::vector<std::string> setup = {};  // A command that prepares that database, and Redis.
+};
+
+// How a trial departs from the clients of an application's file.
+struct Load {
+  // If positive, each copy gets each request only this often, starting when all copies listen.
+  int burst = 0;
+  bool extra_copy = false;  // Each entry of "clients" with two copies has a third.
 };
 
 // How to tell what an application does, and whether that is right.
@@ -269,6 +280,7 @@ struct ApplicationSpec {
   LinePattern job, begin, end;
   std::string key = {};     // The lock's key, or empty.
   std::string script = {};  // The final check, if it is in Lua.
+  Load load = {};
 };
 
 struct ClientSpec {
@@ -519,6 +531,8 @@ const ServerSpec* find_server(const Scenario& scenario, std::string_view name);
 bool is_client(const Scenario& scenario, std::string_view name);
 bool is_sentinel(const Scenario& scenario, std::string_view name);
 bool is_service(const Scenario& scenario, std::string_view name);
+// Replaces the load of an application, and with it the extra copies.
+void set_load(Scenario& scenario, Load load);
 // Returns the fault's duration, or the time until its restart, or else 0.
 inline Duration time_to_heal(const FaultSpec& fault) {
   return fault.duration.value_or(fault.restart_after().value_or(Duration()));

@@ -199,6 +199,7 @@ void read_sections(Fields& fields, Scenario& scenario, Errors& errors) {
     if (!errors.empty()) return;  // The clients would be built from invalid values.
     add_default_clients(fields, abort_on_loss, scenario, errors);
   }
+  read_load(fields, scenario);
 
   // Triggers are checked against the time limit, and the faults may then extend it again.
   if (!fields.has("until")) extend_default_time_limit(scenario);
@@ -307,7 +308,7 @@ ParseResult parse_text(std::string_view text, const std::string& file,
 ParseResult parse_workload(Scenario base, std::string_view text) {
   static const ObjectKeys workload{
       "", "a workload", {"abort_on_loss", "clients", "faults", "until"}, {"clients"}};
-  static const ObjectKeys only_faults{"", "a workload", {"faults", "until"}, {"until"}};
+  static const ObjectKeys only_faults{"", "a workload", {"faults", "until", "load"}, {"until"}};
   Errors errors;
   auto document = read_document(text, base.file, errors);
   if (!document) return errors.sorted();

@@ -24,6 +24,7 @@ void read_lock(const Value& lock, Scenario& scenario, Errors& errors);
 void read_clients(const Value& clients, bool abort_on_loss, Scenario& scenario, Errors& errors);
 // Replaces read_clients() if the file has "app".
 void read_application(Fields& file, Scenario& scenario);
+void read_load(Fields& file, Scenario& scenario);
 ProgramSpec read_program(Fields& client, const Scenario& scenario);
 void read_faults(const Value& faults, Scenario& scenario, Errors& errors);
 void read_requires(const Value& facts, Scenario& scenario, Errors& errors);

@@ -6,6 +6,7 @@
 #include <algorithm>
 #include <filesystem>
 #include <stdexcept>
+#include <utility>
 
 #include "scenarios/src/model/file_text.h"
 #include "scenarios/src/model/read.h"
@@ -45,13 +46,39 @@ void read_variables(Fields& fields, ProgramSpec& program) {
   }
 }
 
-RequestSpec read_requests(const Value& value, Errors& errors) {
+void read_headers(Fields& fields, RequestSpec& request) {
+  static const LinePattern name(R"(^[\w.-]+$)"),
+      framing("(?i)^(content-length|transfer-encoding|connection)$");
+  const Value* const headers = fields.find("headers");
+  if (headers == nullptr) return;
+  if (headers->type != Value::Type::object) {
+    fields.error("headers", "\"headers\" must be an object, not " + describe(*headers));
+  }
+
+  Errors& errors = fields.errors();
+  for (const Member& header : headers->members) {
+    const std::string text = string_of(header.value, "a header", errors).value_or("");
+    if (!name.find_in(header.key) || text.find_first_of("\r\n") != text.npos) {
+      errors.add(header.origin, R"(the header "{}" must be one word with a value of one line)",
+                 header.key);
+    } else if (framing.find_in(header.key)) {
+      errors.add(header.origin, R"(Holdfast decides the header "{}"; remove it)", header.key);
+    }
+    request.headers[header.key] = text;
+  }
+}
+
+RequestSpec read_request(const Value& value, bool is_first, Errors& errors) {
   Fields fields(value, keys::requests, errors);
   RequestSpec requests;
   fields.read("send", requests.line);
   fields.read("body", requests.body);
   fields.read("every", requests.every, LowerBound::above_zero);
   fields.read("port", requests.port, 1, 65'535);
+  read_headers(fields, requests);
+  if (is_first && fields.is_object() && !fields.has("every")) {
+    fields.error("every", R"(the first request needs an interval, such as "every": "200ms")");
+  }
   if (fields.has("send") && !LinePattern("^[A-Z]+ /[!-~]*$").find_in(requests.line)) {
     fields.error("send", R"("send" must be a method and a path, such as "POST /buy", not "{}")",
                  requests.line);
@@ -85,6 +112,16 @@ ProgramSpec read_database(Fields fields, const std::string& kind, const Scenario
   service.database = kind;
   service.ready = kind == "mysql" ? "ready for connections" : "ready to accept";
   service.user = "nobody";  // Both refuse to run as root.
+
+  const auto read_name = [&](std::string_view key, std::string name) {
+    fields.read(key, name);
+    if (!LinePattern(R"(^\w[\w-]{0,62}$)").find_in(name)) {
+      fields.error(key, R"("{}" must be up to 63 letters, digits, _ and -, not "{}")", key, name);
+    }
+    return name;
+  };
+  service.database_name = read_name("database", kind == "mysql" ? "test" : "postgres");
+  service.database_user = read_name("user", kind == "mysql" ? "root" : "postgres");
 
   if (!sql.boolean) read_data(fields, kind, /*is_file=*/true, service);
   if (const Value* setup = fields.find("setup")) {
@@ -142,11 +179,14 @@ void check_evidence(Fields& fields, const Scenario& scenario) {
     fields.error("check", R"("app" checks nothing; add "check", or "job" with a group for the id)");
   }
 
-  const auto gets_requests = [](const ClientSpec& client) {
-    return client.program->requests.has_value();
+  // One entry of "clients" may be a script that calls another.
+  const auto may_get_requests = [&](const ClientSpec& one) {
+    return !one.program->requests.empty() ||
+           (one.is(ProgramRole::copy) &&
+            one.program->launch.command != scenario.clients[0].program->launch.command);
   };
   if (!application.job.is_set() && !application.begin.is_set() &&
-      std::ranges::none_of(scenario.clients, gets_requests)) {
+      std::ranges::none_of(scenario.clients, may_get_requests)) {
     fields.error("job",
                  R"(nothing would show that a job ran; add "job", or a client's "requests")");
   }
@@ -165,7 +205,9 @@ ProgramSpec read_program(Fields& fields, const Scenario& scenario) {
     fields.error("start", R"("start" must be before the run ends; increase "until")");
   }
   if (const Value* value = fields.find("requests")) {
-    program.requests = read_requests(*value, fields.errors());
+    for (const Value& one : value->items.empty() ? std::vector(1, *value) : value->items) {
+      program.requests.push_back(read_request(one, program.requests.empty(), fields.errors()));
+    }
   }
   return program;
 }
@@ -194,6 +236,11 @@ void read_application(Fields& file, Scenario& scenario) {
     }
   }
 
+  if (const Value* setup = fields.find("setup")) {
+    ProgramSpec program{ProgramRole::setup, read_launch(*setup, "setup", scenario, errors)};
+    program.setup = std::exchange(program.launch.command, {"/bin/true"});
+    add_program("setup", setup->origin, std::move(program), scenario, errors);
+  }
   if (const Value* check = fields.find("check")) {
     ProgramSpec program{.role = ProgramRole::check};
     if (check->type == Value::Type::string) {
@@ -211,6 +258,27 @@ void read_application(Fields& file, Scenario& scenario) {
                kMaxDriverClients);
   }
   if (errors.empty()) check_evidence(fields, scenario);
+}
+
+void read_load(Fields& file, Scenario& scenario) {
+  if (!scenario.application) return file.reject("load", R"(requires the key "app")");
+  if (!file.has("load")) return set_load(scenario, {});
+
+  constexpr int kLargestBurst = 100;  // More may not fit into the backlog of listen().
+  Fields fields(*file.find("load"), keys::load, file.errors());
+  Load load;
+  fields.read("burst", load.burst, 1, kLargestBurst);
+  fields.read("extra_copy", load.extra_copy);
+  set_load(scenario, load);
+
+  bool has_requests = false, has_extra = false;
+  for (const ClientSpec& client : scenario.clients) {
+    has_requests |= !client.program->requests.empty();
+    has_extra |= client.program->is_extra;
+  }
+  fields.reject_if(!has_requests, "burst", R"(requires a client with "requests")");
+  fields.reject_if(load.extra_copy && !has_extra, "extra_copy",
+                   R"(requires a client with "count": 2)");
 }
 
 }  // namespace holdfast::model

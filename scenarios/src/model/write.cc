@@ -217,10 +217,14 @@ Written write_workload(const Scenario& scenario) {
   const bool all_abort = std::ranges::all_of(scenario.clients, &ClientSpec::abort_on_loss);
   Written workload = without_nulls({{"abort_on_loss", unless_default(all_abort)}});
   for (const ClientSpec& client : scenario.clients) {
-    if (client.program) continue;  // No trial changes the programs.
+    if (client.program) continue;  // A trial changes them only through its load.
     Written& entry = workload["clients"][client.group.empty() ? client.name : client.group];
     if (entry.is_null()) entry = write_client(scenario, client, all_abort);
   }
+
+  const Load load = scenario.application ? scenario.application->load : Load();
+  if (load.burst > 0) workload["load"]["burst"] = load.burst;
+  if (load.extra_copy) workload["load"]["extra_copy"] = true;
 
   workload["faults"] = Written::array();
   for (std::size_t i = 0; i < scenario.faults.size(); ++i) {

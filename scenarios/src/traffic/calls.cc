@@ -7,6 +7,7 @@
 #include <boost/algorithm/string/case_conv.hpp>
 #include <boost/algorithm/string/predicate.hpp>
 
+#include "scenarios/src/traffic/decoder.h"
 #include "scenarios/src/traffic/secrets.h"
 #include "sim/core/message_log.h"
 
@@ -63,23 +64,34 @@ bool is_script(const Call& call) {
 
 Call redis_call(const Command& command) {
   static const RE2 housekeeping("AUTH|CLIENT|CLUSTER|COMMAND|HELLO|INFO|MULTI|PING|SCRIPT|SELECT");
-  static const RE2 read("H?GET|HMGET|HGETALL|H?EXISTS|SISMEMBER"), write("SET|P?SETEX|HM?SET|SADD");
-  Call call{.text = masked(sim::message_text(command))};
+  static const RE2 read("H?GET|HMGET|HGETALL|H?EXISTS|SISMEMBER|SCARD|LLEN");
+  static const RE2 write("SET|P?SETEX|HM?SET|SADD"),
+      relative("H?(INCR|DECR)(BY|BYFLOAT)?|[LR]PUSH");
+  Call call;
+  Command shown;
   for (std::size_t i = 0; i < command.size(); ++i) {
-    call.words.push_back(masked(std::string(command[i])));
+    shown.add(masked(call.words.emplace_back(command[i])));
+    call.exact += call.words.back() + ' ';
   }
+  call.text = sim::message_text(shown);
   boost::to_upper(call.words.at(0));
   const std::string& verb = call.words[0];
   if (RE2::FullMatch(verb, housekeeping)) return call;
 
   const std::size_t position = is_script(call) ? 3 : 1;
-  const std::string key =
-      position < command.size() ? history::token_text(call.words[position]) : "";
-  call.name = key.empty() ? verb : fmt::format("{} {:.40}", verb, without_values(key));
-  call.shape = is_script(call) ? call.words[1] : call.name;
+  const std::string key = position < command.size() ? value_text(call.words[position]) : "";
+  const auto name_with = [&](const std::string& text) {
+    return text.empty() ? verb : fmt::format("{} {:.40}", verb, without_values(text));
+  };
+  call.name = name_with(masked(key));
+  call.shape = is_script(call) ? call.words[1] : name_with(key);
+  call.is_relative = RE2::FullMatch(verb, relative);
   if (RE2::FullMatch(verb, read)) call.reads = {key};
-  if (RE2::FullMatch(verb, write) && !sets_if_absent(call)) call.writes = key;
-  if ((verb == "HSET" || verb == "SADD") && command.size() > 2) call.rows = call.words[2];
+  if (call.is_relative || (RE2::FullMatch(verb, write) && !sets_if_absent(call))) {
+    call.writes = key;
+  }
+  const bool names_member = verb == "HSET" || verb == "SADD" || verb.starts_with("HINCRBY");
+  if (names_member && command.size() > 2) call.rows = call.words[2];
   call.is_guarded = verb == "WATCH";
   return call;
 }
@@ -93,19 +105,21 @@ Call sql_call(const std::string& statement) {
       R"((?:^|[;)] ?)(?:update|(?:insert|replace)[a-z ]*? into|delete from) (\w+))");
   static const RE2 guard(R"(\bfor (?:no key )?update|\bserializable\b)");
 
-  Call call{Call::Kind::sql, replaced(masked(statement), noise, R"(\1)")};
-  call.text = replaced(replaced(call.text, spaces, " "), ends, "");
-  call.shape = without_values(call.text);
-  const std::string code = boost::to_lower_copy(replaced(call.text, strings, "''"));
+  const auto tidied = [](const std::string& text) {
+    return replaced(replaced(replaced(text, noise, R"(\1)"), spaces, " "), ends, "");
+  };
+  Call call{Call::Kind::sql, tidied(masked(statement)), tidied(statement)};
+  call.shape = without_values(call.exact);
+  const std::string code = boost::to_lower_copy(replaced(call.exact, strings, "''"));
   const std::string verb = boost::to_upper_copy(code.substr(0, code.find(' ')));
   call.is_guarded = RE2::PartialMatch(code, guard);
 
   if (RE2::PartialMatch(code, write, &call.writes)) {
-    RE2::PartialMatch(call.text, where, &call.rows);
+    RE2::PartialMatch(call.exact, where, &call.rows);
     inspect_update(code, call);
-    call.name = verb + " " + call.writes;
+    call.name = verb + " " + masked(call.writes);
   } else if (call.reads = all_matches(code, read); !call.reads.empty()) {
-    call.name = verb + " " + call.reads.front();
+    call.name = verb + " " + masked(call.reads.front());
   } else if (verb == "COMMIT" || verb == "CALL" || verb == "SELECT") {
     call.name = verb;
   }
@@ -113,8 +127,9 @@ Call sql_call(const std::string& statement) {
 }
 
 Call service_call(const std::string& request) {
-  Call call{Call::Kind::service, masked(request)};
-  call.name = call.shape = without_values(call.text);
+  Call call{Call::Kind::service, masked(request), request};
+  call.name = without_values(call.text);
+  call.shape = without_values(request);
   return call;
 }
 

@@ -11,7 +11,8 @@ namespace holdfast::traffic {
 struct Answer {
   std::string result = {};  // The first row, as in "7|open", or the status of an HTTP response.
   bool has_failed = false;
-  bool in_transaction = false;  // The server has an open transaction afterwards.
+  bool in_transaction = false;            // The server has an open transaction afterwards.
+  std::vector<std::string> columns = {};  // Their names, if the server has just described them.
 };
 
 class Decoder {
@@ -24,6 +25,9 @@ class Decoder {
   virtual std::vector<Answer> received(std::string_view bytes) = 0;
   virtual bool is_sql() const { return true; }
 };
+
+// Returns UTF-8 text as it is, and other bytes in hexadecimal.
+std::string value_text(std::string_view bytes);
 
 // Chooses PostgreSQL, MySQL or neither by the first bytes in either direction.
 std::unique_ptr<Decoder> decoder_for(std::string_view first_bytes);

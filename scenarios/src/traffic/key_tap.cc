@@ -4,23 +4,47 @@
 #include <set>
 
 #include "scenarios/src/traffic/calls.h"
-#include "scenarios/src/traffic/secrets.h"
+#include "sim/redis/store/value.h"
 
 namespace holdfast::traffic {
 namespace {
 
-// Returns the command that has created or deleted a key, or null. A script need not name its keys.
+// Returns true if the command has the value of the key, or one of its fields.
+bool has_content(const Call& call, const sim::ServerObserver::Key& key) {
+  const auto has = [&](std::string_view text) { return std::ranges::count(call.words, text) > 0; };
+  if (!key.value.empty()) return has(key.value);
+  return key.content != nullptr &&
+         std::ranges::any_of(key.content->members(),
+                             [&](const auto& part) { return has(part.name); });
+}
+
+// Returns the SET NX that has succeeded among those that the process sent together with this one.
+Call* winner_beside(Traffic& traffic, Call* acquire) {
+  const auto has_won = [](const Call& call) { return call.result == "OK" || call.result == "1"; };
+  if (acquire == nullptr || !sets_if_absent(*acquire) || has_won(*acquire)) return acquire;
+  for (Call& call : std::ranges::equal_range(traffic.calls, acquire->sent, {}, &Call::sent)) {
+    const bool is_twin = call.request->actor == acquire->request->actor &&
+                         call.host == acquire->host && call.words == acquire->words;
+    if (is_twin && has_won(call)) return &call;
+  }
+  return acquire;
+}
+
+// Returns the command that has changed a key, or null. A script need not name its keys. Commands
+// that are sent together on several connections arrive in any order, so the content decides among
+// them.
 Call* command_behind(Traffic& traffic, const sim::ServerObserver::Key& key, const std::string& host,
                      bool deletes) {
-  Call* script = nullptr;
+  Call *named = nullptr, *script = nullptr;
   const Nanos sent = key.sent.time_since_epoch().count();
   for (Call& call : std::ranges::equal_range(traffic.calls, sent, {}, &Call::sent)) {
     if (call.request->actor != key.actor || call.host != host) continue;
     if (deletes && sets_if_absent(call)) continue;
-    if (std::ranges::count(call.words, masked(std::string(key.name))) > 0) return &call;
     if (is_script(call)) script = &call;
+    if (!call.reads.empty() || std::ranges::count(call.words, std::string(key.name)) == 0) continue;
+    if (named == nullptr || (has_content(call, key) && !has_content(*named, key))) named = &call;
   }
-  return script;
+  return named != nullptr ? named : script;
 }
 
 }  // namespace
@@ -28,23 +52,28 @@ Call* command_behind(Traffic& traffic, const sim::ServerObserver::Key& key, cons
 void KeyTap::changed(Traffic& traffic, history::Kind change, const sim::ServerObserver::Key& key,
                      const std::string& host, Nanos now) {
   using enum history::Kind;
+  const bool deletes = change != key_set && change != key_ttl_changed;
+  Call* const command = command_behind(traffic, key, host, deletes);
+  if (command != nullptr && change != key_expired) command->changed_keys.emplace(key.name);
+
   Span*& span = present_[{key.node, key.database, std::string(key.name)}];
   if (span == nullptr && change == key_set) {
-    span = &spans_.emplace_back(Span{.key = masked(std::string(key.name)), .begin = now});
-    span->acquire = command_behind(traffic, key, host, /*deletes=*/false);
+    span = &spans_.emplace_back(Span{.key = std::string(key.name), .begin = now});
+    span->acquire = command;
   }
   if (span == nullptr) return;
 
-  if (change == key_set || change == key_ttl_changed) {
+  if (!deletes) {
     constexpr Nanos kGrace = 1'000'000;  // Redis expires a key in the millisecond after its TTL.
     if (span->ttl == 0 && key.deadline > now) {
       span->ttl = (key.deadline - now - 1) / kGrace * kGrace;
+      span->began_with_ttl = command == span->acquire && now == span->begin;
     }
     return;
   }
   span->end = now;
   span->has_expired = change == key_expired;
-  span->release = command_behind(traffic, key, host, /*deletes=*/true);
+  span->release = command;
   span = nullptr;
 }
 
@@ -55,7 +84,8 @@ void KeyTap::finish(Traffic& traffic, const std::string& declared_key) {
   for (const Call& call : traffic.calls) {
     if (sets_if_absent(call) && call.words.size() > 1) ++uses[call.words[1]];
   }
-  for (const Span& span : spans_) {
+  for (Span& span : spans_) {
+    span.acquire = winner_beside(traffic, span.acquire);
     if (span.ttl > 0) unlocks.insert(span.release);
     if (span.acquire == nullptr) continue;
     if (is_script(*span.acquire)) uses[span.key] += span.release != nullptr ? 2 : 1;

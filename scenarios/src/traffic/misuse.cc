@@ -1,9 +1,12 @@
 #include "scenarios/src/traffic/misuse.h"
 
 #include <fmt/format.h>
+#include <re2/re2.h>
 
 #include <algorithm>
 #include <map>
+#include <set>
+#include <tuple>
 #include <utility>
 
 #include "reports/text/plain_text.h"
@@ -46,27 +49,64 @@ Work with_lock(const Traffic& traffic, Work work) {
   return work;
 }
 
-// Returns each job and each committed write. Beside a database, Redis is taken for a cache.
+// Returns the table or the keys that the call has changed for good.
+std::set<std::string> changed_by(const Call& call) {
+  const bool changes_table = call.kind == Call::Kind::sql && !call.writes.empty() && call.commit;
+  return changes_table ? std::set{call.writes} : call.changed_keys;
+}
+
+// Returns the changed tables and keys that the check names.
+std::set<std::string> checked_data(const Traffic& traffic) {
+  std::set<std::string> names;
+  for (const Call& call : traffic.calls) names.merge(changed_by(call));
+  std::erase_if(names, [&](const std::string& name) {
+    return traffic.checked.find(name) == std::string::npos ||
+           !RE2::PartialMatch(
+               traffic.checked,
+               RE2(R"((^|[^\w:]))" + RE2::QuoteMeta(name) + R"(($|[^\w:]))", RE2::Latin1));
+  });
+  return names;
+}
+
+// Returns true if the update replaces a number in Redis by another.
+bool changes_counter(const Work& work) {
+  static const RE2 number(R"(-?\d{1,9})");  // A time has more digits.
+  const std::string& old = work.read->result;
+  return work.write->kind == Call::Kind::redis && work.read != work.write &&
+         RE2::FullMatch(old, number) &&
+         (work.write->is_relative || std::ranges::count(work.write->words, old) == 0);
+}
+
+// Returns each job and each committed write. Beside a database, Redis is taken for a cache, except
+// for counters and the keys that the check reads.
 std::vector<Work> all_work(const Traffic& traffic) {
   const bool has_sql = std::ranges::count(traffic.calls, Call::Kind::sql, &Call::kind) > 0;
+  const std::set<std::string> checked = checked_data(traffic);
   std::vector<Work> all;
   for (const Call& call : traffic.calls) {
     if (call.kind == Call::Kind::line && !call.result.empty()) {
       all.push_back(with_lock(traffic, {&call, &call}));
     }
     if (call.writes.empty() || call.commit == nullptr) continue;
-    if (has_sql && call.kind == Call::Kind::redis) continue;
     const Call* const read = last_call(*call.request, call.sent, [&](const Call* one) {
       return one->done <= call.sent && std::ranges::count(one->reads, call.writes) > 0;
     });
-    all.push_back(with_lock(traffic, {read != nullptr ? read : &call, &call}));
+    const Work work{read != nullptr ? read : &call, &call};
+    const bool is_cache = has_sql && call.kind == Call::Kind::redis &&
+                          !checked.contains(call.writes) && !changes_counter(work);
+    if (!is_cache) all.push_back(with_lock(traffic, work));
   }
   return all;
 }
 
-// Returns true for an update that the database itself does not protect.
+// Returns true for an update that the database itself does not protect. A conditional UPDATE
+// protects only its own rows, unless it precedes the read: its row lock then keeps rivals out.
 bool needs_lock(const Work& work) {
   const auto guards = [&](const Call* one) {
+    const std::string& rows = work.write->rows;
+    const bool has_same_rows = one->writes == work.write->writes && !rows.empty() &&
+                               (one->rows + " ").find(rows + " ") != std::string::npos;
+    if (!one->writes.empty() && !has_same_rows && one->done > work.read->sent) return false;
     return one->is_guarded && (one->commit == work.write->commit ||
                                std::ranges::count(one->words, work.write->writes) > 0);
   };
@@ -179,7 +219,7 @@ Bond bond_between(const Work& first, const Work& second) {
   if (one.kind == Call::Kind::line) return one.result == other.result ? Bond::same_job : Bond::none;
   if (one.request == other.request || !write_same_rows(first, second)) return Bond::none;
 
-  const bool is_same_query = first.read->text == second.read->text;
+  const bool is_same_query = first.read->exact == second.read->exact;
   const bool saw_same = is_same_query && first.read->result == second.read->result;
   if (second.read->sent < first.end() && needs_lock(first) && needs_lock(second) &&
       (saw_same || (!is_same_query && !one.rows.empty() && one.kind == Call::Kind::sql))) {
@@ -197,6 +237,85 @@ Bond bond_between(const Work& first, const Work& second) {
   return start->sent < first.end() ? Bond::overlap : Bond::none;
 }
 
+// Returns the two pieces of work with the strongest bond, preferably on `checked` data.
+std::optional<Misuse> closest_pair(const Traffic& traffic, const std::set<std::string>& checked) {
+  // Only work on the same rows or job can collide. Each is compared with this many before it, which
+  // bounds the time. A pause of 30 s lets about as many requests pass.
+  constexpr std::size_t kLookBack = 500;
+  std::map<std::pair<std::string, std::string>, std::deque<Work>> recent;
+  std::optional<Misuse> best, latest;  // The first and the last of the best rank.
+  bool has_repeated = false;
+  std::tuple best_rank(true, Bond::none, true);
+  for (const Work& second : all_work(traffic)) {
+    const Call& call = *second.write;
+    std::deque<Work>& rivals = recent[{call.writes, call.writes.empty() ? call.result : call.rows}];
+    for (const Work& first : rivals) {
+      const Bond bond = bond_between(first, second);
+      Misuse found;
+      if (bond == Bond::lost_update || bond == Bond::same_decision) {
+        found = lost_update(first, second);
+      }
+      if (bond == Bond::same_job || bond == Bond::same_write) found = repeated_job(first, second);
+
+      // Many writes need no lock, such as that of a session's last use.
+      const bool is_weak = found.pattern == Pattern::none || (!first.lock && !second.lock);
+      const std::tuple rank(is_weak, bond, !checked.contains(call.writes));
+
+      // The collision just before a repeated job most likely led to it.
+      if (bond == Bond::same_job && !std::exchange(has_repeated, true)) best = latest;
+      if (rank > best_rank || bond == Bond::none) continue;
+      found.parts.insert(found.parts.end(), {first, second});
+      latest = found;
+      if (std::exchange(best_rank, rank) != rank) best = found;
+    }
+    rivals.push_back(second);
+    if (rivals.size() > kLookBack) rivals.pop_front();
+  }
+  return best;
+}
+
+// Returns the last calls up to the time `at` that have changed one of these tables or keys.
+std::vector<const Call*> last_writes(const Traffic& traffic, const std::set<std::string>& names,
+                                     Nanos at) {
+  constexpr std::size_t kMostWrites = 6;  // Each costs a replay, for its source line.
+  std::vector<const Call*> writes;
+  for (const Call& call : traffic.calls) {
+    const auto is_named = [&](const std::string& name) { return names.contains(name); };
+    if (call.sent > at || std::ranges::none_of(changed_by(call), is_named)) continue;
+    if (writes.size() == kMostWrites) writes.erase(writes.begin());
+    writes.push_back(&call);
+  }
+  return writes;
+}
+
+// Returns the words of the Redis commands with which a worker has taken a job.
+std::set<std::string> words_before(const Call& job) {
+  int calls_left =
+      8;  // A queue takes a job with one script, or with a transaction of a few commands.
+  std::set<std::string> words;
+  last_call(*job.request, job.sent, [&](const Call* call) {
+    words.insert(call->words.begin(), call->words.end());
+    return --calls_left == 0;
+  });
+  return words;
+}
+
+// Returns true if only HTTP requests have changed data, and each was over before the next began.
+bool is_sequential(const Traffic& traffic) {
+  const auto changes_data = [](const Call* call) {
+    return !changed_by(*call).empty() || call->kind == Call::Kind::service;
+  };
+  std::multimap<Nanos, Nanos> periods;
+  for (const Request& request : traffic.requests) {
+    if (std::ranges::none_of(request.calls, changes_data)) continue;
+    if (request.number == 0) return false;
+    periods.emplace(request.calls.front()->sent,
+                    std::ranges::max(request.calls, {}, &Call::done)->done);
+  }
+  const auto overlap = [](const auto& one, const auto& next) { return next.first < one.second; };
+  return std::ranges::adjacent_find(periods, overlap) == periods.end();
+}
+
 }  // namespace
 
 std::vector<Misuse> find_leads(const Traffic& traffic, bool had_faults) {
@@ -212,7 +331,8 @@ std::vector<Misuse> find_leads(const Traffic& traffic, bool had_faults) {
   if (had_faults) return leads;
 
   // Job queues keep their own state in Redis, and change it outside of their locks.
-  std::vector<Work> updates = all_work(traffic);
+  const std::vector<Work> all = all_work(traffic);
+  std::vector<Work> updates = all;
   std::erase_if(updates, [](const Work& one) {
     return one.write->kind != Call::Kind::sql || one.write->is_relative || !needs_lock(one);
   });
@@ -222,43 +342,41 @@ std::vector<Misuse> find_leads(const Traffic& traffic, bool had_faults) {
     };
     if (std::ranges::any_of(updates, locks_rows)) add(gap_of(work), work);
   }
+
+  // A count that two HTTP requests have lost needs no lock elsewhere to be a lead.
+  std::map<std::string, Work> latest;  // By the command that writes.
+  for (const Work& second : all) {
+    if (!changes_counter(second) || second.write->request->number == 0) continue;
+    const Work first = std::exchange(latest[second.write->exact], second);
+    if (first.write == nullptr || bond_between(first, second) != Bond::lost_update) continue;
+    Misuse lead = lost_update(first, second);
+    lead.parts.push_back(first);
+    add(lead, second);
+  }
   return leads;
 }
 
 std::optional<Misuse> find_collision(const Traffic& traffic) {
-  // Only work on the same rows or job can collide. Each is compared with this many before it, which
-  // bounds the time. A pause of 30 s lets about as many requests pass.
-  constexpr std::size_t kLookBack = 500;
-  std::map<std::pair<std::string, std::string>, std::deque<Work>> recent;
-  std::optional<Misuse> best, latest;  // The first and the last of the best rank.
-  bool has_repeated = false;
-  std::pair best_rank(true, Bond::none);
-  for (const Work& second : all_work(traffic)) {
-    const Call& call = *second.write;
-    std::deque<Work>& rivals = recent[{call.writes, call.writes.empty() ? call.result : call.rows}];
-    for (const Work& first : rivals) {
-      const Bond bond = bond_between(first, second);
-      Misuse found;
-      if (bond == Bond::lost_update || bond == Bond::same_decision) {
-        found = lost_update(first, second);
-      }
-      if (bond == Bond::same_job || bond == Bond::same_write) found = repeated_job(first, second);
+  const std::set<std::string> checked = checked_data(traffic);
+  std::optional<Misuse> found = closest_pair(traffic, checked);
+  if (found && found->pattern != Pattern::none) return found;
 
-      // Many writes need no lock, such as that of a session's last use.
-      const bool is_weak = found.pattern == Pattern::none || (!first.lock && !second.lock);
-      const std::pair rank(is_weak, bond);
-
-      // The collision just before a repeated job most likely led to it.
-      if (bond == Bond::same_job && !std::exchange(has_repeated, true)) best = latest;
-      if (rank > best_rank || bond == Bond::none) continue;
-      found.parts.insert(found.parts.end(), {first, second});
-      latest = found;
-      if (std::exchange(best_rank, rank) != rank) best = found;
-    }
-    rivals.push_back(second);
-    if (rivals.size() > kLookBack) rivals.pop_front();
+  if (found && found->parts.back().write->kind == Call::Kind::line) {
+    const Call &first = *found->parts.front().write, &second = *found->parts.back().write;
+    std::set<std::string> shared = words_before(first);
+    const std::set<std::string> others = words_before(second);
+    std::erase_if(shared, [&](const std::string& word) { return !others.contains(word); });
+    found->writes = last_writes(traffic, shared, second.sent);
+    return found;
   }
-  return best;
+
+  const std::vector<const Call*> writes = last_writes(traffic, checked, kNever);
+  if (writes.empty()) return found;
+  const std::string detail = fmt::format(
+      "The check reads {}.", report::listed(std::vector(checked.begin(), checked.end())));
+  if (is_sequential(traffic)) return Misuse{Pattern::sequential, writes.back(), detail, {}, writes};
+  return Misuse{
+      .detail = detail, .parts = found ? found->parts : std::vector<Work>(), .writes = writes};
 }
 
 std::vector<const Call*> calls_of(const Misuse& misuse) {
@@ -279,6 +397,7 @@ std::vector<const Call*> calls_of(const Misuse& misuse) {
       return shown.size() == enough;
     });
   }
+  for (const Call* call : misuse.writes) show(call);
   show(misuse.culprit);
   std::ranges::stable_sort(shown, {}, [](const Call* call) {
     const std::vector<const Call*>& own = call->request->calls;

@@ -21,9 +21,10 @@ struct Work {
 
 struct Misuse {
   history::Pattern pattern = history::Pattern::none;
-  const Call* culprit = nullptr;  // Null without a pattern.
-  std::string detail = {};        // A sentence with the key and the table.
-  std::vector<Work> parts = {};   // Of the requests that are involved.
+  const Call* culprit = nullptr;         // Null without a pattern.
+  std::string detail = {};               // A sentence with the key and the table.
+  std::vector<Work> parts = {};          // Of the requests that are involved.
+  std::vector<const Call*> writes = {};  // Without a pattern, the last ones that led to the harm.
 };
 
 // Returns the first example of each pattern. After faults, even a correct program has gaps, so only
@@ -31,7 +32,8 @@ struct Misuse {
 std::vector<Misuse> find_leads(const Traffic& traffic, bool had_faults);
 
 // Returns the two requests that best explain wrong data or a repeated job. They have a pattern only
-// if both worked on the same state.
+// if both worked on the same state. Otherwise the result has the writes on which the check or the
+// job depends.
 std::optional<Misuse> find_collision(const Traffic& traffic);
 
 // Returns the calls of the misuse's requests that a reader needs, in the order of sending.

@@ -5,9 +5,6 @@
 #include <algorithm>
 #include <tuple>
 
-#include "reports/history/history.h"
-#include "scenarios/src/traffic/secrets.h"
-
 namespace holdfast::traffic {
 namespace {
 
@@ -18,7 +15,7 @@ Answer redis_answer(std::string reply) {
   RE2::Replace(&reply, null, "nil");
   RE2::GlobalReplace(&reply, framing, "");
   RE2::GlobalReplace(&reply, gap, "|");
-  return {history::token_text(masked(reply)), has_failed, is_queued};
+  return {value_text(reply), has_failed, is_queued};
 }
 
 // Returns the arguments that could be a lock's random token.
@@ -39,10 +36,24 @@ Nanos idle_since(const Request& request) {
   return request.calls.empty() ? 0 : request.calls.back()->done;
 }
 
+// Returns the request's first call that does more than set up a connection to Redis, or null.
+const Call* first_call(const Request& request) {
+  const auto found =
+      std::ranges::find_if(request.calls, [](const Call* one) { return !one->shape.empty(); });
+  return found == request.calls.end() ? nullptr : *found;
+}
+
+bool is_unstarted(const Request& request) {
+  return request.number != 0 && request.is_open && first_call(request) == nullptr;
+}
+
 }  // namespace
 
 void ProcessTap::begin_step(Nanos now, int socket, const std::string& bytes) {
+  // A woken thread may first load code, which takes the runtime a few sleeps of up to 4 ms.
+  constexpr Nanos kTimeToWake = 20'000'000;
   now_ = now;
+  if (guess_ != nullptr && now - guess_->done > kTimeToWake) guess_ = nullptr;
   cause_ = nullptr;
   if (!links_.contains(socket)) return;
   Link& link = links_[socket];
@@ -60,13 +71,22 @@ void ProcessTap::answer(Link& link, const Answer& reply) {
   std::tie(call, cause_) = link.unanswered.front();
   link.unanswered.pop_front();
   call->done = now_;
-  call->result = masked(reply.result);
+  call->result = reply.result;
+  call->columns = reply.columns;
+  const bool may_acquire = sets_if_absent(*call) || !tokens_of(*call).empty();
+  const auto is_certain = [&](const std::string& token) {
+    return certain_tokens_.contains({call->request, token});
+  };
+  if (may_acquire && !call->changed_keys.empty() && !readers_.contains(call->thread) &&
+      std::ranges::none_of(tokens_of(*call), is_certain)) {
+    guess_ = call;
+  }
 
   if (!reply.has_failed) link.uncommitted.push_back(call);
   link.in_transaction = reply.in_transaction;
   if (link.in_transaction) return;
   static const RE2 aborts("(?i)^(rollback|discard)");
-  const bool commits = !reply.has_failed && !RE2::PartialMatch(call->text, aborts);
+  const bool commits = !reply.has_failed && !RE2::PartialMatch(call->exact, aborts);
   for (Call* const earlier : link.uncommitted) {
     earlier->commit = commits ? call : nullptr;
     if (!link.is_service) earlier->result = call->result;  // EXEC has the replies of its commands.
@@ -75,16 +95,37 @@ void ProcessTap::answer(Link& link, const Answer& reply) {
 }
 
 void ProcessTap::request_read(int number, int thread) {
+  readers_.insert(thread);
   for (const Request* other : open_) {
     has_event_loop_ |= other->number != 0 && other->thread == thread;
   }
-  cause_ = open_.emplace_back(&traffic_.requests.emplace_back(Request{actor_, number, thread}));
+  open_.push_back(&traffic_.requests.emplace_back(Request{actor_, number, thread}));
+  if (cause_ == nullptr || cause_->thread != thread || !is_unstarted(*cause_))
+    cause_ = open_.back();
+}
+
+// Returns the oldest request of the same thread whose handler has not sent anything, or null.
+Request* ProcessTap::next_in_loop(const Request& request) const {
+  const auto next = std::ranges::find_if(open_, [&](const Request* one) {
+    return one->thread == request.thread && is_unstarted(*one);
+  });
+  return next == open_.end() ? nullptr : *next;
+}
+
+// Takes a call with which the current request began for the start of the next one. A refused
+// acquire is rather repeated, but only after a timer, and so in a step without a cause.
+void ProcessTap::notice_next_handler(const Call& call) {
+  const Call* const first = cause_ == nullptr ? nullptr : first_call(*cause_);
+  if (first == nullptr || first->shape != call.shape) return;
+  if (Request* const next = next_in_loop(*cause_)) cause_ = next;
 }
 
 void ProcessTap::request_answered(int number) {
   const auto request = std::ranges::find(open_, number, &Request::number);
   if (request == open_.end()) return;
   (*request)->is_open = false;
+  Request* const next = next_in_loop(**request);
+  if (next != nullptr && (cause_ == nullptr || cause_ == *request)) cause_ = next;
   open_.erase(request);
 }
 
@@ -101,13 +142,45 @@ void ProcessTap::closed(int socket) {
   links_.erase(socket);
 }
 
+// Returns the request that has this thread to itself, unless it waits for a reply. Returns null if
+// there is none.
+Request* ProcessTap::request_of(int thread) const {
+  for (Request* const request : open_) {
+    if (request->number == 0 || request->thread != thread || has_event_loop_) continue;
+    const bool waits =
+        idle_since(*request) == kNever && readers_.contains(request->calls.back()->thread);
+    if (!waits) return request;
+  }
+  return nullptr;
+}
+
+// An I/O thread does not show for whom it sends. But the reply to an acquire wakes the thread of
+// the new holder, to which all calls with that token then move.
+void ProcessTap::correct_guess(Request& woken) {
+  if (cause_ == &woken && guess_->request != &woken) return;  // Its own input has woken it.
+  const Call* const acquire = std::exchange(guess_, nullptr);
+  const std::vector<std::string> tokens = tokens_of(*acquire);
+  for (const std::string& token : tokens) certain_tokens_.emplace(tokens_[token] = &woken, token);
+
+  if (acquire->request == &woken) return;
+  Request& guessed = *std::ranges::find(traffic_.requests, acquire->request,
+                                        [](const Request& one) { return &one; });
+  cause_ = &woken;
+  for (Call& call : traffic_.calls) {
+    if (call.request != &guessed || call.done == kNever) continue;
+    if (&call != acquire && (tokens.empty() || tokens_of(call) != tokens)) continue;
+    call.request = &woken;
+    std::erase(guessed.calls, &call);
+    woken.calls.insert(std::ranges::upper_bound(woken.calls, call.sent, {}, &Call::sent), &call);
+  }
+}
+
 // Tries the kinds of evidence from the strongest to the weakest.
 Request& ProcessTap::owner(const Link& link, int thread, const std::vector<std::string>& tokens) {
+  Request* const of_thread = request_of(thread);
+  if (of_thread != nullptr && guess_ != nullptr) correct_guess(*of_thread);
   if (link.in_transaction) return *link.user;
-  for (Request* const request : open_) {
-    const bool has_thread = request->number != 0 && request->thread == thread && !has_event_loop_;
-    if (has_thread && idle_since(*request) != kNever) return *request;
-  }
+  if (of_thread != nullptr) return *of_thread;
 
   // A retry, a renewal and a release repeat the token of their acquire.
   for (const std::string& token : tokens) {
@@ -147,6 +220,11 @@ std::vector<Call*> ProcessTap::sent(int socket, int thread, const Command& comma
   }
 
   const auto tokens = calls.empty() ? std::vector<std::string>() : tokens_of(calls.front());
+  const bool has_known_token = std::ranges::any_of(tokens, [this](const std::string& token) {
+    return tokens_.contains(token) && tokens_[token]->is_open;
+  });
+  if (!calls.empty() && !link.in_transaction && !has_known_token)
+    notice_next_handler(calls.front());
   link.user = &owner(link, thread, tokens);
   if (cause_ == nullptr) cause_ = link.user;
   for (const std::string& token : tokens) tokens_[token] = link.user;

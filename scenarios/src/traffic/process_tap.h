@@ -2,10 +2,12 @@
 //
 // The runtime knows which thread reads a request, and which writes a call. That is not enough for
 // an event loop, or for a client with its own I/O thread. But a step has only one input, so what a
-// program sends in it usually belongs to the request of that input.
+// program sends in it usually belongs to the request of that input. An event loop may also
+// read several requests at once. It then starts their handlers in that order.
 #pragma once
 
 #include <map>
+#include <set>
 
 #include "scenarios/src/traffic/calls.h"
 #include "scenarios/src/traffic/decoder.h"
@@ -42,6 +44,10 @@ class ProcessTap {
   };
   void answer(Link& link, const Answer& reply);
   Request& owner(const Link& link, int thread, const std::vector<std::string>& tokens = {});
+  Request* next_in_loop(const Request& request) const;
+  void notice_next_handler(const Call& call);
+  Request* request_of(int thread) const;
+  void correct_guess(Request& woken);
   Call& add(Call call, Request& request);
 
   Traffic& traffic_;
@@ -51,6 +57,9 @@ class ProcessTap {
   std::vector<Request*> open_;
   std::map<int, Link> links_;
   std::map<std::string, Request*> tokens_;
+  std::set<int> readers_;  // The threads that have read a request. The others are I/O threads.
+  Call* guess_ = nullptr;  // The latest acquire of an I/O thread, until its owner is known.
+  std::set<std::pair<const Request*, std::string>> certain_tokens_;
   bool has_event_loop_ = false;  // One thread has had two requests at once.
 };
 

@@ -1,22 +1,55 @@
 #include "scenarios/src/traffic/secrets.h"
 
+#include <fmt/format.h>
 #include <fnmatch.h>
 #include <re2/re2.h>
 #include <unistd.h>
 
+#include <algorithm>
+#include <boost/algorithm/string/case_conv.hpp>
 #include <boost/algorithm/string/replace.hpp>
 #include <cstdlib>
+#include <set>
 #include <sstream>
 #include <vector>
-
-#include "sim/core/message_log.h"
 
 namespace holdfast::traffic {
 namespace {
 
-std::vector<std::string> passed_values() {
+// Returns a value in each form that a client or a report gives it.
+std::set<std::string> encodings_of(const std::string& value) {
+  std::string hexadecimal, as_in_monitor, with_backslashes;
+  for (const char c : value) {
+    const std::string digits = fmt::format("{:02x}", static_cast<unsigned char>(c));
+    hexadecimal += digits;
+    as_in_monitor += c >= ' ' && c <= '~' ? std::string{c} : "\\x" + digits;
+    with_backslashes += c == '\'' || c == '"' || c == '\\' ? std::string{'\\', c} : std::string{c};
+  }
+  const std::string in_sql = boost::replace_all_copy(value, "'", "''");
+  const std::string in_json = boost::replace_all_copy(with_backslashes, "\\'", "'");
+  return {value,
+          hexadecimal,
+          as_in_monitor,
+          with_backslashes,
+          in_sql,
+          in_json,
+          boost::replace_all_copy(in_sql, "\\", "\\\\"),
+          boost::to_lower_copy(value)};
+}
+
+// Replaces a start of the secret before "...", and an end after it.
+void mask_ends(std::string& text, const std::string& secret, const std::string& mask) {
+  constexpr std::size_t kShortestEnd = 4;  // A shorter one occurs by chance.
+  if (text.find("...") == text.npos) return;
+  for (std::size_t size = std::min(secret.size(), text.size()); size >= kShortestEnd; --size) {
+    boost::replace_all(text, secret.substr(0, size) + "...", mask + "...");
+    boost::replace_all(text, "..." + secret.substr(secret.size() - size), "..." + mask);
+  }
+}
+
+// Returns the encodings of each value, the longest value first, because it may contain another.
+std::vector<std::set<std::string>> passed_values() {
   constexpr std::size_t kShortestSecret = 6;  // Values such as "1" and "false" occur everywhere.
-  constexpr std::size_t kShownEnd = 8;        // As in sim::message_text().
   std::vector<std::string> values;
   const char* const passed = std::getenv("HOLDFAST_PASS_ENV");  // NOLINT(concurrency-mt-unsafe)
   std::istringstream patterns(passed == nullptr ? "" : passed);
@@ -27,29 +60,33 @@ std::vector<std::string> passed_values() {
       std::getline(variable, name, '=');
       if (fnmatch(pattern.c_str(), name.c_str(), 0) != 0) continue;
 
-      // Output is masked line by line, and the log of messages has only the ends of a long value.
+      // Output is masked line by line.
       for (std::string line; std::getline(variable, line);) {
-        if (line.size() < kShortestSecret) continue;
-        values.insert(values.end(), {line, sim::message_text(Reply::bulk(line))});
-        if (line.size() <= kShownEnd) continue;
-        values.insert(values.end(), {line.substr(0, kShownEnd) + "...",
-                                     "..." + line.substr(line.size() - kShownEnd)});
+        if (line.size() >= kShortestSecret) values.push_back(line);
       }
     }
   }
-  return values;
+
+  std::ranges::stable_sort(values, std::greater(), [](const auto& one) { return one.size(); });
+  std::vector<std::set<std::string>> encoded(values.size());
+  std::ranges::transform(values, encoded.begin(), encodings_of);
+  return encoded;
 }
 
 }  // namespace
 
 std::string masked(std::string text) {
-  static const std::vector<std::string> secrets = passed_values();
+  static const auto secrets = passed_values();
   static const RE2 in_url(R"((://[^\s:/@]*:)[^\s/@]+@)");
   static const RE2 in_sql(R"((?i)((?:password|identified by)[ =(]*)'[^']*')");
 
-  // Different texts must stay different, because they may be keys or the ids of jobs.
+  // The numbers let a reader tell two keys apart.
   for (std::size_t i = 0; i < secrets.size(); ++i) {
-    boost::replace_all(text, secrets[i], "***" + std::to_string(i) + "***");
+    const std::string mask = fmt::format("***{}***", i);
+    for (const std::string& form : secrets[i]) {
+      boost::replace_all(text, form, mask);
+      mask_ends(text, form, mask);
+    }
   }
   RE2::GlobalReplace(&text, in_url, R"(\1***@)");
   RE2::GlobalReplace(&text, in_sql, R"(\1'***')");

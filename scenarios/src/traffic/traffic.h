@@ -1,8 +1,11 @@
 // What the programs of an application did in one run, as far as the network shows it.
+// Texts have their secrets, unless they say otherwise, and need masked() before a report shows
+// them.
 #pragma once
 
 #include <deque>
 #include <limits>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -21,8 +24,10 @@ struct Call {
   enum class Kind : std::uint8_t { redis, sql, service, line };
   Kind kind = Kind::redis;
   std::string text = {};                // With its parameters, and without secrets.
+  std::string exact = {};               // The same in full, for comparisons.
   std::vector<std::string> words = {};  // Of a Redis command. The name is in capitals.
-  // A short name, such as "UPDATE stock". It is empty for a call that only sets up a connection.
+  // A short name without secrets, such as "UPDATE stock". It is empty for a call that only sets up
+  // a connection.
   std::string name = {};
   std::string shape = {};  // Equal for calls that differ only in their values.
 
@@ -35,13 +40,15 @@ struct Call {
   const Request* request = nullptr;
   std::string host = {};
   int thread = 0;
-  std::uint64_t hit = 0;           // Which hit of its failpoint it is, if it has a name.
-  Nanos sent = 0, done = kNever;   // It is done when the program has the reply, or gives up.
-  std::string result = {};         // The reply or its first row. For a line, the job's id.
-  const Call* commit = nullptr;    // What made it durable, which may be the call itself.
-  const Span* acquired = nullptr;  // The lock that it took.
-  const Span* released = nullptr;  // The lock that it deleted.
-  const Span* refused = nullptr;   // The last span of the key that it failed to take.
+  std::uint64_t hit = 0;                  // Which hit of its failpoint it is, if it has a name.
+  Nanos sent = 0, done = kNever;          // It is done when the program has the reply, or gives up.
+  std::string result = {};                // The reply or its first row. For a line, the job's id.
+  std::vector<std::string> columns = {};  // The names of that row's values.
+  std::set<std::string> changed_keys = {};  // As the Redis server has reported them.
+  const Call* commit = nullptr;             // What made it durable, which may be the call itself.
+  const Span* acquired = nullptr;           // The lock that it took.
+  const Span* released = nullptr;           // The lock that it deleted.
+  const Span* refused = nullptr;            // The last span of the key that it failed to take.
 };
 
 // An HTTP request, or else all that one thread or task does by itself.
@@ -53,6 +60,16 @@ struct Request {
   std::vector<const Call*> calls = {};
 };
 
+// What a copy answers to an HTTP request.
+struct Response {
+  std::string request;     // The method and the path.
+  int number = 0;          // As in Request.
+  int status = 0;          // 0 while there is none.
+  std::string bytes = {};  // The start of the response, with its headers.
+
+  bool is_success() const { return status >= 200 && status < 300; }
+};
+
 // The life of a lock's key on one server.
 struct Span {
   std::string key;
@@ -61,6 +78,7 @@ struct Span {
   Nanos begin = 0, end = kNever;
   Nanos ttl = 0;  // The first that it got, or 0.
   bool has_expired = false;
+  bool began_with_ttl = false;
 };
 
 // The elements point to each other, and are in chronological order.
@@ -68,6 +86,9 @@ struct Traffic {
   std::deque<Request> requests;
   std::deque<Call> calls;
   std::vector<const Span*> locks;
+  std::deque<Response> responses;  // In the order of their requests.
+  std::set<std::string> scripts;   // The clients that call a copy, and do not listen themselves.
+  std::string checked;  // The script or the calls of the final check. SQL is in lower case.
 };
 
 }  // namespace holdfast::traffic

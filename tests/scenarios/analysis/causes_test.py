@@ -237,6 +237,7 @@ ONLY_CAUSE = [
 GENERAL_CAUSES = {"key-lost", "non-owner-write", "lock-misuse"}
 # tests/applications checks these.
 APPLICATION_CAUSES = {
+    "logic-error",
     "race",
     "breaks-after",
     "printed-overlap",

@@ -316,6 +316,7 @@ void complete_finding(const Subject& subject, const SearchOptions& options, bool
   HOLDFAST_CHECK(found.has_value());
 
   example.faults = found->faults;
+  example.has_extra_copy = found->application && found->application->load.extra_copy;
   if (!example.is_explained) {
     example.harm = report::what_happened({example.finding.check}, found->lock.permits > 1);
   }

@@ -14,6 +14,7 @@ struct ExplainedExample : Example {
   std::string name = {};  // Of the scenario and its file.
   // If this is false, `run` is empty.
   bool is_explained = false;
+  bool has_extra_copy = false;  // See model::Load.
   std::vector<model::FaultSpec> faults = {};
   std::string harm = {};  // What the cause did to the user, such as "two holders".
   std::vector<report::TestedFix> fixes = {};

@@ -314,7 +314,8 @@ std::vector<PlannedTrial> lock_trials(const Subject& subject) {
 }  // namespace
 
 std::vector<PlannedTrial> plan_trials(const Subject& subject, const FaultFilter& filter) {
-  auto plan = subject.scenario.application ? application_trials(subject) : lock_trials(subject);
+  auto plan =
+      subject.scenario.application ? application_trials(subject, filter) : lock_trials(subject);
   std::erase_if(plan,
                 [&](const PlannedTrial& one) { return !filter.allows_all(one.trial.faults); });
   return plan;

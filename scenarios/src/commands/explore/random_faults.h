@@ -18,6 +18,7 @@ namespace holdfast::explore {
 struct FaultFilter {
   std::set<std::string, std::less<>> kinds = {};  // Names such as "pause". Empty allows all.
   std::size_t max_faults = 50;
+  bool only_for_bugs = false;  // Omits the trials of an application that can only show a weakness.
 
   bool allows(const model::FaultSpec& fault) const {
     return kinds.empty() || kinds.contains(kind_of(fault).name());

@@ -17,7 +17,7 @@ namespace {
 
 // Returns the scenario of the finding's clients and faults, if the subject's lock supports them.
 std::optional<model::Scenario> with_current_lock(const Subject& subject, model::Value saved) {
-  constexpr std::array kTrialKeys{"clients", "faults", "until", "abort_on_loss"};
+  constexpr std::array kTrialKeys{"clients", "faults", "until", "abort_on_loss", "load"};
   std::erase_if(saved.members, [&](const model::Member& member) {
     return std::ranges::count(kTrialKeys, member.key) == 0 ||
            (member.key == "clients" && subject.scenario.application);

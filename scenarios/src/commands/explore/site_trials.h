@@ -14,7 +14,9 @@ std::vector<PlannedTrial> site_trials(const Subject& subject, const TrialParts& 
                                       bool generates);
 
 // Returns the trials for the sites of an application, with those faults that a program must expect.
+// Only two can show a bug: a slow reply of a service that does not hold the data, and a crash with
+// a key that has no TTL yet.
 std::vector<PlannedTrial> site_trials(const Subject& subject, const TrialParts& parts,
-                                      std::vector<Site> sites);
+                                      std::vector<Site> sites, bool only_for_bugs);
 
 }  // namespace holdfast::explore

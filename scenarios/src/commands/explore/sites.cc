@@ -159,9 +159,10 @@ Sites find_sites(const model::Scenario& scenario, SiteDetail detail, Duration pr
 std::vector<Site> sites_of(const model::Scenario& scenario, const traffic::Traffic& traffic) {
   std::map<std::tuple<std::string, std::string, bool>, std::vector<const traffic::Call*>> places;
   for (const traffic::Call& call : traffic.calls) {
-    const model::ProgramSpec& program = *scenario.clients[call.request->actor - 1U].program;
+    const model::ClientSpec& client = scenario.clients[call.request->actor - 1U];
+    const model::ProgramSpec& program = *client.program;
     if (call.name.empty() || program.role != model::ProgramSpec::Role::copy ||
-        call.sent > scenario.until.count()) {
+        traffic.scripts.contains(client.name) || call.sent > scenario.until.count()) {
       continue;
     }
     places[{program.launch.name, call.name + call.shape, call.acquired != nullptr}].push_back(
@@ -181,6 +182,8 @@ std::vector<Site> sites_of(const model::Scenario& scenario, const traffic::Traff
         site.client.c_str(), is_line ? Failpoint::line_printed : Failpoint::command_sent, call.hit);
     site.hosts.emplace(is_line ? 0 : 1, call.host);
     site.restart_after = kDowntime;
+    site.is_sql = call.kind == traffic::Call::Kind::sql;
+    site.locks_without_ttl = call.acquired != nullptr && !call.acquired->began_with_ttl;
     if (call.done == traffic::kNever) continue;
 
     site.answered = delayed(site.sent, std::chrono::ceil<Ms>(Duration(call.done - call.sent)));

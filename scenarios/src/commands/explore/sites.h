@@ -36,6 +36,8 @@ struct Site {
   std::optional<std::vector<std::string>> hosts = {};
   std::optional<Duration> restart_after = {};  // A supervisor undoes a crash.
   bool is_dependency = false;                  // It calls a service while it holds a lock.
+  bool is_sql = false;
+  bool locks_without_ttl = false;
 };
 
 struct Sites {

@@ -23,6 +23,7 @@ using Json = nlohmann::ordered_json;
 // Removes the file's faults, and everything that assumes them.
 void remove_faults_and_expectations(model::Scenario& scenario) {
   scenario.faults.clear();
+  if (scenario.application) set_load(scenario, {});
   scenario.required_facts.clear();
   scenario.negative_controls.clear();
   scenario.expect.clear();
@@ -35,7 +36,7 @@ void remove_faults_and_expectations(model::Scenario& scenario) {
 // Sets subject.setup to the keys of `document` that no trial replaces, and lists the replaced keys
 // that the user may miss in subject.ignored.
 void keep_shared_keys(Subject& subject, Json document) {
-  for (const char* key : {"faults", "requires", "expect", "negative_controls", "seeds"}) {
+  for (const char* key : {"faults", "requires", "expect", "negative_controls", "seeds", "load"}) {
     if (!document[key].empty()) subject.ignored.emplace_back(key);
     document.erase(key);
   }
@@ -102,7 +103,12 @@ std::string trial_text(const model::Scenario& scenario) { return write_workload(
 std::optional<model::Scenario> Subject::scenario_of(const Trial& trial) const {
   const Workload& load = trial.workload;
   if (load.until_ms > to_ms(model::kMaxDuration)) return std::nullopt;
-  return with_workload(scenario, load.clients, trial.faults, Ms(load.until_ms));
+  if (!scenario.application) {
+    return with_workload(scenario, load.clients, trial.faults, Ms(load.until_ms));
+  }
+  model::Scenario loaded = scenario;
+  set_load(loaded, trial.load);
+  return with_workload(loaded, loaded.clients, trial.faults, Ms(load.until_ms));
 }
 
 std::string Subject::stored_key(const std::string& name) const {

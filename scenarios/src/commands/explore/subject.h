@@ -24,6 +24,7 @@ struct Trial {
   // If set, the faults are to end shortly after this client has acquired. See plan.h.
   std::string heals_during_hold = {};
   std::uint64_t seed = kTrialSeed;
+  model::Load load = {};  // For an application.
 };
 
 // A trial with its place in the report of what was covered.

@@ -284,6 +284,7 @@ std::string needs_text(const ExplainedExample& example) {
   if (!example.is_explained) {
     for (const model::FaultSpec& fault : example.faults) faults.push_back(fault.describe());
   }
+  if (example.has_extra_copy) faults.emplace_back("a third copy");
   return faults.empty() ? "no fault" : fmt::to_string(fmt::join(faults, "; "));
 }
 
@@ -312,7 +313,7 @@ std::string render_overview(const Exploration& search, bool is_verbose) {
       text += paragraph(fmt::format("Accepted {}: {}", finding.id(), example.accepted));
     } else if (finding.is_limit()) {
       limits.emplace_back(finding.entry().harm);
-    } else if (finding.cause >= report::Cause::breaks_after) {
+    } else if (finding.cause >= report::Cause::breaks_after && example.is_explained) {
       text += paragraph(fmt::format("Weakness {}: {}. It needs: {}.", finding.title(),
                                     example.run.explanation.summary.headline, needs_text(example)));
     } else {
