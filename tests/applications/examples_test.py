@@ -54,11 +54,11 @@ class Case(unittest.TestCase):
         self.assertEqual(report["checked"], seeds)
         return {label["name"] for run in report["violations"] for label in run["labels"]}
 
-    def search(self, code, file):
+    def search(self, code, file, *options):
         """Returns the findings and the output. Only a complete search exits with 0."""
         out = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
         before = cpu_seconds()
-        result = subprocess.run([HOLDFAST, "test", file, "--out", out, "--save-in", out], text=True,
+        result = subprocess.run([HOLDFAST, "test", file, "--out", out, "--save-in", out, *options], text=True,
                                 env={**os.environ, **self.variables}, capture_output=True)
         print(f"{file.parent.name}/{file.name}: {cpu_seconds() - before:.0f} CPU s", flush=True)
         self.assertEqual(result.returncode, code, result.stdout + result.stderr)
@@ -83,27 +83,21 @@ class Examples(Case):
         if (folder / "requirements.txt").exists():
             self.variables = with_packages(*(folder / "requirements.txt").read_text().split())
 
-    def check(self, folder, pattern, line, completely=True):
-        """Expects the bug in broken.json, and none in fixed.json. Unless `completely`, the second search
-        has twice the runs that found the bug, and at least ten."""
+    def check(self, folder, pattern, line):
+        """Expects the bug in broken.json, and none in the complete search of fixed.json."""
         self.install(folder)
         findings, output = self.search(1, folder / "broken.json")
         self.assertIn(("bug", pattern), findings, output)
         self.assertRegex(output, rf"\n +line +\S*{line}\b")
 
-        if not completely:
-            runs = max(10, 2 * findings["bug", pattern]["first_run"])
-            self.assertEqual(self.bugs(folder / "fixed.json", f"{runs}runs"), [])
-            return
         findings, output = self.search(0, folder / "fixed.json")
-        self.assertNotIn(("weakness", pattern), findings, output)
+        self.assertEqual(findings, {}, output)
 
     def test_stock_in_python(self):
         self.check(EXAMPLES / "stock-python", "commit-after-unlock", "shop.py:31")
 
-    # A complete search takes 12 CPU minutes. The Python shop has its trials, and ShedLock has a JVM.
     def test_stock_in_spring(self):
-        self.check(EXAMPLES / "stock-spring", "commit-after-unlock", "Shop.java:47", completely=False)
+        self.check(EXAMPLES / "stock-spring", "commit-after-unlock", "Shop.java:47")
 
     def test_mysql(self):
         self.check(EXAMPLES / "mysql-coupons", "deleted-by-non-owner", "server.js:22")
@@ -117,18 +111,35 @@ class Examples(Case):
     def test_redbeat(self):
         self.check(EXAMPLES / "redbeat", "no-lock", r"redbeat/schedulers.py:\d+")
 
-    # The complete searches of these three would repeat the trials of the two web examples above.
     def test_django(self):
-        self.check(PROGRAMS / "django-wallet", "read-before-lock", "views.py:18", completely=False)
+        self.check(PROGRAMS / "django-wallet", "read-before-lock", "views.py:18")
 
     def test_express(self):
-        self.check(PROGRAMS / "express-seats", "commit-after-unlock", "server.js:17", completely=False)
+        self.check(PROGRAMS / "express-seats", "commit-after-unlock", "server.js:17")
 
     def test_fastapi(self):
-        self.check(PROGRAMS / "fastapi-payout", "call-outlasts-ttl", "main.py:30", completely=False)
+        self.check(PROGRAMS / "fastapi-payout", "call-outlasts-ttl", "main.py:30")
 
     def test_go(self):
         self.check(PROGRAMS / "go-report", "early-unlock", "main.go:20")
+
+    def test_typescript_is_shown_with_its_own_lines_and_callers(self):
+        folder = PROGRAMS / "typescript-invoices"
+        self.install(folder)
+        for option in "--sourceMap", "--inlineSourceMap":
+            subprocess.run(["node_modules/.bin/tsc", "job.ts", "--target", "es2022", "--outDir", "target", option], cwd=folder, check=True)
+            findings, output = self.search(1, folder / "app.json")
+            self.assertEqual([os.path.basename(frame) for frame in findings["bug", "no-lock"]["stack"]], ["job.ts:11", "job.ts:16"], output)
+
+    def test_mysql_with_development_settings_and_a_dump_of_mysql_8(self):
+        folder = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
+        (folder / "dump.sql").write_text("create table t (n int) collate utf8mb4_0900_ai_ci;")
+        client = ["mariadb", "-h127.0.0.1", "-uann", "-pany", "my-shop", "-NBe"]
+        (folder / "app.json").write_text(json.dumps({
+            "servers": {"n1": {}}, "services": {"db": {"mysql": "dump.sql", "user": "ann", "database": "my-shop"}},
+            "clients": {"A": {"command": [*client, "insert into t values (7); select 'job'"]}},
+            "app": {"job": "job", "check": [*client, "select n = 0, n remaining from t"]}, "until": "1s"}))
+        self.assertIn("failed: remaining = 7", self.search(1, folder / "app.json")[1])
 
     def test_only_the_broken_forms_of_the_shop_have_a_pattern(self):
         self.install(EXAMPLES / "stock-python")
@@ -147,6 +158,12 @@ class PublicReports(Case):
         self.assertEqual(self.labels(PROGRAMS / "arq/app.json"), {"race"})
         self.variables = with_packages("arq==0.28.0", "redis==5.3.1")
         self.assertEqual(self.bugs(PROGRAMS / "arq/app.json", "16runs"), [])
+
+    def test_search_adds_the_third_worker_that_the_bug_of_arq_needs(self):
+        self.variables = with_packages("arq==0.19", "aioredis==1.3.1", "pydantic==1.10.27")
+        two = {"worker": {"count": 2, "command": ["arq", "jobs.Settings"]}}
+        _, output = self.search(1, PROGRAMS / "arq/app.json", f"--set=clients={json.dumps(two)}")
+        self.assertRegex(" ".join(output.split()), r"(DEL|unlocks) .*arq:.* PSETEX arq:job:.* a third copy")
 
     def test_rq_extends_the_lock_of_its_successor_until_fixed(self):
         stall = [{"pause": "A", "at": "10s", "for": "75s"}]
