@@ -137,7 +137,9 @@ class Walkthroughs(Case):
         self.assertIn("BUG: no-lock causes a repeated task", self.holdfast(1, "test", "--budget=2runs"))
         code = self.folder / "myapp.py"
         code.write_text(code.read_text().replace('not client.get(f"sent:{second}")', "client.setnx(second, 1)"))
-        self.assertNotIn("breaks-after", self.holdfast(0, "test", "--strict"))
+        self.holdfast(0, "test")
+        # The starter does not catch a broken connection. No fault makes it repeat a job.
+        self.assertRegex(self.holdfast(1, "test", "--strict"), "failed: myapp.json: program-dies$")
 
     def test_documented_file_is_the_example(self):
         example = (ROOT / "scenarios/examples/applications/stock-python/broken.json").read_text().split("\n", 1)[1]
