@@ -142,10 +142,13 @@
     const isFull = row.length > 10;
     const limit = isFull ? 10 : MAX_LABEL_SHIFT_PIXELS;
     const causes = row.filter(({ node }) => causeLinks.has(node.parentNode.hash));
+    const [plotLeft, plotRight] = plotEdges();
+    const isTooNarrow = row.reduce((sum, { box }) => sum + box.width, 0) > plotRight - plotLeft;
     const shown = row.sort((a, b) => a.box.left - b.box.left).filter((label) => {
       label.x = Math.max(label.box.left, end);
       const coversCause = causes.some(({ box }) => label.x < box.right && box.left < label.x + label.box.width);
-      const hasNoRoom = label.x - label.box.left > limit || (isFull && coversCause);
+      const hasNoRoom = label.x - label.box.left > limit || (isFull && coversCause) ||
+        (isTooNarrow && label.node.matches(".mark > b"));
       if (label.node.classList.toggle("crowded", hasNoRoom && !causes.includes(label))) return false;
       end = label.x + label.box.width + 2;
       return true;

@@ -148,7 +148,9 @@ std::string without_local_paths(std::string_view text) {
       continue;
     }
     const bool is_shipped = word.find("/scenarios/catalogue/") != word.npos;
-    out += (is_shipped ? fs::path(word).stem() : fs::path(word).filename()).string();
+    const bool is_replayed = word.ends_with(".json");  // A command must still find this file.
+    const fs::path shown = is_replayed ? fs::proximate(word, error) : fs::path(word).filename();
+    out += (is_shipped ? fs::path(word).stem() : shown).string();
   }
   return out;
 }

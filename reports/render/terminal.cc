@@ -48,7 +48,14 @@ std::string failure_rows(const ScenarioResult& scenario, bool is_alone) {
   const bool is_worse = std::ranges::any_of(scenario.checks, [](const CheckCount& count) {
     return !count.met && count.violated > 0 && count.expected == "holds";
   });
-  if (!scenario.violations.empty()) {
+  const bool is_better = !is_worse && !scenario.fitting_expect.empty() &&
+                         std::ranges::any_of(scenario.checks, [](const CheckCount& count) {
+                           return !count.met && count.expected != "holds";
+                         });
+  if (is_better) {
+    out += row("what:", "An expected violation is missing, and there is no new one.") +
+           row("replay:", scenario.replay);
+  } else if (!scenario.violations.empty()) {
     const ViolationRun& run = scenario.violations.front();
     const Story story = story_of(run);
     out += row("what:", story.harm + " " + story.trigger);

@@ -98,6 +98,7 @@ runs:
             mapfile -t locks < <(sed -n 's/^test //p' <<<"$files")
             mapfile -t scenarios < <(sed -n 's/^run //p' <<<"$files")
             if [ ${#scenarios[@]} = 0 ]; then
+              [ "$WORLD" = sim ] || { echo "$SCENARIOS has no scenario; remove the input world" >&2; exit 2; }
               locks=("$SCENARIOS") # This also reports an empty folder.
             else
               scenarios+=(--allow-exec) # Like test, it runs the project's own drivers.

@@ -138,8 +138,10 @@ void add_labels(const model::Scenario& scenario, report::ViolationRun& run) {
                                         holder.called.event) < holder.section_end;
     return !was_paused && holder.section.end - holder.confirmed_at() > holder.lease;
   });
-  if (is_second_cause && !explained.is(long_work.excuse))
+  const bool is_of_two_holders = explained.check <= Check::stale_write;
+  if (is_second_cause && is_of_two_holders && !explained.is(long_work.excuse)) {
     run.labels.push_back(long_work.labelled());
+  }
 }
 
 void explain_violation(const Finding& finding, report::ViolationRun& run) {

@@ -159,6 +159,10 @@ CheckCount count_of(const Scenario& scenario, Check check, const BatchResult& ba
   if (found != scenario.expect.end()) expected = found->second;
   if (expected == Expectation::outcome) expected = Expectation::violated;
 
+  // In a suite, the expected harm of a design limit must not hide a bug with the same harm.
+  const bool hides_bug = has_lock_file(scenario) && counted.first_bug_seed;
+  if (hides_bug) expected = Expectation::holds;
+
   CheckCount count;
   count.check = check;
   count.expected = model::kExpectationNames.word(expected);
@@ -170,6 +174,7 @@ CheckCount count_of(const Scenario& scenario, Check check, const BatchResult& ba
   count.first_violated_seed = expected == Expectation::holds && !is_covered
                                   ? counted.first_unrelated_seed
                                   : counted.first_violated_seed;
+  if (hides_bug) count.first_violated_seed = counted.first_bug_seed;
 
   const bool is_warning = (check == Check::printed_overlap || check == Check::lock_misuse) &&
                           found == scenario.expect.end();

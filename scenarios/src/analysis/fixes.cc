@@ -554,8 +554,9 @@ class FixTrial {
     }
     if (!can_act) return Verdict{FixOutcome::inconclusive, "it only shifts the timing"};
     if (with == 0) return std::nullopt;
-    return Verdict{FixOutcome::moves_window, fmt::format("{} instead of {} of {} other seeds fail",
-                                                         with, without, seeds_ - 1)};
+    return Verdict{FixOutcome::moves_window,
+                   fmt::format("of {2} other seeds, {0} still fail, and {1} did before", with,
+                               without, seeds_ - 1)};
   }
 
   // Returns true if `seed` violates the check for a cause like the original one. Adds all
@@ -672,6 +673,10 @@ void advise(const Scenario& scenario, const std::vector<report::TestedFix>& fixe
   const check::Finding& finding = run.explanation.finding;
   if (run.labels.empty() || !finding.is_limit() || finding.cause != report::Cause::none) return;
   std::string& remedy = run.labels.front().remedy;
+  if (finding.is(report::Excuse::server_clock) &&
+      std::ranges::count(run.history.events, Kind::clock_stepped, &history::Event::kind) == 0) {
+    remedy = "Monitor the rate of the servers' clocks, and make the resource check fencing tokens.";
+  }
   const std::string_view usual_name = usual_fix(finding.excuse);
   const auto usual = std::ranges::find(fixes, usual_name, &report::TestedFix::name);
   const bool is_tested = usual != fixes.end();
@@ -696,6 +701,9 @@ void advise(const Scenario& scenario, const std::vector<report::TestedFix>& fixe
                                            : best->detail;
     remedy =
         fmt::format("{} ({}){}{}.", best->advice, best->change, rest.empty() ? "" : "; ", rest);
+    if (best->scope == report::FixScope::deployment && !finding.is(report::Excuse::failover)) {
+      remedy += " That does not help if the fault hits a majority of them.";
+    }
   } else if (asks_for_fencing && is_fenced && is_intact) {
     remedy =
         "Fencing already protects this data. Make sure that all other work under the lock checks "

@@ -158,8 +158,8 @@ ProjectFiles project_files(const std::string& path) {
     };
     const bool is_in_suite =
         !mentions("servers") &&
-        std::ranges::count_if(std::array{"lock_file", "clients", "faults", "expect"}, mentions) >=
-            2;
+        std::ranges::count_if(std::array{"lock_file", "clients", "faults", "requires", "expect"},
+                              mentions) >= 2;
     const bool has_lock = document ? resembles_lock_file(*document) : resembles_lock_file(text);
     if (is_folder && !is_in_suite && !has_lock) continue;
 

@@ -66,6 +66,14 @@ class LockFiles(Project):
         self.holdfast("run gc-pause --seeds 1 --set lock_file=lock.json")
         self.assertIn("n1 ran DEL jobs/42 and replied", self.read("reports-out/gc-pause-sim-seed-1.html"))
 
+    def test_expected_harm_hides_no_bug(self):
+        steps = {"holdfast-protocol": 1, "name": "p", "claim": "none", "release": [{"send": ["GET", "$key"]}],
+                 "acquire": [{"send": ["SET", "$key", "$token", "NX", "PX", "200"], "expect": "OK"}]}
+        self.write("lock.json", PLAIN | {"lock": {"protocol": steps, "ttl": "2s"}})
+        log = self.holdfast("run suite --set requires=[]", status=1)
+        self.assertIn("bug (short-ttl)", log)
+        self.assertNotIn("If this result is intended", log)
+
     def test_errors_name_their_fix(self):
         self.write("both.json", self.scenario | PLAIN | {"lock_file": "lock.json"})
         for command, fix in {

@@ -46,10 +46,15 @@ void fit_to_lock(ordered_json& value, const model::Scenario& lock, std::int64_t 
     value.update(ordered_json(value["suite"]));
     value.erase("suite");
   }
+
+  // A holder that finishes before a resync or a restart delay would hide that it has lost the lock.
+  const std::int64_t resync = std::chrono::seconds(10) / lock.lock.options.ttl;
+  if (value.is_object() && value.erase("outlasts_recovery") > 0 && lock.lock.options.watchdog) {
+    value["work"] = fmt::format("{}ttl", failover + resync + 1);
+  }
   if (value.contains("acquire")) {
     // The wait outlasts the fault and a resync. A library may give up after one attempt or error.
-    value["wait"] =
-        fmt::format("{}ttl", 3 * failover + std::chrono::seconds(10) / lock.lock.options.ttl);
+    value["wait"] = fmt::format("{}ttl", 3 * failover + resync);
     value["on_failure"] = "retry";
   }
 
