@@ -169,8 +169,8 @@ foreach(shard 1/4 2/4 3/4 4/4)
   set_tests_properties(${name} PROPERTIES COST 100)
 endforeach()
 holdfast_command_test("docs: the generated vocabulary is up to date" unit ${python} tests/support/vocabulary.py)
-holdfast_tests(scenarios/commands unit holdfast_compare holdfast_sweep holdfast_explore
-  AND scenarios/commands/* scenarios/clients/external
+holdfast_tests(scenarios/commands unit holdfast_compare holdfast_sweep holdfast_search
+  AND scenarios/commands/* scenarios/search scenarios/clients/external
   LONG *BoostedAccuracy* *.IntervalCoversCorrelated* PlannedTrials.AreValid* PlanGrid.EveryDeclaration*)
 holdfast_tests(scenarios/worlds/live live holdfast_live_analysis holdfast_serve Hiredis::Hiredis
   AND scenarios/worlds/serve scenarios/faults
@@ -278,7 +278,7 @@ set_tests_properties("libraries: every live scenario meets its expectations" PRO
 file(GLOB random_sources CONFIGURE_DEPENDS system/random/*.cc)
 list(FILTER random_sources EXCLUDE REGEX "_(test|main)\\.cc$")
 holdfast_library(holdfast_random_runs ${random_sources})
-target_link_libraries(holdfast_random_runs PUBLIC holdfast_explore)
+target_link_libraries(holdfast_random_runs PUBLIC holdfast_search)
 target_compile_options(holdfast_random_runs PRIVATE -O0)  # A run spends its time in the simulator.
 holdfast_tests(system/random unit holdfast_random_runs
   LONG *.EveryOmittedGuarantee* *.DocumentedGuaranteesHold)

@@ -6,10 +6,10 @@
 #include <string>
 
 #include "scenarios/src/clients/external/description.h"
-#include "scenarios/src/commands/explore/search.h"
 #include "scenarios/src/model/file_text.h"
 #include "scenarios/src/model/parse.h"
 #include "scenarios/src/model/trust.h"
+#include "scenarios/src/search/search.h"
 #include "scenarios/src/worlds/simulated/sim_run.h"
 #include "tests/scenarios/worlds/simulated/encoded_locks.h"
 #include "tests/system/random/correct_locks.h"
@@ -98,12 +98,12 @@ TEST(Evidence, CorrectedVersionsOfTheRegressionsPass) {
 
 TEST(Evidence, LockThatBlocksWithoutATimeLimitHasNoBug) {
   model::allow_exec();
-  const auto subject = std::get<explore::Subject>(explore::parse_subject(
+  const auto subject = std::get<search::Subject>(search::parse_subject(
       R"({ "servers": { "n1": {} },
            "lock": { "driver": "waiter-oversleeps.py", "ttl": "2s",
                      "options": { "fixed": true } } })",
       kDriverTests + "regressions/x.json"));
-  const auto result = explore::search(subject, {.filter = {.max_faults = 0}, .runs = 40});
+  const auto result = search::search(subject, {.filter = {.max_faults = 0}, .runs = 40});
   for (const auto& [group, example] : result.examples)
     EXPECT_FALSE(group.starts_with("bug-")) << group;
 }
@@ -169,8 +169,8 @@ TEST(Evidence, GeneratedEvictionHitsAHashedKey) {
   model::allow_exec();
   const std::string file = kDriverTests + "locks/ok-js-watchdog-sha1.json";
   const auto subject =
-      std::get<explore::Subject>(explore::parse_subject(model::read_text_file(file).value(), file));
-  const auto result = explore::search(subject, {.filter = {.kinds = {"evict"}}, .runs = 30});
+      std::get<search::Subject>(search::parse_subject(model::read_text_file(file).value(), file));
+  const auto result = search::search(subject, {.filter = {.kinds = {"evict"}}, .runs = 30});
   EXPECT_TRUE(result.examples.contains("limit-eviction"));
 }
 

@@ -5,12 +5,12 @@
 #include <string>
 
 #include "scenarios/src/clients/external/description.h"
-#include "scenarios/src/commands/explore/search.h"
 #include "scenarios/src/model/starter.h"
 #include "scenarios/src/model/trust.h"
+#include "scenarios/src/search/search.h"
 #include "scenarios/src/worlds/simulated/sim_run.h"
 
-namespace holdfast::explore {
+namespace holdfast::search {
 namespace {
 
 // Runs reused_token.py with two contending clients. Returns the violation's group, or "".
@@ -101,4 +101,4 @@ TEST(OwnLock, DefaultSearchFindsTheRaceInEachStarter) {
 }
 
 }  // namespace
-}  // namespace holdfast::explore
+}  // namespace holdfast::search

@@ -5,10 +5,10 @@
 #include <iostream>
 #include <string>
 
-#include "scenarios/src/commands/explore/shrink.h"
 #include "scenarios/src/model/file_text.h"
+#include "scenarios/src/search/shrink.h"
 
-namespace holdfast::explore {
+namespace holdfast::search {
 namespace {
 
 void expect_rediscovery(const std::string& name, const std::string& group,
@@ -47,4 +47,4 @@ TEST(Rediscovery, Redlock5DoesNotNotifyAPartitionedHolder) {
 }
 
 }  // namespace
-}  // namespace holdfast::explore
+}  // namespace holdfast::search

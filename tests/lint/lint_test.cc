@@ -112,7 +112,7 @@ TEST(Lint, ProgramIncludesOnlyLowerLayers) {
   EXPECT_TRUE(is_allowed("clients/external/a.cc", "clients/b.h"));
   EXPECT_FALSE(is_allowed("clients/a.cc", "clients/external/b.h"));
   EXPECT_FALSE(is_allowed("worlds/live/a.cc", "analysis/b.h"));
-  EXPECT_FALSE(is_allowed("commands/sweep/a.cc", "commands/explore/b.h"));
+  EXPECT_FALSE(is_allowed("commands/sweep/a.cc", "search/b.h"));
   EXPECT_FALSE(is_allowed("cli/a.cc", "unlisted/b.h"));
 }
 

@@ -24,7 +24,7 @@ const std::vector<std::vector<std::string_view>> kProgramLayers = {
     {"worlds/live/", "worlds/serve/"},
     {"analysis/"},
     {"analysis/live/"},
-    {"commands/compare/", "commands/explore/", "commands/sweep/"},
+    {"commands/compare/", "commands/sweep/", "search/"},
     {"cli/"}};
 
 struct Place {
@@ -140,7 +140,7 @@ Findings nondeterminism(const SourceFile& file) {
       "scenarios/src/analysis/batch.cc",
       "scenarios/src/analysis/batch_runner.cc",
       "scenarios/src/analysis/scenario_result.cc",
-      "scenarios/src/commands/explore/",
+      "scenarios/src/search/",
       "scenarios/src/cli/",
       "tests/"};
   static const std::regex tokens(

@@ -18,9 +18,9 @@
 #include "scenarios/src/cli/parse_arguments.h"
 #include "scenarios/src/cli/sharding.h"
 #include "scenarios/src/clients/external/description.h"
-#include "scenarios/src/commands/explore/shrink.h"
 #include "scenarios/src/model/overrides.h"
 #include "scenarios/src/model/trust.h"
+#include "scenarios/src/search/shrink.h"
 #include "scenarios/src/util/memo.h"
 #include "scenarios/src/util/stop.h"
 #include "scenarios/src/worlds/live/client/live_client.h"
@@ -114,7 +114,7 @@ int merge_command(const Arguments& arguments) {
     bad_input(kDamagedShards);
   } catch (const std::out_of_range&) {  // A finding has a name that does not exist.
     bad_input(kDamagedShards);
-  } catch (const explore::NotReproducible&) {
+  } catch (const search::NotReproducible&) {
     bad_input(kDamagedShards);
   }
 }

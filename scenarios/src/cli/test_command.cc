@@ -15,13 +15,13 @@
 #include "scenarios/src/cli/sharding.h"
 #include "scenarios/src/cli/test_options.h"
 #include "scenarios/src/clients/external/description.h"
-#include "scenarios/src/commands/explore/application_trials.h"
-#include "scenarios/src/commands/explore/first_calls.h"
-#include "scenarios/src/commands/explore/saved_findings.h"
-#include "scenarios/src/commands/explore/summary.h"
 #include "scenarios/src/model/overrides.h"
 #include "scenarios/src/model/parse.h"
 #include "scenarios/src/model/trust.h"
+#include "scenarios/src/search/application_trials.h"
+#include "scenarios/src/search/first_calls.h"
+#include "scenarios/src/search/saved_findings.h"
+#include "scenarios/src/search/summary.h"
 #include "scenarios/src/worlds/common/lock_claims.h"
 
 namespace holdfast::check {
@@ -29,14 +29,14 @@ NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE(Finding, check, harmed, cause, excuse, call, 
                                    needs_no_fault)
 }  // namespace holdfast::check
 
-namespace holdfast::explore {
+namespace holdfast::search {
 HOLDFAST_SHARD_MEMBERS(Example, trial, finding, rank, first_run, seed, complete, worst_harm,
                        needs_no_fault)
 HOLDFAST_SHARD_MEMBERS(PlannedRun, site, command, fault, state, worst)
 HOLDFAST_SHARD_MEMBERS(SearchResult, runs, unfinished, grants, contended_grants, jobs, faults,
                        checked, examples, planned, ttl_margin, version_warnings, key_gap,
                        was_planned, lacks_sites, stopped_at_bug, is_replay)
-}  // namespace holdfast::explore
+}  // namespace holdfast::search
 
 namespace holdfast::cli {
 namespace {
@@ -44,7 +44,7 @@ namespace {
 using std::chrono::steady_clock;
 
 // Replays a finding on real Redis and records the result. Returns false if the environment failed.
-bool confirm_live(explore::ExplainedExample& example) {
+bool confirm_live(search::ExplainedExample& example) {
   std::map<std::string, std::string> set{{"/worlds", R"(["live"])"}};
   set["/expect"] = fmt::format(R"({{"{}": "can-be-violated"}})", name(example.finding.check));
 
@@ -83,9 +83,9 @@ bool confirm_live(explore::ExplainedExample& example) {
 }
 
 // Prints the result for one file, and ends with its worst finding.
-void print_exploration(const TestOptions& options, const explore::Subject& subject,
-                       const explore::Exploration& done) {
-  for (const explore::ExplainedExample& example : done.findings) {
+void print_exploration(const TestOptions& options, const search::Subject& subject,
+                       const search::Exploration& done) {
+  for (const search::ExplainedExample& example : done.findings) {
     if (options.finding.empty() || !example.is_explained) continue;
     report::ScenarioResult steps;
     steps.world = history::World::sim;
@@ -97,11 +97,11 @@ void print_exploration(const TestOptions& options, const explore::Subject& subje
   if (!options.finding.empty()) return;
 
   std::string text = done.result.is_replay ? "" : render_overview(done, options.is_verbose);
-  for (const explore::Subject::Accepted& entry : subject.accepted) {
+  for (const search::Subject::Accepted& entry : subject.accepted) {
     const auto is_covered = [&](const auto& example) {
       return entry.name.covers(example.second.finding);
     };
-    const auto has_title = [&](const explore::ExplainedExample& one) {
+    const auto has_title = [&](const search::ExplainedExample& one) {
       return one.fails && std::ranges::count(entry.name.titles, one.finding.title()) > 0;
     };
     if (std::ranges::any_of(done.findings, has_title)) {
@@ -116,7 +116,7 @@ void print_exploration(const TestOptions& options, const explore::Subject& subje
 
 // Writes the pages, junit.xml and report.md. Returns the first error.
 std::optional<std::string> write_pages(const TestOptions& options,
-                                       const std::vector<explore::Exploration>& explorations) {
+                                       const std::vector<search::Exploration>& explorations) {
   const std::filesystem::path folder = std::filesystem::path(options.out) / "test";
   const std::map<std::string, std::string> pages = render_pages(explorations);
   for (const auto& [file, page] : pages) {
@@ -129,7 +129,7 @@ std::optional<std::string> write_pages(const TestOptions& options,
 class LockTest {
  public:
   // Reads the saved findings. Throws Exit if they are damaged.
-  LockTest(const TestOptions& options, const explore::Subject& subject, Progress& status)
+  LockTest(const TestOptions& options, const search::Subject& subject, Progress& status)
       : options_(options),
         subject_(subject),
         status_(status),
@@ -142,10 +142,10 @@ class LockTest {
   }
 
   // Simulates a share of the trials.
-  explore::SearchResult search(analysis::Share share = {}) const {
+  search::SearchResult search(analysis::Share share = {}) const {
     std::uint64_t runs = 0, planned = 0;
     std::set<std::string> bugs;
-    explore::SearchOptions search = options_.search;
+    search::SearchOptions search = options_.search;
     search.share = share;
 
     // The last quarter of a time budget is for shrinking and for testing fixes.
@@ -169,15 +169,15 @@ class LockTest {
                (runs <= planned ? " of " + report::grouped(planned) : ", at random");
       });
     };
-    explore::SearchResult result = explore::search(subject_, search);
+    search::SearchResult result = search::search(subject_, search);
     show_status("");
     return result;
   }
 
   // Replays, searches, and saves the findings. During a merge, `merged` replaces the search.
-  explore::Exploration run(const explore::SearchResult* merged) {
+  search::Exploration run(const search::SearchResult* merged) {
     start_ = steady_clock::now();
-    explore::SearchResult result = replay();
+    search::SearchResult result = replay();
     if (options_.finding.empty() && (result.examples.empty() || options_.keeps_going)) {
       auto replayed = std::move(result.examples);
       result = merged != nullptr ? *merged : search();
@@ -185,9 +185,9 @@ class LockTest {
     }
 
     const auto search_end = steady_clock::now();
-    std::vector<explore::ExplainedExample> findings = findings_of(result);
-    for (explore::ExplainedExample& example : findings) judge_and_save(example);
-    for (explore::ExplainedExample& example : findings) {
+    std::vector<search::ExplainedExample> findings = findings_of(result);
+    for (search::ExplainedExample& example : findings) judge_and_save(example);
+    for (search::ExplainedExample& example : findings) {
       if (!options_.confirm_live || interrupted) break;
       status_.show([&] { return "replaying " + example.name + " on real Redis"; });
       has_environment_failure |= !confirm_live(example);
@@ -224,11 +224,11 @@ class LockTest {
     return (one.is_bug() || options_.strict) && !subject_.accepts(one);
   }
 
-  explore::SearchResult replay() {
+  search::SearchResult replay() {
     for (const std::string& file : saved_.outdated) {
       print(file + " no longer applies to this lock; you can delete it.\n");
     }
-    explore::SearchResult result =
+    search::SearchResult result =
         saved_.replay({.should_stop = [] { return interrupted.load(); },
                        .ends_search = [this](const auto& one) { return fails(one); },
                        .is_accepted = [this](const auto& one) { return !fails(one); }});
@@ -241,30 +241,30 @@ class LockTest {
     return result;
   }
 
-  std::vector<explore::ExplainedExample> findings_of(explore::SearchResult& result) const {
+  std::vector<search::ExplainedExample> findings_of(search::SearchResult& result) const {
     for (const auto& [group, example] : result.examples) {
       const bool is_known = static_cast<std::size_t>(example.finding.check) < check::kChecks;
       const bool is_file_name = example.finding.suffix.find('/') == std::string::npos;
-      if (!is_known || !is_file_name || example.seed - 1 >= explore::kSeedsPerFinding) {
-        throw explore::NotReproducible();  // A shard is forged.
+      if (!is_known || !is_file_name || example.seed - 1 >= search::kSeedsPerFinding) {
+        throw search::NotReproducible();  // A shard is forged.
       }
     }
 
-    explore::SearchOptions search = options_.search;
+    search::SearchOptions search = options_.search;
     search.should_stop = [this] { return has_used(1); };
     search.on_progress = [this](const std::string& activity) {
       status_.show([&] { return activity; });
     };
 
     // A user who has a bug to fix does not wait for design limits.
-    explore::SearchOptions confirming = search;
+    search::SearchOptions confirming = search;
     if (result.stopped_at_bug) confirming.should_stop = [] { return true; };
     confirm_design_limits(subject_, confirming, result);
     return make_findings(subject_, result, search, options_.depth);
   }
 
   // Decides whether the finding fails the test, and saves it if so.
-  void judge_and_save(explore::ExplainedExample& example) {
+  void judge_and_save(search::ExplainedExample& example) {
     example.accepted = subject_.why_accepted(example.finding);
     example.fails = fails(example.finding);
     if (!example.fails) return;
@@ -279,9 +279,9 @@ class LockTest {
   }
 
   const TestOptions& options_;
-  const explore::Subject& subject_;
+  const search::Subject& subject_;
   Progress& status_;
-  explore::SavedFindings saved_;
+  search::SavedFindings saved_;
   steady_clock::time_point start_ = steady_clock::now();
 };
 
@@ -297,18 +297,18 @@ std::string environment_text(const model::Scenario& scenario) {
 }
 
 // Says what the search will do, and warns about settings that are wrong or make it slow.
-void print_search_plan(const TestOptions& options, const explore::Subject& subject) {
+void print_search_plan(const TestOptions& options, const search::Subject& subject) {
   if (&subject != &options.subjects.front()) print("\n");
   print_escaped_line(
       fmt::format("Testing {}{}{}", subject.scenario.file,
                   subject.workload && !subject.scenario.application ? " with its own clients" : "",
                   environment_text(subject.scenario)));
   if (subject.scenario.lock.driver() != nullptr) {
-    for (const std::string& sentence : explore::find_contradictions(subject.scenario)) {
+    for (const std::string& sentence : search::find_contradictions(subject.scenario)) {
       print_escaped_line(sentence);
     }
   }
-  if (explore::omits_weaknesses(subject, options.search.filter) && options.finding.empty()) {
+  if (search::omits_weaknesses(subject, options.search.filter) && options.finding.empty()) {
     print(
         "Searching for bugs. --strict adds the pauses and outages that can only show a "
         "weakness.\n");
@@ -338,17 +338,17 @@ void prepare_output(const TestOptions& options) {
 }
 
 // Prints the last line, which starts with "passed" or "failed". Returns true if all files passed.
-bool print_verdict(const TestOptions& options, const std::vector<explore::Exploration>& all,
+bool print_verdict(const TestOptions& options, const std::vector<search::Exploration>& all,
                    bool has_environment_failure) {
   std::vector<std::string> failures;
   bool has_accepted_bug = false;
-  for (const explore::Exploration& one : all) {
+  for (const search::Exploration& one : all) {
     if (!one.why_failed().empty()) failures.push_back(one.file + ": " + one.why_failed());
     const bool was_cut =
         !one.result.stopped_at_bug &&
-        (!one.result.was_planned || one.result.count(explore::PlannedRun::State::not_run) > 0);
+        (!one.result.was_planned || one.result.count(search::PlannedRun::State::not_run) > 0);
     if (was_cut && !one.was_interrupted) failures.emplace_back("raise or remove --budget");
-    for (const explore::ExplainedExample& example : one.findings) {
+    for (const search::ExplainedExample& example : one.findings) {
       has_accepted_bug |= example.finding.is_bug();
     }
   }
@@ -373,7 +373,7 @@ int test_command(const Arguments& arguments, Sharding& sharding) {
   Progress status;
   std::vector<LockTest> tests;
   std::vector<model::Scenario> inputs;
-  for (const explore::Subject& subject : options.subjects) {
+  for (const search::Subject& subject : options.subjects) {
     tests.emplace_back(options, subject, status);
     inputs.push_back(subject.scenario);
   }
@@ -382,14 +382,14 @@ int test_command(const Arguments& arguments, Sharding& sharding) {
   // A finding that no longer applies tests nothing, so a search takes its place.
   if (!tests.front().has_replays()) options.finding.clear();
 
-  std::vector<explore::SearchResult> merged;
+  std::vector<search::SearchResult> merged;
   if (sharding.is_sharded()) {
     merged = sharding.collect(inputs, options.out, [&](std::size_t i, analysis::Share share) {
       return tests[i].search(share);
     });
   }
 
-  std::vector<explore::Exploration> done;
+  std::vector<search::Exploration> done;
   for (std::size_t i = 0; i < tests.size(); ++i) {
     print_search_plan(options, options.subjects[i]);
     done.push_back(tests[i].run(merged.empty() ? nullptr : &merged[i]));

@@ -12,14 +12,14 @@
 #include "scenarios/src/cli/parse_arguments.h"
 #include "scenarios/src/cli/sharding.h"
 #include "scenarios/src/clients/external/description.h"
-#include "scenarios/src/commands/explore/first_calls.h"
-#include "scenarios/src/commands/explore/plan.h"
 #include "scenarios/src/model/document.h"
 #include "scenarios/src/model/fault_kinds.h"
 #include "scenarios/src/model/file_text.h"
 #include "scenarios/src/model/nearest_name.h"
 #include "scenarios/src/model/read.h"
 #include "scenarios/src/model/trust.h"
+#include "scenarios/src/search/first_calls.h"
+#include "scenarios/src/search/plan.h"
 #include "scenarios/src/util/stop.h"
 
 namespace holdfast::cli {
@@ -57,7 +57,7 @@ po::options_description test_options_description() {
 }
 
 void read_search_options(const po::variables_map& values, bool sharded, TestOptions& options) {
-  explore::SearchOptions& search = options.search;
+  search::SearchOptions& search = options.search;
 
   // A shard cannot know whether another has an earlier bug.
   options.keeps_going = values["keep-going"].as<bool>() || sharded;
@@ -114,12 +114,12 @@ auto parse_within_budget(const std::string& text, const std::string& file,
   const auto is_late = [&, start = std::chrono::steady_clock::now()] {
     return options.time && std::chrono::steady_clock::now() - start >= *options.time;
   };
-  std::variant<explore::Subject, std::vector<model::ParseError>> result;
+  std::variant<search::Subject, std::vector<model::ParseError>> result;
   const auto parse = [&] {
-    result = explore::parse_subject(text, file, set);
-    const auto* const subject = std::get_if<explore::Subject>(&result);
+    result = search::parse_subject(text, file, set);
+    const auto* const subject = std::get_if<search::Subject>(&result);
     if (subject != nullptr && subject->scenario.lock.driver() != nullptr) {
-      explore::require_working_calls(subject->scenario);
+      search::require_working_calls(subject->scenario);
     }
   };
   if (util::run_unless(is_late, parse)) return result;
@@ -156,7 +156,7 @@ void read_subjects(const ParsedArguments& parsed, TestOptions& options) {
       continue;
     }
     const auto& subject =
-        options.subjects.emplace_back(std::get<explore::Subject>(std::move(result)));
+        options.subjects.emplace_back(std::get<search::Subject>(std::move(result)));
     print_all(subject.scenario.warnings);
     const auto [other, is_first] = files_by_prefix.emplace(finding_prefix(subject), file);
     if (!is_first) {
@@ -168,7 +168,7 @@ void read_subjects(const ParsedArguments& parsed, TestOptions& options) {
   if (failed) throw Exit{kBadInput};
 
   // Find a missing driver before the first search, not after it.
-  for (const explore::Subject& subject : options.subjects) {
+  for (const search::Subject& subject : options.subjects) {
     external::check_drivers(subject.scenario);
   }
 }
@@ -179,15 +179,15 @@ void read_fault_filter(const std::string& list, TestOptions& options) {
   const bool has_random_runs = options.search.has_random_runs;
   std::set<std::string_view> planned;
   for (std::size_t i = 0; !has_random_runs && i < options.subjects.size(); ++i) {
-    for (const explore::PlannedTrial& one : plan_trials(options.subjects[i], {})) {
+    for (const search::PlannedTrial& one : plan_trials(options.subjects[i], {})) {
       for (const model::FaultSpec& fault : one.trial.faults) planned.insert(kind_of(fault).name());
     }
   }
 
   std::vector<std::string> usable;
   for (const model::FaultKind& kind : model::fault_kinds()) {
-    const explore::FaultFilter filter{.kinds = {std::string(kind.name())}};
-    const auto applies = [&](const explore::Subject& subject) {
+    const search::FaultFilter filter{.kinds = {std::string(kind.name())}};
+    const auto applies = [&](const search::Subject& subject) {
       return has_random_runs ? has_random_faults(subject, filter) : planned.contains(kind.name());
     };
     if (std::ranges::any_of(options.subjects, applies)) usable.emplace_back(kind.name());
@@ -225,9 +225,9 @@ TestOptions parse_test_options(const Arguments& arguments, Sharding& sharding) {
   if (values.contains("faults")) read_fault_filter(values["faults"].as<std::string>(), options);
 
   if (options.strict || options.confirm_live || !options.finding.empty()) {
-    options.depth = explore::Depth::design_limits;
+    options.depth = search::Depth::design_limits;
   }
-  if (values["explain"].as<bool>()) options.depth = explore::Depth::all_fixes;
+  if (values["explain"].as<bool>()) options.depth = search::Depth::all_fixes;
   return options;
 }
 

@@ -6,19 +6,19 @@
 #include <vector>
 
 #include "scenarios/src/cli/command_line.h"
-#include "scenarios/src/commands/explore/findings.h"
+#include "scenarios/src/search/findings.h"
 
 namespace holdfast::cli {
 
 struct TestOptions {
-  std::vector<explore::Subject> subjects;
+  std::vector<search::Subject> subjects;
   std::string finding;  // If set, only this saved finding of the one subject is replayed.
-  explore::SearchOptions search;
+  search::SearchOptions search;
   std::optional<Duration> time;  // The budget of each subject, unless it is a number of runs.
   bool strict = false;           // Weaknesses and design limits also fail the test.
   bool confirm_live = false;
   bool keeps_going = false;  // Search on after a bug.
-  explore::Depth depth = explore::Depth::mistakes;
+  search::Depth depth = search::Depth::mistakes;
   bool is_verbose = false;  // Print every finding in full.
   std::string out;
   std::string save_in;  // The folder for each NAME.findings. If empty, that of the lock file.

@@ -6,9 +6,9 @@
 #include <ctime>
 #include <vector>
 
-#include "scenarios/src/commands/explore/plan.h"
-#include "scenarios/src/commands/explore/shrink.h"
 #include "scenarios/src/model/file_text.h"
+#include "scenarios/src/search/plan.h"
+#include "scenarios/src/search/shrink.h"
 #include "scenarios/src/worlds/simulated/sim_run.h"
 #include "tests/system/random/lock_core_rules.h"
 
@@ -19,21 +19,21 @@ double cpu_time() { return static_cast<double>(std::clock()) / CLOCKS_PER_SEC; }
 
 // The trials of `holdfast test` for one file.
 struct Search {
-  explore::Subject subject;
-  std::vector<explore::PlannedTrial> plan = explore::plan_trials(subject, {});
+  search::Subject subject;
+  std::vector<search::PlannedTrial> plan = search::plan_trials(subject, {});
   std::size_t runs = 0;
   double seconds = 0;
 
-  explore::Trial next_trial() {
+  search::Trial next_trial() {
     const std::size_t index = runs++;
-    if (index < plan.size()) return explore::with_final_durations(subject, plan[index].trial);
-    return explore::random_trial(subject, {}, /*seed=*/1, index - plan.size());
+    if (index < plan.size()) return search::with_final_durations(subject, plan[index].trial);
+    return search::random_trial(subject, {}, /*seed=*/1, index - plan.size());
   }
 };
 
 Search load_example(const std::string& file, const std::map<std::string, std::string>& set = {}) {
   const std::string text = model::read_text_file(file).value_or("");
-  return {std::get<explore::Subject>(explore::parse_subject(text, file, set))};
+  return {std::get<search::Subject>(search::parse_subject(text, file, set))};
 }
 
 std::vector<Search> searches_for(const std::string& protocol) {
@@ -51,8 +51,8 @@ std::vector<Search> searches_for(const std::string& protocol) {
 // Shrinks a violation, and returns the columns "faults", "clients" and "finding".
 std::string describe(const Search& search, const model::Scenario& scenario,
                      const check::Finding& bug) {
-  const explore::Example example{explore::trial_text(scenario), bug};
-  const auto shrunk = explore::shrink(search.subject, example, [] { return false; });
+  const search::Example example{search::trial_text(scenario), bug};
+  const auto shrunk = search::shrink(search.subject, example, [] { return false; });
   const auto found = search.subject.parse(shrunk.trial).value_or(model::Scenario());
   return fmt::format("{:6} {:7}  {}: {} ({})", found.faults.size(), found.clients.size(),
                      found.name, shrunk.finding.group(), name(bug.check));
@@ -76,7 +76,7 @@ bool print_first_bug(double cpu_seconds, const std::string& protocol) {
     const auto scenario = next.subject.scenario_of(next.next_trial());
     if (!scenario) continue;
     simulated::SimRun run(*scenario);
-    const check::CheckResult& result = run.run(explore::kTrialSeed);
+    const check::CheckResult& result = run.run(search::kTrialSeed);
     ++runs;
 
     const auto violations = analysis::classify(*scenario, run.history(), result);

@@ -1,0 +1,419 @@
+#include "scenarios/src/search/findings.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <nlohmann/json.hpp>
+#include <set>
+#include <tuple>
+
+#include "reports/render/escape.h"
+#include "reports/render/outcome.h"
+#include "reports/render/wrap.h"
+#include "reports/text/plain_text.h"
+#include "scenarios/src/analysis/batch.h"
+#include "scenarios/src/analysis/fixes.h"
+#include "scenarios/src/analysis/source_location.h"
+#include "scenarios/src/model/checkout.h"
+#include "scenarios/src/model/fault_kinds.h"
+#include "scenarios/src/model/file_text.h"
+#include "scenarios/src/util/stop.h"
+#include "scenarios/src/worlds/simulated/sim_run.h"
+
+namespace holdfast::search {
+namespace {
+
+using Json = nlohmann::ordered_json;
+using model::Scenario;
+
+// Searches for the same violation under a fix that prevented one run, and updates `fix` with the
+// result. The search uses the finding's kinds of faults, and partitions.
+void search_again(const Subject& fixed, const Scenario& found, const check::Finding& finding,
+                  const SearchOptions& options, report::TestedFix& fix) {
+  SearchOptions again{.check = finding.check, .seed = options.seed, .runs = options.runs};
+  for (const auto& fault : found.faults) again.filter.kinds.emplace(kind_of(fault).name());
+  if (options.filter.allows({model::Partition{}})) again.filter.kinds.emplace("partition");
+  again.filter.max_faults = found.faults.empty() ? 0 : options.filter.max_faults;
+
+  bool recurred = false;
+  again.should_stop = [&] { return recurred || options.should_stop(); };
+  again.on_run = [&](const std::vector<check::Finding>& others) {
+    recurred = std::ranges::count(others, finding.group(), &check::Finding::group) > 0;
+  };
+  const SearchResult result = search(fixed, again);
+
+  const std::string runs = report::grouped(result.runs);
+  if (recurred) {
+    fix.outcome = report::FixOutcome::moves_window;
+    fix.detail = fmt::format("a new search found it again in run {}", runs);
+  } else if (result.runs < again.runs || result.checked.empty()) {
+    fix.outcome = report::FixOutcome::inconclusive;
+    fix.detail = "it prevents this run, but the new search was too short";
+  } else {
+    fix.detail = fmt::format("not found again in {} runs", runs);
+  }
+}
+
+// Searches briefly for bugs under a fix, and warns in `fix` of one that the same search, made four
+// times as long, does not find without it.
+void search_for_side_effects(const Subject& subject, const Subject& fixed,
+                             const SearchOptions& options, report::TestedFix& fix) {
+  const auto bugs_of = [&](const Subject& lock, std::uint64_t runs) {
+    std::set<std::string> bugs;
+    SearchOptions brief{.filter = options.filter, .seed = options.seed, .runs = runs};
+    brief.should_stop = options.should_stop;
+    brief.on_run = [&](const std::vector<check::Finding>& found) {
+      for (const check::Finding& one : found) {
+        if (one.is_bug()) bugs.emplace(one.entry().name);
+      }
+    };
+    search(lock, brief);
+    return bugs;
+  };
+
+  std::set<std::string> added = bugs_of(fixed, options.runs / 4);
+  if (added.empty()) return;
+  for (const std::string& known : bugs_of(subject, options.runs)) added.erase(known);
+  if (added.empty() || options.should_stop()) return;
+  fix.violates_another = true;
+  fix.detail += fmt::format("; but it brings the bug {}", *added.begin());
+}
+
+// Repeats the faults that took the key from the lock's server on the masters that a fix adds.
+// A short random search rarely hits a quorum of them during one lease. Updates `fix` if the
+// violation returns.
+void repeat_on_added_masters(const Scenario& found, const ExplainedExample& example,
+                             report::TestedFix& fix) {
+  // Independent masters have no failover to repeat.
+  if (example.finding.is(report::Excuse::failover)) return;
+
+  for (analysis::Fix& changed : analysis::applicable_fixes(found)) {
+    const std::vector<std::string>& nodes = changed.scenario.lock.nodes;
+    if (changed.name != fix.name || nodes == found.lock.nodes) continue;
+
+    for (const model::FaultSpec& fault : found.faults) {
+      const bool loses_keys =
+          fault.is<model::Evict, model::Flush, model::ClockChange, model::Crash, model::Restart>();
+      if (!loses_keys || fault.target != nodes.front()) continue;
+      for (std::size_t i = 1; i < nodes.size(); ++i) {
+        changed.scenario.faults.emplace_back(fault).target = nodes[i];
+      }
+    }
+
+    simulated::SimRun run(changed.scenario);
+    for (std::uint64_t i = 0; i < kSeedsPerFinding; ++i) {
+      if (run.run(example.seed + i)[example.finding.check].state != check::State::violated) {
+        continue;
+      }
+      fix.outcome = report::FixOutcome::moves_window;
+      fix.detail = "it returns if the same faults also hit the added masters";
+      return;
+    }
+  }
+}
+
+// Tests each fix on the finding itself, and then tries to defeat those that prevent it.
+void add_tested_fixes(const Subject& subject, const Scenario& found, const SearchOptions& options,
+                      ExplainedExample& example) {
+  example.fixes =
+      analysis::test_fixes(found, example.seed, example.finding.check, options.should_stop);
+
+  for (analysis::Fix& fix : analysis::applicable_fixes(subject.scenario)) {
+    const auto tested = std::ranges::find(example.fixes, fix.name, &report::TestedFix::name);
+    if (tested == example.fixes.end()) continue;
+    if (tested->outcome == report::FixOutcome::inconclusive) {
+      repeat_on_added_masters(found, example, *tested);
+    }
+    if (tested->outcome != report::FixOutcome::prevents) continue;
+
+    // The searches replace the detail, which may have a warning.
+    const std::string warning = tested->violates_another ? "; " + tested->detail : "";
+    const Subject fixed{.scenario = std::move(fix.scenario), .workload = subject.workload};
+    search_again(fixed, found, example.finding, options, *tested);
+    if (tested->outcome != report::FixOutcome::moves_window) {
+      repeat_on_added_masters(found, example, *tested);
+    }
+    tested->detail += warning;
+    if (tested->outcome == report::FixOutcome::prevents && !tested->violates_another) {
+      search_for_side_effects(subject, fixed, options, *tested);
+    }
+  }
+}
+
+// Returns true if the finding is worth replays that take a driver seconds.
+bool deserves_replays(const Subject& subject, const ExplainedExample& example) {
+  return example.finding.is_bug() || !uses_drivers(subject.scenario);
+}
+
+// Returns how many runs may go into shrinking an example. Only those of drivers are limited.
+std::uint64_t shrinking_runs(const Subject& subject, const SearchResult& result,
+                             const Example& example) {
+  const check::Finding& finding = example.finding;
+  // kFewRuns suffice to try without the faults, the epilogue and each client. kManyRuns also
+  // suffice for each step and number of a planned trial.
+  constexpr std::uint64_t kFewRuns = 8, kManyRuns = 40;
+  if (result.is_replay) return 0;
+  if (!uses_drivers(subject.scenario)) return UINT64_MAX;
+
+  // A random trial is larger, and may have any number of faults that it does not need.
+  const bool is_random = example.trial_number() >= result.planned.size();
+  if (finding.is_limit()) return is_random ? kFewRuns : 0;
+
+  // An application's planned trial can only lose its faults. One run confirms, and one tries that.
+  if (subject.scenario.application && !is_random) return finding.is_bug() ? 2 : 0;
+  const std::uint64_t runs = finding.is_bug() ? kManyRuns : kFewRuns;
+  return is_random ? 3 * runs : runs;
+}
+
+// Returns `options` with a should_stop() that also reports what is being done.
+SearchOptions reporting(SearchOptions options, const std::string& activity) {
+  options.should_stop = [activity, report = options.on_progress, stop = options.should_stop] {
+    report(activity);
+    return stop();
+  };
+  return options;
+}
+
+// Calls `work`, which simulates. Returns false if Ctrl-C has left no time to finish it.
+bool if_time_remains(const std::function<void()>& work) {
+  return util::run_unless([] { return false; }, work);
+}
+
+// Records and explains the run of a shrunk finding.
+void explain_finding(const Subject& subject, ExplainedExample& example) {
+  const auto found = subject.parse(example.trial);
+  HOLDFAST_CHECK(found.has_value());
+  example.run = analysis::record_violation(*found, example.seed, "");
+  const auto& findings = example.run.check_result[example.finding.check].findings;
+  if (std::ranges::count(findings, example.finding.events, &check::Finding::events) == 0)
+    throw NotReproducible();
+
+  // The run may also have violations with other causes.
+  std::vector<check::Check> caused;
+  for (const check::Check check : check::kBySeverity) {
+    const auto all =
+        analysis::classify(*found, example.run.history, example.run.check_result, check);
+    if (std::ranges::count(all, example.finding.title(), &check::Finding::title) > 0) {
+      caused.push_back(check);
+    }
+  }
+  example.harm = report::what_happened(caused, found->lock.permits > 1);
+
+  analysis::explain_violation(example.finding, example.run);
+  example.is_explained = true;
+  analysis::locate_source(*found, example.run);
+}
+
+// Returns true if both findings blame the same command from the same place. Without a source line,
+// the call stands for the place.
+bool has_same_line(const ExplainedExample& one, const ExplainedExample& other) {
+  const auto line_of = [](const ExplainedExample& example) {
+    const report::FaultyCommand& command = example.run.explanation.command;
+    const std::vector<report::Frame>& stack = example.run.location.stack;
+    const std::string call(stack.empty() ? name(example.finding.call) : "");
+    return std::tuple(stack, call, command.id.substr(command.id.find(' ') + 1), command.script);
+  };
+  // These mistakes are in what the client does with a reply, or does not send.
+  const auto blames_command = [](const ExplainedExample& example) {
+    using enum report::Cause;
+    const check::Finding& found = example.finding;
+    return found.cause != none && !example.run.explanation.command.id.empty() &&
+           !found.is(unchecked_validity, wrong_deadline, not_renewed, wait_ignored, busy_loop,
+                     gives_up_early);
+  };
+  return blames_command(one) && blames_command(other) && line_of(one) == line_of(other);
+}
+
+// Lists each finding below the first one with the same faulty line, and removes it.
+void merge_same_lines(const Subject& subject, std::vector<ExplainedExample>& findings) {
+  for (auto next = findings.begin(); next != findings.end();) {
+    const auto first = std::find_if(findings.begin(), next, [&](const ExplainedExample& earlier) {
+      // The search may have stopped at this bug, so it must not pass as an accepted one.
+      const bool would_hide = next->finding.is_bug() && subject.accepts(earlier.finding) &&
+                              !subject.accepts(next->finding);
+      return !would_hide && has_same_line(*next, earlier);
+    });
+    if (first == next) {
+      ++next;
+      continue;
+    }
+    first->same_line.push_back(next->finding);
+    next = findings.erase(next);
+  }
+}
+
+// Returns true if the finding `repeated` is probably only another symptom of the bug `known`.
+bool supersedes(const Subject& subject, const SearchResult& result, const check::Finding& known,
+                const check::Finding& repeated) {
+  if (!known.is_bug() || repeated.is_limit()) return false;
+
+  // If an application needs no fault to go wrong, the faults of other runs prove nothing. Neither
+  // does a clock that jumps in the run of a broken lock.
+  const bool is_of_clock = repeated.is(report::Excuse::wall_clock) && known.check == repeated.check;
+  const bool is_milder_form =
+      known.title() == repeated.title() || subject.scenario.application || is_of_clock;
+  if (!repeated.is_bug() && is_milder_form) return true;
+
+  if (subject.accepts(known) && !subject.accepts(repeated)) return false;
+  // One run may not show the command that another shows.
+  if (known.key() != repeated.key() && check::begins_with_words(known.key(), repeated.key()))
+    return true;
+
+  // Harm without a known cause may come from a bug that fails the test anyway: from one of the same
+  // run, or from any if the keys could not be followed.
+  if (repeated.cause != report::Cause::none || subject.accepts(known)) return false;
+  if ((result.stopped_at_bug || result.is_replay) && repeated.is_bug()) {
+    return std::tuple(known.order(), known.check) < std::tuple(repeated.order(), repeated.check);
+  }
+  const bool needs_keys = repeated.check != check::Check::bounded_calls &&
+                          repeated.check != check::Check::library_crash;
+  return needs_keys && known.cause != report::Cause::none &&
+         result.examples.at(repeated.key()).lacks_keys();
+}
+
+// Returns the examples that no other one supersedes. Throws NotReproducible for a forged one.
+std::vector<ExplainedExample> distinct_examples(const Subject& subject,
+                                                const SearchResult& result) {
+  std::vector<ExplainedExample> distinct;
+  for (const Example& one : result.examples | std::views::values) {
+    if (!subject.parse(one.trial) || one.has_late_timers()) throw NotReproducible();
+    const auto is_better = [&](const auto& other) {
+      return supersedes(subject, result, other.second.finding, one.finding);
+    };
+    if (std::ranges::none_of(result.examples, is_better)) distinct.push_back({one});
+  }
+  return distinct;
+}
+
+// Returns the value of the key "finding".
+Json source_of(const Subject& subject, const std::string& cause) {
+  Json keys = {{"file", model::path_in_checkout(subject.scenario.file)}};
+  for (const auto& [pointer, json] : subject.scenario.overrides) {
+    keys["set"][pointer] =
+        Json::parse(json, nullptr, /*allow_exceptions=*/true, /*ignore_comments=*/true);
+  }
+  keys["cause"] = cause;
+  return keys;
+}
+
+// Shortens each absolute path in the text of an uncaught error to its file name.
+std::string without_folders(std::string text) {
+  constexpr std::string_view kDelimiters = " \n\t\"'(";
+  for (std::size_t at = 0; (at = text.find('/', at)) != text.npos; ++at) {
+    if (at > 0 && text[at - 1] != ':' && kDelimiters.find(text[at - 1]) == kDelimiters.npos) {
+      continue;
+    }
+    const std::size_t last_slash = text.rfind('/', text.find_first_of(kDelimiters, at));
+    text.erase(at, last_slash + 1 - at);
+  }
+  return text;
+}
+
+// Adds the text of a finding's file and, if `tests_fixes`, its tested fixes.
+void complete_finding(const Subject& subject, const SearchOptions& options, bool tests_fixes,
+                      ExplainedExample& example) {
+  const auto found = subject.parse(example.trial);
+  HOLDFAST_CHECK(found.has_value());
+
+  example.faults = found->faults;
+  example.has_extra_copy = found->application && found->application->load.extra_copy;
+  if (!example.is_explained) {
+    example.harm = report::what_happened({example.finding.check}, found->lock.permits > 1);
+  }
+
+  Json keys = {{"seeds", example.seed}, {"name", example.name}};
+  std::string_view reason = example.finding.reason();
+  reason.remove_suffix(1);  // A description has no full stop.
+  keys["description"] = reason;
+  keys["finding"] = source_of(subject, example.finding.title());
+
+  if (tests_fixes && example.is_explained && deserves_replays(subject, example) &&
+      !options.should_stop()) {
+    if_time_remains([&] { add_tested_fixes(subject, *found, options, example); });
+    analysis::advise(*found, example.fixes, example.run);
+  }
+  if (tests_fixes && options.should_stop()) example.complete = false;
+
+  // The file starts with a comment that explains it.
+  const auto comment = [&](const std::string& text) {
+    for (const std::string& line : report::wrap(text, 97)) example.text += "// " + line + "\n";
+  };
+  const std::string& sentence = example.run.explanation.sentence;
+  const bool has_paths = example.finding.check == check::Check::library_crash;
+  const std::string summary = has_paths ? without_folders(sentence) : sentence;
+  comment(fmt::format(
+      "Found by Holdfast. {}.",
+      example.is_explained ? summary : "Pass this file to `holdfast test` for an explanation"));
+  comment(report::capitalized(example.labelled().text()));
+  if (!example.fixes.empty()) example.text += "//\n// Tested fixes:\n";
+  for (const report::TestedFix& fix : report::by_usefulness(example.fixes)) {
+    comment("- " + fix.text());
+  }
+  example.text += subject.file_text(example.trial, keys.dump());
+}
+
+}  // namespace
+
+std::vector<ExplainedExample> make_findings(const Subject& subject, const SearchResult& result,
+                                            const SearchOptions& options, Depth depth) {
+  const auto is_wanted = [depth](const ExplainedExample& example) {
+    return !example.finding.is_limit() || depth >= Depth::design_limits;
+  };
+
+  std::vector<ExplainedExample> findings = distinct_examples(subject, result);
+  analysis::for_each_index(findings.size(), options.jobs, [&](std::size_t i) {
+    if (!is_wanted(findings[i])) return;
+    Example& example = findings[i];
+    const SearchOptions shrinking = reporting(options, "shrinking " + example.finding.group());
+    example.complete = false;
+    if_time_remains([&] {
+      example =
+          shrink(subject, example, shrinking.should_stop, shrinking_runs(subject, result, example));
+    });
+  });
+
+  // Shrinking can give an example another key. Keep the most severe and smallest of each.
+  std::ranges::sort(findings, {}, [&](const Example& example) {
+    const check::Finding& finding = example.finding;
+    return std::tuple(finding.order(), finding.key(), subject.accepts(finding),
+                      finding.severity_rank(), example.trial.size(), example.trial);
+  });
+  const auto key_of = [](const Example& example) { return example.finding.key(); };
+  findings.erase(std::ranges::unique(findings, {}, key_of).begin(), findings.end());
+
+  analysis::for_each_index(findings.size(), options.jobs, [&](std::size_t i) {
+    if (!is_wanted(findings[i])) return;
+    options.on_progress("explaining " + key_of(findings[i]));
+    if_time_remains([&] { explain_finding(subject, findings[i]); });
+  });
+  merge_same_lines(subject, findings);
+
+  // Bugs with different origins may share a group, but each needs its own page.
+  std::map<std::string, int> counts;
+  for (ExplainedExample& one : findings) {
+    const int number = ++counts[one.finding.group()];
+    one.name =
+        report::file_name(finding_prefix(subject) +
+                          (number == 1 ? "" : fmt::format("{}-", number)) + one.finding.group());
+  }
+
+  // A finding has several fixes, so each new search gets only a small share of the runs.
+  SearchOptions per_fix = options;
+  const std::uint64_t least = uses_drivers(subject.scenario) ? 50 : 200;
+  const std::uint64_t most = result.stopped_at_bug || result.is_replay ? options.runs : result.runs;
+  per_fix.runs = std::min(most, std::clamp<std::uint64_t>(result.runs / 40, least, 5'000));
+  analysis::for_each_index(findings.size(), options.jobs, [&](std::size_t i) {
+    // A mistake has its remedy, but only a setting can help with a design limit.
+    const bool tests_fixes = depth == Depth::all_fixes ||
+                             (depth == Depth::design_limits && findings[i].finding.is_limit());
+    complete_finding(subject, reporting(per_fix, "testing fixes for " + key_of(findings[i])),
+                     tests_fixes, findings[i]);
+  });
+  return findings;
+}
+
+std::string finding_prefix(const Subject& subject) {
+  return report::file_name(model::stem(subject.scenario.file)) + "-";
+}
+
+}  // namespace holdfast::search

@@ -1,0 +1,53 @@
+// Turns the examples of a search into findings: shrunk, explained, and with tested fixes.
+#pragma once
+
+#include <cstdint>
+#include <string>
+#include <vector>
+
+#include "reports/report.h"
+#include "scenarios/src/search/shrink.h"
+
+namespace holdfast::search {
+
+struct ExplainedExample : Example {
+  std::string name = {};  // Of the scenario and its file.
+  // If this is false, `run` is empty.
+  bool is_explained = false;
+  bool has_extra_copy = false;  // See model::Load.
+  std::vector<model::FaultSpec> faults = {};
+  std::string harm = {};  // What the cause did to the user, such as "two holders".
+  std::vector<report::TestedFix> fixes = {};
+  std::vector<check::Finding> same_line = {};  // Further findings with its faulty line.
+  std::string text = {};                       // A scenario file with the violation.
+  report::ViolationRun run = {};               // The history and its check result.
+
+  // The caller sets these.
+  std::string live = {};      // The result on real Redis.
+  std::string accepted = {};  // The reason for which the lock file accepts it, if it does.
+  bool fails = false;         // It fails the command.
+
+  report::LabelledCause labelled() const {
+    return is_explained ? run.labels.at(0) : finding.labelled();
+  }
+};
+
+// How much work goes into the findings. Each level includes the ones before it.
+enum class Depth : std::uint8_t {
+  mistakes,       // Shrink and explain the bugs and weaknesses.
+  design_limits,  // Also the design limits. Without drivers, test settings as their fixes.
+  all_fixes,      // Also test settings as fixes for the others. With drivers, only for bugs.
+};
+
+// Returns one finding per mistake or design limit, bugs first. Searches again under each fix that
+// prevents a finding. No example may have late timers.
+// Once options.should_stop() is true, the remaining findings are kept without shrinking or fixes.
+// Once runs are abandoned (see util::Stopped), they are also kept without an explanation.
+std::vector<ExplainedExample> make_findings(const Subject& subject, const SearchResult& result,
+                                            const SearchOptions& options,
+                                            Depth depth = Depth::design_limits);
+
+// Returns the start of the names of the subject's findings.
+std::string finding_prefix(const Subject& subject);
+
+}  // namespace holdfast::search

@@ -1,0 +1,126 @@
+#include "scenarios/src/search/leads.h"
+
+#include "reports/explain/record.h"
+#include "scenarios/src/model/parse.h"
+#include "scenarios/src/search/trial_parts.h"
+
+namespace holdfast::search {
+namespace {
+
+// Like with_workload(), but drops the faults from `end` on. A saved finding could not have them.
+std::optional<model::Scenario> ending_at(const model::Scenario& scenario, const Clients& clients,
+                                         Faults faults, Duration end) {
+  std::erase_if(faults, [end](const model::FaultSpec& fault) { return fault.when.at >= end; });
+  return with_workload(scenario, clients, std::move(faults), end);
+}
+
+// Adds `more` to each wait of at least `least`.
+void lengthen_waits(std::vector<model::Step>& steps, Duration least, Duration more) {
+  for (model::Step& step : steps) {
+    if (step.wait >= least) *step.wait += more;
+    lengthen_waits(step.steps, least, more);
+  }
+}
+
+std::optional<model::Scenario> with_patient_waiter(const model::Scenario& scenario,
+                                                   const check::Finding& stall) {
+  const Duration more(check::kLongestRecovery);
+  Clients clients = scenario.clients;
+  model::ClientSpec& waiter = clients[stall.first_actor - 1U];
+  lengthen_waits(waiter.steps, Duration(stall.overlap.end - stall.overlap.begin), more);
+
+  Faults faults = scenario.faults;
+  for (const model::ClientSpec& other : clients) {
+    if (!other.process.empty() || other.name == process_of(scenario, waiter.name)) continue;
+    faults.push_back(on_process(model::Crash{}, other.name,
+                                {.at = std::chrono::floor<Ms>(Duration(stall.overlap.end))}));
+  }
+  const Duration end = Duration(stall.overlap.end) + more;
+  return ending_at(scenario, clients, faults, std::chrono::ceil<Ms>(end));
+}
+
+// Adds rivals for all permits of the owner's lock. They wait for longer than any stall may last.
+std::optional<model::Scenario> with_rivals(const model::Scenario& scenario,
+                                           const report::Record& record, const report::Grant& owner,
+                                           Duration from, Faults faults) {
+  using enum model::Step::Kind;
+  const Duration stall(check::longest_stall(owner.lease, owner.setup->poll) +
+                       record.contract_input.reconnect);
+  const Ms wait = std::chrono::ceil<Ms>(2 * stall);
+  const std::string key = record.resource(owner.resource);
+
+  Clients clients = scenario.clients;
+  for (int permit = 1; permit <= scenario.lock.permits; ++permit) {
+    const std::string name =
+        unused_name(scenario, clients, permit == 1 ? "R" : "R" + std::to_string(permit));
+    clients.push_back(
+        {.name = name,
+         .steps = {{.kind = sleep, .duration = std::chrono::ceil<Ms>(from)},
+                   acquire_step(scenario, key, wait),
+                   {.kind = work, .duration = Duration(check::lease_margin(owner.lease))},
+                   {release, key}}});
+  }
+  return ending_at(scenario, clients, std::move(faults), std::chrono::ceil<Ms>(from + wait));
+}
+
+// Pauses the owner from the moment at which it learns its deadline, until that deadline. It then
+// neither renews nor releases the key, and rivals come when that expires.
+std::optional<model::Scenario> with_idle_owner(const model::Scenario& scenario,
+                                               const report::Record& record,
+                                               const report::Grant& owner,
+                                               check::Interval promised) {
+  const report::KeySpan* key = &record.key_spans[owner.last_key];
+  while (key->previous != 0 && key->from > promised.begin) key = &record.key_spans[key->previous];
+  if (promised.empty() || key->deadline < 0) return std::nullopt;
+
+  Faults faults = scenario.faults;
+  faults.push_back(on_process(model::Pause{}, process_of(scenario, record.actor(owner.actor)),
+                              {.at = Duration(promised.begin + 1)}, Duration(promised.length())));
+  return with_rivals(scenario, record, owner, Duration(key->deadline), std::move(faults));
+}
+
+}  // namespace
+
+std::optional<model::Scenario> follow_lead(const model::Scenario& scenario,
+                                           const history::History& history,
+                                           const check::Finding& lead) {
+  using enum report::Cause;
+  if (lead.is(report::Excuse::slow_recovery)) return with_patient_waiter(scenario, lead);
+
+  // No rival can harm a holder whose lease is over.
+  const bool is_lead = lead.cause != none && !lead.is(unchecked_validity, wait_ignored, busy_loop);
+  if (!is_lead || lead.grant == 0) return std::nullopt;
+
+  const report::Record record(history);
+  const report::Grant& owner = record.grants[lead.grant];
+  history::Nanos at =
+      lead.event == check::kNoEvent ? lead.overlap.begin : record.event(lead.event).at;
+  if (lead.is(acquire_ran_twice)) at = lead.overlap.begin + check::kTransit;
+  if (lead.is(short_ttl, wrong_deadline, false_renewal)) {
+    at = record.key_spans[owner.last_key].to;
+    if (at >= owner.section.end) {
+      if (lead.check != check::Check::validity) return std::nullopt;
+      return with_idle_owner(scenario, record, owner, lead.first);
+    }
+  }
+
+  Faults faults = scenario.faults;
+  if (lead.is(key_without_ttl, long_ttl, extended_by_non_owner)) {
+    const std::string process = process_of(scenario, record.actor(owner.actor));
+    faults.push_back(on_process(model::Crash{}, process, {.at = Duration(at + 1)}));
+  }
+  auto next = with_rivals(scenario, record, owner, Duration(at), std::move(faults));
+
+  // A key that outlives its release may expire too soon to harm a caller that waits. Only the sole
+  // caller of a free lock is owed it at once.
+  if (next && lead.is(acquire_ran_twice)) {
+    for (std::size_t i = 0; i < scenario.clients.size(); ++i) {
+      if (next->clients[i].name != record.actor(owner.actor)) next->clients[i].steps.clear();
+    }
+    next->clients.back().steps.at(1) = acquire_step(scenario, record.resource(owner.resource), {});
+    return with_workload(scenario, next->clients, next->faults, next->until);
+  }
+  return next;
+}
+
+}  // namespace holdfast::search

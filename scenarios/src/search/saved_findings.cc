@@ -1,0 +1,93 @@
+#include "scenarios/src/search/saved_findings.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <array>
+#include <stdexcept>
+
+#include "reports/render/output_files.h"
+#include "scenarios/src/clients/external/description.h"
+#include "scenarios/src/model/document.h"
+#include "scenarios/src/model/file_text.h"
+#include "scenarios/src/model/parse.h"
+
+namespace holdfast::search {
+namespace {
+
+// Returns the scenario of the finding's clients and faults, if the subject's lock supports them.
+std::optional<model::Scenario> with_current_lock(const Subject& subject, model::Value saved) {
+  constexpr std::array kTrialKeys{"clients", "faults", "until", "abort_on_loss", "load"};
+  std::erase_if(saved.members, [&](const model::Member& member) {
+    return std::ranges::count(kTrialKeys, member.key) == 0 ||
+           (member.key == "clients" && subject.scenario.application);
+  });
+  auto scenario = subject.parse(to_json(saved));
+  return scenario && external::drivers_accept(*scenario) ? scenario : std::nullopt;
+}
+
+}  // namespace
+
+SavedFindings::SavedFindings(const Subject& subject, const std::string& parent,
+                             const std::string& only)
+    : folder(
+          std::filesystem::path(parent.empty() ? model::folder_of(subject.scenario.file) : parent) /
+          (model::stem(subject.scenario.file) + ".findings")) {
+  model::Errors problems;
+  for (const std::string& file : only.empty() ? model::json_files(folder) : std::vector{only}) {
+    const auto document =
+        model::read_document(model::read_text_file(file).value_or(""), file, problems);
+    if (!document) continue;
+    if (document->find("finding") == nullptr) {
+      problems.add(document->origin,
+                   R"(a saved finding needs "finding"; move or delete this file)");
+      continue;
+    }
+
+    if (auto scenario = with_current_lock(subject, *document)) {
+      if (const model::Value* name = document->find("name")) scenario->name = name->text;
+      scenario->finding = {.file = file};
+      // The shrinker changes the seed only for a lock that is cheap to simulate.
+      scenario->seeds = uses_drivers(*scenario) ? kTrialSeed : kSeedsPerFinding;
+      if (const model::Value* seeds = document->find("seeds"); seeds && scenario->application) {
+        scenario->seeds =
+            std::clamp(static_cast<std::uint64_t>(seeds->integer), kTrialSeed, kSeedsPerFinding);
+      }
+      scenarios.push_back(std::move(*scenario));
+    } else if (const auto alone = model::parse_file(file);
+               std::holds_alternative<model::Scenario>(alone)) {
+      outdated.push_back(file);
+    } else {
+      errors.push_back(std::get<std::vector<model::ParseError>>(alone).front());
+    }
+  }
+  if (!problems.empty()) errors = problems.sorted();
+}
+
+SearchResult SavedFindings::replay(const SearchOptions& options) {
+  SearchResult result = search::replay(scenarios, options);
+  std::erase_if(result.examples,
+                [&](const auto& entry) { return !options.ends_search(entry.second.finding); });
+  for (const auto& [group, example] : result.examples) {
+    reproducing_[group] = scenarios.at(example.trial_number()).finding->file;
+  }
+  return result;
+}
+
+std::string SavedFindings::save(const ExplainedExample& example) const {
+  const auto known = std::ranges::find_if(reproducing_, [&](const auto& one) {
+    return check::begins_with_words(example.finding.key(), one.first);
+  });
+  if (known != reproducing_.end()) return known->second;
+
+  auto problem = report::create_folder(folder.parent_path(), folder.filename());
+  const std::string start = folder / example.finding.title();
+  for (int number = 1; !problem; ++number) {
+    std::string file = number == 1 ? start + ".json" : fmt::format("{}-{}.json", start, number);
+    problem = report::write_file(file, example.text, report::IfExists::keep);
+    if (report::is_plain_file(file) && model::read_text_file(file) == example.text) return file;
+  }
+  throw std::runtime_error(*problem);
+}
+
+}  // namespace holdfast::search

@@ -1,0 +1,38 @@
+// The findings that `holdfast test` keeps for a lock file: those of src/mylock.json are in
+// src/mylock.findings/. Each is a scenario, whose clients and faults are replayed against the lock
+// and servers that the file has now.
+#pragma once
+
+#include <filesystem>
+#include <map>
+#include <string>
+#include <vector>
+
+#include "scenarios/src/search/findings.h"
+
+namespace holdfast::search {
+
+class SavedFindings {
+ public:
+  // Reads the file `only` or, if that is empty, the whole folder, which need not exist. The folder
+  // is in `parent` or, if that is empty, beside the lock file.
+  SavedFindings(const Subject& subject, const std::string& parent, const std::string& only);
+
+  // Replays the scenarios. Of their violations, keeps those for which options.ends_search is true.
+  SearchResult replay(const SearchOptions& options);
+
+  // Returns the file that reproduces the finding, and writes one if there is none. Never replaces a
+  // file, and is safe while another process saves. Throws std::runtime_error if it cannot write.
+  std::string save(const ExplainedExample& example) const;
+
+  const std::filesystem::path folder;
+  std::vector<model::Scenario> scenarios;  // Each `finding` has the saved file.
+  // The files that need something that the lock no longer has, such as a second release command.
+  std::vector<std::string> outdated;
+  std::vector<model::ParseError> errors;  // Of files that are no findings.
+
+ private:
+  std::map<std::string, std::string> reproducing_;  // The file for each Finding::key().
+};
+
+}  // namespace holdfast::search

@@ -1,0 +1,361 @@
+#include "scenarios/src/search/search.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <atomic>
+#include <exception>
+#include <mutex>
+
+#include "scenarios/src/model/fault_kinds.h"
+#include "scenarios/src/search/application_trials.h"
+#include "scenarios/src/search/leads.h"
+#include "scenarios/src/search/plan.h"
+#include "scenarios/src/util/stop.h"
+#include "scenarios/src/worlds/simulated/sim_run.h"
+
+namespace holdfast::search {
+namespace {
+
+void keep_best(SearchResult& result, Example example) {
+  Example& best = result.examples.try_emplace(example.finding.key(), example).first->second;
+  if (example.rank < best.rank) std::swap(best, example);
+  best.first_run = std::min(best.first_run, example.first_run);
+  best.worst_harm = std::min(best.worst_harm, example.worst_harm);
+  best.needs_no_fault |= example.needs_no_fault;
+}
+
+// Counts what the run exercised: its grants, the checks that it checked and its faults.
+void add_coverage(const model::Scenario& scenario, const history::History& history,
+                  const check::CheckResult& checked, const SearchOptions& options,
+                  SearchResult& result) {
+  result.grants += checked.grants;
+  result.jobs += checked.jobs;
+  result.contended_grants += checked.contended_grants;
+  result.ttl_margin = std::max(result.ttl_margin, checked.ttl_margin);
+  result.version_warnings.insert(history.version_warnings.begin(), history.version_warnings.end());
+  if (!history.setup.evidence.server_keys) {
+    result.key_gap = std::max(result.key_gap, history.setup.evidence.key_gap);
+  }
+
+  for (const check::CheckInfo& check : check::all_checks()) {
+    const bool is_wanted = !options.check || options.check == check.id;
+    if (!is_wanted || checked[check.id].state == check::State::not_checked) continue;
+    ++result.checked[std::string(check.name)];
+  }
+
+  for (const std::string& name : history.setup.application) {
+    if (!options.check) result.checked.try_emplace(name, 0);
+  }
+
+  for (const history::Event& event : history.events) {
+    if (!event.is(history::Kind::fault_fired)) continue;
+    const auto& fault = scenario.faults[static_cast<std::size_t>(event.fault_number() - 1)];
+    ++result.faults[std::string(kind_of(fault).name())];
+  }
+}
+
+// What one trial adds to a search.
+struct TrialResult {
+  SearchResult sum = {};  // Has no planned runs.
+  PlannedRun::State state = PlannedRun::State::unfinished;
+  std::vector<check::Finding> violations = {};
+  std::exception_ptr failure = nullptr;
+
+  bool ends(const SearchOptions& search) const {
+    return std::ranges::any_of(violations, search.ends_search);
+  }
+
+  // Takes over the bugs of a run that was derived from this one.
+  void add_bugs_of(const TrialResult& derived) {
+    for (const check::Finding& one : derived.violations | std::views::reverse) {
+      if (!one.is_bug()) continue;
+      keep_best(sum, derived.sum.examples.at(one.key()));
+      violations.insert(violations.begin(), one);
+    }
+  }
+};
+
+// How to simulate a trial. PlannedTrial explains `has_sites` and `exact_timers_until`.
+struct TrialSettings {
+  std::uint64_t index = 0;
+  std::uint64_t seed = kTrialSeed;
+  bool has_sites = false;
+  Duration exact_timers_until = Duration::max();
+  bool follows_leads = true;
+};
+
+Example example_of(const check::Finding& finding, const model::Scenario& scenario,
+                   const simulated::SimRun& run, const TrialSettings& trial,
+                   const SearchOptions& options) {
+  const history::History& history = run.history();
+  return {.trial = trial_text(scenario),
+          .finding = finding,
+          .rank = {run.has_late_timers(), options.is_accepted(finding),
+                   !history.setup.evidence.server_keys, finding.is_overdetermined,
+                   finding.is_limit() ? 0 : unusualness(scenario.faults), finding.severity_rank(),
+                   scenario.faults.size(), history.events.size(), trial.index},
+          .first_run = trial.index + 1,
+          .seed = trial.seed};
+}
+
+// Simulates one trial. It has no scenario if it exceeds a limit of the file format.
+TrialResult run_trial(const std::optional<model::Scenario>& scenario, const SearchOptions& options,
+                      TrialSettings trial) {
+  TrialResult result{.sum = {.runs = 1, .unfinished = 1}};
+  if (!scenario) return result;
+
+  simulated::SimRun run(*scenario);
+  run.skip_idle_ticks_after(trial.exact_timers_until);
+  const check::CheckResult& checked = run.run(trial.seed);
+  result.violations = analysis::classify(*scenario, run, checked, options.check);
+  const bool was_cut = run.history().events.back().run_end() == history::RunEnd::out_of_budget;
+  const bool has_only_limits = std::ranges::all_of(result.violations, &check::Finding::is_limit);
+  if (run.has_late_timers() && (was_cut || !has_only_limits)) {
+    trial.exact_timers_until = Duration::max();
+    return run_trial(scenario, options, trial);
+  }
+
+  add_coverage(*scenario, run.history(), checked, options, result.sum);
+  for (const check::Finding& finding : result.violations) {
+    keep_best(result.sum, example_of(finding, *scenario, run, trial, options));
+  }
+
+  // Follow the leads, until one of them ends the search.
+  for (const check::Finding& lead : std::vector(result.violations)) {
+    if (result.ends(options) || !trial.follows_leads || was_cut) break;
+    if (lead.is_bug()) continue;
+    const auto next = follow_lead(*scenario, run.history(), lead);
+    if (!next || !options.filter.allows_all(next->faults)) continue;
+    result.add_bugs_of(run_trial(
+        next, options, {.index = trial.index, .seed = trial.seed, .follows_leads = false}));
+  }
+
+  // A run that a busy loop ends has shown what its trial does, but it hides its later sites.
+  if (was_cut && (result.violations.empty() || trial.has_sites)) return result;
+  const bool had_effect = scenario->faults.empty() ||
+                          std::ranges::count(run.history().events, history::Kind::fault_verified,
+                                             &history::Event::kind) > 0;
+  result.state = had_effect ? PlannedRun::State::tested : PlannedRun::State::no_effect;
+  result.sum.unfinished = 0;
+  return result;
+}
+
+// Simulates the planned or random trial with this number.
+TrialResult run_numbered(const Subject& subject, const SearchOptions& options,
+                         const std::vector<PlannedTrial>& plan, std::uint64_t index) {
+  if (index < plan.size()) {
+    const PlannedTrial& planned = plan[index];
+    const Trial trial = with_final_durations(subject, planned.trial);
+    TrialResult result =
+        run_trial(subject.scenario_of(trial), options,
+                  {index, trial.seed, planned.has_sites, planned.exact_timers_until});
+    if (!planned.error_path || result.ends(options)) return result;
+    for (const Trial& deeper : planned.error_path()) {
+      if (!options.filter.allows_all(deeper.faults) || options.filter.max_faults < 2) continue;
+      result.add_bugs_of(run_trial(subject.scenario_of(deeper), options, {index}));
+    }
+    return result;
+  }
+
+  const auto draw = subject.scenario.application ? random_application_trial : random_trial;
+  const Trial trial = draw(subject, options.filter, options.seed, index - plan.size());
+  return run_trial(subject.scenario_of(trial), options,
+                   {.index = index, .seed = trial.seed, .exact_timers_until = Duration()});
+}
+
+// Adds the trial with the number `index` to `result`, or throws its failure.
+void add_trial(const SearchOptions& options, std::uint64_t index, TrialResult trial,
+               SearchResult& result) {
+  if (trial.failure) std::rethrow_exception(trial.failure);
+  result.add(trial.sum);
+  if (index < result.planned.size()) {
+    result.planned[index].state = trial.state;
+    if (!trial.violations.empty()) result.planned[index].worst = trial.violations.front().group();
+  }
+
+  options.on_run(trial.violations);
+
+  // The keys of one run may be unclear, for example if nobody got the lock. If those of others were
+  // clear, the remaining planned runs can name the cause.
+  const bool has_keys = result.checked.contains(std::string(name(check::Check::non_owner_write)));
+  const bool can_name = has_keys && !result.is_replay && index + 1 < result.planned.size();
+  result.stopped_at_bug = std::ranges::any_of(
+      result.is_replay ? trial.sum.examples : result.examples, [&](const auto& entry) {
+        const Example& one = entry.second;
+        return options.ends_search(one.finding) &&
+               !(can_name && one.lacks_keys() && one.finding.is(check::Cause::none));
+      });
+}
+
+// Runs the trials of a search on several threads, and adds them up in the order of their numbers.
+// The trial that ends the search is thus the same for any number of threads.
+class OrderedTrials {
+ public:
+  OrderedTrials(const Subject& subject, const SearchOptions& options,
+                const std::vector<PlannedTrial>& plan)
+      : subject_(subject), options_(options), plan_(plan) {
+    for (const PlannedTrial& one : plan) {
+      result_.planned.push_back({one.site, one.command, one.fault});
+    }
+  }
+
+  SearchResult run() {
+    analysis::for_each_index(options_.jobs, options_.jobs, [this](std::size_t) { work(); });
+
+    // An abandoned trial leaves a gap.
+    while (!waiting_.empty() && !has_ended_) add_first_waiting();
+    return std::move(result_);
+  }
+
+ private:
+  void work() {
+    const ShouldStop should_stop = [this] { return has_ended_ || options_.should_stop(); };
+    for (std::uint64_t turn = 0; (turn = next_turn_++) < options_.share.size(options_.runs);) {
+      const std::uint64_t index = options_.share[turn];
+      if (index >= plan_.size() && !options_.has_random_runs) return;
+
+      TrialResult trial;
+      try {
+        const auto simulate = [&] { trial = run_numbered(subject_, options_, plan_, index); };
+        if (!util::run_unless(should_stop, simulate)) return;
+      } catch (const std::exception&) {
+        trial.failure = std::current_exception();
+      }
+
+      const std::lock_guard lock(mutex_);
+      waiting_.emplace(turn, std::move(trial));
+      while (waiting_.contains(added_turns_) && !has_ended_) add_first_waiting();
+    }
+  }
+
+  void add_first_waiting() {
+    auto first = waiting_.extract(waiting_.begin());
+    has_ended_ = first.mapped().failure != nullptr;
+    add_trial(options_, options_.share[first.key()], std::move(first.mapped()), result_);
+    has_ended_ = result_.stopped_at_bug;
+    ++added_turns_;
+  }
+
+  const Subject& subject_;
+  const SearchOptions& options_;
+  const std::vector<PlannedTrial>& plan_;
+  std::atomic<std::uint64_t> next_turn_ = 0;  // A turn is a position in options_.share.
+  std::atomic<bool> has_ended_ = false;
+
+  std::mutex mutex_;                              // Guards the rest.
+  std::map<std::uint64_t, TrialResult> waiting_;  // By turn. An earlier one is still running.
+  std::uint64_t added_turns_ = 0;
+  SearchResult result_;
+};
+
+}  // namespace
+
+void SearchResult::add(const SearchResult& other) {
+  runs += other.runs;
+  unfinished += other.unfinished;
+  grants += other.grants;
+  jobs += other.jobs;
+  contended_grants += other.contended_grants;
+  ttl_margin = std::max(ttl_margin, other.ttl_margin);
+  version_warnings.insert(other.version_warnings.begin(), other.version_warnings.end());
+  key_gap = std::max(key_gap, other.key_gap);
+  lacks_sites |= other.lacks_sites;
+  for (const auto& [kind, count] : other.faults) faults[kind] += count;
+  for (const auto& [check, count] : other.checked) checked[check] += count;
+  for (const auto& [group, example] : other.examples) keep_best(*this, example);
+
+  planned.resize(std::max(planned.size(), other.planned.size()));
+  for (std::size_t i = 0; i < other.planned.size(); ++i) {
+    if (planned[i].state == PlannedRun::State::not_run) planned[i] = other.planned[i];
+  }
+}
+
+std::size_t SearchResult::count(PlannedRun::State state) const {
+  return static_cast<std::size_t>(std::ranges::count(planned, state, &PlannedRun::state));
+}
+
+std::string SearchResult::why_incomplete() const {
+  if (stopped_at_bug) return "";
+  if (!was_planned) return "the search ended before its first run";
+
+  const std::size_t all = planned.size();
+  if (const std::size_t left = count(PlannedRun::State::not_run); left > 0) {
+    return fmt::format("the search ended after {} of its {} planned runs", all - left, all);
+  }
+  if (const std::size_t failed = count(PlannedRun::State::unfinished); failed > 0) {
+    return fmt::format(
+        "{} of its {} planned runs were too long; end any busy loop, lower lock.ttl or raise "
+        "lock.retry",
+        failed, all);
+  }
+  if (is_replay) return "";
+  for (const auto& [check, count] : checked) {
+    if (count == 0) return fmt::format(R"(no run had evidence for {}; correct "app")", check);
+  }
+  return all == 0 ? "no runs can be planned for this lock; give the file \"clients\"" : "";
+}
+
+std::uint64_t unusualness(const std::vector<model::FaultSpec>& faults) {
+  const auto rank = [](const model::FaultSpec& fault) -> std::uint64_t {
+    using namespace model;
+    if (fault.is<Pause>()) return 1;
+    if (fault.is<Delay, Partition, DropReply, Reset>()) return 2;
+    if (fault.is<Crash>()) return 3;
+    return fault.is<Flush, Evict, ErrorReply, ClockChange, SlowFsync>() ? kMostUnusual : 4;
+  };
+  return faults.empty() ? 0 : rank(*std::ranges::max_element(faults, {}, rank));
+}
+
+SearchResult search(const Subject& subject, const SearchOptions& options) {
+  std::vector<PlannedTrial> plan;
+  const auto make_plan = [&] { plan = plan_trials(subject, options.filter); };
+  if (!util::run_unless(options.should_stop, make_plan)) return {.was_planned = false};
+  options.on_plan(plan.size());
+  SearchResult result = OrderedTrials(subject, options, plan).run();
+  const bool is_filtered = !options.filter.kinds.empty() || options.filter.max_faults == 0;
+  const auto shows_site = [&](const PlannedTrial& one) {
+    return subject.scenario.application ? one.has_sites : !one.site.empty();
+  };
+  result.lacks_sites = !is_filtered && !plan.empty() && std::ranges::none_of(plan, shows_site);
+  return result;
+}
+
+void confirm_design_limits(const Subject& subject, const SearchOptions& options,
+                           SearchResult& result) {
+  std::vector<Example> unconfirmed;
+  std::erase_if(result.examples, [&](const auto& entry) {
+    if (entry.second.has_late_timers()) unconfirmed.push_back(entry.second);
+    return entry.second.has_late_timers();
+  });
+
+  std::vector<TrialResult> repeats(unconfirmed.size());
+  analysis::for_each_index(repeats.size(), options.jobs, [&](std::size_t i) {
+    const Example& example = unconfirmed[i];
+    util::run_unless(options.should_stop, [&] {
+      repeats[i] = run_trial(subject.parse(example.trial), options,
+                             {.index = example.trial_number(), .seed = example.seed});
+    });
+  });
+  for (const TrialResult& repeat : repeats) {
+    for (const auto& [group, example] : repeat.sum.examples) keep_best(result, example);
+  }
+}
+
+SearchResult replay(const std::vector<model::Scenario>& scenarios, const SearchOptions& options) {
+  SearchResult result{.is_replay = true};
+  for (const model::Scenario& scenario : scenarios) {
+    const std::size_t index = result.planned.size();
+    result.planned.push_back({"", "", scenario.name});
+    for (std::uint64_t seed = 1; seed <= scenario.seeds && !result.stopped_at_bug; ++seed) {
+      util::run_unless(options.should_stop, [&] {
+        const TrialSettings trial{index, seed, /*has_sites=*/scenario.faults.empty()};
+        add_trial(options, index, run_trial(scenario, options, trial), result);
+      });
+    }
+    result.stopped_at_bug = false;
+  }
+  return result;
+}
+
+}  // namespace holdfast::search

@@ -1,0 +1,130 @@
+// Simulates the planned trials (see plan.h) and then random ones, and keeps the best example of
+// each group of violations. Trials are numbered and independent, so the result does not depend on
+// how they are divided among threads or shards.
+//
+// A trial includes the runs that follow its leads (see leads.h) and its error path.
+//
+// The search wakes idle drivers late; see SimRun::skip_idle_ticks_after(). It repeats a run with
+// exact timers if that has a bug or a weakness. Design limits are far more common, so only the best
+// example of each is repeated, by confirm_design_limits().
+#pragma once
+
+#include <array>
+#include <cstddef>
+#include <cstdint>
+#include <functional>
+#include <limits>
+#include <map>
+#include <optional>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "scenarios/src/analysis/batch_runner.h"
+#include "scenarios/src/analysis/classify.h"
+#include "scenarios/src/search/random_faults.h"
+
+namespace holdfast::search {
+
+// Polled between and during runs, by several threads. Returns true if the work must end.
+using ShouldStop = std::function<bool()>;
+
+struct SearchOptions {
+  FaultFilter filter = {};
+  // If set, other violations are ignored. The search that tests a fix uses this.
+  std::optional<check::Check> check = {};
+  std::uint64_t seed = 1;  // Selects the random trials.
+  // The search runs the trials of `share` below `runs`.
+  std::uint64_t runs = std::numeric_limits<std::int64_t>::max();
+  analysis::Share share = {};
+  unsigned jobs = 1;
+  ShouldStop should_stop = [] { return false; };
+  bool has_random_runs = true;  // Random trials follow the planned ones.
+  // The search ends with the first trial that has such a finding, unless a later one is likely to
+  // name its cause.
+  std::function<bool(const check::Finding&)> ends_search = [](const auto&) { return false; };
+  std::function<bool(const check::Finding&)> is_accepted = [](const auto&) { return false; };
+  std::function<void(std::size_t planned_runs)> on_plan = [](std::size_t) {};
+  // Called for each run in order, by one thread at a time, with the violations that count as
+  // findings.
+  std::function<void(const std::vector<check::Finding>&)> on_run = [](const auto&) {};
+  // Called often after the search, by several threads, with a text such as "shrinking
+  // bug-short-ttl".
+  std::function<void(const std::string&)> on_progress = [](const auto&) {};
+};
+
+// A finding with a trial that shows it.
+struct Example {
+  std::string trial;            // See trial_text(). It may come from a shard.
+  check::Finding finding = {};  // From a shard, it has only its names and its label.
+  // The example with the lowest rank represents its key. The elements are: late timers, that it is
+  // accepted, no evidence about the keys, a second cause, unusualness() (0 for a design limit),
+  // severity, the numbers of faults and of events, and the trial's number.
+  std::array<std::uint64_t, 9> rank = {};
+  std::uint64_t first_run = 0;  // The first trial of the whole group, counted from 1.
+  std::uint64_t seed = kTrialSeed;
+  bool complete = true;  // The work on it was not stopped.
+  // What any run with the same key has shown.
+  check::Check worst_harm = finding.check;
+  bool needs_no_fault = finding.needs_no_fault;
+
+  // Returns the Finding::id() that accepts all those runs.
+  std::string id() const {
+    check::Finding widest = finding;
+    widest.check = finding.is_bug() ? worst_harm : finding.check;
+    widest.needs_no_fault |= needs_no_fault;
+    return widest.id();
+  }
+
+  bool has_late_timers() const { return rank[0] != 0; }
+  bool lacks_keys() const { return rank[2] != 0; }
+  std::uint64_t trial_number() const { return rank.back(); }
+};
+
+// What became of a planned trial.
+struct PlannedRun {
+  enum class State : std::uint8_t { not_run, unfinished, no_effect, tested };
+  std::string site, command, fault;  // As in PlannedTrial.
+  State state = State::not_run;
+  std::string worst = {};  // The Finding::group() of its first violation, if it had one.
+};
+
+struct SearchResult {
+  std::uint64_t runs = 0;
+  std::uint64_t unfinished = 0;  // Trials that were invalid or exceeded the event budget.
+  std::uint64_t grants = 0, contended_grants = 0, jobs = 0;
+  std::map<std::string, std::uint64_t> faults = {};   // How often each kind of fault fired.
+  std::map<std::string, std::uint64_t> checked = {};  // How many runs checked each check.
+  std::map<std::string, Example> examples = {};       // By Finding::key().
+  std::vector<PlannedRun> planned = {};
+  history::Nanos ttl_margin = 0;                // The largest CheckResult::ttl_margin.
+  std::set<std::string> version_warnings = {};  // See history::History.
+  std::string key_gap = {};     // Why some run had no evidence about the keys, if one had none.
+  bool was_planned = true;      // False if the search was stopped before that.
+  bool lacks_sites = false;     // The lock sent no command at which a fault could be tried.
+  bool stopped_at_bug = false;  // See SearchOptions::ends_search.
+  bool is_replay = false;       // The trials were saved findings.
+
+  void add(const SearchResult& other);
+  std::size_t count(PlannedRun::State state) const;
+  // Returns why not all planned trials were tested, and what that needs. Returns "" if they were,
+  // or if the search has stopped at a bug.
+  std::string why_incomplete() const;
+};
+
+// Ranks the most unusual of the faults: 0 for none, then a pause, a slow or lost message, a crash,
+// other failures and, last, those that real Redis seldom has or a live run cannot inject.
+std::uint64_t unusualness(const std::vector<model::FaultSpec>& faults);
+inline constexpr std::uint64_t kMostUnusual = 5;
+
+SearchResult search(const Subject& subject, const SearchOptions& options);
+
+// Repeats each example that had late timers with exact ones, and replaces it by what that run has.
+// Once options.should_stop() is true, only removes them.
+void confirm_design_limits(const Subject& subject, const SearchOptions& options,
+                           SearchResult& result);
+
+// Simulates each scenario with its seeds, until one has a violation for options.ends_search.
+SearchResult replay(const std::vector<model::Scenario>& scenarios, const SearchOptions& options);
+
+}  // namespace holdfast::search

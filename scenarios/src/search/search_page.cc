@@ -1,0 +1,107 @@
+// Renders the HTML page of a search.
+#include <algorithm>
+#include <array>
+
+#include "reports/render/html.h"
+#include "reports/text/plain_text.h"
+#include "scenarios/src/search/summary.h"
+
+namespace holdfast::search {
+namespace {
+
+// Returns the finding's card, which is open if the finding fails the test. `file` may be empty.
+report::Html finding_card(const ExplainedExample& example, const std::string& file) {
+  constexpr std::array kTones = {"bad", "warn", "info"};
+  const report::LabelledCause cause = example.labelled();
+  const report::Html mistake = report::mistake_items(example.run);
+  return report::html_template(
+      "finding.html", {{"fails", example.fails ? "yes" : ""},
+                       {"badge", report::html_badge(kTones[static_cast<std::size_t>(cause.label)],
+                                                    name(cause.label))},
+                       {"heading", heading(example)},
+                       {"file", file},
+                       {"result", example.run.explanation.summary.headline},
+                       {"mistake", mistake},
+                       {"reason", mistake.markup.empty() ? cause.reason + " " + cause.remedy : ""},
+                       {"remedy", mistake.markup.empty() ? "" : cause.remedy},
+                       {"needs", needs_text(example)},
+                       {"fixes", fixes_text(example)},
+                       {"live", example.live},
+                       {"accepted", example.accepted},
+                       {"replay", example.run.reproduce},
+                       {"page", example.is_explained ? example.name : ""}});
+}
+
+// Returns a cell of the table of sites. `run` is null if the fault does not apply to the site.
+report::Html site_cell(const PlannedRun* run) {
+  if (run == nullptr) return report::html("<td></td>");
+  constexpr std::array kStates = {"not run", "too long", "no effect", "ok"};
+  if (run->worst.empty()) {
+    const auto state = std::min(static_cast<std::size_t>(run->state), kStates.size() - 1);
+    return report::html(R"(<td class="{}">{}</td>)", state < 2 ? "warn" : "quiet", kStates[state]);
+  }
+  const std::size_t end_of_label = run->worst.find('-');
+  const std::string label = run->worst.substr(0, end_of_label);
+  const char* const mild_tone = label == "weakness" ? "warn" : "info";
+  return report::html("<td>{}</td>", report::html_badge(label == "bug" ? "bad" : mild_tone,
+                                                        run->worst.substr(end_of_label + 1)));
+}
+
+// Returns a table with a row for each site, and a column for each fault.
+report::Html site_table(const Exploration& search) {
+  std::vector<std::string> sites, faults;
+  for (const PlannedRun& one : search.result.planned) {
+    if (one.site.empty()) continue;
+    if (std::ranges::count(sites, one.site) == 0) sites.push_back(one.site);
+    if (std::ranges::count(faults, one.fault) == 0) faults.push_back(one.fault);
+  }
+  if (sites.empty()) return {};
+
+  report::Html head, body;
+  for (const std::string& fault : faults) head += report::html("<th>{}</th>", fault);
+  for (const std::string& site : sites) {
+    report::Html cells;
+    for (const std::string& fault : faults) {
+      const auto run = std::ranges::find_if(search.result.planned, [&](const PlannedRun& one) {
+        return one.site == site && one.fault == fault;
+      });
+      cells += site_cell(run == search.result.planned.end() ? nullptr : &*run);
+    }
+    body += report::html("<tr><th>{}</th>{}</tr>\n", site, cells);
+  }
+  return report::html(R"(<table class="sites"><thead><tr><th>{}</th>{}</tr></thead>{}</table>)",
+                      search.name, head, body);
+}
+
+}  // namespace
+
+std::string render_search_page(const std::vector<Exploration>& explorations) {
+  const bool is_single = explorations.size() == 1;
+  report::HtmlFields fields{
+      {"failing", {}}, {"passing", {}}, {"limits", {}}, {"coverage", {}}, {"sites", {}}};
+  std::array<std::size_t, 3> counts{};  // By label.
+  std::string untested;
+  for (const Exploration& one : explorations) {
+    if (!is_single) fields["coverage"] += "\n" + one.name + ": " + one.headline() + "\n";
+    fields["coverage"] += render_coverage(one.result);
+    fields["sites"] += site_table(one);
+    if (!one.result.why_incomplete().empty()) untested = "; incomplete for " + one.name;
+    if (!one.why_untested().empty()) untested = "; nothing was tested in " + one.name;
+
+    for (const ExplainedExample& example : one.findings) {
+      const char* const folded = example.finding.is_limit() ? "limits" : "passing";
+      fields[example.fails ? "failing" : folded] +=
+          finding_card(example, is_single ? "" : one.name);
+      ++counts[static_cast<std::size_t>(example.finding.label())];
+    }
+  }
+
+  const std::string name =
+      is_single ? explorations[0].name : report::counted(explorations.size(), "file");
+  fields["name"] = name;
+  fields["headline"] = is_single ? explorations[0].headline()
+                                 : count_findings(counts[0], counts[1], counts[2]) + untested;
+  return report::html_page(name + ": test", "search.html", fields);
+}
+
+}  // namespace holdfast::search

@@ -1,0 +1,349 @@
+#include "scenarios/src/search/shrink.h"
+
+#include <algorithm>
+#include <cstdlib>
+#include <nlohmann/json.hpp>
+#include <utility>
+#include <vector>
+
+#include "scenarios/src/model/duration.h"
+#include "scenarios/src/util/stop.h"
+#include "scenarios/src/worlds/simulated/sim_run.h"
+
+namespace holdfast::search {
+namespace {
+
+using Json = nlohmann::ordered_json;
+using Path = Json::json_pointer;
+
+// Returns `value` rounded to fewer significant digits, coarsest first: 200, 100, 130, 120 for 123.
+std::vector<std::int64_t> roundings(std::int64_t value) {
+  std::vector<std::int64_t> rounded;
+  for (std::int64_t unit = 10; unit <= std::abs(value); unit *= 10) {
+    if (value % unit == 0) continue;
+    const std::int64_t down = value / unit * unit;
+    rounded.insert(rounded.begin(), {down + (value < 0 ? -unit : unit), down});
+  }
+  return rounded;
+}
+
+bool is_one_of(const std::string& key, std::initializer_list<std::string_view> keys) {
+  return std::ranges::find(keys, key) != keys.end();
+}
+
+// Returns 1 for an acquire step, -1 for a release step, and otherwise 0.
+int nesting_change(const Json& step) {
+  return static_cast<int>(step.count("acquire") + step.count("acquire_all")) -
+         static_cast<int>(step.count("release") + step.count("release_all"));
+}
+
+// Replaces each multi-key step by a step on its lowest key.
+void use_single_keys(Json& value) {
+  if (!value.is_structured()) return;
+  for (const std::string verb : {"acquire", "release"}) {
+    if (!value.contains(verb + "_all")) continue;
+    const auto keys = value[verb + "_all"].get<std::vector<std::string>>();
+    Json step = Json::object({{verb, std::ranges::min(keys)}});
+    value.erase(verb + "_all");
+    step.update(value);
+    value = std::move(step);
+  }
+
+  for (Json& child : value) use_single_keys(child);
+}
+
+// Removes each client's last sleep and what follows it, which is the epilogue of a generated one.
+void remove_last_turns(Json& clients) {
+  for (Json& client : clients) {
+    Json& steps = client.is_object() ? client["steps"] : client;
+    for (std::size_t i = steps.size(); i-- > 1;) {
+      if (!steps[i].contains("sleep")) continue;
+      steps.erase(steps.begin() + static_cast<std::ptrdiff_t>(i), steps.end());
+      break;
+    }
+  }
+}
+
+void remove_from_splits(Json& faults, const std::string& host) {
+  for (Json& fault : faults) {
+    if (!fault.contains("partition")) continue;
+    for (Json& group : fault["partition"]) {
+      if (group.is_array()) std::erase(group.get_ref<Json::array_t&>(), Json(host));
+    }
+  }
+}
+
+// Edits the JSON form of a trial, so that the parser rejects each edit that makes it invalid.
+class Shrinker {
+ public:
+  Shrinker(const Subject& subject, const Example& example, const ShouldStop& should_stop,
+           std::uint64_t max_runs)
+      : subject_(subject), should_stop_(should_stop), max_runs_(max_runs), seed_(example.seed) {
+    finding_ = example.finding;
+    finding_.is_overdetermined = true;  // Any finding of the same mistake is acceptable at first.
+
+    // A forged trial may nest deeply enough to overflow the stack. Only our parser limits the
+    // depth.
+    if (!subject.parse(example.trial) || !accept(Json::parse(example.trial))) {
+      throw NotReproducible();
+    }
+  }
+
+  // Repeats all simplifications until none succeeds.
+  Example run(Example example) {
+    for (Json before; before != best_;) {
+      before = best_;
+      remove_faults();
+      if (!subject_.scenario.application) {
+        replace_unusual_faults();
+        attempt(Path("/clients"), remove_last_turns);
+        for (const auto& client : before["clients"].items()) remove_client(client.key());
+        attempt(Path("/clients"), use_single_keys);
+        simplify(Path("/clients"));
+      }
+      simplify(Path());  // The faults and the other keys.
+    }
+    example.trial = best_.dump();
+    example.finding = finding_;
+    example.seed = seed_;
+    example.complete = !stopped_;
+    return example;
+  }
+
+ private:
+  // Simulates one seed. Returns its violation of the group or, better, one with a worse label. The
+  // violation must not gain a second cause, which would defeat the fixes for the first.
+  std::optional<check::Finding> reproduce(const model::Scenario& scenario, simulated::SimRun& run,
+                                          std::uint64_t seed) {
+    ++runs_;
+    const check::CheckResult& result = run.run(seed);
+    auto all = analysis::classify(scenario, run, result, finding_.check);
+    // A smaller trial may show the command of a finding that had only a call.
+    const auto same = std::ranges::find_if(all, [this](const check::Finding& one) {
+      return check::begins_with_words(one.key(), finding_.key()) &&
+             (one.needs_no_fault || !finding_.needs_no_fault);
+    });
+    if (same != all.end()) {
+      const bool gained_cause = same->is_overdetermined && !finding_.is_overdetermined;
+      return gained_cause ? std::nullopt : std::optional(*same);
+    }
+    if (all.empty() || best_.is_null()) return std::nullopt;
+
+    // The lock may have a bug elsewhere, too, so only one that replaces the violation counts.
+    const check::Finding& other = all.front();
+    const bool is_worse =
+        other.label() < finding_.label() && result[other.check].findings.size() == 1;
+    return is_worse ? std::optional(other) : std::nullopt;
+  }
+
+  // Makes `candidate` the best trial if it is valid and still has the violation.
+  bool accept(Json candidate) {
+    const auto scenario = subject_.parse(candidate.dump());
+    if (!scenario) return false;
+
+    simulated::SimRun run(*scenario);
+    std::uint64_t seed = seed_;
+    auto found = reproduce(*scenario, run, seed);
+    // Removing a client changes the random latencies of the others, so a race may need a new seed.
+    // With drivers, the runs are better spent on other attempts.
+    const bool is_thorough = !uses_drivers(*scenario);
+    if (!found && is_thorough && scenario->clients.size() < size_.second) {
+      for (seed = 0; !found && seed < kSeedsPerFinding && !should_stop_();) {
+        found = reproduce(*scenario, run, ++seed);
+      }
+    }
+    if (!found) return false;
+
+    // Two holders for no time at all would not convince a reader.
+    const bool is_instant =
+        found->check == check::Check::mutual_exclusion && found->overlap.empty();
+    if (is_instant && !best_is_instant_) return false;
+
+    // A violation that also occurs with other seeds is worth more than a rounder number, but less
+    // than the removal of a fault or a client.
+    const bool robust = is_thorough &&
+                        run.run(seed + 1)[found->check].state == check::State::violated &&
+                        run.run(seed + 2)[found->check].state == check::State::violated;
+    const auto size = std::pair(scenario->faults.size(), scenario->clients.size());
+    if (robust_ && !robust && size == size_) return false;
+
+    robust_ = robust;
+    best_is_instant_ = is_instant;
+    size_ = size;
+    seed_ = seed;
+    finding_ = *found;
+    best_ = std::move(candidate);
+    return true;
+  }
+
+  // Applies `edit` to the value at `path`, and keeps the change if the violation remains.
+  bool attempt(const Path& path, const std::function<void(Json&)>& edit) {
+    stopped_ = stopped_ || should_stop_();
+    if (stopped_ || runs_ >= max_runs_) return false;
+    Json candidate = best_;
+    edit(candidate[path]);
+    if (candidate == best_) return false;
+
+    bool is_accepted = false;
+    stopped_ = !util::run_unless(should_stop_, [&] { is_accepted = accept(std::move(candidate)); });
+    return is_accepted;
+  }
+
+  // Tries to remove the elements [begin, end) of the array at `path`.
+  bool remove_range(const Path& path, std::size_t begin, std::size_t end) {
+    return attempt(path, [&](Json& array) {
+      for (std::size_t i = std::min(end, array.size()); i > begin; --i) array.erase(i - 1);
+    });
+  }
+
+  // Tries to remove all faults, then each half, each quarter, and so on down to single faults.
+  void remove_faults() {
+    for (std::size_t chunk = best_["faults"].size(); chunk > 0; chunk /= 2) {
+      for (std::size_t i = 0; i < best_["faults"].size();) {
+        if (!remove_range(Path("/faults"), i, i + chunk)) i += chunk;
+      }
+    }
+  }
+
+  // Tries a pause and a lost reply in place of the faults that real Redis seldom has.
+  void replace_unusual_faults() {
+    const auto scenario = subject_.parse(best_.dump());
+    if (finding_.is_limit() || unusualness(scenario->faults) < kMostUnusual) return;
+
+    const auto is_unusual = [](const auto& fault) { return unusualness({fault}) == kMostUnusual; };
+    const model::FaultSpec unusual = *std::ranges::find_if(scenario->faults, is_unusual);
+    const std::string client =
+        unusual.when.on ? unusual.when.on->client : scenario->clients[0].name;
+    const model::FaultSpec pause{model::Pause{}, client, "", unusual.when,
+                                 scenario->lock.options.ttl * 3 / 2};
+    const model::FaultSpec lost_reply{model::DropReply{.then_reset = true}, client,
+                                      scenario->lock.nodes.front(), unusual.when};
+    for (const model::FaultSpec& ordinary : {pause, lost_reply}) {
+      model::Scenario changed = *scenario;
+      std::erase_if(changed.faults, is_unusual);
+      changed.faults.push_back(ordinary);
+      if (attempt(Path(), [&](Json& trial) { trial = Json::parse(trial_text(changed)); })) return;
+    }
+  }
+
+  // Tries to remove a client. The faults that it triggered get the times at which they fired.
+  void remove_client(const std::string& name) {
+    attempt(Path(), [&](Json& trial) {
+      const auto scenario = subject_.parse(trial.dump());
+      trial["clients"].erase(name);
+      remove_from_splits(trial["faults"], name);
+
+      // If the parser derived a fault, the history numbers the faults differently from the text.
+      if (!scenario || scenario->faults.size() != trial["faults"].size()) return;
+
+      simulated::SimRun run(*scenario);
+      run.run(seed_);
+      for (const history::Event& event : run.history().events) {
+        if (!event.is(history::Kind::fault_fired)) continue;
+        Json& fault = trial["faults"][static_cast<std::size_t>(event.fault_number() - 1)];
+        if (!fault.contains("on") || fault["on"]["client"] != name) continue;
+        fault.erase("on");
+        fault.erase("after");
+        fault["at"] = model::duration_literal(Duration(event.at));
+      }
+    });
+  }
+
+  // Removes steps and loops. An acquire goes only with its whole critical section, so that the
+  // shrinker does not introduce a bug of its own.
+  void remove_steps(const Path& path) {
+    for (std::size_t i = best_[path].size(); i-- > 0;) {
+      const Json steps = best_[path];
+
+      // Find the end of the step, or of the critical section that it starts.
+      std::size_t end = i + 1;
+      int depth = nesting_change(steps[i]);
+      while (depth > 0 && end < steps.size()) depth += nesting_change(steps[end++]);
+      if (depth != 0) continue;  // A release, or an acquire that this list does not release.
+      if (remove_range(path, i, end) || !steps[i].contains("steps")) continue;
+
+      // The loop is needed, but one round may be enough. Replace it by its body.
+      attempt(path, [&](Json& array) {
+        const Json& body = steps[i]["steps"];
+        array.insert(array.erase(array.begin() + static_cast<std::ptrdiff_t>(i)), body.begin(),
+                     body.end());
+      });
+    }
+  }
+
+  // Returns replacements for the value of `key`, simplest first: smaller counts, or rounder rates
+  // and durations.
+  static std::vector<Json> simpler_values(const std::string& key, const Json& value) {
+    std::vector<Json> values;
+    if (value.is_number_integer() && is_one_of(key, {"repeat", "nth", "count"})) {
+      // For 8, try 4, 6 and 7.
+      for (auto less = value.get<std::int64_t>() / 2; less > 0; less /= 2) {
+        values.emplace_back(value.get<std::int64_t>() - less);
+      }
+    } else if (key == "rate_ppm" && value.is_number_integer()) {
+      for (const auto rate : roundings(value.get<std::int64_t>())) values.emplace_back(rate);
+    } else if (value.is_string()) {
+      const auto duration = model::parse_duration(value.get<std::string>());
+      if (!duration) return values;
+      for (const auto nanos : roundings(duration->count())) {
+        values.emplace_back(model::duration_literal(Duration(nanos)));
+      }
+    }
+    return values;
+  }
+
+  // Tries to remove the steps and options below `path`, and to simplify the values that remain.
+  // Enters "clients" only if `path` names it.
+  void simplify(const Path& path) {
+    const bool has_steps = best_[path].is_array() &&
+                           (path.back() == "steps" || path.parent_pointer() == Path("/clients"));
+    if (has_steps) remove_steps(path);
+
+    // Iterate over a copy, because each successful attempt replaces best_.
+    const Json parent = best_[path];
+    for (const auto& item : parent.items()) {
+      const std::string& key = item.key();
+      if (item.value().is_structured()) {
+        if (key != "clients") simplify(path / key);
+        continue;
+      }
+
+      if (key == "retry") continue;  // It belongs to "on_failure".
+
+      const bool optional =
+          is_one_of(key, {"abort_on_loss", "until", "on_failure", "ttl", "after", "nth", "count",
+                          "thread", "power_loss", "restart_after", "direction", "mode", "reset",
+                          "writes_only", "throws", "old_master_returns_after"});
+      const bool is_lock_mode = key == "mode" && parent.contains("acquire");
+      const auto erase = [&](Json& object) {
+        object.erase(key);
+        if (key == "on_failure") object.erase("retry");
+      };
+      if (optional && !is_lock_mode && attempt(path, erase)) continue;
+      for (const Json& simpler : simpler_values(key, item.value())) {
+        if (attempt(path / key, [&](Json& value) { value = simpler; })) break;
+      }
+    }
+  }
+
+  const Subject& subject_;
+  const ShouldStop& should_stop_;
+  std::uint64_t max_runs_, runs_ = 0;
+  check::Finding finding_;
+  Json best_;
+  std::pair<std::size_t, std::size_t> size_;  // The numbers of faults and clients in `best_`.
+  std::uint64_t seed_;
+  bool robust_ = false;  // `best_` also has the violation with the two seeds after `seed_`.
+  // Whether the violation lasted for no time in `best_`.
+  bool best_is_instant_ = true;
+  bool stopped_ = false;
+};
+
+}  // namespace
+
+Example shrink(const Subject& subject, const Example& example, const ShouldStop& should_stop,
+               std::uint64_t max_runs) {
+  return Shrinker(subject, example, should_stop, max_runs).run(example);
+}
+
+}  // namespace holdfast::search

@@ -1,0 +1,304 @@
+#include "scenarios/src/search/site_trials.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <array>
+
+#include "scenarios/src/worlds/common/lock_claims.h"
+
+namespace holdfast::search {
+namespace {
+
+using model::ClientSpec;
+using model::Step;
+
+// The menu. The first six faults expose most mistakes.
+enum class Entry : std::uint8_t {
+  slow_reply,
+  long_pause,
+  late_reply,
+  short_pause,
+  late_request,
+  restart,
+  release_now,
+  crash,
+  error,
+  lost_reply,
+  lost_key,
+  cancel,
+};
+constexpr std::array kEntryNames{"slow reply",   "long pause", "late reply",  "short pause",
+                                 "late request", "restart",    "release now", "crash",
+                                 "error",        "lost reply", "lost key",    "cancel"};
+
+// A long fault outlasts the key by 30 % of the TTL, in which a waiter takes the lock. That waiter
+// works for at least 90 %, so it still holds the lock when the fault ends. A short fault leaves the
+// key alive.
+constexpr int kLongFault = 130, kShortFault = 50, kContendersWork = 90;
+
+// A workload, and what to try at its sites.
+struct Base {
+  std::string name;
+  Workload workload;
+  std::vector<Entry> menu = {};  // Empty means all of it.
+  bool has_error_paths = false;  // Also attack the commands that only its faults provoke.
+  bool is_warmed_up = false;     // A takes the lock once before its real turn.
+  SiteDetail detail = SiteDetail::command;
+  Sites sites = {};
+};
+
+// With a watchdog, a hold must outlast the TTL to show whether that renews.
+int long_hold(const TrialParts& parts) { return parts.has_watchdog ? 150 : kContendersWork; }
+
+// Returns A's long turn, in which it uses every operation that the lock has.
+ClientSpec long_turn(const TrialParts& parts) {
+  ClientSpec turn = parts.extending(parts.holder(parts.has_watchdog ? 120 : 50), 1);
+  if (parts.scenario.lock.reentrant) {
+    turn.steps.insert(
+        turn.steps.begin() + 1,
+        {{.kind = Step::Kind::acquire, .target = parts.key, .on_failure = Step::OnFailure::skip},
+         {Step::Kind::release, parts.key}});
+  }
+  return turn;
+}
+
+// Returns a client that gives up while A holds the lock, and then waits for it.
+ClientSpec quitter(const TrialParts& parts, const char* name, Ms start, int work) {
+  return followed_by(
+      parts.client(name, start + parts.percent(10), parts.percent(20), parts.percent(10)),
+      parts.client(name, {}, parts.long_wait, parts.percent(work)));
+}
+
+// A takes the lock briefly, then for `turn`, and then again at once. B waits, and C gives up first.
+Clients crowd(const TrialParts& parts, const ClientSpec& turn) {
+  return {parts.warmed_up(followed_by(turn, parts.holder(25))),
+          parts.waiter(long_hold(parts), kAfterWarmUp),
+          quitter(parts, "C", kAfterWarmUp, kContendersWork)};
+}
+
+ClientSpec reading(ClientSpec client) {
+  for (Step& step : client.steps) {
+    step.reads = step.kind == Step::Kind::acquire;
+    if (step.kind == Step::Kind::write) step.kind = Step::Kind::read;
+  }
+  return client;
+}
+
+// A and C read, and B writes.
+Clients readers(const TrialParts& parts) {
+  const Clients all = crowd(parts, long_turn(parts));
+  return {reading(all[0]), all[1], reading(all[2])};
+}
+
+// B and C share A's process. B asks in the same instant as A, and C tries once.
+Clients callers(const TrialParts& parts) {
+  const Ms work = parts.percent(long_hold(parts));
+  return {long_turn(parts), in_process_of("A", parts.client("B", {}, parts.long_wait, work)),
+          in_process_of("A", parts.client("C", parts.percent(10), {}, parts.percent(10))),
+          parts.client("D", parts.percent(140), parts.long_wait, parts.percent(25))};
+}
+
+std::vector<Base> generated_bases(const TrialParts& parts) {
+  using enum Entry;
+  std::vector<Base> bases{{"three clients", parts.with_epilogue(crowd(parts, long_turn(parts)))}};
+  bases.back().detail = SiteDetail::full;
+  if (has_read_mode(parts.scenario)) {
+    bases.push_back({"readers", parts.with_epilogue(readers(parts))});
+    const ClientSpec reader = reading(parts.waiter(60));
+    bases.push_back({"writer first", parts.workload({parts.holder(30), reader}), {short_pause}});
+  }
+
+  // Nobody waits when A releases, so a newcomer must get the lock at its first try.
+  const ClientSpec newcomer =
+      parts.poller("N", kAfterWarmUp + parts.percent(20), parts.percent(40), 8);
+  bases.push_back(
+      {"newcomer",
+       parts.workload({parts.warmed_up(parts.extending(parts.holder(10), 1)), newcomer}),
+       {lost_reply}});
+  bases.back().is_warmed_up = true;
+
+  // A third client can hide a stall, and it keeps the lock from being free when A comes back.
+  bases.push_back({"two clients",
+                   parts.with_epilogue({long_turn(parts), quitter(parts, "B", {}, 10)}),
+                   {long_pause, crash, lost_reply, lost_key},
+                   /*has_error_paths=*/true});
+  if (!worlds::can_share_process(parts.scenario)) return bases;
+
+  const Clients all = callers(parts);
+  bases.push_back({"one process",
+                   parts.with_epilogue(all),
+                   {long_pause, late_reply, error, lost_reply, lost_key, cancel}});
+  // In the same way, a third caller can repair the state that two share in their process.
+  bases.push_back({"holder and waiter in one process", parts.workload({all[0], all[1]}), {cancel}});
+  bases.push_back(
+      {"holder and quitter in one process", parts.workload({all[0], all[2]}), {cancel}});
+  return bases;
+}
+
+// Returns the faults of a menu entry at a site, or none if the entry does not apply there.
+Faults faults_at(TrialParts parts, const Site& site, Entry entry) {
+  using model::Direction;
+  using model::Partition;
+  const Ms long_fault = parts.percent(kLongFault), short_fault = parts.percent(kShortFault);
+  const std::string& process = site.process;
+  if (site.hosts) parts.masters = *site.hosts;
+
+  switch (entry) {
+    case Entry::slow_reply:  // The delay lasts only until this one reply is on its way.
+      if (!site.is_dependency) return {};
+      return parts.on_masters(model::Delay{long_fault, Direction::to_client}, process, site.sent,
+                              site.answered.after);
+    case Entry::long_pause:
+    case Entry::short_pause:
+      return {on_process(model::Pause{}, process, site.between,
+                         entry == Entry::long_pause ? long_fault : short_fault)};
+    case Entry::late_reply:
+      return parts.on_masters(Partition{.direction = Direction::to_client}, process, site.sent,
+                              long_fault);
+    case Entry::late_request:  // A retry on a new connection overtakes it.
+      return parts.on_masters(Partition{model::PartitionMode::stall}, process, site.sent,
+                              long_fault);
+    case Entry::restart:
+      return parts.on_masters(model::Restart{}, "", site.sent);
+    case Entry::crash:
+      return {on_process(model::Crash{.restart_after = site.restart_after}, process, site.between)};
+    case Entry::error:
+      // A waiter gets many errors in a row. A watchdog that renews every third of the TTL gets one,
+      // and then has time to try again.
+      return parts.on_masters(rejected_writes(), process, site.sent,
+                              site.call == history::Call::acquire ? long_fault : parts.percent(20));
+    case Entry::lost_reply:
+      return parts.on_masters(model::DropReply{.then_reset = true}, process, site.sent);
+    case Entry::lost_key:
+      return parts.on_masters(model::Flush{}, "", site.answered);
+    case Entry::cancel:
+      if (site.call != history::Call::acquire || !worlds::can_cancel(parts.scenario)) return {};
+      return {on_process(model::Cancel{}, site.client, site.sent)};
+    case Entry::release_now:
+      return {};
+  }
+  HOLDFAST_UNREACHABLE();
+}
+
+// Returns the crowd with a turn that ends while A's renewal at `site` is under way.
+Workload releasing_at(const TrialParts& parts, const Site& site) {
+  ClientSpec turn = parts.client("A", {}, parts.long_wait, *site.renews_after + Duration(1));
+  std::erase_if(turn.steps, [](const Step& step) {
+    return step.kind == Step::Kind::check_held || step.kind == Step::Kind::write;
+  });
+  return parts.with_epilogue(crowd(parts, turn));
+}
+
+// Adds a client that asks for the lock just after a long fault has let it expire. The waiters of a
+// lock that polls seldom would come too late.
+void add_punctual_contender(const TrialParts& parts, const Site& site, Entry entry,
+                            Workload& workload) {
+  if (entry != Entry::long_pause && entry != Entry::late_reply && entry != Entry::late_request) {
+    return;
+  }
+  const Ms start = std::chrono::ceil<Ms>(site.at) + parts.percent(110);
+  const std::string name = unused_name(parts.scenario, workload.clients, "N");
+  workload.clients.push_back(
+      parts.client(name.c_str(), start, parts.percent(15), parts.percent(kContendersWork)));
+}
+
+// Simulates a trial, and adds a pause or a crash at each command that is not among `known`.
+std::vector<Trial> error_path_trials(const Subject& subject, const TrialParts& parts,
+                                     const Trial& trial, const std::vector<Site>& known) {
+  const auto scenario = subject.scenario_of(trial);
+  if (!scenario) return {};
+  std::vector<Trial> trials;
+  for (const Site& site : find_sites(*scenario, SiteDetail::command).all) {
+    const auto is_same = [&](const Site& one) {
+      return one.command == site.command && one.script == site.script;
+    };
+    if (std::ranges::any_of(known, is_same)) continue;
+    for (const Entry entry : {Entry::long_pause, Entry::crash}) {
+      Trial& next = trials.emplace_back(trial);
+      next.faults.push_back(faults_at(parts, site, entry).front());
+      add_punctual_contender(parts, site, entry, next.workload);
+    }
+  }
+  return trials;
+}
+
+// Adds each entry of a base's menu at each of its sites.
+void add_menu_trials(const Subject& subject, const TrialParts& parts,
+                     const std::vector<Base>& bases, bool generates,
+                     std::vector<PlannedTrial>& trials) {
+  for (std::size_t index = 0; index < kEntryNames.size(); ++index) {
+    const auto entry = static_cast<Entry>(index);
+    for (const Base& base : bases) {
+      if (!base.menu.empty() && std::ranges::count(base.menu, entry) == 0) continue;
+      for (std::size_t i = 0; i < base.sites.all.size(); ++i) {
+        const Site& site = base.sites.all[i];
+        Trial trial{base.workload, faults_at(parts, site, entry)};
+        const bool releases = entry == Entry::release_now && generates && &base == &bases.front() &&
+                              site.client == "A" && site.renews_after;
+        if (releases) trial.workload = releasing_at(parts, site);
+        if (!releases && trial.faults.empty()) continue;
+        if (generates && base.sites.slowest_handover > parts.percent(kLongFault - 110)) {
+          add_punctual_contender(parts, site, entry, trial.workload);
+        }
+        trials.push_back({fmt::format("{} {}. {}", base.name, i + 1, site.name), site.command,
+                          kEntryNames[index], trial, /*has_sites=*/false, site.at});
+        if (base.has_error_paths && entry != Entry::crash) {
+          trials.back().error_path = [&subject, parts, trial, known = base.sites.all] {
+            return error_path_trials(subject, parts, trial, known);
+          };
+        }
+
+        // Only a fault on the servers has one element for each master.
+        if (&base != &bases.front() || on_minority(trial.faults).empty()) continue;
+        PlannedTrial& milder = trials.emplace_back(PlannedTrial(trials.back()));
+        milder.fault += " on a minority";
+        milder.trial.faults = on_minority(trial.faults);
+      }
+    }
+  }
+}
+
+}  // namespace
+
+std::vector<PlannedTrial> site_trials(const Subject& subject, const TrialParts& parts,
+                                      bool generates) {
+  std::vector<Base> bases = generates ? generated_bases(parts) : std::vector<Base>();
+  if (subject.workload) {
+    bases.push_back({"the file's clients", *subject.workload});
+    bases.back().detail = SiteDetail::full;
+  }
+
+  std::vector<PlannedTrial> trials;
+  for (Base& base : bases) {
+    trials.push_back({"", "", base.name, {base.workload}, /*has_sites=*/true, Duration::max()});
+    const auto scenario = subject.scenario_of({base.workload});
+    const bool has_warm_up = generates && (base.menu.empty() || base.is_warmed_up);
+    if (scenario) {
+      base.sites = find_sites(*scenario, base.detail, has_warm_up ? kAfterWarmUp : Ms());
+    }
+  }
+
+  add_menu_trials(subject, parts, bases, generates, trials);
+  return trials;
+}
+
+std::vector<PlannedTrial> site_trials(const Subject& subject, const TrialParts& parts,
+                                      std::vector<Site> sites, bool only_for_bugs) {
+  using enum Entry;
+  Base base{.name = "call", .workload = *subject.workload, .sites = {std::move(sites)}};
+  base.menu = {slow_reply, long_pause, short_pause, late_request, crash, lost_reply};
+  std::vector bases(only_for_bugs ? 2 : 1, base);
+  if (only_for_bugs) {
+    bases[0].menu = {slow_reply};
+    std::erase_if(bases[0].sites.all, [](const Site& site) { return site.is_sql; });
+    bases[1].menu = {crash};
+    std::erase_if(bases[1].sites.all, [](const Site& site) { return !site.locks_without_ttl; });
+  }
+
+  std::vector<PlannedTrial> trials;
+  add_menu_trials(subject, parts, bases, /*generates=*/false, trials);
+  return trials;
+}
+
+}  // namespace holdfast::search

@@ -1,0 +1,195 @@
+#include "scenarios/src/search/subject.h"
+
+#include <nlohmann/json.hpp>
+#include <utility>
+
+#include "scenarios/src/analysis/classify.h"
+#include "scenarios/src/clients/external/description.h"
+#include "scenarios/src/model/distribution.h"
+#include "scenarios/src/model/duration.h"
+#include "scenarios/src/model/file_text.h"
+#include "scenarios/src/model/nearest_name.h"
+#include "scenarios/src/model/overrides.h"
+#include "scenarios/src/model/parse.h"
+#include "scenarios/src/model/write.h"
+#include "scenarios/src/worlds/common/lock_claims.h"
+#include "scenarios/src/worlds/simulated/sim_run.h"
+
+namespace holdfast::search {
+namespace {
+
+using Json = nlohmann::ordered_json;
+
+// Removes the file's faults, and everything that assumes them.
+void remove_faults_and_expectations(model::Scenario& scenario) {
+  scenario.faults.clear();
+  if (scenario.application) set_load(scenario, {});
+  scenario.required_facts.clear();
+  scenario.negative_controls.clear();
+  scenario.expect.clear();
+  scenario.expect_causes.clear();
+  scenario.guarded_server.persistence = model::Persistence::none;
+  scenario.live = false;
+  scenario.checks_handover = true;
+}
+
+// Sets subject.setup to the keys of `document` that no trial replaces, and lists the replaced keys
+// that the user may miss in subject.ignored.
+void keep_shared_keys(Subject& subject, Json document) {
+  for (const char* key : {"faults", "requires", "expect", "negative_controls", "seeds", "load"}) {
+    if (!document[key].empty()) subject.ignored.emplace_back(key);
+    document.erase(key);
+  }
+  for (const char* key : {"abort_on_loss", "until"}) {  // The file's own clients keep these.
+    if (document.erase(key) > 0 && !subject.workload) subject.ignored.emplace_back(key);
+  }
+  for (const char* key :
+       {"$schema", "source", "worlds", "live_scale", "min_checked", "finding", "accept"}) {
+    document.erase(key);
+  }
+  if (!subject.scenario.application) document.erase("clients");
+
+  // A trial has its own clients, so it would not get the default resource.
+  if (!subject.workload && !document.contains("guarded")) {
+    const model::GuardedSpec& resource = subject.scenario.guarded.front();
+    document["guarded"][resource.name]["fencing"] = resource.fencing;
+  }
+
+  // A finding is saved in another folder, from which a protocol file would not be found.
+  const model::LockSpec& lock = subject.scenario.lock;
+  if (lock.protocol() && document["lock"]["protocol"].is_string()) {
+    const auto protocol = model::read_text_file(lock.protocol()->origin.file);
+    document["lock"]["protocol"] = Json::parse(protocol.value_or(""), nullptr,
+                                               /*allow_exceptions=*/true, /*ignore_comments=*/true);
+  }
+  subject.setup = document.dump();
+}
+
+void read_accepted(const model::Value& accept, Subject& subject, model::Errors& errors) {
+  for (const model::Member& member : accept.members) {
+    subject.accepted.push_back({member.key, member.value.text});
+    if (const auto& unknown = subject.accepted.back().name.unknown) {
+      errors.add(member.origin, R"(unknown finding "{}"{})", *unknown,
+                 model::suggestion(*unknown, check::all_names()));
+    }
+  }
+}
+
+// Runs the scenario's clients, to learn their keys and how long they are active.
+Workload measure_workload(const model::Scenario& scenario) {
+  simulated::SimRun run(scenario);
+  run.run(kTrialSeed);
+  const history::History& history = run.history();
+  const history::Event& end = history.events.back();
+
+  Workload workload{.clients = scenario.clients,
+                    .active_ms = 1 + to_ms(Duration(end.at)),
+                    .until_ms = to_ms(scenario.until)};
+  for (const auto& lock : history.setup.locks) {
+    workload.keys.push_back(history.resources[lock.resource]);
+  }
+
+  // Faults delay the clients. Those that can finish get more time to do so.
+  if (end.run_end() == history::RunEnd::clients_done) {
+    workload.until_ms += 20 * to_ms(scenario.lock.options.ttl);
+  }
+  return workload;
+}
+
+}  // namespace
+
+std::string trial_text(const model::Scenario& scenario) { return write_workload(scenario).dump(); }
+
+std::optional<model::Scenario> Subject::scenario_of(const Trial& trial) const {
+  const Workload& load = trial.workload;
+  if (load.until_ms > to_ms(model::kMaxDuration)) return std::nullopt;
+  if (!scenario.application) {
+    return with_workload(scenario, load.clients, trial.faults, Ms(load.until_ms));
+  }
+  model::Scenario loaded = scenario;
+  set_load(loaded, trial.load);
+  return with_workload(loaded, loaded.clients, trial.faults, Ms(load.until_ms));
+}
+
+std::string Subject::stored_key(const std::string& name) const {
+  if (worlds::all_claim(scenario, &history::LockClaims::plain_keys)) return name;
+
+  const Duration ttl = scenario.lock.options.ttl;
+  const model::ClientSpec client{
+      .name = "A",
+      .steps = {{.kind = model::Step::Kind::acquire, .target = name, .wait = ttl},
+                {.kind = model::Step::Kind::release, .target = name}}};
+  const auto probe = scenario_of({{.clients = {client}, .until_ms = 3 * to_ms(ttl)}});
+  if (!probe) return name;
+
+  simulated::SimRun run(*probe);
+  run.run(kTrialSeed);
+  const std::vector<std::string>& keys = run.history().setup.locks.front().keys;
+  const bool is_usable = !keys.empty() && history::token_text(keys.front()) == keys.front();
+  return is_usable ? keys.front() : name;
+}
+
+std::optional<model::Scenario> Subject::parse(const std::string& trial) const {
+  auto parsed = model::parse_workload(scenario, trial);
+  if (auto* valid = std::get_if<model::Scenario>(&parsed)) return std::move(*valid);
+  return std::nullopt;
+}
+
+std::string Subject::file_text(const std::string& trial, const std::string& keys) const {
+  Json document = Json::parse(setup);
+  document.update(Json::parse(trial));
+  document.update(Json::parse(keys));
+  return model::format_json(document) + "\n";
+}
+
+std::variant<Subject, std::vector<model::ParseError>> parse_subject(
+    const std::string& text, const std::string& file,
+    const std::map<std::string, std::string>& set) {
+  // Read the document as the parser does, so that findings contain the overrides and the samples.
+  model::Errors errors;
+  auto located = model::read_document(text, file, errors);
+  if (!located) return errors.sorted();
+  apply_overrides(set, *located, errors);
+  if (const model::Value* name = located->find("lock_file")) {
+    errors.add(name->origin, "this is a scenario; pass it to holdfast run, or test its lock file");
+  }
+  Subject subject;
+  subject.scenario.file = file;
+  include_sample_files(*located, subject.scenario, errors);
+  if (!errors.empty()) return errors.sorted();
+
+  auto parsed = model::parse_text(text, file, set, model::Worlds::sim_only);
+  if (auto* problems = std::get_if<std::vector<model::ParseError>>(&parsed)) return *problems;
+  subject.scenario = std::get<model::Scenario>(std::move(parsed));
+  remove_faults_and_expectations(subject.scenario);
+  if (const model::Value* accept = located->find("accept")) read_accepted(*accept, subject, errors);
+  if (!errors.empty()) return errors.sorted();
+
+  const model::Scenario& scenario = subject.scenario;
+  external::check_drivers(scenario);
+  if (scenario.application) {
+    subject.workload = {.clients = scenario.clients,
+                        .until_ms = std::max<std::int64_t>(1, to_ms(scenario.until))};
+  } else if (!scenario.has_default_clients) {
+    subject.workload = measure_workload(scenario);
+    if (subject.workload->keys.empty()) {
+      errors.add(located->find("clients")->origin,
+                 "no client acquires a lock; add an \"acquire\" step or remove \"clients\"");
+      return errors.sorted();
+    }
+  }
+
+  // A finding lists these keys first.
+  Json document = {{"holdfast", 1}, {"name", subject.scenario.name}, {"description", "Explored"}};
+  document.update(Json::parse(model::to_json(*located)));
+  keep_shared_keys(subject, std::move(document));
+  return subject;
+}
+
+std::string Subject::why_accepted(const check::Finding& finding) const {
+  const auto entry =
+      std::ranges::find_if(accepted, [&](const Accepted& one) { return one.name.covers(finding); });
+  return entry == accepted.end() ? "" : entry->reason;
+}
+
+}  // namespace holdfast::search

@@ -1,0 +1,78 @@
+// The lock and servers under test. A *trial* adds clients and faults to them.
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <optional>
+#include <string>
+#include <variant>
+#include <vector>
+
+#include "reports/check/finding_name.h"
+#include "scenarios/src/model/model.h"
+#include "scenarios/src/search/workload.h"
+
+namespace holdfast::search {
+
+// The seed of a trial, unless it is for an application. A lock's trials vary its clients instead.
+inline constexpr std::uint64_t kTrialSeed = 1;
+
+struct Trial {
+  Workload workload;
+  std::vector<model::FaultSpec> faults = {};
+  // If set, the faults are to end shortly after this client has acquired. See plan.h.
+  std::string heals_during_hold = {};
+  std::uint64_t seed = kTrialSeed;
+  model::Load load = {};  // For an application.
+};
+
+// A trial with its place in the report of what was covered.
+struct PlannedTrial {
+  std::string site;     // Unique for each site. Empty if the trial belongs to none.
+  std::string command;  // As in Site.
+  std::string fault;    // The entry of the menu, or else a name for the whole trial.
+  Trial trial;
+  bool has_sites = false;  // Further trials are derived from the commands of this one.
+  // Up to this time, the run must be exactly the one in which its site was found.
+  Duration exact_timers_until = {};
+  // If set, simulates the trial, and returns trials for the commands that only its fault provokes.
+  std::function<std::vector<Trial>()> error_path = {};
+};
+
+// Returns the clients, faults and time limit as a JSON object. Shards store a trial in this form,
+// and the shrinker edits it.
+std::string trial_text(const model::Scenario& scenario);
+
+struct Subject {
+  model::Scenario scenario;               // Has no faults and no expectations.
+  std::string setup = {};                 // A JSON object with the keys that all trials share.
+  std::optional<Workload> workload = {};  // The file's own clients, if it has any.
+  std::vector<std::string> ignored = {};  // The keys of the file that the search replaces.
+  struct Accepted {
+    std::string written, reason;
+    check::FindingName name{written};
+  };
+  std::vector<Accepted> accepted = {};  // The file's "accept".
+
+  // Returns the reason for which the file accepts the finding, or "".
+  std::string why_accepted(const check::Finding& finding) const;
+  bool accepts(const check::Finding& finding) const { return !why_accepted(finding).empty(); }
+
+  // Returns the scenario of a generated trial, or nullopt if it exceeds a limit of the file format.
+  std::optional<model::Scenario> scenario_of(const Trial& trial) const;
+  // Returns the key in which the servers store the lock `name`, or `name` if that is unknown. Finds
+  // out by simulating one acquire, and so may throw external::Failure.
+  std::string stored_key(const std::string& name) const;
+  // Returns the scenario for the text of a trial, or nullopt if it is invalid. Trusts nothing.
+  std::optional<model::Scenario> parse(const std::string& trial) const;
+  // Returns a scenario file for a trial's text. The JSON object `keys` adds or replaces keys.
+  std::string file_text(const std::string& trial, const std::string& keys = "{}") const;
+};
+
+// Parses a scenario file. See overrides.h for `set`.  May throw external::Failure.
+std::variant<Subject, std::vector<model::ParseError>> parse_subject(
+    const std::string& text, const std::string& file,
+    const std::map<std::string, std::string>& set = {});
+
+}  // namespace holdfast::search

@@ -1,0 +1,99 @@
+// The clients and faults from which the planned trials are built. In each trial, A holds the lock
+// first, and the others want it. Lengths are in percent of the TTL.
+#pragma once
+
+#include <algorithm>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "scenarios/src/search/subject.h"
+#include "scenarios/src/worlds/common/lock_claims.h"
+
+namespace holdfast::search {
+
+using Clients = std::vector<model::ClientSpec>;
+using Faults = std::vector<model::FaultSpec>;
+
+// The pause after a warm-up acquire, in which a fault on the next acquire can begin.
+inline constexpr Ms kAfterWarmUp(400);
+
+struct TrialParts {
+  // Throws like Subject::stored_key().
+  explicit TrialParts(const Subject& subject);
+
+  // Returns at least 1 ms, because no file can have a fault without a length.
+  Ms percent(std::int64_t share) const { return std::max(Ms(1), Ms(to_ms(ttl) * share / 100)); }
+
+  model::Step acquire_step(Ms wait) const { return search::acquire_step(scenario, key, wait); }
+  // Returns a client that takes the lock once, and writes at the end of its work.
+  model::ClientSpec client(const char* name, Ms start, Ms wait, Duration length) const;
+  model::ClientSpec holder(int work) const { return client("A", {}, long_wait, percent(work)); }
+  model::ClientSpec waiter(int work, Ms start = {}) const {
+    return client("B", start + percent(25), long_wait, percent(work));
+  }
+  // Prepends an acquire that opens the client's connections and loads its scripts.
+  model::ClientSpec warmed_up(model::ClientSpec client) const;
+  // Divides the client's work among `count` + 1 parts, with an extend between each two. Does
+  // nothing if the lock cannot extend, or has a watchdog.
+  model::ClientSpec extending(model::ClientSpec client, int count) const;
+
+  // In a semaphore, adds clients that do as the first does, and so take the other permits.
+  Workload workload(Clients clients) const;
+  Workload with_epilogue(Clients clients) const;
+
+  // Applies a fault to every master, or to the link from `client` to every master.
+  Faults on_masters(const model::Fault& effect, const std::string& client,
+                    const model::Trigger& when, std::optional<Duration> duration = {}) const;
+
+  // Returns a client that tries `count` times, and at once releases what it gets.
+  model::ClientSpec poller(const char* name, Ms start, Ms interval, int count) const;
+
+  const model::Scenario& scenario;
+  const history::LockClaims claims;
+  const std::string key;
+  const bool writes;  // Only the file's own clients know how to use its resources.
+  Duration ttl = scenario.lock.options.ttl;  // An application's is known only after a run.
+  const bool has_watchdog = scenario.lock.options.watchdog;
+  // The timeouts of a library take seconds, whatever the TTL. A waiter must get to retry.
+  const Ms long_wait =
+      percent(400) + Ms(10'000 + failover_ms(scenario) + 2 * to_ms(scenario.lock.options.retry));
+  std::vector<std::string> masters = scenario.lock.nodes;
+};
+
+inline model::Trigger at_hit(const char* client, Failpoint point, std::size_t nth, Ms after = {}) {
+  return {.on = {{client, point, nth}}, .after = after};
+}
+
+inline model::FaultSpec on_process(model::Fault effect, const std::string& name,
+                                   model::Trigger when, std::optional<Duration> duration = {}) {
+  return {
+      .effect = std::move(effect), .target = name, .when = std::move(when), .duration = duration};
+}
+
+// Returns the faults of TrialParts::on_masters() for the largest minority, which may be empty.
+inline Faults on_minority(Faults faults) {
+  faults.erase(faults.begin(), faults.end() - (std::ssize(faults) - 1) / 2);
+  return faults;
+}
+
+// How long a crashed program or server of an application stays down.
+inline constexpr Ms kDowntime(1'000);
+
+inline model::ErrorReply rejected_writes() {
+  return {"OOM command not allowed when used memory > 'maxmemory'.", /*writes_only=*/true};
+}
+
+// Returns `first`, followed by the steps of `second`.
+inline model::ClientSpec followed_by(model::ClientSpec first, const model::ClientSpec& second) {
+  first.steps.insert(first.steps.end(), second.steps.begin(), second.steps.end());
+  return first;
+}
+
+// Returns `caller` as a client that shares the process of the client `owner`.
+inline model::ClientSpec in_process_of(const char* owner, model::ClientSpec caller) {
+  caller.process = owner;
+  return caller;
+}
+
+}  // namespace holdfast::search
