@@ -27,6 +27,8 @@ export interface Description
   extends Partial<Record<Feature | "reentrant" | "acquireAll" | "readMode", boolean>> {
   claim?: "none" | "deadline" | "until_lost";
   wait?: "limited" | "once" | "unlimited";
+  /** Whether `connect` returns a Campaign. The host then sets `claim` and `wait`. */
+  election?: boolean;
   /** The key on the server, such as "mutex:$key". By default, it is inferred. */
   key?: string | false;
   permits?: number;
@@ -65,7 +67,14 @@ export interface Request {
 }
 
 export type Acquire = (request: Request) => Promise<Lock | null>;
+/** Starts a candidate for leader in the background. Returns the function that stops it and resigns. */
+export type Campaign = (candidate: {
+  key: string;
+  onGain(): void;
+  onLoss(): void;
+}) => (() => unknown) | Promise<() => unknown>;
 export type Describe = (config: Config) => Description;
-export type Connect = (
+/** An election has the type Connect<Campaign>. */
+export type Connect<Result = Acquire> = (
   config: Config & { client: string; nodes: [Node, ...Node[]] },
-) => Acquire | Promise<Acquire>;
+) => Result | Promise<Result>;

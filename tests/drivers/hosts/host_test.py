@@ -101,7 +101,68 @@ class Interpreted:
         self.assert_message(self.launch("", self.NAME).hello(), "error", "must")
 
 
-class PythonHost(HostContract, Callbacks, Interpreted, DriverTest):
+class Elections:
+    """The behaviour of the hosts that have elections.
+
+    The candidate for "free" gains at once, and that for "late" only while it stops. Starting
+    "depose" ends the term of "free", and starting "restore" begins another. Each stop function
+    throws the keys of all candidates so far.
+    """
+
+    def start_election(self):
+        self.start(self.ELECTION, watchdog=True)
+
+    def assert_loses(self, lock):
+        self.assertEqual(self.acquire("depose", id=90), dict(type="lost", lock=lock))
+        self.assertTrue(self.driver.receive()["ok"])
+
+    def test_election_declares_its_promises(self):
+        reply = self.launch(self.ELECTION, self.NAME).hello(watchdog=True)
+        expected = dict(election=True, claim="until_lost", wait="limited", callers=False)
+        expected.update(cancel=False, extend=False, reentrant=False)
+        self.assertEqual({name: reply[name] for name in expected}, expected)
+
+    def test_election_needs_a_watchdog(self):
+        reply = self.launch(self.ELECTION, self.NAME).hello()
+        self.assert_message(reply, "unsupported", 'set "watchdog": true')
+
+    def test_candidate_outlives_its_term_but_not_its_release(self):
+        self.start_election()
+        self.assertTrue(self.acquire("free")["ok"])
+        self.assertTrue(self.driver.request("held", id=2, lock=1)["ok"])
+        self.assert_loses(1)
+
+        self.assertTrue(self.acquire("restore", id=3)["ok"])
+        self.assertFalse(self.driver.request("held", id=4, lock=1)["ok"])
+        self.assertTrue(self.acquire("free", id=5)["ok"])
+        reply = self.driver.request("release", id=6, lock=5)
+        self.assertRegex(reply["error"], "stopped free after free,depose,restore$")
+
+        self.assertTrue(self.acquire("free", id=7)["ok"])
+        self.assertRegex(self.driver.request("release", id=8, lock=7)["error"], "restore,free$")
+
+    def test_candidate_that_is_not_elected_again_is_stopped(self):
+        self.start_election()
+        self.acquire("free")
+        self.assert_loses(1)
+        self.assertIn("stopped free", self.acquire("free", id=2, ttl_ms=20)["error"])
+
+    def test_wait_of_zero_leaves_time_for_an_attempt(self):
+        self.start_election()
+        self.assertTrue(self.acquire("slow", ttl_ms=60000, wait_ms=0)["ok"])
+
+    def test_gain_during_the_stop_is_no_grant(self):
+        self.start_election()
+        for number in (1, 2):
+            reply = self.acquire("late", id=number, ttl_ms=20)
+            self.assertEqual(reply, dict(type="return", id=number, ok=False))
+
+    def test_campaign_must_return_its_stop_function(self):
+        self.start_election()
+        self.assert_message(self.acquire("no-stop"), "error", "stop function")
+
+
+class PythonHost(HostContract, Callbacks, Interpreted, Elections, DriverTest):
     NAME = "driver.py"
     SOURCE = """
         import _thread, asyncio, contextlib, threading, time
@@ -152,6 +213,31 @@ class PythonHost(HostContract, Callbacks, Interpreted, DriverTest):
             if len(connects) <= config.options.get("failures", 0): fail("refused")
             return acquire
         """
+    ELECTION = """
+        import asyncio
+        from holdfast_driver import Description
+
+        started, reports = [], {}
+
+        async def campaign(key, on_gain, on_loss):
+            started.append(key)
+            reports[key] = on_gain, on_loss
+            match key:
+                case "no-stop": return None
+                case "late": return on_gain
+                case "slow": asyncio.get_running_loop().call_later(0.05, on_gain)
+                case "depose": reports["free"][1](), reports["free"][1]()
+                case "restore": reports["free"][0]()
+            if key != "slow": on_gain()
+
+            async def stop():
+                on_loss()
+                raise OSError(f"stopped {key} after {','.join(started)}")
+            return stop
+
+        describe = lambda config: Description(election=True, extend=True)
+        connect = lambda config: campaign
+        """
 
     def test_cancel_reaches_each_caller_and_its_task(self):
         for caller in (0, 1):
@@ -173,7 +259,7 @@ class PythonHost(HostContract, Callbacks, Interpreted, DriverTest):
         self.assert_message(self.launch("import absent").hello(), "error", "PYTHONPATH")
 
 
-class NodeHost(HostContract, Callbacks, Interpreted, DriverTest):
+class NodeHost(HostContract, Callbacks, Interpreted, Elections, DriverTest):
     NAME = "driver.js"
     SOURCE = """
         const { once } = require("node:events");
@@ -204,6 +290,26 @@ class NodeHost(HostContract, Callbacks, Interpreted, DriverTest):
                                     options: { failures: "number" } });
         exports.connect = ({ options }) =>
           (connects++ < options.failures ? fail("refused") : acquire);
+        """
+    ELECTION = """
+        const started = [], reports = {};
+
+        async function campaign({ key, onGain, onLoss }) {
+          started.push(key);
+          reports[key] = { onGain, onLoss };
+          if (key === "no-stop") return;
+          if (key === "late") return onGain;
+          if (key === "depose") reports.free.onLoss(), reports.free.onLoss();
+          if (key === "restore") reports.free.onGain();
+          key === "slow" ? setTimeout(onGain, 50) : onGain();
+          return async () => {
+            onLoss();
+            throw new Error(`stopped ${key} after ${started}`);
+          };
+        }
+
+        exports.describe = () => ({ election: true, extend: true });
+        exports.connect = () => campaign;
         """
 
     def test_aliased_package_has_its_real_name_and_version(self):

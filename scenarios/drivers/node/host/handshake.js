@@ -5,6 +5,17 @@ const fs = require("node:fs");
 const { createRequire } = require("node:module");
 const path = require("node:path");
 
+// What every election declares. Its process is the owner, so it has one caller.
+const ELECTION = {
+  election: true,
+  claim: "until_lost",
+  wait: "limited",
+  callers: false,
+  cancel: false,
+  extend: false,
+  reentrant: false,
+};
+
 /** Returns a new copy of the configuration that describe() and connect() receive. */
 function configOf(hello) {
   return {
@@ -48,6 +59,9 @@ function findUnsupported(description, config) {
       return `the option ${name} must be a ${type}, not ${JSON.stringify(value)}`;
     }
   }
+  if (description.election && !config.watchdog) {
+    return 'a leader election renews itself; set "watchdog": true in the lock file';
+  }
   return description.unsupported;
 }
 
@@ -87,6 +101,7 @@ function replyToHello(driver, file, hello) {
     versions: Object.fromEntries(
       packages?.map((name) => nameAndVersion(file, name)) ?? likelyVersions(),
     ),
+    ...(description.election && ELECTION),
   };
 }
 

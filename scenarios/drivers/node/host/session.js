@@ -2,6 +2,7 @@
 "use strict";
 
 const { realpathSync, writeSync } = require("node:fs");
+const { acquireByElection } = require("./election");
 const { framesOf } = require("./stacks");
 
 const driverFile = realpathSync(process.argv[2]);
@@ -41,6 +42,23 @@ function hold(withLock) {
     const finished = (async () => withLock(body))();
     finished.then(() => entered(null), failed);
   });
+}
+
+/** Turns a driver whose connect() returns a campaign function into an ordinary one. */
+function electionDriver(driver) {
+  const expectFunction = (value, message) => {
+    if (typeof value !== "function") throw new DriverError(message);
+    return value;
+  };
+  return {
+    async connect(config) {
+      const campaign = await driver.connect(config);
+      expectFunction(campaign, "connect() must return the campaign function");
+      return acquireByElection(async (candidate) =>
+        expectFunction(await campaign(candidate), "campaign must return its stop function"),
+      );
+    },
+  };
 }
 
 /** Reports an uncaught error as a crash, unless the driver is at fault. */
@@ -175,4 +193,11 @@ class Session {
   }
 }
 
-module.exports = { DriverError, Session, driverFile, printError, reportUncaughtErrors };
+module.exports = {
+  DriverError,
+  Session,
+  driverFile,
+  electionDriver,
+  printError,
+  reportUncaughtErrors,
+};

@@ -63,6 +63,10 @@ class Description:
     # What acquire does with Request.wait: "limited" honours it, "once" makes a single attempt, and
     # "unlimited" blocks until it has the lock.
     wait: Optional[str] = None
+    # Whether connect() returns campaign(key, on_gain, on_loss) instead of an acquire function. That
+    # starts a candidate for leader in the background, and returns the function that stops it and
+    # resigns. Any thread may call the callbacks. The host then sets `claim` and `wait`.
+    election: bool = False
 
 
 @dataclass

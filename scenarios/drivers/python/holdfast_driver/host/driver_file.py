@@ -11,6 +11,13 @@ from .. import Config, Description, DriverError
 
 PROTOCOL = 1
 _SHIPPED = Path(__file__).resolve().parents[2] / "drivers"
+# What every election declares. Its process is the owner, so it has one caller.
+_ELECTION = {
+    "election": True,
+    "claim": "until_lost",
+    "wait": "limited",
+    **dict.fromkeys(("callers", "cancel", "extend", "reentrant"), False),
+}
 
 
 class DriverFile:
@@ -58,8 +65,7 @@ class DriverFile:
         if reason:
             send("unsupported", message=reason)
             return
-        send(
-            "hello",
+        reply = dict(
             protocol=PROTOCOL,
             multiple_nodes=description.multiple_nodes,
             watchdog=description.watchdog,
@@ -83,6 +89,7 @@ class DriverFile:
             options=list(description.options),
             fixes=description.fixes,
         )
+        send("hello", **(reply | _ELECTION if description.election else reply))
 
 
 def _likely_versions():
@@ -102,4 +109,6 @@ def _find_unsupported(description, config):
         accepted = (int, float) if kind is float else (kind,)
         if name in config.options and type(value) not in accepted:
             return f"the option {name} must be of type {kind.__name__}, not {json.dumps(value)}"
+    if description.election and not config.watchdog:
+        return 'a leader election renews itself; set "watchdog": true in the lock file'
     return description.unsupported

@@ -31,6 +31,16 @@ def library():
     return next(filter(None, map(sys.modules.get, (_patcher(), *_SELECT_MODULES))), None)
 
 
+def wait_for(event, seconds):
+    """Waits for a threading.Event. Without monkey patching, polls it so that greenlets can run."""
+    if not library() or is_patched():
+        event.wait(seconds)
+        return
+    deadline = time.monotonic() + seconds
+    while not event.is_set() and time.monotonic() < deadline:
+        library().sleep(0.01)
+
+
 class Doorbell:
     """Any thread may ring it. One greenlet waits for that, and lets the others run."""
 

@@ -9,6 +9,7 @@ from collections.abc import Awaitable
 
 from .. import DriverError, Lease, Request, Store
 from .channel import error_text
+from .election import Election
 from .event_loop import Caller
 from .stacks import print_traceback
 
@@ -91,7 +92,7 @@ class Session:
         self._config = driver.config(start["client"], start["nodes"])
         self._module = driver.module
         self._send = send
-        self._client = None  # The result of connect().
+        self._client = None  # The Store or the acquire function.
         self._connecting = threading.RLock()
         self._leases = {}
         self._lost = set()
@@ -163,6 +164,10 @@ class Session:
         if self._description.store:
             if not isinstance(self._client, Store):
                 raise DriverError("connect() must return a Store")
+        elif self._description.election:
+            # The election calls the driver during a call, which has entered the caller's context.
+            invoke = functools.partial(_invoke, Caller(caller.context.copy()))
+            self._client = Election(self._client, invoke).acquire
         elif not _takes_one_argument(self._client):
             raise DriverError("connect() must return the acquire function, which takes a Request")
         return self._client
