@@ -69,3 +69,7 @@ auto holdfast::driver::connect(const Config& config, const std::vector<Node>& no
     return Lease{.release = [&lock] { return lock.unlock(); }};
   };
 }
+
+// "limited" means that acquire retries until its wait has passed. Write "once" if it makes a
+// fixed number of attempts, or "unlimited" if it blocks until it has the lock.
+auto holdfast::driver::describe(Config& /*config*/) -> Description { return {.wait = "limited"}; }

@@ -49,3 +49,9 @@ func connect(config *Config, nodes []Node) (Acquire, error) {
 		}
 	}, nil
 }
+
+// "limited" means that acquire retries until its wait has passed. Write "once" if it makes a
+// fixed number of attempts, or "unlimited" if it blocks until it has the lock.
+func describe(*Config) Description {
+	return Description{Wait: "limited"}
+}

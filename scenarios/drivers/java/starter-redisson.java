@@ -29,6 +29,12 @@ class MyDriver implements Driver, AutoCloseable {
     return new Lease(lock::unlock);
   }
 
+  // "limited" means that acquire retries until its wait has passed. Write "once" if it makes a
+  // fixed number of attempts, or "unlimited" if it blocks until it has the lock.
+  public Description describe(Config config) {
+    return new Description("none", "limited");
+  }
+
   // Ends all threads of the client and of your lock.
   public void close() {
     redisson.shutdown();

@@ -44,3 +44,8 @@ exports.connect = ({ nodes: [{ host, port }], retryMs }) => {
     return { release: () => lock.unlock() };
   };
 };
+
+// "limited" means that acquire retries until its wait has passed. Write "once" if it makes a
+// fixed number of attempts, or "unlimited" if it blocks until it has the lock.
+/** @type {import("./holdfast.js").Describe} */
+exports.describe = () => ({ wait: "limited" });

@@ -5,7 +5,7 @@
 import { randomUUID } from "node:crypto";
 import * as timers from "node:timers/promises";
 import { Redis } from "ioredis";
-import type { Connect } from "./holdfast.js";
+import type { Connect, Describe } from "./holdfast.js";
 
 class MyLock {
   private token = "";
@@ -42,3 +42,7 @@ export const connect: Connect = ({ nodes: [{ host, port }], retryMs }) => {
     return { release: () => lock.unlock() };
   };
 };
+
+// "limited" means that acquire retries until its wait has passed. Write "once" if it makes a
+// fixed number of attempts, or "unlimited" if it blocks until it has the lock.
+export const describe: Describe = () => ({ wait: "limited" });

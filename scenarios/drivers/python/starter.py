@@ -10,7 +10,7 @@ import uuid
 
 import redis
 
-from holdfast_driver import Lease
+from holdfast_driver import Description, Lease
 
 
 class MyLock:
@@ -47,3 +47,9 @@ def connect(config):
         return Lease(release=lock.unlock)
 
     return acquire
+
+
+# "limited" means that acquire retries until its wait has passed. Write "once" if it makes a
+# fixed number of attempts, or "unlimited" if it blocks until it has the lock.
+def describe(config):
+    return Description(wait="limited")

@@ -111,11 +111,10 @@ class Host(CppProject):
         self.assertRegex(self.holdfast("test --faults pause", 1, {"watchdog": True}), r"line +mylock.cc:\d+ in renew\n.*PX 1000")
 
     def test_each_kind_of_failure_has_its_verdict(self):
-        self.edit("// Called once", """
-            auto holdfast::driver::describe(Config& config) -> Description {
-              config.declare({{"flaw", ""}});
-              return {.extend = config.option<std::string>("flaw") == "extend"};
-            }  //""")
+        self.edit("/*config*/", "config")
+        self.edit('return {.wait = "limited"};', """
+            config.declare({{"flaw", ""}});
+            return {.extend = config.option<std::string>("flaw") == "extend"};""")
         self.edit("    const auto deadline", """
             const auto& flaw = config.option<std::string>("flaw");
             if (flaw == "throw") throw std::runtime_error("not UTF-8: \\xff");

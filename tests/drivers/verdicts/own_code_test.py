@@ -287,6 +287,7 @@ export async function withLock(redis: any, key: string, ttlMs: number, body: Bod
 }""")
         self.edit("  return async ({", "  return ({ key, ttlMs, hold }) => hold((body) => withLock(redis, key, ttlMs, body));\n"
                                        "  return async ({")
+        self.edit('wait: "limited"', 'wait: "once"')
         self.edit("import type", 'import { withLock } from "./lock";\nimport type')
         text = self.holdfast("test --faults pause --strict --keep-going", 1, {"watchdog": True})
         self.assertRegex(text, r"line +lock.ts:\d+.*\n +\| .*redis.pexpire")

@@ -112,6 +112,7 @@ class SpringBoot(Project):
         self.edit("import holdfast.*;", "import holdfast.*;\nimport shop.StockLock;")
         self.edit("Template(connections);\n  }", f"Template(connections);\n{create_bean}}}\nStockLock stockLock;")
         self.edit("return request.retry", hold + "//")
+        self.edit('"none", "limited"', '"none", "once"')
         source = self.folder / self.SOURCE
         self.assert_line("redis.delete(", file=source)
         self.assertIn("BUG", self.holdfast(RUN + " --explain", 1, {"ttl": "30s"}, clients=THROWS).upper())
