@@ -32,7 +32,7 @@ def connect(config):
     signal.signal(signal.SIGINT, on_interrupt)
 
     def acquire(request):
-        latest_requests[request.key] = request
+        latest_requests[request.caller, request.key] = request
         settings = {"host": node["host"], "port": node["port"], **config.options}
         lock = portalocker.RedisLock(request.key, redis_kwargs=settings)
         try:
