@@ -37,6 +37,16 @@ class HostContract:
         self.driver.disconnect()
         self.driver.process.wait(120)
 
+    def test_caller_may_nest_keys_repeat_calls_and_abandon_a_lease(self):
+        self.start()
+        for number, key in enumerate(("outer", "outer", "inner"), 1):
+            self.assertEqual(self.acquire(key, id=number)["token"], key)
+        for number, kind in enumerate(("held", "extend") * 2, 4):
+            reply = self.driver.request(kind, id=number, lock=2, ttl_ms=2000)
+            self.assertEqual((reply["type"], reply["id"]), ("return", number))
+        for number, lock in ((8, 3), (9, 2)):
+            self.assertTrue(self.driver.request("release", id=number, lock=lock)["ok"])
+
     def test_library_error_fails_the_call(self):
         self.start()
         self.assertFalse(self.acquire("taken")["ok"])

@@ -72,5 +72,19 @@ class NodeElections(Elections):
     NO_RESIGNATION = "await this.runScript(RESIGN);", ""
 
 
+class WithBlocks(Twins):
+    FILE = HERE / "locks/catches_errors.py"
+    CATCHES_TOO_LITTLE = "except Exception", "except RuntimeError"
+
+    def test_lock_must_release_after_any_error_of_the_protected_code(self):
+        self.assertEqual(self.holdfast("test --max-faults 0").status, 0)
+        self.assert_red(self.holdfast("test --max-faults 0", *self.CATCHES_TOO_LITTLE), "key-left-behind")
+
+
+class PhpCallbacks(WithBlocks):
+    FILE = HERE / "locks/catches_errors.php"
+    CATCHES_TOO_LITTLE = "catch (Throwable", "catch (Exception"
+
+
 if __name__ == "__main__":
     unittest.main()

@@ -53,7 +53,8 @@ final class Hold implements AutoCloseable {
 
   private void awaitRelease() {
     entered.complete(true);
-    if (fails.join()) throw new IllegalStateException("the protected code has failed");
+    // Only a handler for all unchecked exceptions catches this. A lock need not survive an Error.
+    if (fails.join()) throw new RuntimeException("the protected code has failed");
   }
 
   private <T> T await(Future<T> result) throws Exception {

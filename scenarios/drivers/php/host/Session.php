@@ -143,8 +143,9 @@ final class Session
         unset($this->leases[$lock]);
         if ($throws && $lease->fiber) {
             try {
-                $lease->fiber->throw(new \RuntimeException('the protected code has failed'));
-            } catch (\Exception) {
+                // An Error, such as a TypeError, is common in PHP and escapes catch (Exception).
+                $lease->fiber->throw(new \Error('the protected code has failed'));
+            } catch (\Throwable) {
                 // The lock may pass the exception on, wrap it or swallow it.
             }
             return ['ok' => true];

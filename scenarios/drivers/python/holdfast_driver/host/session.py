@@ -54,9 +54,10 @@ def _throw_into(caller, stack):
     if not isinstance(stack, (contextlib.ExitStack, contextlib.AsyncExitStack)):
         return False
     leave = getattr(stack, "__exit__", None) or stack.__aexit__
-    error = RuntimeError("the protected code has failed")
+    # Only a handler for all errors catches this. A lock need not release on an exit or interrupt.
+    error = Exception("the protected code has failed")
     with contextlib.suppress(Exception):  # The lock may wrap the exception.
-        _invoke(caller, "release", leave, RuntimeError, error, None)
+        _invoke(caller, "release", leave, Exception, error, None)
     return True
 
 
