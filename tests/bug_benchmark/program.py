@@ -8,10 +8,11 @@ import pathlib
 import shutil
 import signal
 import subprocess
+import sys
 import time
 
 from entries import ROOT, Error
-from install import CACHE, exclusive
+from install import CACHE, exclusive, execute
 
 # The variables that would replace a pinned library, its interpreter or the hosts.
 OVERRIDES = ("PYTHONPATH", "CLASSPATH", "NODE_PATH", "HOLDFAST_PYTHON", "HOLDFAST_DRIVERS", "VIRTUAL_ENV",
@@ -112,11 +113,24 @@ class Program:
                 of_verb = f"--save-in={folder}" if verb == "test" else "--allow-exec"
                 command = [self.path, verb, file, *options, "--jobs=1", of_verb, "--out", folder]
                 seconds = timed(command, environment or {}, folder / "output.txt")
-                for changed, known in self.change_times.items():
-                    if changed.stat().st_mtime_ns != known:
-                        raise Error(f"{changed} has changed during the measurement; start it again")
+                self.check_unchanged()
                 stamp.write_text(str(seconds))
         return folder, float(stamp.read_text())
+
+    def check_unchanged(self):
+        """Raises Error if the program or a host no longer has this identity."""
+        for file, known in self.change_times.items():
+            if file.stat().st_mtime_ns != known:
+                raise Error(f"{file} has changed during the measurement; start it again")
+
+
+def build_holdfast():
+    print("Building Holdfast...", file=sys.stderr)
+    execute(ROOT, "bash", "-ec", "source scenarios/package/packages.sh; install_missing $program_packages")
+    execute(ROOT, "cmake", "--preset", "release")
+    execute(ROOT, "cmake", "--build", "--preset", "release", "--target", "holdfast",
+            "holdfast_clock_shim", "holdfast_host_shim")
+    return ROOT / "build/release/holdfast"
 
 
 def cause_of(title):
@@ -142,6 +156,15 @@ def cpu_seconds_so_far(pid):
 
 def timed(command, environment, log):
     """Runs Holdfast and returns its CPU seconds. Raises Error unless it reached a verdict."""
+    status, is_stopped, seconds = run_limited(command, environment, log, CPU_LIMIT)
+    if status not in (0, 1) and not (is_stopped and status == 130):
+        raise Error(f"Holdfast exited with {status}; {log} ends with:\n"
+                    + log.read_text(errors="replace")[-1500:])
+    return seconds
+
+
+def run_limited(command, environment, log, cpu_limit):
+    """Runs Holdfast. Returns its exit code, whether `cpu_limit` has stopped a test, and its CPU seconds."""
     inherited = {name: value for name, value in os.environ.items() if name not in OVERRIDES}
     inherited["PATH"] = f"{ROOT}/tests/support/system_python:{inherited['PATH']}"
     # Several jobs share the machine, so a JVM can need more than the default 20 s to start.
@@ -153,13 +176,10 @@ def timed(command, environment, log):
     is_stopped = False
     while not os.waitid(os.P_PID, child.pid, os.WEXITED | os.WNOHANG | os.WNOWAIT):
         time.sleep(0.2)
-        if command[1] == "test" and not is_stopped and cpu_seconds_so_far(child.pid) > CPU_LIMIT:
+        if command[1] == "test" and not is_stopped and cpu_seconds_so_far(child.pid) > cpu_limit:
             os.kill(child.pid, signal.SIGINT)  # Holdfast then saves the findings so far.
             is_stopped = True
     _, status, usage = os.wait4(child.pid, 0)
 
     child.returncode = os.waitstatus_to_exitcode(status)
-    if child.returncode not in (0, 1) and not (is_stopped and child.returncode == 130):
-        raise Error(f"Holdfast exited with {child.returncode}; {log} ends with:\n"
-                    + log.read_text(errors="replace")[-1500:])
-    return usage.ru_utime + usage.ru_stime
+    return child.returncode, is_stopped, usage.ru_utime + usage.ru_stime

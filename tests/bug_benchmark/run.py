@@ -19,10 +19,10 @@ sys.dont_write_bytecode = True
 
 import planted
 import tables
-from entries import ROOT, Error, entry_folders, read_entry
-from install import execute, install
+from entries import Error, entry_folders, read_entry
+from install import install
 from measure import measure_entry, measure_planted
-from program import Program
+from program import Program, build_holdfast
 
 GROUPS = ("working", "validation", "current", "planted")
 
@@ -67,15 +67,6 @@ def select(options):
         raise Error(f'nothing matches "{options.pattern}" and the options; '
                     "the entries are the folders tests/bug_benchmark/libraries/LIBRARY/ENTRY")
     return sorted(entries, key=lambda entry: GROUPS.index(entry.group)), locks
-
-
-def build_holdfast():
-    print("Building Holdfast...", file=sys.stderr)
-    execute(ROOT, "bash", "-ec", "source scenarios/package/packages.sh; install_missing $program_packages")
-    execute(ROOT, "cmake", "--preset", "release")
-    execute(ROOT, "cmake", "--build", "--preset", "release", "--target", "holdfast",
-            "holdfast_clock_shim", "holdfast_host_shim")
-    return ROOT / "build/release/holdfast"
 
 
 def print_commands(program, entry):

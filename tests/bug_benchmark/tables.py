@@ -121,13 +121,16 @@ def current_bugs(rows):
                    ", ".join(map(str, row.findings)) or "none"] for row in rows])
 
 
+def replace_tables(tables):
+    """Replaces the table of the page that follows the comment <!-- NAME -->, for each name in `tables`."""
+    pattern = rf"(<!-- ({'|'.join(tables)}) -->\n)(\|.*\n)*"
+    PAGE.write_text(re.sub(pattern, lambda match: match[1] + tables[match[2]], PAGE.read_text()))
+
+
 def publish(rows):
-    """Replaces each table of the page that follows a comment such as <!-- working -->."""
     def members(group):
         return [row for row in rows if row.group == group]
 
-    tables = {"scores": scores(rows), "costs": costs(rows), "working": fixed_bugs(members("working")),
-              "validation": fixed_bugs(members("validation")),
-              "current": current_bugs(members("current"))}
-    PAGE.write_text(re.sub(r"(<!-- (\w+) -->\n)(\|.*\n)*", lambda match: match[1] + tables[match[2]],
-                           PAGE.read_text()))
+    replace_tables({"scores": scores(rows), "costs": costs(rows), "working": fixed_bugs(members("working")),
+                    "validation": fixed_bugs(members("validation")),
+                    "current": current_bugs(members("current"))})
