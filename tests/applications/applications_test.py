@@ -301,6 +301,12 @@ class Requests(Case):
                "check": "return redis.call('GET', 'a') == '7'"}
         self.run_file(0, {"A": shell("echo job $(redis-cli -a any -n 2 INCR n)")}, app, seeds=2, min_checked=1)
 
+    def test_each_connection_to_a_copy_comes_from_another_port(self):
+        shop = python("import socket; s = socket.create_server(('', 80))\n"
+                      "print('job', len({s.accept()[1] for _ in range(4)}))", requests=BUY)
+        script = python("import socket; both = [socket.create_connection(('shop', 80)) for _ in 'ab']")
+        self.assertIn("shop: job 4", self.run_file(0, {"shop": shop, "user": script}, {"job": "(job)"}))
+
     def test_own_port_refuses_until_the_program_listens(self):
         self.assertIn("Connection refused", self.run_file(0, {"A": shell("redis-cli -p 8000 PING; echo job")}, {"job": "(job)"}))
 
