@@ -445,6 +445,18 @@ class Databases(Case):
         self.assert_label("bug", "no-lock", output)
         self.assertRegex(output, r"failed: orders = 2 .* > \S+ shop\d #1 insert into orders")
 
+    def test_bookings_of_overlapping_periods_collide_although_their_queries_differ(self):
+        def book(first, last, room=1):
+            return shell(f"""redis-cli SET room:{room}:{first} 1 NX EX 9
+                psql -c "select * from stays where room = {room} and a < '2030-01-0{last}' and b > '2030-01-0{first}'"
+                sleep 0.1; psql -c "insert into stays values ({room}, '2030-01-0{first}', '2030-01-0{last}')"
+                redis-cli DEL room:{room}:{first}; echo job""")
+
+        for rival, name in (book(2, 4), "different-keys"), (book(3, 5), "race"), (book(2, 4, room=2), "race"):
+            output = self.run_sql(1, "create table stays (room int, a date, b date)", {"A": book(1, 3), "B": rival},
+                                  "select count(*) <= 1 from stays", app={"job": "job"}, until="1s")
+            self.assert_label("bug", name, output)
+
     def test_wrong_data_without_an_overlap_is_no_race(self):
         seats = web("""
             if path == "/hold":

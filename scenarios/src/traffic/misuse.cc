@@ -202,6 +202,26 @@ Misuse repeated_job(const Work& first, const Work& second) {
           fmt::format("It held {} for {}.", lock.key, report::span(lock.end - lock.begin))};
 }
 
+// Returns true if two queries differ only in their periods, and these overlap. A booking asks in
+// this way whether its room is free. Dates of one format have the order of their texts.
+bool ask_for_overlapping_periods(const Call& one, const Call& other) {
+  static const RE2 date(R"('(\d{4}-\d\d-\d\d[^']*)')");
+  const auto take_dates = [](std::string& query) {
+    std::set<std::string> dates;
+    for (std::string found; RE2::PartialMatch(query, date, &found);
+         RE2::Replace(&query, date, "?")) {
+      dates.insert(found);
+    }
+    return dates;
+  };
+  if (one.kind != Call::Kind::sql || one.reads.empty() || one.shape != other.shape) return false;
+
+  std::string first = one.exact, second = other.exact;
+  const std::set<std::string> period = take_dates(first), rival = take_dates(second);
+  return first == second && period.size() == 2 && rival.size() == 2 &&
+         *period.begin() < *rival.rbegin() && *rival.begin() < *period.rbegin();
+}
+
 // What links two pieces of work, from the strongest evidence to none.
 enum class Bond : std::uint8_t {
   lost_update,
@@ -221,8 +241,11 @@ Bond bond_between(const Work& first, const Work& second) {
 
   const bool is_same_query = first.read->exact == second.read->exact;
   const bool saw_same = is_same_query && first.read->result == second.read->result;
+  const bool updates_same_rows = !is_same_query && !one.rows.empty() && one.kind == Call::Kind::sql;
   if (second.read->sent < first.end() && needs_lock(first) && needs_lock(second) &&
-      (saw_same || (!is_same_query && !one.rows.empty() && one.kind == Call::Kind::sql))) {
+      (saw_same || updates_same_rows ||
+       (first.read->result == second.read->result &&
+        ask_for_overlapping_periods(*first.read, *second.read)))) {
     return one.is_relative && other.is_relative ? Bond::same_decision : Bond::lost_update;
   }
   if (saw_same && first.read != first.write) return Bond::same_read;
