@@ -296,6 +296,27 @@ class Requests(Case):
         self.assertRegex(output, r"\d got status 401. For example: 401 POST /buy log in first")
         self.assertIn('increase "until"', self.search(2, {"shop": shell("sleep 9", requests=BUY)}, {"check": "return 1"}))
 
+    def test_search_refuses_a_request_that_always_fails_beside_one_that_works(self):
+        def shop(status, **keys):
+            return web(f"return (200, str(store.incr('n'))) if path == '/hold' else ({status}, 'no')", **keys)
+
+        requests, app = [{**BUY, "send": "POST /hold"}, {"send": "POST /buy/$N"}], {"check": "return 1"}
+        output = self.search(2, {"shop": shop(404, requests=requests)}, app, until="1s")
+        self.assertRegex(output, r"an error every time.* [2-9] got status 404. For example: 404 POST /buy/1 no")
+        self.search(0, {"shop": shop(409, requests=requests)}, app, "--max-faults=0", until="500ms")
+
+        script = python("import http.client\n"
+                        "for request in 'GET /ready', 'POST /hold', 'POST /buy':\n"
+                        "  shop = http.client.HTTPConnection('shop'); shop.request(*request.split()); shop.getresponse().read()")
+        self.assertIn("401 POST /buy no", self.search(2, {"shop": shop(401), "user": script}, app, until="1s"))
+
+    def test_search_refuses_requests_that_succeed_without_changing_data(self):
+        shop = web("store.get('session'); return 200, 'log in first'", "store.set('stock', 3)", requests=BUY)
+        output = self.search(2, {"shop": shop}, {"check": "return 1"}, until="500ms")
+        self.assertRegex(output, r"changed no data .* 200 POST /buy log in first")
+        worker = shell("sleep 0.4; redis-cli DECR stock")
+        self.search(0, {"shop": shop, "worker": worker}, {"check": "return 1"}, "--max-faults=0", until="500ms")
+
     def test_set_up_fills_redis_before_each_run(self):
         app = {"setup": ["sh", "-c", "redis-cli -n 2 SET n $(redis-cli -h n1 INCRBY a 7)"], "job": "job 8",
                "check": "return redis.call('GET', 'a') == '7'"}

@@ -97,18 +97,23 @@ model::Scenario without_scripts(model::Scenario scenario, const std::set<std::st
 
 bool gets_requests(const model::ClientSpec& client) { return !client.program->requests.empty(); }
 
-// Throws if the run had no job because its requests have failed.
-void reject_failed_requests(const model::Scenario& scenario, const traffic::Traffic& traffic) {
+// Throws if the requests of a run without faults cannot have tested anything.
+void reject_useless_requests(const model::Scenario& scenario, const traffic::Traffic& traffic,
+                             const history::History& history) {
   const auto server = std::ranges::find_if(scenario.clients, [&](const model::ClientSpec& one) {
     return gets_requests(one) || (!traffic.scripts.empty() && !traffic.scripts.contains(one.name));
   });
   if (server == scenario.clients.end()) return;
-  throw external::Failure(
-      server->program->launch, external::Failure::kRejected,
-      traffic.responses.empty()
-          ? R"(got no request; if it needs more time to listen, increase "until")"
-          : "answered no request with a 2xx status; correct the requests. " +
-                describe_responses(traffic));
+
+  const auto job = std::ranges::find_if(history.events, [](const history::Event& event) {
+    return event.is(history::Kind::job_started, history::Kind::section_printed);
+  });
+  const history::Nanos first_job = job == history.events.end() ? traffic::kNever : job->at;
+  const bool prints_jobs =
+      scenario.application->job.is_set() || scenario.application->begin.is_set();
+  const std::string mistake = mistake_in_requests(traffic, first_job, prints_jobs);
+  if (mistake.empty()) return;
+  throw external::Failure(server->program->launch, external::Failure::kRejected, mistake);
 }
 
 // Returns false if the file depends on its own load, as does a check that expects an empty stock or
@@ -307,10 +312,10 @@ bool omits_weaknesses(const Subject& subject, const FaultFilter& filter) {
 std::vector<PlannedTrial> application_trials(const Subject& subject, const FaultFilter& filter) {
   std::vector<PlannedTrial> plan{{"", "", "no fault", {*subject.workload}}};
   simulated::SimRun run(subject.scenario);
-  if (run.run(kTrialSeed).jobs == 0) {
-    reject_failed_requests(subject.scenario, run.traffic());
-    return plan;
-  }
+  const bool had_jobs = run.run(kTrialSeed).jobs > 0;
+  reject_useless_requests(subject.scenario, run.traffic(), run.history());
+  if (!had_jobs) return plan;
+
   for (const traffic::Misuse& lead : find_leads(run.traffic(), /*had_faults=*/false)) {
     const std::string& client = subject.scenario.clients[lead.culprit->request->actor - 1U].name;
     if (!run.traffic().scripts.contains(client)) add_lead(subject, lead, plan);

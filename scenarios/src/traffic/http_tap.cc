@@ -4,6 +4,7 @@
 #include <re2/re2.h>
 
 #include <algorithm>
+#include <array>
 #include <boost/algorithm/string/predicate.hpp>
 #include <utility>
 
@@ -12,6 +13,8 @@
 
 namespace holdfast::traffic {
 namespace {
+
+using Responses = std::deque<Response>;
 
 std::string body_of(const std::string& response) {
   const std::size_t end = response.find("\r\n\r\n");
@@ -28,6 +31,57 @@ std::string body_of(const std::string& response) {
     unread.remove_prefix(size);
   }
   return body;
+}
+
+// Returns how often each status occurred, and one body. There must be a response.
+std::string describe_responses(const Responses& responses) {
+  std::map<int, int> counts;
+  for (const Response& response : responses) ++counts[response.status];
+  std::vector<std::string> parts;
+  parts.reserve(counts.size());
+  for (const auto& [status, count] : counts) {
+    parts.push_back(fmt::format("{} got {}", count,
+                                status == 0 ? "no response" : "status " + std::to_string(status)));
+  }
+
+  const Response& example = *std::ranges::max_element(responses, {}, &Response::status);
+  if (example.status == 0) return report::listed(parts);
+  return fmt::format("{}. For example:\n{:.500}", report::listed(parts), masked(line_of(example)));
+}
+
+// Returns the responses for a method and a path that never works, if there is one.
+Responses broken_route(const Traffic& traffic) {
+  // Other statuses, such as 403 and 409, may be the refusals that the user wants to test.
+  constexpr std::array kMistakes{401, 404, 405, 415, 422, 500};
+  static const RE2 values(R"([\w-]*\d[\w-]*|\?.*)");
+  std::map<std::string, Responses> routes;
+  for (const Response& response : traffic.responses) {
+    // A script may wait for a copy with a GET of any path.
+    if (!traffic.scripts.empty() && response.request.starts_with("GET ")) continue;
+    std::string route = response.request;
+    RE2::GlobalReplace(&route, values, "?");
+    routes[route].push_back(response);
+  }
+
+  const auto is_mistake = [&](const Response& one) {
+    return std::ranges::count(kMistakes, one.status) > 0;
+  };
+  for (const auto& [route, responses] : routes) {
+    if (std::ranges::all_of(responses, is_mistake)) return responses;
+  }
+  return {};
+}
+
+// Returns false if the programs have at most read data, apart from their boots.
+bool may_have_changed_data(const Traffic& traffic, Nanos first_job) {
+  static const RE2 plain_read(R"((?i)^select .* from \w+($|[ ,]))");  // Not from a function.
+  return std::ranges::any_of(traffic.calls, [&](const Call& call) {
+    if (call.request->number == 0 && call.sent < first_job) return false;
+    if (call.kind == Call::Kind::redis) return !call.writes.empty() || !call.changed_keys.empty();
+    const bool is_housekeeping = call.name.empty() || call.name == "COMMIT";
+    return call.kind == Call::Kind::service ||
+           (!is_housekeeping && !RE2::PartialMatch(call.exact, plain_read));
+  });
 }
 
 }  // namespace
@@ -75,19 +129,24 @@ std::string line_of(const Response& response) {
   return fmt::format("{} {} {}", response.status, response.request, body);
 }
 
-std::string describe_responses(const Traffic& traffic) {
-  std::map<int, int> counts;
-  for (const Response& response : traffic.responses) ++counts[response.status];
-  std::vector<std::string> parts;
-  parts.reserve(counts.size());
-  for (const auto& [status, count] : counts) {
-    parts.push_back(fmt::format("{} got {}", count,
-                                status == 0 ? "no response" : "status " + std::to_string(status)));
+std::string mistake_in_requests(const Traffic& traffic, Nanos first_job, bool prints_jobs) {
+  const bool had_jobs = first_job != kNever;
+  if (traffic.responses.empty()) {
+    return had_jobs ? "" : R"(got no request; if it needs more time to listen, increase "until")";
+  }
+  if (!had_jobs) {
+    return "answered no request with a 2xx status; correct the requests. " +
+           describe_responses(traffic.responses);
   }
 
-  const Response& example = *std::ranges::max_element(traffic.responses, {}, &Response::status);
-  if (example.status == 0) return report::listed(parts);
-  return fmt::format("{}. For example:\n{:.500}", report::listed(parts), masked(line_of(example)));
+  if (const Responses failed = broken_route(traffic); !failed.empty()) {
+    return "answered one request with an error every time; correct it or remove it. " +
+           describe_responses(failed);
+  }
+  if (prints_jobs || may_have_changed_data(traffic, first_job)) return "";
+  return "changed no data for any request, so the check has nothing to judge; correct the "
+         "requests. " +
+         describe_responses(traffic.responses);
 }
 
 }  // namespace holdfast::traffic
