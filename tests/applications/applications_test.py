@@ -593,7 +593,7 @@ class Patterns(Case):
         script = "redis-cli GET n; redis-cli SET n 1; redis-cli DEL n; echo job"
         output = self.run_file(1, {"A": shell(script), "B": shell(script, start="1s")}, {"job": "job", "check": ["echo", "0"]})
         self.assertRegex(output, r"bug \(race\).* A GET n .* B GET n")
-        self.assertNotIn("remedy", output)
+        self.assertIn("remedy: No remedy is proven.", output)
 
     def test_slow_dependency_is_a_bug_unless_it_has_a_timeout_or_the_data(self):
         bank = python("import socket; s = socket.create_server(('', 6379))\n"
