@@ -56,14 +56,15 @@ bool FindingName::covers(const Finding& finding) const {
   const auto has = [this](std::string_view title) { return std::ranges::count(titles, title) > 0; };
   if (has(kUnconfirmed)) return finding.is(Cause::none) && !finding.is_bug();
 
-  // A harm alone stands for the finding that has no cause. One faulty command can show several
-  // causes.
+  // A harm alone stands for the finding that has no cause.
   const auto is_its_harm = [&](Check harm) { return name(harm) == finding.title(); };
   const bool has_title =
       titles.empty() ? std::ranges::any_of(harms, is_its_harm) : has(finding.title());
-  const bool has_command = !titles.empty() && !harms.empty() && finding.cause != Cause::none &&
-                           origin.find(' ') != origin.npos && origin == finding.origin;
-  if (!has_title && !has_command) return false;
+  // The same harm from the same command is one finding, whichever cause a run shows.
+  const bool has_facts = !titles.empty() && std::ranges::count(harms, finding.check) > 0 &&
+                         finding.cause != Cause::none && origin.find(' ') != origin.npos &&
+                         origin == finding.origin;
+  if (!has_title && !has_facts) return false;
   if (!finding.is_bug()) return true;
 
   const bool is_worse = !harms.empty() && finding.check < std::ranges::min(harms);

@@ -83,6 +83,12 @@ Safety safety_of(const ScenarioResult& scenario) {
   }
   if (overlaps) return Safety::data_protected;
 
+  // A bug is never safe, whichever property it harms.
+  for (const ViolationRun& run : scenario.violations) {
+    if (std::ranges::count(run.labels, Label::bug, &LabelledCause::label) > 0)
+      return Safety::at_risk;
+  }
+
   const auto is_unchecked = [](const CheckCount& count) {
     return !count.met && count.held + count.violated == 0;
   };

@@ -29,7 +29,8 @@ TEST(FindingNames, IdCoversItsOwnFinding) {
 TEST(FindingNames, IdCoversNoOtherCommandWorseHarmOrFormWithoutAFault) {
   const FindingName id("short-ttl causes a failed hold (acquire SET)");
   EXPECT_TRUE(id.covers(bug_of(Check::progress, Cause::short_ttl, "acquire SET")));
-  EXPECT_TRUE(id.covers(bug_of(Check::progress, Cause::long_ttl, "acquire SET")));
+  EXPECT_TRUE(id.covers(bug_of(Check::undisturbed_hold, Cause::long_ttl, "acquire SET")));
+  EXPECT_FALSE(id.covers(bug_of(Check::progress, Cause::long_ttl, "acquire SET")));
   EXPECT_FALSE(id.covers(bug_of(Check::undisturbed_hold, Cause::short_ttl, "acquire SETEX")));
   EXPECT_FALSE(id.covers(bug_of(Check::mutual_exclusion, Cause::short_ttl, "acquire SET")));
   EXPECT_FALSE(id.covers(bug_of(Check::undisturbed_hold, Cause::short_ttl, "acquire SET", true)));

@@ -8,7 +8,7 @@ import re
 import tempfile
 import unittest
 
-from verdicts_test import HERE, Case, Result, run, turn
+from verdicts_test import HERE, Case, Result, protocol, run, turn
 
 LOCK = HERE / "locks/home_made.py"
 
@@ -43,6 +43,11 @@ class Identity(Case):
     def test_accepted_id_covers_no_other_command(self):
         result = search(lock("get-then-unlink"), accept={self.RACE: "known"})
         self.assertEqual((result.status, ids(result)), (1, [self.RACE.replace("DEL", "UNLINK")]), result.text)
+
+    def test_accepted_id_covers_no_other_mistake_at_its_command(self):
+        accept = {"overwritten-by-non-owner-in-acquire causes two holders (acquire SET; no fault)": "known"}
+        no_ttl = protocol(acquire=[{"send": ["SET", "$key", "$token", "NX"], "expect": "OK"}])
+        self.assertEqual(search(no_ttl, "crash", accept=accept).status, 1)
 
     def test_accepted_name_covers_no_form_without_a_fault(self):
         result = search(lock("bare-del"), accept={"deleted-by-non-owner": "known"})
