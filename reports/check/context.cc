@@ -55,7 +55,8 @@ void CheckContext::add_breach(const contract::Breach& breach) {
       const bool is_crash = one.is(process_crashed) && one.uncaught_error();
       const bool is_of_call = one.is(acquire_called, renewal_sent, renewed, renewal_failed,
                                      release_called, release_returned, loss_notified) ||
-                              (one.is(held_returned) && one.reentry_failed());
+                              (one.is(held_returned) &&
+                               (one.reentry_failed() || breach.seen == Cause::held_after_loss));
       if (!is_crash && !(is_of_call && one.grant == harmed.id)) continue;
       add_event(finding, static_cast<EventIndex>(&one - history.events.data()));
       if (breach.check == Check::library_crash) finding.first_actor = one.actor;

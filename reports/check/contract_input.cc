@@ -90,7 +90,7 @@ class FaultReader {
     if (!event.is(node_impaired)) return;
     if (!event.impaired()) return end(node_impaired, event, event.delay());
     if (event.delay() > 0 && event.delay() <= negligible_delay(setup_)) return;
-    const Type failure = event.actor == 0 ? Type::errors : Type::cut;
+    const Type failure = event.actor == 0 || event.sends_errors() ? Type::errors : Type::cut;
     begin(event.delay_only() ? Type::silence : failure, event, event.delay());
   }
 
@@ -153,18 +153,16 @@ class FaultReader {
   std::optional<std::size_t> failover_;  // The index of the one in progress.
 };
 
-// Removes the pauses and clock steps of clients that every lock must cope with. Many small ones on
-// the same client can do harm, so their sum counts.
+// Removes the pauses of clients that every lock must cope with. Many small ones on the same client
+// can do harm, so their sum counts.
 void remove_negligible(std::vector<Fault>& faults, Nanos limit) {
-  using enum Fault::Type;
-  std::map<std::tuple<Fault::Type, ActorId, NodeId>, Nanos> totals;
+  std::map<ActorId, Nanos> totals;
   for (const Fault& fault : faults) {
-    Nanos& total = totals[{fault.type, fault.process, fault.node}];
-    total = limited(total + std::abs(fault.size) + fault.end - fault.begin);
+    if (!fault.is(Fault::Type::pause)) continue;
+    totals[fault.process] = limited(totals[fault.process] + fault.end - fault.begin);
   }
   std::erase_if(faults, [&](const Fault& fault) {
-    const bool is_of_client = fault.is(pause, step) && fault.node == 0;
-    return is_of_client && totals[{fault.type, fault.process, fault.node}] <= limit;
+    return fault.is(Fault::Type::pause) && totals[fault.process] <= limit;
   });
 }
 
@@ -195,6 +193,32 @@ Turn turn_of_grant(const history::Setup& setup, const Grant& grant) {
           .crashed = time_or_never(grant.crashed)};
 }
 
+// Adds the call or the return of held(), or of a nested acquire.
+void read_held_call(const Event& event, const Grant& grant, Turn& turn) {
+  const Nanos at = limited(event.at);
+  const bool is_reentry = event.held_source() == history::HeldSource::reentry;
+  if (is_reentry && event.is(Kind::held_called)) turn.reentries.push_back({at, kNever});
+  if (is_reentry && event.is(Kind::held_returned) && !turn.reentries.empty())
+    turn.reentries.back().end = at;
+
+  if (event.is(Kind::held_called)) {
+    // After a loss, a nested acquire waits like any other.
+    const bool is_bounded = !is_reentry || turn.waiting == history::Waiting::limited;
+    if (!grant.records_requests) {
+      turn.checks.push_back({.begin = at, .bound = is_bounded ? turn.acquire.bound : 0});
+    }
+    return;
+  }
+
+  if (!turn.checks.empty()) {
+    turn.checks.back().end = at;
+    turn.checks.back().ok = event.held() && event.held_source() == history::HeldSource::library;
+  }
+  if (event.reentry_failed() && turn.failed_reentry.end == kNever) {
+    turn.failed_reentry = {limited(event.called_at()), at};
+  }
+}
+
 // Adds what the lock said to a holder.
 void read_lease_event(const Event& event, const Grant& grant, Turn& turn) {
   using enum Kind;
@@ -208,12 +232,10 @@ void read_lease_event(const Event& event, const Grant& grant, Turn& turn) {
     turn.extends.back().ok = event.is(renewed);
   }
 
-  if (event.is(held_called) && !grant.records_requests) {
-    turn.checks.push_back({.begin = at, .bound = turn.acquire.bound});
-  }
-  if (event.is(held_returned) && !turn.checks.empty()) turn.checks.back().end = at;
-  if (event.is(held_returned) && event.reentry_failed() && turn.failed_reentry.end == kNever) {
-    turn.failed_reentry = {limited(event.called_at()), at};
+  if (event.is(held_called, held_returned)) read_held_call(event, grant, turn);
+  if (event.is(release_skipped)) {
+    turn.skipped_release = at;
+    turn.needs_release = !event.is_candidate();
   }
 
   // A frozen clock never reaches its deadline.
@@ -298,7 +320,7 @@ void read_contract_input(const history::History& history, const Timeline& timeli
   for (const Event& event : history.events) {
     using enum Kind;
     if (event.is(renewal_sent, renewed, renewal_failed, valid_until, valid_until_reached,
-                 loss_notified, held_called, held_returned)) {
+                 loss_notified, held_called, held_returned, release_skipped)) {
       const Grant& grant = timeline.grants[timeline.find(event.actor, event.grant)];
       if (Turn* const turn = find_turn(run, grant)) read_lease_event(event, grant, *turn);
     } else if (event.disrupts_process() || event.changes_topology() || event.changes_clock() ||

@@ -54,7 +54,7 @@ inline Nanos overdue_after(const history::Setup& setup) {
 
 // An operating system holds up any process for about this long now and then.
 inline constexpr Nanos kSchedulingDelay = 10 * kMillisecond;
-// Returns the longest pause, added delay or clock step that every lock must cope with.
+// Returns the longest pause or added delay that every lock must cope with.
 inline Nanos negligible_delay(const history::Setup& setup) {
   return std::min(kSchedulingDelay, overdue_after(setup) / kRoundTripsPerRequest);
 }

@@ -31,6 +31,7 @@ constexpr Sentence kSentences[] = {
     {Kind::renewed, "{client}'s renewal of {lock} reported success"},
     {Kind::renewal_failed, "{client}'s renewal of {lock} failed"},
     {Kind::release_called, "{client} began to release {lock}"},
+    {Kind::release_skipped, "{client} had lost {lock}, and did not release it"},
     {Kind::section_left, "{client} left its critical section for {lock}"},
     {Kind::node_paused, "{node} was paused"},
     {Kind::node_resumed, "{node} resumed"},

@@ -362,11 +362,12 @@ Summary summarize_loss_notification(const Record& record, const Finding& finding
   const std::string lock = lock_name(record, finding);
 
   if (finding.second_grant != 0) {
-    return {fmt::format(
-        "At {} {} {} {}, although {} had acquired it at {}", seconds(finding.overlap.begin), client,
-        finding.harmed_call == LockCall::renewal ? "successfully extended"
-                                                 : "had still not been told that it had lost",
-        lock, record.actor(finding.second_actor), seconds(finding.second.begin))};
+    std::string_view what = "had still not been told that it had lost";
+    if (finding.harmed_call == LockCall::renewal) what = "successfully extended";
+    if (finding.seen == Cause::held_after_loss) what = "was told by held() that it still had";
+    return {fmt::format("At {} {} {} {}, although {} had acquired it at {}",
+                        seconds(finding.overlap.begin), client, what, lock,
+                        record.actor(finding.second_actor), seconds(finding.second.begin))};
   }
   if (finding.seen == Cause::renewal_recreates_key) {
     return {fmt::format(

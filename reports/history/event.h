@@ -110,6 +110,9 @@ enum class Kind : std::uint8_t {
   // Follows the fault_fired of a split, once for each link that it cuts: from `actor` to `node`, or
   // between `node` and peer(). The split's own events have no `actor` or `node`.
   hosts_separated,
+
+  // A lock operation: the client gave up a lock that it had lost, and does not release it.
+  release_skipped,
 };
 
 // These three mirror the enums in <holdfast/observer.h>, which the checker must not depend on.
@@ -136,6 +139,12 @@ enum class Call : std::uint8_t {
   lease,   // It held the lock, so the command is usually a renewal.
   nested,  // It held the lock, and was acquiring it again or asking whether it still held it.
   release,
+};
+// Who answers a held_called event.
+enum class HeldSource : std::uint8_t {
+  lease,    // Holdfast itself, from the deadlines and losses that the lock has reported.
+  library,  // The held() of a driver's library. Only the return says so.
+  reentry,  // The call is a nested acquire of a reentrant lock.
 };
 enum class PauseScope : std::uint8_t { process, caller, watchdog };
 // How a fault appears in the history. Reports see only this, not the fault's kind.
@@ -272,10 +281,13 @@ struct Event {
   HOLDFAST_EVENT_FIELD(bool, requested, raw_a, held_called)
   HOLDFAST_EVENT_FIELD(bool, held, raw_a, held_returned)
   HOLDFAST_EVENT_FIELD(Nanos, called_at, raw_b, held_returned)
+  HOLDFAST_EVENT_FIELD(HeldSource, held_source, raw_c, held_called, held_returned)
   // The call was a nested acquire of a reentrant lock, and it failed.
   HOLDFAST_EVENT_FIELD(bool, reentry_failed, raw_flag, held_returned)
   HOLDFAST_EVENT_FIELD(bool, cleanup, raw_a, release_sent)  // The release undoes a failed attempt.
   HOLDFAST_EVENT_FIELD(ReleaseOutcome, release_outcome, raw_a, release_returned)
+  // The client is a candidate in a leader election, which never releases a term that it has lost.
+  HOLDFAST_EVENT_FIELD(bool, is_candidate, raw_a, release_skipped)
 
   // The fencing token is 0 if the lock does not issue any.
   HOLDFAST_EVENT_FIELD(std::int64_t, fencing_token, raw_b, acquire_returned, write_sent, read_sent,
@@ -341,6 +353,8 @@ struct Event {
   HOLDFAST_EVENT_FIELD(bool, impaired, raw_a, node_impaired)  // False when the impairment ends.
   // The time that is added to each round trip, kUnknownDelay, or 0 if replies are wrong or lost.
   HOLDFAST_EVENT_FIELD(Nanos, delay, raw_b, node_impaired)
+  // The client gets an error reply to each request, so none is lost and no connection breaks.
+  HOLDFAST_EVENT_FIELD(bool, sends_errors, raw_flag, node_impaired)
   bool delay_only() const { return delay() != 0; }
 
   HOLDFAST_EVENT_FIELD(std::int64_t, fault_number, raw_a, fault_fired, fault_verified, fault_ended,

@@ -79,7 +79,9 @@ std::optional<std::pair<const KeySpan*, Nanos>> overstay(CheckContext& context,
                                                          const StoredKey& key) {
   const Grant& grant = context.grant(key.grant);
   if (key.grant == 0 || !grant.finished().happened()) return std::nullopt;
-  const Nanos kept_until = grant.acquired ? grant.returned.at + grant.setup->min_hold : 0;
+  // A key that is left to expire may have been renewed until its release.
+  const Moment& since = grant.setup->min_hold >= grant.lease ? grant.finished() : grant.returned;
+  const Nanos kept_until = grant.acquired ? since.at + grant.setup->min_hold : 0;
   const Nanos due = std::max({grant.finished().at, kept_until, key.set.at}) + kBackgroundGrace +
                     context.history.setup.slack;
   if (key.removed.at <= due || grant.time_of({}, INT64_MAX) <= due) return std::nullopt;

@@ -1,9 +1,12 @@
 #include "reports/check/contract/conditions.h"
 
 #include <cmath>
+#include <map>
 #include <set>
 
 #include <holdfast/detail/assert.h>
+
+#include "reports/check/thresholds.h"
 
 namespace holdfast::contract {
 namespace {
@@ -191,9 +194,13 @@ Excuse wrong_clock(const Run& run, Nanos at, Nanos tolerance) {
 }
 
 Nanos first_wall_clock_step(const Run& run) {
-  const auto step = std::ranges::find_if(
-      run.faults, [](const Fault& fault) { return fault.is(Type::step) && fault.node == 0; });
-  return step == run.faults.end() ? kNever : step->begin;
+  std::map<ActorId, double> totals;
+  for (const Fault& fault : run.faults) {
+    if (!fault.is(Type::step) || fault.node != 0) continue;
+    totals[fault.process] += std::abs(static_cast<double>(fault.size));
+    if (totals[fault.process] > check::kSchedulingDelay) return fault.begin;
+  }
+  return kNever;
 }
 
 }  // namespace holdfast::contract

@@ -93,7 +93,8 @@ Excuse data_loss(const Run& run, Interval time);
 // Returns whose clock is to blame if the errors of all clocks up to `at` exceed `tolerance`, or
 // Excuse::none. The steps of clients' wall clocks count last, because a lock can avoid those.
 Excuse wrong_clock(const Run& run, Nanos at, Nanos tolerance);
-// Returns when the wall clock of a client first jumps, or kNever.
+// Returns when the jumps of a client's wall clock first add up to more than a scheduling delay, or
+// kNever. Smaller ones count only by their size.
 Nanos first_wall_clock_step(const Run& run);
 
 }  // namespace holdfast::contract

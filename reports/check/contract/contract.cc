@@ -90,10 +90,16 @@ class HolderRules {
   void check_honesty(const Turn& holder, const Turn& successor) {
     const Nanos lost = successor.acquire.end;
 
+    // A nested acquire may take the lock again, so only what precedes it counts.
+    const auto reentry =
+        std::ranges::find_if(holder.reentries, [lost](Interval call) { return call.end >= lost; });
+    const Nanos until =
+        reentry == holder.reentries.end() ? holder.left : std::min(holder.left, reentry->begin);
+
     // No extend that begins after the successor's grant may succeed.
     const auto untrue = std::ranges::find_if(
         holder.extends, [lost](const Call& extend) { return extend.ok && extend.begin > lost; });
-    if (untrue != holder.extends.end() && untrue->end < holder.left) {
+    if (untrue != holder.extends.end() && untrue->end < until) {
       found_.push_back({Check::loss_notification,
                         &holder,
                         {untrue->end, untrue->end},
@@ -102,15 +108,28 @@ class HolderRules {
                         &*untrue});
     }
 
-    // A lock that reports losses, or keeps moving its deadline, has one lease to notice this one.
-    const Interval unaware{lost, std::min({holder.told, holder.left, run_.end})};
-    const Nanos due =
-        lost + all_.of(holder).missed_time(unaware) + check::longest_lease(holder.ttl) + run_.slack;
+    // A lock has one lease to notice the loss, if it reports losses, keeps moving its deadline, or
+    // is asked.
+    const auto due_by = [&](Nanos at) {
+      return lost + all_.of(holder).missed_time({lost, at}) + check::longest_lease(holder.ttl) +
+             run_.slack;
+    };
+    const Nanos unaware_until = std::min({holder.told, until, run_.end});
+    const Nanos due = due_by(unaware_until);
     const bool moves_deadline =
         holder.watchdog && holder.deadline != kNever && holder.deadline > due;
-    if ((holder.reports_loss || moves_deadline) && unaware.end > due) {
+    const auto stale = std::ranges::find_if(holder.checks, [&](const Call& check) {
+      return check.ok && check.end <= until && check.begin > due_by(check.end);
+    });
+    if ((holder.reports_loss || moves_deadline) && unaware_until > due) {
       found_.push_back(
-          {Check::loss_notification, &holder, {due, unaware.end}, Excuse::none, &successor});
+          {Check::loss_notification, &holder, {due, unaware_until}, Excuse::none, &successor});
+    } else if (stale != holder.checks.end()) {
+      found_.push_back({.check = Check::loss_notification,
+                        .turn = &holder,
+                        .time = {stale->end, stale->end},
+                        .rival = &successor,
+                        .seen = Cause::held_after_loss});
     }
     if (holder.told <= lost) check_undisturbed_hold(holder);
   }
@@ -191,6 +210,17 @@ class HolderRules {
   const Turn* highest_ = nullptr;  // The holder with the highest fencing token so far.
 };
 
+// Returns true if the harm may come from the skipped release of `lost`. Until a release, a library
+// may keep state in its process, also for other keys, or keep the key on the servers.
+bool follows_skipped_release(const Run& run, const Turn& lost, const Breach& breach) {
+  const auto is_affected = [&](const Turn* turn) {
+    return turn != nullptr && (turn->process == lost.process ||
+                               run.locks[turn->lock].group == run.locks[lost.lock].group);
+  };
+  return lost.skipped_release <= breach.time.end &&
+         (is_affected(breach.turn) || is_affected(breach.rival));
+}
+
 }  // namespace
 
 std::vector<Breach> judge(const Run& run) {
@@ -217,6 +247,14 @@ std::vector<Breach> judge(const Run& run) {
   for (Breach& breach : found) {
     const bool follows_jump = jump != kNever && jump <= breach.time.end;
     if (follows_jump && breach.excuse == Excuse::none) breach.excuse = Excuse::wall_clock;
+  }
+
+  for (const Turn& lost : run.turns) {
+    if (lost.skipped_release == kNever || !lost.needs_release) continue;
+    for (Breach& breach : found) {
+      if (breach.excuse == Excuse::none && follows_skipped_release(run, lost, breach))
+        breach.excuse = Excuse::needs_release;
+    }
   }
   return found;
 }

@@ -35,7 +35,9 @@ bool was_offered_all_masters(const Run& run, const Turn& holder) {
 // Returns what kept a watchdog from renewing during `time`, or Excuse::none if nothing did.
 Excuse why_unrenewed(const Run& run, const Turn& holder, Interval time) {
   Conditions own = Conditions(run).of(holder);
-  const bool may_hang = !own.hold(kNoHang, time);
+  // A caller's own extend does not start a watchdog again that an earlier fault has ended.
+  const Interval hold{std::min(time.begin, decided_at(run, holder, holder.acquire)), time.end};
+  const bool may_hang = !own.hold(kNoHang, hold);
   if (is_hindered(run, holder, time)) {
     const Conditions quorum = own.at_quorum(run.locks[holder.lock], time.end);
     if (quorum.ignores_minority() && was_offered_all_masters(run, holder)) own = quorum;
@@ -46,7 +48,7 @@ Excuse why_unrenewed(const Run& run, const Turn& holder, Interval time) {
 
   const Excuse clock = own.clock_of_lease(time, check::lease_margin(holder.ttl));
   if (clock != Excuse::none) return clock;
-  const bool may_have_failed = may_hang || !own.hold(kUnhindered | kOpenConnections, time);
+  const bool may_have_failed = may_hang || !own.hold(kUnhindered | kOpenConnections, hold);
   return may_have_failed ? Excuse::watchdog_gives_up : Excuse::none;
 }
 
@@ -64,17 +66,8 @@ Excuse why_outlasted(const Run& run, const Turn& holder, const Call& call, Nanos
   return own.hold(kServed, lease) ? Excuse::long_work : Excuse::outage;
 }
 
-}  // namespace
-
-Nanos decided_at(const Run& run, const Turn& turn, const Call& call) {
-  const auto delay =
-      Conditions(run).of(turn).first_lapse(kUnhindered, {call.begin - run.reconnect, call.end});
-  return std::max(call.begin, delay.value_or(call.end) - run.transit);
-}
-
-Excuse why_unprotected(const Run& run, const Turn& holder, Nanos at) {
-  HOLDFAST_CHECK(holder.acquire.ok);
-
+// Returns why the lease from the holder's last successful call does not cover the time `at`.
+Excuse why_lease_is_over(const Run& run, const Turn& holder, Nanos at) {
   // Find the last lease, and when it ends if nothing goes wrong.
   const Call& call = last_grant(holder, at);
   const Interval time{decided_at(run, holder, call), at};
@@ -113,6 +106,27 @@ Excuse why_unprotected(const Run& run, const Turn& holder, Nanos at) {
       at >= holder.told || (!holder.watchdog && std::ranges::any_of(holder.extends, is_failing));
   if (!has_ended || is_design_limit(excuse)) return excuse;
   return is_hindered(run, holder, time) ? Excuse::outage : Excuse::long_work;
+}
+
+}  // namespace
+
+Nanos decided_at(const Run& run, const Turn& turn, const Call& call) {
+  const auto delay =
+      Conditions(run).of(turn).first_lapse(kUnhindered, {call.begin - run.reconnect, call.end});
+  return std::max(call.begin, delay.value_or(call.end) - run.transit);
+}
+
+Excuse why_unprotected(const Run& run, const Turn& holder, Nanos at) {
+  HOLDFAST_CHECK(holder.acquire.ok);
+
+  // A nested acquire takes a lost lock anew. Its release then frees that lock, whatever has renewed
+  // it in between, so the outer hold never gets its lease back.
+  for (const Interval& reentry : holder.reentries) {
+    const Excuse excuse =
+        reentry.end < at ? why_lease_is_over(run, holder, reentry.end) : Excuse::none;
+    if (excuse != Excuse::none) return excuse;
+  }
+  return why_lease_is_over(run, holder, at);
 }
 
 }  // namespace holdfast::contract

@@ -56,14 +56,18 @@ struct Turn {
 
   Call acquire = {}, release = {};
   std::vector<Call> extends = {};  // In order.
-  std::vector<Call> checks = {};   // The calls that ask a driver whether the lock is held.
-  Call failed_reentry = {};        // The first nested acquire that failed.
-  bool was_cancelled = false;      // The caller itself ended the acquire, or limited the hold.
+  // The calls that ask a driver whether the lock is held. `ok` means that its library said yes.
+  std::vector<Call> checks = {};
+  Call failed_reentry = {};              // The first nested acquire that failed.
+  std::vector<Interval> reentries = {};  // All nested acquires, in order.
+  bool was_cancelled = false;  // The caller itself ended the acquire, or limited the hold.
   std::int64_t fencing_token = 0;
   Nanos first_deadline = kNever, deadline = kNever;  // The first and the last that the lock stated.
   Nanos told = kNever;  // The lock said that it was lost, or its deadline passed.
   Nanos left = kNever;  // The caller left its critical section, or crashed.
   Nanos crashed = kNever;
+  Nanos skipped_release = kNever;  // The caller gave up a lost lock without a release.
+  bool needs_release = true;       // A lock may rely on one even after a loss. An election may not.
 
   // Returns which of this turn's calls `call` is. Asking whether it is held counts as a renewal.
   LockCall kind_of(const Call& call) const {

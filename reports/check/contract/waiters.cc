@@ -38,13 +38,17 @@ std::vector<Vacancy> find_vacancies(const Run& run, const std::vector<Hold>& hol
     }
   }
   for (const auto& [turn, successor] : holds) {
-    // A holder that has lost the lock keeps nobody out, unless an extend has taken it again.
+    // A holder that has lost the lock keeps nobody out, unless an extend or a nested acquire
+    // has taken it again.
     const auto follows_loss = [lost = successor](const Call& extend) {
       return extend.ok && extend.end > lost->acquire.end;
     };
     const bool is_replaced =
-        successor != nullptr && std::ranges::none_of(turn->extends, follows_loss);
-    const Nanos end = is_replaced ? successor->acquire.end : run.end_of(*turn, turn->release);
+        successor != nullptr && std::ranges::none_of(turn->extends, follows_loss) &&
+        (turn->reentries.empty() || turn->reentries.back().end < successor->acquire.end);
+    const Nanos end = is_replaced
+                          ? successor->acquire.end
+                          : std::min(run.end_of(*turn, turn->release), turn->skipped_release);
     changes.emplace_back(run.locks[turn->lock].group, turn->acquire.end, false, turn);
     changes.emplace_back(run.locks[turn->lock].group, end, true, turn);
   }
@@ -216,7 +220,8 @@ bool waits_for_own_process(const Run& run, const std::vector<const Turn*>& repla
                            const Breach& wait) {
   return std::ranges::any_of(replaced, [&](const Turn* holder) {
     return holder->process == wait.turn->process && holder->acquire.end <= wait.time.end &&
-           run.end_of(*holder, holder->release) > wait.time.begin;
+           std::min(run.end_of(*holder, holder->release), holder->skipped_release) >
+               wait.time.begin;
   });
 }
 

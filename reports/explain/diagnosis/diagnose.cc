@@ -145,6 +145,7 @@ Diagnosis diagnose_unreported_loss(const Record& record, const Grant& holder,
   const Nanos at = finding.harmed_at();
   if (auto blind = find_blind_renewal(record, holder, {lost - 1, at})) return *blind;
 
+  if (finding.seen == Cause::held_after_loss) return {finding.seen, kNoEvent, holder.index};
   if (has_rival && diagnose_lost_lock(record, holder, at)) {
     if (finding.harmed_call == LockCall::renewal)
       return {Cause::false_renewal, kNoEvent, holder.index};

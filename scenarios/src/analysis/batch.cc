@@ -24,15 +24,20 @@ void name_triggering_commands(const model::Scenario& scenario, history::History&
   const report::Record record(history);
   for (const history::Event& hit : history.events) {
     if (!hit.is(history::Kind::failpoint_hit)) continue;
-    const model::Trigger::OnFailpoint point{
-        history.actors[hit.actor], static_cast<Failpoint>(hit.failpoint()), hit.hit_count()};
-    const bool after_reply = point.point == Failpoint::protocol_step;
-    if (!after_reply && point.point != Failpoint::command_sent) continue;
+    const auto point = static_cast<Failpoint>(hit.failpoint());
+    const bool after_reply = point == Failpoint::protocol_step;
+    if (!after_reply && point != Failpoint::command_sent) continue;
 
     const std::string action = report::triggering_command(record, hit, after_reply);
-    for (std::size_t i = 0; i < scenario.faults.size(); ++i) {
-      const model::FaultSpec& fault = scenario.faults[i];
-      if (fault.when.on != point) continue;
+    for (const history::Event& fired : history.events) {
+      if (!fired.is(history::Kind::fault_fired)) continue;
+      const auto i = static_cast<std::size_t>(fired.fault_number() - 1);
+      const model::FaultSpec& fault = scenario.faults.at(i);
+      const auto& on = fault.when.on;
+      const bool is_its_trigger = on && on->point == point &&
+                                  on->client == history.actors[hit.actor] &&
+                                  fired.at == hit.at + fault.when.after.count();
+      if (!is_its_trigger) continue;
       std::string text = fault.describe();
       text.resize(text.size() - describe_trigger(fault.when, fault.target).size());
       history.fault_text[i + 1] = text + describe_trigger(fault.when, fault.target, action);

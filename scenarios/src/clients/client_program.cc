@@ -18,6 +18,7 @@
 namespace holdfast::clients {
 
 using history::Event;
+using history::HeldSource;
 using history::Kind;
 using model::acquired_keys;
 using model::Step;
@@ -99,15 +100,15 @@ class ClientProgram::Interpreter {
     setup_.recorder.record_with_note(event, key, {}, has_error ? text : "");
   }
 
-  history::Nanos record_held_called(const HeldLock& held, bool requested = false) {
+  history::Nanos record_held_called(const HeldLock& held, HeldSource source, bool requested) {
     Event event{.kind = Kind::held_called, .grant = held.grant};
-    return record(event.set_requested(requested), held.lease->key());
+    return record(event.set_held_source(source).set_requested(requested), held.lease->key());
   }
 
-  void record_held_returned(const HeldLock& held, bool result, history::Nanos called_at,
-                            bool reentry_failed = false) {
+  void record_held_returned(const HeldLock& held, HeldSource source, bool result,
+                            history::Nanos called_at, bool reentry_failed = false) {
     Event event{.kind = Kind::held_returned, .grant = held.grant};
-    event.set_reentry_failed(reentry_failed);
+    event.set_held_source(source).set_reentry_failed(reentry_failed);
     record(event.set_held(result).set_called_at(called_at), held.lease->key());
   }
 
@@ -242,7 +243,7 @@ class ClientProgram::Interpreter {
 
     hold({result.lease, grant});
     record_acquired(grant, *result.lease);
-    const bool must_abort = !poll_held(held_.back()) && setup_.client.abort_on_loss;
+    const bool must_abort = !poll_held(held_.back()) && aborts_on_loss_;
     co_return must_abort ? on_lost(held_.back()) : Flow::next;
   }
 
@@ -274,16 +275,16 @@ class ClientProgram::Interpreter {
 
   // Reenters a held lock. This creates no grant, so the history records it as a held() call.
   Task<Flow> acquire_again(const Step& step, HeldLock& outer, LockOptions options) {
-    const history::Nanos called_at = record_held_called(outer);
+    const history::Nanos called_at = record_held_called(outer, HeldSource::reentry, false);
     const AcquireResult result = co_await driver_->reenter(outer.lease, options);
 
     // The built-in lock reenters exactly if the lease is valid. Others may ask the server instead.
     const bool is_built_in = setup_.scenario.lock.is_built_in() && !setup_.external_lock;
     const bool valid = is_built_in ? result.lease != nullptr : outer.lease->held();
-    record_held_returned(outer, valid, called_at, result.lease == nullptr);
+    record_held_returned(outer, HeldSource::reentry, valid, called_at, result.lease == nullptr);
 
     if (result.lease) co_return Flow::next;
-    if (valid || !setup_.client.abort_on_loss) co_return on_failed(step);
+    if (valid || !aborts_on_loss_) co_return on_failed(step);
     const Flow flow = on_lost(outer);
     ++releases_to_skip_;  // Include the release that matches this step.
     co_return flow;
@@ -302,12 +303,24 @@ class ClientProgram::Interpreter {
 
     const std::shared_ptr<Lease> lease = held->lease;
     if (driver_->reentrancy_depth(*lease) <= 1) {
+      if (step.unless_lost && !driver_->is_election() && !poll_held(*held)) {
+        skip_release(held);
+        co_return Flow::next;
+      }
       leave_section(*held);
       held_.erase(held);
     }
     if (step.throws) driver_->throw_in_section();
     co_await driver_->release(*lease);  // The observer records the outcome.
     co_return Flow::next;
+  }
+
+  // Gives up a lock that the client has lost.
+  void skip_release(std::vector<HeldLock>::iterator held) {
+    leave_section(*held);
+    Event event{.kind = Kind::release_skipped, .grant = held->grant};
+    record(event.set_is_candidate(driver_->is_election()), held->lease->key());
+    held_.erase(held);
   }
 
   // Acquires several locks together, and records a result for each lock of each attempt.
@@ -370,7 +383,7 @@ class ClientProgram::Interpreter {
   // Reads or writes a guarded resource. The abort_on_loss check deliberately comes before the
   // failpoint, so that a scenario can pause the client between the check and the access.
   Task<Flow> access(const Step& step) {
-    if (setup_.client.abort_on_loss && poll_all() != Flow::next) co_return Flow::to_release;
+    if (aborts_on_loss_ && poll_all() != Flow::next) co_return Flow::to_release;
 
     Access access{.write = step.kind == Step::Kind::write, .client = setup_.actor};
     const model::GuardedSpec& guarded = guarded_spec(step.target);
@@ -412,15 +425,33 @@ class ClientProgram::Interpreter {
     return access_resource(env_, resource, request, deadline);
   }
 
-  // Performs work that needs running time. A pause postpones its end by the length of the pause.
+  // Works. A leader that loses its term meanwhile waits for the next one, and then works on.
   Task<Flow> work(const Step& step) {
     Instant until = env_.now() + draw_duration(step);
+    for (;;) {
+      const Flow worked = co_await work_until(until);
+      const bool campaigns = worked == Flow::to_release && driver_->is_election() &&
+                             held_.size() == 1 && env_.now() < until;
+      if (!campaigns) co_return worked;
+
+      const Step again{.kind = Step::Kind::acquire,
+                       .target = held_.front().lease->key(),
+                       .wait = until - env_.now(),
+                       .on_failure = Step::OnFailure::skip};
+      skip_release(held_.begin());
+      const Flow acquired = co_await acquire(again);
+      if (acquired != Flow::next) co_return acquired;
+    }
+  }
+
+  // Performs work that needs running time. A pause postpones `until` by the length of the pause.
+  Task<Flow> work_until(Instant& until) {
     Duration paused = setup_.recorder.paused_time();
     setup_.recorder.set_working(true);
 
     bool gone = false;
     do {
-      if (held_.empty() || !setup_.client.abort_on_loss) {
+      if (held_.empty() || !aborts_on_loss_) {
         co_await Sleep(env_, until);
       } else if (held_.size() == 1) {
         gone = co_await held_.back().lease->wait_lost_until(until);
@@ -448,27 +479,29 @@ class ClientProgram::Interpreter {
     // Only an explicit check_held step may ask the server.
     bool result = false;
     if (step.kind == Step::Kind::check_held) {
-      const history::Nanos called_at = record_held_called(*held, true);
-      result = co_await driver_->ask_held(*held->lease);
-      record_held_returned(*held, result, called_at);
+      const history::Nanos called_at = record_held_called(*held, HeldSource::lease, true);
+      const std::optional<bool> answer = co_await driver_->ask_held(*held->lease);
+      result = answer ? *answer : held->lease->held();
+      record_held_returned(*held, answer ? HeldSource::library : HeldSource::lease, result,
+                           called_at);
     } else {
       result = poll_held(*held);
     }
 
-    co_return !result && setup_.client.abort_on_loss ? on_lost(*held) : Flow::next;
+    co_return !result && aborts_on_loss_ ? on_lost(*held) : Flow::next;
   }
 
   // Calls held() and records the call and its result.
   bool poll_held(HeldLock& held) {
-    const history::Nanos called_at = record_held_called(held, setup_.client.abort_on_loss);
+    const history::Nanos called_at = record_held_called(held, HeldSource::lease, aborts_on_loss_);
     const bool result = held.lease->held();
-    record_held_returned(held, result, called_at);
+    record_held_returned(held, HeldSource::lease, result, called_at);
     return result;
   }
 
   Flow poll_all() {
     for (auto& held : held_) {
-      if (!poll_held(held) && setup_.client.abort_on_loss) return on_lost(held);
+      if (!poll_held(held) && aborts_on_loss_) return on_lost(held);
     }
     return Flow::next;
   }
@@ -565,6 +598,7 @@ class ClientProgram::Interpreter {
   ClientSetup setup_;
   ObserverBridge bridge_;
   std::shared_ptr<LockDriver> driver_;
+  const bool aborts_on_loss_ = setup_.client.abort_on_loss || driver_->is_election();
   std::map<std::string, std::optional<std::int64_t>> last_read_;  // Empty after a failed read.
   std::int64_t writes_ = 0;
   std::vector<HeldLock> held_;

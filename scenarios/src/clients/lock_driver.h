@@ -2,6 +2,7 @@
 #pragma once
 
 #include <memory>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -37,8 +38,12 @@ class LockDriver {
   virtual Task<ReleaseOutcome> release(Lease& lease) { return lease.release(); }
   // Makes the next release follow an exception in the protected code.
   virtual void throw_in_section() {}
-  // Like Lease::held(), for a check_held step. A library may ask its server.
-  virtual Task<bool> ask_held(Lease& lease) { co_return lease.held(); }
+  // Returns a library's own answer for a check_held step, for which it may ask its server. Returns
+  // nullopt if there is none besides Lease::held().
+  virtual Task<std::optional<bool>> ask_held(Lease& /*lease*/) { co_return std::nullopt; }
+  // Returns true for a leader election. Its candidate goes on after a loss, so the client must at
+  // once either acquire again, which awaits the next gain, or release.
+  virtual bool is_election() const { return false; }
 
   // Returns true if the lock renews its leases in the background.
   virtual bool has_watchdog() const = 0;

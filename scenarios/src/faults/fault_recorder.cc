@@ -70,7 +70,10 @@ void FaultRecorder::symptom(const ResolvedFault& fault, bool begins, Observation
       return record(
           event(Kind::node_impaired).set_impaired(begins).set_delay(round_trip_delay(fault)), seen);
     case Symptom::failed_replies:
-      return record(event(Kind::node_impaired).set_impaired(begins), seen);
+      return record(event(Kind::node_impaired)
+                        .set_impaired(begins)
+                        .set_sends_errors(fault.is<model::ErrorReply>()),
+                    seen);
   }
 }
 

@@ -34,7 +34,9 @@ class FaultScheduler {
   // the indices (from 0) in `omitted`. Skipping a fault does not change the others' random draws.
   void start(Instant origin, std::uint64_t seed, const std::vector<std::size_t>& omitted = {});
   // Fires the faults that wait for the client's `nth` hit of `point`, which happened at `at`.
-  Triggered on_failpoint(history::ActorId client, Failpoint point, std::uint64_t nth, Instant at);
+  // `command` is as in Trigger::OnFailpoint.
+  Triggered on_failpoint(history::ActorId client, Failpoint point, std::uint64_t nth, Instant at,
+                         std::string_view command = {});
   // Lets the injector verify the remaining faults at the end of the run.
   void finish();
 

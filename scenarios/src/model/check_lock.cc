@@ -32,6 +32,10 @@ struct LockCheck {
       check_protocol();
     } else {
       check_replicas();
+      for (const std::string_view key : {"owner", "left_to_expire"}) {
+        fields.reject(key,
+                      R"(describes a "driver" or a "protocol", not the built-in lock; remove it)");
+      }
       for (const std::string_view key : {"max_hold", "confirm_renewals"}) {
         fields.reject_if(!lock.options.watchdog, key, "requires \"watchdog\": true");
       }
@@ -189,8 +193,9 @@ void check_lock_options(Fields& lock, const Scenario& scenario) { LockCheck{lock
 void check_modes(const Scenario& scenario, Errors& errors) {
   for (const ClientSpec& client : scenario.clients) {
     for (const Step* step : all_steps(client.steps)) {
-      if (!step->throws || driver_of(scenario, client) != nullptr) continue;
-      errors.add(step->origin, R"("throws" needs a lock with a "driver"; remove it)");
+      if (!(step->throws || step->unless_lost) || driver_of(scenario, client) != nullptr) continue;
+      errors.add(step->origin, R"("{}" needs a lock with a "driver"; remove it)",
+                 step->throws ? "throws" : "unless_lost");
     }
 
     std::vector<std::string> held;

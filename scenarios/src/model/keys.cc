@@ -62,6 +62,8 @@ const ObjectKeys lock{"lock",
                        "wake",
                        "reentrant",
                        "permits",
+                       "owner",
+                       "left_to_expire",
                        "unavailable_timeout",
                        "cleanup_budget"},
                       {}};
@@ -116,7 +118,7 @@ const std::vector<ObjectKeys> steps{
      "an acquire step",
      {"acquire", "wait", "ttl", "on_failure", "retry", "mode"},
      {"acquire"}},
-    {"step_release", "a release step", {"release", "throws"}, {"release"}},
+    {"step_release", "a release step", {"release", "throws", "unless_lost"}, {"release"}},
     {"step_acquire_all",
      "an acquire_all step",
      {"acquire_all", "wait", "on_failure", "retry"},
@@ -131,8 +133,10 @@ const std::vector<ObjectKeys> steps{
     {"step_repeat", "a repeat step", {"repeat", "steps"}, {"repeat", "steps"}},
 };
 
-const ObjectKeys on_point{
-    "on_point", "the \"on\" of a fault", {"client", "point", "nth"}, {"client", "point"}};
+const ObjectKeys on_point{"on_point",
+                          "the \"on\" of a fault",
+                          {"client", "point", "nth", "command"},
+                          {"client", "point"}};
 
 }  // namespace keys
 

@@ -177,6 +177,8 @@ struct LockSpec {
   std::variant<std::monostate, Protocol, DriverSpec> implementation = {};
   bool reentrant = false;                // A holder may acquire its lock again.
   int permits = 1;                       // How many clients may hold the lock at once.
+  bool is_owned_by_process = false;      // It does not exclude the callers in one process.
+  bool is_left_to_expire = false;        // A release need not remove the key.
   std::vector<std::string> guards = {};  // The protected resources. Empty means all.
   Origin origin = {};
 
@@ -230,7 +232,8 @@ struct Step {
   std::vector<Step> steps = {};         // Used by repeat steps.
   RandomDuration random_duration = {};  // If set, replaces `duration`, which holds its median.
   bool reads = false;                   // An acquire asks for a read lock, which readers can share.
-  bool throws = false;  // The protected code before this release ends with an exception.
+  bool throws = false;       // The protected code before this release ends with an exception.
+  bool unless_lost = false;  // The client skips this release if it knows that it has lost the lock.
   Origin origin = {};
 };
 
@@ -307,6 +310,8 @@ struct Trigger {
     std::string client;
     Failpoint point = Failpoint::acquired;
     std::uint64_t nth = 1;  // Which hit of the failpoint, counted from 1.
+    // For command_sent. If set, only the commands with this call and name count: "release GET".
+    std::string command = {};
     friend bool operator==(const OnFailpoint&, const OnFailpoint&) = default;
   };
   std::optional<Duration> at = {};  // Time since the start of the run.

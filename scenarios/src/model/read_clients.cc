@@ -94,7 +94,9 @@ class StepReader {
       case Step::Kind::check_held:
         fields.read(word, step.target);
         check_acquired(step.target, word, fields);
-        if (step.kind == Step::Kind::release) fields.read("throws", step.throws);
+        if (step.kind != Step::Kind::release) return;
+        fields.read("throws", step.throws);
+        fields.read("unless_lost", step.unless_lost);
         return;
       case Step::Kind::write:
         read_value(step, fields);
@@ -263,6 +265,8 @@ std::vector<ClientSpec> expand_count(ClientSpec client, Fields& fields) {
 void read_process(ClientSpec& client, Fields& fields, const Scenario& scenario) {
   fields.read("process", client.process);
   if (client.process.empty()) return;
+  fields.reject_if(scenario.lock.is_owned_by_process, "process",
+                   R"(conflicts with the lock's "owner": "process"; remove one of them)");
   const auto first = std::ranges::find(scenario.clients, client.process, &ClientSpec::name);
   if (first == scenario.clients.end()) {
     return fields.error("process", "\"process\" must name an earlier client, not \"{}\"{}",

@@ -81,9 +81,9 @@ std::optional<DriverSpec> read_driver(const Value& lock, const Scenario& scenari
     return std::nullopt;
   }
 
-  static const std::set<std::string> supported{"driver",    "options", "nodes",    "ttl",
-                                               "wait",      "retry",   "watchdog", "guards",
-                                               "reentrant", "permits"};
+  static const std::set<std::string> supported{
+      "driver",   "options", "nodes",     "ttl",     "wait",  "retry",
+      "watchdog", "guards",  "reentrant", "permits", "owner", "left_to_expire"};
   for (const Member& member : lock.members) {
     const bool known = std::ranges::count(keys::lock.keys, member.key) > 0;
     if (known && !supported.contains(member.key)) {

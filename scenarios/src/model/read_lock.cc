@@ -219,6 +219,8 @@ void read_lock(const Value& value, Scenario& scenario, Errors& errors) {
   read_options(fields, lock.options);
   fields.read("reentrant", lock.reentrant);
   fields.read("permits", lock.permits, 1, kMaxPermits);
+  fields.read("owner", lock.is_owned_by_process, EnumNames<bool>{"caller", "process"});
+  fields.read("left_to_expire", lock.is_left_to_expire);
 
   if (lock.protocol()) reconcile_protocol(fields, lock);
   if (lock.protocol() && fields.find("protocol")->type == Value::Type::string) {

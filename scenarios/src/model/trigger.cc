@@ -1,6 +1,7 @@
 #include "scenarios/src/model/trigger.h"
 
 #include <fmt/format.h>
+#include <re2/re2.h>
 
 #include <algorithm>
 #include <array>
@@ -13,6 +14,21 @@ namespace holdfast::model {
 namespace {
 
 constexpr std::int64_t kMaxFailpointHits = 1'000'000;
+
+// Reads a call and the name of a command, such as "release GET".
+void read_command(Fields& fields, const Scenario& scenario, Trigger::OnFailpoint& on) {
+  if (!fields.has("command")) return;
+  fields.read("command", on.command);
+  fields.reject_if(on.point != Failpoint::command_sent || scenario.application.has_value(),
+                   "command", R"(requires the point "command_sent" of a lock with a "driver")");
+  if (!RE2::FullMatch(on.command, "(acquire|renewal|release) (script|[A-Z][A-Z_.]*)") ||
+      on.command.find(" EVAL") != on.command.npos) {
+    fields.error("command",
+                 R"("command" must be acquire, renewal or release, and then "script" or a command )"
+                 R"(in upper case, as in "release GET"; not "{}")",
+                 on.command);
+  }
+}
 
 // Reads "on", and rejects a failpoint that the scenario's lock never hits.
 Trigger::OnFailpoint read_failpoint_trigger(const Value& value, const Scenario& scenario,
@@ -36,6 +52,7 @@ Trigger::OnFailpoint read_failpoint_trigger(const Value& value, const Scenario& 
   if (name.empty()) return on;
   check_known(name, kFailpointNames.words(), "failpoint", fields.origin("point"), errors);
   on.point = kFailpointNames.find(name).value_or(on.point);
+  read_command(fields, scenario, on);
 
   if (on.point == Failpoint::protocol_step &&
       scenario.lock.algorithm != LockSpec::Algorithm::protocol) {
@@ -144,12 +161,13 @@ std::string describe_trigger(const Trigger& when, std::string_view subject,
   }
 
   if (!when.on) return "at " + display_duration(at);
-  const auto& [client, point, nth] = *when.on;
+  const auto& [client, point, nth, command] = *when.on;
   const std::string whose = client == subject ? "its" : client + "'s";
   const std::string delay = when.after > Duration::zero() ? display_duration(when.after) + " " : "";
   if (!action.empty()) return fmt::format("{}after {} {}", delay, whose, action);
 
-  const FailpointPhrase& phrase = kFailpointPhrases[static_cast<std::size_t>(point)];
+  FailpointPhrase phrase = kFailpointPhrases[static_cast<std::size_t>(point)];
+  if (!command.empty()) phrase.action = command;
   std::string_view relation = "after";
   if (phrase.is_before) relation = delay.empty() ? "before" : "after the start of";
   return fmt::format("{}{} {} {} {}", delay, relation, whose,

@@ -103,6 +103,7 @@ Written write_trigger(const Trigger& when) {
   if (when.on) {
     on = {{"client", when.on->client},
           {"point", kFailpointNames.word(when.on->point)},
+          {"command", unless_default(when.on->command)},
           {"nth", unless_default(when.on->nth, 1)}};
   }
   return {{"at", written_time(when.at)},
@@ -150,6 +151,7 @@ struct StepWriter {
           {"retry", written_time(step.retry)}};
       if (step.reads) one["mode"] = "read";
       if (step.throws) one["throws"] = true;
+      if (step.unless_lost) one["unless_lost"] = true;
       if (step.value) one["value"] = Written::parse(*step.value);
       if (step.add) one["add"] = *step.add;
       if (step.if_above) one["if_above"] = *step.if_above;

@@ -192,6 +192,19 @@ class Search(unittest.TestCase):
                      faults=[{"cancel": "A", "on": {"client": "A", "point": "command_sent"}}])
         self.assertEqual(result.bugs, set(), result.text)
 
+    def test_error_reply_to_one_client_excuses_no_later_hold(self):
+        error = {"error": "n1", "client": "A", "text": "OOM", "at": "400ms", "for": "200ms"}
+        clients = {"A": works("1s") + turn("20s", "0s", {"work": "4s"}), "B": turn("22s")}
+        for variant, bugs in (("error-ends-all-watchdogs", {"not-renewed"}), ("", set())):
+            result = run(lock("lock_service", watchdog=True, variant=variant), clients=clients, faults=[error])
+            self.assertEqual(result.bugs, bugs, result.text)
+
+    def test_extend_does_not_restart_a_watchdog_that_gave_up(self):  # python-redis-lock 4.0.0
+        result = run(lock("lock_service", watchdog=True, variant="renews-until-gone"),
+                     clients={"A": works("1500ms", EXTEND, {"work": "4s"}), "B": turn("3s")},
+                     faults=[{"error": "n1", "client": "A", "text": "OOM", "at": "400ms", "for": "200ms"}])
+        self.assertEqual((result.bugs, "watchdog-gives-up" in result.labels), (set(), True), result.text)
+
     def test_late_renewal_is_not_excused_by_a_short_fault(self):
         result = run({**lock("renewal_chain", watchdog=True), "ttl": "16s"}, clients={"A": works("40s"), "B": turn("3s", "30s")},
                      faults=[{"error": "n1", "client": "A", "text": "OOM", "at": "9s", "for": "3s"}])

@@ -142,7 +142,8 @@ class Excuses(Case):
     def test_short_ttl_is_not_long_work(self):
         lock = protocol(acquire=[{**SET, "send": SET["send"][:-1] + ["1600"]}])
         self.assert_label(run(lock, clients={"A": turn("0s", "0s", {"work": "1.9s"}), "B": turn("1s")}), "short-ttl")
-        self.assertEqual(Result("test --budget 300runs", lock).bugs, {"short-ttl"})
+        # Beside a wrong clock, the same overlap gets no cause.
+        self.assertEqual(Result("test --budget 300runs", lock).bugs - {"mutual-exclusion"}, {"short-ttl"})
 
 
 class Renewals(Case):

@@ -157,6 +157,14 @@ EXAMPLES = {
     "limited-extends": scenario(
         lock=mistaken("extends-once"), clients={"A": section("1s")[:-1] + [{"extend": "job"}] * 2 + [{"release": "job"}]}
     ),
+    "held-after-loss": scenario(
+        lock=driver("verdicts/locks/lock_service.py", variant="held-is-a-flag"),
+        clients={"A": section("6s")[:-1] + [{"check_held": "job"}, {"release": "job"}], "B": section("1s", "1s")},
+    ),
+    "needs-release": scenario(
+        lock=driver("verdicts/locks/lock_service.py", variant="needs-release"),
+        clients={"A": section("3s")[:-1] + [{"check_held": "job"}, {"release": "job", "unless_lost": True}] + section("1s", "20s", "0s")},
+    ),
     "slow-handover": scenario(
         lock=mistaken("sleeps-for-one-ttl"), work="550ms", expect={"slow-handover": "violated"}
     ),

@@ -64,7 +64,8 @@ TEST(Catalogue, HasAScenarioForEachOptionOfTheLock) {
   std::string all;
   for (const std::string& file : catalogue_files(kCatalogue)) all += read_text_file(file).value();
   for (const std::string_view key : keys::lock.keys) {
-    if (key == "guards") continue;  // This key configures the checker, not the lock.
+    // These keys configure the checker and the search, not the lock.
+    if (key == "guards" || key == "owner" || key == "left_to_expire") continue;
     if (key == "driver" || key == "options") continue;  // See scenarios/comparisons/libraries.
     EXPECT_NE(all.find("\"" + std::string(key) + "\": "), std::string::npos) << key;
   }

@@ -81,6 +81,7 @@ history::LockSetup lock_setup(const Scenario& scenario, const std::string& key,
     lock.restart_delay = options.longest_ttl.value_or(options.ttl).count();
   }
   if (protocol != nullptr) lock.min_hold = options.min_hold.count();
+  if (scenario.lock.is_left_to_expire) lock.min_hold = check::longest_lease(lock.ttl);
   lock.watchdog = options.watchdog;
   lock.permits = static_cast<std::uint32_t>(scenario.lock.permits);
 

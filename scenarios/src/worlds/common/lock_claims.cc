@@ -64,6 +64,7 @@ bool can_cancel(const model::Scenario& scenario) {
 }
 
 bool can_share_process(const model::Scenario& scenario) {
+  if (scenario.lock.is_owned_by_process) return false;
   const model::DriverSpec* const driver = scenario.lock.driver();
   return driver == nullptr || external::describe(scenario, *driver).callers;
 }

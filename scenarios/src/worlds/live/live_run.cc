@@ -8,10 +8,12 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <ranges>
 #include <thread>
 
 #include "scenarios/src/clients/external/description.h"
 #include "scenarios/src/clients/external/simulated_driver.h"
+#include "scenarios/src/faults/command_counter.h"
 #include "scenarios/src/faults/fault_scheduler.h"
 #include "scenarios/src/model/scale.h"
 #include "scenarios/src/worlds/common/callers.h"
@@ -205,23 +207,30 @@ class LiveRun final : faults::FaultHost {
   // sent the command that a fault waits for. A live driver owns its sockets, so only the proxy can
   // detect Failpoint::command_sent.
   void watch_commands(const std::string& client) {
-    const auto gate = std::make_shared<RequestGate>();
+    std::vector<model::Trigger::OnFailpoint> awaited;
     for (const auto& fault : scenario_.faults) {
       const auto& on = fault.when.on;
-      if (on && on->client == client && on->point == Failpoint::command_sent) {
-        gate->stops.insert(on->nth);
-      }
+      if (on && on->client == client && on->point == Failpoint::command_sent)
+        awaited.push_back(*on);
     }
-    if (gate->stops.empty()) return;
+    if (awaited.empty()) return;
 
-    // Count only the commands that name a lock.
-    gate->matches = [&names = history_](std::string_view request) {
-      sim::redis::RequestParser parser;
-      parser.append(request);
-      Command command;
-      return parser.next(command) == sim::redis::RequestParser::Result::command &&
-             external::names_a_lock(command, names);
-    };
+    // Only the runner knows the client's call, so the gate stops at each command with the name.
+    const auto gate = std::make_shared<RequestGate>(
+        [&names = history_, awaited, count = std::uint64_t{0}](std::string_view request) mutable {
+          sim::redis::RequestParser parser;
+          parser.append(request);
+          Command command;
+          const bool counts = parser.next(command) == sim::redis::RequestParser::Result::command &&
+                              external::names_a_lock(command, names);
+          if (!counts) return std::optional<RequestGate::Stop>();
+
+          const RequestGate::Stop stop{++count, faults::command_name(std::string(command[0]))};
+          const bool may_trigger = std::ranges::any_of(awaited, [&](const auto& on) {
+            return on.command.empty() ? on.nth == stop.nth : on.command.ends_with(" " + stop.name);
+          });
+          return may_trigger ? std::optional(stop) : std::nullopt;
+        });
 
     for (const auto& address : cluster_.addresses(client)) {
       if (address.name != scenario_.guarded_server.name) {
@@ -231,33 +240,38 @@ class LiveRun final : faults::FaultHost {
     gates_[client] = gate;
   }
 
-  // Injects the faults that wait for the gate's next stop, and lets the requests pass.
-  void open_gate(ClientProcess& client, RequestGate& gate) {
+  // Injects the faults that wait for the gate's stops, and lets the requests pass.
+  void open_gate(const std::string& name, RequestGate& gate) {
+    while (const auto stop = gate.next_stop()) {
+      read_lines();  // The client has reported its call before the command was sent.
+      inject_at_command(latest_incarnation(name), {name, Failpoint::command_sent, stop->nth});
+      inject_at_command(latest_incarnation(name), commands_[name].count(name, stop->name));
+      gate.pass_stop();
+    }
+  }
+
+  void inject_at_command(ClientProcess& client, const model::Trigger::OnFailpoint& hit) {
+    auto faults = scenario_.faults | std::views::filter([&hit](const model::FaultSpec& fault) {
+                    return fault.when.on == hit;
+                  });
+    if (faults.empty()) return;
+
     // The library may be writing to other nodes.
     std::this_thread::sleep_for(kProcessPollInterval);
+    if (!client.process().running()) return;
 
-    const model::Trigger::OnFailpoint hit{client.name(), Failpoint::command_sent,
-                                          *gate.stops.upper_bound(gate.handled)};
-    if (client.process().running()) {
-      // The client does not see this failpoint, so it cannot stop or kill itself.
-      for (const auto& fault : scenario_.faults) {
-        if (fault.when.on == hit && fault.is_self_injected()) {
-          kill(-client.process().pid(), fault.is<model::Crash>() ? SIGKILL : SIGSTOP);
-        }
-      }
-      scheduler_.on_failpoint(client.actor(), hit.point, hit.nth, os::host_now());
-      run_timers(os::host_now());
-
-      // A cancellation must reach the library before the reply does.
-      const auto cancels = [&hit](const model::FaultSpec& fault) {
-        return fault.when.on == hit && fault.is<model::Cancel>();
-      };
-      if (std::ranges::any_of(scenario_.faults, cancels)) {
-        std::this_thread::sleep_for(kProcessPollInterval);
-      }
+    // The client does not see this failpoint, so it cannot stop or kill itself.
+    for (const model::FaultSpec& fault : faults) {
+      if (!fault.is_self_injected()) continue;
+      kill(-client.process().pid(), fault.is<model::Crash>() ? SIGKILL : SIGSTOP);
     }
+    scheduler_.on_failpoint(client.actor(), hit.point, hit.nth, os::host_now(), hit.command);
+    run_timers(os::host_now());
 
-    gate.handled = hit.nth;
+    // A cancellation must reach the library before the reply does.
+    if (std::ranges::any_of(faults, &model::FaultSpec::is<model::Cancel>)) {
+      std::this_thread::sleep_for(kProcessPollInterval);
+    }
   }
 
   // Injects faults and collects the clients' events until all clients have finished or the time
@@ -274,9 +288,7 @@ class LiveRun final : faults::FaultHost {
       wait_for_events(until);
       const bool expired = os::host_now() >= until;  // If so, all earlier lines are in the pipes.
       read_lines();
-      for (const auto& [client, gate] : gates_) {
-        while (gate->is_closed()) open_gate(latest_incarnation(client), *gate);
-      }
+      for (const auto& [client, gate] : gates_) open_gate(client, *gate);
 
       if (const auto how = cluster_.unexpected_exit()) throw os::ProcessDied(*how);
       if (const auto how = locks_.unexpected_exit()) throw os::ProcessDied(*how);
@@ -303,7 +315,9 @@ class LiveRun final : faults::FaultHost {
     }
 
     const Instant next_timer = timers_.empty() ? until : timers_.begin()->first;
-    const Instant wake = std::min({until, now() + kProcessPollInterval, next_timer});
+    // A closed gate delays the client's commands until the runner sees it.
+    const Duration interval = gates_.empty() ? kProcessPollInterval : 1ms;
+    const Instant wake = std::min({until, now() + interval, next_timer});
     const auto left = std::chrono::ceil<std::chrono::milliseconds>(wake - now()).count();
     poll(descriptors.data(), descriptors.size(), static_cast<int>(std::max<std::int64_t>(left, 0)));
   }
@@ -317,6 +331,7 @@ class LiveRun final : faults::FaultHost {
       for (const ClientLine& line : client.lines()) {
         if (line.event.kind != Kind::failpoint_hit) {
           if (line.event.kind != Kind::client_done) injector_.client_acted(client.name());
+          commands_[client.name()].observe(line.event);
           record_.add(client.actor(), line);
           continue;
         }
@@ -375,6 +390,7 @@ class LiveRun final : faults::FaultHost {
   std::vector<std::unique_ptr<ClientProcess>> clients_;
   std::map<history::ActorId, FailpointHits> failpoint_hits_;
   std::map<std::string, std::shared_ptr<RequestGate>> gates_;  // By client.
+  std::map<std::string, faults::CommandCounter> commands_;     // By client.
   Instant start_;  // Its initializer uses the members above.
   LiveHistory record_;
   RoleWatcher roles_;

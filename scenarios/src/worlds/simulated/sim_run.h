@@ -57,7 +57,8 @@ class SimRun {
   void skip_idle_ticks_after(Duration time);
   bool has_late_timers() const;  // Returns true if the last run has woken a driver late.
 
-  // Reports every failpoint hit of later runs. The history has only those that trigger a fault.
+  // Reports every failpoint hit of later runs. The history has only those that trigger a fault. A
+  // driver's command is reported twice: by its number alone, and then with its name.
   using FailpointObserver =
       std::function<void(const model::Trigger::OnFailpoint&, history::Nanos at)>;
   void observe_failpoints(FailpointObserver observer);

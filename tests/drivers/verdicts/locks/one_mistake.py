@@ -65,7 +65,7 @@ class Lock:
     def section(self):
         try:
             yield
-        except RuntimeError:
+        except Exception:
             if self.mistake != "no-finally":
                 self.release()
             raise

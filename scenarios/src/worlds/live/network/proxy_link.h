@@ -4,9 +4,12 @@
 
 #include <atomic>
 #include <cstdint>
+#include <deque>
 #include <functional>
 #include <map>
 #include <memory>
+#include <mutex>
+#include <optional>
 #include <set>
 #include <string>
 #include <string_view>
@@ -54,17 +57,37 @@ struct LinkRules {
   bool holds_handshakes = false;
 };
 
-// Counts certain requests on several links, and can hold all their requests for a fault's
-// injection.
-struct RequestGate {
-  std::function<bool(std::string_view)> matches;  // Runs on the proxy's thread.
-  std::set<std::uint64_t> stops;  // The gate closes at these counts, until `handled` reaches them.
-  std::atomic<std::uint64_t> count{0}, handled{0};
+// Holds all requests on several links after certain ones, so that a fault can be injected first.
+// Thread-safe.
+class RequestGate {
+ public:
+  struct Stop {
+    std::uint64_t nth = 0;  // Which of the client's lock commands this is, counted from 1.
+    std::string name;       // Such as "GET".
+  };
+  using Filter = std::function<std::optional<Stop>(std::string_view request)>;
 
-  bool is_closed() const {
-    const auto next = stops.upper_bound(handled);
-    return next != stops.end() && *next <= count;
+  // `filter` runs on the proxy's thread, and returns whether to stop at a request.
+  explicit RequestGate(Filter filter) : filter_(std::move(filter)) {}
+
+  void offer(std::string_view request) {
+    const std::lock_guard lock(mutex_);
+    if (auto stop = filter_(request)) stops_.push_back(std::move(*stop));
   }
+  // Returns the earliest stop that has not been passed. The gate is closed while there is one.
+  std::optional<Stop> next_stop() const {
+    const std::lock_guard lock(mutex_);
+    return stops_.empty() ? std::nullopt : std::optional(stops_.front());
+  }
+  void pass_stop() {
+    const std::lock_guard lock(mutex_);
+    stops_.pop_front();
+  }
+
+ private:
+  mutable std::mutex mutex_;
+  Filter filter_;
+  std::deque<Stop> stops_;
 };
 
 // Another name for 127.0.0.1 that one client sees in the addresses of some servers.

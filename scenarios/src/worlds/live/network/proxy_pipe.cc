@@ -146,9 +146,7 @@ void ProxyPipe::received(Stream& stream, std::string_view bytes) {
     if (length == 0 || length == RespScanner::kMalformed) break;
 
     begin += length;
-    if (&stream == &to_server_ && link_.gate && link_.gate->matches(rest.substr(0, length))) {
-      ++link_.gate->count;
-    }
+    if (&stream == &to_server_ && link_.gate) link_.gate->offer(rest.substr(0, length));
     if (!drop_reply(stream)) enqueue(stream, {std::string(rest.substr(0, length))});
   }
   if (closing_) return;
@@ -216,7 +214,7 @@ void ProxyPipe::pump() {
 void ProxyPipe::pump(Stream& stream) {
   stream.timer.cancel();
   while (!closing_ && !stalled_ && !stream.rules->held && stream.ready && !stream.queue.empty()) {
-    const bool gated = &stream == &to_server_ && link_.gate && link_.gate->is_closed();
+    const bool gated = &stream == &to_server_ && link_.gate && link_.gate->next_stop();
     const Instant due =
         gated ? os::host_now() + std::chrono::milliseconds(1) : stream.queue.front().due;
     if (gated || due > os::host_now()) {
