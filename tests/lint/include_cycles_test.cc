@@ -20,7 +20,6 @@ std::set<Cycle> known_cycles() {
       in_folder("reports/check", {"checker", "contention", "context"}),
       in_folder("reports/explain", {"chain", "effects"}),
       in_folder("scenarios/src/clients/external", {"description", "driver_process"}),
-      in_folder("scenarios/src/search", {"fault_list", "random_faults"}),
       in_folder("scenarios/src/model",
                 {"distribution", "fault_kinds", "fields", "keys", "read", "trigger"}),
       in_folder("scenarios/src/analysis", {"run_statistics", "verdict_text"}),

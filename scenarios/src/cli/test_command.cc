@@ -32,7 +32,7 @@ NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE(Finding, check, harmed, cause, excuse, call, 
 namespace holdfast::search {
 HOLDFAST_SHARD_MEMBERS(Example, trial, finding, rank, first_run, seed, complete, worst_harm,
                        needs_no_fault)
-HOLDFAST_SHARD_MEMBERS(PlannedRun, site, command, fault, state, worst)
+HOLDFAST_SHARD_MEMBERS(PlannedRun, site, command, fault, is_generated, state, worst)
 HOLDFAST_SHARD_MEMBERS(SearchResult, runs, unfinished, grants, contended_grants, jobs, faults,
                        checked, examples, planned, ttl_margin, version_warnings, key_gap,
                        was_planned, lacks_sites, stopped_at_bug, is_replay)
@@ -201,6 +201,7 @@ class LockTest {
             .was_interrupted = interrupted,
             .file = subject_.scenario.file,
             .lacks_watchdog = lock.driver() != nullptr && !lock.options.watchdog,
+            .unchecked = list_unchecked(subject_),
             .seconds = analysis::seconds_since(start_),
             .seconds_after_search = analysis::seconds_since(search_end)};
   }
@@ -227,6 +228,9 @@ class LockTest {
   search::SearchResult replay() {
     for (const std::string& file : saved_.outdated) {
       print(file + " no longer applies to this lock; you can delete it.\n");
+    }
+    if (saved_.unfitting) {
+      print("The finding's faults may no longer fit the lock, so a search takes its place.\n");
     }
     search::SearchResult result =
         saved_.replay({.should_stop = [] { return interrupted.load(); },

@@ -6,6 +6,7 @@
 
 #include "reports/explain/diagnosis/applications.h"
 #include "scenarios/src/clients/external/description.h"
+#include "scenarios/src/search/draw.h"
 #include "scenarios/src/search/site_trials.h"
 #include "scenarios/src/traffic/http_tap.h"
 #include "scenarios/src/traffic/misuse.h"

@@ -6,7 +6,8 @@
 #include <vector>
 
 #include "scenarios/src/search/draw.h"
-#include "scenarios/src/search/random_faults.h"
+#include "scenarios/src/search/fault_filter.h"
+#include "scenarios/src/search/workload.h"
 
 namespace holdfast::search {
 

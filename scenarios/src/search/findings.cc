@@ -17,6 +17,7 @@
 #include "scenarios/src/model/checkout.h"
 #include "scenarios/src/model/fault_kinds.h"
 #include "scenarios/src/model/file_text.h"
+#include "scenarios/src/search/declarations.h"
 #include "scenarios/src/util/stop.h"
 #include "scenarios/src/worlds/simulated/sim_run.h"
 
@@ -128,7 +129,9 @@ void add_tested_fixes(const Subject& subject, const Scenario& found, const Searc
 
     // The searches replace the detail, which may have a warning.
     const std::string warning = tested->violates_another ? "; " + tested->detail : "";
-    const Subject fixed{.scenario = std::move(fix.scenario), .workload = subject.workload};
+    const Subject fixed{.scenario = std::move(fix.scenario),
+                        .workload = subject.workload,
+                        .has_fixed_key = subject.has_fixed_key};
     search_again(fixed, found, example.finding, options, *tested);
     if (tested->outcome != report::FixOutcome::moves_window) {
       repeat_on_added_masters(found, example, *tested);
@@ -156,7 +159,8 @@ std::uint64_t shrinking_runs(const Subject& subject, const SearchResult& result,
   if (!uses_drivers(subject.scenario)) return UINT64_MAX;
 
   // A random trial is larger, and may have any number of faults that it does not need.
-  const bool is_random = example.trial_number() >= result.planned.size();
+  const std::uint64_t number = example.trial_number();
+  const bool is_random = number >= result.planned.size() || result.planned[number].is_generated;
   if (finding.is_limit()) return is_random ? kFewRuns : 0;
 
   // An application's planned trial can only lose its faults. One run confirms, and one tries that.
@@ -202,6 +206,7 @@ void explain_finding(const Subject& subject, ExplainedExample& example) {
   analysis::explain_violation(example.finding, example.run);
   example.is_explained = true;
   analysis::locate_source(*found, example.run);
+  if (example.finding.is_bug()) example.if_intended = fitting_shape(*found, example);
 }
 
 // Returns true if both findings blame the same command from the same place. Without a source line,

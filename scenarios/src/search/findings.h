@@ -16,7 +16,8 @@ struct ExplainedExample : Example {
   bool is_explained = false;
   bool has_extra_copy = false;  // See model::Load.
   std::vector<model::FaultSpec> faults = {};
-  std::string harm = {};  // What the cause did to the user, such as "two holders".
+  std::string harm = {};         // What the cause did to the user, such as "two holders".
+  std::string if_intended = {};  // See fitting_shape().
   std::vector<report::TestedFix> fixes = {};
   std::vector<check::Finding> same_line = {};  // Further findings with its faulty line.
   std::string text = {};                       // A scenario file with the violation.

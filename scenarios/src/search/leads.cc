@@ -14,26 +14,33 @@ std::optional<model::Scenario> ending_at(const model::Scenario& scenario, const 
   return with_workload(scenario, clients, std::move(faults), end);
 }
 
-// Adds `more` to each wait of at least `least`.
-void lengthen_waits(std::vector<model::Step>& steps, Duration least, Duration more) {
+// Adds `more` to each wait of at least `least`. A candidate in an election also waits during its
+// work.
+void lengthen_waits(std::vector<model::Step>& steps, Duration least, Duration more,
+                    bool is_candidate) {
   for (model::Step& step : steps) {
     if (step.wait >= least) *step.wait += more;
-    lengthen_waits(step.steps, least, more);
+    if (is_candidate && step.kind == model::Step::Kind::work && step.duration >= least)
+      step.duration += more;
+    lengthen_waits(step.steps, least, more, is_candidate);
   }
 }
 
 std::optional<model::Scenario> with_patient_waiter(const model::Scenario& scenario,
-                                                   const check::Finding& stall) {
+                                                   const check::Finding& stall,
+                                                   const FaultFilter& filter) {
   const Duration more(check::kLongestRecovery);
   Clients clients = scenario.clients;
   model::ClientSpec& waiter = clients[stall.first_actor - 1U];
-  lengthen_waits(waiter.steps, Duration(stall.overlap.end - stall.overlap.begin), more);
+  lengthen_waits(waiter.steps, Duration(stall.overlap.end - stall.overlap.begin), more,
+                 is_election(scenario));
 
   Faults faults = scenario.faults;
   for (const model::ClientSpec& other : clients) {
     if (!other.process.empty() || other.name == process_of(scenario, waiter.name)) continue;
-    faults.push_back(on_process(model::Crash{}, other.name,
-                                {.at = std::chrono::floor<Ms>(Duration(stall.overlap.end))}));
+    const model::FaultSpec crash = on_process(
+        model::Crash{}, other.name, {.at = std::chrono::floor<Ms>(Duration(stall.overlap.end))});
+    if (filter.allows(crash)) faults.push_back(crash);
   }
   const Duration end = Duration(stall.overlap.end) + more;
   return ending_at(scenario, clients, faults, std::chrono::ceil<Ms>(end));
@@ -83,9 +90,9 @@ std::optional<model::Scenario> with_idle_owner(const model::Scenario& scenario,
 
 std::optional<model::Scenario> follow_lead(const model::Scenario& scenario,
                                            const history::History& history,
-                                           const check::Finding& lead) {
+                                           const check::Finding& lead, const FaultFilter& filter) {
   using enum report::Cause;
-  if (lead.is(report::Excuse::slow_recovery)) return with_patient_waiter(scenario, lead);
+  if (lead.is(report::Excuse::slow_recovery)) return with_patient_waiter(scenario, lead, filter);
 
   // No rival can harm a holder whose lease is over.
   const bool is_lead = lead.cause != none && !lead.is(unchecked_validity, wait_ignored, busy_loop);

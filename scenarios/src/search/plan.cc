@@ -23,14 +23,40 @@ using model::Trigger;
 // A semaphore needs a client for each permit, and each driver client is a process.
 constexpr int kMostPermits = 8;
 
+// Simulates the trial, and lets its faults end shortly after B has got the lock despite them. The
+// third client calls just after that.
+void heal_during_hold(const Subject& subject, Trial& trial) {
+  const auto scenario = subject.scenario_of(trial);
+  if (!scenario) return;
+
+  simulated::SimRun run(*scenario);
+  run.run(kTrialSeed);
+  const history::History& history = run.history();
+  const auto fired =
+      std::ranges::find(history.events, history::Kind::fault_fired, &history::Event::kind);
+  const auto hold = std::find_if(fired, history.events.end(), [&](const history::Event& event) {
+    return event.is(history::Kind::acquire_returned) && event.acquired() &&
+           history.actors[event.actor] == "B";
+  });
+  if (hold == history.events.end()) return;
+
+  const Duration margin = subject.scenario.lock.options.ttl / 10;
+  for (FaultSpec& fault : trial.faults) {
+    fault.duration = std::chrono::ceil<Ms>(Duration(hold->at - fired->at) + margin);
+  }
+  trial.workload.clients[2].steps.front().duration =
+      std::chrono::ceil<Ms>(Duration(hold->at) + 2 * margin);
+}
+
 // Builds the trials that belong to no site.
 class OtherTrials : TrialParts {
  public:
-  explicit OtherTrials(const TrialParts& parts) : TrialParts(parts) {}
+  OtherTrials(const Subject& subject, const TrialParts& parts)
+      : TrialParts(parts), subject_(subject) {}
 
   std::vector<PlannedTrial> workloads() {
-    add_without_faults();
-    add_rapid_callers();
+    add_long_work();
+    add_exception();
     add_lasting_conditions();
     return std::exchange(trials_, {});
   }
@@ -47,9 +73,9 @@ class OtherTrials : TrialParts {
   }
 
  private:
-  Trial& add(std::string name, Workload load, Faults faults = {}) {
+  PlannedTrial& add(std::string name, Workload load, Faults faults = {}) {
     trials_.push_back({"", "", std::move(name), {std::move(load), std::move(faults)}});
-    return trials_.back().trial;
+    return trials_.back();
   }
 
   Trigger at_command(const char* name, std::size_t nth) const {
@@ -57,40 +83,21 @@ class OtherTrials : TrialParts {
                   nth);
   }
 
-  void add_without_faults() {
-    const auto at_once = [&](const char* name) { return client(name, {}, long_wait, percent(40)); };
-    add("simultaneous start", with_epilogue({at_once("A"), at_once("B"), at_once("C")}));
-
-    // The second holder has waited for long, and holds the lock when the first one releases it.
+  // The second holder has waited for long, and holds the lock when the first one releases it. This
+  // shows which bugs need no fault.
+  void add_long_work() {
     add("work beyond the TTL",
         workload({holder(has_watchdog ? 350 : 150), waiter(has_watchdog ? 150 : 90)}));
-
-    // A newcomer tries once, as soon as the release must have taken effect.
-    const Ms later =
-        percent(10) + std::chrono::ceil<Ms>(Duration(check::kBackgroundGrace + check::kTransit));
-    Workload turns = workload({holder(10), poller("N", later, percent(10), 1)});
-    add("single try after a release", turns);
-    turns.clients.front().steps.back().throws = true;
-    if (scenario.lock.driver()) add("protected code throws", turns);
   }
 
-  // Callers in one process take the lock without working, and some give up within a round trip or
-  // two. Only the end of a burst can leave a waiter behind, so there are several.
-  void add_rapid_callers() {
-    if (!worlds::can_share_process(scenario)) return;
-    constexpr int kBursts = 6;
-    const auto rapid = [&](const char* name, Ms wait) {
-      using enum Step::Kind;
-      const std::vector<Step> turn{acquire_step(wait), {release, key}};
-      const std::vector<Step> burst{{.kind = repeat, .times = 2, .steps = turn},
-                                    {.kind = sleep, .duration = percent(300)}};
-      return ClientSpec{.name = name,
-                        .steps = {{.kind = repeat, .times = kBursts, .steps = burst}}};
-    };
-
-    Workload load = workload({rapid("A", Ms(2)), in_process_of("A", rapid("B", long_wait)),
-                              in_process_of("A", rapid("C", {})), rapid("D", long_wait)});
-    add("rapid callers", load);
+  // A newcomer tries once, as soon as the release after an exception must have taken effect.
+  void add_exception() {
+    if (!scenario.lock.driver()) return;
+    const Ms later =
+        percent(10) + std::chrono::ceil<Ms>(Duration(check::kBackgroundGrace + check::kTransit));
+    Clients turns{holder(10), poller("N", later, percent(10), 1)};
+    turns.front().steps.back().throws = true;
+    add("protected code throws", workload(turns));
   }
 
   void add_lasting_conditions() {
@@ -113,7 +120,7 @@ class OtherTrials : TrialParts {
          {"erroring minority", rejected_writes()}}};
     for (const auto& [name, failure] : failures) {
       const Faults faults = on_minority(on_masters(failure, "", held_));
-      Workload load = with_epilogue({extending(holder(has_watchdog ? 150 : 90), 1), waiter(50)});
+      Workload load = workload({extending(holder(has_watchdog ? 150 : 90), 1), waiter(50)});
       load.clients.push_back(poller("N", 4 * long_wait, percent(10), 1));
       if (!faults.empty()) add(name, load, faults);
     }
@@ -160,7 +167,7 @@ class OtherTrials : TrialParts {
     // A's second acquire finds that the replica lags.
     const Trigger start = after_warm_up_;
     add("lagging replica",
-        with_epilogue(
+        workload(
             {warmed_up(client("A", {}, {}, percent(25))), waiter(25, kAfterWarmUp + percent(25))}),
         {{model::Partition{}, master, replica->name, start, kAfterWarmUp + percent(50)}});
 
@@ -229,7 +236,9 @@ class OtherTrials : TrialParts {
       add("stall that heals during a hold",
           workload({holder(50), waiter(75), client("C", percent(30), {}, percent(10))}),
           on_masters(model::Partition{PartitionMode::stall}, "B", at_command("B", nth), long_wait))
-          .heals_during_hold = "B";
+          .complete = [&subject = subject_](PlannedTrial& one) {
+        heal_during_hold(subject, one.trial);
+      };
     }
   }
 
@@ -270,14 +279,11 @@ class OtherTrials : TrialParts {
         {on_process(ClockChange{ClockChange::Mode::freeze}, "A", held_, percent(150))});
     add("holder's clock jumps back", workload({holder(150), waiter(25)}),
         {on_process(ClockChange{.step = -ttl}, "A", at_command("A", 1))});
-    add("holder's clock is behind", pair,
-        {on_process(ClockChange{.step = -ttl / 2}, "A", {.at = Ms()})});
     add("clock jumps during a wait", pair,
         {on_process(ClockChange{.step = 2 * long_wait}, "B", {.at = percent(40)})});
-    add("waiter's clock jumps ahead", pair,
-        {on_process(ClockChange{.step = 2 * ttl}, "B", {.at = percent(10)})});
   }
 
+  const Subject& subject_;
   const Trigger held_ = at_hit("A", Failpoint::acquired, 1, percent(10));
   const Trigger after_warm_up_ = at_hit("A", Failpoint::released, 1, kAfterWarmUp / 2);
   std::vector<PlannedTrial> trials_;
@@ -296,17 +302,19 @@ bool can_generate_clients(const model::Scenario& scenario) {
          std::ranges::none_of(std::array{"A", "B", "C", "D", "N"}, is_taken);
 }
 
-std::vector<PlannedTrial> lock_trials(const Subject& subject) {
+std::vector<PlannedTrial> lock_trials(const Subject& subject, const FaultFilter& filter) {
   const bool generates = can_generate_clients(subject.scenario);
   const TrialParts parts(subject);
   std::vector<PlannedTrial> plan = site_trials(subject, parts, generates);
   if (generates) {
-    OtherTrials others(parts);
+    OtherTrials others(subject, parts);
     const auto workloads = others.workloads(), situations = others.situations();
     const auto first_site =
         std::ranges::find_if(plan, [](const PlannedTrial& one) { return !one.site.empty(); });
     plan.insert(first_site, workloads.begin(), workloads.end());
     plan.insert(plan.end(), situations.begin(), situations.end());
+    const auto generated = generated_trials(subject, parts, filter);
+    plan.insert(plan.end(), generated.begin(), generated.end());
   }
   return plan;
 }
@@ -314,36 +322,11 @@ std::vector<PlannedTrial> lock_trials(const Subject& subject) {
 }  // namespace
 
 std::vector<PlannedTrial> plan_trials(const Subject& subject, const FaultFilter& filter) {
-  auto plan =
-      subject.scenario.application ? application_trials(subject, filter) : lock_trials(subject);
+  auto plan = subject.scenario.application ? application_trials(subject, filter)
+                                           : lock_trials(subject, filter);
   std::erase_if(plan,
                 [&](const PlannedTrial& one) { return !filter.allows_all(one.trial.faults); });
   return plan;
-}
-
-Trial with_final_durations(const Subject& subject, Trial trial) {
-  const auto scenario = trial.heals_during_hold.empty() ? std::nullopt : subject.scenario_of(trial);
-  if (!scenario) return trial;
-
-  simulated::SimRun run(*scenario);
-  run.run(kTrialSeed);
-  const history::History& history = run.history();
-  const auto fired =
-      std::ranges::find(history.events, history::Kind::fault_fired, &history::Event::kind);
-  const auto hold = std::find_if(fired, history.events.end(), [&](const history::Event& event) {
-    return event.is(history::Kind::acquire_returned) && event.acquired() &&
-           history.actors[event.actor] == trial.heals_during_hold;
-  });
-  if (hold == history.events.end()) return trial;
-
-  // The third client calls just after the faults have ended.
-  const Duration margin = subject.scenario.lock.options.ttl / 10;
-  for (FaultSpec& fault : trial.faults) {
-    fault.duration = std::chrono::ceil<Ms>(Duration(hold->at - fired->at) + margin);
-  }
-  trial.workload.clients[2].steps.front().duration =
-      std::chrono::ceil<Ms>(Duration(hold->at) + 2 * margin);
-  return trial;
 }
 
 }  // namespace holdfast::search

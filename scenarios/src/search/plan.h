@@ -3,6 +3,7 @@
 // 1. Workloads without a placed fault, and under lasting conditions such as a dead minority.
 // 2. Each fault of a short menu at each site (see sites.h) of some of those workloads.
 // 3. The few situations that no site leads to, such as a failover or a wrong clock.
+// 4. Generated callers, without a fault and with one fault of that menu.
 #pragma once
 
 #include <vector>
@@ -15,9 +16,5 @@ namespace holdfast::search {
 // counts as one fault, even if that hits several servers. Simulates
 // up to ten runs to find the sites, and throws like SimRun::run().
 std::vector<PlannedTrial> plan_trials(const Subject& subject, const FaultFilter& filter);
-
-// Returns the trial to run. If Trial::heals_during_hold is set, simulates the trial once to find
-// the time of that hold.
-Trial with_final_durations(const Subject& subject, Trial trial);
 
 }  // namespace holdfast::search

@@ -5,6 +5,7 @@
 #include <array>
 
 #include "scenarios/src/search/fault_list.h"
+#include "scenarios/src/search/random_callers.h"
 #include "scenarios/src/worlds/common/lock_claims.h"
 
 namespace holdfast::search {
@@ -403,7 +404,7 @@ Trial random_trial(const Subject& subject, const FaultFilter& filter, std::uint6
   Draw draw(seed, index);
   const std::int64_t ttl = to_ms(subject.scenario.lock.options.ttl);
   Workload workload = subject.workload ? with_random_timing(*subject.workload, ttl, draw)
-                                       : random_workload(subject.scenario, draw);
+                                       : random_workload(subject, Length::any, draw);
   FaultList faults{draw, subject.scenario, workload, filter};
   faults.burst = faults.random_trigger();
 
@@ -436,11 +437,6 @@ Trial random_trial(const Subject& subject, const FaultFilter& filter, std::uint6
 
   // The built-in lock must make progress even during faults, so it needs no calm ending.
   if (!subject.workload && !worlds::claims_of(subject.scenario).tracks_leases()) {
-    const bool loses_client = std::ranges::any_of(faults.added, [&](const FaultSpec& fault) {
-      return fault.is<Crash>() && !fault.restart_after() &&
-             !find_server(subject.scenario, fault.target);
-    });
-    if (loses_client && workload.clients.size() < model::kMaxDriverClients) add_newcomer(workload);
     add_epilogue(workload, subject.scenario);
   }
   return {std::move(workload), std::move(faults.added)};
@@ -448,7 +444,7 @@ Trial random_trial(const Subject& subject, const FaultFilter& filter, std::uint6
 
 bool has_random_faults(const Subject& subject, const FaultFilter& filter) {
   Draw draw(1, 0);
-  const Workload workload = random_workload(subject.scenario, draw);
+  const Workload workload = random_workload(subject, Length::any, draw);
   FaultList faults{draw, subject.scenario, workload, filter};
   for (int attempt = 0; attempt < 100 && faults.added.empty(); ++attempt) {
     for (const Generator& generator : kGenerators) generator.add(faults);

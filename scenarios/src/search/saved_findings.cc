@@ -11,6 +11,8 @@
 #include "scenarios/src/model/document.h"
 #include "scenarios/src/model/file_text.h"
 #include "scenarios/src/model/parse.h"
+#include "scenarios/src/search/anchors.h"
+#include "scenarios/src/worlds/simulated/sim_run.h"
 
 namespace holdfast::search {
 namespace {
@@ -24,6 +26,25 @@ std::optional<model::Scenario> with_current_lock(const Subject& subject, model::
   });
   auto scenario = subject.parse(to_json(saved));
   return scenario && external::drivers_accept(*scenario) ? scenario : std::nullopt;
+}
+
+// Returns true if an edit of the lock can make the fault hit another command than it once did.
+bool may_move(const model::FaultSpec& fault) {
+  const model::Trigger& when = fault.when;
+  return counts_all_commands(when) || when.at.value_or(when.after) > Duration();
+}
+
+// Returns false if a replay has no bug, but proves nothing, because a fault may have missed its
+// place.
+bool still_fits(const model::Scenario& scenario) {
+  simulated::SimRun run(scenario);
+  const check::CheckResult& result = run.run(kTrialSeed);
+  const auto found = analysis::classify(scenario, run.history(), result);
+  if (std::ranges::any_of(found, &check::Finding::is_bug)) return true;
+
+  const auto fired =
+      std::ranges::count(run.history().events, history::Kind::fault_fired, &history::Event::kind);
+  return fired >= std::ssize(scenario.faults) && std::ranges::none_of(scenario.faults, may_move);
 }
 
 }  // namespace
@@ -44,7 +65,11 @@ SavedFindings::SavedFindings(const Subject& subject, const std::string& parent,
       continue;
     }
 
-    if (auto scenario = with_current_lock(subject, *document)) {
+    // A search follows the replays of a whole folder anyway.
+    auto scenario = with_current_lock(subject, *document);
+    if (scenario && !only.empty() && !scenario->application && !still_fits(*scenario)) {
+      unfitting = true;
+    } else if (scenario) {
       if (const model::Value* name = document->find("name")) scenario->name = name->text;
       scenario->finding = {.file = file};
       // The shrinker changes the seed only for a lock that is cheap to simulate.

@@ -29,6 +29,7 @@ class SavedFindings {
   std::vector<model::Scenario> scenarios;  // Each `finding` has the saved file.
   // The files that need something that the lock no longer has, such as a second release command.
   std::vector<std::string> outdated;
+  bool unfitting = false;  // The faults of the file `only` do not find their commands any more.
   std::vector<model::ParseError> errors;  // Of files that are no findings.
 
  private:

@@ -125,7 +125,7 @@ TrialResult run_trial(const std::optional<model::Scenario>& scenario, const Sear
   for (const check::Finding& lead : std::vector(result.violations)) {
     if (result.ends(options) || !trial.follows_leads || was_cut) break;
     if (lead.is_bug()) continue;
-    const auto next = follow_lead(*scenario, run.history(), lead);
+    const auto next = follow_lead(*scenario, run.history(), lead, options.filter);
     if (!next || !options.filter.allows_all(next->faults)) continue;
     result.add_bugs_of(run_trial(
         next, options, {.index = trial.index, .seed = trial.seed, .follows_leads = false}));
@@ -145,8 +145,8 @@ TrialResult run_trial(const std::optional<model::Scenario>& scenario, const Sear
 TrialResult run_numbered(const Subject& subject, const SearchOptions& options,
                          const std::vector<PlannedTrial>& plan, std::uint64_t index) {
   if (index < plan.size()) {
-    const PlannedTrial& planned = plan[index];
-    const Trial trial = with_final_durations(subject, planned.trial);
+    const PlannedTrial planned = plan[index].completed();
+    const Trial& trial = planned.trial;
     TrialResult result =
         run_trial(subject.scenario_of(trial), options,
                   {index, trial.seed, planned.has_sites, planned.exact_timers_until});
@@ -196,7 +196,7 @@ class OrderedTrials {
                 const std::vector<PlannedTrial>& plan)
       : subject_(subject), options_(options), plan_(plan) {
     for (const PlannedTrial& one : plan) {
-      result_.planned.push_back({one.site, one.command, one.fault});
+      result_.planned.push_back({one.site, one.command, one.fault, one.is_generated});
     }
   }
 

@@ -84,7 +84,8 @@ struct Example {
 // What became of a planned trial.
 struct PlannedRun {
   enum class State : std::uint8_t { not_run, unfinished, no_effect, tested };
-  std::string site, command, fault;  // As in PlannedTrial.
+  std::string site, command, fault;  // These four are as in PlannedTrial.
+  bool is_generated = false;
   State state = State::not_run;
   std::string worst = {};  // The Finding::group() of its first violation, if it had one.
 };

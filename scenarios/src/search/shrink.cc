@@ -7,6 +7,8 @@
 #include <vector>
 
 #include "scenarios/src/model/duration.h"
+#include "scenarios/src/search/anchors.h"
+#include "scenarios/src/search/margins.h"
 #include "scenarios/src/util/stop.h"
 #include "scenarios/src/worlds/simulated/sim_run.h"
 
@@ -91,6 +93,12 @@ class Shrinker {
 
   // Repeats all simplifications until none succeeds.
   Example run(Example example) {
+    const bool must_last = max_runs_ > 0 && !subject_.scenario.application;
+    if (must_last && finding_.is_bug()) {
+      anchor_faults();
+      lengthen_brief_faults();
+    }
+
     for (Json before; before != best_;) {
       before = best_;
       remove_faults();
@@ -102,6 +110,13 @@ class Shrinker {
         simplify(Path("/clients"));
       }
       simplify(Path());  // The faults and the other keys.
+      if (must_last) anchor_faults();
+    }
+
+    if (must_last) {
+      max_runs_ = UINT64_MAX;  // Only a few attempts remain.
+      anchor_faults();
+      if (finding_.is_bug()) widen_margins();
     }
     example.trial = best_.dump();
     example.finding = finding_;
@@ -189,6 +204,17 @@ class Shrinker {
     return is_accepted;
   }
 
+  // Returns the trial of a scenario that was made from the best one.
+  Json json_of(const model::Scenario& changed) const {
+    Json trial = Json::parse(trial_text(changed));
+    if (!best_.contains("until")) trial.erase("until");
+    return trial;
+  }
+
+  bool attempt(const model::Scenario& changed) {
+    return attempt(Path(), [&](Json& trial) { trial = json_of(changed); });
+  }
+
   // Tries to remove the elements [begin, end) of the array at `path`.
   bool remove_range(const Path& path, std::size_t begin, std::size_t end) {
     return attempt(path, [&](Json& array) {
@@ -222,7 +248,7 @@ class Shrinker {
       model::Scenario changed = *scenario;
       std::erase_if(changed.faults, is_unusual);
       changed.faults.push_back(ordinary);
-      if (attempt(Path(), [&](Json& trial) { trial = Json::parse(trial_text(changed)); })) return;
+      if (attempt(changed)) return;
     }
   }
 
@@ -235,6 +261,10 @@ class Shrinker {
 
       // If the parser derived a fault, the history numbers the faults differently from the text.
       if (!scenario || scenario->faults.size() != trial["faults"].size()) return;
+      const auto depends = [&](const auto& one) {
+        return one.when.on && one.when.on->client == name;
+      };
+      if (std::ranges::none_of(scenario->faults, depends)) return;
 
       simulated::SimRun run(*scenario);
       run.run(seed_);
@@ -245,6 +275,78 @@ class Shrinker {
         fault.erase("on");
         fault.erase("after");
         fault["at"] = model::duration_literal(Duration(event.at));
+      }
+    });
+  }
+
+  // Replaces each trigger that is a time or a count of commands by one that lasts.
+  void anchor_faults() {
+    for (std::size_t i = 0; i < size_.first && runs_ < max_runs_; ++i) {
+      const model::Scenario scenario = subject_.parse(best_.dump()).value();
+      const model::Trigger old = scenario.faults[i].when;
+      std::vector<model::Trigger> anchors;
+      if (!util::run_unless(should_stop_, [&] { anchors = anchors_for(scenario, seed_, i); }))
+        return;
+
+      for (const model::Trigger& anchor : anchors) {
+        model::Scenario changed = scenario;
+        for (model::FaultSpec& fault : changed.faults) {
+          if (fault.when == old) fault.when = anchor;
+        }
+        if (attempt(changed)) break;
+      }
+    }
+  }
+
+  // A fault that lasts for one round trip misses its command once any edit changes the latencies.
+  void lengthen_brief_faults() {
+    constexpr Ms kSeveralRoundTrips(5);
+    model::Scenario changed = subject_.parse(best_.dump()).value();
+    for (model::FaultSpec& fault : changed.faults) {
+      if (fault.is<model::ErrorReply>() && fault.duration) {
+        fault.duration = std::max<Duration>(*fault.duration, kSeveralRoundTrips);
+      }
+    }
+    attempt(changed);
+  }
+
+  // Moves each timing away from the edge of its window, if the violation is gone just beyond it.
+  void widen_margins() {
+    const Duration error = real_timing_error(subject_.scenario);
+    for (const Shift& shift : shifts_of(subject_.parse(best_.dump()).value())) {
+      const auto shifted = [&](Duration by) {
+        model::Scenario changed = subject_.parse(best_.dump()).value();
+        shift(changed, by);
+        return changed;
+      };
+      for (const Duration by : {error, -error}) {
+        const model::Scenario beyond = shifted(by);
+        if (json_of(beyond) == best_) continue;
+        bool remains = true;
+        util::run_unless(should_stop_, [&] {
+          simulated::SimRun run(beyond);
+          remains = reproduce(beyond, run, seed_).has_value();
+        });
+        if (remains) continue;
+        attempt(shifted(-by));
+        break;
+      }
+    }
+  }
+
+  // Tries to remove the critical section [begin, end) together with one of the hits that a fault's
+  // trigger counts. Otherwise no turn before the fault could ever go.
+  bool remove_counted_turn(const Path& path, std::size_t begin, std::size_t end) {
+    const auto is_counting = [&](const Json& fault) {
+      return fault.contains("on") && fault["on"].value("nth", 1) > 1 &&
+             (path.to_string() + "/")
+                 .starts_with("/clients/" + fault["on"].value("client", "") + "/");
+    };
+    if (std::ranges::none_of(best_["faults"], is_counting)) return false;
+    return attempt(Path(), [&](Json& trial) {
+      for (std::size_t i = end; i > begin; --i) trial[path].erase(i - 1);
+      for (Json& fault : trial["faults"]) {
+        if (is_counting(fault)) fault["on"]["nth"] = fault["on"].value("nth", 1) - 1;
       }
     });
   }
@@ -260,7 +362,9 @@ class Shrinker {
       int depth = nesting_change(steps[i]);
       while (depth > 0 && end < steps.size()) depth += nesting_change(steps[end++]);
       if (depth != 0) continue;  // A release, or an acquire that this list does not release.
-      if (remove_range(path, i, end) || !steps[i].contains("steps")) continue;
+      if (remove_range(path, i, end)) continue;
+      if (end > i + 1 && remove_counted_turn(path, i, end)) continue;
+      if (!steps[i].contains("steps")) continue;
 
       // The loop is needed, but one round may be enough. Replace it by its body.
       attempt(path, [&](Json& array) {
@@ -313,7 +417,7 @@ class Shrinker {
       const bool optional =
           is_one_of(key, {"abort_on_loss", "until", "on_failure", "ttl", "after", "nth", "count",
                           "thread", "power_loss", "restart_after", "direction", "mode", "reset",
-                          "writes_only", "throws", "old_master_returns_after"});
+                          "throws", "unless_lost", "old_master_returns_after"});
       const bool is_lock_mode = key == "mode" && parent.contains("acquire");
       const auto erase = [&](Json& object) {
         object.erase(key);

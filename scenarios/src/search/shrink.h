@@ -19,8 +19,9 @@ struct NotReproducible : std::runtime_error {
 
 // Removes faults, clients, steps and options, makes faults more ordinary and rounds numbers, while
 // the example keeps its finding, or proves to have one with a worse label. Makes
-// no further attempt after `max_runs` simulations. Throws NotReproducible if the example does not
-// have its violation.
+// no further such attempt after `max_runs` simulations. Unless that is 0, it then ties the faults
+// to commands (see anchors.h), and widens the margins of a bug (see margins.h). Throws
+// NotReproducible if the example does not have its violation.
 Example shrink(const Subject& subject, const Example& example, const ShouldStop& should_stop,
                std::uint64_t max_runs = UINT64_MAX);
 

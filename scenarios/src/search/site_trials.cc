@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <array>
 
+#include "scenarios/src/search/random_callers.h"
 #include "scenarios/src/worlds/common/lock_claims.h"
 
 namespace holdfast::search {
@@ -24,13 +25,15 @@ enum class Entry : std::uint8_t {
   release_now,
   crash,
   error,
+  one_error,
   lost_reply,
   lost_key,
   cancel,
 };
 constexpr std::array kEntryNames{"slow reply",   "long pause", "late reply",  "short pause",
                                  "late request", "restart",    "release now", "crash",
-                                 "error",        "lost reply", "lost key",    "cancel"};
+                                 "error",        "one error",  "lost reply",  "lost key",
+                                 "cancel"};
 
 // A long fault outlasts the key by 30 % of the TTL, in which a waiter takes the lock. That waiter
 // works for at least 90 %, so it still holds the lock when the fault ends. A short fault leaves the
@@ -101,10 +104,10 @@ Clients callers(const TrialParts& parts) {
 
 std::vector<Base> generated_bases(const TrialParts& parts) {
   using enum Entry;
-  std::vector<Base> bases{{"three clients", parts.with_epilogue(crowd(parts, long_turn(parts)))}};
+  std::vector<Base> bases{{"three clients", parts.workload(crowd(parts, long_turn(parts)))}};
   bases.back().detail = SiteDetail::full;
   if (has_read_mode(parts.scenario)) {
-    bases.push_back({"readers", parts.with_epilogue(readers(parts))});
+    bases.push_back({"readers", parts.workload(readers(parts))});
     const ClientSpec reader = reading(parts.waiter(60));
     bases.push_back({"writer first", parts.workload({parts.holder(30), reader}), {short_pause}});
   }
@@ -118,16 +121,22 @@ std::vector<Base> generated_bases(const TrialParts& parts) {
        {lost_reply}});
   bases.back().is_warmed_up = true;
 
+  // A failed call leaves A's key behind, and A's next turn outlasts what remains of its TTL.
+  bases.push_back({"second turn",
+                   parts.workload({followed_by(parts.holder(60), parts.holder(kContendersWork)),
+                                   parts.client("B", parts.percent(125), {}, parts.percent(10))}),
+                   {one_error}});
+
   // A third client can hide a stall, and it keeps the lock from being free when A comes back.
   bases.push_back({"two clients",
-                   parts.with_epilogue({long_turn(parts), quitter(parts, "B", {}, 10)}),
+                   parts.workload({long_turn(parts), quitter(parts, "B", {}, 10)}),
                    {long_pause, crash, lost_reply, lost_key},
                    /*has_error_paths=*/true});
   if (!worlds::can_share_process(parts.scenario)) return bases;
 
   const Clients all = callers(parts);
   bases.push_back({"one process",
-                   parts.with_epilogue(all),
+                   parts.workload(all),
                    {long_pause, late_reply, error, lost_reply, lost_key, cancel}});
   // In the same way, a third caller can repair the state that two share in their process.
   bases.push_back({"holder and waiter in one process", parts.workload({all[0], all[1]}), {cancel}});
@@ -168,6 +177,9 @@ Faults faults_at(TrialParts parts, const Site& site, Entry entry) {
       // and then has time to try again.
       return parts.on_masters(rejected_writes(), process, site.sent,
                               site.call == history::Call::acquire ? long_fault : parts.percent(20));
+    case Entry::one_error:  // It ends before the client can react to it.
+      if (site.round_trip == Duration::zero()) return {};
+      return parts.on_masters(rejected_writes(), process, site.sent, site.round_trip);
     case Entry::lost_reply:
       return parts.on_masters(model::DropReply{.then_reset = true}, process, site.sent);
     case Entry::lost_key:
@@ -187,7 +199,7 @@ Workload releasing_at(const TrialParts& parts, const Site& site) {
   std::erase_if(turn.steps, [](const Step& step) {
     return step.kind == Step::Kind::check_held || step.kind == Step::Kind::write;
   });
-  return parts.with_epilogue(crowd(parts, turn));
+  return parts.workload(crowd(parts, turn));
 }
 
 // Adds a client that asks for the lock just after a long fault has let it expire. The waiters of a
@@ -259,7 +271,60 @@ void add_menu_trials(const Subject& subject, const TrialParts& parts,
   }
 }
 
+// Simulates the trial up to its epilogue, and adds a fault of the menu at one of its commands.
+void add_drawn_fault(const Subject& subject, const TrialParts& parts, const FaultFilter& filter,
+                     Draw draw, PlannedTrial& planned) {
+  Workload active = planned.trial.workload;
+  active.until_ms = 2 * active.active_ms;
+  const auto scenario = subject.scenario_of({active});
+  if (!scenario) return;
+  const Ms from(draw.between(0, active.active_ms));
+  const std::vector<Site> sites = find_sites(*scenario, SiteDetail::command, from).all;
+
+  std::vector<std::pair<Duration, Faults>> choices;
+  for (const Site& site : sites) {
+    for (std::size_t entry = 0; entry < kEntryNames.size(); ++entry) {
+      const Faults faults = faults_at(parts, site, static_cast<Entry>(entry));
+      if (!faults.empty() && filter.allows_all(faults)) choices.emplace_back(site.at, faults);
+    }
+  }
+  if (choices.empty()) return;
+  std::tie(planned.exact_timers_until, planned.trial.faults) = choices[draw.below(choices.size())];
+
+  // Half of the long faults last until a holder must have noticed its loss.
+  if (draw.coin()) return;
+  for (model::FaultSpec& fault : planned.trial.faults) {
+    if (fault.duration > parts.ttl) fault.duration = parts.percent(300);
+  }
+}
+
 }  // namespace
+
+std::vector<PlannedTrial> generated_trials(const Subject& subject, const TrialParts& parts,
+                                           const FaultFilter& filter) {
+  // These add about a quarter to the cost of a test. --budget draws more, from the seeds above 0.
+  constexpr std::uint64_t kWorkloads = 10, kFaultsPerWorkload = 1, kSeed = 0;
+
+  std::vector<PlannedTrial> trials;
+  for (std::uint64_t number = 0; number < kWorkloads; ++number) {
+    Draw draw(kSeed, number);
+    PlannedTrial calm{.site = "",
+                      .command = "",
+                      .fault = "generated callers",
+                      .trial = {random_workload(subject, Length::short_run, draw)},
+                      .is_generated = true};
+    add_epilogue(calm.trial.workload, subject.scenario);
+    trials.push_back(calm);
+
+    for (std::uint64_t i = 1; i <= kFaultsPerWorkload && filter.max_faults > 0; ++i) {
+      const Draw own(kSeed, number + i * kWorkloads);
+      trials.emplace_back(calm).complete = [&subject, parts, filter, own](PlannedTrial& one) {
+        add_drawn_fault(subject, parts, filter, own, one);
+      };
+    }
+  }
+  return trials;
+}
 
 std::vector<PlannedTrial> site_trials(const Subject& subject, const TrialParts& parts,
                                       bool generates) {

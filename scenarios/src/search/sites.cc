@@ -98,8 +98,7 @@ Duration slowest_handover(const report::Record& record) {
   return Duration(slowest);
 }
 
-// Sets the site's triggers. A failpoint survives more edits of the trial than a time does, and also
-// works on real Redis.
+// Sets the site's triggers. A failpoint survives more edits of the trial than a time does.
 void set_triggers(Site& site, const history::Message& command, const std::vector<Hit>& hits) {
   site.sent = {.at = Duration(command.sent + 1)};
   const Hit* next_step = nullptr;
@@ -114,8 +113,8 @@ void set_triggers(Site& site, const history::Message& command, const std::vector
     site.sent = {.on = hit.point, .after = Duration(follows_send ? 0 : command.sent + 1 - hit.at)};
     if (follows_send && hit.point.point == Failpoint::command_sent) break;
   }
-  const Duration round_trip(std::max<Nanos>(0, command.answered - command.sent));
-  site.answered = delayed(site.sent, std::chrono::ceil<Ms>(round_trip));
+  site.round_trip = Duration(std::max<Nanos>(0, command.answered - command.sent));
+  site.answered = delayed(site.sent, std::chrono::ceil<Ms>(site.round_trip));
   site.between = next_step == nullptr ? site.sent : model::Trigger{.on = next_step->point};
 }
 
@@ -124,7 +123,9 @@ void set_triggers(Site& site, const history::Message& command, const std::vector
 Sites find_sites(const model::Scenario& scenario, SiteDetail detail, Duration preferred_from) {
   std::vector<Hit> hits;
   simulated::SimRun run(scenario);
-  run.observe_failpoints([&](const auto& point, Nanos at) { hits.push_back({point, at}); });
+  run.observe_failpoints([&](const auto& point, Nanos at) {
+    if (point.command.empty()) hits.push_back({point, at});
+  });
   run.record_messages(kTrialSeed, 0);
   if (run.history().events.back().run_end() == history::RunEnd::out_of_budget) return {};
   const report::Record record(run.history());

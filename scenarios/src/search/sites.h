@@ -24,6 +24,7 @@ struct Site {
   history::Call call = history::Call::acquire;
 
   Duration at{};                 // When the command is sent in the run without faults.
+  Duration round_trip{};         // Until its reply arrives. 0 if none does.
   model::Trigger sent = {};      // Fires just after the command has left.
   model::Trigger answered = {};  // Fires within a millisecond after its reply.
   // Stops the client before its next command. It is `sent`, unless a failpoint says so more

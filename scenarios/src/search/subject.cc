@@ -3,6 +3,8 @@
 #include <nlohmann/json.hpp>
 #include <utility>
 
+#include "reports/check/thresholds.h"
+#include "reports/explain/record.h"
 #include "scenarios/src/analysis/classify.h"
 #include "scenarios/src/clients/external/description.h"
 #include "scenarios/src/model/distribution.h"
@@ -96,6 +98,54 @@ Workload measure_workload(const model::Scenario& scenario) {
   return workload;
 }
 
+// Finds out whether the lock tells two keys apart, and whether it has a held(). A driver may ignore
+// the key, keep the first that it gets, or allow each caller only one at a time.
+void probe_lock(Subject& subject) {
+  using enum model::Step::Kind;
+  const model::Scenario& scenario = subject.scenario;
+  const std::int64_t ttl = to_ms(scenario.lock.options.ttl);
+  const std::int64_t rest =
+      to_ms(Duration(check::longest_lease(scenario.lock.options.ttl.count())));
+
+  // The holders nest both keys, and later take all permits of the second. B then tries the first.
+  const std::vector<model::Step> holder{acquire_step(scenario, kFirstKey, Ms(ttl)),
+                                        {check_held, kFirstKey},
+                                        acquire_step(scenario, kSecondKey, {}),
+                                        {release, kSecondKey},
+                                        {release, kFirstKey},
+                                        timed_step(sleep, rest),
+                                        acquire_step(scenario, kSecondKey, Ms(ttl)),
+                                        timed_step(work, ttl * 3 / 4),
+                                        {release, kSecondKey}};
+  Workload probe{.until_ms = rest + 3 * ttl};
+  for (int permit = 0; permit < scenario.lock.permits; ++permit) {
+    probe.clients.push_back({.name = unused_name(scenario, probe.clients, "A"), .steps = holder});
+  }
+  probe.clients.push_back({.name = unused_name(scenario, probe.clients, "B"),
+                           .steps = {timed_step(sleep, rest + ttl / 4),
+                                     acquire_step(scenario, kFirstKey, {}),
+                                     {release, kFirstKey}}});
+  subject.has_fixed_key = true;
+  auto trial = subject.scenario_of({probe});
+  if (!trial) return;
+  trial->guarded.clear();
+
+  simulated::SimRun run(*trial);
+  run.run(kTrialSeed);
+  const report::Record record(run.history());
+  if (std::ssize(record.acquired) == 3 * scenario.lock.permits + 1) {
+    // B must not have had to wait for a holder.
+    const report::Grant& last = record.grants[record.acquired.back()];
+    subject.has_fixed_key = last.actor != probe.clients.size() ||
+                            last.returned.at - last.called.at > Duration(Ms(ttl / 4)).count();
+  }
+  subject.answers_held =
+      !scenario.lock.driver() || std::ranges::any_of(run.history().events, [](const auto& event) {
+        return event.is(history::Kind::held_returned) &&
+               event.held_source() == history::HeldSource::library;
+      });
+}
+
 }  // namespace
 
 std::string trial_text(const model::Scenario& scenario) { return write_workload(scenario).dump(); }
@@ -178,6 +228,8 @@ std::variant<Subject, std::vector<model::ParseError>> parse_subject(
       return errors.sorted();
     }
   }
+
+  if (!scenario.application && !scenario.lock.is_built_in()) probe_lock(subject);
 
   // A finding lists these keys first.
   Json document = {{"holdfast", 1}, {"name", subject.scenario.name}, {"description", "Explored"}};

@@ -21,8 +21,6 @@ inline constexpr std::uint64_t kTrialSeed = 1;
 struct Trial {
   Workload workload;
   std::vector<model::FaultSpec> faults = {};
-  // If set, the faults are to end shortly after this client has acquired. See plan.h.
-  std::string heals_during_hold = {};
   std::uint64_t seed = kTrialSeed;
   model::Load load = {};  // For an application.
 };
@@ -38,6 +36,17 @@ struct PlannedTrial {
   Duration exact_timers_until = {};
   // If set, simulates the trial, and returns trials for the commands that only its fault provokes.
   std::function<std::vector<Trial>()> error_path = {};
+  // If set, adds what only a simulation can tell. A search that stops early does not pay for that.
+  std::function<void(PlannedTrial&)> complete = {};
+  bool is_generated =
+      false;  // Its callers were drawn, so it may have many steps that it does not need.
+
+  // Returns the trial as it is to be run. Throws like SimRun::run().
+  PlannedTrial completed() const {
+    PlannedTrial whole = *this;
+    if (complete) complete(whole);
+    return whole;
+  }
 };
 
 // Returns the clients, faults and time limit as a JSON object. Shards store a trial in this form,
@@ -49,6 +58,8 @@ struct Subject {
   std::string setup = {};                 // A JSON object with the keys that all trials share.
   std::optional<Workload> workload = {};  // The file's own clients, if it has any.
   std::vector<std::string> ignored = {};  // The keys of the file that the search replaces.
+  bool has_fixed_key = false;             // Another key could not be locked beside the first.
+  bool answers_held = true;               // False for a driver whose library has no held().
   struct Accepted {
     std::string written, reason;
     check::FindingName name{written};

@@ -133,7 +133,7 @@ std::string render_finding(const ExplainedExample& example) {
   }
 
   for (const auto& [part, line] : report::location_rows(example.run.location)) {
-    text += row(part, line);
+    text += row(part, line, part.empty() ? SIZE_MAX : kColumns);  // Source code is not wrapped.
   }
   if (!example.finding.is_limit()) {
     text += row("command", example.run.explanation.command.text) +
@@ -150,7 +150,8 @@ std::string render_finding(const ExplainedExample& example) {
   }
   text += row("real Redis", example.live) + row("accepted", example.accepted);
   text += row("replay", example.run.reproduce, SIZE_MAX);  // It must work when it is pasted.
-  return text + row("remedy", cause.remedy) + row("", fixes_text(example));
+  return text + row("remedy", cause.remedy) + row("", fixes_text(example)) +
+         row("setting", example.if_intended);
 }
 
 // Returns the rows about what the search could not check, or only with a tolerance.
@@ -303,6 +304,11 @@ std::string render_overview(const Exploration& search, bool is_verbose) {
     text +=
         "Tested without a watchdog. If the lock renews itself, set \"watchdog\": true in its "
         "file.\n";
+  }
+
+  if (!search.unchecked.empty() && search.why_failed().empty()) {
+    text += "Not checked:\n";
+    for (const Unchecked& one : search.unchecked) text += row(one.what, one.advice);
   }
 
   std::vector<std::string> limits;

@@ -5,6 +5,7 @@
 #include <string>
 #include <vector>
 
+#include "scenarios/src/search/declarations.h"
 #include "scenarios/src/search/findings.h"
 
 namespace holdfast::search {
@@ -17,6 +18,7 @@ struct Exploration {
   bool was_interrupted = false;
   std::string file = {};
   bool lacks_watchdog = false;  // The lock has a driver, and its file declares no watchdog.
+  std::vector<Unchecked> unchecked = {};
   // Wall-clock time, in all and for shrinking, explaining and fixes.
   double seconds = 0, seconds_after_search = 0;
 

@@ -13,7 +13,7 @@ TrialParts::TrialParts(const Subject& subject)
     : scenario(subject.scenario),
       claims(worlds::claims_of(scenario)),
       key(subject.workload && !subject.workload->keys.empty() ? subject.workload->keys.front()
-                                                              : "job"),
+                                                              : kFirstKey),
       writes(!subject.workload && !scenario.guarded.empty()) {
   if (scenario.cluster && !scenario.application) {
     masters = {worlds::server_of(scenario, subject.stored_key(key)).name};
@@ -63,11 +63,7 @@ Workload TrialParts::workload(Clients clients) const {
     copy.name += std::to_string(permit);
     clients.push_back(std::move(copy));
   }
-  return {std::move(clients), {key}, 2 * to_ms(ttl), 5 * long_wait.count()};
-}
-
-Workload TrialParts::with_epilogue(Clients clients) const {
-  Workload all = workload(std::move(clients));
+  Workload all{std::move(clients), {key}, 2 * to_ms(ttl), 5 * long_wait.count()};
   add_epilogue(all, scenario);
   return all;
 }

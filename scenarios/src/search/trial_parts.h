@@ -38,9 +38,9 @@ struct TrialParts {
   // nothing if the lock cannot extend, or has a watchdog.
   model::ClientSpec extending(model::ClientSpec client, int count) const;
 
-  // In a semaphore, adds clients that do as the first does, and so take the other permits.
+  // Adds the epilogue. In a semaphore, also adds clients that do as the first does, and so take the
+  // other permits.
   Workload workload(Clients clients) const;
-  Workload with_epilogue(Clients clients) const;
 
   // Applies a fault to every master, or to the link from `client` to every master.
   Faults on_masters(const model::Fault& effect, const std::string& client,

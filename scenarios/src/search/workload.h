@@ -1,4 +1,4 @@
-// Generates the clients of a trial. Durations are in proportion to the lock's TTL.
+// The clients of a trial, and the steps that all of them share.
 #pragma once
 
 #include <chrono>
@@ -7,9 +7,12 @@
 #include <vector>
 
 #include "scenarios/src/model/model.h"
-#include "scenarios/src/search/draw.h"
 
 namespace holdfast::search {
+
+// The lock keys of generated clients. Neither is a part of the other, so the keys that a library
+// derives from them cannot collide.
+inline constexpr const char *kFirstKey = "job", *kSecondKey = "report";
 
 struct Workload {
   std::vector<model::ClientSpec> clients = {};
@@ -27,24 +30,25 @@ std::int64_t failover_ms(const model::Scenario& scenario);
 
 // Returns true if a workload may contain readers. They cannot use permits or fencing tokens.
 bool has_read_mode(const model::Scenario& scenario);
+bool is_election(const model::Scenario& scenario);
 // Returns how long a generated client sleeps before it repeats a failed acquire. This grows with
 // the TTL, so that the number of calls in a run does not.
 Duration pause_between_calls(const model::Scenario& scenario);
 // Returns a step that waits this long for `key`. It repeats the call if the lock may make only one
 // attempt.
 model::Step acquire_step(const model::Scenario& scenario, const std::string& key, Ms wait);
+// The same for an acquire_all step, or one with other options.
+model::Step with_wait(model::Step acquire, Ms wait, const model::Scenario& scenario);
+inline model::Step timed_step(model::Step::Kind kind, std::int64_t ms) {
+  return {.kind = kind, .duration = Ms(ms)};
+}
 // Returns `name` for a further client, with a suffix if one of `clients` or a server has it.
 std::string unused_name(const model::Scenario& scenario,
                         const std::vector<model::ClientSpec>& clients, std::string name);
 
-// Returns two to four contending clients that use the operations which the lock supports.
-Workload random_workload(const model::Scenario& scenario, Draw& draw);
-// Appends a last round in which every client takes the lock after the faults have long ended. A
-// lock that a fault has left stuck then violates `progress`.
+// Appends a last round, long after the faults have ended, in which every client takes the lock, and
+// so does a new one. A lock that a fault has left stuck then violates `progress`, whether the
+// damage is in a process or on a server.
 void add_epilogue(Workload& workload, const model::Scenario& scenario);
-// Adds a client that does nothing before the epilogue. It stands in for one that crashes for good.
-void add_newcomer(Workload& workload);
-// Returns `workload` with the same steps, but random start times and durations.
-Workload with_random_timing(Workload workload, std::int64_t ttl_ms, Draw& draw);
 
 }  // namespace holdfast::search

@@ -40,7 +40,9 @@ class Elections(Twins):
     NO_RESIGNATION = "self.run_script(RESIGN)", "pass"
 
     def test_example_passes(self):
-        self.assert_passes(self.holdfast("test"))
+        result = self.holdfast("test")
+        self.assertEqual(result.status, 0, result.text)
+        self.assertNotIn("Weakness", result.text)
 
     def test_lone_candidate_wins_without_a_wait_and_leads_for_two_keys(self):
         nested = turn("0s", "0s", {"acquire": "other", "wait": "1ms"}, {"work": "5s"}, {"release": "other"})
@@ -48,19 +50,19 @@ class Elections(Twins):
                                          requires=["A released", "B acquired"]))
 
     def test_leader_that_never_reports_a_loss(self):
-        self.assert_red(self.holdfast("test", *self.NO_LOSS), "loss-notification")
+        self.assert_red(self.holdfast("test --faults partition", *self.NO_LOSS), "loss-notification")
 
     def test_leader_that_steps_down_too_late(self):
-        self.assert_red(self.holdfast("test", *self.LATE_LOSS), "loss-notification")
+        self.assert_red(self.holdfast("test --faults partition", *self.LATE_LOSS), "loss-notification")
 
     def test_leader_that_does_not_resign(self):
         self.assert_red(self.holdfast("test", *self.NO_RESIGNATION), "key-left-behind")
 
     def test_campaign_that_ends_after_an_error(self):
-        self.assert_red(self.holdfast("test", *self.ENDS_AFTER_ERROR), "progress")
+        self.assert_red(self.holdfast("test --faults error", *self.ENDS_AFTER_ERROR), "progress")
 
     def test_campaign_that_ends_after_a_loss(self):
-        self.assert_red(self.holdfast("test", *self.ENDS_AFTER_LOSS), "progress")
+        self.assert_red(self.holdfast("test --faults pause,crash", *self.ENDS_AFTER_LOSS), "progress")
 
 
 class NodeElections(Elections):

@@ -163,7 +163,7 @@ TEST(PlannedTrials, AreValidFilesInWhichAClientGetsTheLock) {
     const std::vector<PlannedTrial> trials = plan_trials(subject, {});
     EXPECT_GT(trials.size(), 25U);
     for (const PlannedTrial& one : trials) {
-      const auto scenario = subject.scenario_of(with_final_durations(subject, one.trial));
+      const auto scenario = subject.scenario_of(one.completed().trial);
       if (!scenario) FAIL() << file;
       expect_round_trip(*scenario, /*simulate=*/false);
 

@@ -26,7 +26,7 @@ struct Search {
 
   search::Trial next_trial() {
     const std::size_t index = runs++;
-    if (index < plan.size()) return search::with_final_durations(subject, plan[index].trial);
+    if (index < plan.size()) return plan[index].completed().trial;
     return search::random_trial(subject, {}, /*seed=*/1, index - plan.size());
   }
 };

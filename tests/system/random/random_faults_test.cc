@@ -94,7 +94,7 @@ TEST(RandomFaults, AreTheSameOnEveryCompiler) {
   for (std::uint64_t seed = 1; seed <= 1'000; ++seed) {
     sum = text_hash(random_scenario(seed, std::nullopt), sum);
   }
-  EXPECT_EQ(sum, 14'786'795'779'219'343'719U);
+  EXPECT_EQ(sum, 2'543'327'685'084'520'288U);
 }
 
 }  // namespace

@@ -5,6 +5,7 @@
 #include <stdexcept>
 #include <string_view>
 
+#include "scenarios/src/search/draw.h"
 #include "scenarios/src/search/random_faults.h"
 
 namespace holdfast::random {

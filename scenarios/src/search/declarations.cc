@@ -1,0 +1,79 @@
+#include "scenarios/src/search/declarations.h"
+
+#include <algorithm>
+
+#include "scenarios/src/clients/external/description.h"
+#include "scenarios/src/model/guarding_keys.h"
+#include "scenarios/src/worlds/simulated/sim_run.h"
+
+namespace holdfast::search {
+namespace {
+
+bool has_any_bug(const model::Scenario& scenario, std::uint64_t seed) {
+  simulated::SimRun run(scenario);
+  const check::CheckResult& result = run.run(seed);
+  return std::ranges::any_of(analysis::classify(scenario, run.history(), result),
+                             &check::Finding::is_bug);
+}
+
+}  // namespace
+
+std::vector<Unchecked> list_unchecked(const Subject& subject) {
+  const model::LockSpec& lock = subject.scenario.lock;
+  if (lock.driver() == nullptr) return {};
+  const external::Description& driver = external::describe(subject.scenario, *lock.driver());
+
+  std::vector<Unchecked> all;
+  const auto add = [&all](bool applies, const char* what, const char* advice) {
+    if (applies) all.push_back({what, advice});
+  };
+  add(driver.waiting == history::Waiting::undeclared, "wait",
+      R"(Declare the driver's wait as "limited", "unlimited" or "once".)");
+  add(driver.claim == history::Claim::none, "lease",
+      "If the lock states a deadline or reports a loss, declare that as the driver's claim.");
+  add(subject.has_fixed_key, "second key",
+      "It could not be locked beside the first. If the lock takes a key, pass it the request's.");
+  if (driver.election) return all;
+
+  add(!subject.answers_held, "held()",
+      "If the lock can say whether it is held, add that to the lease.");
+  add(!driver.extend, "extend", "If the lock has one, add it to the lease and declare it.");
+  add(driver.reentrant && !lock.reentrant, "re-entry",
+      R"(Set "reentrant": true in the lock file.)");
+  add(!driver.callers && !lock.is_owned_by_process, "callers",
+      "Each process had one caller, because the driver does not declare callers.");
+  return all;
+}
+
+std::string fitting_shape(const model::Scenario& found, const Example& bug) {
+  // A shape is a decision of the author, so it shows without a fault or an exception.
+  if (found.lock.is_built_in() || found.application || !bug.finding.needs_no_fault ||
+      std::ranges::any_of(all_steps(found), &model::Step::throws)) {
+    return "";
+  }
+
+  model::Scenario separate = found;
+  bool shares_process = false;
+  for (model::ClientSpec& client : separate.clients) {
+    shares_process |= !std::exchange(client.process, {}).empty();
+  }
+  // Two holders in different processes are a bug with any owner.
+  const auto process = [&](history::ActorId actor) {
+    return process_of(found, found.clients.at(actor - 1U).name);
+  };
+  const check::Finding& finding = bug.finding;
+  const bool crosses_processes =
+      finding.second_actor != 0 && process(finding.first_actor) != process(finding.second_actor);
+  if (shares_process && !crosses_processes && !has_any_bug(separate, bug.seed)) {
+    return R"(If the lock need only exclude other processes, set "owner": "process" in "lock".)";
+  }
+
+  model::Scenario expiring = found;
+  expiring.lock.is_left_to_expire = true;
+  if (bug.finding.is(report::Cause::key_left_behind) && !has_any_bug(expiring, bug.seed)) {
+    return R"(If the key is meant to stay for its TTL, set "left_to_expire": true in "lock".)";
+  }
+  return "";
+}
+
+}  // namespace holdfast::search

@@ -1,0 +1,24 @@
+// Tells the user what a further declaration in the lock file or the driver would change.
+#pragma once
+
+#include <string>
+#include <vector>
+
+#include "scenarios/src/search/search.h"
+
+namespace holdfast::search {
+
+// A part of the lock that a search does not test.
+struct Unchecked {
+  std::string what;    // A word or two, such as "wait".
+  std::string advice;  // How to switch the check on.
+};
+
+std::vector<Unchecked> list_unchecked(const Subject& subject);
+
+// Returns advice to declare that the process is the owner or that the key is left to expire, if the
+// bug is gone from its run `found` with that shape. Otherwise returns "". Throws like
+// SimRun::run().
+std::string fitting_shape(const model::Scenario& found, const Example& bug);
+
+}  // namespace holdfast::search

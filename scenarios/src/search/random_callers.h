@@ -1,0 +1,23 @@
+// Generates callers as a stateful property test does: a caller draws any call that is allowed next.
+// Durations are in proportion to the lock's TTL.
+#pragma once
+
+#include <cstdint>
+
+#include "scenarios/src/search/draw.h"
+#include "scenarios/src/search/subject.h"
+
+namespace holdfast::search {
+
+enum class Length : std::uint8_t {
+  short_run,  // About as expensive as a planned trial.
+  any,        // Up to 24 TTLs and several failovers, with one more caller.
+};
+
+// Returns contending callers that use the calls which the lock supports. It has no epilogue.
+Workload random_workload(const Subject& subject, Length length, Draw& draw);
+
+// Returns `workload` with the same steps, but random start times and durations.
+Workload with_random_timing(Workload workload, std::int64_t ttl_ms, Draw& draw);
+
+}  // namespace holdfast::search
