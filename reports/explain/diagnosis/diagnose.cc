@@ -207,13 +207,17 @@ Diagnosis diagnose_deadline(const Record& record, const Grant& holder, const Fin
                            std::min(gap / 2, check::harmless_drift(holder.lease))));
   if (excuse != Excuse::none) return {.grant = holder.index, .excuse = excuse};
 
-  // The key's expiry time assumes that its server's clock keeps its present rate.
-  const auto explains_gap = [&](const contract::Fault& fault) {
-    return fault.is(contract::Fault::Type::drift) && fault.node != 0 && fault.touches({at, at}) &&
-           fault.size > gap / 2 / std::max<Nanos>(1, holder.lease / 1'000'000);
-  };
-  if (std::ranges::any_of(record.contract_input.faults, explains_gap)) {
-    return {.grant = holder.index, .excuse = Excuse::server_clock};
+  // The key's expiry time and the deadline each assume that their clock keeps its present rate.
+  for (const contract::Fault& fault : record.contract_input.faults) {
+    if (!fault.is(contract::Fault::Type::drift) || !fault.touches({at, at})) continue;
+    const Nanos least_ppm = gap / 2 / std::max<Nanos>(1, holder.lease / 1'000'000);
+    if (fault.node != 0 && fault.size > least_ppm) {
+      return {.grant = holder.index, .excuse = Excuse::server_clock};
+    }
+    if (fault.node == 0 && record.same_process(fault.process, holder.actor) &&
+        -fault.size > least_ppm) {
+      return {.grant = holder.index, .excuse = Excuse::client_clock};
+    }
   }
 
   // A replica's copy does not show which renewal it comes from.

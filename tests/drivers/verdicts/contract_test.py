@@ -205,6 +205,12 @@ class Search(unittest.TestCase):
                      faults=[{"error": "n1", "client": "A", "text": "OOM", "at": "400ms", "for": "200ms"}])
         self.assertEqual((result.bugs, "watchdog-gives-up" in result.labels), (set(), True), result.text)
 
+    def test_wrong_clock_may_move_a_deadline_by_a_few_milliseconds(self):
+        clients = {"A": works("3s"), "B": turn("5s")}
+        for fault in ({"rate_ppm": 80_000, "at": "1920ms", "for": "1s"}, {"rate_ppm": -80_000, "at": "0s", "for": "10ms"}):
+            result = run(protocol(claim="deadline"), clients=clients, faults=[{"clock": "A", **fault}])
+            self.assertLessEqual(result.labels, {"client-clock", "long-work"}, result.text)
+
     def test_late_renewal_is_not_excused_by_a_short_fault(self):
         result = run({**lock("renewal_chain", watchdog=True), "ttl": "16s"}, clients={"A": works("40s"), "B": turn("3s", "30s")},
                      faults=[{"error": "n1", "client": "A", "text": "OOM", "at": "9s", "for": "3s"}])
