@@ -13,8 +13,8 @@
 namespace holdfast::search {
 
 // Returns the trials that the lock supports and the filter allows, the most useful first. Each
-// counts as one fault, even if that hits several servers. Simulates
-// up to ten runs to find the sites, and throws like SimRun::run().
+// counts as one fault, even if that hits several servers. Simulates up to ten runs to find the
+// sites, and throws like SimRun::run(). The trials refer to `subject`, which must outlive them.
 std::vector<PlannedTrial> plan_trials(const Subject& subject, const FaultFilter& filter);
 
 }  // namespace holdfast::search

@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <ctime>
+#include <memory>
 #include <vector>
 
 #include "scenarios/src/model/file_text.h"
@@ -19,21 +20,22 @@ double cpu_time() { return static_cast<double>(std::clock()) / CLOCKS_PER_SEC; }
 
 // The trials of `holdfast test` for one file.
 struct Search {
-  search::Subject subject;
-  std::vector<search::PlannedTrial> plan = search::plan_trials(subject, {});
+  std::shared_ptr<const search::Subject> subject;  // The plan refers to it, so it must not move.
+  std::vector<search::PlannedTrial> plan = search::plan_trials(*subject, {});
   std::size_t runs = 0;
   double seconds = 0;
 
   search::Trial next_trial() {
     const std::size_t index = runs++;
     if (index < plan.size()) return plan[index].completed().trial;
-    return search::random_trial(subject, {}, /*seed=*/1, index - plan.size());
+    return search::random_trial(*subject, {}, /*seed=*/1, index - plan.size());
   }
 };
 
 Search load_example(const std::string& file, const std::map<std::string, std::string>& set = {}) {
   const std::string text = model::read_text_file(file).value_or("");
-  return {std::get<search::Subject>(search::parse_subject(text, file, set))};
+  return {std::make_shared<search::Subject>(
+      std::get<search::Subject>(search::parse_subject(text, file, set)))};
 }
 
 std::vector<Search> searches_for(const std::string& protocol) {
@@ -52,15 +54,15 @@ std::vector<Search> searches_for(const std::string& protocol) {
 std::string describe(const Search& search, const model::Scenario& scenario,
                      const check::Finding& bug) {
   const search::Example example{search::trial_text(scenario), bug};
-  const auto shrunk = search::shrink(search.subject, example, [] { return false; });
-  const auto found = search.subject.parse(shrunk.trial).value_or(model::Scenario());
+  const auto shrunk = search::shrink(*search.subject, example, [] { return false; });
+  const auto found = search.subject->parse(shrunk.trial).value_or(model::Scenario());
   return fmt::format("{:6} {:7}  {}: {} ({})", found.faults.size(), found.clients.size(),
                      found.name, shrunk.finding.group(), name(bug.check));
 }
 
 // The search would follow a lead up, and a protocol's reliance on the wall clock is never a bug.
 bool is_mistake(const check::Finding& one) {
-  return one.is_bug() || random::is_lead(one) || one.is(contract::Excuse::wall_clock);
+  return one.is_bug() || random::is_lead(one) || one.is(check::Excuse::wall_clock);
 }
 
 }  // namespace
@@ -73,7 +75,7 @@ bool print_first_bug(double cpu_seconds, const std::string& protocol) {
 
   for (double start = 0; (start = cpu_time()) < cpu_seconds;) {
     Search& next = *std::ranges::min_element(searches, {}, &Search::seconds);
-    const auto scenario = next.subject.scenario_of(next.next_trial());
+    const auto scenario = next.subject->scenario_of(next.next_trial());
     if (!scenario) continue;
     simulated::SimRun run(*scenario);
     const check::CheckResult& result = run.run(search::kTrialSeed);
