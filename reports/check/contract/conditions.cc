@@ -193,6 +193,17 @@ Excuse wrong_clock(const Run& run, Nanos at, Nanos tolerance) {
   return errors.above(tolerance);
 }
 
+Excuse moved_deadline(const Run& run, const Turn& holder, Interval time) {
+  const auto moves_deadline = [&](const Fault& fault) {
+    const double share = std::abs(static_cast<double>(fault.size)) / 1e6;
+    return fault.is(Type::drift) && fault.node == 0 && fault.hits(holder) && fault.touches(time) &&
+           share * static_cast<double>(holder.ttl) > check::kRounding;
+  };
+  const bool has_moved =
+      holder.deadline != kNever && std::ranges::any_of(run.faults, moves_deadline);
+  return has_moved ? Excuse::client_clock : Excuse::none;
+}
+
 Nanos first_wall_clock_step(const Run& run) {
   std::map<ActorId, double> totals;
   for (const Fault& fault : run.faults) {

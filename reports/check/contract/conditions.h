@@ -93,6 +93,10 @@ Excuse data_loss(const Run& run, Interval time);
 // Returns whose clock is to blame if the errors of all clocks up to `at` exceed `tolerance`, or
 // Excuse::none. The steps of clients' wall clocks count last, because a lock can avoid those.
 Excuse wrong_clock(const Run& run, Nanos at, Nanos tolerance);
+// Returns Excuse::client_clock if the holder's clock drifted during `time` at a rate that moves a
+// deadline by more than rounding does, or Excuse::none. Even a brief drift has that effect, because
+// a stated deadline assumes that the clock keeps its rate.
+Excuse moved_deadline(const Run& run, const Turn& holder, Interval time);
 // Returns when the jumps of a client's wall clock first add up to more than a scheduling delay, or
 // kNever. Smaller ones count only by their size.
 Nanos first_wall_clock_step(const Run& run);

@@ -196,11 +196,12 @@ class HolderRules {
     const bool is_later_extend = first.call != nullptr &&
                                  holder.kind_of(*first.call) == LockCall::renewal &&
                                  first.call != holder.extends.data();
-    // A lock may report the loss exactly at its deadline, so any error of a clock can explain it.
-    first.excuse = std::max({is_later_extend ? Excuse::limited_extends : Excuse::none,
-                             why_unprotected(run_, untold, hold.end),
-                             data_loss(run_, {decided_at(run_, holder, holder.acquire), hold.end}),
-                             wrong_clock(run_, hold.end, /*tolerance=*/0)});
+    first.excuse =
+        std::max({is_later_extend ? Excuse::limited_extends : Excuse::none,
+                  why_unprotected(run_, untold, hold.end),
+                  data_loss(run_, {decided_at(run_, holder, holder.acquire), hold.end}),
+                  wrong_clock(run_, hold.end, check::kRounding),
+                  first.call == nullptr ? moved_deadline(run_, holder, hold) : Excuse::none});
     found_.push_back(first);
   }
 
