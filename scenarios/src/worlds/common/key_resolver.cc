@@ -34,6 +34,8 @@ using EntryId = KeyOwners::Id;  // An index into the resolver's entries. 0 means
 using Effect = KeyOwners::Effect;
 
 constexpr Nanos kUnknownExpiry = -2;  // The checker's value for a deadline that it cannot know.
+constexpr std::string_view kUnknownWriter =
+    "has a key that any of several callers in one process may have set";
 
 bool is_key_write(const Event& event) { return event.is_command() && event.changes_key(); }
 
@@ -74,6 +76,9 @@ class KeyResolver {
     bool counts = false;      // Contenders change a count in it, as with INCR.
     bool has_marker = false;  // A release left another value in it, such as the next holder's name.
     bool chosen = false;      // It stores a lock.
+    // A process with several callers added to it while one of them was releasing. The member may be
+    // from a cancelled acquire of another caller, and nobody is known to own it.
+    bool has_unowned_member = false;
   };
   // One string, field or member on one node, from when it got its owner.
   struct Entry {
@@ -244,7 +249,13 @@ class KeyResolver {
         std::ranges::find_if(added, [this](auto& one) { return token_in(one) != 0; });
     const Member& member = named == added.end() ? added.front() : *named;
     const Event command = by_sender(write, lock_of(write, member), Call::acquire, token_in(member));
-    if (command.resource == 0 || command.call() == Call::release) return;
+    if (command.resource == 0) return;
+    if (command.call() == Call::release) {
+      const std::vector<history::Caller>& callers = history_.setup.callers;
+      keys_[write.resource].has_unowned_member |=
+          std::ranges::count(callers, process_of(write.actor), &history::Caller::process) > 0;
+      return;
+    }
 
     const auto is_senders = [&](const KeyOwners::Owned& owned) {
       return entries_[owned.id].grant == command.grant;
@@ -572,6 +583,7 @@ class KeyResolver {
 
   void choose(ResourceId key, ResourceId lock) {
     if (keys_[key].counts) add_gap(lock, "has no identifiable owner; store a token in its key");
+    if (keys_[key].has_unowned_member) add_gap(lock, kUnknownWriter);
     keys_[key].chosen = true;
     std::vector<std::string>& names = locks_.at(lock)->keys;
     if (std::ranges::count(names, key_name(key)) == 0) names.emplace_back(key_name(key));
@@ -655,7 +667,7 @@ class KeyResolver {
   void check_owner(const Entry& entry) {
     const bool is_reported = calls_.use_of(entry.token).reported;
     if (entry.is_guess && !entry.is_note && !is_reported && keys_[entry.key].chosen) {
-      add_gap(entry.lock, "has a key that any of several callers in one process may have set");
+      add_gap(entry.lock, kUnknownWriter);
     }
   }
 
