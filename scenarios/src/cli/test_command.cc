@@ -61,25 +61,35 @@ bool confirm_live(search::ExplainedExample& example) {
                            Duration(events.back().at) / std::chrono::seconds(1)));
   }
 
-  report::ScenarioResult result;
-  try {
-    result = run_live(std::get<model::Scenario>(parsed), RunOptions());
-  } catch (const external::Failure& failure) {
-    if (failure.exit_code != external::Failure::kRejected) throw;
-    example.live = std::string("not run: ") + failure.what();
-    return true;
-  } catch (const model::NotPermitted& error) {
-    example.live = std::string("not run: ") + error.what();
-    return true;
-  }
+  // Real timing differs from run to run, so a bug with a narrow window gets several runs.
+  const std::uint64_t runs = example.finding.is_bug() ? 3 : 1;
+  example.live = runs == 1 ? "not reproduced in one run" : "not reproduced in three runs";
+  for (RunOptions options; options.seed <= runs; ++options.seed) {
+    report::ScenarioResult result;
+    try {
+      result = run_live(std::get<model::Scenario>(parsed), options);
+    } catch (const external::Failure& failure) {
+      if (failure.exit_code != external::Failure::kRejected) throw;
+      example.live = std::string("not run: ") + failure.what();
+      return true;
+    } catch (const model::NotPermitted& error) {
+      example.live = std::string("not run: ") + error.what();
+      return true;
+    }
 
-  const bool confirmed = std::ranges::any_of(result.checks, [&](const auto& count) {
-    return count.check == example.finding.check && count.violated > 0;
-  });
-  example.live = confirmed ? "confirmed" : "not reproduced in one run";
-  if (result.interrupted) example.live = "interrupted";
-  if (result.environment_failures > 0) example.live = "failed: " + result.environment_failure;
-  return result.environment_failures == 0;
+    if (result.environment_failures > 0) {
+      example.live = "failed: " + result.environment_failure;
+      return false;
+    }
+    const bool confirmed = std::ranges::any_of(result.checks, [&](const auto& count) {
+      return count.check == example.finding.check && count.violated > 0;
+    });
+    if (confirmed || result.interrupted) {
+      example.live = result.interrupted ? "interrupted" : "confirmed";
+      break;
+    }
+  }
+  return true;
 }
 
 // Prints the result for one file, and ends with its worst finding.

@@ -32,9 +32,30 @@ void shift_length(Duration& length, Duration by) {
   if (length > std::chrono::abs(by)) length += by;
 }
 
-auto work_of(auto& client) {
-  return client.steps |
-         std::views::filter([](const Step& one) { return is_fixed(one, Step::Kind::work); });
+// Returns the steps outside loops in which the client works or sleeps, after it has started.
+auto waits_of(auto& client) {
+  const auto is_sleep = [](const Step& one) { return is_fixed(one, Step::Kind::sleep); };
+  return client.steps | std::views::drop_while(is_sleep) | std::views::filter([=](const Step& one) {
+           return is_sleep(one) || is_fixed(one, Step::Kind::work);
+         });
+}
+
+// Moves a fault that starts at a time, or after a delay, and rounds that to a millisecond.
+void shift_trigger(model::Trigger& when, Duration by) {
+  Duration& start = when.at ? *when.at : when.after;
+  if (start <= std::chrono::abs(by)) return;
+  start = std::chrono::round<std::chrono::milliseconds>(start + by);
+}
+
+// Returns a shift that changes the fault with this index. Faults with the same trigger are one
+// fault on several servers, so they change together.
+Shift fault_shift(std::size_t index, void (*change)(model::FaultSpec&, Duration)) {
+  return [=](Scenario& changed, Duration by) {
+    const model::Trigger when = changed.faults[index].when;
+    for (model::FaultSpec& fault : changed.faults) {
+      if (fault.when == when) change(fault, by);
+    }
+  };
 }
 
 }  // namespace
@@ -52,21 +73,21 @@ std::vector<Shift> shifts_of(const Scenario& scenario) {
     });
   }
 
-  // Faults with the same trigger are one fault on several servers.
-  for (const model::FaultSpec& fault : scenario.faults) {
-    if (&*std::ranges::find(scenario.faults, fault.when, &model::FaultSpec::when) != &fault)
-      continue;
-    shifts.emplace_back([when = fault.when](Scenario& changed, Duration by) {
-      for (model::FaultSpec& one : changed.faults) {
-        if (one.when == when && one.duration) shift_length(*one.duration, by);
-      }
-    });
+  for (std::size_t i = 0; i < scenario.faults.size(); ++i) {
+    const auto first =
+        std::ranges::find(scenario.faults, scenario.faults[i].when, &model::FaultSpec::when);
+    if (&*first != &scenario.faults[i]) continue;
+    shifts.push_back(fault_shift(
+        i, [](model::FaultSpec& fault, Duration by) { shift_trigger(fault.when, by); }));
+    shifts.push_back(fault_shift(i, [](model::FaultSpec& fault, Duration by) {
+      if (fault.duration) shift_length(*fault.duration, by);
+    }));
   }
 
   for (std::size_t i = 0; i < scenario.clients.size(); ++i) {
-    for (auto left = std::ranges::distance(work_of(scenario.clients[i])); left-- > 0;) {
+    for (auto left = std::ranges::distance(waits_of(scenario.clients[i])); left-- > 0;) {
       shifts.emplace_back([i, left](Scenario& changed, Duration by) {
-        shift_length(std::next(work_of(changed.clients[i]).begin(), left)->duration, by);
+        shift_length(std::next(waits_of(changed.clients[i]).begin(), left)->duration, by);
       });
     }
   }

@@ -13,8 +13,8 @@ namespace holdfast::search {
 // room for that.
 using Shift = std::function<void(model::Scenario&, Duration by)>;
 
-// Returns a shift for each client's start, each fault's length and each work step outside a loop.
-// They remain valid for the scenario after any of them has been applied.
+// Returns a shift for each client's start, each fault's start and length, and each work or sleep
+// step outside a loop. They remain valid for the scenario after any of them has been applied.
 std::vector<Shift> shifts_of(const model::Scenario& scenario);
 
 // Returns by how much a timing on real Redis may differ from the simulated one.

@@ -18,6 +18,8 @@ namespace {
 using Json = nlohmann::ordered_json;
 using Path = Json::json_pointer;
 
+constexpr Ms kSeveralRoundTrips(5);  // A simulated round trip takes about a millisecond.
+
 // Returns `value` rounded to fewer significant digits, coarsest first: 200, 100, 130, 120 for 123.
 std::vector<std::int64_t> roundings(std::int64_t value) {
   std::vector<std::int64_t> rounded;
@@ -116,7 +118,10 @@ class Shrinker {
     if (must_last) {
       max_runs_ = UINT64_MAX;  // Only a few attempts remain.
       anchor_faults();
-      if (finding_.is_bug()) widen_margins();
+      if (finding_.is_bug()) {
+        replace_racing_pauses();
+        widen_margins();
+      }
     }
     example.trial = best_.dump();
     example.finding = finding_;
@@ -252,6 +257,20 @@ class Shrinker {
     }
   }
 
+  // Tries a lost reply in place of a pause that must begin within a round trip. Such a pause lets
+  // the client's timeout overtake the reply, and real Redis answers before it can be injected.
+  void replace_racing_pauses() {
+    for (std::size_t i = 0; i < size_.first; ++i) {
+      model::Scenario changed = subject_.parse(best_.dump()).value();
+      model::FaultSpec& fault = changed.faults[i];
+      const Duration delay = fault.when.after;
+      if (!fault.is<model::Pause>() || delay == Duration() || delay > kSeveralRoundTrips) continue;
+      fault = {model::DropReply{.then_reset = true}, fault.target, changed.lock.nodes.front(),
+               model::Trigger{.on = fault.when.on}};
+      attempt(changed);
+    }
+  }
+
   // Tries to remove a client. The faults that it triggered get the times at which they fired.
   void remove_client(const std::string& name) {
     attempt(Path(), [&](Json& trial) {
@@ -300,7 +319,6 @@ class Shrinker {
 
   // A fault that lasts for one round trip misses its command once any edit changes the latencies.
   void lengthen_brief_faults() {
-    constexpr Ms kSeveralRoundTrips(5);
     model::Scenario changed = subject_.parse(best_.dump()).value();
     for (model::FaultSpec& fault : changed.faults) {
       if (fault.is<model::ErrorReply>() && fault.duration) {
@@ -319,6 +337,7 @@ class Shrinker {
         shift(changed, by);
         return changed;
       };
+      attempt(shifted(Duration()));  // This only rounds the start of a fault.
       for (const Duration by : {error, -error}) {
         const model::Scenario beyond = shifted(by);
         if (json_of(beyond) == best_) continue;

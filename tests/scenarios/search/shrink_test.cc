@@ -5,6 +5,9 @@
 
 #include <nlohmann/json.hpp>
 
+#include "scenarios/src/search/margins.h"
+#include "scenarios/src/worlds/simulated/sim_run.h"
+
 namespace holdfast::search {
 namespace {
 
@@ -55,6 +58,36 @@ TEST(Shrinker, ReplacesAFlushByAPause) {
   const Example shrunk =
       shrink(subject_with("bare-del"), foreign_delete_in(trial.dump()), [] { return false; });
   EXPECT_EQ(shrunk.trial.find("flush"), std::string::npos) << shrunk.trial;
+}
+
+TEST(Shrinker, ReplacesAPauseWithinARoundTripByALostReply) {
+  Example example{R"({
+    "clients": { "A": [ { "acquire": "job", "wait": "20s" }, { "release": "job" } ],
+                 "Z": [ { "sleep": "30s" }, { "acquire": "job", "wait": "10s" },
+                        { "release": "job" } ] },
+    "faults": [ { "pause": "A", "for": "3s", "after": "700us",
+                  "on": { "client": "A", "point": "acquire_sent" } } ] })"};
+  const Subject subject = subject_with("setnx-expire");
+  const model::Scenario scenario = subject.parse(example.trial).value();
+  simulated::SimRun run(scenario);
+  const check::CheckResult& result = run.run(example.seed);
+  example.finding = analysis::classify(scenario, run, result, check::Check::progress).at(0);
+
+  const Example shrunk = shrink(subject, example, [] { return false; });
+  EXPECT_TRUE(shrunk.finding.is_bug());
+  EXPECT_NE(shrunk.trial.find("drop_reply"), std::string::npos) << shrunk.trial;
+}
+
+TEST(Margins, MoveTheStartOfAFaultAndASleepBetweenTurns) {
+  model::Scenario scenario = subject_with("bare-del")
+                                 .parse(R"({
+    "clients": { "A": [ { "acquire": "job" }, { "release": "job" }, { "sleep": "400ms" } ] },
+    "faults": [ { "pause": "A", "at": "999999us", "for": "3s" } ] })")
+                                 .value();
+  for (const Shift& shift : shifts_of(scenario)) shift(scenario, Ms(200));
+  EXPECT_EQ(scenario.faults[0].when.at, Ms(1200));
+  EXPECT_EQ(scenario.clients[0].steps.front().duration, Ms(200));
+  EXPECT_EQ(scenario.clients[0].steps.back().duration, Ms(600));
 }
 
 TEST(Shrinker, RoundsDurations) {
