@@ -2,16 +2,14 @@
 //
 // The simulation runtime. It runs COMMAND, which is a driver or a program of an application.
 // supervisor.h has its protocol.
-#include <seccomp.h>
 #include <sys/prctl.h>
 
 #include <array>
-#include <chrono>
 #include <cstdio>
-#include <cstdlib>
 #include <thread>
 #include <utility>
 
+#include "sim/runtime/blocked_call.h"
 #include "sim/runtime/environment.h"
 #include "sim/runtime/spin.h"
 #include "sim/runtime/supervisor.h"
@@ -33,41 +31,13 @@ void send_to_holdfast(std::string_view rest) {
   _exit(0);
 }
 
-std::string describe_blocked_call(pid_t tid) {
-  const int number = std::atoi(proc_field(tid, "syscall").c_str());
-  const std::unique_ptr<char, void (*)(void*)> name(
-      seccomp_syscall_resolve_num_arch(SCMP_ARCH_NATIVE, number), std::free);
-  const std::string call =
-      name ? std::string(name.get()) + "()" : "system call " + std::to_string(number);
-
-  std::error_code has_ended;
-  const std::string program = std::filesystem::read_symlink(proc_folder(tid) / "exe", has_ended);
-  const bool is_main = proc_field(tid, "status", "Tgid:\t") == std::to_string(tid);
-  const std::string thread =
-      is_main ? "the main thread" : "the thread \"" + proc_field(tid, "comm") + "\"";
-  return thread + " of " + program + " blocks in " + call + kNotSimulated;
-}
-
 // Ends this process as soon as Holdfast has closed the channel or has died, even while the program
-// hangs. Also ends it if a thread sleeps in the kernel, in a call that the supervisor does not
-// implement. No other thread runs meanwhile, and no time passes, so that call would never return.
+// hangs. Also ends it if a thread is blocked for good.
 [[noreturn]] void exit_when_abandoned_or_blocked() {
-  constexpr std::chrono::milliseconds kInterval{250};
-  // Far longer than the kernel's own short sleeps, and short enough for a user to wait.
-  constexpr std::chrono::seconds kLongestSleep{3};
-
-  Tracee::Awaited awaited;
-  int sleeping_checks = 0;  // The consecutive checks that have found it asleep.
+  BlockedCallWatch watch;
   pollfd channel{kChannel, POLLRDHUP, 0};
-  while (poll(&channel, 1, kInterval.count()) <= 0) {
-    const Tracee::Awaited before = std::exchange(awaited, Tracee::awaited());
-    // A wait for the disk has the state D, and ends by itself.
-    const bool sleeps = awaited.tid != 0 && awaited == before &&
-                        proc_field(awaited.tid, "status", "State:\t").starts_with('S');
-    sleeping_checks = sleeps ? sleeping_checks + 1 : 0;
-    if (sleeping_checks * kInterval >= kLongestSleep) {
-      exit_with_error(describe_blocked_call(awaited.tid));
-    }
+  while (poll(&channel, 1, BlockedCallWatch::kInterval.count()) <= 0) {
+    if (const auto error = watch.check()) exit_with_error(*error);
   }
   _exit(0);
 }
