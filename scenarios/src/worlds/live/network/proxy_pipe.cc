@@ -113,7 +113,9 @@ void ProxyPipe::connect() {
 void ProxyPipe::note_source_port() {
   uv_os_fd_t fd = -1;
   uv_fileno(reinterpret_cast<uv_handle_t*>(&server_), &fd);
-  log_ = &link_.requests[link_.target.bytes()][{local_port(fd), os::host_now()}];
+  if (const auto port = local_port(fd)) {
+    log_ = &link_.requests[link_.target.bytes()][{*port, os::host_now()}];
+  }
 }
 
 // Passes the data from the stream's source to received(), and its end or failure to ended().

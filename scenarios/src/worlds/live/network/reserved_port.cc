@@ -13,10 +13,10 @@ ReservedPort::ReservedPort() : socket_(socket(AF_INET, SOCK_STREAM | SOCK_CLOEXE
 
   // Binding to port 0 lets the kernel choose the port.
   const SocketAddress any = SocketAddress::loopback(0);
-  if (!socket_.is_open() || bind(socket_.number(), any.get(), any.length) != 0) {
-    os::fail_with_errno("no free port on 127.0.0.1");
-  }
-  port_ = local_port(socket_.number());
+  const bool is_bound = socket_.is_open() && bind(socket_.number(), any.get(), any.length) == 0;
+  const auto chosen = is_bound ? local_port(socket_.number()) : std::nullopt;
+  if (!chosen) os::fail_with_errno("no free port on 127.0.0.1");
+  port_ = *chosen;
 }
 
 }  // namespace holdfast::live

@@ -68,10 +68,10 @@ SocketAddress SocketAddress::loopback(std::uint16_t port) {
   return result;
 }
 
-std::uint16_t local_port(int fd) {
+std::optional<std::uint16_t> local_port(int fd) {
   sockaddr_in address{};  // An IPv6 address is truncated, but has its port at the same offset.
   socklen_t length = sizeof address;
-  getsockname(fd, reinterpret_cast<sockaddr*>(&address), &length);
+  if (getsockname(fd, reinterpret_cast<sockaddr*>(&address), &length) != 0) return std::nullopt;
   return ntohs(address.sin_port);
 }
 

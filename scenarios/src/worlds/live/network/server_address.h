@@ -5,6 +5,7 @@
 #include <sys/socket.h>
 
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <variant>
@@ -32,8 +33,8 @@ struct SocketAddress {
   static SocketAddress loopback(std::uint16_t port);
 };
 
-// Returns the port to which the socket `fd` is bound, or 0 if it has none.
-std::uint16_t local_port(int fd);
+// Returns the port to which the socket `fd` is bound, or nothing if getsockname() fails.
+std::optional<std::uint16_t> local_port(int fd);
 
 // Resolves `address` with getaddrinfo(). Throws EnvironmentFailure if that fails.
 SocketAddress resolve(const Endpoint& address);

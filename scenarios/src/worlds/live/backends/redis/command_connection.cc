@@ -44,7 +44,7 @@ bool CommandConnection::connect(Duration timeout) {
     note_failure();
     return false;
   }
-  opened_.emplace_back(local_port(context_->fd), os::host_now());
+  opened_.emplace_back(local_port(context_->fd).value_or(0), os::host_now());
   detail::set_socket_options(context_->fd);
   redisSetTimeout(context_.get(), limit);
 
