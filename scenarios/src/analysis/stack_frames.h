@@ -1,0 +1,29 @@
+// Maps the frames of a driver's or program's stack to the user's source files.
+#pragma once
+
+#include <string>
+#include <vector>
+
+#include "reports/report.h"
+#include "scenarios/src/model/model.h"
+
+namespace holdfast::analysis {
+
+using Frames = std::vector<report::Frame>;
+
+// Returns the path that reports show: within its package, or from the working directory.
+std::string short_path(const std::string& file);
+
+// Returns true if the frame is in the user's own code, and not in a package or a shipped driver.
+bool is_users(const report::Frame& frame);
+
+// Java names a file only by its package. Returns the file in the user's project, or else `file`.
+std::string with_source_root(const std::string& file, const model::DriverSpec& driver);
+
+// Returns the text of the frame's line, or "" if its file cannot be read.
+std::string source_line(const report::Frame& frame);
+
+// Leads with the user's innermost frame, or else with that of the lock library.
+report::SourceLocation describe_location(Frames frames, const model::DriverSpec& driver);
+
+}  // namespace holdfast::analysis
