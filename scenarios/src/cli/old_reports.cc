@@ -10,6 +10,7 @@
 
 #include "reports/render/output_files.h"
 #include "reports/render/write.h"
+#include "scenarios/src/cli/output_copy.h"
 
 namespace holdfast::cli {
 namespace {

@@ -8,12 +8,10 @@
 #include <cerrno>
 #include <cstdio>
 #include <cstdlib>
-#include <fstream>
 #include <system_error>
 
 #include "reports/render/escape.h"
 #include "reports/render/outcome.h"
-#include "reports/render/output_files.h"
 #include "reports/render/terminal.h"
 #include "scenarios/src/model/duration.h"
 #include "scenarios/src/model/trust.h"
@@ -141,32 +139,6 @@ void print_report(const report::Report& report, bool explain) {
     }
   }
   print(render_summary(report));
-}
-
-std::optional<std::string> write_copy(const std::string& path, const std::string& text,
-                                      std::ios::openmode mode) {
-  std::ofstream file(path, std::ios::binary | mode);
-  file << text;
-  file.close();
-  if (file) return std::nullopt;
-  return "cannot write " + path + ": " + std::generic_category().message(errno);
-}
-
-std::optional<std::string> check_copy_path(const std::filesystem::path& path,
-                                           const std::filesystem::path& out) {
-  std::filesystem::path folder;
-  for (const auto& part : absolute(path)) {
-    auto problem = report::check_no_links(folder, part);
-    if (problem && model::is_below(folder, out)) return problem;
-    folder /= part;
-  }
-
-  // An empty file would be an invalid report if the command fails.
-  std::error_code missing;
-  const bool is_new = !exists(symlink_status(path, missing));
-  auto problem = write_copy(path, "", std::ios::app);
-  if (is_new) unlink(path.c_str());
-  return problem;
 }
 
 }  // namespace holdfast::cli

@@ -1,12 +1,10 @@
-// All terminal output of the program, and the files of --junit and --json. Any text may quote a
-// scenario, a history or a driver, so every printed line is escaped with report::escape_terminal().
-// tests/lint forbids other ways to print.
+// All terminal output of the program. Any text may quote a scenario, a history or a driver, so
+// every printed line is escaped with report::escape_terminal(). tests/lint forbids other ways to
+// print.
 #pragma once
 
 #include <chrono>
-#include <filesystem>
 #include <functional>
-#include <ios>
 #include <mutex>
 #include <optional>
 #include <string>
@@ -62,15 +60,5 @@ void print_line(const report::ScenarioResult& result, std::size_t name_width);
 // Prints what follows those lines: details, explanations if `explain` is set, and the summary.
 void print_report(const report::Report& report, bool explain);
 void print_violations(const report::ScenarioResult& result);  // Only the explanations.
-
-// Writes the file of --junit or --json in place, because it may be a device such as /dev/stdout.
-// Returns an error message, or nullopt.
-std::optional<std::string> write_copy(const std::string& path, const std::string& text,
-                                      std::ios::openmode mode = std::ios::trunc);
-
-// Checks that write_copy() will succeed, and will follow no link below the output folder `out`.
-// Returns an error message, or nullopt.
-std::optional<std::string> check_copy_path(const std::filesystem::path& path,
-                                           const std::filesystem::path& out);
 
 }  // namespace holdfast::cli

@@ -16,6 +16,7 @@
 #include "scenarios/src/analysis/expected_milestones.h"
 #include "scenarios/src/analysis/negative_controls.h"
 #include "scenarios/src/cli/command_line.h"
+#include "scenarios/src/cli/output_copy.h"
 #include "scenarios/src/cli/parse_arguments.h"
 #include "scenarios/src/cli/run_scenario.h"
 #include "scenarios/src/cli/sharding.h"

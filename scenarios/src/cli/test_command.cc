@@ -11,6 +11,7 @@
 
 #include "reports/render/output_files.h"
 #include "reports/text/plain_text.h"
+#include "scenarios/src/cli/output_copy.h"
 #include "scenarios/src/cli/run_scenario.h"
 #include "scenarios/src/cli/sharding.h"
 #include "scenarios/src/cli/test_options.h"
