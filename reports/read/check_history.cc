@@ -2,9 +2,9 @@
 
 #include <algorithm>
 
+#include "reports/explain/harm.h"
 #include "reports/explain/text.h"
 #include "reports/read/json_fields.h"
-#include "reports/render/outcome.h"
 
 namespace holdfast::report {
 namespace {

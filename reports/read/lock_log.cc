@@ -12,7 +12,6 @@
 
 #include "reports/read/check_history.h"
 #include "reports/read/json_fields.h"
-#include "reports/render/outcome.h"
 #include "reports/text/plain_text.h"
 
 namespace holdfast::report {

@@ -8,9 +8,9 @@
 #include <utility>
 
 #include "reports/explain/explain.h"
+#include "reports/output_files.h"
 #include "reports/read/check_history.h"
 #include "reports/read/json_fields.h"
-#include "reports/render/output_files.h"
 
 namespace holdfast::report {
 namespace {

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "reports/explain/explain.h"
+#include "reports/explain/harm.h"
 #include "reports/render/formats.h"
 #include "reports/render/html_parts.h"
 #include "reports/render/outcome.h"

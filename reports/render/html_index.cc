@@ -6,6 +6,7 @@
 #include <set>
 #include <utility>
 
+#include "reports/explain/harm.h"
 #include "reports/explain/record.h"
 #include "reports/render/html.h"
 #include "reports/render/markup.h"

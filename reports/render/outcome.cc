@@ -8,6 +8,7 @@
 #include <map>
 #include <tuple>
 
+#include "reports/explain/harm.h"
 #include "reports/render/wrap.h"
 #include "reports/text/plain_text.h"
 
@@ -17,31 +18,6 @@ std::string_view mark(const ScenarioResult& scenario) {
   if (scenario.interrupted) return "stopped";
   if (!scenario.met) return "NOT MET";
   return scenario.starved ? "starved" : "ok";
-}
-
-std::string what_happened(const std::vector<check::Check>& violated, bool is_semaphore) {
-  std::vector<std::string> felt;
-  std::string most_severe;
-  for (const check::CheckInfo& check : check::all_checks()) {
-    if (std::ranges::count(violated, check.id) == 0) continue;
-    const bool exceeds_permits = is_semaphore && check.id <= check::Check::lease_exclusion;
-    std::string harm(check.harm);
-    if (exceeds_permits) harm.replace(0, harm.find(' '), "too many");
-    if (check.is_felt) felt.push_back(harm);
-    if (most_severe.empty()) most_severe = harm;
-  }
-  return felt.empty() ? most_severe : listed(felt);
-}
-
-std::string what_happened(const ViolationRun& run) {
-  std::vector<check::Check> violated{run.explanation.finding.check};
-  for (const Explanation::Also& also : run.explanation.also) violated.push_back(also.check);
-  return what_happened(violated, is_semaphore(run));
-}
-
-bool is_semaphore(const ViolationRun& run) {
-  return std::ranges::any_of(run.history.setup.locks,
-                             [](const auto& lock) { return lock.permits > 1; });
 }
 
 bool is_damage(check::Check check) {
@@ -234,12 +210,6 @@ std::vector<std::pair<std::string_view, std::string>> location_rows(
 
 std::string output_text(const OutputLine& line) {
   return fmt::format("{} {}: {}", seconds(line.at), line.client, line.text);
-}
-
-std::string capitalized(std::string_view words) {
-  std::string text(words);
-  if (!text.empty() && text[0] >= 'a' && text[0] <= 'z') text[0] = static_cast<char>(text[0] - 32);
-  return text;
 }
 
 std::vector<std::string> step_lines(const std::vector<RequestStep>& steps) {

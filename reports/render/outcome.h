@@ -15,13 +15,6 @@ namespace holdfast::report {
 // Returns "ok", "NOT MET" or, for an interrupted scenario, "stopped".
 std::string_view mark(const ScenarioResult& scenario);
 
-// Says what the violations did to the user, as in "two holders and a stale write". If the
-// application felt none of them, names the most severe. Returns "" if `violated` is empty.
-std::string what_happened(const std::vector<check::Check>& violated, bool is_semaphore);
-// Does the same for the violations of a run.
-std::string what_happened(const ViolationRun& run);
-bool is_semaphore(const ViolationRun& run);
-
 // Returns true if a violation of the check means that guarded data is wrong.
 bool is_damage(check::Check check);
 
@@ -72,9 +65,6 @@ RerunHint rerun_hint(const ScenarioResult& scenario, const ViolationRun& run);
 // Returns the fixes in the order in which reports list them, the most useful first. Those that tell
 // the user nothing are folded into one entry for each result, which has no `change`.
 std::vector<TestedFix> by_usefulness(const std::vector<TestedFix>& fixes);
-
-// Converts the first character to upper case if it is an ASCII letter.
-std::string capitalized(std::string_view words);
 
 // Returns "x.history.jsonl" for a run whose page is "x.html", or "" if the run has no page.
 std::string history_file(const ViolationRun& run);

@@ -6,6 +6,7 @@
 #include <sstream>
 #include <vector>
 
+#include "reports/explain/harm.h"
 #include "reports/render/escape.h"
 #include "reports/render/outcome.h"
 #include "reports/render/story.h"

@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "reports/explain/explain.h"
+#include "reports/explain/harm.h"
 #include "reports/render/escape.h"
 #include "reports/render/outcome.h"
 #include "reports/render/terminal.h"

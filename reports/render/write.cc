@@ -12,13 +12,13 @@
 #include <system_error>
 #include <vector>
 
+#include "reports/output_files.h"
 #include "reports/read/history_json.h"
 #include "reports/read/read_report.h"
 #include "reports/render/escape.h"
 #include "reports/render/formats.h"
 #include "reports/render/html.h"
 #include "reports/render/outcome.h"
-#include "reports/render/output_files.h"
 
 namespace holdfast::report {
 namespace {

@@ -71,4 +71,10 @@ std::string listed(const std::vector<std::string>& names) {
   return text;
 }
 
+std::string capitalized(std::string_view words) {
+  std::string text(words);
+  if (!text.empty() && text[0] >= 'a' && text[0] <= 'z') text[0] = static_cast<char>(text[0] - 32);
+  return text;
+}
+
 }  // namespace holdfast::report

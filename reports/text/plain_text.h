@@ -24,5 +24,7 @@ std::string counted(std::uint64_t count, std::string_view noun);
 std::string rate(std::int64_t ppm);
 // Joins names as in "n1, n2 and n3".
 std::string listed(const std::vector<std::string>& names);
+// Converts the first character to upper case if it is an ASCII letter.
+std::string capitalized(std::string_view words);
 
 }  // namespace holdfast::report

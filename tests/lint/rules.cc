@@ -200,6 +200,7 @@ Findings layering_violations(const SourceFile& file) {
       {"sim/redis/", std::regex(R"(#include "sim/(os|runtime)/)")},
       {"reports/history/", std::regex(R"(#include (<nlohmann|<fmt|"reports/(?!history/)))")},
       {"reports/check/", std::regex(R"(#include (<nlohmann|<fmt|"reports/(?!history/|check/)))")},
+      {"reports/read/", std::regex(R"(#include "reports/render/)")},
       {"sim/", std::regex(R"(#include "(reports/(?!history/)|scenarios|tests)/?)")},
       {"scenarios/", std::regex(R"(#include "tests/)")},
       {"scenarios/src/model/", std::regex(R"(#include "sim/)")},

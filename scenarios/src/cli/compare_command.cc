@@ -8,8 +8,8 @@
 
 #include <holdfast/version.h>
 
+#include "reports/output_files.h"
 #include "reports/render/escape.h"
-#include "reports/render/output_files.h"
 #include "reports/render/write.h"
 #include "scenarios/src/cli/old_reports.h"
 #include "scenarios/src/cli/parse_arguments.h"

@@ -11,7 +11,7 @@
 #include <regex>
 #include <stdexcept>
 
-#include "reports/render/output_files.h"
+#include "reports/output_files.h"
 #include "reports/text/plain_text.h"
 #include "scenarios/src/cli/parse_arguments.h"
 #include "scenarios/src/clients/external/description.h"

@@ -8,7 +8,7 @@
 #include <fstream>
 #include <vector>
 
-#include "reports/render/output_files.h"
+#include "reports/output_files.h"
 #include "reports/render/write.h"
 #include "scenarios/src/cli/output_copy.h"
 

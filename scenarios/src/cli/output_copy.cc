@@ -6,7 +6,7 @@
 #include <fstream>
 #include <system_error>
 
-#include "reports/render/output_files.h"
+#include "reports/output_files.h"
 #include "scenarios/src/model/file_text.h"
 #include "scenarios/src/model/trust.h"
 

@@ -7,7 +7,7 @@
 #include <sstream>
 #include <thread>
 
-#include "reports/render/output_files.h"
+#include "reports/output_files.h"
 #include "scenarios/src/model/duration.h"
 #include "scenarios/src/model/nearest_name.h"
 #include "scenarios/src/model/overrides.h"

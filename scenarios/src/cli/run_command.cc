@@ -7,10 +7,10 @@
 
 #include <holdfast/version.h>
 
+#include "reports/output_files.h"
 #include "reports/render/escape.h"
 #include "reports/render/formats.h"
 #include "reports/render/outcome.h"
-#include "reports/render/output_files.h"
 #include "reports/render/write.h"
 #include "scenarios/src/analysis/expectations.h"
 #include "scenarios/src/analysis/expected_milestones.h"

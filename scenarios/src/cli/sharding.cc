@@ -10,7 +10,7 @@
 
 #include <holdfast/version.h>
 
-#include "reports/render/output_files.h"
+#include "reports/output_files.h"
 #include "scenarios/src/cli/old_reports.h"
 #include "scenarios/src/model/duration.h"
 #include "scenarios/src/model/file_text.h"

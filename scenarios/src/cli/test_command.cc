@@ -9,7 +9,7 @@
 #include <map>
 #include <set>
 
-#include "reports/render/output_files.h"
+#include "reports/output_files.h"
 #include "reports/text/plain_text.h"
 #include "scenarios/src/cli/output_copy.h"
 #include "scenarios/src/cli/run_scenario.h"

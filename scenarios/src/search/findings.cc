@@ -7,6 +7,7 @@
 #include <set>
 #include <tuple>
 
+#include "reports/explain/harm.h"
 #include "reports/render/escape.h"
 #include "reports/render/outcome.h"
 #include "reports/render/wrap.h"

@@ -6,7 +6,7 @@
 #include <array>
 #include <stdexcept>
 
-#include "reports/render/output_files.h"
+#include "reports/output_files.h"
 #include "scenarios/src/clients/external/description.h"
 #include "scenarios/src/model/document.h"
 #include "scenarios/src/model/file_text.h"

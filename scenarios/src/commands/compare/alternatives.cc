@@ -5,6 +5,7 @@
 #include <algorithm>
 
 #include "reports/render/outcome.h"
+#include "reports/text/plain_text.h"
 #include "scenarios/src/commands/compare/matrix.h"
 
 namespace holdfast::compare {

@@ -8,6 +8,7 @@
 #include <set>
 #include <stdexcept>
 
+#include "reports/explain/harm.h"
 #include "reports/render/outcome.h"
 #include "reports/text/plain_text.h"
 #include "scenarios/src/analysis/classify.h"

@@ -1,4 +1,4 @@
-#include "reports/render/output_files.h"
+#include "reports/output_files.h"
 
 #include <fmt/format.h>
 #include <unistd.h>

@@ -1,0 +1,34 @@
+#include "reports/explain/harm.h"
+
+#include <algorithm>
+
+#include "reports/text/plain_text.h"
+
+namespace holdfast::report {
+
+std::string what_happened(const std::vector<check::Check>& violated, bool is_semaphore) {
+  std::vector<std::string> felt;
+  std::string most_severe;
+  for (const check::CheckInfo& check : check::all_checks()) {
+    if (std::ranges::count(violated, check.id) == 0) continue;
+    const bool exceeds_permits = is_semaphore && check.id <= check::Check::lease_exclusion;
+    std::string harm(check.harm);
+    if (exceeds_permits) harm.replace(0, harm.find(' '), "too many");
+    if (check.is_felt) felt.push_back(harm);
+    if (most_severe.empty()) most_severe = harm;
+  }
+  return felt.empty() ? most_severe : listed(felt);
+}
+
+std::string what_happened(const ViolationRun& run) {
+  std::vector<check::Check> violated{run.explanation.finding.check};
+  for (const Explanation::Also& also : run.explanation.also) violated.push_back(also.check);
+  return what_happened(violated, is_semaphore(run));
+}
+
+bool is_semaphore(const ViolationRun& run) {
+  return std::ranges::any_of(run.history.setup.locks,
+                             [](const auto& lock) { return lock.permits > 1; });
+}
+
+}  // namespace holdfast::report
