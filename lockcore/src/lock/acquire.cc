@@ -118,7 +118,7 @@ Task<AttemptResult> retry_loop(const LeaseStates& leases, Instant called, std::s
   const Instant limit = std::max(policy.deadline(), called + first.resolved.request_timeout / 2);
   for (const auto& lease : leases) {
     if (waiter.is_queued() || !context.fairness().is_active(lease->key, called)) continue;
-    co_await context.fairness().yield_to_waiters(context, lease->key, limit, stop);
+    co_await context.yield_to_waiters(lease->key, limit, stop);
   }
 
   AttemptResult last;

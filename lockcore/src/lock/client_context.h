@@ -71,6 +71,9 @@ class ClientContext {
   Servers& servers() noexcept { return servers_; }
   Signal& identify_done() noexcept { return identify_done_; }
   FairnessBackoff& fairness() noexcept { return fairness_; }
+  Task<void> yield_to_waiters(const std::string& key, Instant deadline, std::stop_token stop) {
+    return fairness_.yield_to_waiters(env_, connector_, pools_, key, deadline, std::move(stop));
+  }
   WaitQueues& wait_queues() noexcept { return wait_queues_; }
   RenewalQueue& early_renewals() noexcept { return early_renewals_; }
 

@@ -1,9 +1,9 @@
 #include "lockcore/src/lock/fairness_backoff.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "lockcore/src/async/sleep.h"
-#include "lockcore/src/lock/client_context.h"
 
 namespace holdfast {
 
@@ -40,16 +40,16 @@ bool FairnessBackoff::is_active(const std::string& key, Instant now) const {
   return it != handoffs_.end() && now < it->second.until;
 }
 
-Task<void> FairnessBackoff::yield_to_waiters(ClientContext& context, std::string key,
+Task<void> FairnessBackoff::yield_to_waiters(Env& env, Connector& connector,
+                                             std::span<LinkPool> pools, std::string key,
                                              Instant deadline, std::stop_token stop) {
-  Env& env = context.env();
   const Handoff handoff = handoffs_.at(key);
   if (env.now() >= handoff.until) co_return;
   if (deadline < handoff.until || std::exchange(watching_, true)) {
     co_return co_await sleep_until(env, std::min(handoff.until, deadline), std::move(stop));
   }
   // WATCH shows whether a waiter used the handoff: EXEC aborts even if the key is gone again.
-  const std::shared_ptr<Link> link = context.take_link(handoff.node);
+  const std::shared_ptr<Link> link = pools[handoff.node].take(connector, handoff.node);
   std::vector<Command> commands = {{"WATCH", key}, {"EXISTS", key}};
   const CallResult exists = co_await call_last(*link, std::move(commands), handoff.until);
   const bool is_taken = exists.reply.is_integer(1);  // Then this client may join the waiters.
@@ -66,7 +66,7 @@ Task<void> FairnessBackoff::yield_to_waiters(ClientContext& context, std::string
     const bool unused = exists.reply.is_integer(0) && exec.reply.type == Reply::Type::array;
     it->second.unused = unused ? it->second.unused + 1 : 0;
   }
-  context.pool(handoff.node).put(env, link);
+  pools[handoff.node].put(env, link);
   watching_ = false;
 }
 

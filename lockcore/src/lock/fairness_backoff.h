@@ -3,15 +3,16 @@
 #pragma once
 
 #include <map>
+#include <span>
 #include <stop_token>
 #include <string>
 
 #include <holdfast/task.h>
 #include <holdfast/time.h>
 
-namespace holdfast {
+#include "lockcore/src/redis/link_pool.h"
 
-class ClientContext;
+namespace holdfast {
 
 class FairnessBackoff {
  public:
@@ -30,9 +31,9 @@ class FairnessBackoff {
   void end(const std::string& key);
   bool is_active(const std::string& key, Instant now) const;
   // Sleeps until the active backoff for `key` ends, `deadline` passes or `stop` is requested.
-  // Does not sleep if it finds that a waiter already has the lock.
-  Task<void> yield_to_waiters(ClientContext& context, std::string key, Instant deadline,
-                              std::stop_token stop);
+  // Does not sleep if it finds that a waiter already has the lock. `pools` is indexed by node.
+  Task<void> yield_to_waiters(Env& env, Connector& connector, std::span<LinkPool> pools,
+                              std::string key, Instant deadline, std::stop_token stop);
 
  private:
   std::map<std::string, Handoff> handoffs_;
