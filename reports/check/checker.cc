@@ -18,12 +18,6 @@ struct Checker::Scratch {
 Checker::Checker() : scratch_(std::make_unique<Scratch>()) {}
 Checker::~Checker() = default;
 
-std::string_view name(RunVerdict verdict) {
-  constexpr std::array kNames = {"violated", "environment failure", "out of budget", "not tested",
-                                 "no violation"};
-  return kNames[static_cast<std::size_t>(verdict)];
-}
-
 namespace {
 
 // Returns true if the fault was injected before the last client was done, and its effect was seen.

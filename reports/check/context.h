@@ -8,7 +8,7 @@
 #include <string_view>
 #include <vector>
 
-#include "reports/check/checker.h"
+#include "reports/check/check_result.h"
 #include "reports/check/contract/conditions.h"
 #include "reports/check/contract/contract.h"
 #include "reports/check/thresholds.h"
