@@ -7,15 +7,6 @@
 namespace holdfast::report {
 namespace {
 
-// Returns true if the event starts an effect. A return to normal is not one.
-bool is_effect(const Event& e) {
-  using enum Kind;
-  if (e.is(clock_rate)) return e.drift_ppm() != 0;
-  if (e.is(node_impaired)) return e.impaired();
-  return e.is(process_paused, process_crashed, node_paused, node_crashed, node_promoted, link_down,
-              clock_stepped, replication_held, call_cancelled);
-}
-
 // Each kind of effect, and the kind of event that ends or replaces it.
 constexpr std::pair<Kind, Kind> kEndings[] = {
     {Kind::process_paused, Kind::process_resumed},
@@ -52,6 +43,14 @@ std::vector<history::Symptom> symptoms_behind(const Event& effect) {
 }
 
 }  // namespace
+
+bool is_effect(const Event& e) {
+  using enum Kind;
+  if (e.is(clock_rate)) return e.drift_ppm() != 0;
+  if (e.is(node_impaired)) return e.impaired();
+  return e.is(process_paused, process_crashed, node_paused, node_crashed, node_promoted, link_down,
+              clock_stepped, replication_held, call_cancelled);
+}
 
 // Finds the next event on the same target whose kind kEndings pairs with that of `begin`.
 EventIndex end_of_effect(const Record& record, EventIndex begin) {
@@ -113,27 +112,6 @@ std::vector<EventIndex> initial_clocks(const Record& record) {
     if (record.event(i).changes_clock() && fault_behind(record, i) == 0) clocks.push_back(i);
   }
   return clocks;
-}
-
-void add_effects(Chain& chain, const Record& record, const EffectFilter& filter, int weight) {
-  for (EventIndex i = filter.from; i < filter.to && i < record.history.events.size(); ++i) {
-    const Event& e = record.event(i);
-    if (!is_effect(e) || (e.actor == 0 && e.node == 0)) continue;
-    // An effect on a link matches only if both of its ends do.
-    if (e.actor != 0 && !contains(filter.actors, e.actor)) continue;
-    if (e.node != 0 && !contains(filter.nodes, e.node)) continue;
-    if (end_of_effect(record, i) < filter.active_at) continue;
-    chain.add_effect(i, weight);
-  }
-}
-
-void dismiss_effects_on_servers(Chain& chain, const Record& record, EventIndex end) {
-  for (EventIndex i = 0; i < end && i < record.history.events.size(); ++i) {
-    const Event& e = record.event(i);
-    if (!is_effect(e) || e.node == 0 || e.actor != 0) continue;
-    const auto is_guarded = [&](const auto& node) { return node.guarded && node.node == e.node; };
-    if (std::ranges::none_of(record.history.setup.nodes, is_guarded)) chain.dismiss(i);
-  }
 }
 
 }  // namespace holdfast::report

@@ -8,7 +8,7 @@
 
 #include "reports/explain/commands.h"
 #include "reports/explain/diagnosis/diagnose.h"
-#include "reports/explain/effects.h"
+#include "reports/explain/effect_steps.h"
 #include "reports/explain/explainers.h"
 #include "reports/explain/facts.h"
 #include "reports/explain/record.h"

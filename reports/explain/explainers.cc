@@ -7,7 +7,7 @@
 #include <set>
 
 #include "reports/explain/commands.h"
-#include "reports/explain/effects.h"
+#include "reports/explain/effect_steps.h"
 #include "reports/explain/key_loss.h"
 #include "reports/explain/late_writes.h"
 #include "reports/explain/leftover_keys.h"

@@ -9,6 +9,7 @@
 
 #include "reports/check/contract/leases.h"
 #include "reports/explain/diagnosis/lost_locks.h"
+#include "reports/explain/effect_steps.h"
 #include "reports/explain/effects.h"
 #include "reports/explain/failover.h"
 #include "reports/explain/text.h"

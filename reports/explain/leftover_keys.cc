@@ -3,7 +3,7 @@
 #include <fmt/format.h>
 
 #include "reports/explain/commands.h"
-#include "reports/explain/effects.h"
+#include "reports/explain/effect_steps.h"
 #include "reports/explain/tracing.h"
 
 namespace holdfast::report {

@@ -5,7 +5,7 @@
 #include <algorithm>
 #include <string>
 
-#include "reports/explain/effects.h"
+#include "reports/explain/effect_steps.h"
 #include "reports/explain/failover.h"
 #include "reports/explain/key_loss.h"
 #include "reports/explain/late_writes.h"

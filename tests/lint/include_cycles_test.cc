@@ -16,7 +16,6 @@ Cycle in_folder(const std::string& folder, const std::vector<std::string>& names
 // need into a third module instead.
 std::set<Cycle> known_cycles() {
   return {
-      in_folder("reports/explain", {"chain", "effects"}),
       in_folder("scenarios/src/clients/external", {"description", "driver_process"}),
       in_folder("scenarios/src/model",
                 {"distribution", "fault_kinds", "fields", "keys", "read", "trigger"}),
