@@ -19,7 +19,6 @@ std::set<Cycle> known_cycles() {
       in_folder("scenarios/src/clients/external", {"description", "driver_process"}),
       in_folder("scenarios/src/model",
                 {"distribution", "fault_kinds", "fields", "keys", "read", "trigger"}),
-      in_folder("scenarios/src/analysis", {"run_statistics", "verdict_text"}),
       in_folder("scenarios/src/clients", {"lock_driver", "observer_bridge", "protocol_driver"}),
       in_folder("sim/client", {"client_process", "sim_transport"}),
       in_folder("sim/redis", {"clients/client_pause", "clients/idle_clients", "cluster/cluster",

@@ -10,6 +10,7 @@
 #include "reports/explain/explain.h"
 #include "reports/text/plain_text.h"
 #include "scenarios/src/analysis/related_violations.h"
+#include "scenarios/src/analysis/unserved_clients.h"
 #include "scenarios/src/analysis/verdict_text.h"
 #include "scenarios/src/model/enum_names.h"
 #include "scenarios/src/model/trigger.h"

@@ -6,7 +6,7 @@
 
 #include "scenarios/src/analysis/classify.h"
 #include "scenarios/src/analysis/related_violations.h"
-#include "scenarios/src/analysis/verdict_text.h"
+#include "scenarios/src/analysis/unserved_clients.h"
 
 namespace holdfast::analysis {
 

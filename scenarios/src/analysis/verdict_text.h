@@ -23,13 +23,4 @@ std::string uncontended_failure_text(const model::Scenario& scenario);
 // Describes CheckResult::ttl_margin, which must be positive.
 std::string ttl_margin_text(history::Nanos margin);
 
-// Lists the clients that never got their lock, which is a common cause of a vacuous run. Returns
-// clauses such as "; B never got the lock k: refused", or "".
-std::string unserved_in_run_text(const history::History& history,
-                                 const check::CheckResult& check_result);
-
-// Returns how the client's last acquire of `lock` ended, as in ": refused [error]", or "".
-std::string last_acquire_text(const history::History& history, history::ActorId actor,
-                              history::ResourceId lock);
-
 }  // namespace holdfast::analysis
