@@ -9,6 +9,7 @@
 #include <string>
 #include <vector>
 
+#include "scenarios/src/clients/external/capabilities.h"
 #include "scenarios/src/clients/external/description.h"
 #include "scenarios/src/model/trust.h"
 #include "scenarios/src/search/random_faults.h"

@@ -16,10 +16,8 @@ Cycle in_folder(const std::string& folder, const std::vector<std::string>& names
 // need into a third module instead.
 std::set<Cycle> known_cycles() {
   return {
-      in_folder("scenarios/src/clients/external", {"description", "driver_process"}),
       in_folder("scenarios/src/model",
                 {"distribution", "fault_kinds", "fields", "keys", "read", "trigger"}),
-      in_folder("scenarios/src/clients", {"lock_driver", "observer_bridge", "protocol_driver"}),
       in_folder("sim/client", {"client_process", "sim_transport"}),
       in_folder("sim/redis", {"clients/client_pause", "clients/idle_clients", "cluster/cluster",
                               "replication/ack_waiters", "replication/manual_failover",

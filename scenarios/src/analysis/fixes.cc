@@ -16,7 +16,7 @@
 #include "reports/explain/record.h"
 #include "reports/render/outcome.h"
 #include "reports/text/plain_text.h"
-#include "scenarios/src/clients/external/description.h"
+#include "scenarios/src/clients/external/capabilities.h"
 #include "scenarios/src/model/duration.h"
 #include "scenarios/src/model/scale.h"
 #include "scenarios/src/util/stop.h"

@@ -11,6 +11,7 @@
 #include "reports/explain/explain.h"
 #include "scenarios/src/analysis/collision.h"
 #include "scenarios/src/analysis/stack_frames.h"
+#include "scenarios/src/clients/external/capabilities.h"
 #include "scenarios/src/clients/external/description.h"
 #include "scenarios/src/worlds/simulated/sim_run.h"
 

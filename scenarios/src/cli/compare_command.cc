@@ -14,7 +14,7 @@
 #include "scenarios/src/cli/old_reports.h"
 #include "scenarios/src/cli/parse_arguments.h"
 #include "scenarios/src/cli/run_scenario.h"
-#include "scenarios/src/clients/external/description.h"
+#include "scenarios/src/clients/external/capabilities.h"
 #include "scenarios/src/commands/compare/matrix.h"
 #include "scenarios/src/model/document.h"
 #include "scenarios/src/model/enum_names.h"

@@ -14,6 +14,7 @@
 #include "reports/output_files.h"
 #include "reports/text/plain_text.h"
 #include "scenarios/src/cli/parse_arguments.h"
+#include "scenarios/src/clients/external/capabilities.h"
 #include "scenarios/src/clients/external/description.h"
 #include "scenarios/src/commands/compare/suite.h"
 #include "scenarios/src/model/file_text.h"

@@ -20,6 +20,7 @@
 #include "scenarios/src/cli/parse_arguments.h"
 #include "scenarios/src/cli/run_scenario.h"
 #include "scenarios/src/cli/sharding.h"
+#include "scenarios/src/clients/external/capabilities.h"
 #include "scenarios/src/clients/external/description.h"
 #include "scenarios/src/model/parse.h"
 #include "scenarios/src/model/scale.h"

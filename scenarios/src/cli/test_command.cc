@@ -15,6 +15,7 @@
 #include "scenarios/src/cli/run_scenario.h"
 #include "scenarios/src/cli/sharding.h"
 #include "scenarios/src/cli/test_options.h"
+#include "scenarios/src/clients/external/capabilities.h"
 #include "scenarios/src/clients/external/description.h"
 #include "scenarios/src/model/overrides.h"
 #include "scenarios/src/model/parse.h"

@@ -11,7 +11,7 @@
 
 #include "scenarios/src/cli/parse_arguments.h"
 #include "scenarios/src/cli/sharding.h"
-#include "scenarios/src/clients/external/description.h"
+#include "scenarios/src/clients/external/capabilities.h"
 #include "scenarios/src/model/document.h"
 #include "scenarios/src/model/fault_kinds.h"
 #include "scenarios/src/model/file_text.h"

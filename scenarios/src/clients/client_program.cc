@@ -10,8 +10,10 @@
 
 #include "lockcore/src/async/quorum.h"
 #include "scenarios/src/clients/guarded_resource.h"
+#include "scenarios/src/clients/lock_core_driver.h"
 #include "scenarios/src/clients/lock_driver.h"
 #include "scenarios/src/clients/observer_bridge.h"
+#include "scenarios/src/clients/protocol_driver.h"
 #include "scenarios/src/model/distribution.h"
 #include "scenarios/src/model/guarding_keys.h"
 
@@ -24,6 +26,12 @@ using model::acquired_keys;
 using model::Step;
 
 namespace {
+
+// Creates the built-in lock or the protocol of the process's scenario. `env` must outlive it.
+std::shared_ptr<LockLibrary> make_lock_library(Env& env, const ClientSetup& process) {
+  if (process.scenario.lock.protocol()) return make_protocol_library(env);
+  return make_lock_core_library(env, process.nodes);
+}
 
 struct HeldLock {
   std::shared_ptr<Lease> lease;

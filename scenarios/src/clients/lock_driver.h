@@ -89,7 +89,4 @@ class LockLibrary {
                                                  ObserverBridge& bridge) = 0;
 };
 
-// Creates the built-in lock or the protocol of the process's scenario. `env` must outlive it.
-std::shared_ptr<LockLibrary> make_lock_library(Env& env, const ClientSetup& process);
-
 }  // namespace holdfast::clients

@@ -4,6 +4,7 @@
 
 #include "reports/explain/commands.h"
 #include "reports/render/escape.h"
+#include "scenarios/src/clients/external/capabilities.h"
 #include "scenarios/src/clients/external/description.h"
 #include "scenarios/src/model/parse.h"
 #include "scenarios/src/search/subject.h"

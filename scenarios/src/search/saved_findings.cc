@@ -7,7 +7,7 @@
 #include <stdexcept>
 
 #include "reports/output_files.h"
-#include "scenarios/src/clients/external/description.h"
+#include "scenarios/src/clients/external/capabilities.h"
 #include "scenarios/src/model/document.h"
 #include "scenarios/src/model/file_text.h"
 #include "scenarios/src/model/parse.h"

@@ -6,7 +6,7 @@
 #include "reports/check/thresholds.h"
 #include "reports/explain/record.h"
 #include "scenarios/src/analysis/classify.h"
-#include "scenarios/src/clients/external/description.h"
+#include "scenarios/src/clients/external/capabilities.h"
 #include "scenarios/src/model/distribution.h"
 #include "scenarios/src/model/duration.h"
 #include "scenarios/src/model/file_text.h"

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "reports/check/thresholds.h"
+#include "scenarios/src/clients/external/capabilities.h"
 #include "scenarios/src/clients/external/description.h"
 #include "scenarios/src/worlds/common/lock_claims.h"
 

@@ -6,7 +6,7 @@
 #include <utility>
 
 #include "reports/check/thresholds.h"
-#include "scenarios/src/clients/external/description.h"
+#include "scenarios/src/clients/external/capabilities.h"
 #include "scenarios/src/clients/guarded_resource.h"
 #include "scenarios/src/model/guarding_keys.h"
 #include "scenarios/src/worlds/common/lock_claims.h"

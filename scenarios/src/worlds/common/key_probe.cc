@@ -6,7 +6,7 @@
 #include <algorithm>
 
 #include "reports/check/timeline_builder.h"
-#include "scenarios/src/clients/external/description.h"
+#include "scenarios/src/clients/external/capabilities.h"
 #include "scenarios/src/model/parse.h"
 #include "scenarios/src/worlds/common/key_resolver.h"
 

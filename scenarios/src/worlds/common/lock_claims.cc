@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "scenarios/src/clients/external/description.h"
+#include "scenarios/src/clients/external/capabilities.h"
 #include "scenarios/src/model/guarding_keys.h"
 
 namespace holdfast::worlds {

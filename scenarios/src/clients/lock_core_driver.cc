@@ -1,4 +1,4 @@
-#include "scenarios/src/clients/lock_driver.h"
+#include "scenarios/src/clients/lock_core_driver.h"
 
 #include <algorithm>
 #include <cstdint>
@@ -10,7 +10,6 @@
 
 #include "scenarios/src/clients/client_setup.h"
 #include "scenarios/src/clients/observer_bridge.h"
-#include "scenarios/src/clients/protocol_driver.h"
 
 namespace holdfast::clients {
 namespace {
@@ -116,9 +115,8 @@ class LockCoreLibrary final : public LockLibrary, Observer {
 
 }  // namespace
 
-std::shared_ptr<LockLibrary> make_lock_library(Env& env, const ClientSetup& process) {
-  if (process.scenario.lock.protocol()) return make_protocol_library(env);
-  return std::make_shared<LockCoreLibrary>(env, process.nodes);
+std::shared_ptr<LockLibrary> make_lock_core_library(Env& env, const std::vector<Endpoint>& nodes) {
+  return std::make_shared<LockCoreLibrary>(env, nodes);
 }
 
 }  // namespace holdfast::clients
