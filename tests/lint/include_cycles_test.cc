@@ -18,14 +18,18 @@ std::set<Cycle> known_cycles() {
   return {
       in_folder("scenarios/src/model",
                 {"distribution", "fault_kinds", "fields", "keys", "read", "trigger"}),
+      // A process opens its transports and schedules their reads. A transport tells its process
+      // when a message has arrived.
       in_folder("sim/client", {"client_process", "sim_transport"}),
+      // The instance owns the parts of a server, and they reach each other through it. As in Redis,
+      // replication executes commands, and commands start replication.
       in_folder("sim/redis", {"clients/client_pause", "clients/idle_clients", "cluster/cluster",
                               "replication/ack_waiters", "replication/manual_failover",
                               "replication/replication", "server", "server/admission",
                               "server/dispatcher", "server/instance", "server/shutdown"}),
+      // The engine runs Lua code, which calls back into the engine for its limits and settings.
       in_folder("sim/redis/scripting",
                 {"functions", "lua_conversion", "lua_sandbox", "script_engine"}),
-      in_folder("sim/redis/sentinel", {"description", "sentinel"}),
   };
 }
 

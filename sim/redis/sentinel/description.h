@@ -4,7 +4,7 @@
 #include <string>
 #include <string_view>
 
-#include "sim/redis/sentinel/sentinel.h"
+#include "sim/redis/sentinel/monitored.h"
 
 namespace holdfast::sim::redis {
 
