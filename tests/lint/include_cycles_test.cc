@@ -16,8 +16,6 @@ Cycle in_folder(const std::string& folder, const std::vector<std::string>& names
 // need into a third module instead.
 std::set<Cycle> known_cycles() {
   return {
-      in_folder("scenarios/src/model",
-                {"distribution", "fault_kinds", "fields", "keys", "read", "trigger"}),
       // A process opens its transports and schedules their reads. A transport tells its process
       // when a message has arrived.
       in_folder("sim/client", {"client_process", "sim_transport"}),

@@ -1,4 +1,4 @@
-// The table of fault kinds, and the validator that scenario files and `holdfast fault` share.
+// The table of fault kinds, which scenario files and `holdfast fault` share.
 #pragma once
 
 #include <concepts>
@@ -11,7 +11,7 @@
 #include <vector>
 
 #include "reports/history/event.h"
-#include "scenarios/src/model/fields.h"
+#include "scenarios/src/model/keys.h"
 #include "scenarios/src/model/model.h"
 
 namespace holdfast::model {
@@ -76,22 +76,5 @@ inline Duration* magnitude(Fault& effect) {
 }
 // Returns why a live run cannot inject the fault, or an empty string if it can.
 std::string live_limitation(const Scenario& scenario, const FaultSpec& fault);
-
-// Commands are not checked against the scenario's initial roles, which may have changed.
-enum class FaultSource : std::uint8_t { file, command };
-
-// Read and validate the two parts of a fault, in this order. Both report errors through `fields`.
-FaultSpec read_fault_target(const FaultKind& kind, Fields& fields, const Scenario& scenario,
-                            FaultSource source);
-void read_fault_options(FaultSpec& fault, Fields& fields, const Scenario& scenario,
-                        FaultSource source);
-
-struct FaultCommand {
-  FaultSpec fault = {};
-  bool heals = false;      // Heal the faults of this kind and target instead of injecting one.
-  std::string error = {};  // If not empty, the command is invalid.
-};
-// Parses a non-empty command such as "pause n1 5s". Returns nothing if no kind has its verb.
-std::optional<FaultCommand> parse_fault_command(const Command& command, const Scenario& scenario);
 
 }  // namespace holdfast::model

@@ -27,11 +27,4 @@ extern const ObjectKeys on_point;
 extern const ObjectKeys client_lock;
 }  // namespace keys
 
-// An object's keys, and whether it occurs in protocol files or in scenario files.
-struct DefinedKeys {
-  bool protocol_file = false;
-  const ObjectKeys* object = nullptr;
-};
-std::vector<DefinedKeys> all_object_keys();
-
 }  // namespace holdfast::model

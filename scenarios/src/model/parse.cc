@@ -13,6 +13,7 @@
 #include "scenarios/src/model/guarding_keys.h"
 #include "scenarios/src/model/lock_file.h"
 #include "scenarios/src/model/read.h"
+#include "scenarios/src/model/read_distribution.h"
 
 namespace holdfast::model {
 namespace {

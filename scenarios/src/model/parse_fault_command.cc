@@ -1,5 +1,7 @@
 // Translates a `holdfast fault` command to the JSON object that a scenario file would contain, and
 // validates that object. For example, "pause n1 5s" becomes {"pause": "n1", "for": "5s"}.
+#include "scenarios/src/model/parse_fault_command.h"
+
 #include <fmt/format.h>
 
 #include <algorithm>
@@ -8,6 +10,7 @@
 
 #include "scenarios/src/model/duration.h"
 #include "scenarios/src/model/fault_kinds.h"
+#include "scenarios/src/model/read_fault.h"
 
 namespace holdfast::model {
 namespace {

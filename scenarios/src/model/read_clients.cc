@@ -12,6 +12,7 @@
 #include "scenarios/src/model/guarding_keys.h"
 #include "scenarios/src/model/nearest_name.h"
 #include "scenarios/src/model/read.h"
+#include "scenarios/src/model/read_distribution.h"
 
 namespace holdfast::model {
 namespace {

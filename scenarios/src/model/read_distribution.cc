@@ -1,11 +1,11 @@
-// Reads distributions of durations and their sample files.
+#include "scenarios/src/model/read_distribution.h"
+
 #include <fmt/format.h>
 
 #include <algorithm>
 #include <array>
 #include <sstream>
 
-#include "scenarios/src/model/distribution.h"
 #include "scenarios/src/model/duration.h"
 #include "scenarios/src/model/file_text.h"
 #include "scenarios/src/model/lock_file.h"

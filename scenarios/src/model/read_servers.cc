@@ -7,6 +7,7 @@
 #include "scenarios/src/model/distribution.h"
 #include "scenarios/src/model/fields.h"
 #include "scenarios/src/model/read.h"
+#include "scenarios/src/model/read_distribution.h"
 
 namespace holdfast::model {
 namespace {

@@ -1,16 +1,12 @@
-// Parses and describes fault triggers.
+// Describes fault triggers.
 #pragma once
 
 #include <string>
 #include <string_view>
 
-#include "scenarios/src/model/fields.h"
 #include "scenarios/src/model/model.h"
 
 namespace holdfast::model {
-
-// Reads the keys "at", "on", "after", "probability", "within" and "every" of a fault.
-Trigger read_trigger(Fields& fault, const Scenario& scenario);
 
 // Returns text such as "at 2 s" or "before A's 2nd write". The client `subject` is called "it".
 // `action`, such as "release sends GET job", replaces the name of a failpoint.

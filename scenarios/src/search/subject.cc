@@ -13,6 +13,7 @@
 #include "scenarios/src/model/nearest_name.h"
 #include "scenarios/src/model/overrides.h"
 #include "scenarios/src/model/parse.h"
+#include "scenarios/src/model/read_distribution.h"
 #include "scenarios/src/model/write.h"
 #include "scenarios/src/worlds/common/lock_claims.h"
 #include "scenarios/src/worlds/simulated/sim_run.h"

@@ -4,6 +4,7 @@
 #include <set>
 #include <sstream>
 
+#include "scenarios/src/model/all_keys.h"
 #include "scenarios/src/model/fault_kinds.h"
 #include "scenarios/src/model/file_text.h"
 #include "scenarios/src/model/keys.h"

@@ -5,6 +5,7 @@
 #include <nlohmann/json.hpp>
 #include <set>
 
+#include "scenarios/src/model/all_keys.h"
 #include "scenarios/src/model/enum_names.h"
 #include "scenarios/src/model/file_text.h"
 #include "scenarios/src/model/keys.h"

@@ -9,6 +9,7 @@
 #include "reports/text/plain_text.h"
 #include "scenarios/src/model/duration.h"
 #include "scenarios/src/model/nearest_name.h"
+#include "scenarios/src/model/parse_fault_command.h"
 
 namespace holdfast::serve {
 
