@@ -872,7 +872,7 @@ Explainer explainer(Check check) {
     case Check::sum:
       return {
           summarize_sum, {trace_writers, trace_partial_updates, trace_client}, {.resource = true}};
-    case Check::final_check:
+    case Check::final_data:
     case Check::keeps_working:
     case Check::lock_misuse:
       return {summarize_application};

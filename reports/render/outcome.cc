@@ -23,7 +23,7 @@ std::string_view mark(const ScenarioResult& scenario) {
 bool is_damage(check::Check check) {
   const check::Entry& row = check::info(check);
   return row.needs(check::kAccessLog) || row.needs(check::kDeclaration) ||
-         check == check::Check::final_check;
+         check == check::Check::final_data;
 }
 
 std::vector<check::Check> violated_checks(const ScenarioResult& scenario) {

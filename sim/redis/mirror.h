@@ -35,7 +35,7 @@ class Mirror final : ServerHost, ServerObserver {
   void send_reply(SessionId, Reply) override {}
   void send_push(SessionId, Reply) override {}
   void close_session(SessionId) override {}
-  std::uint16_t watch_in_database(history::NodeId, int, std::string_view) override { return 1; }
+  std::uint16_t watch_id_of_new_key(history::NodeId, int, std::string_view) override { return 1; }
   void key_ttl_changed(const Key&) override { change_ = Change::ttl; }
 
   Kernel kernel_;  // Never runs, so there is no active expiry.

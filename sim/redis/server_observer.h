@@ -45,8 +45,8 @@ class ServerObserver {
   // Called when a key is created in database 0. Returns a nonzero id to watch the key.
   virtual std::uint16_t watch(history::NodeId, std::string_view /*key*/) { return 0; }
   // Like watch(), but called for keys in every database.
-  virtual std::uint16_t watch_in_database(history::NodeId node, int database,
-                                          std::string_view key) {
+  virtual std::uint16_t watch_id_of_new_key(history::NodeId node, int database,
+                                            std::string_view key) {
     return database == 0 ? watch(node, key) : std::uint16_t{0};
   }
 

@@ -32,7 +32,7 @@ void describe_all(Execution& run, const std::vector<std::unique_ptr<Monitored>>&
 void sentinel_masters(Execution& run) {
   run.array();
   const Sentinel& sentinel = *run.server.sentinel();
-  for (const auto& set : sentinel.sets()) {
+  for (const auto& set : sentinel.master_sets()) {
     run.reply.elements.push_back(describe(set->master, sentinel.now()));
   }
 }
@@ -112,7 +112,7 @@ void sentinel_myid(Execution& run) { run.bulk(run.server.sentinel()->id()); }
 void reset_masters(Execution& run) {
   Sentinel& sentinel = *run.server.sentinel();
   std::int64_t count = 0;
-  for (const auto& set : sentinel.sets()) {
+  for (const auto& set : sentinel.master_sets()) {
     if (!matches_glob(run[2], set->options.name)) continue;
     sentinel.reset_master(*set);
     ++count;
@@ -131,7 +131,7 @@ void sentinel_publish(Execution& run) {
 
 void sentinel_role(Execution& run) {
   std::vector<Reply> names;
-  for (const auto& set : run.server.sentinel()->sets()) {
+  for (const auto& set : run.server.sentinel()->master_sets()) {
     names.push_back(Reply::bulk(set->options.name));
   }
   run.reply = Reply::array({Reply::bulk("sentinel"), Reply::array(std::move(names))});
@@ -143,14 +143,14 @@ void sentinel_info(Execution& run) {
       "# Server\r\nredis_version:" + std::string(run.process.version().redis_version) +
       "\r\nredis_mode:sentinel\r\nrun_id:" + run.process.run_id() +
       "\r\ntcp_port:" + std::to_string(run.process.options().port) + "\r\n\r\n";
-  text += "# Sentinel\r\nsentinel_masters:" + std::to_string(sentinel.sets().size());
+  text += "# Sentinel\r\nsentinel_masters:" + std::to_string(sentinel.master_sets().size());
   text += sentinel.tilted() ? "\r\nsentinel_tilt:1" : "\r\nsentinel_tilt:0";
   const WallMs tilt = sentinel.tilted() ? (sentinel.now() - sentinel.tilted_since()) / 1000 : -1;
   text += "\r\nsentinel_tilt_since_seconds:" + std::to_string(tilt);
   text += "\r\nsentinel_running_scripts:0\r\nsentinel_scripts_queue_length:0";
   text += "\r\nsentinel_simulate_failure_flags:0\r\n";
   std::size_t number = 0;
-  for (const auto& set : sentinel.sets()) {
+  for (const auto& set : sentinel.master_sets()) {
     text += "master" + std::to_string(number++) + ":" + info_line(*set) + "\r\n";
   }
   run.bulk(text);

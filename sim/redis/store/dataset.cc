@@ -82,7 +82,7 @@ ServerObserver::Key Dataset::describe(const Entry& entry) const {
 Entry& Dataset::intern(std::string_view key) {
   bool is_new = false;
   Entry& entry = keys_->intern(key, is_new);
-  if (is_new) entry.watch = observer_.watch_in_database(node_, selected_, key);
+  if (is_new) entry.watch = observer_.watch_id_of_new_key(node_, selected_, key);
   return entry;
 }
 

@@ -47,8 +47,8 @@ class HistoryWriter final : public sim::ServerObserver {
   bool script_may_continue(bool continued) override {
     return !on_script_work || on_script_work(continued);
   }
-  std::uint16_t watch_in_database(history::NodeId node, int database,
-                                  std::string_view key) override;
+  std::uint16_t watch_id_of_new_key(history::NodeId node, int database,
+                                    std::string_view key) override;
   void key_set(const Key& key, std::string_view previous) override;
   void key_ttl_changed(const Key& key) override;
   void key_deleted(const Key& key) override;

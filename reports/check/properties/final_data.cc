@@ -9,7 +9,7 @@
 
 namespace holdfast::check {
 
-void check_final_check(CheckContext& context) {
+void check_final_data(CheckContext& context) {
   const auto& events = context.history.events;
   const auto last =
       std::ranges::find(events | std::views::reverse, Kind::check_returned, &Event::kind);
