@@ -16,7 +16,6 @@
 #include "scenarios/src/analysis/stack_frames.h"
 #include "scenarios/src/clients/external/description.h"
 #include "scenarios/src/model/checkout.h"
-#include "scenarios/src/model/file_text.h"
 #include "scenarios/src/model/trust.h"
 #include "scenarios/src/traffic/conclusions.h"
 #include "scenarios/src/traffic/secrets.h"

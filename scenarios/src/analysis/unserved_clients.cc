@@ -4,7 +4,6 @@
 
 #include <algorithm>
 
-#include "reports/explain/explain.h"
 #include "reports/explain/text.h"
 
 namespace holdfast::analysis {

@@ -7,7 +7,6 @@
 #include <system_error>
 
 #include "reports/output_files.h"
-#include "scenarios/src/model/file_text.h"
 #include "scenarios/src/model/trust.h"
 
 namespace holdfast::cli {

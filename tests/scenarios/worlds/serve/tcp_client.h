@@ -68,12 +68,6 @@ class TcpClient {
     char byte = 0;
     return recv(fd_, &byte, 1, MSG_PEEK | MSG_DONTWAIT) > 0;
   }
-  std::uint16_t own_port() const {
-    sockaddr_in address{};
-    socklen_t length = sizeof address;
-    getsockname(fd_, reinterpret_cast<sockaddr*>(&address), &length);
-    return ntohs(address.sin_port);
-  }
 
  private:
   int fd_;
