@@ -10,7 +10,7 @@
 #include <variant>
 
 #include "reports/report.h"
-#include "scenarios/src/model/parse.h"
+#include "scenarios/src/model/read/parse.h"
 #include "scenarios/src/worlds/simulated/sim_run.h"
 
 namespace holdfast {

@@ -6,9 +6,9 @@
 #include <string>
 
 #include "scenarios/src/clients/external/description.h"
-#include "scenarios/src/model/file_text.h"
-#include "scenarios/src/model/parse.h"
-#include "scenarios/src/model/trust.h"
+#include "scenarios/src/model/files/file_text.h"
+#include "scenarios/src/model/files/trust.h"
+#include "scenarios/src/model/read/parse.h"
 #include "scenarios/src/search/search.h"
 #include "scenarios/src/worlds/simulated/sim_run.h"
 #include "tests/scenarios/worlds/simulated/encoded_locks.h"

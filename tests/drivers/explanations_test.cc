@@ -4,8 +4,8 @@
 #include <string>
 
 #include "scenarios/src/analysis/batch.h"
-#include "scenarios/src/model/parse.h"
-#include "scenarios/src/model/trust.h"
+#include "scenarios/src/model/files/trust.h"
+#include "scenarios/src/model/read/parse.h"
 
 namespace holdfast::analysis {
 namespace {

@@ -11,7 +11,7 @@
 
 #include "scenarios/src/clients/external/capabilities.h"
 #include "scenarios/src/clients/external/description.h"
-#include "scenarios/src/model/trust.h"
+#include "scenarios/src/model/files/trust.h"
 #include "scenarios/src/search/random_faults.h"
 #include "scenarios/src/worlds/simulated/sim_run.h"
 

@@ -5,8 +5,8 @@
 #include <string>
 
 #include "scenarios/src/clients/external/description.h"
-#include "scenarios/src/model/starter.h"
-#include "scenarios/src/model/trust.h"
+#include "scenarios/src/model/files/trust.h"
+#include "scenarios/src/model/write/starter.h"
 #include "scenarios/src/search/search.h"
 #include "scenarios/src/worlds/simulated/sim_run.h"
 

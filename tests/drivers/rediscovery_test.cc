@@ -5,7 +5,7 @@
 #include <iostream>
 #include <string>
 
-#include "scenarios/src/model/file_text.h"
+#include "scenarios/src/model/files/file_text.h"
 #include "scenarios/src/search/shrink.h"
 
 namespace holdfast::search {

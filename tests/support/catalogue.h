@@ -4,8 +4,8 @@
 #include <optional>
 #include <string>
 
-#include "scenarios/src/model/catalogue_files.h"
-#include "scenarios/src/model/file_text.h"
+#include "scenarios/src/model/files/catalogue_files.h"
+#include "scenarios/src/model/files/file_text.h"
 
 namespace holdfast {
 

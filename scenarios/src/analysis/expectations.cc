@@ -12,9 +12,9 @@
 #include "scenarios/src/analysis/related_violations.h"
 #include "scenarios/src/analysis/verdict_text.h"
 #include "scenarios/src/model/enum_names.h"
-#include "scenarios/src/model/file_text.h"
-#include "scenarios/src/model/lock_file.h"
-#include "scenarios/src/model/overrides.h"
+#include "scenarios/src/model/files/file_text.h"
+#include "scenarios/src/model/json/overrides.h"
+#include "scenarios/src/model/read/lock_file.h"
 
 namespace holdfast::analysis {
 

@@ -5,7 +5,7 @@
 #include <cstdint>
 #include <string>
 
-#include "scenarios/src/model/parse.h"
+#include "scenarios/src/model/read/parse.h"
 
 namespace holdfast::analysis {
 

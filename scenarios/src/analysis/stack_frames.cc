@@ -8,9 +8,9 @@
 #include <set>
 
 #include "scenarios/src/clients/external/description.h"
-#include "scenarios/src/model/checkout.h"
-#include "scenarios/src/model/file_text.h"
-#include "scenarios/src/model/trust.h"
+#include "scenarios/src/model/files/checkout.h"
+#include "scenarios/src/model/files/file_text.h"
+#include "scenarios/src/model/files/trust.h"
 
 namespace holdfast::analysis {
 namespace {

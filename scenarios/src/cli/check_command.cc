@@ -15,7 +15,7 @@
 #include "reports/render/write.h"
 #include "scenarios/src/cli/old_reports.h"
 #include "scenarios/src/cli/parse_arguments.h"
-#include "scenarios/src/model/duration.h"
+#include "scenarios/src/model/text/duration.h"
 
 namespace holdfast::cli {
 

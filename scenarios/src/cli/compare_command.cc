@@ -16,12 +16,12 @@
 #include "scenarios/src/cli/run_scenario.h"
 #include "scenarios/src/clients/external/capabilities.h"
 #include "scenarios/src/commands/compare/matrix.h"
-#include "scenarios/src/model/document.h"
 #include "scenarios/src/model/enum_names.h"
-#include "scenarios/src/model/file_text.h"
-#include "scenarios/src/model/lock_file.h"
-#include "scenarios/src/model/overrides.h"
-#include "scenarios/src/model/parse.h"
+#include "scenarios/src/model/files/file_text.h"
+#include "scenarios/src/model/json/document.h"
+#include "scenarios/src/model/json/overrides.h"
+#include "scenarios/src/model/read/lock_file.h"
+#include "scenarios/src/model/read/parse.h"
 
 namespace holdfast::cli {
 

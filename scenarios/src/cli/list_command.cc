@@ -6,8 +6,8 @@
 #include <map>
 
 #include "scenarios/src/cli/command_line.h"
-#include "scenarios/src/model/nearest_name.h"
-#include "scenarios/src/model/parse.h"
+#include "scenarios/src/model/read/parse.h"
+#include "scenarios/src/model/text/nearest_name.h"
 
 namespace holdfast::cli {
 

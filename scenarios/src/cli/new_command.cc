@@ -17,12 +17,12 @@
 #include "scenarios/src/clients/external/capabilities.h"
 #include "scenarios/src/clients/external/description.h"
 #include "scenarios/src/commands/compare/suite.h"
-#include "scenarios/src/model/file_text.h"
-#include "scenarios/src/model/lock_file.h"
-#include "scenarios/src/model/overrides.h"
-#include "scenarios/src/model/parse.h"
-#include "scenarios/src/model/starter.h"
-#include "scenarios/src/model/trust.h"
+#include "scenarios/src/model/files/file_text.h"
+#include "scenarios/src/model/files/trust.h"
+#include "scenarios/src/model/json/overrides.h"
+#include "scenarios/src/model/read/lock_file.h"
+#include "scenarios/src/model/read/parse.h"
+#include "scenarios/src/model/write/starter.h"
 
 namespace holdfast::cli {
 namespace {

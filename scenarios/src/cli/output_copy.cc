@@ -7,7 +7,7 @@
 #include <system_error>
 
 #include "reports/output_files.h"
-#include "scenarios/src/model/trust.h"
+#include "scenarios/src/model/files/trust.h"
 
 namespace holdfast::cli {
 

@@ -8,10 +8,10 @@
 #include <thread>
 
 #include "reports/output_files.h"
-#include "scenarios/src/model/duration.h"
-#include "scenarios/src/model/nearest_name.h"
-#include "scenarios/src/model/overrides.h"
-#include "scenarios/src/model/trust.h"
+#include "scenarios/src/model/files/trust.h"
+#include "scenarios/src/model/json/overrides.h"
+#include "scenarios/src/model/text/duration.h"
+#include "scenarios/src/model/text/nearest_name.h"
 
 namespace holdfast::cli {
 

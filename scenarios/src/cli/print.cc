@@ -13,8 +13,8 @@
 #include "reports/render/escape.h"
 #include "reports/render/outcome.h"
 #include "reports/render/terminal.h"
-#include "scenarios/src/model/duration.h"
-#include "scenarios/src/model/trust.h"
+#include "scenarios/src/model/files/trust.h"
+#include "scenarios/src/model/text/duration.h"
 
 namespace holdfast::cli {
 namespace {

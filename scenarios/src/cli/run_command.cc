@@ -22,7 +22,7 @@
 #include "scenarios/src/cli/sharding.h"
 #include "scenarios/src/clients/external/capabilities.h"
 #include "scenarios/src/clients/external/description.h"
-#include "scenarios/src/model/parse.h"
+#include "scenarios/src/model/read/parse.h"
 #include "scenarios/src/model/scale.h"
 #include "scenarios/src/util/stop.h"
 #include "scenarios/src/worlds/live/backends/redis/existing_servers.h"

@@ -6,11 +6,11 @@
 
 #include "reports/text/plain_text.h"
 #include "scenarios/src/cli/command_line.h"
-#include "scenarios/src/model/catalogue_files.h"
-#include "scenarios/src/model/document.h"
-#include "scenarios/src/model/file_text.h"
-#include "scenarios/src/model/nearest_name.h"
-#include "scenarios/src/model/trust.h"
+#include "scenarios/src/model/files/catalogue_files.h"
+#include "scenarios/src/model/files/file_text.h"
+#include "scenarios/src/model/files/trust.h"
+#include "scenarios/src/model/json/document.h"
+#include "scenarios/src/model/text/nearest_name.h"
 
 namespace holdfast::cli {
 namespace {

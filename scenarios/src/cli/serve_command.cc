@@ -5,7 +5,7 @@
 
 #include "scenarios/src/cli/parse_arguments.h"
 #include "scenarios/src/model/distribution.h"
-#include "scenarios/src/model/parse.h"
+#include "scenarios/src/model/read/parse.h"
 #include "scenarios/src/worlds/serve/control_path.h"
 #include "scenarios/src/worlds/serve/service.h"
 

@@ -12,8 +12,8 @@
 
 #include "reports/output_files.h"
 #include "scenarios/src/cli/old_reports.h"
-#include "scenarios/src/model/duration.h"
-#include "scenarios/src/model/file_text.h"
+#include "scenarios/src/model/files/file_text.h"
+#include "scenarios/src/model/text/duration.h"
 
 namespace holdfast::cli {
 

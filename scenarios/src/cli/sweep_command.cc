@@ -13,9 +13,9 @@
 #include "scenarios/src/cli/sharding.h"
 #include "scenarios/src/commands/sweep/table.h"
 #include "scenarios/src/model/enum_names.h"
-#include "scenarios/src/model/nearest_name.h"
-#include "scenarios/src/model/overrides.h"
-#include "scenarios/src/model/parse.h"
+#include "scenarios/src/model/json/overrides.h"
+#include "scenarios/src/model/read/parse.h"
+#include "scenarios/src/model/text/nearest_name.h"
 #include "scenarios/src/util/stop.h"
 
 namespace holdfast::sweep {

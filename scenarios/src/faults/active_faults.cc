@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "scenarios/src/model/read.h"
+#include "scenarios/src/model/read/read.h"
 
 namespace holdfast::faults {
 

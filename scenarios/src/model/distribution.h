@@ -7,8 +7,8 @@
 #include <string_view>
 #include <vector>
 
-#include "scenarios/src/model/duration.h"
 #include "scenarios/src/model/model.h"
+#include "scenarios/src/model/text/duration.h"
 
 namespace holdfast::model {
 

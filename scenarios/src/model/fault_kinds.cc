@@ -12,9 +12,9 @@
 #include <holdfast/detail/assert.h>
 
 #include "scenarios/src/model/distribution.h"
-#include "scenarios/src/model/duration.h"
 #include "scenarios/src/model/enum_names.h"
-#include "scenarios/src/model/nearest_name.h"
+#include "scenarios/src/model/text/duration.h"
+#include "scenarios/src/model/text/nearest_name.h"
 #include "scenarios/src/model/trigger.h"
 
 namespace holdfast::model {

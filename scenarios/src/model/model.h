@@ -18,7 +18,7 @@
 
 #include "reports/history/claim.h"
 #include "scenarios/src/model/fact.h"
-#include "scenarios/src/model/line_pattern.h"
+#include "scenarios/src/model/text/line_pattern.h"
 
 namespace holdfast::model {
 

@@ -7,9 +7,9 @@
 #include <stdexcept>
 #include <utility>
 
-#include "scenarios/src/model/duration.h"
 #include "scenarios/src/model/enum_names.h"
-#include "scenarios/src/model/nearest_name.h"
+#include "scenarios/src/model/text/duration.h"
+#include "scenarios/src/model/text/nearest_name.h"
 
 namespace holdfast::model {
 namespace {

@@ -8,9 +8,9 @@
 
 #include "lockcore/src/lock/resolved_options.h"
 #include "scenarios/src/model/distribution.h"
-#include "scenarios/src/model/duration.h"
 #include "scenarios/src/model/fault_kinds.h"
 #include "scenarios/src/model/guarding_keys.h"
+#include "scenarios/src/model/text/duration.h"
 
 namespace holdfast::model {
 namespace {

@@ -5,7 +5,7 @@
 #include <array>
 
 #include "scenarios/src/model/distribution.h"
-#include "scenarios/src/model/duration.h"
+#include "scenarios/src/model/text/duration.h"
 
 namespace holdfast::model {
 namespace {

@@ -6,7 +6,7 @@
 #include "reports/render/escape.h"
 #include "scenarios/src/clients/external/capabilities.h"
 #include "scenarios/src/clients/external/description.h"
-#include "scenarios/src/model/parse.h"
+#include "scenarios/src/model/read/parse.h"
 #include "scenarios/src/search/subject.h"
 #include "scenarios/src/worlds/simulated/sim_run.h"
 

@@ -1,7 +1,7 @@
 #include "scenarios/src/search/leads.h"
 
 #include "reports/explain/record.h"
-#include "scenarios/src/model/parse.h"
+#include "scenarios/src/model/read/parse.h"
 #include "scenarios/src/search/trial_parts.h"
 
 namespace holdfast::search {

@@ -5,7 +5,7 @@
 #include <ranges>
 
 #include "reports/check/thresholds.h"
-#include "scenarios/src/model/parse.h"
+#include "scenarios/src/model/read/parse.h"
 #include "scenarios/src/search/application_trials.h"
 #include "scenarios/src/search/site_trials.h"
 #include "scenarios/src/worlds/simulated/sim_run.h"

@@ -8,9 +8,9 @@
 
 #include "reports/output_files.h"
 #include "scenarios/src/clients/external/capabilities.h"
-#include "scenarios/src/model/document.h"
-#include "scenarios/src/model/file_text.h"
-#include "scenarios/src/model/parse.h"
+#include "scenarios/src/model/files/file_text.h"
+#include "scenarios/src/model/json/document.h"
+#include "scenarios/src/model/read/parse.h"
 #include "scenarios/src/search/anchors.h"
 #include "scenarios/src/worlds/simulated/sim_run.h"
 

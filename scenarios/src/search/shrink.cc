@@ -6,7 +6,7 @@
 #include <utility>
 #include <vector>
 
-#include "scenarios/src/model/duration.h"
+#include "scenarios/src/model/text/duration.h"
 #include "scenarios/src/search/anchors.h"
 #include "scenarios/src/search/margins.h"
 #include "scenarios/src/util/stop.h"

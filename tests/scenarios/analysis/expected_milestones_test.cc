@@ -6,8 +6,8 @@
 #include <algorithm>
 #include <iterator>
 
-#include "scenarios/src/model/catalogue_files.h"
-#include "scenarios/src/model/parse.h"
+#include "scenarios/src/model/files/catalogue_files.h"
+#include "scenarios/src/model/read/parse.h"
 #include "scenarios/src/worlds/simulated/sim_run.h"
 
 namespace holdfast::analysis {

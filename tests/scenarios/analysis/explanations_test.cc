@@ -11,7 +11,7 @@
 #include "reports/render/terminal.h"
 #include "scenarios/src/analysis/batch.h"
 #include "scenarios/src/analysis/replays.h"
-#include "scenarios/src/model/parse.h"
+#include "scenarios/src/model/read/parse.h"
 
 namespace holdfast::analysis {
 namespace {

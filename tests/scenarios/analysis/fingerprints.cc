@@ -8,8 +8,8 @@
 #include <string>
 
 #include "scenarios/src/analysis/batch.h"
-#include "scenarios/src/model/catalogue_files.h"
-#include "scenarios/src/model/parse.h"
+#include "scenarios/src/model/files/catalogue_files.h"
+#include "scenarios/src/model/read/parse.h"
 
 int main(int argc, char** argv) {
   using namespace holdfast;

@@ -4,7 +4,7 @@
 #include <algorithm>
 
 #include "scenarios/src/analysis/batch.h"
-#include "scenarios/src/model/parse.h"
+#include "scenarios/src/model/read/parse.h"
 #include "sim/core/message_log.h"
 
 namespace holdfast::analysis {

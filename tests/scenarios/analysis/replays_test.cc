@@ -8,7 +8,7 @@
 #include <vector>
 
 #include "scenarios/src/analysis/batch.h"
-#include "scenarios/src/model/parse.h"
+#include "scenarios/src/model/read/parse.h"
 
 namespace holdfast::analysis {
 namespace {

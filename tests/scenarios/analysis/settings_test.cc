@@ -10,7 +10,7 @@
 
 #include "scenarios/src/analysis/expectations.h"
 #include "scenarios/src/analysis/negative_controls.h"
-#include "scenarios/src/model/parse.h"
+#include "scenarios/src/model/read/parse.h"
 #include "scenarios/src/worlds/simulated/sim_run.h"
 
 namespace holdfast::settings_test {

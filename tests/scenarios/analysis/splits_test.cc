@@ -4,7 +4,7 @@
 
 #include "reports/render/picture.h"
 #include "scenarios/src/analysis/batch.h"
-#include "scenarios/src/model/parse.h"
+#include "scenarios/src/model/read/parse.h"
 
 namespace holdfast::analysis {
 namespace {

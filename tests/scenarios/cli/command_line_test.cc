@@ -4,8 +4,8 @@
 #include <algorithm>
 #include <nlohmann/json.hpp>
 
-#include "scenarios/src/model/catalogue_files.h"
-#include "scenarios/src/model/parse.h"
+#include "scenarios/src/model/files/catalogue_files.h"
+#include "scenarios/src/model/read/parse.h"
 #include "tests/reports/markup_check.h"
 #include "tests/scenarios/cli/started_program.h"
 

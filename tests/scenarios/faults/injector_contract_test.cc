@@ -12,7 +12,7 @@
 #include "reports/history/kind_names.h"
 #include "scenarios/src/faults/fault_scheduler.h"
 #include "scenarios/src/model/fault_kinds.h"
-#include "scenarios/src/model/parse.h"
+#include "scenarios/src/model/read/parse.h"
 #include "scenarios/src/worlds/common/history_setup.h"
 #include "tests/scenarios/faults/backends.h"
 

@@ -1,4 +1,4 @@
-#include "scenarios/src/model/document.h"
+#include "scenarios/src/model/json/document.h"
 
 #include "tests/scenarios/model/format_testing.h"
 

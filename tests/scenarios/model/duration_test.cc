@@ -1,4 +1,4 @@
-#include "scenarios/src/model/duration.h"
+#include "scenarios/src/model/text/duration.h"
 
 #include <gtest/gtest.h>
 

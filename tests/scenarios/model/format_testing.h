@@ -10,7 +10,7 @@
 #include <variant>
 #include <vector>
 
-#include "scenarios/src/model/parse.h"
+#include "scenarios/src/model/read/parse.h"
 
 namespace holdfast::model {
 

@@ -1,4 +1,4 @@
-#include "scenarios/src/model/nearest_name.h"
+#include "scenarios/src/model/text/nearest_name.h"
 
 #include <gtest/gtest.h>
 

@@ -4,9 +4,9 @@
 #include <set>
 #include <sstream>
 
-#include "scenarios/src/model/all_keys.h"
 #include "scenarios/src/model/fault_kinds.h"
-#include "scenarios/src/model/file_text.h"
+#include "scenarios/src/model/files/file_text.h"
+#include "scenarios/src/model/json/all_keys.h"
 #include "scenarios/src/model/keys.h"
 #include "tests/scenarios/model/format_testing.h"
 

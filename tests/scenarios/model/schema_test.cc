@@ -5,9 +5,9 @@
 #include <nlohmann/json.hpp>
 #include <set>
 
-#include "scenarios/src/model/all_keys.h"
 #include "scenarios/src/model/enum_names.h"
-#include "scenarios/src/model/file_text.h"
+#include "scenarios/src/model/files/file_text.h"
+#include "scenarios/src/model/json/all_keys.h"
 #include "scenarios/src/model/keys.h"
 #include "tests/scenarios/model/format_testing.h"
 

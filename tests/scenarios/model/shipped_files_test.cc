@@ -6,10 +6,10 @@
 #include <fstream>
 #include <set>
 
-#include "scenarios/src/model/catalogue_files.h"
-#include "scenarios/src/model/file_text.h"
+#include "scenarios/src/model/files/catalogue_files.h"
+#include "scenarios/src/model/files/file_text.h"
 #include "scenarios/src/model/keys.h"
-#include "scenarios/src/model/starter.h"
+#include "scenarios/src/model/write/starter.h"
 #include "tests/scenarios/model/format_testing.h"
 
 namespace holdfast::model {

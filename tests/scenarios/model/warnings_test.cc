@@ -1,5 +1,5 @@
 // Tests the warnings about valid but probably unintended scenarios.
-#include "scenarios/src/model/catalogue_files.h"
+#include "scenarios/src/model/files/catalogue_files.h"
 #include "tests/scenarios/model/format_testing.h"
 
 namespace holdfast::model {

@@ -10,11 +10,11 @@
 #include <set>
 
 #include "scenarios/src/analysis/expectations.h"
-#include "scenarios/src/model/catalogue_files.h"
-#include "scenarios/src/model/duration.h"
-#include "scenarios/src/model/file_text.h"
-#include "scenarios/src/model/parse.h"
-#include "scenarios/src/model/trust.h"
+#include "scenarios/src/model/files/catalogue_files.h"
+#include "scenarios/src/model/files/file_text.h"
+#include "scenarios/src/model/files/trust.h"
+#include "scenarios/src/model/read/parse.h"
+#include "scenarios/src/model/text/duration.h"
 #include "scenarios/src/search/findings.h"
 #include "scenarios/src/search/plan.h"
 #include "scenarios/src/search/sites.h"

@@ -8,8 +8,8 @@
 #include <string>
 
 #include "reports/history/kind_names.h"
-#include "scenarios/src/model/parse.h"
-#include "scenarios/src/model/trust.h"
+#include "scenarios/src/model/files/trust.h"
+#include "scenarios/src/model/read/parse.h"
 #include "scenarios/src/worlds/simulated/sim_run.h"
 
 namespace holdfast {

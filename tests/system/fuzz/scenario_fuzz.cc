@@ -3,7 +3,7 @@
 
 #include <holdfast/detail/assert.h>
 
-#include "scenarios/src/model/parse.h"
+#include "scenarios/src/model/read/parse.h"
 
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
   const auto parsed = holdfast::model::parse_text(std::string(data, data + size), "fuzz.json");

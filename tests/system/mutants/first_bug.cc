@@ -7,7 +7,7 @@
 #include <memory>
 #include <vector>
 
-#include "scenarios/src/model/file_text.h"
+#include "scenarios/src/model/files/file_text.h"
 #include "scenarios/src/search/plan.h"
 #include "scenarios/src/search/shrink.h"
 #include "scenarios/src/worlds/simulated/sim_run.h"

@@ -19,7 +19,7 @@
 #include "reports/check/checker.h"
 #include "scenarios/src/analysis/batch.h"
 #include "scenarios/src/analysis/expectations.h"
-#include "scenarios/src/model/parse.h"
+#include "scenarios/src/model/read/parse.h"
 #include "scenarios/src/worlds/simulated/sim_run.h"
 #include "tests/support/catalogue.h"
 #include "tests/system/mutants/first_bug.h"

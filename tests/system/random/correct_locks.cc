@@ -5,7 +5,7 @@
 #include <stdexcept>
 
 #include "scenarios/src/analysis/classify.h"
-#include "scenarios/src/model/file_text.h"
+#include "scenarios/src/model/files/file_text.h"
 #include "scenarios/src/search/random_faults.h"
 #include "scenarios/src/worlds/simulated/sim_run.h"
 #include "tests/system/random/lock_core_rules.h"

@@ -2,7 +2,7 @@
 
 #include <gtest/gtest.h>
 
-#include "scenarios/src/model/file_text.h"
+#include "scenarios/src/model/files/file_text.h"
 
 namespace holdfast::random {
 namespace {

@@ -11,7 +11,7 @@
 #include <optional>
 #include <string>
 
-#include "scenarios/src/model/trust.h"
+#include "scenarios/src/model/files/trust.h"
 #include "tests/system/random/correct_locks.h"
 #include "tests/system/random/random_runs.h"
 

@@ -3,7 +3,7 @@
 #include <stdexcept>
 #include <variant>
 
-#include "scenarios/src/model/parse.h"
+#include "scenarios/src/model/read/parse.h"
 #include "scenarios/src/worlds/simulated/sim_run.h"
 #include "tests/system/random/lock_core_rules.h"
 #include "tests/system/random/random_scenario.h"

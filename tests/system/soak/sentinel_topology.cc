@@ -8,7 +8,7 @@
 
 #include "lockcore/src/redis/master_connection.h"
 #include "lockcore/src/redis/scripts.h"
-#include "scenarios/src/model/parse.h"
+#include "scenarios/src/model/read/parse.h"
 #include "scenarios/src/worlds/live/backends/redis/sentinels.h"
 #include "sim/os/environment_failure.h"
 #include "tests/system/soak/replica_progress.h"

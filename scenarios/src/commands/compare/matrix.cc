@@ -12,8 +12,8 @@
 #include "scenarios/src/analysis/classify.h"
 #include "scenarios/src/analysis/fixes.h"
 #include "scenarios/src/commands/compare/roles.h"
-#include "scenarios/src/model/file_text.h"
-#include "scenarios/src/model/parse.h"
+#include "scenarios/src/model/files/file_text.h"
+#include "scenarios/src/model/read/parse.h"
 #include "scenarios/src/worlds/simulated/sim_run.h"
 
 namespace holdfast::compare {

@@ -14,10 +14,10 @@
 #include "scenarios/src/analysis/classify.h"
 #include "scenarios/src/analysis/expectations.h"
 #include "scenarios/src/commands/compare/roles.h"
-#include "scenarios/src/model/file_text.h"
-#include "scenarios/src/model/parse.h"
+#include "scenarios/src/model/files/file_text.h"
+#include "scenarios/src/model/read/parse.h"
 #include "scenarios/src/model/requires.h"
-#include "scenarios/src/model/write.h"
+#include "scenarios/src/model/write/write.h"
 
 namespace holdfast::compare {
 namespace {

@@ -6,7 +6,7 @@
 #include <cmath>
 
 #include "reports/text/plain_text.h"
-#include "scenarios/src/model/duration.h"
+#include "scenarios/src/model/text/duration.h"
 
 namespace holdfast::sweep {
 namespace {

@@ -6,8 +6,8 @@
 #include <cstdint>
 #include <optional>
 
-#include "scenarios/src/model/duration.h"
-#include "scenarios/src/model/overrides.h"
+#include "scenarios/src/model/json/overrides.h"
+#include "scenarios/src/model/text/duration.h"
 
 namespace holdfast::sweep {
 namespace {

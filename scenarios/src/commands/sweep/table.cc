@@ -7,7 +7,7 @@
 #include <utility>
 
 #include "reports/text/plain_text.h"
-#include "scenarios/src/model/overrides.h"
+#include "scenarios/src/model/json/overrides.h"
 
 namespace holdfast::sweep {
 namespace {

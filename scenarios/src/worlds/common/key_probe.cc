@@ -7,7 +7,7 @@
 
 #include "reports/check/timeline_builder.h"
 #include "scenarios/src/clients/external/capabilities.h"
-#include "scenarios/src/model/parse.h"
+#include "scenarios/src/model/read/parse.h"
 #include "scenarios/src/worlds/common/key_resolver.h"
 
 namespace holdfast::worlds {

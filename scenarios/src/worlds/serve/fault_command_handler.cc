@@ -7,9 +7,9 @@
 #include <vector>
 
 #include "reports/text/plain_text.h"
-#include "scenarios/src/model/duration.h"
-#include "scenarios/src/model/nearest_name.h"
-#include "scenarios/src/model/parse_fault_command.h"
+#include "scenarios/src/model/read/parse_fault_command.h"
+#include "scenarios/src/model/text/duration.h"
+#include "scenarios/src/model/text/nearest_name.h"
 
 namespace holdfast::serve {
 

@@ -7,8 +7,8 @@
 #include <thread>
 #include <utility>
 
-#include "scenarios/src/model/duration.h"
-#include "scenarios/src/model/parse.h"
+#include "scenarios/src/model/read/parse.h"
+#include "scenarios/src/model/text/duration.h"
 #include "scenarios/src/worlds/serve/service.h"
 #include "sim/redis/text/split_words.h"
 

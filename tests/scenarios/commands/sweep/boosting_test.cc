@@ -4,7 +4,7 @@
 
 #include "scenarios/src/commands/sweep/sweep.h"
 #include "scenarios/src/model/distribution.h"
-#include "scenarios/src/model/overrides.h"
+#include "scenarios/src/model/json/overrides.h"
 #include "tests/scenarios/commands/sweep/sweep_testing.h"
 
 namespace holdfast::sweep {

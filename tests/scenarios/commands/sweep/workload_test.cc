@@ -5,7 +5,7 @@
 
 #include "scenarios/src/analysis/expectations.h"
 #include "scenarios/src/model/distribution.h"
-#include "scenarios/src/model/overrides.h"
+#include "scenarios/src/model/json/overrides.h"
 #include "scenarios/src/model/scale.h"
 #include "tests/scenarios/commands/sweep/sweep_testing.h"
 

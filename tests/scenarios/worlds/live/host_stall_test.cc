@@ -5,7 +5,7 @@
 #include <variant>
 
 #include "scenarios/src/analysis/live/live_result.h"
-#include "scenarios/src/model/parse.h"
+#include "scenarios/src/model/read/parse.h"
 
 namespace holdfast::live {
 namespace {

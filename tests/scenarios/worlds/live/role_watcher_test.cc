@@ -9,7 +9,7 @@
 #include <variant>
 #include <vector>
 
-#include "scenarios/src/model/parse.h"
+#include "scenarios/src/model/read/parse.h"
 #include "scenarios/src/worlds/common/history_setup.h"
 #include "scenarios/src/worlds/live/backends/redis/command_connection.h"
 

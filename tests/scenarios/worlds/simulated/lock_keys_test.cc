@@ -4,7 +4,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "scenarios/src/model/parse.h"
+#include "scenarios/src/model/read/parse.h"
 #include "scenarios/src/worlds/simulated/sim_run.h"
 #include "tests/scenarios/worlds/simulated/encoded_locks.h"
 

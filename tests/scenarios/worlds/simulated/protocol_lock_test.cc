@@ -2,7 +2,7 @@
 // by the scenarios in tests/scenarios/regressions/settings.
 #include <gtest/gtest.h>
 
-#include "scenarios/src/model/parse.h"
+#include "scenarios/src/model/read/parse.h"
 #include "scenarios/src/worlds/simulated/sim_run.h"
 
 namespace holdfast::protocol_lock_test {

@@ -5,7 +5,7 @@
 #include <variant>
 #include <vector>
 
-#include "scenarios/src/model/parse.h"
+#include "scenarios/src/model/read/parse.h"
 #include "scenarios/src/worlds/simulated/sim_run.h"
 
 namespace holdfast::analysis {

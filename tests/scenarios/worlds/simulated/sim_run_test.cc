@@ -7,7 +7,7 @@
 #include <memory>
 #include <string>
 
-#include "scenarios/src/model/parse.h"
+#include "scenarios/src/model/read/parse.h"
 
 namespace holdfast::analysis {
 namespace {

@@ -5,7 +5,7 @@
 #include <variant>
 
 #include "reports/metrics_timeline.h"
-#include "scenarios/src/model/parse.h"
+#include "scenarios/src/model/read/parse.h"
 #include "scenarios/src/worlds/simulated/sim_run.h"
 
 namespace holdfast {

@@ -10,7 +10,7 @@
 #include <thread>
 
 #include "scenarios/src/clients/external/description.h"
-#include "scenarios/src/model/file_text.h"
+#include "scenarios/src/model/files/file_text.h"
 #include "scenarios/src/worlds/live/network/reserved_port.h"
 #include "sim/os/environment_failure.h"
 

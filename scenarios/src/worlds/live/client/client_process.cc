@@ -6,7 +6,7 @@
 #include <array>
 #include <cerrno>
 
-#include "scenarios/src/model/file_text.h"
+#include "scenarios/src/model/files/file_text.h"
 #include "sim/os/environment_failure.h"
 
 namespace holdfast::live {

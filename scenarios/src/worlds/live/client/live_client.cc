@@ -16,9 +16,9 @@
 
 #include "lockcore/src/io/node_list.h"
 #include "scenarios/src/clients/client_program.h"
-#include "scenarios/src/model/parse.h"
+#include "scenarios/src/model/files/trust.h"
+#include "scenarios/src/model/read/parse.h"
 #include "scenarios/src/model/scale.h"
-#include "scenarios/src/model/trust.h"
 #include "scenarios/src/worlds/common/history_setup.h"
 #include "scenarios/src/worlds/live/client/client_protocol.h"
 #include "scenarios/src/worlds/live/client/drifting_env.h"

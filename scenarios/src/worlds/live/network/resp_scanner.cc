@@ -2,7 +2,7 @@
 
 #include <utility>
 
-#include "scenarios/src/model/duration.h"
+#include "scenarios/src/model/text/duration.h"
 
 namespace holdfast::live {
 

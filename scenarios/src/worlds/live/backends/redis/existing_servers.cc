@@ -9,9 +9,9 @@
 
 #include "lockcore/src/redis/slot_map.h"
 #include "scenarios/src/clients/guarded_resource.h"
-#include "scenarios/src/model/duration.h"
-#include "scenarios/src/model/file_text.h"
-#include "scenarios/src/model/trust.h"
+#include "scenarios/src/model/files/file_text.h"
+#include "scenarios/src/model/files/trust.h"
+#include "scenarios/src/model/text/duration.h"
 #include "sim/os/environment_failure.h"
 #include "sim/os/fault_evidence.h"
 

@@ -7,7 +7,7 @@
 #include <vector>
 
 #include "scenarios/src/model/model.h"
-#include "scenarios/src/model/parse.h"
+#include "scenarios/src/model/read/parse.h"
 #include "scenarios/src/worlds/live/backends/redis/command_connection.h"
 #include "scenarios/src/worlds/live/network/server_address.h"
 

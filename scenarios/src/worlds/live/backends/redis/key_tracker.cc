@@ -7,7 +7,7 @@
 #include <ranges>
 #include <set>
 
-#include "scenarios/src/model/duration.h"
+#include "scenarios/src/model/text/duration.h"
 #include "sim/redis/text/letter_case.h"
 
 namespace holdfast::live {

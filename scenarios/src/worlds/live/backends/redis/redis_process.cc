@@ -9,7 +9,7 @@
 #include <thread>
 #include <utility>
 
-#include "scenarios/src/model/duration.h"
+#include "scenarios/src/model/text/duration.h"
 #include "scenarios/src/worlds/live/network/reserved_port.h"
 #include "sim/os/environment_failure.h"
 

@@ -8,7 +8,7 @@
 
 #include "scenarios/src/clients/guarded_resource.h"
 #include "scenarios/src/clients/recorder.h"
-#include "scenarios/src/model/trust.h"
+#include "scenarios/src/model/files/trust.h"
 #include "scenarios/src/worlds/live/backends/redis/cluster_nodes.h"
 #include "scenarios/src/worlds/live/backends/redis/key_tracker.h"
 #include "sim/os/environment_failure.h"

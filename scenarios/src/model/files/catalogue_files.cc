@@ -1,0 +1,46 @@
+#include "scenarios/src/model/files/catalogue_files.h"
+
+#include <algorithm>
+#include <filesystem>
+#include <nlohmann/json.hpp>
+#include <system_error>
+
+#include "scenarios/src/model/files/file_text.h"
+
+namespace holdfast::model {
+namespace {
+
+bool is_protocol_or_report(const std::string& file) {
+  const auto json = nlohmann::json::parse(read_text_file(file).value_or(""), nullptr,
+                                          /*allow_exceptions=*/false, /*ignore_comments=*/true);
+  return !json.contains("holdfast") &&
+         (json.contains("holdfast-protocol") || json.contains("holdfast_report") ||
+          json.contains("holdfast_findings") || json.contains("holdfast_shard"));
+}
+
+}  // namespace
+
+std::vector<std::string> catalogue_files(const std::string& folder) {
+  namespace fs = std::filesystem;
+  std::vector<std::string> files;
+  std::error_code error;
+  fs::recursive_directory_iterator it(folder, fs::directory_options::skip_permission_denied, error);
+
+  // Skip hidden entries, everything below a hidden folder, and the packages of a Node.js driver.
+  for (; !error && it != fs::recursive_directory_iterator(); it.increment(error)) {
+    const fs::path& path = it->path();
+    const std::string name = path.filename();
+    const bool is_npms =
+        name == "node_modules" || name == "package.json" || name == "package-lock.json";
+    if (name.starts_with('.') || is_npms) {
+      it.disable_recursion_pending();
+    } else if (path.extension() == ".json" && is_file(path) && !is_protocol_or_report(path)) {
+      files.push_back(path);
+    }
+  }
+
+  std::sort(files.begin(), files.end());
+  return files;
+}
+
+}  // namespace holdfast::model
