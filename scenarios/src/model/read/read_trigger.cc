@@ -14,7 +14,7 @@ namespace {
 constexpr std::int64_t kMaxFailpointHits = 1'000'000;
 
 // Reads a call and the name of a command, such as "release GET".
-void read_command(Fields& fields, const Scenario& scenario, Trigger::OnFailpoint& on) {
+void read_failpoint_command(Fields& fields, const Scenario& scenario, Trigger::OnFailpoint& on) {
   if (!fields.has("command")) return;
   fields.read("command", on.command);
   fields.reject_if(on.point != Failpoint::command_sent || scenario.application.has_value(),
@@ -50,7 +50,7 @@ Trigger::OnFailpoint read_failpoint_trigger(const Value& value, const Scenario& 
   if (name.empty()) return on;
   check_known(name, kFailpointNames.words(), "failpoint", fields.origin("point"), errors);
   on.point = kFailpointNames.find(name).value_or(on.point);
-  read_command(fields, scenario, on);
+  read_failpoint_command(fields, scenario, on);
 
   if (on.point == Failpoint::protocol_step &&
       scenario.lock.algorithm != LockSpec::Algorithm::protocol) {

@@ -7,6 +7,7 @@
 #include <nlohmann/json.hpp>
 
 #include "scenarios/src/model/distribution.h"
+#include "scenarios/src/model/enum_names.h"
 #include "scenarios/src/model/fault_kinds.h"
 
 namespace holdfast::model {

@@ -7,7 +7,6 @@
 #include <vector>
 
 #include "reports/text/plain_text.h"
-#include "scenarios/src/model/read/parse_fault_command.h"
 #include "scenarios/src/model/text/duration.h"
 #include "scenarios/src/model/text/nearest_name.h"
 

@@ -10,6 +10,7 @@
 
 #include "scenarios/src/faults/fault_scheduler.h"
 #include "scenarios/src/model/fault_kinds.h"
+#include "scenarios/src/model/read/parse_fault_command.h"
 #include "scenarios/src/worlds/serve/serve_injector.h"
 
 namespace holdfast::serve {
