@@ -16,22 +16,18 @@ Cycle in_folder(const std::string& folder, const std::vector<std::string>& names
 // need into a third module instead.
 std::set<Cycle> known_cycles() {
   return {
-      in_folder("lockcore/src/lock", {"client_context", "fairness_backoff"}),
-      in_folder("reports/check", {"checker", "contention", "context"}),
-      in_folder("reports/explain", {"chain", "effects"}),
-      in_folder("scenarios/src/clients/external", {"description", "driver_process"}),
-      in_folder("scenarios/src/model",
-                {"distribution", "fault_kinds", "fields", "keys", "read", "trigger"}),
-      in_folder("scenarios/src/analysis", {"run_statistics", "verdict_text"}),
-      in_folder("scenarios/src/clients", {"lock_driver", "observer_bridge", "protocol_driver"}),
+      // A process opens its transports and schedules their reads. A transport tells its process
+      // when a message has arrived.
       in_folder("sim/client", {"client_process", "sim_transport"}),
+      // The instance owns the parts of a server, and they reach each other through it. As in Redis,
+      // replication executes commands, and commands start replication.
       in_folder("sim/redis", {"clients/client_pause", "clients/idle_clients", "cluster/cluster",
                               "replication/ack_waiters", "replication/manual_failover",
                               "replication/replication", "server", "server/admission",
                               "server/dispatcher", "server/instance", "server/shutdown"}),
+      // The engine runs Lua code, which calls back into the engine for its limits and settings.
       in_folder("sim/redis/scripting",
                 {"functions", "lua_conversion", "lua_sandbox", "script_engine"}),
-      in_folder("sim/redis/sentinel", {"description", "sentinel"}),
   };
 }
 

@@ -9,15 +9,17 @@
 #include <map>
 #include <set>
 
-#include "reports/render/output_files.h"
+#include "reports/output_files.h"
 #include "reports/text/plain_text.h"
+#include "scenarios/src/cli/output_copy.h"
 #include "scenarios/src/cli/run_scenario.h"
 #include "scenarios/src/cli/sharding.h"
 #include "scenarios/src/cli/test_options.h"
+#include "scenarios/src/clients/external/capabilities.h"
 #include "scenarios/src/clients/external/description.h"
-#include "scenarios/src/model/overrides.h"
-#include "scenarios/src/model/parse.h"
-#include "scenarios/src/model/trust.h"
+#include "scenarios/src/model/files/trust.h"
+#include "scenarios/src/model/json/overrides.h"
+#include "scenarios/src/model/read/parse.h"
 #include "scenarios/src/search/application_trials.h"
 #include "scenarios/src/search/first_calls.h"
 #include "scenarios/src/search/saved_findings.h"

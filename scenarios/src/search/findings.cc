@@ -7,6 +7,7 @@
 #include <set>
 #include <tuple>
 
+#include "reports/explain/harm.h"
 #include "reports/render/escape.h"
 #include "reports/render/outcome.h"
 #include "reports/render/wrap.h"
@@ -14,9 +15,9 @@
 #include "scenarios/src/analysis/batch.h"
 #include "scenarios/src/analysis/fixes.h"
 #include "scenarios/src/analysis/source_location.h"
-#include "scenarios/src/model/checkout.h"
 #include "scenarios/src/model/fault_kinds.h"
-#include "scenarios/src/model/file_text.h"
+#include "scenarios/src/model/files/checkout.h"
+#include "scenarios/src/model/files/file_text.h"
 #include "scenarios/src/search/declarations.h"
 #include "scenarios/src/util/stop.h"
 #include "scenarios/src/worlds/simulated/sim_run.h"

@@ -6,8 +6,8 @@
 #include <algorithm>
 
 #include "reports/check/timeline_builder.h"
-#include "scenarios/src/clients/external/description.h"
-#include "scenarios/src/model/parse.h"
+#include "scenarios/src/clients/external/capabilities.h"
+#include "scenarios/src/model/read/parse.h"
 #include "scenarios/src/worlds/common/key_resolver.h"
 
 namespace holdfast::worlds {
