@@ -45,7 +45,8 @@ void name_triggering_commands(const model::Scenario& scenario, history::History&
   }
 }
 
-// Keeps as many lines as a reader can go through: the last ones before `focus`, and some after it.
+// Limits the output to a readable length: keeps the last lines before the time `focus`, and some
+// after it.
 std::vector<report::OutputLine> output_around(history::Nanos focus,
                                               std::vector<report::OutputLine> all) {
   constexpr std::ptrdiff_t kMostLines = 300, kLinesAfter = 100;

@@ -64,7 +64,8 @@ std::string fault_words(const model::Scenario& scenario, const report::Record& r
   return words;
 }
 
-// Adds the part of the title that only the scenario can tell.
+// Adds a suffix to the finding's title: the words of an uncaught error, or the kinds of faults
+// after which the lock broke. Both need the scenario, which the diagnosis does not have.
 Finding with_suffix(const model::Scenario& scenario, const report::Record& record, Finding finding,
                     const report::RedundantFaults& redundant = {}) {
   if (finding.check == Check::library_crash && !finding.is(report::Excuse::wall_clock)) {
@@ -90,7 +91,7 @@ std::vector<Finding> classify(const model::Scenario& scenario, const history::Hi
     }
   }
 
-  // A bug also stands for the weakness with its title.
+  // Sort bugs first, so that the loop below drops a weakness that has the same title as a bug.
   std::ranges::stable_sort(all, {}, [](const Finding& one) {
     return std::tuple(one.order(), one.is_overdetermined, one.severity_rank());
   });
@@ -127,7 +128,8 @@ void add_labels(const model::Scenario& scenario, report::ViolationRun& run) {
     }
   }
 
-  // Long work needs no fault and no mistake, so it does its harm whatever else is fixed.
+  // Work that outlasts the lease causes two holders without any fault or mistake. Name it as a
+  // second cause, because the harm would remain after the first cause is fixed.
   Finding long_work;
   long_work.excuse = report::Excuse::long_work;
   const auto overlaps = classify(scenario, run.history, run.check_result, Check::mutual_exclusion);
@@ -145,7 +147,7 @@ void add_labels(const model::Scenario& scenario, report::ViolationRun& run) {
 }
 
 void explain_violation(const Finding& finding, report::ViolationRun& run) {
-  // Later replays look for the check's first finding.
+  // Move the finding to the front, because later replays look for the check's first finding.
   std::ranges::stable_partition(run.check_result[finding.check].findings,
                                 [&](const Finding& one) { return one.events == finding.events; });
   run.redundant_faults.reset();

@@ -20,15 +20,15 @@ std::vector<check::Finding> classify(const model::Scenario& scenario,
                                      const check::CheckResult& result,
                                      std::optional<check::Check> only = std::nullopt);
 
-// Does the same for the last run of `run`. If that has a bug but no messages, simulates it again,
-// so that the bug's origin has its command.
+// Like the overload above, for the latest run of `run`. If that run has a bug but recorded no
+// messages, simulates it again with them, so that the finding can name the faulty command.
 std::vector<check::Finding> classify(const model::Scenario& scenario, simulated::SimRun& run,
                                      const check::CheckResult& result,
                                      std::optional<check::Check> only);
 
-// Sets run.labels to the explained violation, followed by the run's other bugs and weaknesses,
-// and by long work if that alone gives two holders.
-// The run must have its explanation.
+// Sets run.labels: first the explained violation, then the run's other bugs and weaknesses, and
+// last the design limit "long work" if work that outlasts the lease would alone cause two holders.
+// run.explanation must already be set.
 void add_labels(const model::Scenario& scenario, report::ViolationRun& run);
 
 // Explains `finding`, which classify() found in `run`, instead of the run's first one.

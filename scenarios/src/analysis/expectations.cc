@@ -114,9 +114,10 @@ bool is_checked_enough(const Scenario& scenario, const RunStatistics::Count& cou
   return checked >= scenario.min_checked * static_cast<double>(statistics.checked);
 }
 
-// Returns true for the checks in `expect`. Without any, the runs must have tested the lock
-// somehow. Contention is not required of a lock that was taken and given back, because only a
-// broken version may make the clients of a scenario contend.
+// Returns true if the scenario fails when `check` is checked in too few runs. That applies to each
+// check in `expect`. Without `expect`, it applies to mutual-exclusion, so that the runs test
+// something. A lock that was acquired and released is exempt, because the clients of some scenarios
+// contend only if the lock is broken.
 bool must_be_checked(const Scenario& scenario, Check check, const RunStatistics& statistics) {
   if (!scenario.expect.empty() || !statistics.named.empty())
     return scenario.expect.contains(std::string(name(check)));
@@ -130,7 +131,8 @@ bool must_be_checked(const Scenario& scenario, Check check, const RunStatistics&
   return check == Check::mutual_exclusion && !was_used;
 }
 
-// Returns true for a workload check that no guarded resource declares.
+// Returns true if the check does not apply to the scenario, for example a workload check that no
+// guarded resource declares, or a check for drivers in a scenario without any.
 bool is_undeclared(const Scenario& scenario, Check check) {
   const bool is_expected = scenario.expect.contains(std::string(name(check)));
   if (scenario.application) {
@@ -195,8 +197,8 @@ CheckCount count_of(const Scenario& scenario, Check check, const BatchResult& ba
   return count;
 }
 
-// Returns true for a fault with a `probability`, or the first fault of a trace, if it or the whole
-// trace took effect in no run.
+// Returns true if fault number `index` has a `probability` and took effect in no run, or if it is
+// the first fault of a trace of which no fault ever took effect.
 bool lacks_required_effect(const Scenario& scenario, std::size_t index,
                            const RunStatistics& statistics) {
   const model::FaultSpec& fault = scenario.faults[index];

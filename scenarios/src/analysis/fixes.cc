@@ -48,7 +48,8 @@ void scale_step_ttls(std::vector<model::Step>& steps, int numerator, int denomin
   }
 }
 
-// Each of these changes the scenario and describes the change, or returns "" if it does not apply.
+// Each use_* function applies one fix to the scenario, and returns a description of the change, or
+// "" if the fix does not apply.
 
 std::string use_fencing(Scenario& scenario) {
   const auto fenced = [](const auto& resource) { return resource.fencing && resource.fence_reads; };
@@ -63,7 +64,8 @@ std::string use_fencing(Scenario& scenario) {
 
 std::string use_watchdog(Scenario& scenario) {
   if (scenario.lock.protocol() && scenario.lock.protocol()->renew.empty()) return "";
-  // The setting only says what a user's lock does, unless its driver offers to act on it.
+  // For a user's lock, `watchdog` only describes the lock. It turns a watchdog on only if the
+  // driver supports that.
   const model::DriverSpec* const driver = scenario.lock.driver();
   if (driver != nullptr && !external::describe(scenario, *driver).watchdog) return "";
   return std::exchange(scenario.lock.options.watchdog, true) ? "" : "watchdog: true";
@@ -85,8 +87,9 @@ std::string use_longer_ttl(Scenario& scenario) {
   return "ttl: " + model::duration_literal(options.ttl);
 }
 
-// Makes the lock wait for replicas. The built-in lock gets one step stricter: it first confirms its
-// renewals, and then waits for one more replica, and at least for a majority of the servers.
+// Makes the lock WAIT for replicas. The built-in lock gets one step stricter: if its renewals do
+// not WAIT yet, they now do. Otherwise it waits for one more replica, and at least for a majority
+// of the servers.
 std::string use_wait(Scenario& scenario) {
   model::LockSpec& lock = scenario.lock;
   const auto replicas =
@@ -111,8 +114,8 @@ std::string use_wait(Scenario& scenario) {
   return fmt::format("replicas: {}", lock.options.replicas);
 }
 
-// WAIT makes the renewals on a deposed master fail. That helps only if the holder then stops, or if
-// the resource rejects it.
+// Combines WAIT with abort_on_loss. WAIT makes the renewals on a deposed master fail, but that
+// helps only if the holder then stops, or if the resource rejects the holder's writes.
 std::string use_wait_and_stop(Scenario& scenario) {
   if (!worlds::all_claim(scenario, &history::LockClaims::signals_loss) ||
       std::ranges::all_of(scenario.clients, &model::ClientSpec::abort_on_loss)) {
@@ -180,7 +183,8 @@ std::string use_redlock(Scenario& scenario) {
     lock.nodes.push_back(name);
   }
 
-  // A split spares no server. At worst, the added masters are on the other side.
+  // A network split must also cover the added masters. Assume the worst: they are on the other side
+  // from the first master.
   bool is_split = false;
   for (model::FaultSpec& fault : scenario.faults) {
     if (!fault.is_split() || !fault.involves(first.name)) continue;
@@ -227,7 +231,7 @@ constexpr auto kRemedies = std::to_array<Remedy>({
     {"Redlock", "Use Redlock on independent masters", use_redlock, report::FixScope::deployment},
 });
 
-// These also change the application, which no option of the lock can do.
+// Fixes that combine WAIT with a change to the application, beyond the lock's options.
 constexpr auto kFailoverPairs = std::to_array<Remedy>({
     {"WAIT with a stop on loss",
      "WAIT until replicas have confirmed each acquire and renewal, and stop working once the lease "
@@ -309,8 +313,9 @@ std::vector<std::string> check_names(const Checks& checks) {
   return names;
 }
 
-// Returns true if an acquire failed after the last critical section of its lock had ended, or
-// waited for one that outlasts its lease and never ends. Losing to a holder is what a lock is for.
+// Returns true if the lock became unavailable: an acquire failed after the lock's last critical
+// section had ended, or was still waiting at the end of the run, more than a TTL after the lock's
+// last valid use. An acquire that merely loses to a holder does not count.
 bool became_unavailable(const history::History& history) {
   const report::Record record(history);
   std::map<history::ResourceId, check::EventIndex> last_use;
@@ -338,8 +343,9 @@ bool has_damage(const check::CheckResult& result) {
   });
 }
 
-// Returns variants in which all timed faults come earlier or later, each after a clause that says
-// so. The faults keep their order. Those at a failpoint move with their client.
+// Returns variants of the scenario in which all timed faults come earlier or later, each paired
+// with a description such as "the faults come 1 s later". The faults keep their order. Faults that
+// a failpoint triggers are not shifted.
 std::vector<std::pair<std::string, Scenario>> shifted_faults(const Scenario& scenario) {
   std::vector<std::pair<std::string, Scenario>> variants;
   std::set<Duration> times;
@@ -348,7 +354,8 @@ std::vector<std::pair<std::string, Scenario>> shifted_faults(const Scenario& sce
   }
   if (times.empty()) return variants;
 
-  // These reach back to the first acquire, and into each half of a renewal interval.
+  // The shifts move the faults back as far as the start of the run, and forward into each half of a
+  // renewal interval.
   const Duration first = *times.begin(), ttl = scenario.lock.options.ttl;
   for (const Duration shift : {-first, -first / 2, ttl / 10, ttl / 4}) {
     if (shift == Duration::zero()) continue;
@@ -362,7 +369,8 @@ std::vector<std::pair<std::string, Scenario>> shifted_faults(const Scenario& sce
   return variants;
 }
 
-// Decides whether fixes prevent one violation. Its absence alone does not show that.
+// Decides whether fixes prevent one violation. One replay without the violation does not prove
+// that, because any change also shifts the timing.
 class FixTrial {
  public:
   // Runs the scenario without a fix, and records what the later runs are compared with.
@@ -408,13 +416,15 @@ class FixTrial {
   bool follows_failover() const { return diagnosis_.is(report::Excuse::failover); }
 
  private:
-  // With five failing seeds besides the first, a useless change passes by chance in 1 of 32 tests.
+  // kMinViolations means five failing seeds besides the first. A useless change then hides all five
+  // by chance in only 1 of 32 tests.
   static constexpr std::uint64_t kMinViolations = 6, kEnoughViolations = 12, kMaxSeeds = 500;
   static constexpr std::uint64_t kEventsPerFix = 2'000'000;  // Limits the seeds of long runs.
-  using Verdict = std::pair<FixOutcome, std::string>;        // With its detail.
+  using Verdict = std::pair<FixOutcome, std::string>;        // The outcome and its detail.
 
-  // Any change shifts the timing, and can hide a race by chance. Runs enough seeds to rule that
-  // out, unless an earlier call has.
+  // Runs further seeds without a fix, to learn how often the violation occurs. Any change shifts
+  // the timing and can hide a race by chance, so a fix must pass all these seeds. Only the first
+  // call does any work.
   void run_seeds_without_fix() {
     simulated::SimRun run(scenario_);
     for (; seeds_ < max_seeds_ && violations_ < kEnoughViolations; ++seeds_) {
@@ -447,7 +457,9 @@ class FixTrial {
     }
     if (!gap.empty()) return {FixOutcome::inconclusive, gap};
 
-    // A library's delay can be what made the clients contend. key-lost needs no contention.
+    // With a library's lock, the fix may remove the delay that made the clients contend, so that
+    // the check is no longer checked. Then accept that key-lost now holds, which needs no
+    // contention.
     constexpr auto kBacked = check::Check::key_lost;
     const bool now_backed =
         !run.history().setup.all_claim(&history::LockClaims::records_requests) && fewer.empty() &&
@@ -456,8 +468,9 @@ class FixTrial {
       return {FixOutcome::inconclusive, "the property is not checked: " + after[check_].why};
     }
 
-    // The violation must not return with other timing. Runs with drivers are slow, and one of them
-    // usually shows that a longer TTL only needs a longer fault.
+    // The violation must not return with other timing. For a longer TTL with a driver, try the
+    // slowed scenario first: driver runs are slow, and one such run usually shows that a longer
+    // fault defeats the fix.
     Verdict when_slower{
         FixOutcome::moves_window,
         fmt::format("it returns if faults and work take {} times as long", kTtlFactor)};
@@ -474,7 +487,7 @@ class FixTrial {
       return {FixOutcome::moves_window, "the mistake remains, and returns whenever a key is lost"};
     }
 
-    // An acquisition that overlapped with another holder is no loss.
+    // Mention a drop in acquisitions, but do not count those that overlapped with another holder.
     const std::size_t overlaps = std::max(before_[check::Check::mutual_exclusion].findings.size(),
                                           before_[check::Check::lease_exclusion].findings.size());
     return {FixOutcome::prevents, after.grants + overlaps < before_.grants ? fewer : ""};
@@ -484,9 +497,11 @@ class FixTrial {
     return fixed.lock.options.fencing && !scenario_.lock.options.fencing;
   }
 
-  // Tries to defeat a fix that has passed so far. Returns `passed` if that fails.
+  // Tries to defeat a fix that has passed so far, with other seeds and shifted faults. Returns
+  // `passed` if the fix survives.
   Verdict challenge(const Scenario& fixed, Verdict passed) const {
-    // These runs begin with a fresh counter, so its loss may go unnoticed.
+    // A fault that loses the lock's key can also lose the counter of the fencing tokens. Replays
+    // may not show that, because they start with a fresh counter.
     using enum report::Excuse;
     const bool loses_counter = diagnosis_.is(restart, eviction) ||
                                (diagnosis_.is(failover) && fixed.lock.options.replicas == 0);
@@ -498,8 +513,8 @@ class FixTrial {
     variants.emplace(variants.begin(), "", fixed);
 
     for (const auto& [condition, variant] : variants) {
-      // 60 seeds reveal a violation in 5 % of the runs with 95 % confidence. The variants share as
-      // many again. A driver's runs are too slow for more than a fifth of that.
+      // With 60 seeds, a violation that occurs in 5 % of the runs is found with 95 % confidence.
+      // The shifted variants share another 60. Drivers are slow, so they get a fifth of that.
       const std::uint64_t all = std::min<std::uint64_t>(uses_drivers(fixed) ? 12 : 60, max_seeds_);
       const bool is_original = &variant == &variants.front().second;
       const std::uint64_t seeds = is_original ? all : all / (variants.size() - 1);
@@ -523,7 +538,8 @@ class FixTrial {
     return passed;
   }
 
-  // Returns true if a run has what a fix with this outcome claims to remove.
+  // Returns true if the run shows the harm that a fix with the outcome `claimed` should have
+  // removed.
   bool harm_returns(const history::History& history, const check::CheckResult& result,
                     FixOutcome claimed) const {
     if (claimed == FixOutcome::protects_data) return has_damage(result);
@@ -533,7 +549,8 @@ class FixTrial {
            (led_to_damage && has_damage(before_) && has_damage(result));
   }
 
-  // Runs the other seeds with the fix. Returns nothing if that shows the violation to be gone.
+  // Runs the other seeds with the fix. Returns nullopt if the violation is gone in all of them, and
+  // otherwise the verdict.
   std::optional<Verdict> compare_seeds(const Fix& fix, simulated::SimRun& run,
                                        Checks& violated) const {
     const bool can_act = fix.acts_on == nullptr || std::ranges::any_of(events_, fix.acts_on);
@@ -542,7 +559,8 @@ class FixTrial {
     for (std::uint64_t i = 1; i < seeds_; ++i) {
       if (!recurs(run, seed_ + i, violated)) continue;
       ++with;
-      // Two counts with the same rate seldom differ by twice the square root of their sum.
+      // The violation is significantly rarer if the counts differ by at least two standard
+      // deviations, that is, by twice the square root of their sum.
       const bool is_rarer =
           with < without && (without - with) * (without - with) >= 4 * (without + with);
       if (!can_act || !is_rarer) return Verdict{FixOutcome::still_violated, ""};
@@ -577,7 +595,8 @@ class FixTrial {
 
   // Returns true if the violation returns when everything but the lease and its renewal is slower.
   bool recurs_when_slower(const Scenario& fixed) const {
-    // Slower work outlives the lease, which says nothing about a fix for a lost key.
+    // With the same TTL, slower work just outlives the lease. That says nothing about a fix for
+    // another cause, such as a lost key.
     const bool has_same_ttl = fixed.lock.options.ttl == scenario_.lock.options.ttl;
     if (has_same_ttl && !diagnosis_.is_end_of_ttl()) return false;
 
@@ -629,10 +648,11 @@ class FixTrial {
   check::CheckResult before_;
   check::Finding diagnosis_;
   std::vector<history::Event> events_;
-  Checks violated_;  // By any seed without a fix.
+  Checks violated_;  // The checks that any seed violated without a fix.
   std::set<std::int64_t> faults_;
   bool finished_ = false;
-  std::uint64_t seeds_ = 1, violations_ = 1;  // Without a fix, counting from seed_.
+  // Seeds run without a fix, from seed_ on, and how many of them had the violation.
+  std::uint64_t seeds_ = 1, violations_ = 1;
 };
 
 }  // namespace

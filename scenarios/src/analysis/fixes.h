@@ -18,7 +18,8 @@ struct Fix {
   // The changed scenario. It has no `requires`, and its `text` is empty.
   model::Scenario scenario;
   report::FixScope scope = report::FixScope::option;
-  // If set, the fix can act only in a run that has such an event. Elsewhere it shifts the timing.
+  // If set, the fix can help only in a run with an event for which this returns true. In other
+  // runs, the fix merely shifts the timing.
   bool (*acts_on)(const history::Event&) = nullptr;
   std::string advice = {};  // As in report::TestedFix.
 };
@@ -28,13 +29,13 @@ struct Fix {
 // on the servers, the lock and the guarded resources, but not on the faults.
 std::vector<Fix> applicable_fixes(const model::Scenario& scenario);
 
-// Tests each of applicable_fixes(scenario), in that order, against the violation of `check`
-// that `seed` must produce. A fix prevents the violation only if the check is checked and
-// holds, the same faults take effect, and the clients still get the lock and finish. It moves the
-// window only if it makes the violation significantly rarer.
-// All that must also be true with other seeds, and with earlier and later faults. If WAIT is not
-// enough after a failover, it is also tested together with a second change.
-// Skips the remaining fixes once `should_stop` returns true.
+// Tests each of applicable_fixes(scenario), in that order, against the violation of `check` that
+// `seed` must produce. A fix prevents the violation only if the check is checked and holds, the
+// same faults take effect, and the clients still get the lock and finish. These conditions must
+// also hold with other seeds, and with earlier and later faults. A fix that only makes the
+// violation significantly rarer gets the outcome moves_window. If WAIT is not enough after a
+// failover, it is also tested together with a second change. Skips the remaining fixes once
+// `should_stop` returns true.
 std::vector<report::TestedFix> test_fixes(
     const model::Scenario& scenario, std::uint64_t seed, check::Check check,
     const std::function<bool()>& should_stop = [] { return false; });

@@ -8,7 +8,7 @@
 namespace holdfast::analysis {
 namespace {
 
-// A holder loses its key, and another client enters.
+// Returns true for the checks that may fail when a holder loses its key and another client enters.
 bool is_stage_of_two_holders(check::Check check) {
   using enum check::Check;
   constexpr std::array kStages{validity,         false_renewal,   non_owner_write,  key_lost,
@@ -16,13 +16,14 @@ bool is_stage_of_two_holders(check::Check check) {
   return std::ranges::count(kStages, check) > 0;
 }
 
-// A key stays, and the waiters do not get the lock.
+// Returns true for the checks that may fail when a key stays and the waiters never get the lock.
 bool is_stage_of_stuck_lock(check::Check check) {
   using enum check::Check;
   return check == zombie_renewal || check == key_left_behind || check == progress;
 }
 
-// Wrong data names no holder, so it may have any cause.
+// Returns true if both findings involve the same acquisition. A harm that names no holder, such as
+// wrong data, matches any finding.
 bool share_holder(const check::Finding& one, const check::Finding& harm) {
   if (harm.first_actor == 0) return true;
   const auto is_harmed = [&](history::GrantId grant) {
@@ -46,7 +47,8 @@ bool covers(const check::CheckResult& run, check::Check expected, check::Check o
       leads_to_damage || (is_stage_of_two_holders(expected) && is_stage_of_two_holders(other));
   if (is_further_harm(expected, other) && !leads_to_damage) return false;
 
-  // One link for each resource is enough, because the checker keeps only the first few findings.
+  // Collect the locks on which some finding of `other` is related to the harm. One such finding per
+  // lock is enough, because the checker keeps only the first few.
   std::vector<history::ResourceId> linked;
   for (const check::Finding& one : run[other].findings) {
     for (const check::Finding& harm : run[expected].findings) {

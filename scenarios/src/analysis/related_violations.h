@@ -15,9 +15,10 @@ using Outcome = std::vector<check::Check>;
 Outcome expected_outcome(const model::Scenario& scenario);
 
 // Returns true if the run has a harm of the outcome, and its violations of `other` are causes or
-// effects of that harm. Both must be stages of one kind of failure. On each lock where `other` is
-// violated, that must involve a harmed holder or, for a stuck lock, the same lock. Damage to data
-// is never covered, because a scenario must notice when fencing no longer prevents it.
+// effects of that harm. Both checks must be stages of the same kind of failure: two holders, or a
+// stuck lock. On each lock where `other` is violated, a violation must involve one of the harmed
+// holders or, for a stuck lock, that same lock. Unexpected damage to data is never covered, because
+// a scenario must notice when fencing no longer prevents it.
 bool is_cause_or_effect(const check::CheckResult& run, const Outcome& outcome, check::Check other);
 
 }  // namespace holdfast::analysis

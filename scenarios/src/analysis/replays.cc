@@ -38,9 +38,10 @@ bool are_interchangeable(const Scenario& scenario, history::ActorId one, history
 }
 
 // Returns true if two findings describe the same violation. They must involve the same acquire
-// calls, or interchangeable clients within the longest retry delay, up to a second.
+// calls, or else interchangeable clients at about the same time: within the longest retry delay,
+// and at most a second.
 bool is_same_violation(const Scenario& scenario, const Finding& one, const Finding& other) {
-  if (scenario.application) return true;  // Any change gives its jobs to other copies.
+  if (scenario.application) return true;  // Any change reassigns jobs among the copies.
   const history::Nanos poll = std::min(check::kSecond, scenario.lock.options.retry.count() * 3 / 2);
   const bool same_actors =
       one.first_actor == other.first_actor && one.second_actor == other.second_actor;

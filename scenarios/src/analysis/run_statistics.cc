@@ -66,8 +66,9 @@ std::set<history::ActorId> holders_at_time_limit(const history::History& history
   return timed_out ? inside : std::set<history::ActorId>();
 }
 
-// Adds to `names` what `expect` lists of the causes and design limits behind a violated check.
-// Returns true if that allows the violation. Harm must be expected by its own name.
+// Diagnoses the violations of `check`, and adds to `names` those of their causes and design limits
+// that `expect` lists. Returns true if `expect` thereby allows all of these violations. Listing the
+// cause is not enough for harm to a caller, which `expect` must name itself.
 bool has_expected_causes(const model::Scenario& scenario, const history::History& history,
                          const check::CheckResult& result, check::Check check,
                          std::set<std::string>& names) {

@@ -19,7 +19,7 @@ struct RunStatistics {
     std::uint64_t held = 0, violated = 0, not_checked = 0;
     std::optional<std::uint64_t> first_violated_seed = {};
     std::optional<std::uint64_t> first_not_checked_seed = {};
-    // The first violation that was no cause or effect of the expected outcome.
+    // The first seed whose violation was neither a cause nor an effect of the expected outcome.
     std::optional<std::uint64_t> first_unrelated_seed = {};
     std::optional<std::uint64_t> first_bug_seed = {};
   };
@@ -42,12 +42,12 @@ struct RunStatistics {
   // By index (from 0) of a fault with a `probability`: it took effect.
   std::map<std::size_t, std::uint64_t> random_faults = {};
   std::array<Count, check::kChecks> checks;
-  // By each name in `expect` that only a diagnosis gives, such as "pause": a finding had it.
+  // By each cause that `expect` names, such as "pause": a finding had that cause.
   std::map<std::string, std::uint64_t> named = {};
   std::optional<std::uint64_t> first_vacuous_seed = {};  // Includes violated_vacuous runs.
   std::uint64_t fingerprints = 0;                        // An order-independent hash of all runs.
 
-  // Without a scenario, nothing is expected.
+  // Counts one run. If `scenario` is null, every violation counts as unexpected.
   void add(const history::History& history, const check::CheckResult& check_result,
            const model::Scenario* scenario = nullptr);
   void add(const RunStatistics& other);

@@ -22,8 +22,8 @@ void mark_interrupted(report::ScenarioResult& result) {
   result.verdict_text = result.runs == 0 ? "interrupted" : "interrupted; " + result.verdict_text;
 }
 
-// Returns true if the hundreds of replays that test the fixes take only about a second, or ten
-// seconds for a failure.
+// Returns true if the hundreds of replays that test the fixes would take only about a second.
+// Allows ten seconds if the scenario has failed.
 bool is_fast_to_replay(const history::History& history, bool has_failed) {
   return !history.setup.has_child_processes() &&
          history.kernel_events <= (has_failed ? 100'000U : 10'000U);
@@ -58,8 +58,8 @@ struct Example {
   bool expected = true;
 };
 
-// Lists each violated check, after its bugs. Unexpected ones come first, and otherwise
-// the most severe.
+// Returns an example for each violated check, preceded by one for its first bug, if any. Unexpected
+// violations come first, and then the most severe.
 std::vector<Example> examples(const report::ScenarioResult& result) {
   std::vector<Example> all;
   for (const report::CheckCount& count : result.checks) {

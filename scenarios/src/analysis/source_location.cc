@@ -74,8 +74,9 @@ std::string short_path(const std::string& file) {
   return is_near ? fs::proximate(file).string() : file;
 }
 
-// Some clients also have a lock, such as redis/lock.py and RedissonLock.java. Native code
-// without lines, such as libhiredis.so, counts as a client.
+// Returns true if the frame is in a Redis client library. A lock that ships with a client, such as
+// redis/lock.py or RedissonLock.java, does not count. Native code without line numbers, such as
+// libhiredis.so, does.
 bool is_in_client(const Frame& frame) {
   if (frame.line == 0) return true;
   const std::string path = "/" + short_path(frame.file);
@@ -147,7 +148,8 @@ Frames frames_of_calls(std::vector<Stack> stacks) {
   return common_frames(stacks);
 }
 
-// Sets `is_background` if a call was in progress, but stood still while another stack was sending.
+// Returns the frames of the code that sent the command, by comparing the stacks before and after
+// the send. Sets `is_background` if a lock call was in progress, but another stack did the sending.
 Frames frames_of_sender(external::StackProbe probe, bool is_in_call, bool& is_background) {
   std::ranges::sort(probe.before);
   std::ranges::sort(probe.after);
@@ -170,7 +172,7 @@ Frames frames_of_sender(external::StackProbe probe, bool is_in_call, bool& is_ba
 
 void add_excerpt(const Frame& frame, report::SourceLocation& location) {
   constexpr std::uint32_t kBefore = 2, kAfter = 1;
-  constexpr std::size_t kLongestLine = 200;  // Minified code has only one.
+  constexpr std::size_t kLongestLine = 200;  // Minified code is one huge line.
   if (!frame.file.starts_with('/') || !model::is_file(frame.file)) return;
 
   location.first_line = frame.line - std::min(kBefore, frame.line - 1);
@@ -191,10 +193,11 @@ std::string source_line(const Frame& frame) {
   return index < location.excerpt.size() ? location.excerpt[index] : "";
 }
 
-// Removes the inner frames that only pass a command on. Their lines do not have its name, and their
-// caller has it at the start of a string, as in command("DEL %s", key).
+// Removes the inner frames that only pass the command `name` on. They are the frames below the
+// first line that mentions the name, if that line has it at the start of a string, as in
+// command("DEL %s", key).
 void skip_command_wrappers(Frames& frames, const std::string& name) {
-  // The get() of a smart pointer has no arguments, unlike that of a Redis client.
+  // Do not match a call without arguments: get() belongs to a smart pointer, not a Redis client.
   const RE2 named(R"((?i)\b)" + RE2::QuoteMeta(name) + R"(([^(]|\([^)]|\($))");
   const RE2 quoted(R"((?i)["'])" + RE2::QuoteMeta(name) + R"(["' ])");
   const auto first = std::ranges::find_if(
@@ -204,7 +207,8 @@ void skip_command_wrappers(Frames& frames, const std::string& name) {
   }
 }
 
-// Leads with the user's innermost frame, or else with that of the lock library.
+// Builds the location to report. It shows the user's innermost frame or, if there is none, the
+// innermost frame of the lock library.
 report::SourceLocation describe_location(Frames frames, const model::DriverSpec& driver) {
   constexpr std::size_t kInnermost =
       3;  // These, the chosen frame and its caller make a short stack.
@@ -223,8 +227,8 @@ report::SourceLocation describe_location(Frames frames, const model::DriverSpec&
   return location;
 }
 
-// Replays the run up to the command, and returns its sender's place, or where its caller was
-// blocked.
+// Replays the run up to the command, and returns the source location that sent it, or where the
+// caller was blocked.
 report::SourceLocation locate_command(const model::Scenario& scenario,
                                       const report::ViolationRun& run,
                                       const report::FaultyCommand& command) {
@@ -264,15 +268,16 @@ report::SourceLocation locate_command(const model::Scenario& scenario,
   return location;
 }
 
-// Unlike a driver's stacks, those of a program also have the standard library and launch scripts.
+// Returns true if the frame is in the application's own code. This needs more than is_users(),
+// because a program's stacks also include the standard library and launch scripts.
 bool is_in_project(const Frame& frame, const model::DriverSpec& program) {
   return is_users(frame) && fs::path(frame.file).has_extension() &&
          (model::is_below(frame.file, program.folder) ||
           model::is_below(frame.file, model::checkout_root()));
 }
 
-// Reads what Java, Go and the hooks for Python and Node.js print. Beyond the user's innermost
-// frame, keeps only the user's.
+// Parses the stack dumps that Java, Go and Holdfast's hooks for Python and Node.js print. Among the
+// callers of the user's innermost frame, keeps only the user's own frames.
 std::multiset<Frames> read_stacks(const std::string& printed, const model::DriverSpec& program) {
   static const RE2 start(R"(^("|goroutine |Stack))"), of_hook(R"re(^  File "(.*)", line (\d+))re");
   static const RE2 of_go(R"(^\t(\S+\.go):(\d+))");
@@ -328,7 +333,8 @@ report::SourceLocation locate_call(const model::Scenario& scenario, std::uint64_
     return is_in_redis != (call.kind == traffic::Call::Kind::redis);
   });
 
-  // A sender has not moved if its previous message came from the same line.
+  // The senders are the stacks that changed at the send. If none did, as when the previous message
+  // came from the same line, consider all stacks.
   std::vector<Frames> senders;
   if (after.size() > 1) {
     std::ranges::set_difference(after, stacks_at(call.sent - 2), std::back_inserter(senders));
@@ -377,7 +383,8 @@ std::string step_text(const traffic::Call& call) {
   return fmt::format("{}, done at {:.4f}", text, static_cast<double>(call.done) / 1e9);
 }
 
-// Postpones a crash that this call triggers, because a dead process has no stack.
+// Returns the scenario with any crash that `call` triggers delayed by 1 ms, because a dead process
+// has no stack to probe.
 model::Scenario spared_at(model::Scenario scenario, const report::ViolationRun& run,
                           const traffic::Call& call) {
   for (const history::Event& event : run.history.events) {
@@ -388,8 +395,8 @@ model::Scenario spared_at(model::Scenario scenario, const report::ViolationRun& 
   return scenario;
 }
 
-// Sets run.location to the requests behind an application's violation, from a replay. Each step of
-// a bug gets its source line, and of a weakness only the faulty one.
+// Replays an application's violation, and sets run.location to the steps of the requests involved.
+// For a bug, each step gets its source line. For a weakness, only the faulty step does.
 void show_collision(const model::Scenario& scenario, report::ViolationRun& run) {
   const history::Event* const event = report::pattern_event(run.history, run.explanation.finding);
   if (event == nullptr) return;
@@ -419,7 +426,8 @@ void show_collision(const model::Scenario& scenario, report::ViolationRun& run) 
           step.line = frame.text().substr(frame.file.rfind('/') + 1);
         }
 
-        // A framework may commit by itself, as for @Transactional. The unlock then stands in.
+        // A commit that a framework sends, as for @Transactional, has no line in the user's code.
+        // Then show the line of the unlock instead.
         const bool stands_in =
             misuse.pattern == history::Pattern::after_unlock && call->released != nullptr &&
             call->request == misuse.culprit->request && run.location.stack.empty();

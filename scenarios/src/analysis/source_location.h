@@ -13,7 +13,8 @@ namespace holdfast::analysis {
 
 // Sets run.location if the run's first label is a bug or weakness of a driver that reports stacks.
 // The run must be a simulation of `scenario`. Costs up to three partial replays.
-// For an application, it gets the requests that collided, at two partial replays for each step.
+// For an application, run.location lists the steps of the requests that collided. Each step's
+// source line costs two partial replays.
 void locate_source(const model::Scenario& scenario, report::ViolationRun& run);
 
 }  // namespace holdfast::analysis

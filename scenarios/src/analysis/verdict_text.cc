@@ -21,7 +21,8 @@ using report::ScenarioResult;
 
 namespace {
 
-// Points to a seed with a bug, if the first violation of its check was none. May return "".
+// Returns a clause that names a seed with a bug, if an earlier seed violated the same check without
+// a bug. Otherwise returns "".
 std::string rare_bug_text(const RunStatistics& statistics) {
   for (const RunStatistics::Count& count : statistics.checks) {
     if (count.first_bug_seed > count.first_violated_seed)

@@ -60,8 +60,8 @@ struct ProjectFiles {
 };
 ProjectFiles project_files(const std::string& path);
 
-// Like scenario_files(), but expands a folder to its lock files alone. Those include a file with a
-// typo or a syntax error, so that it gets its message. The default is the working directory.
+// Like scenario_files(), but expands a folder to its lock files alone. A lock file with a typo or a
+// syntax error is included, so that its error is reported. The default is the working directory.
 Arguments lock_files(const Arguments& paths);
 
 }  // namespace holdfast::cli

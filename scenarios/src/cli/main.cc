@@ -136,12 +136,14 @@ void print_help() {
 
 extern "C" void exit_at_once(int) { _exit(kInterrupted); }
 
-// A command must end within two seconds. It may spend most of them on reporting what it has found.
+// After a signal, a command must end within two seconds. It may spend most of that time on
+// reporting what it has found.
 extern "C" void on_signal(int) {
   interrupted.store(true);
   util::stop_all_after(std::chrono::milliseconds(1400));
 
-  // One Lua instruction can take very long, and nothing can interrupt it.
+  // As a last resort, exit on an alarm: a single Lua instruction can take very long, and cannot be
+  // interrupted.
   constexpr unsigned kSecondsUntilExit = 10;
   if (std::signal(SIGALRM, exit_at_once) != exit_at_once) alarm(kSecondsUntilExit);
 }
@@ -155,7 +157,7 @@ void note_compiling(const std::string& driver) {
   });
 }
 
-// Throws Exit with the new form of a command line that worked in 0.4.0.
+// Rejects a command line that only version 0.4.0 accepted: prints its new form, and throws Exit.
 void reject_old_search(const std::string& command, const Arguments& rest) {
   if (command != "explore" && command != "test") return;
   std::string line, advice, removed = command == "explore" ? command : "";

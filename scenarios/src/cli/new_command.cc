@@ -57,7 +57,7 @@ std::string with_name(const std::string& starter, const std::string& name) {
 // A path and its text.
 using NewFile = std::pair<std::string, std::string>;
 
-// Returns the starter in the project's kind of module.
+// Returns the Node.js starter as TypeScript, an ES module or CommonJS, to match the project.
 NewFile node_starter(const std::string& name, bool is_typescript) {
   if (is_typescript || !project_file(name, "tsconfig.json").empty()) {
     return {name + ".ts", shipped_text("node/starter.ts")};
@@ -105,8 +105,8 @@ std::string php_starter(const std::string& name) {
   return shipped_text(has_predis ? "php/starter-predis.php" : "php/starter.php");
 }
 
-// Returns a starter that suits the project, and then the types that an editor needs for it. Without
-// a language, it is an application.
+// Returns a starter that suits the project, followed by the type declarations that an editor needs
+// for it. An empty `language` selects the starter for an application.
 std::vector<NewFile> starter_files(const std::string& name, const std::string& language) {
   const fs::path folder = fs::path(name).parent_path();
   if (language.empty()) {
@@ -134,8 +134,8 @@ std::vector<NewFile> starter_files(const std::string& name, const std::string& l
   }
   if (project_file(name, "go.mod").empty()) return {{name + ".go", shipped_text("go/starter.go")}};
 
-  // Go's tools resolve names only within a package, so the driver gets one, with a copy of the
-  // host.
+  // Go's tools resolve names only within a package, so give the driver its own package, with a copy
+  // of the host code that calls it.
   const auto in_package = [](const char* file) {
     return boost::erase_first_copy(shipped_text(file), "//go:build ignore\n\n");
   };
@@ -162,7 +162,8 @@ int write_starter(const std::string& name, const std::string& language) {
   if (!language.empty()) files.emplace_back(json, with_name(model::kStarterLockFile, driver));
   exit_on_error(report::create_folder(".", fs::path(code).parent_path()));
   for (const auto& [file, text] : files) {
-    if (!is_taken(file)) exit_on_error(report::write_file(file, text));  // Locks share their types.
+    // Another lock's starter may already have written the type declarations.
+    if (!is_taken(file)) exit_on_error(report::write_file(file, text));
   }
   const char* const task =
       language.empty() ? "program's command into the second" : "lock into the first";

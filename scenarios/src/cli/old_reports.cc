@@ -54,7 +54,7 @@ void remove_old_reports(std::string_view command, const std::string& out,
   for (const char* option : {"junit", "json"}) {
     const std::string path = values.contains(option) ? values[option].as<std::string>() : "";
     if (!is_report(path) || check_copy_path(path, out)) continue;
-    // A link, or a file that is mounted into a container, must stay in its place.
+    // Empty the file if it is a link or cannot be deleted, as when it is mounted into a container.
     if (!report::is_plain_file(path) || unlink(path.c_str()) != 0) write_copy(path, "");
   }
 }

@@ -1,5 +1,5 @@
-// Removes the reports of an earlier command, so that CI cannot take them for those of one that
-// fails.
+// Removes the reports of an earlier command, so that CI cannot mistake them for the reports of the
+// current command if that fails early.
 #pragma once
 
 #include <string>

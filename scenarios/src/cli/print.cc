@@ -161,7 +161,8 @@ std::optional<std::string> check_copy_path(const std::filesystem::path& path,
     folder /= part;
   }
 
-  // An empty file would be an invalid report if the command fails.
+  // Try to open the file, but do not leave a new one behind. If the command fails, the empty file
+  // would be an invalid report.
   std::error_code missing;
   const bool is_new = !exists(symlink_status(path, missing));
   auto problem = write_copy(path, "", std::ios::app);

@@ -260,7 +260,8 @@ std::string obstacle_to_live_run(const Scenario& scenario, const RunOptions& opt
   return "";  // Only a live run can test this lock.
 }
 
-// Decides whether a file without "worlds" runs live. For other files, an obstacle is an error.
+// Decides whether a file without "worlds" runs live. It is skipped if there is an obstacle, whereas
+// for a file that lists "live" an obstacle is an error.
 void choose_worlds(Scenario& scenario, const RunOptions& options) {
   if (!options.live || !scenario.live || scenario.lists_worlds) return;
   scenario.why_not_live = obstacle_to_live_run(scenario, options);

@@ -32,7 +32,8 @@ std::string unknown_scenario(const std::string& name) {
   const std::string wanted = fs::path(name).stem();
   std::string nearest = model::nearest_name(wanted, names);
 
-  // Failing that, a word may be a topic, as in "clock-drift", or the name a part of another.
+  // If no name is close, look for a word that resembles a topic, as in "clock-drift", and then for
+  // a scenario whose name contains the wanted one.
   std::istringstream words(wanted);
   for (std::string word; nearest.empty() && std::getline(words, word, '-');) {
     nearest = model::nearest_name(word, topics);
@@ -70,8 +71,9 @@ void check_links(const std::vector<std::string>& files, const std::string& folde
   }
 }
 
-// Returns true for a folder of dependencies, whose code must not run, or of a build's copies.
-// catalogue_files() skips hidden folders and node_modules. test.md has the same list.
+// Returns true for a folder of dependencies, whose code must not run, or of build output, which has
+// copies of the project's files. catalogue_files() skips hidden folders and node_modules. test.md
+// has the same list.
 bool is_foreign_folder(const fs::path& folder) {
   constexpr std::array kNames{"vendor",        "third_party", "third-party",
                               "site-packages", "target",      "build"};
@@ -90,8 +92,9 @@ bool is_foreign_file(const fs::path& file, fs::path folder) {
   return false;
 }
 
-// Returns true if the document has two of three signs, so that no single typo hides it: servers, a
-// lock or an application, and a lock's settings or a client's command.
+// Returns true if the document has at least two of three signs of a lock file, so that no single
+// typo hides it: (1) servers, (2) a lock or an application, (3) a lock's settings or a client's
+// command.
 bool resembles_lock_file(const model::Value& document) {
   const auto has = [&](const char* key) {
     return document.find(key) != nullptr && document.find(key)->type == model::Value::Type::object;
@@ -107,7 +110,7 @@ bool resembles_lock_file(const model::Value& document) {
            (meant == "lock" ? 1 : 2);
   };
 
-  // Many tools have "servers" and "app".
+  // "app" needs "clients" to count, because the files of many other tools have "servers" and "app".
   const bool has_subject = document.find("lock") != nullptr || (has("app") && has("clients"));
   const std::array signs{has("servers"), has_subject,
                          std::ranges::any_of(document.members, has_settings)};

@@ -82,7 +82,8 @@ analysis::Share read_shard_option(std::string_view text) {
 // Returns nullopt if the file is unreadable, truncated or modified.
 std::optional<ShardFile> load_shard(const std::string& path) {
   try {
-    // Dropping deep values changes the checksum. They would overflow the stack in dump().
+    // Drop deeply nested values, which would overflow the stack in dump(). The checksum then
+    // rejects the file.
     const auto is_shallow = [](int depth, auto, const auto&) { return depth < kMaxShardDepth; };
     auto json = nlohmann::json::parse(model::read_text_file(path).value_or(""), is_shallow);
     const std::size_t checksum = json.at("checksum");

@@ -228,7 +228,7 @@ std::vector<sweep::Evidence> collect_evidence(const sweep::Sweep& sweep, const S
     const auto begun = std::chrono::steady_clock::now();
     if (!util::run_unless(should_stop, run)) return false;
 
-    // The first run of each thread also starts its drivers.
+    // Time a later run, because the first run of each thread also starts its drivers.
     if (count == jobs + 1 && uses_drivers(sweep.scenarios.front())) {
       print_resolution(sweep, analysis::seconds_since(begun), jobs);
     }

@@ -50,7 +50,8 @@ bool confirm_live(search::ExplainedExample& example) {
 
   const auto parsed = model::parse_text(example.text, example.name, set);
   if (const auto* errors = std::get_if<std::vector<model::ParseError>>(&parsed)) {
-    example.live = "not run: " + errors->front().message;  // The advice is for a file's author.
+    // Omit the advice, which is meant for the author of a scenario file.
+    example.live = "not run: " + errors->front().message;
     return true;
   }
 
@@ -156,7 +157,7 @@ class LockTest {
     search.is_accepted = [this](const auto& one) { return subject_.accepts(one); };
     search.on_plan = [&](std::size_t count) { planned = count; };
     search.on_run = [&](const std::vector<check::Finding>& found) {
-      // The run's other bugs may be the same mistake.
+      // Announce only the run's first bug. Its others may be the same mistake.
       const auto bug = std::ranges::find_if(
           found, [this](const auto& one) { return one.is_bug() && fails(one); });
       if (bug != found.end() && bugs.insert(bug->title()).second) {
@@ -216,8 +217,9 @@ class LockTest {
     return interrupted || (options_.time && steady_clock::now() - start_ >= share * *options_.time);
   }
 
-  // A finding that the user asks for by name fails for as long as it reproduces. The name of its
-  // scenario ends with its group.
+  // Returns true if the finding fails the test. A saved finding that the user passed by name fails
+  // as long as it reproduces, even if it is no bug. Its scenario's name ends with its
+  // Finding::group().
   bool fails(const check::Finding& one) const {
     if (!options_.finding.empty() && saved_.scenarios.at(0).name.ends_with("-" + one.group())) {
       return true;
@@ -260,7 +262,7 @@ class LockTest {
       status_.show([&] { return activity; });
     };
 
-    // A user who has a bug to fix does not wait for design limits.
+    // After stopping at a bug, drop the unconfirmed design limits instead of making the user wait.
     search::SearchOptions confirming = search;
     if (result.stopped_at_bug) confirming.should_stop = [] { return true; };
     confirm_design_limits(subject_, confirming, result);

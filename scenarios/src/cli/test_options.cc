@@ -59,7 +59,7 @@ po::options_description test_options_description() {
 void read_search_options(const po::variables_map& values, bool sharded, TestOptions& options) {
   search::SearchOptions& search = options.search;
 
-  // A shard cannot know whether another has an earlier bug.
+  // A shard always keeps going, because it cannot know whether another shard has an earlier bug.
   options.keeps_going = values["keep-going"].as<bool>() || sharded;
 
   search.has_random_runs = values.contains("budget");
@@ -138,7 +138,7 @@ void read_subjects(const ParsedArguments& parsed, TestOptions& options) {
   for (std::string file : parsed.positional) {
     std::map<std::string, std::string> set = read_overrides(parsed.values);
 
-    // A finding names another file, which an untrusted shard must not.
+    // A finding points to another file, so follow it only if the input is trusted, unlike a shard.
     if (auto source = model::is_exec_allowed() ? source_of_finding(file) : std::nullopt) {
       check_replay_arguments(parsed, file);
       options.finding = std::exchange(

@@ -247,7 +247,8 @@ class ClientProgram::Interpreter {
     co_return must_abort ? on_lost(held_.back()) : Flow::next;
   }
 
-  // Runs an acquire step with the rest of its wait, until it succeeds, is cancelled or has no time.
+  // Repeats an acquire step until it succeeds, is cancelled or has used up its wait. Each attempt
+  // may wait for the time that remains.
   Task<Flow> acquire_repeatedly(const Step& step) {
     const LockOptions& options = setup_.scenario.lock.options;
     const Step pause{.kind = Step::Kind::sleep, .duration = step.retry.value_or(options.retry)};
@@ -278,7 +279,8 @@ class ClientProgram::Interpreter {
     const history::Nanos called_at = record_held_called(outer, HeldSource::reentry, false);
     const AcquireResult result = co_await driver_->reenter(outer.lease, options);
 
-    // The built-in lock reenters exactly if the lease is valid. Others may ask the server instead.
+    // The built-in lock reenters if and only if the lease is valid. Other locks may ask the server,
+    // so their result says nothing about the lease.
     const bool is_built_in = setup_.scenario.lock.is_built_in() && !setup_.external_lock;
     const bool valid = is_built_in ? result.lease != nullptr : outer.lease->held();
     record_held_returned(outer, HeldSource::reentry, valid, called_at, result.lease == nullptr);
@@ -425,7 +427,8 @@ class ClientProgram::Interpreter {
     return access_resource(env_, resource, request, deadline);
   }
 
-  // Works. A leader that loses its term meanwhile waits for the next one, and then works on.
+  // Runs a work step. A leader that loses its term meanwhile waits to be elected again, and then
+  // continues the work.
   Task<Flow> work(const Step& step) {
     Instant until = env_.now() + draw_duration(step);
     for (;;) {

@@ -46,7 +46,8 @@ class LockCoreDriver final : public LockDriver {
   void cancel() override { stop_.request_stop(); }
 
  private:
-  // The library polls a token that can be stopped, which costs events, so most clients get none.
+  // Returns a stoppable token only if a fault may cancel this client. The library polls such a
+  // token, which costs simulator events.
   std::stop_token new_stop_token() {
     if (cancellable_) stop_ = std::stop_source();
     return stop_.get_token();
@@ -90,8 +91,8 @@ class LockCoreLibrary final : public LockLibrary, Observer {
   void on_event(const LockEvent& event) override {
     if (callers_.size() == 1) return callers_.front().bridge->on_event(event);
 
-    // An acquire announces itself at once. A later announcement comes from an acquire_all, which
-    // only one caller may use.
+    // Find the caller. A plain acquire emits acquire_called at once, so its bridge is expecting it.
+    // Any other comes from an acquire_all, which only one caller may use.
     if (event.kind == LockEvent::Kind::acquire_called) {
       auto caller =
           std::ranges::find_if(callers_, &ObserverBridge::expects_acquire, &Acquisition::bridge);

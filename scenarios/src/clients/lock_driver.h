@@ -41,8 +41,8 @@ class LockDriver {
   // Returns a library's own answer for a check_held step, for which it may ask its server. Returns
   // nullopt if there is none besides Lease::held().
   virtual Task<std::optional<bool>> ask_held(Lease& /*lease*/) { co_return std::nullopt; }
-  // Returns true for a leader election. Its candidate goes on after a loss, so the client must at
-  // once either acquire again, which awaits the next gain, or release.
+  // Returns true for a leader election. The library keeps campaigning after a loss, so the client
+  // must at once either acquire again, which waits for the next term, or release.
   virtual bool is_election() const { return false; }
 
   // Returns true if the lock renews its leases in the background.

@@ -18,7 +18,7 @@ static_assert(static_cast<int>(LossReason::released) ==
 static_assert(static_cast<int>(Failpoint::before_write) == history::kBeforeWrite &&
               static_cast<int>(Failpoint::before_read) == history::kBeforeRead);
 
-// The last attempt may start just before the wait ends.
+// The bound includes one whole attempt, because the last may start just before the wait ends.
 Duration ObserverBridge::acquire_bound(Duration wait) const {
   return wait + round_trips_.acquire * model::request_timeout(lock_) + 20ms;
 }

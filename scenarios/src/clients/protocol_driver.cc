@@ -144,7 +144,7 @@ class ProtocolDriver final : public LockDriver {
     args.permits = lock_.permits;
     args.reads = reads;
     const Duration give_up = clock_of(*context) + options.wait;
-    std::string error;  // The latest error reply. A later attempt may fail only as its consequence.
+    std::string error;  // The latest error reply. It may be why later attempts fail too.
 
     for (;;) {
       const Instant sent = env.now();

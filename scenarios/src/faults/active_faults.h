@@ -27,8 +27,9 @@ struct ResolvedFault : model::FaultSpec {
   history::ActorId target_client = 0, peer_client = 0;
   history::NodeId target_node = 0, peer_node = 0;
   LinkType link = LinkType::none;
-  std::vector<const ResolvedFault*> parts;  // A split's partition of each link, with its `number`.
-  std::string label;                        // The command that injected the fault, or empty.
+  // For a split: the partition of each link that it cuts. They share its `number`.
+  std::vector<const ResolvedFault*> parts;
+  std::string label;  // The command that injected the fault, or empty.
   bool is_between_nodes() const { return link != LinkType::none && link != LinkType::client; }
   std::string title() const { return label.empty() ? describe() : label; }
 };

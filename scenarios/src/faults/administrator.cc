@@ -47,7 +47,8 @@ return redis.call('PEXPIRE', KEYS[1], ARGV[1]))";
 Reply copy_to_target(const Administrator& admin, const std::string& source,
                      const std::string& key) {
   const std::int64_t left = admin.call(source, {"PTTL", key}).integer;
-  // A live run can read plain writes from MONITOR, but not every payload of a RESTORE.
+  // Prefer plain writes to RESTORE: a live run follows keys through MONITOR, and cannot decode
+  // every RESTORE payload.
   const bool is_string = admin.call(source, {"TYPE", key}).text == "string";
   Reply value = admin.call(source, {is_string ? "GET" : "DUMP", key});
   if (value.type != Reply::Type::bulk) return value;
@@ -104,8 +105,8 @@ Injection Administrator::inject(const model::MigrateSlot& migration) const {
   Reply reply = call(target, {"CLUSTER", "SETSLOT", slot, "IMPORTING", id(source)});
   const Command open_source = {"CLUSTER", "SETSLOT", slot, "MIGRATING", id(target)};
   if (!reply.is_error()) reply = call(source, open_source);
-  // The source has accepted the target. It opens the slot last, or it would redirect these
-  // commands.
+  // The source has accepted the target. Close the slot there again until the keys are moved, or the
+  // source would redirect the commands below with ASK.
   call(source, {"CLUSTER", "SETSLOT", slot, "STABLE"});
 
   // Copy the keys. If that fails, they are still on the source.

@@ -12,7 +12,8 @@ std::string command_name(std::string first_word) {
 
 void CommandCounter::observe(const history::Event& event) {
   using enum history::Kind;
-  // Each caller reports the start of its process, perhaps after another one has made a call.
+  // Reset the counts only once per incarnation: every caller reports the start of its process,
+  // possibly after another caller has begun a call.
   if (event.is(process_started) &&
       std::exchange(incarnation_, event.incarnation()) != event.incarnation()) {
     acquires_ = releases_ = 0;

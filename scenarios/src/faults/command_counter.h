@@ -1,6 +1,6 @@
-// Names the commands of one driver process as a trigger does, and counts those with each name.
-// Unlike "the 5th command", "the first GET of a release" stays the same command if the lock polls
-// more often on real Redis, or gets a further command.
+// Names the commands of one driver process as triggers do, such as "release GET", and counts those
+// with each name. Unlike "the 5th command", "the first GET of a release" is still the same command
+// if the lock polls more often on real Redis, or if an edit of the lock adds a command.
 #pragma once
 
 #include <cstdint>

@@ -74,7 +74,8 @@ bool FaultCoverage::needs_tracking(const FaultSpec& fault) const {
 bool FaultCoverage::track(std::size_t number) {
   if (number == 0 || number > states_.size()) return false;
   const FaultSpec& fault = scenario_.faults[number - 1];
-  if (fault.is_split() && states_[number - 1].phase == Phase::active) return true;  // A later part.
+  // An earlier part of this split has already started the tracking.
+  if (fault.is_split() && states_[number - 1].phase == Phase::active) return true;
   if (!needs_tracking(fault)) return false;
 
   // The fault is effective if its group's activity later exceeds the baseline. The members of a

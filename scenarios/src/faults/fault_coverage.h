@@ -1,6 +1,7 @@
-// Detects faults without effect, such as a partition of a link that carried no traffic.
-// It tracks a fault only if client activity alone decides this, or if its link is idle until a
-// failover. Replicas, Sentinels and cluster nodes exchange messages even without clients.
+// Detects faults without effect, such as a partition of a link that carried no traffic. A fault is
+// tracked only if client activity alone shows whether it had an effect, or if its link is idle
+// until a failover. Other faults always have one, because replicas, Sentinels and cluster nodes
+// exchange messages even without clients.
 //
 // Faults of the same kind with the same trigger form a group, such as the delays from one client to
 // all servers. The whole group counts as effective if any member had an effect.

@@ -91,8 +91,9 @@ void FaultRecorder::partition(const ResolvedFault& fault, bool begins, Observati
   record(event_for(fault, Kind::link_down).set_link_failure(failure), seen);
 }
 
-// Records that the stream between two servers stalled or resumed. If neither is seen to replicate
-// the other, their initial roles count. The end of a stall names the same roles as its beginning.
+// Records that replication between two servers stalled or resumed. If the injector did not observe
+// which one is the replica, uses their initial roles. The end of a stall names the same roles as
+// its beginning.
 void FaultRecorder::replication(const ResolvedFault& fault, bool begins, Observation seen) {
   const NodeId one = fault.target_node, other = fault.peer_node;
   for (const auto& [master, replica] : {std::pair(one, other), std::pair(other, one)}) {
@@ -113,7 +114,8 @@ void FaultRecorder::demoted(NodeId node, std::string_view master, Observation se
 }
 
 void FaultRecorder::slot_moved(std::string_view key, std::string_view address, NodeId node) {
-  // Otherwise a lock's name need not be its key. See worlds::follow_cluster_routing().
+  // The slot follows from a lock's name only if that name is its key. For other locks, see
+  // worlds::follow_cluster_routing().
   if (!names_.setup.claims.plain_keys) return;
 
   const auto id = static_cast<NodeId>(names_.nodes.find(address));

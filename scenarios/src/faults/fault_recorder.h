@@ -15,7 +15,7 @@ namespace holdfast::faults {
 // Details of a change that only the injector knows.
 struct Observation {
   std::optional<Instant> at = {};  // Defaults to the current time.
-  history::NodeId replica = 0;     // The end of a link between servers that replicates the other.
+  history::NodeId replica = 0;     // For a link between servers, the end that is the replica.
 };
 
 class FaultRecorder {

@@ -38,7 +38,8 @@ void check_backend(const Value& document, const Scenario& scenario, Errors& erro
                fix);
   };
 
-  // Only PostgreSQL has "synchronous". Besides that and "replica_of", server keys are for Redis.
+  // Only PostgreSQL supports "synchronous". It also supports "replica_of". All other server keys
+  // are for Redis only.
   const Value& servers = *document.find("servers");
   for (const Member& server : servers.members) {
     for (const auto& [key, origin, value] : server.value.members) {

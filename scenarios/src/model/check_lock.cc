@@ -170,7 +170,8 @@ struct LockCheck {
   }
 };
 
-// Returns why the client cannot take a read lock, or "". A driver's handshake answers for it.
+// Returns why the client cannot take a read lock, or "". Whether a driver supports read locks is
+// checked later, by its handshake.
 std::string read_mode_problem(const Scenario& scenario, const ClientSpec& client) {
   const LockSpec& lock = scenario.lock;
   if (lock.permits > 1) return R"(conflicts with "permits"; remove one of them)";

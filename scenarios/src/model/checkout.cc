@@ -25,7 +25,8 @@ fs::path normal_path(const std::string& path) { return fs::absolute(path).lexica
 std::string checkout_root() { return root_above(fs::current_path()); }
 
 std::string path_in_checkout(const std::string& file) {
-  // The root has no links in its path. The file itself may be one, and its drivers lie beside it.
+  // Resolve symbolic links in the folder, as in the root's path. Do not resolve the file itself: if
+  // it is a link, its drivers are beside the link.
   std::error_code missing;
   const fs::path folder = fs::weakly_canonical(fs::absolute(file).parent_path(), missing);
   return (folder / fs::path(file).filename()).lexically_proximate(checkout_root());

@@ -22,8 +22,8 @@ struct Distribution {
   double scale = 1;             // Multiplies each draw. Set by --scale.
   std::string json = {};        // The definition, as a scenario file accepts it.
   Origin origin = {};
-  // If `tail` is positive, draw() takes `tail_share` of its results from that fraction of the
-  // longest durations, and the others from the rest. Set by `sweep`.
+  // Oversamples long durations, for `sweep`. If `tail` is positive, it is the fraction of the
+  // distribution that counts as long, and draw() takes `tail_share` of its results from that part.
   double tail = 0, tail_share = 0;
 
   struct Percentile {

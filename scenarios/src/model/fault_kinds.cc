@@ -265,7 +265,7 @@ struct FaultOptionReader {
     reject_if(!scenario.cluster, "migrate_to", "applies only to Redis Cluster; add \"cluster\"");
   }
 
-  // A driver's handshake says whether it can be cancelled.
+  // Whether a driver supports cancellation is checked later, by its handshake.
   void operator()(Cancel&) {
     if (fault.target.empty()) return;
     const bool on_client = is_client(scenario, fault.target);

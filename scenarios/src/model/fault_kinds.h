@@ -77,7 +77,8 @@ inline Duration* magnitude(Fault& effect) {
 // Returns why a live run cannot inject the fault, or an empty string if it can.
 std::string live_limitation(const Scenario& scenario, const FaultSpec& fault);
 
-// Commands are not checked against the scenario's initial roles, which may have changed.
+// Where a fault comes from. A `holdfast fault` command is not checked against the servers' initial
+// roles, because a failover may have changed them.
 enum class FaultSource : std::uint8_t { file, command };
 
 // Read and validate the two parts of a fault, in this order. Both report errors through `fields`.

@@ -78,7 +78,8 @@ std::vector<FaultSpec> links_of_split(const Scenario& scenario, const FaultSpec&
     }
   }
 
-  // Every link has an end that accepts connections. Thousands of clients may have the other.
+  // Clients do not connect to each other, so start from the other hosts. That avoids visiting each
+  // pair of what may be thousands of clients.
   std::vector<FaultSpec> links;
   std::set<std::string> done;
   for (const auto& [node, group] : group_of) {

@@ -15,16 +15,18 @@ namespace {
 std::optional<Value> read_lock_file(const Value& name, const std::string& folder, Errors& errors) {
   if (!string_of(name, R"("lock_file")", errors)) return std::nullopt;
 
-  // Messages have "a.json" in place of "suite/../a.json", unless a link makes that another file.
+  // Shorten "suite/../a.json" to "a.json" for messages, unless a symbolic link makes them differ.
   std::filesystem::path path = std::filesystem::path(folder) / name.text;
   if (std::error_code error; equivalent(path, path.lexically_normal(), error))
     path = path.lexically_normal();
 
-  // A suite is a folder beside its lock file.
+  // Allow the parent folder too, because a suite's scenarios are in a folder beside their lock
+  // file.
   const auto text = read_included_file(path, folder + "..", name.origin, errors);
   if (!text) return std::nullopt;
 
-  // Any other file may be a secret, which a syntax error would quote.
+  // Parse only what looks like a lock file. Any other file may be a secret, and a syntax error
+  // would quote it.
   if (text->find(R"("servers")") != text->npos && text->find(R"("lock")") != text->npos) {
     auto file = read_document(*text, path, errors);
     if (!file || (file->find("servers") != nullptr && file->find("lock") != nullptr)) return file;

@@ -111,7 +111,8 @@ void set_load(Scenario& scenario, Load load) {
                           find_server(scenario, third.name) != nullptr;
     if (is_taken || clients.size() >= kMaxDriverClients) continue;
 
-    // The other programs keep their numbers, and thus their snapshots. The check stays last.
+    // Insert at the end, so that the other programs keep their numbers and thus their snapshots.
+    // Only the final check must stay last.
     clients.insert(clients.end() - (clients.back().is(ProgramSpec::Role::check) ? 1 : 0), third);
   }
 }

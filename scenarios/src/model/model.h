@@ -32,7 +32,7 @@ struct Origin {
 struct ParseError {
   Origin origin;
   std::string message;
-  std::string advice = {};  // How to fix the file. The limits of live runs keep this separate.
+  std::string advice = {};  // How to fix the file, unless `message` already says so.
 
   std::string with_advice() const { return advice.empty() ? message : message + "; " + advice; }
   std::string text() const;  // Returns "file:line:column: message; advice".
@@ -177,19 +177,19 @@ struct LockSpec {
   std::variant<std::monostate, Protocol, DriverSpec> implementation = {};
   bool reentrant = false;                // A holder may acquire its lock again.
   int permits = 1;                       // How many clients may hold the lock at once.
-  bool is_owned_by_process = false;      // It does not exclude the callers in one process.
+  bool is_owned_by_process = false;      // Callers in one process do not exclude each other.
   bool is_left_to_expire = false;        // A release need not remove the key.
   std::vector<std::string> guards = {};  // The protected resources. Empty means all.
   Origin origin = {};
 
-  // These are for code that parses, changes or runs the lock. To learn what the lock promises, use
+  // Use these accessors only to parse, change or run the lock. To learn what the lock promises, use
   // history::LockClaims. The pointers are null for another kind of lock.
   bool is_built_in() const { return std::holds_alternative<std::monostate>(implementation); }
   Protocol* protocol() { return std::get_if<Protocol>(&implementation); }
   const Protocol* protocol() const { return std::get_if<Protocol>(&implementation); }
   const DriverSpec* driver() const { return std::get_if<DriverSpec>(&implementation); }
 
-  // Returns true if the lock is known to need a majority of `nodes`. A driver does not say.
+  // Returns true if the lock is known to need a majority of `nodes`. For a driver, that is unknown.
   bool uses_quorum() const {
     return algorithm == Algorithm::redlock || (protocol() && protocol()->quorum);
   }
@@ -242,15 +242,16 @@ struct RequestSpec {
   std::string line;  // Such as "POST /buy".
   std::string body = {};
   std::map<std::string, std::string> headers = {};
-  Duration every{};  // The mean interval. If zero, it follows each response to the one before it.
-  int port = 0;      // 0 means the first port on which the program listens.
+  // The mean interval. If zero, the request is sent after each response to the previous entry.
+  Duration every{};
+  int port = 0;  // 0 means the first port on which the program listens.
 };
 
 // A process of an application. It runs unchanged, and has no steps.
 struct ProgramSpec {
   enum class Role : std::uint8_t {
     copy,     // An entry of "clients".
-    service,  // The others can connect to it. It has a node with its name.
+    service,  // Other programs can connect to it, as a node with its name.
     setup,    // It only has `setup`, which fills Redis.
     check,    // It runs after the time limit. Without a command, it is ApplicationSpec::script.
   };
@@ -261,9 +262,9 @@ struct ProgramSpec {
   std::vector<RequestSpec> requests = {};
   bool is_extra = false;  // See Load::extra_copy.
 
-  // These are for services.
+  // The fields below are for services.
   std::string data = {};   // The absolute path of the file or folder that is copied to $DATA.
-  std::string ready = {};  // A part of the line after which it accepts requests.
+  std::string ready = {};  // Text in the output line that shows the service to be ready.
   std::string user = {};
   // "postgresql" or "mysql", if Holdfast supplies the command. `data` is then an SQL file or empty.
   std::string database = {};
@@ -271,14 +272,14 @@ struct ProgramSpec {
   std::vector<std::string> setup = {};  // A command that prepares that database, and Redis.
 };
 
-// How a trial departs from the clients of an application's file.
+// How a trial changes the requests and copies that an application's file declares.
 struct Load {
   // If positive, each copy gets each request only this often, starting when all copies listen.
   int burst = 0;
   bool extra_copy = false;  // Each entry of "clients" with two copies has a third.
 };
 
-// How to tell what an application does, and whether that is right.
+// The "app" section: how to recognize an application's jobs, and how to check its results.
 struct ApplicationSpec {
   LinePattern job, begin, end;
   std::string key = {};     // The lock's key, or empty.
@@ -404,7 +405,7 @@ using Fault =
     std::variant<Pause, Crash, Restart, ClockChange, Partition, Reset, Delay, DropReply, Promote,
                  Evict, Flush, ErrorReply, SlowFsync, Failover, MigrateSlot, Cancel>;
 
-// The most restarts of one client in a run. Grant ids have four bits for the incarnation.
+// The most restarts of one client that the faults of a scenario file may ask for.
 inline constexpr int kMaxClientRestarts = 15;
 
 // The processes or links on which a fault recurs, each on its own schedule.
@@ -510,7 +511,7 @@ struct Scenario {
   std::uint64_t max_events = 10'000'000;
   std::vector<NegativeControl> negative_controls;
   std::map<std::string, Expectation> expect;  // Checks that are not listed must hold.
-  // The names in "expect" that are no checks: further causes, and design limits.
+  // The entries of "expect" that name a cause or a design limit instead of a check.
   std::map<std::string, Expectation> expect_causes = {};
   bool checks_handover = false;           // Set by commands that look for weaknesses.
   double min_checked = 0.9;               // The fraction of runs that must be checked.
@@ -527,8 +528,8 @@ struct Scenario {
   bool elects_leader() const { return backend == "etcd" || backend == "zookeeper"; }
 };
 
-// Returns the request timeout, or else the lock library's default. Other locks get its default for
-// Redlock, whatever their nodes are.
+// Returns the lock's request timeout, or else the built-in lock's default. A protocol or driver
+// gets the default for Redlock, however many nodes it has.
 Duration request_timeout(const LockSpec& lock);
 
 // Returns the server with this name, which may be "guarded", or null.

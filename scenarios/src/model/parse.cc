@@ -110,7 +110,8 @@ void extend_default_time_limit(Scenario& scenario) {
   scenario.until = std::max(scenario.until, all);
 }
 
-// Returns the value of a key that the file at `origin` omits. An error in it names both.
+// Parses `json` as the default for a key that the file at `origin` omits. An error in that value
+// names the file and the key.
 Value default_value(std::string_view key, const std::string& json, const Origin& origin) {
   Errors none;
   return read_document(json, fmt::format("{} (default \"{}\")", origin.file, key), none).value();

@@ -16,8 +16,8 @@ namespace holdfast::model {
 // A valid scenario, or all errors found, sorted by position.
 using ParseResult = std::variant<Scenario, std::vector<ParseError>>;
 
-// `sim_only` removes "live" from the scenario's worlds, so the limits of live runs do not apply.
-// So does `served`. Its clients are the user's own programs, so the file needs no "lock".
+// `sim_only` and `served` remove "live" from the scenario's worlds, so the limits of live runs do
+// not apply. With `served`, the clients are the user's own programs, so the file needs no "lock".
 enum class Worlds : std::uint8_t { as_written, sim_only, served };
 
 // Parses a scenario after applying the overrides in `set` (see overrides.h).

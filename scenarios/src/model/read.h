@@ -42,8 +42,9 @@ Protocol read_protocol(const Value& protocol, Errors& errors);
 
 // Reads "driver" and "options" from the "lock" of the scenario or of a client.
 std::optional<DriverSpec> read_driver(const Value& lock, const Scenario& scenario, Errors& errors);
-// Returns the absolute folder in which drivers and programs are found and run. A finding shares
-// that of its lock file, and so does a driver whose `origin` is there.
+// Returns the absolute folder in which drivers and programs are found and run. That is the lock
+// file's folder for a saved finding, or if `origin` is in the lock file. Otherwise it is the
+// scenario's folder.
 std::string launch_folder(const Scenario& scenario, const Origin& origin = {});
 // Rejects what drivers cannot do, and adds their files to Scenario::included_files.
 void check_driver_features(Scenario& scenario, Errors& errors);

@@ -111,7 +111,7 @@ ProgramSpec read_database(Fields fields, const std::string& kind, const Scenario
   service.launch.folder = launch_folder(scenario);
   service.database = kind;
   service.ready = kind == "mysql" ? "ready for connections" : "ready to accept";
-  service.user = "nobody";  // Both refuse to run as root.
+  service.user = "nobody";  // Both databases refuse to run as root.
 
   const auto read_name = [&](std::string_view key, std::string name) {
     fields.read(key, name);
@@ -179,7 +179,8 @@ void check_evidence(Fields& fields, const Scenario& scenario) {
     fields.error("check", R"("app" checks nothing; add "check", or "job" with a group for the id)");
   }
 
-  // One entry of "clients" may be a script that calls another.
+  // A program may also get its requests from a script, which is an entry of "clients" with a
+  // different command.
   const auto may_get_requests = [&](const ClientSpec& one) {
     return !one.program->requests.empty() ||
            (one.is(ProgramRole::copy) &&

@@ -80,7 +80,8 @@ NegativeControl read_negative_control(const Value& value, const Scenario& scenar
   return control;
 }
 
-// Adds an expectation for each name or harm in `text`, which has the words of a result.
+// Adds an expectation for each name or harm in `text`, which is worded like a printed result, such
+// as "pause causes two holders".
 void add_expected(const std::string& text, Expectation expectation, const Origin& origin,
                   Scenario& scenario, Errors& errors) {
   check::FindingName wanted(text);
@@ -137,12 +138,12 @@ void read_finding(const Value& finding, Scenario& scenario, Errors& errors) {
   FindingSource source{.file = "", .set = read_set(fields)};
   fields.read("file", source.file);
 
-  // These are only validated. Only findings of 0.4.0 have a command.
+  // These two keys are only validated. Only findings saved by version 0.4.0 have "command".
   std::string ignored;
   fields.read("cause", ignored);
   fields.read("command", ignored);
 
-  // A lock file and its folder of findings may have moved together.
+  // Prefer the lock file beside the findings' folder, because the two may have been moved together.
   const auto folder = std::filesystem::absolute(scenario.file).lexically_normal().parent_path();
   const std::string beside = std::filesystem::path(folder).replace_extension(".json");
   const bool is_beside = folder.extension() == ".findings" && is_file(beside);

@@ -21,7 +21,8 @@ constexpr std::int64_t kMaxReplicas = 100;
 constexpr std::int64_t kMaxDriftPpm = 999'999;
 constexpr std::int64_t kMaxPermits = 255;  // A history tells apart 256 holders' keys on a node.
 
-// Tells a protocol, even one with syntax errors, from other files, which errors must not quote.
+// Returns true for a protocol file, even one with syntax errors. Any other file may be a secret, so
+// errors must not quote it.
 bool looks_like_protocol(const std::string& text) {
   return text.find("\"holdfast-protocol\"") != text.npos;
 }

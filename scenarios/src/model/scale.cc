@@ -129,7 +129,8 @@ Scenario scaled(const Scenario& scenario, double scale) {
 Scenario for_live_run(const Scenario& scenario, double scale) {
   Scenario result = scaled(scenario, scale);
   LockOptions& options = result.lock.options;
-  // The machine is no faster in a scaled run, so a default timeout keeps a lower limit.
+  // The machine is no faster in a scaled run, so the default timeout must not shrink below that of
+  // the unscaled TTL.
   if (!scenario.lock.driver() && !options.request_timeout) {
     options.request_timeout =
         std::max(request_timeout(result.lock), quorum_request_timeout(scenario.lock.options.ttl));

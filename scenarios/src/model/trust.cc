@@ -25,7 +25,7 @@ bool is_below(const std::filesystem::path& path, const std::filesystem::path& fo
 
 std::optional<std::string> read_included_file(const std::string& path, const std::string& folder,
                                               const Origin& origin, Errors& errors) {
-  // The system would end the path at a zero byte.
+  // Reject a path with a zero byte, at which the operating system would cut it off.
   const bool is_regular = path.find('\0') == path.npos && is_file(path);
 
   if (is_regular && !is_exec_allowed() && !is_below(path, folder) &&

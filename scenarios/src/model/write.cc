@@ -219,7 +219,7 @@ Written write_workload(const Scenario& scenario) {
   const bool all_abort = std::ranges::all_of(scenario.clients, &ClientSpec::abort_on_loss);
   Written workload = without_nulls({{"abort_on_loss", unless_default(all_abort)}});
   for (const ClientSpec& client : scenario.clients) {
-    if (client.program) continue;  // A trial changes them only through its load.
+    if (client.program) continue;  // A trial changes programs only through its "load".
     Written& entry = workload["clients"][client.group.empty() ? client.name : client.group];
     if (entry.is_null()) entry = write_client(scenario, client, all_abort);
   }

@@ -20,15 +20,16 @@ using model::FaultSpec;
 using model::Trigger;
 using ProgramRole = model::ProgramSpec::Role;
 
-// A race that half of all runs have is then missed in fewer than 1 % of the searches.
+// With eight seeds, fewer than 1 % of the searches miss a race that occurs in half of all runs.
 constexpr std::uint64_t kSeeds = 8;
-// Two requests meet within one copy, and a third finds what they have left behind.
+// The number of requests in a burst. Two of them race within one copy of the program, and the third
+// sees the state that they leave behind.
 constexpr int kBurst = 3;
 const Trigger kFromStart{.at = Duration()};
 constexpr Ms kLargeOffset(2'000);
 constexpr Ms kLongestOrdinaryDelay(report::kOrdinaryDelay / 2 / 1'000'000);  // In each direction.
 
-// Returns the programs with this role. Of a group, only the first `copies` count.
+// Returns the names of the programs with this role. Takes at most `copies` from each group.
 std::vector<std::string> programs(const model::Scenario& scenario, ProgramRole role, int copies) {
   std::vector<std::string> names;
   std::map<std::string, int> seen;
@@ -57,9 +58,10 @@ void add_recovery_time(Trial& trial, Duration ttl) {
   }
 }
 
-// Returns the longest TTL of a lock. Without one, that is a guess: a whole run.
+// Returns the longest TTL of any lock in `traffic`, or the length of the run if there is no lock.
 Duration longest_ttl(const model::Scenario& scenario, const traffic::Traffic& traffic) {
-  // A longer one makes every trial slow, and may belong to a mark that only looks like a lock.
+  // Ignore longer TTLs, except on the declared lock key. They would make every trial slow, and may
+  // belong to a marker key that only looks like a lock.
   constexpr Duration kLongestUndeclared = std::chrono::seconds(60);
   Duration longest{};
   for (const traffic::Span* const lock : traffic.locks) {
@@ -71,8 +73,9 @@ Duration longest_ttl(const model::Scenario& scenario, const traffic::Traffic& tr
   return std::max<Duration>(Ms(10), longest > Duration() ? longest : scenario.until);
 }
 
-// Widens a gap as far as is ordinary: a late commit arrives later, and an early read returns later.
-// A rival must come just then, so each trial is twice as long as the one before.
+// Adds trials that widen the unprotected gap of the misuse `lead` by the longest ordinary delay: a
+// commit after the unlock arrives later, and a read before the lock returns later. Harm needs a
+// rival to arrive within the gap, so each trial runs twice as long as the one before.
 void add_lead(const Subject& subject, const traffic::Misuse& lead,
               std::vector<PlannedTrial>& plan) {
   const traffic::Call& call = *lead.culprit;
@@ -87,9 +90,10 @@ void add_lead(const Subject& subject, const traffic::Misuse& lead,
   }
 }
 
-// Returns the scenario with only the programs that a fault may hit.
+// Returns the scenario without `scripts`, the clients that only drive the application. Faults must
+// not hit those.
 model::Scenario without_scripts(model::Scenario scenario, const std::set<std::string>& scripts) {
-  // If all clients call each other and none listens, there is nothing that a script could drive.
+  // If every copy looks like a script, there is no application left to drive, so keep them all.
   const auto copies = programs(scenario, ProgramRole::copy, model::kMaxDriverClients);
   if (scripts.size() == copies.size()) return scenario;
   std::erase_if(scenario.clients, [&](const auto& one) { return scripts.contains(one.name); });
@@ -117,9 +121,9 @@ void reject_useless_requests(const model::Scenario& scenario, const traffic::Tra
   throw external::Failure(server->program->launch, external::Failure::kRejected, mistake);
 }
 
-// Returns false if the file depends on its own load, as does a check that expects an empty stock or
-// two copies. Another load then fails without any fault or misuse, and that must not count as a
-// bug.
+// Returns true if the application can be tested under `load`. Returns false if the file depends on
+// its own load, for example because its check expects an empty stock or exactly two copies. That
+// check would fail without any fault or misuse, which must not count as a bug.
 bool tolerates(const Subject& subject, model::Load load) try {
   const auto scenario = subject.scenario_of({.workload = *subject.workload, .load = load});
   if (!scenario) return false;
@@ -149,7 +153,8 @@ class OrdinaryTrials {
         has_scripts_(!traffic.scripts.empty()),
         plan_(plan) {}
 
-  // Returns false, and adds nothing, if the application can have no bursts.
+  // Adds trials with bursts of requests. Returns false, and adds nothing, if the application gets
+  // no requests or does not tolerate a burst.
   bool add_bursts() {
     const model::Load burst{kBurst};
     if (!has_requests_ || !tolerates(subject_, burst)) return false;
@@ -168,7 +173,8 @@ class OrdinaryTrials {
     return true;
   }
 
-  // A burst neither sells the last item nor meets a copy that starts, so these have all requests.
+  // Adds trials with the file's full list of requests. A burst is too short to reach a state such
+  // as the last item in stock, and does not overlap with the start of a copy.
   void add_what_bursts_miss() {
     for (const std::string& host : hosts_of(targets_)) {
       add("latency to " + host, slow_links(host, kLongestOrdinaryDelay));
@@ -188,7 +194,7 @@ class OrdinaryTrials {
     }
     add_clock_offsets(Duration(report::kOrdinaryOffset));
 
-    // The times are within a request, within a second, and beyond one.
+    // The lags are shorter than a request, shorter than a second, and longer than a second.
     for (const Ms lag : {Ms(30), Ms(370), Ms(1'300)}) {
       for (const FaultSpec& one : late_starts(lag)) add("late start", {one});
     }
@@ -203,8 +209,9 @@ class OrdinaryTrials {
     }
   }
 
-  // Some races need one copy to undo the work of another, just before a third looks. A script would
-  // not know the name of a third copy.
+  // Adds trials with a third copy: some races need one copy to undo the work of another, just
+  // before a third looks. Adds none if a script drives the application, because the script would
+  // not know the third copy's name.
   void add_third_copy() {
     const model::Load load{burst_, /*extra_copy=*/true};
     const std::size_t declared = targets_.clients.size();
@@ -213,7 +220,8 @@ class OrdinaryTrials {
       plan_.push_back({"", "", "third copy", {.workload = *subject_.workload, .load = load}});
       add("third copy", slow_links(hosts_of(targets_).front(), Ms(10)), load);
 
-      // Workers that poll do so at different times. These fit three into half a second.
+      // Stagger the starts, so that workers poll at different times. With either lag, all three
+      // copies start within half a second.
       for (const Ms lag : {Ms(30), Ms(130)}) {
         if (has_own_jobs()) add("third copy", late_starts(lag), load);
       }
@@ -255,8 +263,8 @@ class OrdinaryTrials {
     return on_process(model::ClockChange{.step = offset}, copy, kFromStart);
   }
 
-  // Delays each second copy by `lag`, and each extra copy by twice that. A first copy is punctual,
-  // because different programs may rely on their order.
+  // Returns pauses that delay the start of each group's second copy by `lag`, and of its extra copy
+  // by twice that. First copies start on time, because different programs may rely on their order.
   Faults late_starts(Ms lag) const {
     Faults faults;
     for (const model::ClientSpec& copy : targets_.clients) {
@@ -322,7 +330,8 @@ std::vector<PlannedTrial> application_trials(const Subject& subject, const Fault
     if (!run.traffic().scripts.contains(client)) add_lead(subject, lead, plan);
   }
 
-  // A search for weaknesses begins like one for bugs, so that it finds at least the same.
+  // A search that includes weaknesses starts with the trials of a search for bugs only, so that it
+  // finds at least the same bugs.
   const bool only_for_bugs = omits_weaknesses(subject, filter);
   OrdinaryTrials ordinary(subject, run.traffic(), plan);
   const bool is_brief = ordinary.add_bursts() && !ordinary.has_own_jobs();

@@ -8,17 +8,19 @@
 
 namespace holdfast::search {
 
-// Returns true if the search leaves out the faults after which harm is only a weakness. With a
-// "key" there are none, because a change by a non-owner is then a bug after any fault.
+// Returns true if the search skips the faults whose harm would count only as a weakness, not as a
+// bug. Nothing is skipped if the application declares its lock "key", because a change of that key
+// by a non-owner is a bug after any fault.
 bool omits_weaknesses(const Subject& subject, const FaultFilter& filter);
 
-// Returns delays in the gaps that a run without faults shows, ordinary conditions, a third copy,
-// then faults at each command and line, and then faults of the servers and services. Simulates up
-// to three of these runs. Throws external::Failure if no request of the first succeeds.
+// Returns the planned trials, in this order: delays that widen the suspicious gaps seen in a run
+// without faults; ordinary conditions such as latency; a third copy of the program; faults at each
+// command and printed line; and faults of the servers and services. Simulates up to three runs to
+// plan them. Throws external::Failure if no request succeeds in the run without faults.
 std::vector<PlannedTrial> application_trials(const Subject& subject, const FaultFilter& filter);
 
-// Returns ordinary delays of random lengths. Unless the search omits weaknesses, every other trial
-// also has one fault at a random time.
+// Returns a trial with an ordinary network delay of random length. Unless the search omits
+// weaknesses, about half of the trials also have one fault at a random time.
 Trial random_application_trial(const Subject& subject, const FaultFilter& filter,
                                std::uint64_t seed, std::uint64_t index);
 

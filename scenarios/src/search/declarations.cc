@@ -46,7 +46,7 @@ std::vector<Unchecked> list_unchecked(const Subject& subject) {
 }
 
 std::string fitting_shape(const model::Scenario& found, const Example& bug) {
-  // A shape is a decision of the author, so it shows without a fault or an exception.
+  // Behaviour that the author intended would also show without a fault or an exception.
   if (found.lock.is_built_in() || found.application || !bug.finding.needs_no_fault ||
       std::ranges::any_of(all_steps(found), &model::Step::throws)) {
     return "";
@@ -57,7 +57,7 @@ std::string fitting_shape(const model::Scenario& found, const Example& bug) {
   for (model::ClientSpec& client : separate.clients) {
     shares_process |= !std::exchange(client.process, {}).empty();
   }
-  // Two holders in different processes are a bug with any owner.
+  // Two holders in different processes are a bug, even if the process is the lock's owner.
   const auto process = [&](history::ActorId actor) {
     return process_of(found, found.clients.at(actor - 1U).name);
   };

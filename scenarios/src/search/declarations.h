@@ -16,9 +16,9 @@ struct Unchecked {
 
 std::vector<Unchecked> list_unchecked(const Subject& subject);
 
-// Returns advice to declare that the process is the owner or that the key is left to expire, if the
-// bug is gone from its run `found` with that shape. Otherwise returns "". Throws like
-// SimRun::run().
+// Replays the scenario `found` as if the lock file declared that the process owns the lock, or that
+// the key is left to expire. If the bug then disappears, returns advice to add that declaration.
+// Otherwise returns "". Throws like SimRun::run().
 std::string fitting_shape(const model::Scenario& found, const Example& bug);
 
 }  // namespace holdfast::search

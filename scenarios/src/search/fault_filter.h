@@ -20,7 +20,8 @@ struct FaultFilter {
   bool allows(const model::FaultSpec& fault) const {
     return kinds.empty() || kinds.contains(kind_of(fault).name());
   }
-  // A planned trial counts as one fault, even if that hits several servers.
+  // Ignores the number of `faults`: a planned trial counts as one fault, even if it hits several
+  // servers.
   bool allows_all(const std::vector<model::FaultSpec>& faults) const {
     return std::ranges::all_of(faults,
                                [this](const auto& one) { return max_faults > 0 && allows(one); });

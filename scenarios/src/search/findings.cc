@@ -55,8 +55,8 @@ void search_again(const Subject& fixed, const Scenario& found, const check::Find
   }
 }
 
-// Searches briefly for bugs under a fix, and warns in `fix` of one that the same search, made four
-// times as long, does not find without it.
+// Searches briefly for bugs that the fix introduces, and notes the first in `fix`. A bug counts as
+// introduced if a search four times as long does not find it without the fix.
 void search_for_side_effects(const Subject& subject, const Subject& fixed,
                              const SearchOptions& options, report::TestedFix& fix) {
   const auto bugs_of = [&](const Subject& lock, std::uint64_t runs) {
@@ -80,9 +80,9 @@ void search_for_side_effects(const Subject& subject, const Subject& fixed,
   fix.detail += fmt::format("; but it brings the bug {}", *added.begin());
 }
 
-// Repeats the faults that took the key from the lock's server on the masters that a fix adds.
-// A short random search rarely hits a quorum of them during one lease. Updates `fix` if the
-// violation returns.
+// Tests a fix that adds masters: replays the finding with its key-destroying faults copied to each
+// added master. A short random search would rarely hit a quorum of them during one lease. Updates
+// `fix` if the violation returns.
 void repeat_on_added_masters(const Scenario& found, const ExplainedExample& example,
                              report::TestedFix& fix) {
   // Independent masters have no failover to repeat.
@@ -127,7 +127,7 @@ void add_tested_fixes(const Subject& subject, const Scenario& found, const Searc
     }
     if (tested->outcome != report::FixOutcome::prevents) continue;
 
-    // The searches replace the detail, which may have a warning.
+    // The searches below overwrite `detail`, so save any warning in it.
     const std::string warning = tested->violates_another ? "; " + tested->detail : "";
     const Subject fixed{.scenario = std::move(fix.scenario),
                         .workload = subject.workload,
@@ -143,17 +143,19 @@ void add_tested_fixes(const Subject& subject, const Scenario& found, const Searc
   }
 }
 
-// Returns true if the finding is worth replays that take a driver seconds.
+// Returns true if fixes should be tested for the finding. With a driver, the replays take seconds,
+// which only a bug is worth.
 bool deserves_replays(const Subject& subject, const ExplainedExample& example) {
   return example.finding.is_bug() || !uses_drivers(subject.scenario);
 }
 
-// Returns how many runs may go into shrinking an example. Only those of drivers are limited.
+// Returns how many runs may be spent on shrinking an example. There is no limit unless the lock
+// uses a driver.
 std::uint64_t shrinking_runs(const Subject& subject, const SearchResult& result,
                              const Example& example) {
   const check::Finding& finding = example.finding;
-  // kFewRuns suffice to try without the faults, the epilogue and each client. kManyRuns also
-  // suffice for each step and number of a planned trial.
+  // kFewRuns is enough to try removing the faults, the epilogue and each client. kManyRuns is also
+  // enough to try simplifying each step and number of a planned trial.
   constexpr std::uint64_t kFewRuns = 8, kManyRuns = 40;
   if (result.is_replay) return 0;
   if (!uses_drivers(subject.scenario)) return UINT64_MAX;
@@ -163,7 +165,8 @@ std::uint64_t shrinking_runs(const Subject& subject, const SearchResult& result,
   const bool is_random = number >= result.planned.size() || result.planned[number].is_generated;
   if (finding.is_limit()) return is_random ? kFewRuns : 0;
 
-  // An application's planned trial can only lose its faults. One run confirms, and one tries that.
+  // In a planned trial of an application, only the faults can be removed. One run confirms the bug,
+  // and a second tries without the faults.
   if (subject.scenario.application && !is_random) return finding.is_bug() ? 2 : 0;
   const std::uint64_t runs = finding.is_bug() ? kManyRuns : kFewRuns;
   return is_random ? 3 * runs : runs;
@@ -209,8 +212,8 @@ void explain_finding(const Subject& subject, ExplainedExample& example) {
   if (example.finding.is_bug()) example.if_intended = fitting_shape(*found, example);
 }
 
-// Returns true if both findings blame the same command from the same place. Without a source line,
-// the call stands for the place.
+// Returns true if both findings blame the same command, sent from the same source line. If the line
+// is unknown, compares the lock call (such as acquire or release) instead.
 bool has_same_line(const ExplainedExample& one, const ExplainedExample& other) {
   const auto line_of = [](const ExplainedExample& example) {
     const report::FaultyCommand& command = example.run.explanation.command;
@@ -218,7 +221,8 @@ bool has_same_line(const ExplainedExample& one, const ExplainedExample& other) {
     const std::string call(stack.empty() ? name(example.finding.call) : "");
     return std::tuple(stack, call, command.id.substr(command.id.find(' ') + 1), command.script);
   };
-  // These mistakes are in what the client does with a reply, or does not send.
+  // The causes listed here blame no command: the client mishandles a reply or fails to send one of
+  // its commands.
   const auto blames_command = [](const ExplainedExample& example) {
     using enum report::Cause;
     const check::Finding& found = example.finding;
@@ -229,11 +233,12 @@ bool has_same_line(const ExplainedExample& one, const ExplainedExample& other) {
   return blames_command(one) && blames_command(other) && line_of(one) == line_of(other);
 }
 
-// Lists each finding below the first one with the same faulty line, and removes it.
+// Merges findings that blame the same line: moves each later one into `same_line` of the first.
 void merge_same_lines(const Subject& subject, std::vector<ExplainedExample>& findings) {
   for (auto next = findings.begin(); next != findings.end();) {
     const auto first = std::find_if(findings.begin(), next, [&](const ExplainedExample& earlier) {
-      // The search may have stopped at this bug, so it must not pass as an accepted one.
+      // Do not merge an unaccepted bug into an accepted finding. The test would pass, although the
+      // search may have stopped at that bug.
       const bool would_hide = next->finding.is_bug() && subject.accepts(earlier.finding) &&
                               !subject.accepts(next->finding);
       return !would_hide && has_same_line(*next, earlier);
@@ -252,20 +257,22 @@ bool supersedes(const Subject& subject, const SearchResult& result, const check:
                 const check::Finding& repeated) {
   if (!known.is_bug() || repeated.is_limit()) return false;
 
-  // If an application needs no fault to go wrong, the faults of other runs prove nothing. Neither
-  // does a clock that jumps in the run of a broken lock.
+  // `repeated` is a milder form of `known` if it has the same title, if the subject is an
+  // application (which already fails without the other runs' faults), or if it blames a clock jump
+  // for a check that the bug breaks anyway.
   const bool is_of_clock = repeated.is(report::Excuse::wall_clock) && known.check == repeated.check;
   const bool is_milder_form =
       known.title() == repeated.title() || subject.scenario.application || is_of_clock;
   if (!repeated.is_bug() && is_milder_form) return true;
 
   if (subject.accepts(known) && !subject.accepts(repeated)) return false;
-  // One run may not show the command that another shows.
+  // A key that is a prefix of another names the same bug, from a run that did not show the command.
   if (known.key() != repeated.key() && check::begins_with_words(known.key(), repeated.key()))
     return true;
 
-  // Harm without a known cause may come from a bug that fails the test anyway: from one of the same
-  // run, or from any if the keys could not be followed.
+  // Harm without a known cause may come from a bug that fails the test anyway. Attribute it to a
+  // bug that ranks before it if the search stopped early, or else to any bug with a known cause if
+  // the run had no evidence about the Redis keys.
   if (repeated.cause != report::Cause::none || subject.accepts(known)) return false;
   if ((result.stopped_at_bug || result.is_replay) && repeated.is_bug()) {
     return std::tuple(known.order(), known.check) < std::tuple(repeated.order(), repeated.check);
@@ -276,7 +283,8 @@ bool supersedes(const Subject& subject, const SearchResult& result, const check:
          result.examples.at(repeated.key()).lacks_keys();
 }
 
-// Returns the examples that no other one supersedes. Throws NotReproducible for a forged one.
+// Returns the examples that no other example supersedes. Throws NotReproducible if an example's
+// trial is invalid or has late timers, as may happen with a forged shard file.
 std::vector<ExplainedExample> distinct_examples(const Subject& subject,
                                                 const SearchResult& result) {
   std::vector<ExplainedExample> distinct;
@@ -290,7 +298,7 @@ std::vector<ExplainedExample> distinct_examples(const Subject& subject,
   return distinct;
 }
 
-// Returns the value of the key "finding".
+// Returns the "finding" object of a saved scenario: the lock file, its overrides and the cause.
 Json source_of(const Subject& subject, const std::string& cause) {
   Json keys = {{"file", model::path_in_checkout(subject.scenario.file)}};
   for (const auto& [pointer, json] : subject.scenario.overrides) {
@@ -377,7 +385,7 @@ std::vector<ExplainedExample> make_findings(const Subject& subject, const Search
     });
   });
 
-  // Shrinking can give an example another key. Keep the most severe and smallest of each.
+  // Shrinking can change an example's Finding::key(). Keep the most severe and smallest per key.
   std::ranges::sort(findings, {}, [&](const Example& example) {
     const check::Finding& finding = example.finding;
     return std::tuple(finding.order(), finding.key(), subject.accepts(finding),
@@ -408,7 +416,8 @@ std::vector<ExplainedExample> make_findings(const Subject& subject, const Search
   const std::uint64_t most = result.stopped_at_bug || result.is_replay ? options.runs : result.runs;
   per_fix.runs = std::min(most, std::clamp<std::uint64_t>(result.runs / 40, least, 5'000));
   analysis::for_each_index(findings.size(), options.jobs, [&](std::size_t i) {
-    // A mistake has its remedy, but only a setting can help with a design limit.
+    // A bug or weakness comes with a remedy in the code. Only a setting can help with a design
+    // limit, so its fixes are tested at a lower depth.
     const bool tests_fixes = depth == Depth::all_fixes ||
                              (depth == Depth::design_limits && findings[i].finding.is_limit());
     complete_finding(subject, reporting(per_fix, "testing fixes for " + key_of(findings[i])),

@@ -12,21 +12,21 @@ namespace holdfast::search {
 
 struct ExplainedExample : Example {
   std::string name = {};  // Of the scenario and its file.
-  // If this is false, `run` is empty.
+  // If false, `run` is empty.
   bool is_explained = false;
   bool has_extra_copy = false;  // See model::Load.
   std::vector<model::FaultSpec> faults = {};
   std::string harm = {};         // What the cause did to the user, such as "two holders".
   std::string if_intended = {};  // See fitting_shape().
   std::vector<report::TestedFix> fixes = {};
-  std::vector<check::Finding> same_line = {};  // Further findings with its faulty line.
+  std::vector<check::Finding> same_line = {};  // Other findings that blame the same line.
   std::string text = {};                       // A scenario file with the violation.
   report::ViolationRun run = {};               // The history and its check result.
 
-  // The caller sets these.
+  // The caller of make_findings() sets the fields below.
   std::string live = {};      // The result on real Redis.
-  std::string accepted = {};  // The reason for which the lock file accepts it, if it does.
-  bool fails = false;         // It fails the command.
+  std::string accepted = {};  // Why the lock file accepts the finding, if it does.
+  bool fails = false;         // The finding makes the command fail.
 
   report::LabelledCause labelled() const {
     return is_explained ? run.labels.at(0) : finding.labelled();
@@ -36,19 +36,19 @@ struct ExplainedExample : Example {
 // How much work goes into the findings. Each level includes the ones before it.
 enum class Depth : std::uint8_t {
   mistakes,       // Shrink and explain the bugs and weaknesses.
-  design_limits,  // Also the design limits. Without drivers, test settings as their fixes.
-  all_fixes,      // Also test settings as fixes for the others. With drivers, only for bugs.
+  design_limits,  // Also the design limits, and test fixes for them unless the lock has a driver.
+  all_fixes,      // Also test fixes for bugs and weaknesses. With a driver, only for bugs.
 };
 
 // Returns one finding per mistake or design limit, bugs first. Searches again under each fix that
-// prevents a finding. No example may have late timers.
+// prevents a finding. Call confirm_design_limits() first: no example may have late timers.
 // Once options.should_stop() is true, the remaining findings are kept without shrinking or fixes.
 // Once runs are abandoned (see util::Stopped), they are also kept without an explanation.
 std::vector<ExplainedExample> make_findings(const Subject& subject, const SearchResult& result,
                                             const SearchOptions& options,
                                             Depth depth = Depth::design_limits);
 
-// Returns the start of the names of the subject's findings.
+// Returns the prefix of the names of the subject's findings, such as "mylock-".
 std::string finding_prefix(const Subject& subject);
 
 }  // namespace holdfast::search

@@ -71,7 +71,8 @@ std::vector<std::string> find_contradictions(const model::Scenario& scenario) {
                                     scenario.file, report::span(holder.lease)));
   }
 
-  // The requests to the slower nodes of a quorum leave just after the acquire has returned.
+  // Look for a renewal. Skip commands sent just after the acquire returned: they may be its own
+  // requests to the slower nodes of a quorum.
   for (const report::SentCommand& sent : report::lock_commands(record)) {
     const history::Nanos after = sent.message->sent - holder.returned.at;
     if (holder.watchdog || sent.events.empty() || after < check::lease_margin(holder.lease)) {

@@ -11,8 +11,8 @@ namespace holdfast::search {
 // Throws external::Failure with the driver's output if an acquire, release or extend throws.
 void require_working_calls(const model::Scenario& scenario);
 
-// Returns a sentence for each setting of the lock file that the lock's commands contradict. The
-// search believes the file all the same. Throws like SimRun::run().
+// Returns a sentence for each setting of the lock file that the lock's commands contradict, such as
+// a different TTL. The search still uses the file's settings. Throws like SimRun::run().
 std::vector<std::string> find_contradictions(const model::Scenario& scenario);
 
 }  // namespace holdfast::search

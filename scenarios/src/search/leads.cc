@@ -7,7 +7,8 @@
 namespace holdfast::search {
 namespace {
 
-// Like with_workload(), but drops the faults from `end` on. A saved finding could not have them.
+// Like with_workload(), but drops the faults at or after `end`, which would be invalid in the
+// scenario file of a saved finding.
 std::optional<model::Scenario> ending_at(const model::Scenario& scenario, const Clients& clients,
                                          Faults faults, Duration end) {
   std::erase_if(faults, [end](const model::FaultSpec& fault) { return fault.when.at >= end; });
@@ -70,8 +71,8 @@ std::optional<model::Scenario> with_rivals(const model::Scenario& scenario,
   return ending_at(scenario, clients, std::move(faults), std::chrono::ceil<Ms>(from + wait));
 }
 
-// Pauses the owner from the moment at which it learns its deadline, until that deadline. It then
-// neither renews nor releases the key, and rivals come when that expires.
+// Pauses the owner for the interval `promised`: from when it learns its lease's deadline until that
+// deadline. The owner thus neither renews nor releases the key. Rivals arrive when the key expires.
 std::optional<model::Scenario> with_idle_owner(const model::Scenario& scenario,
                                                const report::Record& record,
                                                const report::Grant& owner,
@@ -118,8 +119,9 @@ std::optional<model::Scenario> follow_lead(const model::Scenario& scenario,
   }
   auto next = with_rivals(scenario, record, owner, Duration(at), std::move(faults));
 
-  // A key that outlives its release may expire too soon to harm a caller that waits. Only the sole
-  // caller of a free lock is owed it at once.
+  // A key that survives its release may expire too soon to harm a caller that waits. So use a rival
+  // that tries only once, and silence the other clients: a try must succeed only if the lock is
+  // free and nobody else wants it.
   if (next && lead.is(acquire_ran_twice)) {
     for (std::size_t i = 0; i < scenario.clients.size(); ++i) {
       if (next->clients[i].name != record.actor(owner.actor)) next->clients[i].steps.clear();

@@ -8,12 +8,12 @@
 
 namespace holdfast::search {
 
-// Returns the scenario of a run, with what would make its weakness `lead` harmful:
-// - after a key was lost or left behind, a rival that wants the lock from that moment on;
-// - after a key got too long a TTL or none, also a crash of its owner;
-// - after a stall, time for the waiter to recover, and no other client that could wake it, if
-//   the filter allows crashes.
-// Returns nullopt if nothing would.
+// Returns `scenario` with additions that could turn the weakness `lead` into harm:
+// - If a key was lost or left behind: a rival that wants the lock from that moment on.
+// - If a key got too long a TTL or none: such a rival, and a crash of the key's owner.
+// - If a waiter stalled: more time to recover and, if `filter` allows, crashes of the other
+// clients.
+// Returns nullopt if no addition applies.
 std::optional<model::Scenario> follow_lead(const model::Scenario& scenario,
                                            const history::History& history,
                                            const check::Finding& lead, const FaultFilter& filter);

@@ -83,14 +83,15 @@ class OtherTrials : TrialParts {
                   nth);
   }
 
-  // The second holder has waited for long, and holds the lock when the first one releases it. This
-  // shows which bugs need no fault.
+  // Adds a trial in which A works beyond the TTL. B gets the lock after a long wait, and holds it
+  // when A releases. This exposes the bugs that need no fault.
   void add_long_work() {
     add("work beyond the TTL",
         workload({holder(has_watchdog ? 350 : 150), waiter(has_watchdog ? 150 : 90)}));
   }
 
-  // A newcomer tries once, as soon as the release after an exception must have taken effect.
+  // Adds a trial in which A's protected code throws. A newcomer then tries once to get the lock, as
+  // soon as A's release must have taken effect.
   void add_exception() {
     if (!scenario.lock.driver()) return;
     const Ms later =
@@ -108,7 +109,8 @@ class OtherTrials : TrialParts {
           on_masters(slow, "A", held_));
     }
 
-    // A deadline that counts from the reply is late by the delay. Timeouts must not be reached.
+    // If the lock counts its lease from the reply instead of the request, this delay makes its
+    // deadline late. The delay must stay below the client's timeouts.
     const model::Delay late{.by = std::min(percent(3), Ms(100)), .direction = Direction::to_client};
     add("slow grant", workload({holder(120), waiter(25, percent(60))}),
         on_masters(late, "A", {.at = Ms()}));
@@ -126,7 +128,7 @@ class OtherTrials : TrialParts {
     }
   }
 
-  // A loses the lock or dies, and what it leaves behind must harm nobody.
+  // Adds trials in which A loses the lock or crashes. What A leaves behind must harm nobody.
   void add_former_holders() {
     add("crash after a long hold", workload({extending(holder(900), 26), waiter(25, percent(800))}),
         {on_process(model::Crash{}, "A", at_hit("A", Failpoint::acquired, 1, percent(800)))});
@@ -157,14 +159,15 @@ class OtherTrials : TrialParts {
     }
   }
 
-  // The master loses its replicas. In the later trials, it is replaced while A can still reach it.
+  // Adds trials that cut the master off from its replicas. In all but the first, the master is then
+  // replaced while A can still reach it.
   void add_failover() {
     const std::string& master = masters.front();
     const auto replica =
         std::ranges::find(scenario.servers, master, &model::ServerSpec::replica_of);
     if (replica == scenario.servers.end()) return;
 
-    // A's second acquire finds that the replica lags.
+    // The replica is cut off after A's warm-up, so it misses A's second acquire.
     const Trigger start = after_warm_up_;
     add("lagging replica",
         workload(
@@ -186,8 +189,8 @@ class OtherTrials : TrialParts {
     const Workload load = workload({warmed_up(looping), waiter(75, kAfterWarmUp)});
     add("failover", load, {split_off({master}, failover + 2 * ttl)});
 
-    // A has used only the old master. It returns once Sentinel has made that a replica, which takes
-    // up to 18 s after the split, and it has had the time to reconnect.
+    // A has talked only to the old master. A acquires again after Sentinel has made that server a
+    // replica (up to 18 s after the split), and after A has had time to reconnect.
     const Ms settled =
         failover + Ms(20'000) + std::chrono::ceil<Ms>(Duration(check::reconnect_time(true)));
     Workload returning =
@@ -217,21 +220,22 @@ class OtherTrials : TrialParts {
         {on_process(model::Pause{}, "A", held_, percent(130))});
     if (!has_watchdog) return;
 
-    // The watchdog must notice that its key is another's, or is out of reach.
+    // The watchdog must notice that it cannot reach the key, or that another client now owns it.
     add("long partition of a holder", workload({holder(350), waiter(90)}),
         on_masters(model::Partition{}, "A", held_, percent(300)));
   }
 
   void add_faults_on_waiter() {
     // B is paused between one of its first commands and A's release.
-    const Ms half = std::min(percent(2), Ms(100));  // The whole is less than a request timeout.
+    const Ms half = std::min(percent(2), Ms(100));  // 2 * half is less than a request timeout.
     const ClientSpec late = client("B", percent(25) - half, long_wait, percent(25));
     for (const std::size_t nth : {1U, 2U}) {
       add("pause around a release", workload({holder(25), late}),
           {on_process(model::Pause{}, "B", at_command("B", nth), 2 * half + Ms(1))});
     }
 
-    // B's first attempt, or the command that follows it, is stuck on an old connection.
+    // B's first attempt, or its next command, stalls on its connection. It arrives late, when B
+    // already holds the lock through a new connection.
     for (const std::size_t nth : {std::size_t{1}, masters.size() + 1}) {
       add("stall that heals during a hold",
           workload({holder(50), waiter(75), client("C", percent(30), {}, percent(10))}),
@@ -242,8 +246,9 @@ class OtherTrials : TrialParts {
     }
   }
 
-  // A repeats one call through an outage, as a periodic job does, and again long after it. What a
-  // library accumulates with each failure, such as a pool's connections, must not outlast that.
+  // Adds trials in which A keeps calling during an outage, as a periodic job does, and calls again
+  // long afterwards. A library that leaks something with each failure, such as a pooled connection,
+  // then fails to recover.
   void add_long_outages() {
     constexpr int kFailures = 10;  // More than the eight connections of Jedis's default pool.
     using enum Step::Kind;
@@ -255,7 +260,7 @@ class OtherTrials : TrialParts {
                   {.kind = repeat, .times = kFailures, .steps = turn.steps},
                   {.kind = sleep, .duration = outage + Duration(check::kLongestRecovery)}});
 
-    // The last calls follow each other for longer than a stall may last.
+    // At the end, A keeps trying for longer than the checker allows a lock to be stalled.
     const Duration retry = pause_between_calls(scenario);
     const std::vector<Step> again{
         turn.steps.front(), {release, key}, {.kind = sleep, .duration = retry}};

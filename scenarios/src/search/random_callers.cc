@@ -43,10 +43,11 @@ class CallerGenerator {
     allow(Action::extend, claims.can_extend && (!scenario.lock.options.watchdog || draw.coin()));
     allow(Action::ask_held, !claims.answers_held);
     allow(Action::reenter, scenario.lock.reentrant);
-    // A candidate that waits for another key could not follow its own terms.
+    // No nesting in a leader election: a candidate that blocks on a second key could not notice
+    // when its own term begins or ends.
     allow(Action::nest, workload.keys.size() > 1 && !locks_sets && !is_election(scenario));
     throws_ = driver != nullptr && draw.coin();
-    // Skipping a release turns later harm into a weakness, so most workloads must not do it.
+    // If a caller skips a release, later harm counts only as a weakness. So few workloads skip.
     skips_releases_ = driver != nullptr && draw.one_in(4);
   }
 
@@ -74,7 +75,8 @@ class CallerGenerator {
  private:
   enum class Action : std::uint8_t { work, extend, ask_held, reenter, nest };
 
-  // Locks one key, or all of them. The first key guards the resource, and some turn must show that.
+  // Adds a turn that locks one key, or all of them. The very first turn includes the first key, so
+  // that the workload accesses the resource which that key guards.
   void add_outermost_turn() {
     std::vector<std::string> keys = workload_.keys;
     const bool is_first = !std::exchange(has_turn_, true);
@@ -144,7 +146,8 @@ class CallerGenerator {
     steps_.push_back({Step::Kind::release, outer.target});
   }
 
-  // Most extends come in time, and the work after the last one relies on it.
+  // Adds work with extends in between. Most extends come before the lease expires, and the work
+  // after the last one relies on the extended lease.
   void add_extends(const std::string& key) {
     const auto add_work = [this] {
       add_timed(Step::Kind::work,
@@ -175,14 +178,15 @@ class CallerGenerator {
     return remembered(draw_.coin() ? draw_.span(ttl_) : draw_.between(ttl_ / 2, ttl_ * 5 / 4));
   }
 
-  // A caller tries once, gives up soon, or outwaits a lease.
+  // Returns how long a caller waits for the lock: not at all, up to two TTLs, or beyond a whole
+  // lease.
   Ms draw_wait() {
     if (draw_.one_in(8)) return {};
     return Ms(remembered(draw_.one_in(3) ? draw_.span(ttl_) : draw_.between(ttl_, 4 * ttl_)));
   }
 
-  // Usually returns `ms`. Otherwise returns a length within one retry of an earlier one, so that a
-  // hold ends just as a wait does.
+  // Usually records and returns `ms`. Otherwise returns an earlier length, give or take one retry
+  // interval, so that one caller's hold may end just as another's wait does.
   std::int64_t remembered(std::int64_t ms) {
     if (lengths_.empty() || !draw_.one_in(4)) return lengths_.emplace_back(ms);
     const std::int64_t earlier = lengths_[draw_.below(lengths_.size())];
@@ -201,7 +205,7 @@ class CallerGenerator {
   bool has_turn_ = false;
   std::vector<std::int64_t> lengths_;  // Of all work and waits so far, in ms.
 
-  // The caller that is being written.
+  // The state of the caller that is being generated.
   Steps steps_;
   std::vector<std::string> held_;  // The key of each open section, the innermost last.
   std::int64_t elapsed_ms_ = 0;
@@ -245,7 +249,7 @@ Workload random_workload(const Subject& subject, Length length, Draw& draw) {
   // Simultaneous attempts show whether a lock is atomic, and whether it cleans up a split vote.
   const bool start_at_once = draw.one_in(4);
   const bool abort_on_loss = worlds::claims_of(scenario).signals_loss && draw.coin();
-  // Only one caller of the built-in lock may use acquire_all.
+  // Callers of the built-in lock cannot share a process if they use acquire_all.
   const bool has_callers = worlds::can_share_process(scenario) && !locks_sets && draw.one_in(3);
 
   CallerGenerator generator(scenario, workload, locks_sets, draw);
@@ -263,7 +267,8 @@ Workload random_workload(const Subject& subject, Length length, Draw& draw) {
 Workload with_random_timing(Workload workload, std::int64_t ttl_ms, Draw& draw) {
   if (draw.one_in(4)) return workload;
 
-  // A file gives all members of a group the same steps, so each repeats the draws of the first.
+  // A scenario file gives all members of a group the same steps. So rewind the random generator for
+  // each member, which then repeats the draws of the first.
   std::string group;
   Draw before_group = draw;
   for (model::ClientSpec& client : workload.clients) {

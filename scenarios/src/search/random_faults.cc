@@ -366,7 +366,7 @@ struct Generator {
   void (*add)(FaultList&);
   // Faults that can void a guarantee are rarer, so that most trials still test the guarantees.
   std::uint64_t rarity = 1;
-  bool restarts_servers = false;  // Redlock survives that, so it need not be rare there.
+  bool restarts_servers = false;  // Such a fault is not made rare for Redlock, which survives it.
 };
 constexpr auto kGenerators = std::to_array<Generator>({
     {pause_client},
@@ -435,7 +435,7 @@ Trial random_trial(const Subject& subject, const FaultFilter& filter, std::uint6
     }
   }
 
-  // The built-in lock must make progress even during faults, so it needs no calm ending.
+  // The built-in lock is checked for progress even during faults, so it needs no epilogue.
   if (!subject.workload && !worlds::claims_of(subject.scenario).tracks_leases()) {
     add_epilogue(workload, subject.scenario);
   }

@@ -34,8 +34,8 @@ bool may_move(const model::FaultSpec& fault) {
   return counts_all_commands(when) || when.at.value_or(when.after) > Duration();
 }
 
-// Returns false if a replay has no bug, but proves nothing, because a fault may have missed its
-// place.
+// Returns false if the replay shows no bug but is inconclusive, because a fault did not fire or may
+// have hit a different command than when the finding was saved.
 bool still_fits(const model::Scenario& scenario) {
   simulated::SimRun run(scenario);
   const check::CheckResult& result = run.run(kTrialSeed);
@@ -65,14 +65,16 @@ SavedFindings::SavedFindings(const Subject& subject, const std::string& parent,
       continue;
     }
 
-    // A search follows the replays of a whole folder anyway.
+    // Check the fit only for a single file. After a whole folder is replayed, a search follows
+    // anyway.
     auto scenario = with_current_lock(subject, *document);
     if (scenario && !only.empty() && !scenario->application && !still_fits(*scenario)) {
       unfitting = true;
     } else if (scenario) {
       if (const model::Value* name = document->find("name")) scenario->name = name->text;
       scenario->finding = {.file = file};
-      // The shrinker changes the seed only for a lock that is cheap to simulate.
+      // Try several seeds only without a driver, because only then may shrinking have changed the
+      // seed.
       scenario->seeds = uses_drivers(*scenario) ? kTrialSeed : kSeedsPerFinding;
       if (const model::Value* seeds = document->find("seeds"); seeds && scenario->application) {
         scenario->seeds =

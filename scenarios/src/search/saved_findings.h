@@ -26,11 +26,11 @@ class SavedFindings {
   std::string save(const ExplainedExample& example) const;
 
   const std::filesystem::path folder;
-  std::vector<model::Scenario> scenarios;  // Each `finding` has the saved file.
+  std::vector<model::Scenario> scenarios;  // Each one's `finding` names its saved file.
   // The files that need something that the lock no longer has, such as a second release command.
   std::vector<std::string> outdated;
-  bool unfitting = false;  // The faults of the file `only` do not find their commands any more.
-  std::vector<model::ParseError> errors;  // Of files that are no findings.
+  bool unfitting = false;  // The faults in the file `only` may no longer hit their commands.
+  std::vector<model::ParseError> errors;  // From files that are not valid findings.
 
  private:
   std::map<std::string, std::string> reproducing_;  // The file for each Finding::key().

@@ -57,7 +57,7 @@ void add_coverage(const model::Scenario& scenario, const history::History& histo
 
 // What one trial adds to a search.
 struct TrialResult {
-  SearchResult sum = {};  // Has no planned runs.
+  SearchResult sum = {};  // Its `planned` list is empty.
   PlannedRun::State state = PlannedRun::State::unfinished;
   std::vector<check::Finding> violations = {};
   std::exception_ptr failure = nullptr;
@@ -131,7 +131,8 @@ TrialResult run_trial(const std::optional<model::Scenario>& scenario, const Sear
         next, options, {.index = trial.index, .seed = trial.seed, .follows_leads = false}));
   }
 
-  // A run that a busy loop ends has shown what its trial does, but it hides its later sites.
+  // A run that was cut short, as by a busy loop, counts as finished only if it found a violation
+  // and no other trials are derived from its commands: the later commands are missing.
   if (was_cut && (result.violations.empty() || trial.has_sites)) return result;
   const bool had_effect = scenario->faults.empty() ||
                           std::ranges::count(run.history().events, history::Kind::fault_verified,
@@ -176,8 +177,9 @@ void add_trial(const SearchOptions& options, std::uint64_t index, TrialResult tr
 
   options.on_run(trial.violations);
 
-  // The keys of one run may be unclear, for example if nobody got the lock. If those of others were
-  // clear, the remaining planned runs can name the cause.
+  // A run may lack evidence about the lock's keys, for example if nobody got the lock, and then
+  // cannot name a bug's cause. If other runs had that evidence, go on: a remaining planned run may
+  // name it.
   const bool has_keys = result.checked.contains(std::string(name(check::Check::non_owner_write)));
   const bool can_name = has_keys && !result.is_replay && index + 1 < result.planned.size();
   result.stopped_at_bug = std::ranges::any_of(
@@ -203,7 +205,7 @@ class OrderedTrials {
   SearchResult run() {
     analysis::for_each_index(options_.jobs, options_.jobs, [this](std::size_t) { work(); });
 
-    // An abandoned trial leaves a gap.
+    // An abandoned trial leaves a gap in the numbers. Add the finished trials behind that gap.
     while (!waiting_.empty() && !has_ended_) add_first_waiting();
     return std::move(result_);
   }
@@ -243,8 +245,9 @@ class OrderedTrials {
   std::atomic<std::uint64_t> next_turn_ = 0;  // A turn is a position in options_.share.
   std::atomic<bool> has_ended_ = false;
 
-  std::mutex mutex_;                              // Guards the rest.
-  std::map<std::uint64_t, TrialResult> waiting_;  // By turn. An earlier one is still running.
+  std::mutex mutex_;  // Guards the rest.
+  // Finished trials, by turn, that wait for an earlier trial to finish.
+  std::map<std::uint64_t, TrialResult> waiting_;
   std::uint64_t added_turns_ = 0;
   SearchResult result_;
 };

@@ -40,8 +40,8 @@ struct SearchOptions {
   unsigned jobs = 1;
   ShouldStop should_stop = [] { return false; };
   bool has_random_runs = true;  // Random trials follow the planned ones.
-  // The search ends with the first trial that has such a finding, unless a later one is likely to
-  // name its cause.
+  // The search ends with the first trial that has a finding for which this returns true. It goes on
+  // if the finding's cause is unknown and a later trial is likely to name it.
   std::function<bool(const check::Finding&)> ends_search = [](const auto&) { return false; };
   std::function<bool(const check::Finding&)> is_accepted = [](const auto&) { return false; };
   std::function<void(std::size_t planned_runs)> on_plan = [](std::size_t) {};
@@ -56,19 +56,20 @@ struct SearchOptions {
 // A finding with a trial that shows it.
 struct Example {
   std::string trial;            // See trial_text(). It may come from a shard.
-  check::Finding finding = {};  // From a shard, it has only its names and its label.
-  // The example with the lowest rank represents its key. The elements are: late timers, that it is
-  // accepted, no evidence about the keys, a second cause, unusualness() (0 for a design limit),
-  // severity, the numbers of faults and of events, and the trial's number.
+  check::Finding finding = {};  // If read from a shard, has only its names and its label.
+  // Of the examples with the same Finding::key(), the one with the lowest rank is kept. The
+  // elements are: has late timers, is accepted, lacks evidence about the Redis keys, has a second
+  // cause, unusualness() (0 for a design limit), severity, number of faults, number of events,
+  // trial number.
   std::array<std::uint64_t, 9> rank = {};
-  std::uint64_t first_run = 0;  // The first trial of the whole group, counted from 1.
+  std::uint64_t first_run = 0;  // The first trial that showed such a finding, counted from 1.
   std::uint64_t seed = kTrialSeed;
-  bool complete = true;  // The work on it was not stopped.
-  // What any run with the same key has shown.
+  bool complete = true;  // False if shrinking or the test of fixes was cut short.
+  // These two summarize all runs that had a finding with the same Finding::key().
   check::Check worst_harm = finding.check;
   bool needs_no_fault = finding.needs_no_fault;
 
-  // Returns the Finding::id() that accepts all those runs.
+  // Returns the Finding::id() that an "accept" entry needs in order to cover all those runs.
   std::string id() const {
     check::Finding widest = finding;
     widest.check = finding.is_bug() ? worst_harm : finding.check;
@@ -101,27 +102,28 @@ struct SearchResult {
   history::Nanos ttl_margin = 0;                // The largest CheckResult::ttl_margin.
   std::set<std::string> version_warnings = {};  // See history::History.
   std::string key_gap = {};     // Why some run had no evidence about the keys, if one had none.
-  bool was_planned = true;      // False if the search was stopped before that.
+  bool was_planned = true;      // False if the search was stopped while planning its trials.
   bool lacks_sites = false;     // The lock sent no command at which a fault could be tried.
   bool stopped_at_bug = false;  // See SearchOptions::ends_search.
   bool is_replay = false;       // The trials were saved findings.
 
   void add(const SearchResult& other);
   std::size_t count(PlannedRun::State state) const;
-  // Returns why not all planned trials were tested, and what that needs. Returns "" if they were,
-  // or if the search has stopped at a bug.
+  // Returns why some planned trials were not tested, with advice where there is any. Returns "" if
+  // all were tested, or if the search has stopped at a bug.
   std::string why_incomplete() const;
 };
 
-// Ranks the most unusual of the faults: 0 for none, then a pause, a slow or lost message, a crash,
-// other failures and, last, those that real Redis seldom has or a live run cannot inject.
+// Rates how unusual the most unusual of `faults` is: 0 for no fault, 1 for a pause, 2 for a slow or
+// lost message, 3 for a crash, 4 for other failures, and 5 for those that are rare on real Redis or
+// that a live run cannot inject.
 std::uint64_t unusualness(const std::vector<model::FaultSpec>& faults);
 inline constexpr std::uint64_t kMostUnusual = 5;
 
 SearchResult search(const Subject& subject, const SearchOptions& options);
 
-// Repeats each example that had late timers with exact ones, and replaces it by what that run has.
-// Once options.should_stop() is true, only removes them.
+// Reruns, with exact timers, each example that was found with late timers, and replaces it with the
+// findings of the rerun. Once options.should_stop() is true, only removes such examples.
 void confirm_design_limits(const Subject& subject, const SearchOptions& options,
                            SearchResult& result);
 

@@ -14,7 +14,7 @@ namespace {
 using model::ClientSpec;
 using model::Step;
 
-// The menu. The first six faults expose most mistakes.
+// The menu: the faults to try at each site. The first six expose most mistakes.
 enum class Entry : std::uint8_t {
   slow_reply,
   long_pause,
@@ -35,9 +35,9 @@ constexpr std::array kEntryNames{"slow reply",   "long pause", "late reply",  "s
                                  "error",        "one error",  "lost reply",  "lost key",
                                  "cancel"};
 
-// A long fault outlasts the key by 30 % of the TTL, in which a waiter takes the lock. That waiter
-// works for at least 90 %, so it still holds the lock when the fault ends. A short fault leaves the
-// key alive.
+// Lengths in percent of the TTL. A long fault outlasts the key by 30 %, during which a waiter takes
+// the lock. That waiter works for at least 90 %, so it still holds the lock when the fault ends. A
+// short fault ends before the key expires.
 constexpr int kLongFault = 130, kShortFault = 50, kContendersWork = 90;
 
 // A workload, and what to try at its sites.
@@ -45,13 +45,14 @@ struct Base {
   std::string name;
   Workload workload;
   std::vector<Entry> menu = {};  // Empty means all of it.
-  bool has_error_paths = false;  // Also attack the commands that only its faults provoke.
+  bool has_error_paths = false;  // Also inject faults at commands sent only after a first fault.
   bool is_warmed_up = false;     // A takes the lock once before its real turn.
   SiteDetail detail = SiteDetail::command;
   Sites sites = {};
 };
 
-// With a watchdog, a hold must outlast the TTL to show whether that renews.
+// Returns the length of a long hold, in percent of the TTL. With a watchdog, the hold must outlast
+// the TTL to show whether the watchdog renews the key.
 int long_hold(const TrialParts& parts) { return parts.has_watchdog ? 150 : kContendersWork; }
 
 // Returns A's long turn, in which it uses every operation that the lock has.
@@ -73,7 +74,8 @@ ClientSpec quitter(const TrialParts& parts, const char* name, Ms start, int work
       parts.client(name, {}, parts.long_wait, parts.percent(work)));
 }
 
-// A takes the lock briefly, then for `turn`, and then again at once. B waits, and C gives up first.
+// Returns three clients. A takes the lock briefly, then for `turn`, and then again at once. B waits
+// for the lock. C gives up once, and then waits too.
 Clients crowd(const TrialParts& parts, const ClientSpec& turn) {
   return {parts.warmed_up(followed_by(turn, parts.holder(25))),
           parts.waiter(long_hold(parts), kAfterWarmUp),
@@ -127,7 +129,8 @@ std::vector<Base> generated_bases(const TrialParts& parts) {
                                    parts.client("B", parts.percent(125), {}, parts.percent(10))}),
                    {one_error}});
 
-  // A third client can hide a stall, and it keeps the lock from being free when A comes back.
+  // Two clients alone show other bugs: a third could wake a stalled waiter, or hold the lock when A
+  // comes back.
   bases.push_back({"two clients",
                    parts.workload({long_turn(parts), quitter(parts, "B", {}, 10)}),
                    {long_pause, crash, lost_reply, lost_key},
@@ -138,7 +141,7 @@ std::vector<Base> generated_bases(const TrialParts& parts) {
   bases.push_back({"one process",
                    parts.workload(all),
                    {long_pause, late_reply, error, lost_reply, lost_key, cancel}});
-  // In the same way, a third caller can repair the state that two share in their process.
+  // Also try pairs: a third caller could repair the in-process state that the other two corrupt.
   bases.push_back({"holder and waiter in one process", parts.workload({all[0], all[1]}), {cancel}});
   bases.push_back(
       {"holder and quitter in one process", parts.workload({all[0], all[2]}), {cancel}});
@@ -165,7 +168,7 @@ Faults faults_at(TrialParts parts, const Site& site, Entry entry) {
     case Entry::late_reply:
       return parts.on_masters(Partition{.direction = Direction::to_client}, process, site.sent,
                               long_fault);
-    case Entry::late_request:  // A retry on a new connection overtakes it.
+    case Entry::late_request:  // A retry on a new connection overtakes the stalled request.
       return parts.on_masters(Partition{model::PartitionMode::stall}, process, site.sent,
                               long_fault);
     case Entry::restart:
@@ -177,7 +180,7 @@ Faults faults_at(TrialParts parts, const Site& site, Entry entry) {
       // and then has time to try again.
       return parts.on_masters(rejected_writes(), process, site.sent,
                               site.call == history::Call::acquire ? long_fault : parts.percent(20));
-    case Entry::one_error:  // It ends before the client can react to it.
+    case Entry::one_error:  // The fault ends before the client can react to the error.
       if (site.round_trip == Duration::zero()) return {};
       return parts.on_masters(rejected_writes(), process, site.sent, site.round_trip);
     case Entry::lost_reply:
@@ -193,7 +196,7 @@ Faults faults_at(TrialParts parts, const Site& site, Entry entry) {
   HOLDFAST_UNREACHABLE();
 }
 
-// Returns the crowd with a turn that ends while A's renewal at `site` is under way.
+// Returns the workload of crowd(), in which A releases while its renewal at `site` is in flight.
 Workload releasing_at(const TrialParts& parts, const Site& site) {
   ClientSpec turn = parts.client("A", {}, parts.long_wait, *site.renews_after + Duration(1));
   std::erase_if(turn.steps, [](const Step& step) {
@@ -202,8 +205,8 @@ Workload releasing_at(const TrialParts& parts, const Site& site) {
   return parts.workload(crowd(parts, turn));
 }
 
-// Adds a client that asks for the lock just after a long fault has let it expire. The waiters of a
-// lock that polls seldom would come too late.
+// Adds a client that asks for the lock just after a long fault has let the key expire. If the lock
+// polls rarely, the existing waiters would not get it before the fault ends.
 void add_punctual_contender(const TrialParts& parts, const Site& site, Entry entry,
                             Workload& workload) {
   if (entry != Entry::long_pause && entry != Entry::late_reply && entry != Entry::late_request) {
@@ -215,7 +218,8 @@ void add_punctual_contender(const TrialParts& parts, const Site& site, Entry ent
       parts.client(name.c_str(), start, parts.percent(15), parts.percent(kContendersWork)));
 }
 
-// Simulates a trial, and adds a pause or a crash at each command that is not among `known`.
+// Simulates `trial`, and returns copies of it with an added pause or crash at each command that is
+// not among `known`. Those commands, such as a clean-up, are sent only after the trial's fault.
 std::vector<Trial> error_path_trials(const Subject& subject, const TrialParts& parts,
                                      const Trial& trial, const std::vector<Site>& known) {
   const auto scenario = subject.scenario_of(trial);
@@ -261,7 +265,8 @@ void add_menu_trials(const Subject& subject, const TrialParts& parts,
           };
         }
 
-        // Only a fault on the servers has one element for each master.
+        // Repeat the fault on a minority of the masters. on_minority() is empty for a fault on a
+        // client, because such a fault has a single element instead of one per master.
         if (&base != &bases.front() || on_minority(trial.faults).empty()) continue;
         PlannedTrial& milder = trials.emplace_back(PlannedTrial(trials.back()));
         milder.fault += " on a minority";
@@ -291,7 +296,7 @@ void add_drawn_fault(const Subject& subject, const TrialParts& parts, const Faul
   if (choices.empty()) return;
   std::tie(planned.exact_timers_until, planned.trial.faults) = choices[draw.below(choices.size())];
 
-  // Half of the long faults last until a holder must have noticed its loss.
+  // Extend half of the long faults to three TTLs, by when a holder must have noticed its loss.
   if (draw.coin()) return;
   for (model::FaultSpec& fault : planned.trial.faults) {
     if (fault.duration > parts.ttl) fault.duration = parts.percent(300);
@@ -302,7 +307,8 @@ void add_drawn_fault(const Subject& subject, const TrialParts& parts, const Faul
 
 std::vector<PlannedTrial> generated_trials(const Subject& subject, const TrialParts& parts,
                                            const FaultFilter& filter) {
-  // These add about a quarter to the cost of a test. --budget draws more, from the seeds above 0.
+  // These trials add about a quarter to the cost of a test. They use seed 0, so that the random
+  // trials of --budget, whose seeds are above 0, do not repeat them.
   constexpr std::uint64_t kWorkloads = 10, kFaultsPerWorkload = 1, kSeed = 0;
 
   std::vector<PlannedTrial> trials;

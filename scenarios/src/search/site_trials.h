@@ -9,8 +9,8 @@
 
 namespace holdfast::search {
 
-// Returns the workloads as they are, and then the trials of their sites, one fault after the other.
-// Uses the file's own clients, if it has any, and generated ones if `generates`.
+// Returns a trial without faults for each workload, and then a trial for each fault at each site,
+// ordered by fault. Uses the file's own clients, if it has any, and generated ones if `generates`.
 std::vector<PlannedTrial> site_trials(const Subject& subject, const TrialParts& parts,
                                       bool generates);
 
@@ -19,9 +19,9 @@ std::vector<PlannedTrial> site_trials(const Subject& subject, const TrialParts& 
 std::vector<PlannedTrial> generated_trials(const Subject& subject, const TrialParts& parts,
                                            const FaultFilter& filter);
 
-// Returns the trials for the sites of an application, with those faults that a program must expect.
-// Only two can show a bug: a slow reply of a service that does not hold the data, and a crash with
-// a key that has no TTL yet.
+// Returns the trials for the sites of an application, with the faults that a program must expect.
+// If `only_for_bugs`, keeps the only two that can show a bug: a slow reply from a service other
+// than the database, and a crash while the lock's key has no TTL yet.
 std::vector<PlannedTrial> site_trials(const Subject& subject, const TrialParts& parts,
                                       std::vector<Site> sites, bool only_for_bugs);
 

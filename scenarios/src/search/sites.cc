@@ -48,7 +48,8 @@ std::vector<Occurrence> occurrences_in(const report::Record& record, SiteDetail 
   std::set<std::pair<CallId, Identity>> seen;
 
   for (const SentCommand& sent : report::lock_commands(record)) {
-    // A script that the server did not know is sent again.
+    // Skip commands of no lock call, and failed ones: after NOSCRIPT, the client sends the script
+    // again.
     if (sent.grant == nullptr || sent.message->failed) continue;
     const CallId call{sent.grant, sent.call};
     const auto before = latest.find(call);

@@ -1,9 +1,10 @@
 // Finds the places at which a lock's commands can be disturbed.
 //
-// A *site* is a command of one kind of call, told apart by what the call sent before it and by
-// whether each of the two changed the lock. An acquire that fails has sites of its own. Commands
-// that a process sends in the same instant are one site. The last command with which a call repeats
-// a site is another one, because it is the closest to whatever ends the repetition.
+// A *site* is a command within one kind of call, such as the DEL of a release. Two occurrences are
+// different sites if the call's previous command differs, or if they differ in whether either
+// command changed the lock. An acquire that fails has sites of its own. Commands that a process
+// sends in the same instant are one site. If a call repeats a site, as in a retry loop, the last
+// repetition is a further site, because it is the closest to whatever ends the loop.
 #pragma once
 
 #include <cstdint>
@@ -19,7 +20,7 @@ namespace holdfast::search {
 struct Site {
   std::string name;             // Such as "A's release: DEL after GET". It need not be unique.
   std::string command;          // Such as "release DEL".
-  std::string script;           // Its source, if it is one.
+  std::string script;           // The Lua source, if the command runs a script.
   std::string client, process;  // The caller, and the first client of its process.
   history::Call call = history::Call::acquire;
 
@@ -27,16 +28,17 @@ struct Site {
   Duration round_trip{};         // Until its reply arrives. 0 if none does.
   model::Trigger sent = {};      // Fires just after the command has left.
   model::Trigger answered = {};  // Fires within a millisecond after its reply.
-  // Stops the client before its next command. It is `sent`, unless a failpoint says so more
-  // clearly.
+  // The trigger for stopping the client between this command and its next. It is the protocol_step
+  // failpoint after the reply, if there is one, and otherwise equals `sent`.
   model::Trigger between = {};
   // For a command of a watchdog, how long the client has held the lock.
   std::optional<Duration> renews_after = {};
 
-  // These are for programs. `hosts` replaces the lock's masters, and is empty for a printed line.
+  // The fields below are for applications. `hosts` has the command's destination, which faults hit
+  // instead of the lock's masters. It is empty if the site is a printed line.
   std::optional<std::vector<std::string>> hosts = {};
-  std::optional<Duration> restart_after = {};  // A supervisor undoes a crash.
-  bool is_dependency = false;                  // It calls a service while it holds a lock.
+  std::optional<Duration> restart_after = {};  // When a supervisor restarts a crashed program.
+  bool is_dependency = false;                  // The program calls a service while it holds a lock.
   bool is_sql = false;
   bool locks_without_ttl = false;
 };
@@ -48,7 +50,7 @@ struct Sites {
 
 enum class SiteDetail : std::uint8_t {
   full,
-  command,  // Only the call and the command count.
+  command,  // Sites differ only by call and command, not by what was sent before.
 };
 
 // Simulates `scenario`, and returns one occurrence of each site. It is the
@@ -56,8 +58,9 @@ enum class SiteDetail : std::uint8_t {
 // long to finish, as with a busy loop. Throws like SimRun::run().
 Sites find_sites(const model::Scenario& scenario, SiteDetail detail, Duration preferred_from = {});
 
-// Returns the sites of an application's copies: each shape of call or line, told apart by whether
-// it took a lock. Takes the occurrence in the middle, when the program is warm and time is left.
+// Returns the sites of an application's copies: one for each form of call or printed line, and
+// separate ones for calls that took a lock. Uses the middle occurrence of each, when the program
+// has warmed up and the run still has time left.
 std::vector<Site> sites_of(const model::Scenario& scenario, const traffic::Traffic& traffic);
 
 }  // namespace holdfast::search

@@ -42,7 +42,8 @@ void keep_shared_keys(Subject& subject, Json document) {
     if (!document[key].empty()) subject.ignored.emplace_back(key);
     document.erase(key);
   }
-  for (const char* key : {"abort_on_loss", "until"}) {  // The file's own clients keep these.
+  // These apply only to the file's own clients.
+  for (const char* key : {"abort_on_loss", "until"}) {
     if (document.erase(key) > 0 && !subject.workload) subject.ignored.emplace_back(key);
   }
   for (const char* key :
@@ -51,7 +52,8 @@ void keep_shared_keys(Subject& subject, Json document) {
   }
   if (!subject.scenario.application) document.erase("clients");
 
-  // A trial has its own clients, so it would not get the default resource.
+  // Write out the default resource. It comes only with the default clients, and a trial lists its
+  // own.
   if (!subject.workload && !document.contains("guarded")) {
     const model::GuardedSpec& resource = subject.scenario.guarded.front();
     document["guarded"][resource.name]["fencing"] = resource.fencing;

@@ -29,14 +29,15 @@ struct Trial {
 struct PlannedTrial {
   std::string site;     // Unique for each site. Empty if the trial belongs to none.
   std::string command;  // As in Site.
-  std::string fault;    // The entry of the menu, or else a name for the whole trial.
+  std::string fault;    // The fault tried at the site, or a name for the whole trial.
   Trial trial;
   bool has_sites = false;  // Further trials are derived from the commands of this one.
-  // Up to this time, the run must be exactly the one in which its site was found.
+  // Idle drivers must wake exactly on time up to here, so that the run reaches its site unchanged.
   Duration exact_timers_until = {};
   // If set, simulates the trial, and returns trials for the commands that only its fault provokes.
   std::function<std::vector<Trial>()> error_path = {};
-  // If set, adds what only a simulation can tell. A search that stops early does not pay for that.
+  // If set, fills in the parts of the trial that need a simulation. It is called only when the
+  // trial is due, so a search that stops early saves that work.
   std::function<void(PlannedTrial&)> complete = {};
   bool is_generated =
       false;  // Its callers were drawn, so it may have many steps that it does not need.
@@ -58,8 +59,8 @@ struct Subject {
   std::string setup = {};                 // A JSON object with the keys that all trials share.
   std::optional<Workload> workload = {};  // The file's own clients, if it has any.
   std::vector<std::string> ignored = {};  // The keys of the file that the search replaces.
-  bool has_fixed_key = false;             // Another key could not be locked beside the first.
-  bool answers_held = true;               // False for a driver whose library has no held().
+  bool has_fixed_key = false;  // The lock cannot hold a second key independently of the first.
+  bool answers_held = true;    // False for a driver whose library has no held().
   struct Accepted {
     std::string written, reason;
     check::FindingName name{written};
@@ -75,7 +76,8 @@ struct Subject {
   // Returns the key in which the servers store the lock `name`, or `name` if that is unknown. Finds
   // out by simulating one acquire, and so may throw external::Failure.
   std::string stored_key(const std::string& name) const;
-  // Returns the scenario for the text of a trial, or nullopt if it is invalid. Trusts nothing.
+  // Returns the scenario for the text of a trial, or nullopt if it is invalid. The text may come
+  // from an untrusted source.
   std::optional<model::Scenario> parse(const std::string& trial) const;
   // Returns a scenario file for a trial's text. The JSON object `keys` adds or replaces keys.
   std::string file_text(const std::string& trial, const std::string& keys = "{}") const;

@@ -86,14 +86,14 @@ report::Report as_report(const std::vector<Exploration>& explorations) {
       result.verdict_text = fmt::format("{}, {}", example.harm, name(example.finding.label()));
       if (!example.accepted.empty()) result.verdict_text += "; accepted: " + example.accepted;
       if (example.fails) result.not_met_reason = example.labelled().text();
-      // Its own page explains a weakness or design limit that passes.
+      // Omit the details of a weakness or design limit that does not fail: it has its own page.
       if (!example.fails && !example.finding.is_bug()) result.violations.clear();
     }
   }
   return all;
 }
 
-// The names in the planned trials that ran, each once and in order.
+// The names of the sites, commands and faults of the planned trials that ran, without duplicates.
 struct Tried {
   explicit Tried(const SearchResult& result) {
     const auto add = [](std::vector<std::string>& names, const std::string& name) {
@@ -149,7 +149,7 @@ std::string render_finding(const ExplainedExample& example) {
       text += row("id", other.id(), SIZE_MAX);
   }
   text += row("real Redis", example.live) + row("accepted", example.accepted);
-  text += row("replay", example.run.reproduce, SIZE_MAX);  // It must work when it is pasted.
+  text += row("replay", example.run.reproduce, SIZE_MAX);  // Not wrapped, so that it can be pasted.
   return text + row("remedy", cause.remedy) + row("", fixes_text(example)) +
          row("setting", example.if_intended);
 }

@@ -19,7 +19,7 @@ struct Exploration {
   std::string file = {};
   bool lacks_watchdog = false;  // The lock has a driver, and its file declares no watchdog.
   std::vector<Unchecked> unchecked = {};
-  // Wall-clock time, in all and for shrinking, explaining and fixes.
+  // Wall-clock time: the total, and the part spent on shrinking, explaining and testing fixes.
   double seconds = 0, seconds_after_search = 0;
 
   std::string why_untested() const;  // Returns "" if the search tested something.

@@ -22,7 +22,8 @@ struct TrialParts {
   // Throws like Subject::stored_key().
   explicit TrialParts(const Subject& subject);
 
-  // Returns at least 1 ms, because no file can have a fault without a length.
+  // Returns `share` percent of the TTL, but at least 1 ms: a fault of length 0 is invalid in a
+  // file.
   Ms percent(std::int64_t share) const { return std::max(Ms(1), Ms(to_ms(ttl) * share / 100)); }
 
   model::Step acquire_step(Ms wait) const { return search::acquire_step(scenario, key, wait); }
@@ -38,8 +39,8 @@ struct TrialParts {
   // nothing if the lock cannot extend, or has a watchdog.
   model::ClientSpec extending(model::ClientSpec client, int count) const;
 
-  // Adds the epilogue. In a semaphore, also adds clients that do as the first does, and so take the
-  // other permits.
+  // Returns a workload of `clients` with an epilogue (see add_epilogue()). For a semaphore, adds
+  // copies of the first client, which take the other permits.
   Workload workload(Clients clients) const;
 
   // Applies a fault to every master, or to the link from `client` to every master.
@@ -52,10 +53,11 @@ struct TrialParts {
   const model::Scenario& scenario;
   const history::LockClaims claims;
   const std::string key;
-  const bool writes;  // Only the file's own clients know how to use its resources.
-  Duration ttl = scenario.lock.options.ttl;  // An application's is known only after a run.
+  const bool writes;  // False if the file has its own clients: only they can use its resources.
+  // For an application, set after a run has shown the TTL.
+  Duration ttl = scenario.lock.options.ttl;
   const bool has_watchdog = scenario.lock.options.watchdog;
-  // The timeouts of a library take seconds, whatever the TTL. A waiter must get to retry.
+  // A library's timeouts take seconds, whatever the TTL. This wait leaves time to retry after one.
   const Ms long_wait =
       percent(400) + Ms(10'000 + failover_ms(scenario) + 2 * to_ms(scenario.lock.options.retry));
   std::vector<std::string> masters = scenario.lock.nodes;
@@ -71,7 +73,8 @@ inline model::FaultSpec on_process(model::Fault effect, const std::string& name,
       .effect = std::move(effect), .target = name, .when = std::move(when), .duration = duration};
 }
 
-// Returns the faults of TrialParts::on_masters() for the largest minority, which may be empty.
+// Takes faults from TrialParts::on_masters(), one per master, and keeps those for the largest
+// minority of the masters. Returns none if there are fewer than three.
 inline Faults on_minority(Faults faults) {
   faults.erase(faults.begin(), faults.end() - (std::ssize(faults) - 1) / 2);
   return faults;

@@ -94,8 +94,8 @@ void add_epilogue(Workload& workload, const Scenario& scenario) {
   const std::int64_t work_ms = scenario.lock.options.watchdog ? ttl * 5 / 4 : ttl / 4;
   const std::int64_t wait_ms = 4 * ttl + std::ssize(workload.clients) * work_ms;
 
-  // The newcomer must not wake a stalled waiter. So it lets pass as much time as a long fault and
-  // a stall take together.
+  // The newcomer's commands could wake a stalled waiter and so hide the stall. It therefore arrives
+  // only after a long fault and a stall have both had time to pass.
   std::int64_t busiest_ms = 0;
   for (const model::ClientSpec& client : workload.clients) {
     busiest_ms = std::max(busiest_ms, own_time_ms(client.steps));

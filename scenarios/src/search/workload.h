@@ -37,7 +37,7 @@ Duration pause_between_calls(const model::Scenario& scenario);
 // Returns a step that waits this long for `key`. It repeats the call if the lock may make only one
 // attempt.
 model::Step acquire_step(const model::Scenario& scenario, const std::string& key, Ms wait);
-// The same for an acquire_all step, or one with other options.
+// Like acquire_step(), but sets the wait on an existing acquire or acquire_all step.
 model::Step with_wait(model::Step acquire, Ms wait, const model::Scenario& scenario);
 inline model::Step timed_step(model::Step::Kind kind, std::int64_t ms) {
   return {.kind = kind, .duration = Ms(ms)};

@@ -97,7 +97,7 @@ Call redis_call(const Command& command) {
 }
 
 Call sql_call(const std::string& statement) {
-  // Quotes, comments, and the tables in front of columns make an ORM's statements hard to read.
+  // Strip identifier quotes, comments and table prefixes, which make an ORM's SQL hard to read.
   static const RE2 noise(R"(('[^']*')|["`]?\b[A-Za-z_]\w*["`]?\.|["`]|/\*.*?\*/|--.*)");
   static const RE2 spaces(R"(\s+)"), ends("^ |[ ;]+$"), strings("'[^']*'");
   static const RE2 read(R"(\b(?:from|join) (\w+))"), where("(?i) where (.*)");

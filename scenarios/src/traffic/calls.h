@@ -7,7 +7,7 @@
 
 namespace holdfast::traffic {
 
-// These set the fields of a Call up to `is_guarded`.
+// These three build a Call from its text, and set its fields up to `is_guarded`.
 Call redis_call(const Command& command);
 Call sql_call(const std::string& statement);
 Call service_call(const std::string& request);

@@ -14,8 +14,9 @@ namespace {
 using history::Event;
 using history::Kind;
 
-// Finds a lock that nobody can ever get again: its holder is dead, it has no TTL, and the others
-// only repeat their SET NX. A rival that also reads the key may be waiting for a time in its value.
+// Finds a lock that nobody can ever get again: its holder has crashed, its key has no TTL, and the
+// rivals only repeat their SET NX. It does not count if a rival also reads the key, because that
+// rival may be waiting for an expiry time stored in the value.
 std::optional<Misuse> find_stuck_lock(const history::History& history, const Traffic& traffic) {
   constexpr int kLeastRefusals = 3;  // Fewer do not show that anybody keeps trying.
   for (const Span* const lock : traffic.locks) {
@@ -33,9 +34,9 @@ std::optional<Misuse> find_stuck_lock(const history::History& history, const Tra
     }
     if (std::ssize(later) < kLeastRefusals || !std::ranges::all_of(later, &Call::refused)) continue;
 
-    // A mark that a job is done is meant to refuse. It takes another key from the same command to
-    // show that this one should be gone: that key had a TTL, or was released at a point that this
-    // holder has not reached.
+    // The key might instead mark a job as done, and be meant to stay. So require evidence that it
+    // is a lock: another key set by the same kind of command has ended sooner, and it either had a
+    // TTL or was released later in its hold than this holder lived.
     const auto has_ended_sooner = [&](const Span* other) {
       const Nanos lifetime = other->end - other->begin;
       const bool is_released_later =
@@ -54,8 +55,9 @@ std::optional<Misuse> find_stuck_lock(const history::History& history, const Tra
   return std::nullopt;
 }
 
-// Finds jobs that came regularly up to a fault, and not after it had healed and its keys had
-// expired. A program that has merely finished its work stops at some other time.
+// Finds a stall: jobs ran regularly up to a fault, but not after the fault had healed and the lock
+// keys had expired. The last job must be close to the fault, or else the program may simply have
+// finished its work.
 std::optional<Misuse> find_stall(const model::Scenario& scenario, const history::History& history,
                                  const Traffic& traffic) {
   Nanos last_job = 0, last_fault = -1, jobs = 0;
@@ -67,7 +69,7 @@ std::optional<Misuse> find_stall(const model::Scenario& scenario, const history:
     ++jobs;
   }
 
-  constexpr int kLeastJobs = 3;  // Fewer show no pace.
+  constexpr int kLeastJobs = 3;  // Fewer jobs do not show a regular pace.
   const Nanos healed = healed_at(scenario, history);
   const bool stops_at_fault = std::abs(last_fault - last_job) < patience && last_job <= healed;
   if (jobs < kLeastJobs || healed == kNever || last_fault < 0 || !stops_at_fault) return {};

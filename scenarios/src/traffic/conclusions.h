@@ -1,4 +1,5 @@
-// Decides what the history records about a run's traffic, which is too large to be a part of it.
+// Summarizes a run's traffic as a few events for the history. The traffic itself is too large to be
+// stored there.
 #pragma once
 
 #include "reports/history/history.h"
@@ -13,15 +14,17 @@ struct Conclusion {
   Misuse misuse;
 };
 
-// Returns the leads, the collision if there was harm, and the stall if there was one.
+// Returns the suspicious uses of a lock (see find_leads()), the colliding requests if the run had
+// harm, and the stall if work stopped.
 std::vector<Conclusion> conclude(const model::Scenario& scenario, const history::History& history,
                                  const Traffic& traffic);
 
-// Returns when the last fault that has fired is over, or kNever. Latency and a wrong clock need not
-// end.
+// Returns the time at which all faults that fired have ended, or kNever if one is permanent.
+// Permanent latency or a permanently wrong clock does not count.
 Nanos healed_at(const model::Scenario& scenario, const history::History& history);
 
-// Replaces the bytes in the messages of services by their statements, and masks secrets.
+// Makes the history's messages readable: replaces the raw bytes sent to a service by the decoded
+// statement or request, and masks secrets.
 void describe_messages(const model::Scenario& scenario, const Traffic& traffic,
                        history::History& history);
 

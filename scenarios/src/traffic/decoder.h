@@ -12,7 +12,7 @@ struct Answer {
   std::string result = {};  // The first row, as in "7|open", or the status of an HTTP response.
   bool has_failed = false;
   bool in_transaction = false;            // The server has an open transaction afterwards.
-  std::vector<std::string> columns = {};  // Their names, if the server has just described them.
+  std::vector<std::string> columns = {};  // The column names, if the server has just sent them.
 };
 
 class Decoder {

@@ -49,14 +49,15 @@ std::string describe_responses(const Responses& responses) {
   return fmt::format("{}. For example:\n{:.500}", report::listed(parts), masked(line_of(example)));
 }
 
-// Returns the responses for a method and a path that never works, if there is one.
+// Returns the responses of a route (method and path) that always fails with a status that suggests
+// a mistake in the requests. Returns none if there is no such route.
 Responses broken_route(const Traffic& traffic) {
   // Other statuses, such as 403 and 409, may be the refusals that the user wants to test.
   constexpr std::array kMistakes{401, 404, 405, 415, 422, 500};
   static const RE2 values(R"([\w-]*\d[\w-]*|\?.*)");
   std::map<std::string, Responses> routes;
   for (const Response& response : traffic.responses) {
-    // A script may wait for a copy with a GET of any path.
+    // A script may poll any path with GET, just to wait until a copy is up.
     if (!traffic.scripts.empty() && response.request.starts_with("GET ")) continue;
     std::string route = response.request;
     RE2::GlobalReplace(&route, values, "?");
@@ -72,7 +73,7 @@ Responses broken_route(const Traffic& traffic) {
   return {};
 }
 
-// Returns false if the programs have at most read data, apart from their boots.
+// Returns false if the programs have only read data, not counting what they did at startup.
 bool may_have_changed_data(const Traffic& traffic, Nanos first_job) {
   static const RE2 plain_read(R"((?i)^select .* from \w+($|[ ,]))");  // Not from a function.
   return std::ranges::any_of(traffic.calls, [&](const Call& call) {

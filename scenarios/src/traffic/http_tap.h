@@ -10,7 +10,8 @@
 
 namespace holdfast::traffic {
 
-// Sockets have the runtime's numbers. The methods ignore a socket that was not accepted here.
+// A socket is identified by the number that the simulator's runtime gave it. The methods ignore a
+// socket that was not passed to accepted().
 class HttpTap {
  public:
   explicit HttpTap(Traffic& traffic) : traffic_(traffic) {}

@@ -18,7 +18,8 @@ bool has_content(const Call& call, const sim::ServerObserver::Key& key) {
                              [&](const auto& part) { return has(part.name); });
 }
 
-// Returns the SET NX that has succeeded among those that the process sent together with this one.
+// Corrects the attribution of a key to a SET NX that failed: returns the identical command, sent by
+// the same process in the same instant, that succeeded. Otherwise returns `acquire`.
 Call* winner_beside(Traffic& traffic, Call* acquire) {
   const auto has_won = [](const Call& call) { return call.result == "OK" || call.result == "1"; };
   if (acquire == nullptr || !sets_if_absent(*acquire) || has_won(*acquire)) return acquire;
@@ -30,9 +31,9 @@ Call* winner_beside(Traffic& traffic, Call* acquire) {
   return acquire;
 }
 
-// Returns the command that has changed a key, or null. A script need not name its keys. Commands
-// that are sent together on several connections arrive in any order, so the content decides among
-// them.
+// Returns the command that changed a key, or null. If no command names the key, assumes that a
+// script did it. Commands sent in the same instant on several connections arrive in any order, so
+// prefers the one that contains the key's value.
 Call* command_behind(Traffic& traffic, const sim::ServerObserver::Key& key, const std::string& host,
                      bool deletes) {
   Call *named = nullptr, *script = nullptr;

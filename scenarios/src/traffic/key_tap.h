@@ -1,8 +1,8 @@
-// Finds an application's locks. The servers report each change of a key, so no script has to be
+// Finds an application's locks. The servers report each change of a key, so no Lua script has to be
 // understood.
 //
-// A key is a lock if SET NX creates it, or a script that gives it a TTL and is no unlock. It must
-// also be deleted or taken again, unless the scenario names it.
+// A key is a lock if it is created by SET NX, or by a script that gives it a TTL and does not also
+// release a lock. The key must also be deleted or requested again, unless the scenario names it.
 #pragma once
 
 #include <map>
@@ -19,7 +19,8 @@ class KeyTap {
   // Takes a key_* event at the time `now`, from the server `host`.
   void changed(Traffic& traffic, history::Kind change, const sim::ServerObserver::Key& key,
                const std::string& host, Nanos now);
-  // Sets Traffic::locks, and the spans of the calls. They point into this object.
+  // Sets Traffic::locks, and each call's `acquired`, `released` and `refused`. They point into this
+  // object.
   void finish(Traffic& traffic, const std::string& declared_key);
 
  private:

@@ -17,7 +17,8 @@ namespace {
 
 using history::Pattern;
 
-// Returns the last call of the request up to the time `at` that is wanted, or null.
+// Returns the request's last call that was sent by the time `at` and satisfies `is_wanted`, or
+// null.
 const Call* last_call(const Request& request, Nanos at, const auto& is_wanted) {
   const auto end = std::ranges::upper_bound(request.calls, at, {}, &Call::sent);
   const auto found = std::find_if(std::make_reverse_iterator(end), request.calls.rend(), is_wanted);
@@ -29,8 +30,9 @@ bool covers(const Span& lock, const Work& work) {
   return lock.begin <= work.read->sent && work.end() <= (is_own ? lock.release->sent : lock.end);
 }
 
-// Prefers a lock that covers the work, and otherwise the request's latest, unless that was released
-// before the work began. Another thread may hold a lock for the whole process, as in a leader.
+// Returns `work` with its `lock` set. Prefers a lock that covers the work. Otherwise takes the
+// request's latest lock, unless that was released before the work began. A lock that a background
+// thread holds for the whole process, as in leader election, also counts.
 Work with_lock(const Traffic& traffic, Work work) {
   const Request* const request = work.write->request;
   for (const Span* const lock : traffic.locks) {
@@ -55,7 +57,7 @@ std::set<std::string> changed_by(const Call& call) {
   return changes_table ? std::set{call.writes} : call.changed_keys;
 }
 
-// Returns the changed tables and keys that the check names.
+// Returns the changed tables and keys that the application's final check mentions.
 std::set<std::string> checked_data(const Traffic& traffic) {
   std::set<std::string> names;
   for (const Call& call : traffic.calls) names.merge(changed_by(call));
@@ -77,8 +79,8 @@ bool changes_counter(const Work& work) {
          (work.write->is_relative || std::ranges::count(work.write->words, old) == 0);
 }
 
-// Returns each job and each committed write. Beside a database, Redis is taken for a cache, except
-// for counters and the keys that the check reads.
+// Returns each job and each committed write. If the application also uses SQL, Redis is assumed to
+// be a cache, and its writes are omitted, except to counters and to keys that the check reads.
 std::vector<Work> all_work(const Traffic& traffic) {
   const bool has_sql = std::ranges::count(traffic.calls, Call::Kind::sql, &Call::kind) > 0;
   const std::set<std::string> checked = checked_data(traffic);
@@ -117,8 +119,9 @@ bool write_same_rows(const Work& one, const Work& other) {
   return one.write->writes == other.write->writes && one.write->rows == other.write->rows;
 }
 
-// Returns the misuse if a rival has deleted the key. A script may have compared a token, and a
-// program that never wanted the lock may have been handed it.
+// Returns a misuse if a rival for the lock deleted the key. Two cases do not count: a script, which
+// may have compared a token, and a request that never tried to acquire, to which the lock may have
+// been handed over.
 Misuse foreign_unlock(const Span& lock) {
   const Call* const unlock = lock.release;
   if (unlock == nullptr || unlock->request == lock.acquire->request || is_script(*unlock)) {
@@ -145,7 +148,7 @@ Misuse expiry(const Work& work) {
   return {Pattern::slow_call, slow, detail + " The call went to " + slow->host + "."};
 }
 
-// Returns how an update leaves its lock, if it does.
+// Returns why the update was not fully covered by its lock, or no pattern if it was.
 Misuse gap_of(const Work& work) {
   const auto [read, write, lock] = work;
   if (lock != nullptr && covers(*lock, work)) return {};
@@ -177,7 +180,7 @@ Misuse different_keys(const Work& first, const Work& second) {
           fmt::format("They are {} and {}.", first.lock->key, second.lock->key)};
 }
 
-// Explains two updates of which neither saw the other. `first` wrote first.
+// Returns the misuse behind two updates of which neither saw the other. `first` wrote first.
 Misuse lost_update(const Work& first, const Work& second) {
   Misuse earlier = gap_of(first), later = gap_of(second);
   if (earlier.pattern == Pattern::none && later.pattern == Pattern::none) {
@@ -185,7 +188,7 @@ Misuse lost_update(const Work& first, const Work& second) {
   }
   if (earlier.pattern != later.pattern) return earlier.pattern < later.pattern ? earlier : later;
 
-  // Of two equal gaps, the one that let the other request in matters.
+  // Both updates have the same kind of gap. Blame the one that let the other request in.
   if (later.pattern == Pattern::before_lock) return later;
   return first.read->sent <= second.read->sent ? earlier : later;
 }
@@ -202,8 +205,8 @@ Misuse repeated_job(const Work& first, const Work& second) {
           fmt::format("It held {} for {}.", lock.key, report::span(lock.end - lock.begin))};
 }
 
-// Returns true if two queries differ only in their periods, and these overlap. A booking asks in
-// this way whether its room is free. Dates of one format have the order of their texts.
+// Returns true if two queries differ only in their date ranges, and the ranges overlap, as when two
+// bookings check whether the same room is free. Dates in one format can be compared as text.
 bool ask_for_overlapping_periods(const Call& one, const Call& other) {
   static const RE2 date(R"('(\d{4}-\d\d-\d\d[^']*)')");
   const auto take_dates = [](std::string& query) {
@@ -250,7 +253,7 @@ Bond bond_between(const Work& first, const Work& second) {
   }
   if (saw_same && first.read != first.write) return Bond::same_read;
 
-  // Two schedulers insert the same row, without looking at anything.
+  // Two schedulers insert the same row without reading anything first.
   const auto reads = [](const Call* call) { return !call->reads.empty(); };
   if (saw_same && other.request->number == 0 && other.name.starts_with("INSERT") &&
       !last_call(*other.request, other.sent, reads)) {
@@ -262,11 +265,11 @@ Bond bond_between(const Work& first, const Work& second) {
 
 // Returns the two pieces of work with the strongest bond, preferably on `checked` data.
 std::optional<Misuse> closest_pair(const Traffic& traffic, const std::set<std::string>& checked) {
-  // Only work on the same rows or job can collide. Each is compared with this many before it, which
-  // bounds the time. A pause of 30 s lets about as many requests pass.
+  // Only work on the same rows or job can collide. To bound the time, compare each piece with only
+  // this many earlier ones. About as many requests pass during a pause of 30 s.
   constexpr std::size_t kLookBack = 500;
   std::map<std::pair<std::string, std::string>, std::deque<Work>> recent;
-  std::optional<Misuse> best, latest;  // The first and the last of the best rank.
+  std::optional<Misuse> best, latest;  // The first and the last pair with the best rank.
   bool has_repeated = false;
   std::tuple best_rank(true, Bond::none, true);
   for (const Work& second : all_work(traffic)) {
@@ -280,7 +283,8 @@ std::optional<Misuse> closest_pair(const Traffic& traffic, const std::set<std::s
       }
       if (bond == Bond::same_job || bond == Bond::same_write) found = repeated_job(first, second);
 
-      // Many writes need no lock, such as that of a session's last use.
+      // A pair without any lock is weak evidence: many writes need none, such as a session's
+      // timestamp.
       const bool is_weak = found.pattern == Pattern::none || (!first.lock && !second.lock);
       const std::tuple rank(is_weak, bond, !checked.contains(call.writes));
 
@@ -311,7 +315,7 @@ std::vector<const Call*> last_writes(const Traffic& traffic, const std::set<std:
   return writes;
 }
 
-// Returns the words of the Redis commands with which a worker has taken a job.
+// Returns the words of the last Redis commands before `job`, with which the worker took that job.
 std::set<std::string> words_before(const Call& job) {
   int calls_left =
       8;  // A queue takes a job with one script, or with a transaction of a few commands.
@@ -353,7 +357,8 @@ std::vector<Misuse> find_leads(const Traffic& traffic, bool had_faults) {
   }
   if (had_faults) return leads;
 
-  // Job queues keep their own state in Redis, and change it outside of their locks.
+  // Consider only SQL updates, because job queues rightly change their state in Redis without a
+  // lock. An unprotected update is a lead only if some update of the same rows has a lock.
   const std::vector<Work> all = all_work(traffic);
   std::vector<Work> updates = all;
   std::erase_if(updates, [](const Work& one) {
@@ -366,7 +371,7 @@ std::vector<Misuse> find_leads(const Traffic& traffic, bool had_faults) {
     if (std::ranges::any_of(updates, locks_rows)) add(gap_of(work), work);
   }
 
-  // A count that two HTTP requests have lost needs no lock elsewhere to be a lead.
+  // A lost update of a Redis counter by two HTTP requests is a lead even if no request uses a lock.
   std::map<std::string, Work> latest;  // By the command that writes.
   for (const Work& second : all) {
     if (!changes_counter(second) || second.write->request->number == 0) continue;

@@ -14,7 +14,7 @@ namespace holdfast::traffic {
 // One request's part in a misuse: an update, or a single call such as a job's line.
 struct Work {
   const Call *read = nullptr, *write = nullptr;
-  const Span* lock = nullptr;  // The one that was to protect it, if any.
+  const Span* lock = nullptr;  // The lock that should have protected the work, if any.
 
   Nanos end() const { return (write->commit != nullptr ? write->commit : write)->done; }
 };
@@ -24,11 +24,11 @@ struct Misuse {
   const Call* culprit = nullptr;         // Null without a pattern.
   std::string detail = {};               // A sentence with the key and the table.
   std::vector<Work> parts = {};          // Of the requests that are involved.
-  std::vector<const Call*> writes = {};  // Without a pattern, the last ones that led to the harm.
+  std::vector<const Call*> writes = {};  // Without a pattern: the last writes before the harm.
 };
 
-// Returns the first example of each pattern. After faults, even a correct program has gaps, so only
-// a foreign unlock then counts.
+// Returns the first example of each pattern of misuse. After faults, even a correct program has
+// unprotected gaps, so then only the unlock of another's key counts.
 std::vector<Misuse> find_leads(const Traffic& traffic, bool had_faults);
 
 // Returns the two requests that best explain wrong data or a repeated job. They have a pattern only

@@ -31,7 +31,7 @@ std::vector<std::string> tokens_of(const Call& call) {
   return tokens;
 }
 
-// Returns kNever while the request waits for a reply.
+// Returns when the request's last call finished, or kNever while it waits for a reply.
 Nanos idle_since(const Request& request) {
   return request.calls.empty() ? 0 : request.calls.back()->done;
 }
@@ -112,8 +112,9 @@ Request* ProcessTap::next_in_loop(const Request& request) const {
   return next == open_.end() ? nullptr : *next;
 }
 
-// Takes a call with which the current request began for the start of the next one. A refused
-// acquire is rather repeated, but only after a timer, and so in a step without a cause.
+// Detects that an event loop has moved on to the next request's handler: `call` looks like the
+// first call of the current request. The retry of a refused acquire looks the same, but it follows
+// a timer, and so comes in a step without a `cause_`.
 void ProcessTap::notice_next_handler(const Call& call) {
   const Call* const first = cause_ == nullptr ? nullptr : first_call(*cause_);
   if (first == nullptr || first->shape != call.shape) return;
@@ -137,7 +138,7 @@ void ProcessTap::connected(int socket, int thread, const std::string& host, bool
 void ProcessTap::closed(int socket) {
   for (const auto& [call, request] : links_[socket].unanswered) {
     call->done = now_;
-    cause_ = request;  // It has timed out.
+    cause_ = request;  // The request's call has timed out.
   }
   links_.erase(socket);
 }
@@ -154,10 +155,11 @@ Request* ProcessTap::request_of(int thread) const {
   return nullptr;
 }
 
-// An I/O thread does not show for whom it sends. But the reply to an acquire wakes the thread of
-// the new holder, to which all calls with that token then move.
+// Corrects the request to which an acquire was assigned. An I/O thread does not show for which
+// request it sends. But the reply to an acquire wakes the new holder's thread, so the acquire and
+// all calls with its token move to the request `woken`.
 void ProcessTap::correct_guess(Request& woken) {
-  if (cause_ == &woken && guess_->request != &woken) return;  // Its own input has woken it.
+  if (cause_ == &woken && guess_->request != &woken) return;  // Woken by its own input.
   const Call* const acquire = std::exchange(guess_, nullptr);
   const std::vector<std::string> tokens = tokens_of(*acquire);
   for (const std::string& token : tokens) certain_tokens_.emplace(tokens_[token] = &woken, token);
@@ -175,7 +177,7 @@ void ProcessTap::correct_guess(Request& woken) {
   }
 }
 
-// Tries the kinds of evidence from the strongest to the weakest.
+// Returns the request on whose behalf `thread` sends on `link`. Tries the strongest evidence first.
 Request& ProcessTap::owner(const Link& link, int thread, const std::vector<std::string>& tokens) {
   Request* const of_thread = request_of(thread);
   if (of_thread != nullptr && guess_ != nullptr) correct_guess(*of_thread);
@@ -189,7 +191,7 @@ Request& ProcessTap::owner(const Link& link, int thread, const std::vector<std::
   }
   if (cause_ != nullptr) return *cause_;
 
-  // A timer has woken one of the requests that wait for nothing else.
+  // No input began this step, so a timer did. Pick the likeliest request that awaits no reply.
   const auto likelihood = [&](const Request* one) {
     const bool has_thread = !one->calls.empty() && one->calls.back()->thread == thread;
     return std::tuple(idle_since(*one) != kNever, one->number != 0, has_thread,

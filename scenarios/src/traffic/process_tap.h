@@ -1,9 +1,10 @@
 // Turns the network traffic of one process into calls, and assigns each call to its request.
 //
-// The runtime knows which thread reads a request, and which writes a call. That is not enough for
-// an event loop, or for a client with its own I/O thread. But a step has only one input, so what a
-// program sends in it usually belongs to the request of that input. An event loop may also
-// read several requests at once. It then starts their handlers in that order.
+// The simulator's runtime knows which thread reads a request, and which thread sends a call. That
+// is not enough for an event loop, or for a client with its own I/O thread. But the process runs in
+// *steps*, each started by a single input, so what it sends in a step usually belongs to the
+// request of that input. An event loop may also read several requests at once. It then starts their
+// handlers in that order.
 #pragma once
 
 #include <map>
@@ -14,20 +15,21 @@
 
 namespace holdfast::traffic {
 
-// Sockets and threads have the runtime's numbers.
+// Sockets and threads are identified by the numbers that the simulator's runtime gave them.
 class ProcessTap {
  public:
   ProcessTap(Traffic& traffic, history::ActorId actor) : traffic_(traffic), actor_(actor) {}
 
-  // Begins a step. Its input is about `socket`, if that is one of the program's own. From Redis,
-  // `bytes` is one reply or nothing.
+  // Begins a step. `socket` is where its input arrived, and is ignored unless the program opened
+  // that connection. If it leads to Redis, `bytes` is one whole reply or empty.
   void begin_step(Nanos now, int socket, const std::string& bytes);
 
   void request_read(int number, int thread);
   void request_answered(int number);
   void connected(int socket, int thread, const std::string& host, bool is_service);
   void closed(int socket);
-  // Returns the new calls. For a service, the command's argument has the bytes.
+  // Records what the program sent, and returns the new calls. For a service, command[1] has the raw
+  // bytes.
   std::vector<Call*> sent(int socket, int thread, const Command& command);
   // Adds a line as a call. `job` is its id, or empty.
   Call& printed(const std::string& name, const std::string& line, const std::string& job);
@@ -36,7 +38,7 @@ class ProcessTap {
   struct Link {
     std::string host;
     bool is_service = false;
-    Request* user = nullptr;  // The latest.
+    Request* user = nullptr;  // The request that used the connection last.
     std::unique_ptr<Decoder> decoder = {};
     std::deque<std::pair<Call*, Request*>> unanswered = {};
     std::vector<Call*> uncommitted = {};
@@ -53,12 +55,13 @@ class ProcessTap {
   Traffic& traffic_;
   const history::ActorId actor_;
   Nanos now_ = 0;
-  Request* cause_ = nullptr;  // Whose input began the step.
+  Request* cause_ = nullptr;  // The request whose input began the current step.
   std::vector<Request*> open_;
   std::map<int, Link> links_;
   std::map<std::string, Request*> tokens_;
   std::set<int> readers_;  // The threads that have read a request. The others are I/O threads.
-  Call* guess_ = nullptr;  // The latest acquire of an I/O thread, until its owner is known.
+  // The latest acquire sent by an I/O thread, while its request is a guess.
+  Call* guess_ = nullptr;
   std::set<std::pair<const Request*, std::string>> certain_tokens_;
   bool has_event_loop_ = false;  // One thread has had two requests at once.
 };

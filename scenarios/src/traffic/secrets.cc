@@ -37,7 +37,7 @@ std::set<std::string> encodings_of(const std::string& value) {
           boost::to_lower_copy(value)};
 }
 
-// Replaces a start of the secret before "...", and an end after it.
+// Masks a shortened secret: its beginning followed by "...", or "..." followed by its end.
 void mask_ends(std::string& text, const std::string& secret, const std::string& mask) {
   constexpr std::size_t kShortestEnd = 4;  // A shorter one occurs by chance.
   if (text.find("...") == text.npos) return;
@@ -80,7 +80,7 @@ std::string masked(std::string text) {
   static const RE2 in_url(R"((://[^\s:/@]*:)[^\s/@]+@)");
   static const RE2 in_sql(R"((?i)((?:password|identified by)[ =(]*)'[^']*')");
 
-  // The numbers let a reader tell two keys apart.
+  // Each secret gets its own number, so that a reader can still tell two masked keys apart.
   for (std::size_t i = 0; i < secrets.size(); ++i) {
     const std::string mask = fmt::format("***{}***", i);
     for (const std::string& form : secrets[i]) {

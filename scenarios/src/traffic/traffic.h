@@ -1,6 +1,5 @@
-// What the programs of an application did in one run, as far as the network shows it.
-// Texts have their secrets, unless they say otherwise, and need masked() before a report shows
-// them.
+// What the programs of an application did in one run, as far as the network shows it. Texts may
+// contain secrets unless their comment says otherwise. Pass them through masked() for a report.
 #pragma once
 
 #include <deque>
@@ -24,7 +23,7 @@ struct Call {
   enum class Kind : std::uint8_t { redis, sql, service, line };
   Kind kind = Kind::redis;
   std::string text = {};                // With its parameters, and without secrets.
-  std::string exact = {};               // The same in full, for comparisons.
+  std::string exact = {};               // Like `text`, but complete and unmasked, for comparisons.
   std::vector<std::string> words = {};  // Of a Redis command. The name is in capitals.
   // A short name without secrets, such as "UPDATE stock". It is empty for a call that only sets up
   // a connection.
@@ -40,15 +39,15 @@ struct Call {
   const Request* request = nullptr;
   std::string host = {};
   int thread = 0;
-  std::uint64_t hit = 0;                  // Which hit of its failpoint it is, if it has a name.
-  Nanos sent = 0, done = kNever;          // It is done when the program has the reply, or gives up.
-  std::string result = {};                // The reply or its first row. For a line, the job's id.
-  std::vector<std::string> columns = {};  // The names of that row's values.
+  std::uint64_t hit = 0;          // Its number among the hits of its failpoint, if it has a name.
+  Nanos sent = 0, done = kNever;  // It is done when the program has the reply, or gives up.
+  std::string result = {};        // The reply or its first row. For a line, the job's id.
+  std::vector<std::string> columns = {};    // The names of that row's values.
   std::set<std::string> changed_keys = {};  // As the Redis server has reported them.
   const Call* commit = nullptr;             // What made it durable, which may be the call itself.
   const Span* acquired = nullptr;           // The lock that it took.
   const Span* released = nullptr;           // The lock that it deleted.
-  const Span* refused = nullptr;            // The last span of the key that it failed to take.
+  const Span* refused = nullptr;  // If it failed to take a lock, the last Span of that key.
 };
 
 // An HTTP request, or else all that one thread or task does by itself.
@@ -63,7 +62,7 @@ struct Request {
 // What a copy answers to an HTTP request.
 struct Response {
   std::string request;     // The method and the path.
-  int number = 0;          // As in Request.
+  int number = 0;          // The request's Request::number.
   int status = 0;          // 0 while there is none.
   std::string bytes = {};  // The start of the response, with its headers.
 
@@ -76,7 +75,7 @@ struct Span {
   Call* acquire = nullptr;
   Call* release = nullptr;
   Nanos begin = 0, end = kNever;
-  Nanos ttl = 0;  // The first that it got, or 0.
+  Nanos ttl = 0;  // The first TTL that the key got, or 0.
   bool has_expired = false;
   bool began_with_ttl = false;
 };

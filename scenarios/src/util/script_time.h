@@ -1,5 +1,6 @@
-// Bounds the CPU time that long Lua scripts take in a whole command. The budget of a run cannot do
-// that, because a command has any number of runs, and one instruction can copy 100 MB.
+// Bounds the total CPU time of long Lua scripts in one invocation of `holdfast`. The event budget
+// of a run cannot do that, because an invocation has any number of runs, and one Lua instruction
+// can copy 100 MB.
 #pragma once
 
 #include <chrono>

@@ -19,7 +19,8 @@
 namespace holdfast::compare {
 namespace {
 
-// Moves the run with the worst violation to the front. The label counts more than the check.
+// Moves the run with the worst violation to the front, and returns that violation. Ranks by label
+// (bugs first), and then by the severity of the check.
 check::Finding select_worst(const model::Scenario& scenario,
                             std::vector<report::ViolationRun>& runs) {
   HOLDFAST_CHECK(!runs.empty());
@@ -38,14 +39,14 @@ check::Finding select_worst(const model::Scenario& scenario,
   return classify(runs.front());
 }
 
-// Returns true if the matrix may recommend the fix. All locks keep their deployment and TTL, and
-// trading one violation for another does not count.
+// Returns true if the matrix may recommend the fix: it prevents the violation, causes no other, and
+// changes only an option. All locks are compared with the same deployment and TTL.
 bool is_remedy(const report::TestedFix& fix) {
   return fix.outcome == report::FixOutcome::prevents && fix.scope == report::FixScope::option &&
          !fix.violates_another;
 }
 
-// Returns the worst that the user saw. This does not depend on what the lock claims.
+// Returns the worst outcome that a user would see, whatever the lock claims to guarantee.
 Verdict verdict_of(const report::ScenarioResult& result) {
   using enum check::Check;
   const auto violates = [&](auto... checks) {

@@ -29,7 +29,7 @@ struct StandardFault {
   std::map<std::string, std::map<std::string, std::string>> overrides = {};
 
   // The remaining members are only for alternatives.json.
-  std::string key = {};  // The lock or resource whose progress the column watches. May be empty.
+  std::string key = {};  // The lock or resource whose progress is measured. May be empty.
   // If set, the column has no scenario. It shows a figure from the run of the column `measured_in`.
   std::optional<Measure> measure = {};
   std::string measured_in = {};
@@ -61,7 +61,7 @@ enum class Verdict : std::uint8_t {
 struct Cell {
   std::optional<model::Scenario> scenario = {};  // Empty if the fault does not apply.
   Verdict verdict = Verdict::none;
-  std::optional<report::Label> label = {};  // That of the worst violation, if there is one.
+  std::optional<report::Label> label = {};  // The label of the worst violation, if there is one.
   std::string detail = {};                  // Explains the verdict and the label.
   std::vector<std::string> fixes = {};      // The tested changes that prevent the violation.
   std::string page = {};                    // The report, relative to the matrix's folder.

@@ -32,7 +32,8 @@ void fill_roles(ordered_json fault, const Roles& roles, ordered_json& out) {
     const std::vector<std::string>& servers = roles.at(value.get<std::string>());
     const ordered_json::json_pointer place(path);
 
-    // A group, such as /partition/0, ends with its role.
+    // In a group of a split, such as /partition/0, the role is the last name. Replace it by all its
+    // servers.
     if (std::ranges::count(path, '/') == 3) {
       ordered_json& group = fault[place.parent_pointer()];
       group.erase(group.size() - 1);

@@ -64,7 +64,8 @@ void fit_to_lock(ordered_json& value, const model::Scenario& lock, std::int64_t 
     value = lock.guarded.empty() ? "data" : lock.guarded.front().name;
   } else if (value.is_string()) {
     const auto text = value.get<std::string>();
-    const bool is_time = text.ends_with("failover") && text.front() <= '9';  // Unlike a name.
+    // Such as "2failover". A name would not start with a digit.
+    const bool is_time = text.ends_with("failover") && text.front() <= '9';
     if (is_time) value = fmt::format("{:g}ttl", std::stod(text) * static_cast<double>(failover));
   }
 }
@@ -114,7 +115,7 @@ struct Observed {
 
   analysis::BatchResult batch;
   std::map<report::Label, std::set<std::string>> titles;
-  bool has_fact;  // It occurred in every run.
+  bool has_fact;  // The fact occurred in every run.
 };
 
 std::string commented(const ordered_json& file,

@@ -13,7 +13,7 @@ struct SuiteScenario {
   enum class Result : std::uint8_t {
     survives,
     harmed,    // A design limit or a weakness does harm, which the file expects.
-    bug,       // The file does not expect that, so it fails.
+    bug,       // The lock has a bug. The file does not expect it, and so fails.
     left_out,  // The fault does not apply, or its runs test nothing.
   };
   std::string name;

@@ -21,15 +21,17 @@ using model::Scenario;
 using model::Step;
 using Role = Variant::Role;
 
-// With a smaller boost, brute force is about as fast, and incidents often coincide.
+// With a smaller boost, brute force is about as fast, and incidents often overlap in time.
 constexpr double kMinBoost = 10;
-// A double resolves a tail of this size into millions of values. A smaller tail is extended to it.
+// The smallest tail (fraction of the longest durations) that is used; a smaller one is rounded up.
+// A double still has millions of distinct values within it.
 constexpr double kMinTail = 1e-9;
 // The largest quantile that Distribution::draw() returns.
 constexpr double kLongest = 1 - 0x1p-49;
 // Sentinels need 10 s to discover the replicas, and 18 s to demote a master that has returned.
 constexpr double kSettleSeconds = 30;
-// A sweep checks its budget and Ctrl-C only between runs. An hour of short trials stays below this.
+// A sweep checks its budget and Ctrl-C only between runs, so a run must not have too many trials.
+// One simulated hour of short trials stays below this limit.
 constexpr double kMostTrialsPerRun = 100;
 
 // -- Distributions. All times are in seconds.
@@ -50,8 +52,8 @@ Distribution length_of(const FaultSpec& fault) {
   return {.values = {time_to_heal(fault)}};
 }
 
-// Returns the mean of `function` over the fraction `tail` of the longest durations. Each step takes
-// 2 % of the remaining durations, so that very rare ones count too.
+// Returns the mean of `function` over the fraction `tail` of the longest durations. Each step of
+// the integration covers 2 % of the remaining durations, so that very rare ones count too.
 template <class Function = std::identity>
 double mean_of(const Distribution& lengths, double tail = 1, Function function = {}) {
   double sum = 0;
@@ -212,9 +214,10 @@ class Planner {
     for (const model::ClientSpec& client : original.clients) {
       const Loop loop = time_loop(client, longest_by_time);
       typical_hold_ = std::max(typical_hold_, time_loop(client, mean_by_time).hold);
-      // A trial starts its fault in the second cycle. By then, the clients must be out of step.
+      // A trial injects its fault in the second cycle. By then, random step lengths must have
+      // desynchronized the clients.
       if (loop.spread < loop.cycle / 2) periodic_client_ = client.name;
-      // A hold takes two steps or more.
+      // A hold takes at least two steps, so this is an upper bound.
       holds_per_second_ += static_cast<double>(client.steps[0].steps.size()) / 2 / loop.cycle;
       slowest_ = {std::max(slowest_.cycle, loop.cycle), std::max(slowest_.hold, loop.hold)};
       const auto steps = std::ranges::count(client.steps[0].steps, Step::Kind::work, &Step::kind);
@@ -300,7 +303,7 @@ class Planner {
       for (const Step& step : client.steps[0].steps) {
         if (step.kind != Step::Kind::work || !step.random_duration) continue;
         const double tail = tail_above(*step.random_duration, ttl_ / 2);
-        // If most work is long, it stays, and the resulting hold rules out boosting.
+        // If most work is long, keep it. plan() then refuses to boost because of the long hold.
         if (tail > 0 && tail < 0.5) long_work_.emplace(step.random_duration->json, &step);
       }
     }
@@ -335,8 +338,9 @@ class Planner {
     }
   }
 
-  // Removes long client pauses from the background. One of each remaining pause, and one more, fit
-  // into `slack` seconds. Returns the fraction of the time in which a client is originally paused.
+  // Removes long client pauses from the background. The limit for a short pause is such that one
+  // pause of each fault, plus one more, fits into `slack` seconds. Returns the fraction of the time
+  // for which a client is paused in the original scenario.
   double remove_long_pauses(double slack) {
     const auto count = std::ranges::count_if(
         original_.faults, [this](const FaultSpec& fault) { return pauses_client(fault); });
@@ -359,8 +363,8 @@ class Planner {
     return paused;
   }
 
-  // Returns an upper bound of the leases per day that short pauses use up together. `hold` is the
-  // longest hold in the background, or zero with a watchdog.
+  // Returns an upper bound on how many leases per day expire because several short pauses add up.
+  // `hold` is the longest hold in the background, or zero with a watchdog.
   double stacked_per_day(double hold) const {
     std::set<std::string> paused;
     bool can_overlap = false;
@@ -371,8 +375,9 @@ class Planner {
       }
     }
 
-    // One fault starts a pause only while the client runs, and a watchdog then renews at once.
-    // Pauses of different faults can form a chain. A watchdog renews three times per TTL.
+    // Pauses of one fault cannot add up under a watchdog: the client runs between them, and then
+    // renews at once. Pauses of different faults can overlap and form a chain. A watchdog renews
+    // three times per TTL.
     const double window = can_overlap ? ttl_ : hold;
     const bool renews = original_.lock.options.watchdog;
     const double slack = renews ? ttl_ * 2 / 3 : ttl_ - hold;
@@ -395,7 +400,8 @@ class Planner {
     return 86'400 * (holds_per_second_ + leases) * std::exp(exponent);
   }
 
-  // Adds a variant without trials. The background keeps its Sentinels, to show that they are idle.
+  // Adds a variant that has no trials, with a cheaper copy without Sentinels if no fault hits them.
+  // The background variant keeps its Sentinels, to confirm that they stay idle.
   void add(Variant variant) {
     variant.days_per_run = variant.boost * seconds_in(background_.until) / 86'400;
     const bool has_idle_sentinels =
@@ -421,12 +427,13 @@ class Planner {
                                           report::span(as_duration(short_pause_).count()),
                                           line_of(original.origin, original_));
 
-    // A hold counts once, so a second long pause in it is lost. Keep those to kBoostedTime.
+    // A hold counts as at most one violation, so a second long pause in the same hold is wasted.
+    // Space the pauses so that this affects at most the fraction kBoostedTime.
     double shortest_period = std::max(mean, typical_hold_ / 2) / kBoostedTime;
 
-    // Without a watchdog, two boosted pauses in one critical section add up, and such pairs grow
-    // with the square of the boost. Keep them below half of kBoostedTime of the single pauses that
-    // outlast a lease. On average, half of the section remains for the second pause.
+    // Without a watchdog, two boosted pauses in one critical section add up, and the number of such
+    // pairs grows with the square of the boost. Limit the pairs to kBoostedTime / 2 of the single
+    // pauses that outlast a lease. On average, half of the section remains for the second pause.
     if (!original_.lock.options.watchdog) {
       const double harmful = tail_above(lengths, ttl_ - background_hold(0.5)) / tail;
       const double pairs = std::max(harmful, kMinTail * kMinTail) * kBoostedTime / 2;
@@ -456,7 +463,8 @@ class Planner {
     const std::string cause =
         fmt::format("work steps above {}{}", report::span(as_duration(ttl_ / 2).count()),
                     line_of(step.origin, original_));
-    // A lock serves work steps no faster than the clients start them, or than one after the other.
+    // The rate of work steps is limited by how fast the clients start them, and by the lock, which
+    // lets only one run at a time.
     const double time_if_all_long =
         std::min(work_per_second_, 1 / mean_of(lengths)) * mean_of(lengths, tail);
 

@@ -14,8 +14,8 @@
 namespace holdfast::sweep {
 
 // The fraction of the time that boosted pauses or boosted work may take. They displace normal
-// activity, so this is also the systematic error of an estimate. At 50 %, estimates were a fifth
-// too low.
+// activity, so this fraction is also the systematic error of an estimate. With a value of 0.5,
+// estimates were a fifth too low.
 inline constexpr double kBoostedTime = 0.05;
 // A run must last this many TTLs and client cycles. Its start and end then hide about 5 % of the
 // violations at most.

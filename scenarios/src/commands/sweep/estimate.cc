@@ -62,7 +62,9 @@ std::vector<Observation> observations_of(const Variant& variant, const Tally& ta
 // systematic errors.
 std::optional<Rate> total_rate(const Boosting& boosting, const Evidence& evidence, Role role) {
   std::vector<std::vector<Observation>> terms;
-  double excess = 1.5 * kBoostedTime;  // Displaced activity, and half as much for pairs of pauses.
+  // The estimate may be too high by kBoostedTime for displaced activity, and by half as much for
+  // pairs of pauses.
+  double excess = 1.5 * kBoostedTime;
   for (std::size_t i = 0; i < boosting.variants.size(); ++i) {
     const Variant& variant = boosting.variants[i];
     if (variant.role != role && variant.role != Role::server) continue;
@@ -110,7 +112,7 @@ Estimate estimate(const Boosting& boosting, const Evidence& evidence) {
   const auto plain = evidence.plain.violations_per_day();
   if (boosting.variants.empty()) return {plain, boosting.refusal};
 
-  // A refusal keeps the lower limit that the discarded runs have shown.
+  // Even if boosting is refused below, report the lower limit that its runs have shown.
   double low = 0;
   for (const auto role : {Role::background, Role::client, Role::control}) {
     low = std::max(low, total_rate(boosting, evidence, role).value_or(Rate()).low);
@@ -155,7 +157,8 @@ Estimate estimate(const Boosting& boosting, const Evidence& evidence) {
 
 std::string reason_to_doubt(const Estimate& estimate, const model::Scenario& scenario,
                             const Measurement& plain, double target) {
-  if (estimate.is_boosted()) return "";  // Its runs have their own length and enough firings.
+  // Boosting picks a sufficient run length and number of firings.
+  if (estimate.is_boosted()) return "";
   if (estimate.discarded_low > target) {
     return fmt::format("boosted runs showed at least {:.3g} per day", estimate.discarded_low);
   }

@@ -34,10 +34,10 @@ struct Estimate {
     double boost = 1;
   };
   std::optional<Rate> per_day = {};  // Empty if the runs were too few or checked nothing.
-  std::string refusal = {};          // Why brute force was used. The next three are then empty.
-  std::vector<Cause> causes = {};    // The most frequent is first.
-  double violations = 0;             // The count in the boosted runs.
-  double background_limit = 0;       // The upper limit of the background's violations per day.
+  std::string refusal = {};  // Why brute force was used. The next three fields are then empty.
+  std::vector<Cause> causes = {};  // The most frequent is first.
+  double violations = 0;           // The count in the boosted runs.
+  double background_limit = 0;     // The upper limit of the background's violations per day.
   double discarded_low = 0;  // If boosting was given up, the highest lower limit from its runs.
 
   bool is_boosted() const { return !causes.empty(); }

@@ -18,8 +18,9 @@ std::uint64_t round_number(double value, double bias = 0) {
   return static_cast<std::uint64_t>(std::min(std::round(value / unit + bias) * unit, 1e18));
 }
 
-// Returns the factor on the runs at which the interval would exclude `target`, if the estimate
-// stays. Returns nullopt if the estimate is within the systematic error of the target.
+// Returns how many times more runs are needed for the confidence interval to exclude `target`, if
+// the estimate stays the same. Returns nullopt if the estimate is within the systematic error of
+// the target.
 std::optional<double> effort_to_settle(const Rate& rate, double target) {
   if (rate.estimate == 0) return rate.high / target;
   const double gap = std::abs(target - rate.estimate) - kBoostedTime * rate.estimate;

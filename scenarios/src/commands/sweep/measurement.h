@@ -41,7 +41,7 @@ struct Measurement {
   void add(const Measurement& other);
 
   double total(std::uint64_t Run::* counter) const;
-  // Return nullopt if no run checked the check, or if estimate_rate() does.
+  // These return nullopt if no run evaluated the check, or if estimate_rate() returns nullopt.
   std::optional<Rate> violations_per_million() const;
   std::optional<Rate> violations_per_day() const;
 };

@@ -9,7 +9,7 @@ namespace {
 
 constexpr std::uint64_t kFewestRuns = 2;  // An interval needs the variance between runs.
 
-// The runs of one value are in series: first the plain runs, then those of each variant.
+// The run counts of one swept value, by series: first the plain runs, then each variant's.
 using Series = std::vector<std::uint64_t>;
 
 // Divides `total` in proportion to `weights`, without losing any to rounding.
@@ -30,8 +30,9 @@ Series apportion(std::uint64_t total, const std::vector<double>& weights) {
 // Returns the share of a boosted value's runs for each series. The plain runs, the background and
 // the controls only check the estimate, and each get a sixteenth as many runs as the causes.
 std::vector<double> series_weights(const Boosting& boosting, const Evidence& evidence) {
-  // Neyman allocation gives the sum the least variance. A cause counts with one more violation than
-  // it has shown. Before the first run, all causes are taken to be equally frequent.
+  // Neyman allocation minimizes the variance of the summed rates. Each cause is credited with one
+  // more violation than it has shown, so that no weight is zero. Before the first run, all causes
+  // are assumed to be equally frequent.
   std::vector<double> weights{0};
   for (std::size_t i = 0; i < boosting.variants.size(); ++i) {
     const Variant& variant = boosting.variants[i];
@@ -53,7 +54,8 @@ std::vector<double> series_weights(const Boosting& boosting, const Evidence& evi
 double urgency(const Estimate& estimate, const model::Scenario& scenario, const Measurement& plain,
                std::optional<double> target) {
   constexpr double kPrecision = 1.5;  // The largest ratio of a limit to the estimate.
-  // Without a margin, repeated looks would stop as soon as chance moved a limit past the target.
+  // The interval must clear the target by this factor. Otherwise, checking after every round would
+  // stop as soon as chance moved a confidence limit past the target.
   constexpr double kMargin = 1.25;
   const std::optional<Rate>& rate = estimate.per_day;
   if (!rate) return 1;
@@ -172,9 +174,9 @@ std::vector<Evidence> gather_evidence(const Sweep& sweep, analysis::Share share,
     return rounds.take(true);
   }
 
-  // Shards cannot see each other's results. Each repeats the same pilot, which decides the last
-  // round, and only the first reports it. The pilot is a quarter of the budget, up to 200 runs per
-  // value, so that it stays a small part of a large sweep.
+  // Shards cannot see each other's results. So each runs the same pilot rounds, from which all
+  // derive the same last round, and only the first shard reports the pilot. The pilot is a quarter
+  // of the budget, up to 200 runs per value, so that it stays a small part of a large sweep.
   const std::uint64_t pilot = std::min(runs / 4, 200 * sweep.boostings.size());
   while (rounds.total() + rounds.next_round() <= pilot) {
     if (!rounds.run_round(rounds.next_round())) break;

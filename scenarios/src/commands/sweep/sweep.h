@@ -37,9 +37,10 @@ struct Sweep {
 std::uint64_t fewest_runs(const Sweep& sweep);
 
 // Simulates a share of the sweep's runs, and returns the evidence for each value. Stops before the
-// budget is spent if every value is settled; a budget in runs, only during its pilot. With a budget
-// in seconds, `share` must be all runs, and `proceed` must keep the time. With any other budget,
-// the sum of all shares does not depend on their number or on `jobs`.
+// budget is spent if every value is settled. With a budget in runs, that can happen only during the
+// pilot rounds. With a budget in seconds, `share` must be all runs, and `proceed` must enforce the
+// time limit. With any other budget, the sum of all shares does not depend on their number or on
+// `jobs`.
 std::vector<Evidence> gather_evidence(const Sweep& sweep, analysis::Share share, unsigned jobs,
                                       const Proceed& proceed);
 

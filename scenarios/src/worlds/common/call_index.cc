@@ -74,7 +74,7 @@ CallIndex::Guess CallIndex::sender(const Event& command, Call likely) const {
 
   const auto rank = [&](ActorId client) {
     const Phase now = phase(client, command.resource, command.sent_at());
-    // An acquire that returned before the command ran does not owe its success to it.
+    // If an acquire returned before the command ran, the command cannot be why it succeeded.
     const Nanos succeeded = now.succeeded >= command.at ? now.succeeded : INT64_MAX;
     return std::tuple(now.call == likely, -succeeded, now.call != Call::background, now.from);
   };

@@ -17,9 +17,10 @@ class CallIndex {
     history::GrantId grant = 0;  // The client's latest acquire call.
     history::Call call = history::Call::background;
     bool follows_cancel = false;
-    history::Nanos succeeded = INT64_MAX;  // When this phase ended with the lock, if an acquire.
+    history::Nanos succeeded = INT64_MAX;  // For a successful acquire, when it returned the lock.
   };
-  // Who reported a token. A field is 0 if nobody did, or if the reports differ in it.
+  // The client and the lock that reported a token. A field is 0 if nobody reported the token, or if
+  // the reports disagree about that field.
   struct TokenUse {
     history::ActorId client = 0;
     history::ResourceId lock = 0;
@@ -40,9 +41,9 @@ class CallIndex {
     history::ActorId client = 0;
     bool is_ambiguous = false;  // Several clients of the process may be behind the command.
   };
-  // Returns the client of `command.actor`'s process that sent the command. That is the one with the
-  // command's token, or else one in the `likely` call. Of several waiters, it is the first to
-  // succeed.
+  // Guesses which client of `command.actor`'s process sent the command: the one whose token it has,
+  // or else one that is in a call of the kind `likely`. Among several waiters, picks the first that
+  // goes on to get the lock.
   Guess sender(const history::Event& command, history::Call likely) const;
   // Sets the actor of a command to `client`, and its grant and call to the client's at that time.
   void attribute(history::Event& command, history::ActorId client) const;

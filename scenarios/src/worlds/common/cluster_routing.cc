@@ -93,7 +93,7 @@ class ClusterRouting {
     history::TokenId token = 0;  // The latest value. A migration copies it.
   };
   std::vector<Event>& events_;
-  const bool infers_migration_;  // With plain keys, the fault records the migration.
+  const bool infers_migration_;  // With plain keys, the fault itself records the migration.
   std::map<NodeId, Node> nodes_;
   std::map<NodeId, NodeId> masters_;  // By address.
   std::map<history::ResourceId, Lock> locks_;

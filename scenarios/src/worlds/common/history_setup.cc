@@ -212,7 +212,7 @@ void init_history(const Scenario& scenario, history::World world, History& histo
     setup.evidence.resource = !external::describe(scenario, *spec).store;  // A store has no log.
   }
 
-  // The checker's time to reconnect covers a full sync only with Redis's default delay.
+  // The checker's allowance for reconnecting covers a full sync only with the default sync delay.
   const auto syncs_late = [](const model::ServerSpec& server) {
     return server.repl_diskless_sync_delay > model::ServerSpec().repl_diskless_sync_delay;
   };
@@ -223,7 +223,7 @@ void init_history(const Scenario& scenario, history::World world, History& histo
                              std::ranges::any_of(scenario.faults, hits_server);
   setup.replicas_lag = scenario.replication_lag != nullptr || may_sync_late;
   setup.checks_handover = checks_handover(scenario);
-  // The simulator's longest delay is as far above p99 as that is above the median.
+  // The simulator's longest delay is p99 + (p99 - median).
   const Duration longest_delay = 2 * scenario.latency.p99 - scenario.latency.median;
   if (world == history::World::sim) setup.slowest_round_trip = 2 * longest_delay.count();
   setup.low_latency = has_low_latency(scenario, setup);

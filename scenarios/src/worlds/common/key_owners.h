@@ -1,4 +1,5 @@
-// Ownership from the wire: a string key, a hash field or a member belongs to whoever wrote it.
+// Infers ownership from the commands alone: a string key, a hash field or a member of a collection
+// belongs to the client that wrote it.
 #pragma once
 
 #include <cstdint>

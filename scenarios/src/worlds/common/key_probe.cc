@@ -31,7 +31,7 @@ std::string key_probe_id(const model::Scenario& scenario) {
     return id;
   }
 
-  // There is one description for each configuration of a driver.
+  // describe() returns one object per driver configuration, so its address identifies that.
   const external::Description& driver = external::describe(scenario, *lock.driver());
   const bool is_inferred = driver.key.empty() && !driver.keyless && !driver.store;
   return is_inferred && scenario.sim ? fmt::format("{} {}", id, fmt::ptr(&driver)) : "";

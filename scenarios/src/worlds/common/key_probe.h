@@ -10,8 +10,9 @@
 
 namespace holdfast::worlds {
 
-// Returns a text that is equal for scenarios whose probes are, or "" if the scenario needs none:
-// its lock has known or declared keys, has none, differs between clients, or cannot be simulated.
+// Returns a cache key that is equal for scenarios with the same probe. Returns "" if the scenario
+// needs no probe, because its lock has known or declared keys, has no keys, differs between
+// clients, or cannot be simulated.
 std::string key_probe_id(const model::Scenario& scenario);
 
 // Returns a scenario in which the lock goes to a client that waits for it, and then to a newcomer.

@@ -88,8 +88,9 @@ class KeyResolver {
     Nanos lease_from = 0;    // Its owner's lease was counted from this time or later.
     EntryId overwrites = 0;
     EntryId original = 0;  // The entry that a client wrote, which is this one unless it is a copy.
-    // A contender added it beside the holder of an exclusive lock. It is only a note, such as a
-    // count of waiters, unless that contender acquires the lock with it alone.
+    // The entry was added by a contender, beside the holder of an exclusive lock. It counts as mere
+    // bookkeeping, such as a count of waiters, unless that contender later acquires the lock
+    // without any other entry.
     bool is_note = false;
     bool is_guess = false;  // Several callers in the owner's process may have written it.
     Nanos written_at = 0;
@@ -129,7 +130,8 @@ class KeyResolver {
 
     winning_tokens_[event.grant] = event.token;
 
-    // The library may also adopt what an earlier call of its process left behind.
+    // Find the entries that may be this acquire's lock. They include those that an earlier call of
+    // the same process left behind, because the library may adopt them.
     Win& win = wins_.emplace_back(Win{translated_.size() - 1, {}});
     std::vector<EntryId>& written = written_[{process_of(event.actor), event.resource}];
     std::erase_if(written, [&](EntryId id) {
@@ -146,7 +148,8 @@ class KeyResolver {
     for (const EntryId id : written) entries_[id].won |= entries_[id].grant == event.grant;
   }
 
-  // Makes the winner's notes its lock, if they are all that it has.
+  // Promotes the winning acquire's notes (see Entry::is_note) to real entries, unless it has
+  // another entry that can be its lock.
   void confirm_notes(const std::vector<EntryId>& written, history::GrantId winner) {
     const auto is_winners = [&](EntryId id) {
       return entries_[id].grant == winner && existing_.contains(id);
@@ -172,9 +175,11 @@ class KeyResolver {
     for (const KeyOwners::Owned& owned : copy_of(event).clear()) end(owned.id, event);
   }
 
-  // Nobody sees a key in the middle of a script, so only its last write counts.
+  // Handles the key writes of one command. Nobody sees a key in the middle of a script, so only the
+  // last write to each key counts.
   void follow_writes(std::span<const Event> writes) {
-    std::map<ResourceId, std::pair<const Event*, bool>> last;  // And whether any stored a value.
+    // By key: the last write, and whether any write stored a value.
+    std::map<ResourceId, std::pair<const Event*, bool>> last;
     for (const Event& write : writes) {
       auto& [event, stored] = last[write.resource];
       event = &write;
@@ -198,7 +203,9 @@ class KeyResolver {
     earlier_sent_[sender] = std::exchange(last_sent_[sender], first.sent_at());
     if (occupied.size() != 1 || std::ranges::any_of(uses, &Event::changed_key)) return;
 
-    // A later command on this key alone may only look up who the holder is.
+    // The command changed nothing and met exactly one occupied key, so that key may have blocked an
+    // acquire. Ignore a later command of the call that uses only this key: it may just look up the
+    // holder.
     const Event attempt = by_sender(first, keys_[occupied[0]].lock, Call::acquire);
     const Nanos called = calls_.phase(attempt.actor, attempt.resource, first.sent_at()).from;
     const bool is_first = earlier_sent_[sender] < called || earlier_sent_[sender] == 0;
@@ -278,8 +285,8 @@ class KeyResolver {
            std::ranges::none_of(copy_of(write).owned(), replaces);
   }
 
-  // Handles an entry whose key may have a new TTL. The members of a collection share one TTL, so a
-  // client that has a part in the key, or may have one, is entitled to set it.
+  // Handles an entry whose key may have a new TTL. The members of a collection share one TTL, so
+  // any client that owns a member, or may own one, is entitled to set it.
   void follow_ttl(EntryId id, const Event& write, bool writer_has_part, bool only_ttl) {
     Entry& entry = entries_[id];
     const bool is_shared =
@@ -322,8 +329,8 @@ class KeyResolver {
       keys_[entry.key].counts = true;
     }
 
-    // A release may overwrite the owner with a value that means "free", or count down to 0. The
-    // sender's own token is no such value: it comes from a last renewal that races with the
+    // A release may overwrite the owner with a value that means "free", or count down to 0. Writing
+    // the sender's own token does not mean "free": it comes from a last renewal that races with the
     // release.
     const bool is_takeover = !own && token != 0 && token == winning_tokens_[command.grant];
     const bool renamed =
@@ -355,7 +362,8 @@ class KeyResolver {
     Entry& entry = entries_[id];
     const bool own = is_own(entry, write);
     if (write.actor != 0) {
-      // The owner's other acquire calls, and those of other callers in its process, contend too.
+      // Check for an expiry if a contender removed the entry. That may also be another acquire call
+      // of the owner, or another caller in its process.
       const auto is_by_other = [&](Call call) {
         const Event command = by_sender(write, entry.lock, call);
         return command.call() == call && command.actor != entry.owner;
@@ -382,16 +390,17 @@ class KeyResolver {
     end(id, command);
   }
 
-  // Redis cannot expire a single member, or a key whose expiry time is in its value. Other clients
-  // remove those. Records such a removal as an expiry, and returns true, if the owner's lease may
-  // have been over, in true time or by a server's wrong clock.
+  // Redis cannot expire a single member, or a key whose expiry time is stored in its value, so
+  // other clients remove those. Records such a removal as an expiry, and returns true, if the
+  // owner's lease may have been over, in true time or by a server's wrong clock.
   bool expire_by_lease(EntryId id, const Member& member, const Event& write) {
     const Entry& entry = entries_[id];
     HOLDFAST_CHECK(id != 0 && write.actor != 0);
     const history::LockSetup& lock = *locks_.at(entry.lock);
     if (!entry.timed && (is_string(member) || !lock.is_shared())) return false;
 
-    // Redis does expire a string with a TTL, and another client's release is no clean-up.
+    // A string with a TTL is expired by Redis, so another client's release of it is a real
+    // deletion.
     const bool is_foreign_release =
         !is_own(entry, write) &&
         calls_.phase(write.actor, entry.lock, write.sent_at()).call == Call::release;
@@ -417,8 +426,9 @@ class KeyResolver {
     entry.written_at = write.at;
     entry.is_guess = calls_.sender(command, Call::acquire).is_ambiguous;
     if (entry.is_guess && command.call() == Call::acquire) ambiguous_.insert(entry.lock);
-    // The previous command may be an EVALSHA with the same timestamp, which waited for the
-    // connection and then failed with NOSCRIPT. Waiters for a shared lock prune at every attempt.
+    // The lease may count from a timestamp that is as old as the previous command: an EVALSHA may
+    // have waited for the connection and then failed with NOSCRIPT. For a shared lock, go back one
+    // more command, because its waiters also prune expired members at every attempt.
     const bool is_shared = locks_.at(entry.lock)->is_shared();
     entry.lease_from = std::max(
         called, is_shared ? earlier_sent_[{write.actor, write.node}] : previous_send(write));
@@ -483,8 +493,8 @@ class KeyResolver {
     return write.deadline() - write.at > ttl + check::largest_ttl_margin(ttl);
   }
 
-  // A timestamp in a command may be older than the command, if the library repeats or queues it.
-  // Returns the limit for that: when the process sent its previous command to the node.
+  // Returns when the process sent its previous command to the node. A timestamp in `write` may be
+  // that old, if the library repeats or queues the command.
   Nanos previous_send(const Event& write) { return last_sent_[{write.actor, write.node}]; }
 
   ActorId process_of(ActorId client) const { return history_.setup.process_of(client); }
@@ -493,7 +503,7 @@ class KeyResolver {
   }
   KeyOwners& copy_of(const Event& event) { return copies_[{event.node, event.resource}]; }
 
-  // Return the command with its lock, and with the client and the call that sent it.
+  // These two return `command` with its lock, and with the client and the call that sent it.
   Event by_owner(Event command, const Entry& entry) const {
     command.resource = entry.lock;
     calls_.attribute(command, entry.owner);
@@ -581,7 +591,7 @@ class KeyResolver {
     const ResourceId lock = translated_[win.event].event.resource;
 
     // Another caller's entry in a queue, or the permit of an unanswered attempt, can look like the
-    // winner's. If its token is known, that settles the doubt.
+    // winner's entry. If some entry has the winner's token, drop the doubtful others.
     const Event& acquired = translated_[win.event].event;
     const auto has_token = [&](EntryId id) { return entries_[id].token == acquired.token; };
     std::set<Nanos> proven;
@@ -605,7 +615,8 @@ class KeyResolver {
     }
   }
 
-  // If no acquire of the lock succeeded with a key, its key is the one that stands out, if any.
+  // If no successful acquire revealed the lock's key, chooses the best-ranked key that was written
+  // for the lock, provided that there is no tie.
   void choose_unacquired_key(ResourceId lock) {
     if (!locks_.at(lock)->keys.empty()) return;
     std::vector<EntryId> entries;
@@ -624,7 +635,9 @@ class KeyResolver {
     std::vector<EntryId> entries = win.entries;
     std::erase_if(entries, [this](EntryId id) { return !keys_[entries_[id].key].chosen; });
 
-    // A lock that is a token in a list may have a lasting flag that says that the list was created.
+    // If the winner has no entry, the lock may have been handed over without a write. Signs of that
+    // are a marker left by a release, or a permanent flag, as when the lock is a token in a list
+    // and the flag says that the list was created.
     bool is_passed_on = false;
     for (std::size_t key = 1; entries.empty() && key < keys_.size(); ++key) {
       const bool is_flag = !uses_[key].released && !uses_[key].has_owner && !uses_[key].expires;
@@ -650,8 +663,8 @@ class KeyResolver {
     acquired.token = entries_[entries.back()].token;
   }
 
-  // Records a gap for a key that nobody removed, if it is a guess which caller wrote it.
-  // Whatever became of the key would be held against that caller.
+  // Records a gap in the evidence for a key that nobody removed, if it is only a guess which caller
+  // wrote it. The checker would otherwise blame that caller for whatever became of the key.
   void check_owner(const Entry& entry) {
     const bool is_reported = calls_.use_of(entry.token).reported;
     if (entry.is_guess && !entry.is_note && !is_reported && keys_[entry.key].chosen) {
@@ -715,7 +728,8 @@ class KeyResolver {
   std::map<std::pair<ActorId, ResourceId>, std::vector<EntryId>> written_;
   // The entry that a client last wrote with each key id, name and value.
   std::map<std::tuple<ResourceId, std::string, std::string>, EntryId> origins_;
-  std::map<std::pair<ActorId, NodeId>, Nanos> last_sent_, earlier_sent_;  // The last two.
+  // When each process sent its last command to each node, and the one before that.
+  std::map<std::pair<ActorId, NodeId>, Nanos> last_sent_, earlier_sent_;
   std::set<ResourceId> ambiguous_;  // Locks with a key whose owner within its process is a guess.
   bool server_clocks_differ_ = false;
 

@@ -7,8 +7,8 @@ namespace holdfast::worlds {
 
 std::vector<history::ResourceId> lock_keys_among(const std::vector<history::ResourceId>& written,
                                                  const std::vector<KeyUse>& uses) {
-  // Of two keys that differ only in being overwritten, the other one counts. Clients may share
-  // a key on purpose, as they do a flag that says that some writer is waiting.
+  // If two keys rank equally otherwise, prefer the one that no client overwrote. Clients may
+  // overwrite a key on purpose, such as a flag that says that some writer is waiting.
   const auto rank = [&uses](history::ResourceId key) {
     const KeyUse& use = uses[key];
     return std::tuple(use.released, use.has_owner, use.expires, !use.outlasts, !use.overwritten);

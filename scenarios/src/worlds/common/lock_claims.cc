@@ -42,7 +42,8 @@ LockClaims claims_of(const model::Scenario& scenario, const model::ClientSpec& c
   claims.plain_keys = claims.survives_clock_steps = true;
   claims.tolerated_drift_ppm = options.drift_ppm;
 
-  // A client delays a restarted node by the longest TTL that it knows of.
+  // A client ignores a restarted node for the longest TTL that it knows of. That is enough only if
+  // no other client uses a longer one.
   const auto sets_ttl = [](const model::Step* step) { return step->ttl.has_value(); };
   const bool knows_longest_ttl =
       options.longest_ttl || std::ranges::none_of(all_steps(scenario), sets_ttl);

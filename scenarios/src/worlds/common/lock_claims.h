@@ -1,4 +1,5 @@
-// Derives what a lock claims from its kind and options. No other code makes that step.
+// Derives what a lock claims to guarantee from its kind and options. This is the only place that
+// does so.
 #pragma once
 
 #include "reports/history/history.h"

@@ -52,7 +52,7 @@ struct LiveInjector::Mechanism {
 
   os::FaultEvidence update_link() { return injector.update_link(fault.target, fault.peer); }
 
-  // Calls `act`, and lets a paused server run for that long. See LiveInjector::is_sealed().
+  // Calls `act`, and resumes a paused server for the duration. See LiveInjector::is_sealed().
   auto while_awake(auto act) {
     const bool is_paused = injector.is_sealed(fault.target);
     if (is_paused) server().cont();
@@ -92,7 +92,7 @@ struct LiveInjector::Mechanism {
       cluster.stop_monitor(fault.target);
     }
 
-    // An idle proxy would accept one more connection and reset it, where a dead server refuses.
+    // A dead server refuses connections, but an idle proxy would accept one more and then reset it.
     if (!on_client) backend.close_to_clients(fault.target);
     update_seal();
     return began(evidence, evidence.begun);
@@ -262,8 +262,9 @@ std::vector<ProxyLink*> LiveInjector::proxies(const model::FaultSpec& fault) con
   return links;
 }
 
-// Returns true if the host is paused, and may have to wake up for a command of the runner. Its
-// input then waits in the proxies instead of its sockets, so that it executes nothing else.
+// Returns true if the host is paused, but may have to be resumed briefly for a command of the
+// runner. Its other input then waits in the proxies instead of its sockets, so that it executes
+// nothing else meanwhile.
 bool LiveInjector::is_sealed(const std::string& host) const {
   const auto pauses = [&](const ResolvedFault* fault) {
     return fault->is<model::Pause>() && fault->target == host;
@@ -272,7 +273,7 @@ bool LiveInjector::is_sealed(const std::string& host) const {
 }
 
 // Returns what the active faults do to the connections that `from` opens to `to`. As in the
-// simulator, only the handshake of a client passes a hold.
+// simulator, a partition that holds traffic also holds TCP handshakes, except those of clients.
 LinkRules LiveInjector::rules(const std::string& from, const std::string& to) const {
   const model::FaultSpec ends{.target = from, .peer = to};
   LinkRules result{active().partition(ends), active().delay(ends, Direction::to_server),
@@ -391,9 +392,10 @@ bool LiveInjector::is_client(const std::string& name) const {
   return std::ranges::count(scenario_.clients, name, &model::ClientSpec::name) > 0;
 }
 
-// Returns the messages that were held or delayed on a link, or its reset connections. The kernel
-// refuses a new connection without the proxy's knowledge, so any action of the client counts as an
-// attempt, and so does becoming a replica.
+// Returns the number of messages that were held or delayed on a link or, for a refusing partition,
+// of its reset connections. The proxy does not see the connections that the kernel refuses. So any
+// action of the client also counts as an attempt to connect, and so does being a replica on this
+// link.
 std::uint64_t LiveInjector::activity(const model::FaultSpec& fault) const {
   const auto* const partition = fault.as<model::Partition>();
   const bool is_refused = partition != nullptr && partition->mode == model::PartitionMode::refuse;

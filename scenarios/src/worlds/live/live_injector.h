@@ -62,7 +62,8 @@ class LiveInjector final : public faults::FaultInjector, faults::FaultCoverage::
   void update_links_of(const std::string& server);
   void start_dropping(PendingDrop& drop);
   void redirect(const std::string& address, const std::string& replica);
-  // Returns the end of a link between Redis servers that says that it replicates the other, or "".
+  // Asks both ends of a link between Redis servers. Returns the one that replicates the other, or
+  // "".
   std::string replica_on(const model::FaultSpec& link) const;
 
   bool is_client(const std::string& name) const override;
@@ -75,8 +76,8 @@ class LiveInjector final : public faults::FaultInjector, faults::FaultCoverage::
   Hooks hooks_;
   std::vector<PendingDrop> pending_drops_;
   std::map<std::string, std::uint64_t> actions_;  // By client.
-  // A redirected proxy keeps counting. This corrects the count of impeded messages between a client
-  // and a server, modulo 2^64.
+  // Corrections to the count of impeded messages between a client and a server, modulo 2^64. They
+  // are needed because a proxy keeps its counter when it is redirected to another server.
   std::map<std::pair<std::string, std::string>, std::uint64_t> impeded_offsets_;
   faults::FaultCoverage coverage_{scenario_, *this};
 };

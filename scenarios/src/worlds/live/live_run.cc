@@ -124,7 +124,8 @@ class LiveRun final : faults::FaultHost {
   std::string leader() override { return locks_.leader(); }
   void set_timer(Instant at, sim::Action action) override { timers_.emplace(at, action); }
   void record(const Event& event, Instant at, std::string_view note) override {
-    // The last faults are verified after the time limit, from which on events are discarded.
+    // Events after the time limit are discarded, but the last faults are verified only then.
+    // Backdate those events.
     if (event.is(Kind::fault_verified)) at = std::min(at, start_ + scenario_.until);
     record_.add(at, event, note);
   }
@@ -215,7 +216,8 @@ class LiveRun final : faults::FaultHost {
     }
     if (awaited.empty()) return;
 
-    // Only the runner knows the client's call, so the gate stops at each command with the name.
+    // The gate cannot tell which call a command belongs to, so it stops at every command with the
+    // awaited name, and the runner decides.
     const auto gate = std::make_shared<RequestGate>(
         [&names = history_, awaited, count = std::uint64_t{0}](std::string_view request) mutable {
           sim::redis::RequestParser parser;
@@ -256,7 +258,7 @@ class LiveRun final : faults::FaultHost {
                   });
     if (faults.empty()) return;
 
-    // The library may be writing to other nodes.
+    // Give the library time to finish writing to the other nodes.
     std::this_thread::sleep_for(kProcessPollInterval);
     if (!client.process().running()) return;
 

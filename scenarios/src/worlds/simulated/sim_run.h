@@ -46,14 +46,15 @@ class SimRun {
   const traffic::Traffic& traffic() const;  // Of an application. Valid like history().
   // Simulates one seed up to the probe's time, and fills in its stacks. Leaves history() invalid.
   void probe_stacks(std::uint64_t seed, external::StackProbe& probe);
-  // Throws external::Failure if the last run had child processes, and another fingerprint than an
-  // earlier one of the same seed. run() checks that for the first violation of each scenario.
+  // Throws external::Failure if the last run had child processes, and its fingerprint differs from
+  // `earlier`, that of an earlier run of the same seed. run() makes this check for the first
+  // violation of each scenario.
   void require_fingerprint(std::uint64_t earlier) const;
 
   // Makes the child processes of later runs execute every step, instead of answering from memory.
   void bypass_step_cache();
   // Lets later runs wake an idle driver late, from this simulated time on. That is much faster if
-  // its library has a timer wheel, but such a run is no replay of its scenario and seed.
+  // its library has a timer wheel, but such a run may differ from the normal run of its seed.
   void skip_idle_ticks_after(Duration time);
   bool has_late_timers() const;  // Returns true if the last run has woken a driver late.
 

@@ -51,18 +51,18 @@ class Backend {
   virtual ~Backend() = default;
 
   virtual ServerProcess& server(const std::string& name) = 0;
-  // Returns the server that accepts writes. By default, that is where the first address leads.
+  // Returns the server that accepts writes. By default, that is the target of the first link.
   virtual std::string leader() { return links_.front().target; }
   // Returns the endpoints that `client` uses. An address is named after its initial server.
   std::vector<ClientConfig::Address> addresses(const std::string& client);
   // Returns the proxies that now carry the connections which the host `from` opens to the host
-  // `to`. A client has none to a server at which no address points.
+  // `to`. For a client, there are none if none of its addresses currently leads to `to`.
   virtual std::vector<ProxyLink*> routes(const std::string& from, const std::string& to);
   // Returns an error message if a server exited although no fault killed it.
   virtual std::optional<std::string> unexpected_exit() = 0;
 
   const std::filesystem::path& folder() const { return folder_.path(); }
-  // Returns when the delay of the clients' queued requests ends. That is in the past if none waits.
+  // Returns when the last delayed request of a client is due, or a past time if none is queued.
   Instant last_request_due() const;
   ProxyLink& link(const std::string& client, const std::string& address);
   // Refuse and allow all client connections to `server`. A restarting Redis server stays closed

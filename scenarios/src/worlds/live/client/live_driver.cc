@@ -16,7 +16,8 @@ using external::Json;
 
 constexpr Duration kDriverPollInterval = std::chrono::milliseconds(1);
 
-// No exception may pass through the event loop. The runner shows the message.
+// Runs `action`, and exits if it throws, because no exception may pass through the event loop. The
+// runner shows the printed message.
 void exit_on_failure(const auto& action) {
   try {
     action();

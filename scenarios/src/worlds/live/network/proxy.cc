@@ -277,8 +277,8 @@ class Link final : public ProxyLink {
   LinkState state_;
   uv_tcp_t* listener_ = nullptr;
   bool listening_ = false;
-  bool refusing_ = false;  // By refuse().
-  bool cut_ = false;       // By the rules.
+  bool refusing_ = false;  // Connections are refused because of refuse().
+  bool cut_ = false;       // Connections are refused because of the rules.
   bool target_gone_ = false;
   detail::Alarm probe_;
 };

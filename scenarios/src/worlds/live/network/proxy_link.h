@@ -50,7 +50,8 @@ struct LinkCounters {
 
 // The combined effect of the lasting faults on a link.
 struct LinkRules {
-  sim::LinkPartition partition = {};  // `stalls` only keeps what ProxyLink::stall() has begun.
+  // `stalls` only keeps up a stall that ProxyLink::stall() began.
+  sim::LinkPartition partition = {};
   Duration delay_to_server{}, delay_to_client{};
   // A connection that opens during a hold reaches the target only when both directions are free,
   // and not at all if its client gives up first. That is how TCP's handshake behaves.
@@ -119,7 +120,8 @@ class ProxyLink {
   virtual const std::string& host() const = 0;
   virtual std::uint16_t port() const = 0;
 
-  // Replaces all holds and delays in one step. Its refusal is independent of refuse() and accept().
+  // Replaces all holds and delays in one step. A refusal in `rules` is independent of refuse() and
+  // accept().
   virtual os::FaultEvidence set_rules(const LinkRules& rules) = 0;
 
   // Buffers all data and connection closes until release(), then delivers them in order. New

@@ -125,7 +125,8 @@ void KeyTracker::record_change(const Name& name, Mirror::Change change) {
   history::Nanos deadline = history::kNoTtl;
   if (content->deadline_ms >= 0) {
     const auto when = source_.times.at_present_rate(expiry_of(*content), at_);
-    deadline = when ? history_.since_start(std::max(*when, at_)) : -2;  // -2 is a frozen clock.
+    // -2 means unknown: the server's clock is frozen.
+    deadline = when ? history_.since_start(std::max(*when, at_)) : -2;
   }
 
   const Kind kind =

@@ -128,7 +128,8 @@ TestCluster::TestCluster(const model::Scenario& scenario, history::History& name
   }
   start_server(scenario.guarded_server);
 
-  // A fault can hit the link to a later master before a restart puts it to use.
+  // Open the links to masters that a later restart will replicate, because a fault can hit such a
+  // link before the restart.
   for (const model::FaultSpec& fault : scenario.faults) {
     const auto* const again = fault.as<model::Restart>();
     if (again == nullptr || again->replica_of.empty() || mesh_ != nullptr) continue;
@@ -247,7 +248,8 @@ void TestCluster::open_links(const std::string& client) {
     links_.push_back({client, name, &link, name});
   }
 
-  // As in a simulation, a driver can keep its credentials. A user's own servers check them.
+  // Accept any credentials, so that a driver need not change its own, as in a simulation. This does
+  // not apply to the user's own servers (--redis).
   if (!binary_ || !has_driver(scenario_, client)) return;
   for (const Link& one : links_) {
     if (one.client == client) one.link->accept_any_credentials();
