@@ -28,15 +28,16 @@ namespace {
 namespace fs = std::filesystem;
 using report::Frame;
 
-// Unlike a driver's stacks, those of a program also have the standard library and launch scripts.
+// Returns true if the frame is in the application's own code. This needs more than is_users(),
+// because a program's stacks also include the standard library and launch scripts.
 bool is_in_project(const Frame& frame, const model::DriverSpec& program) {
   return is_users(frame) && fs::path(frame.file).has_extension() &&
          (model::is_below(frame.file, program.folder) ||
           model::is_below(frame.file, model::checkout_root()));
 }
 
-// Reads what Java, Go and the hooks for Python and Node.js print. Beyond the user's innermost
-// frame, keeps only the user's.
+// Parses the stack dumps that Java, Go and Holdfast's hooks for Python and Node.js print. Among the
+// callers of the user's innermost frame, keeps only the user's own frames.
 std::multiset<Frames> read_stacks(const std::string& printed, const model::DriverSpec& program) {
   static const RE2 start(R"(^("|goroutine |Stack))"), of_hook(R"re(^  File "(.*)", line (\d+))re");
   static const RE2 of_go(R"(^\t(\S+\.go):(\d+))");
@@ -92,7 +93,8 @@ report::SourceLocation locate_call(const model::Scenario& scenario, std::uint64_
     return is_in_redis != (call.kind == traffic::Call::Kind::redis);
   });
 
-  // A sender has not moved if its previous message came from the same line.
+  // The senders are the stacks that changed at the send. If none did, as when the previous message
+  // came from the same line, consider all stacks.
   std::vector<Frames> senders;
   if (after.size() > 1) {
     std::ranges::set_difference(after, stacks_at(call.sent - 2), std::back_inserter(senders));
@@ -141,7 +143,8 @@ std::string step_text(const traffic::Call& call) {
   return fmt::format("{}, done at {:.4f}", text, static_cast<double>(call.done) / 1e9);
 }
 
-// Postpones a crash that this call triggers, because a dead process has no stack.
+// Returns the scenario with any crash that `call` triggers delayed by 1 ms, because a dead process
+// has no stack to probe.
 model::Scenario spared_at(model::Scenario scenario, const report::ViolationRun& run,
                           const traffic::Call& call) {
   for (const history::Event& event : run.history.events) {
@@ -183,7 +186,8 @@ void show_collision(const model::Scenario& scenario, report::ViolationRun& run) 
           step.line = frame.text().substr(frame.file.rfind('/') + 1);
         }
 
-        // A framework may commit by itself, as for @Transactional. The unlock then stands in.
+        // A commit that a framework sends, as for @Transactional, has no line in the user's code.
+        // Then show the line of the unlock instead.
         const bool stands_in =
             misuse.pattern == history::Pattern::after_unlock && call->released != nullptr &&
             call->request == misuse.culprit->request && run.location.stack.empty();

@@ -6,8 +6,8 @@
 
 namespace holdfast::analysis {
 
-// Sets run.location to the requests behind an application's violation, from a replay. Each step of
-// a bug gets its source line, and of a weakness only the faulty one.
+// Replays an application's violation, and sets run.location to the steps of the requests involved.
+// For a bug, each step gets its source line. For a weakness, only the faulty step does.
 void show_collision(const model::Scenario& scenario, report::ViolationRun& run);
 
 }  // namespace holdfast::analysis

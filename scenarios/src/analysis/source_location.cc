@@ -45,8 +45,9 @@ constexpr auto kClientPackages = std::to_array<std::string_view>({"/redis/",
                                                                   "/hiredis-src/",
                                                                   "/redis++/"});
 
-// Some clients also have a lock, such as redis/lock.py and RedissonLock.java. Native code
-// without lines, such as libhiredis.so, counts as a client.
+// Returns true if the frame is in a Redis client library. A lock that ships with a client, such as
+// redis/lock.py or RedissonLock.java, does not count. Native code without line numbers, such as
+// libhiredis.so, does.
 bool is_in_client(const Frame& frame) {
   if (frame.line == 0) return true;
   const std::string path = "/" + short_path(frame.file);
@@ -82,7 +83,8 @@ Frames frames_of_calls(std::vector<Stack> stacks) {
   return common_frames(stacks);
 }
 
-// Sets `is_background` if a call was in progress, but stood still while another stack was sending.
+// Returns the frames of the code that sent the command, by comparing the stacks before and after
+// the send. Sets `is_background` if a lock call was in progress, but another stack did the sending.
 Frames frames_of_sender(external::StackProbe probe, bool is_in_call, bool& is_background) {
   std::ranges::sort(probe.before);
   std::ranges::sort(probe.after);
@@ -103,10 +105,11 @@ Frames frames_of_sender(external::StackProbe probe, bool is_in_call, bool& is_ba
   return frames.empty() ? frames_of_calls(probe.after) : frames;
 }
 
-// Removes the inner frames that only pass a command on. Their lines do not have its name, and their
-// caller has it at the start of a string, as in command("DEL %s", key).
+// Removes the inner frames that only pass the command `name` on. They are the frames below the
+// first line that mentions the name, if that line has it at the start of a string, as in
+// command("DEL %s", key).
 void skip_command_wrappers(Frames& frames, const std::string& name) {
-  // The get() of a smart pointer has no arguments, unlike that of a Redis client.
+  // Do not match a call without arguments: get() belongs to a smart pointer, not a Redis client.
   const RE2 named(R"((?i)\b)" + RE2::QuoteMeta(name) + R"(([^(]|\([^)]|\($))");
   const RE2 quoted(R"((?i)["'])" + RE2::QuoteMeta(name) + R"(["' ])");
   const auto first = std::ranges::find_if(
@@ -116,8 +119,8 @@ void skip_command_wrappers(Frames& frames, const std::string& name) {
   }
 }
 
-// Replays the run up to the command, and returns its sender's place, or where its caller was
-// blocked.
+// Replays the run up to the command, and returns the source location that sent it, or where the
+// caller was blocked.
 report::SourceLocation locate_command(const model::Scenario& scenario,
                                       const report::ViolationRun& run,
                                       const report::FaultyCommand& command) {

@@ -42,7 +42,7 @@ std::vector<fs::path> module_folders(const fs::path& driver) {
 
 void add_excerpt(const Frame& frame, report::SourceLocation& location) {
   constexpr std::uint32_t kBefore = 2, kAfter = 1;
-  constexpr std::size_t kLongestLine = 200;  // Minified code has only one.
+  constexpr std::size_t kLongestLine = 200;  // Minified code is one huge line.
   if (!frame.file.starts_with('/') || !model::is_file(frame.file)) return;
 
   location.first_line = frame.line - std::min(kBefore, frame.line - 1);

@@ -8,7 +8,8 @@
 
 namespace holdfast::model {
 
-// Commands are not checked against the scenario's initial roles, which may have changed.
+// Where a fault comes from. A `holdfast fault` command is not checked against the servers' initial
+// roles, because a failover may have changed them.
 enum class FaultSource : std::uint8_t { file, command };
 
 // Read and validate the two parts of a fault, in this order. Both report errors through `fields`.
