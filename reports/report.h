@@ -49,7 +49,7 @@ struct FaultyCommand {
   // An index into History::messages, if there is a command.
   std::optional<std::size_t> message = {};
   bool is_in_call = false;  // An acquire, extend or release sent it, and no watchdog.
-  // If the mistake is that its caller stayed blocked, the last time at which it was.
+  // If the mistake is that the caller stayed blocked: the last time at which it was still blocked.
   std::optional<history::Nanos> blocked_at = {};
   history::ActorId process = 0;      // The sender, or the process that was blocked.
   std::string background_text = {};  // Replaces `text` if SourceLocation::is_background.
@@ -161,7 +161,8 @@ struct ScenarioResult {
   // True if a signal ended the scenario early. It then counts as neither passed nor failed.
   bool interrupted = false;
   std::string not_met_reason = {};
-  // If only "expect" is not met, one that would be, as JSON. Saved reports omit it.
+  // If "expect" is the only thing that is not met: a value that would be met, as JSON. Saved
+  // reports omit it.
   std::string fitting_expect = {};
   std::string vacuous_reason = {};
   // Set if `vacuous_reason` is about an entry of `requires`. Saved reports omit it.

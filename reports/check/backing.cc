@@ -6,7 +6,7 @@
 namespace holdfast::check {
 namespace {
 
-// Follows the open periods of a lock's holders, and counts the nodes that back each of them.
+// Counts the nodes that have each holder's key, during the period that is checked for that holder.
 class QuorumTracker {
  public:
   QuorumTracker(CheckContext& context, Interval (*period)(const Grant&),
@@ -79,7 +79,8 @@ Nanos QuorumTracker::next_begin() const {
 // Advances to `now`, and checks every period that is open then.
 void QuorumTracker::step(Nanos now) {
   // Retire finished periods first, so that changes after their end do not count against them.
-  // Periods that never end would pile up, so many violated ones are retired early.
+  // Periods that never end would pile up, so if many are open, also retire those that have already
+  // lost their quorum.
   const bool crowded = active_.size() > CheckContext::kMaxFindings;
   std::erase_if(active_, [&](GrantIndex index) {
     const bool early = crowded && quorum_lost_[index].happened();

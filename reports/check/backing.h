@@ -15,8 +15,8 @@ namespace holdfast::check {
 
 struct Unbacked {
   GrantIndex grant = 0;
-  Moment since;               // With the change that ended the quorum, or else the grant's acquire.
-  Moment until;               // With the change that restored the quorum, if one did.
+  Moment since;               // The change that ended the quorum, or else the grant's acquire.
+  Moment until;               // The change that restored the quorum, if one did.
   GrantIndex competitor = 0;  // Another grant whose key was on one of the nodes at the end, or 0.
   bool lost_all = false;      // At some time, no node had the grant's key.
 };

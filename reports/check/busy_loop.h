@@ -1,5 +1,5 @@
-// Counts the commands that a client sends for a lock without a pause. The checker reports a busy
-// loop, and the simulator ends the run of one. thresholds.h has the numbers.
+// Counts the commands that a client sends for a lock without a pause. The checker uses the count to
+// report a busy loop, and the simulator to end a run that has one. thresholds.h has the limits.
 #pragma once
 
 #include <algorithm>
@@ -11,24 +11,26 @@
 
 namespace holdfast::check {
 
-// The commands of one process for one lock and node since its last pause, or the last call of its
-// clients.
+// The commands that one process has sent for one lock to one node in quick succession. A pause
+// between two commands, or a new call by one of the process's clients, starts a new streak.
 struct CommandStreak {
-  Nanos first = 0, last = -1;  // When they ran.
+  Nanos first = 0, last = -1;  // When the first and the last command ran.
   std::size_t commands = 0;
 };
 
 class CommandStreaks {
  public:
   explicit CommandStreaks(const history::Setup& setup) : setup_(setup) {
-    // The callers of one process may all poll at the retry interval that the scenario asks for.
+    // All callers of one process may poll at the scenario's retry interval. Shorten the gap that
+    // ends a streak, so that their combined polling does not count as a busy loop.
     const auto callers = static_cast<Nanos>(setup.callers.size() + 1);
     for (const history::LockSetup& lock : setup.locks) {
       longest_gap_ = std::min(longest_gap_, lock.poll / (kPolls * callers));
     }
   }
 
-  // Takes each event in order. Returns the streak that it continues, or else an empty one.
+  // Call this for each event, in order. Returns the streak that the event continues, or an empty
+  // streak if there is none.
   CommandStreak add(const history::Event& event) {
     using enum history::Kind;
     const history::ActorId process = setup_.process_of(event.actor);

@@ -21,7 +21,8 @@ struct Status {
   State state = State::not_checked;
   std::string why = {};                // Why the state is not_checked, such as "no write".
   std::vector<Finding> findings = {};  // The earliest 8, and the earliest of each kind.
-  // The number of violations, without that limit. Those with the same first grant count once.
+  // The number of violations, including those that `findings` omits. Violations with the same first
+  // grant count once.
   std::uint64_t violations = 0;
   // False if the scenario has no use for the check, as for a property that no
   // resource declares. It is then not checked, and reports omit it.
@@ -45,7 +46,7 @@ struct CheckResult {
   // Why the run did not exercise what the scenario describes, or "" if it did. This can also be set
   // for a violated run, whose violation then had an unintended cause.
   std::string vacuous_reason = {};
-  std::string unmet_requirement = {};  // Set if that reason is an entry of `requires`.
+  std::string unmet_requirement = {};  // Set if `vacuous_reason` is an entry of `requires`.
   bool has_required_facts = true;      // Every entry of `requires` occurred.
   std::size_t ineffective_fault = 0;   // The number (from 1) of a fault without effect, or 0.
   // The numbers (from 1) of the faults with a `probability` that took effect in this run.

@@ -87,7 +87,7 @@ void find_unserved(CheckContext& context) {
   std::vector<ActorId>& starved = context.result.starved;
   starved.clear();
 
-  // The calls of one pair are adjacent. Decide at the last of them.
+  // `calls` is sorted by client and lock. Decide about each such pair at its last call.
   const auto& calls = context.timeline.calls;
   bool served = false;
   for (std::size_t i = 0; i < calls.size(); ++i) {

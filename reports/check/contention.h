@@ -12,8 +12,10 @@ Interval active_interval(const Timeline& timeline, const Grant& grant);
 // waiting when the run ended.
 bool has_starved(const Timeline& timeline, const Grant& grant);
 
-// Returns true if an owner other than `except` has an interval that overlaps `wanted` and excludes
-// `asking`. The keys of `index` are key_of(place, 1) for readers, and otherwise key_of(place, 0).
+// Returns true if an owner other than `except` has an interval in `index` that overlaps `wanted`
+// and conflicts with the grant `asking`. Two readers do not conflict. `place` is a lock or a
+// resource. `index` must list readers under key_of(place, 1), and all others under key_of(place,
+// 0).
 inline bool has_rival(const OverlapIndex& index, std::uint16_t place, const Grant& asking,
                       Interval wanted, std::uint64_t except) {
   return index.overlaps(OverlapIndex::key_of(place, 0), wanted, except) ||

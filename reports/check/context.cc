@@ -13,7 +13,8 @@ void CheckContext::apply_contract() {
   breaches_ = judge(workspace.calls);
 }
 
-// Marks the check's own finding of the same two holders, or else adds one.
+// Records a breach of the contract as a finding. If the current check has already reported the same
+// two holders, completes that finding instead of adding another.
 void CheckContext::add_breach(const contract::Breach& breach) {
   const Grant& harmed = grant(breach.turn == nullptr ? 0 : breach.turn->id);
   const Grant& rival = grant(breach.rival == nullptr ? 0 : breach.rival->id);
@@ -64,21 +65,22 @@ void CheckContext::add_breach(const contract::Breach& breach) {
   }
 }
 
-// Gives a verdict to a finding that is no breach of the contract itself.
+// Decides whether a finding that the contract did not report, such as wrong data, harmed a caller,
+// and which fault excuses it.
 void CheckContext::judge_damage(Finding& finding) const {
   const history::Setup& setup = history.setup;
   if (finding.harmed != Property::none || finding.check == Check::non_owner_write ||
       setup.is_application())
     return;
 
-  // A store has no lock, and must reject an outdated write by itself.
+  // A scenario without locks tests a data store, which must reject an outdated write by itself.
   if (!setup.evidence.resource && setup.locks.empty()) {
     finding.harmed = property_of(finding.check);
     finding.seen = Cause::unchecked_write;
     finding.excuse = data_loss(workspace.calls, {0, finding.overlap.end});
   }
 
-  // Wrong data and overlapping leases share the verdict on the same two holders.
+  // If the same two holders also violated mutual exclusion, copy the verdict of that finding.
   const auto holders = [](const Finding& one) {
     return std::minmax(one.first_grant, one.second_grant);
   };
@@ -124,7 +126,8 @@ void CheckContext::keep_earliest(std::vector<Finding>& findings) {
     return std::tie(finding.overlap.begin, finding.events);
   });
 
-  // A rule that is violated all the time must not crowd out the others.
+  // Keep the earliest kMaxFindings, and also the earliest finding of each kind, so that a frequent
+  // kind of violation cannot crowd out the others.
   for (std::size_t i = findings.size(); i-- > kMaxFindings;) {
     const auto late = findings.begin() + static_cast<std::ptrdiff_t>(i);
     const auto kind = [](const Finding& one) {
@@ -229,7 +232,8 @@ bool CheckContext::is_disturbed(const Grant& of, Interval time) const {
   const contract::Turn* const turn = find_turn(calls, of);
   if (turn == nullptr) return true;
   return std::ranges::any_of(calls.faults, [&](const contract::Fault& fault) {
-    // low_latency rules out Sentinel and Cluster. A replica that lags then hinders no client.
+    // low_latency implies that there is no Sentinel or Cluster. Without those, a replication fault
+    // cannot hinder a client.
     if (fault.is(contract::Fault::Type::replication) && history.setup.low_latency) return false;
     return hinders(fault, *turn) && fault.touches({time.begin - calls.reconnect, time.end});
   });

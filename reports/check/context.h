@@ -99,7 +99,7 @@ class CheckContext {
   std::vector<contract::Breach> breaches_;
   std::optional<OverlapIndex> uses_;  // Built on first use, because most runs need none.
   const CheckInfo* current_ = nullptr;
-  std::vector<Finding>& spare_;     // Witnesses of earlier runs, kept to reuse their memory.
+  std::vector<Finding>& spare_;     // Findings of earlier runs, kept to reuse their memory.
   std::vector<GrantId> violators_;  // The first grant of each completed finding.
 };
 

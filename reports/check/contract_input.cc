@@ -14,7 +14,7 @@ using contract::Fault;
 using contract::kNever;
 using contract::Turn;
 
-// A history file may contain any number.
+// Clamps a time so that sums cannot overflow, because a history file may contain any number.
 Nanos limited(Nanos value) { return std::clamp(value, -kNever, kNever); }
 Nanos time_or_never(const Moment& moment) {
   return moment.happened() ? limited(moment.at) : kNever;
@@ -27,7 +27,8 @@ class FaultReader {
       : setup_(history.setup), timeline_(timeline), faults_(faults), roles_(history) {}
 
   void read(const Event& event) {
-    // The guarded server delays only the application, and callers repeat their process's events.
+    // Ignore the server of the guarded resources, whose faults delay only the application. Read a
+    // process's faults only from its first client, because its other callers repeat those events.
     const auto node = std::ranges::find(setup_.nodes, event.node, &history::NodeSetup::node);
     if (node != setup_.nodes.end() && node->guarded) return;
     if (event.is(Kind::call_cancelled)) add(Type::cancel, event);
@@ -148,13 +149,13 @@ class FaultReader {
   const history::Setup& setup_;
   const Timeline& timeline_;
   std::vector<Fault>& faults_;
-  std::multimap<State, std::size_t> open_;  // With the index in `faults_`.
+  std::multimap<State, std::size_t> open_;  // Maps each open fault to its index in `faults_`.
   ReplicationRoles roles_;
-  std::optional<std::size_t> failover_;  // The index of the one in progress.
+  std::optional<std::size_t> failover_;  // The index of the failover in progress.
 };
 
-// Removes the pauses of clients that every lock must cope with. Many small ones on the same client
-// can do harm, so their sum counts.
+// Removes the client pauses that are so short that every lock must cope with them. Many short
+// pauses can do harm together, so `limit` applies to the sum for each process.
 void remove_negligible(std::vector<Fault>& faults, Nanos limit) {
   std::map<ActorId, Nanos> totals;
   for (const Fault& fault : faults) {
@@ -238,7 +239,7 @@ void read_lease_event(const Event& event, const Grant& grant, Turn& turn) {
     turn.needs_release = !event.is_candidate();
   }
 
-  // A frozen clock never reaches its deadline.
+  // A negative validity_end() means that the clock is frozen. Assume one TTL from now.
   if (event.is(valid_until) && grant.claim != history::Claim::until_lost) {
     turn.deadline = event.validity_end() < 0 ? at + turn.ttl : limited(event.validity_end());
     if (at <= turn.acquire.end) turn.first_deadline = turn.deadline;
@@ -254,7 +255,7 @@ void read_lease_event(const Event& event, const Grant& grant, Turn& turn) {
   }
 }
 
-// Adds the declared locks, and as faults the conditions under which any request may time out.
+// Adds the declared locks. If the setup alone can make requests time out, adds a fault for that.
 void read_setup(const history::Setup& setup, contract::Run& run) {
   const bool has_replicas =
       std::ranges::any_of(setup.nodes, [](const auto& node) { return node.replica_of != 0; });
@@ -281,8 +282,9 @@ void read_setup(const history::Setup& setup, contract::Run& run) {
     may_await_replicas |= lock.replicas > 0;
   }
 
-  // If only a request that must first connect can time out, that is like a connection that broke
-  // long ago: a single call may fail, but nobody may stall.
+  // If any request can time out, model that as a fault that never ends. If only a request that must
+  // first connect can time out, model it as a connection that broke long ago: a single call may
+  // fail, but nobody may stall.
   if (!has_fault_record || (setup.replicas_lag && may_await_replicas) ||
       setup.slowest_round_trip > timeout) {
     run.faults.push_back({Fault::Type::silence});

@@ -19,7 +19,7 @@ class Exclusion {
   // `period` is Grant::section or Grant::window. Uses Workspace::lists and Workspace::cells.
   Exclusion(CheckContext& context, Interval Grant::* period, std::size_t places)
       : context_(context), period_(period), open_(context.workspace.lists) {
-    reset_lists(open_, 2 * places);  // The other holders of each place, and then its readers.
+    reset_lists(open_, 2 * places);  // Two lists per place: non-readers, then readers.
     context.workspace.cells.reset(context.timeline.cells());
   }
 
@@ -34,7 +34,8 @@ class Exclusion {
     const auto has_ended = [&](GrantIndex other) { return period_of(other).end <= period.begin; };
 
     if (grant.setup->permits > 1) {
-      // An exempt holder shares one permit with the new one. The longer period stands for both.
+      // An earlier holder that `conflicts` exempts shares one permit with the new holder. Keep only
+      // the one whose period ends later.
       std::erase_if(holders, [&](GrantIndex other) {
         return has_ended(other) || (!conflicts(other) && period_of(other).end <= period.end);
       });

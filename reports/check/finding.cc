@@ -40,7 +40,8 @@ report::LabelledCause Finding::labelled() const {
 std::size_t Finding::severity_rank() const {
   // Nothing prevents an overlap after a pause, but the stale write that follows has a fix.
   if (check == Check::stale_write && is(Excuse::pause)) return 0;
-  // A stall that is no bug says less than the key behind it, which the search can follow up.
+  // Rank a stall that is not a bug last. The finding about the key that caused the stall says more,
+  // and the search can follow that one up.
   if (check == Check::progress && label() == report::Label::weakness) return 1 + kChecks;
   return 1 + static_cast<std::size_t>(check);
 }

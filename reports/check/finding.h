@@ -31,8 +31,8 @@ struct Diagnosis {
   std::string_view remedy = {};  // If set, the evidence calls for this instead of the usual one.
   Excuse excuse = Excuse::none;
 
-  // Return true if this is named after an argument. A cause has precedence over an excuse, and
-  // Cause::none means that there is neither.
+  // These return true if the diagnosis is one of the arguments. An excuse matches only if there is
+  // no cause. Cause::none matches if there is neither a cause nor an excuse.
   bool is(Excuse one) const { return cause == Cause::none && excuse == one; }
   bool is(Cause one) const { return one == Cause::none ? is(Excuse::none) : cause == one; }
   bool is(auto first, auto second, auto... rest) const { return is(first) || is(second, rest...); }
@@ -68,7 +68,8 @@ struct Finding : Diagnosis {
 
   // -- The diagnosis sets these.
 
-  // The holder also worked past its lease, so the violation might occur without its excuse.
+  // The holder also worked past its lease, so the violation might occur even without the fault that
+  // excuses it.
   bool is_overdetermined = false;
   // For a library crash, a few words that tell it from other crashes. For breaks-after, the faults.
   std::string suffix = {};
@@ -87,23 +88,26 @@ struct Finding : Diagnosis {
   bool is_bug() const { return label() == report::Label::bug; }
   bool is_limit() const { return label() == report::Label::design_limit; }
 
-  // Returns the row of the cause, or else of the excuse, the harmed property or the check.
+  // Returns the vocabulary entry of the cause, or else of the excuse, the harmed property or the
+  // check.
   const Entry& entry() const;
   std::string_view reason() const { return entry().meaning; }
-  // Returns the row's name with any suffix: "key-without-ttl", "deleted-by-owner-in-renewal".
+  // Returns the name of entry() with any suffix: "key-without-ttl", "deleted-by-owner-in-renewal".
   std::string title() const;
-  std::string group() const;  // Adds the label, as in "bug-key-without-ttl" or "limit-pause".
-  // Adds the origin. This is equal for two findings of the same mistake.
+  std::string group() const;  // Returns the label and the title: "bug-key-without-ttl".
+  // Returns group() and the origin. Two findings of the same mistake have the same key.
   std::string key() const { return origin.empty() ? group() : group() + " " + origin; }
   // Returns the name that accepts exactly this finding. See finding_name.h.
   std::string id() const;
   report::LabelledCause labelled() const;
-  // Sorts by label, and then those with a cause first, each in the order of the rows.
+  // Returns a key that sorts by label, then puts findings with a cause first, and then follows the
+  // order of the vocabulary.
   auto order() const {
     return std::tuple(label(), cause == Cause::none, cause,
                       cause == Cause::none ? excuse : Excuse::none);
   }
-  std::size_t severity_rank() const;  // Is lower for a better example of the same mistake.
+  // Returns a lower number for a better example of the same mistake.
+  std::size_t severity_rank() const;
 
   // Returns true if `other`, from a variant of the run, shows that the problem is still there: it
   // has the same name or a worse label, or the TTL ran out in both.

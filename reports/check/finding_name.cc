@@ -56,11 +56,12 @@ bool FindingName::covers(const Finding& finding) const {
   const auto has = [this](std::string_view title) { return std::ranges::count(titles, title) > 0; };
   if (has(kUnconfirmed)) return finding.is(Cause::none) && !finding.is_bug();
 
-  // A harm alone stands for the finding that has no cause.
+  // A name that has only a harm, such as "two holders", matches a finding without a cause.
   const auto is_its_harm = [&](Check harm) { return name(harm) == finding.title(); };
   const bool has_title =
       titles.empty() ? std::ranges::any_of(harms, is_its_harm) : has(finding.title());
-  // The same harm from the same command is one finding, whichever cause a run shows.
+  // Runs can show different causes for one mistake. The name therefore also matches a finding with
+  // another cause, if its harm and its faulty command are the same.
   const bool has_facts = !titles.empty() && std::ranges::count(harms, finding.check) > 0 &&
                          finding.cause != Cause::none && origin.find(' ') != origin.npos &&
                          origin == finding.origin;

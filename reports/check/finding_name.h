@@ -18,15 +18,15 @@ struct FindingName {
   explicit FindingName(std::string_view written);
 
   // Returns true if accepting this name accepts the finding. A name with a harm does not cover a
-  // worse one, and a name with an origin covers no other. Only "no fault" covers a bug that needs
-  // none.
+  // worse harm, and a name with an origin does not cover another origin. A bug that occurs without
+  // a fault is covered only by a name that says "no fault".
   bool covers(const Finding& finding) const;
 
   std::vector<std::string> titles;  // As from Finding::title().
   std::vector<Check> harms;
   std::string origin;
   bool needs_no_fault = false;
-  std::optional<std::string> unknown;  // A part that means nothing.
+  std::optional<std::string> unknown;  // A part of the text that was not recognized.
 };
 
 // Returns true if the words of `part` are the first words of `whole`.

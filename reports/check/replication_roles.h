@@ -28,8 +28,8 @@ class ReplicationRoles {
   const history::History& history_;
   const history::Setup& setup_ = history_.setup;
   bool moves_slots_ = false;  // Is set at the first change of roles.
-  // These have only what differs from the start.
-  std::map<NodeId, NodeId> master_of_;    // It is 0 for a master.
+  // These record only the changes since the start of the run.
+  std::map<NodeId, NodeId> master_of_;    // 0 for a node that is a master.
   std::map<NodeId, NodeId> directed_to_;  // By the group's first master.
   std::set<NodeId> crashed_;
 };

@@ -25,13 +25,15 @@ inline constexpr Nanos kRounding = 2 * kExpiryResolution;
 constexpr Nanos largest_ttl_margin(Nanos lease) { return std::max(kSecond, lease / 4) + kRounding; }
 constexpr Nanos longest_lease(Nanos ttl) { return ttl + largest_ttl_margin(ttl); }
 
-// Returns the shortfall of a TTL that is a mistake whether or not the key would have lasted long
-// enough without it. Rounding down to whole seconds takes less from a lease of 4 s or more.
+// Returns by how much a TTL must fall short of the lease to count as a mistake, even if the key
+// would have expired too early anyway. Rounding a lease of 4 s or more down to whole seconds loses
+// less than this.
 constexpr Nanos gross_shortfall(Nanos lease) { return lease / 4; }
 
 // -- Faults that are too small to excuse anything
 
-// Twice the 1 % that Redlock allows for, and 1,000 times the drift of an ordinary crystal.
+// The largest drift that every lock must tolerate. It is twice the 1 % that Redlock allows for, and
+// 1,000 times the drift of an ordinary crystal.
 inline constexpr std::int64_t kHarmlessDriftPpm = 20'000;
 constexpr Nanos harmless_drift(Nanos time) { return time / (1'000'000 / kHarmlessDriftPpm); }
 
@@ -76,12 +78,13 @@ inline constexpr Nanos kLongestRecovery = 300 * kSecond;
 
 // -- Waiting
 
-// A waiter gets at least this many retry intervals, which vary by up to a factor of two.
+// A waiter gets at least this many retry intervals to notice a free lock. The intervals vary by up
+// to a factor of two.
 inline constexpr Nanos kPolls = 4;
 
 // Returns the longest pause between two failed calls of a caller that still counts as waiting. The
-// bounds below are half a TTL or more, so 25 calls per TTL give the lock at least 12 chances. That
-// is the rate of the starters, which retry after 200 ms with a TTL of 5 s.
+// bounds below are half a TTL or more, so 25 calls per TTL give the lock at least 12 chances. The
+// starter files of `holdfast new` call at that rate: every 200 ms, with a TTL of 5 s.
 constexpr Nanos longest_pause_of_waiter(Nanos ttl, Nanos retry) {
   return std::max(retry, ttl / 25 / kMillisecond * kMillisecond);
 }
@@ -132,11 +135,14 @@ constexpr Nanos short_outage(Nanos ttl) { return ttl / 4; }
 // Commands this close together have no sleep between them. It is several round trips in a data
 // centre, and half of the shortest retry delay that libraries use by default.
 inline constexpr Nanos kBusyGap = 5 * kMillisecond;
-// No call needs this many commands. The largest seen, with reconnects and a queue, has about 30.
+// This many commands in a row are a busy loop. The most seen in a legitimate call, with reconnects
+// and a queue, is about 30.
 inline constexpr std::size_t kBusyCommands = 200;
-// A simulation ends after this many, which take a driver about a second of CPU time.
+// A simulation ends once a busy loop has sent this many commands. They take a driver about a second
+// of CPU time.
 inline constexpr std::size_t kBusyCommandsToEndRun = 1'000;
-// The same if the scenario `requires` later events. It lets a loop last for several seconds.
+// Replaces kBusyCommandsToEndRun if the scenario `requires` events. It lets a loop last for several
+// seconds, so that those events can still occur.
 inline constexpr std::size_t kBusyCommandsToEndScenario = 10'000;
 
 }  // namespace holdfast::check

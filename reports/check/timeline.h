@@ -140,7 +140,7 @@ struct KeyPlace {
   std::uint8_t entry = 0;  // See Event::entry().
 };
 
-// Adds whose key it is.
+// The place of a lock key, together with its owner.
 struct KeyIdentity : KeyPlace {
   TokenId token = 0;
   ActorId setter = 0;    // The client that set the key, even if this is a replica's copy, or 0.
@@ -154,8 +154,8 @@ struct StoredKey : KeyIdentity {
   KeySpanIndex last_span = 0;  // The span that gave the key its last deadline.
 };
 
-// A period in which a lock key on one node has the same token and deadline. Checks check these.
-// A change of the TTL or of the node's clock starts a new span. Unlike its StoredKey, a span
+// A period in which a lock key on one node has the same token and deadline. The checks work on
+// spans. A change of the TTL or of the node's clock starts a new span. Unlike its StoredKey, a span
 // continues while the node is down, because no other client can take the key then.
 struct KeySpan : KeyIdentity {
   KeySpanIndex previous = 0;  // The span that gave the same StoredKey its previous deadline, or 0.
@@ -170,8 +170,8 @@ struct KeySpan : KeyIdentity {
 
 inline constexpr Nanos kUnknownDeadline = -2;
 
-// A change of a key that clients see in one cell (see Timeline::first_cell). `span` is 0 if
-// the key is now absent.
+// A change of the key that clients see in one cell, that is, for one lock at one server address.
+// `span` is 0 if the key is now absent.
 struct CellChange {
   Nanos at = 0;
   EventIndex event = kNoEvent;
@@ -265,7 +265,8 @@ class Timeline {
   }
   // Returns a span for each deadline that an event gave the key, starting with its creation.
   std::vector<KeySpan> deadlines(const StoredKey& key) const;
-  // Returns the last of those that began before `event`. The key must have been set before `event`.
+  // Returns the last span of deadlines() that began before `event`. The key must have been set
+  // before `event`.
   const KeySpan& deadline_before(const StoredKey& key, EventIndex event) const;
   // Returns true if the key holds a token of this grant.
   bool backs(const KeySpan& span, GrantIndex grant) const {

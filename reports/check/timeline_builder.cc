@@ -425,7 +425,8 @@ TimelineBuilder::KeyState& TimelineBuilder::state_of(KeyPlace place) {
   return states[place.entry];
 }
 
-// Returns every place on the node at which some node has had a key, or may have its first.
+// Returns every place on `node` that can have a key: for each lock, the entries from 0 to the
+// highest that any node has used so far.
 std::vector<KeyPlace> TimelineBuilder::places_on(NodeId node) const {
   std::vector<KeyPlace> places;
   for (LockIndex lock = 0; lock < static_cast<LockIndex>(locks_); ++lock) {

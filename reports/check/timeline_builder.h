@@ -75,7 +75,8 @@ class TimelineBuilder : private Timeline {
   // For each actor, the grants with an open critical section, and those with a known valid_until.
   std::vector<std::vector<GrantIndex>> open_sections_, dated_;
   std::vector<Moment> token_sent_;  // The last attempt with each token.
-  // The latest of the first `indexed_spans_` spans by lock, token, node and, optionally, deadline.
+  // Maps a lock, token, node and optional deadline to the latest span that has them. It covers the
+  // first `indexed_spans_` spans.
   std::map<std::tuple<LockIndex, TokenId, NodeId, std::optional<Nanos>>, KeySpanIndex> originals_;
   KeySpanIndex indexed_spans_ = 0;
   std::vector<NodeId> node_at_;         // The node that currently serves each address.

@@ -28,7 +28,7 @@ constexpr std::array kExcuseRows{
 #undef HOLDFAST_ENTRY
 
 constexpr auto kFormerNames = std::to_array<std::pair<std::string_view, std::string_view>>({
-    // In "expect" and "violates".
+    // Former names that "expect" and "violates" still take.
     {"quorum-backed", "key-lost"},
     {"leak", "key-left-behind"},
     {"effective-renewal", "false-renewal"},
@@ -36,7 +36,7 @@ constexpr auto kFormerNames = std::to_array<std::pair<std::string_view, std::str
     {"handover", "slow-handover"},
     {"lock-use", "lock-misuse"},
 
-    // In "accept".
+    // Former names that "accept" still takes.
     {"two-holders", "mutual-exclusion"},
     {"extended-after-loss", "loss-notification (renewal)"},
     {"loss-not-reported", "loss-notification (hold)"},

@@ -92,7 +92,9 @@ struct Entry {
   // The application itself suffers the harm. Reports lead with these properties.
   bool is_felt = false;
   LockCall usual_call = LockCall::acquire;  // The call that makes the mistake.
-  bool names_call = false;                  // In another call, it is another mistake.
+  // In a call other than `usual_call`, the cause counts as a different mistake, and the finding's
+  // title names that call.
+  bool names_call = false;
 
   bool needs(Requirement requirement) const { return (requirements & requirement) != 0; }
 };

@@ -110,7 +110,8 @@ void Chain::add(Step step) {
     return limit_repetitions(record_.event(steps_.back().event));
   }
 
-  // A text that names a fault wins, and then the higher weight. The higher weight stays either way.
+  // Prefer the step that names a fault, and then the one with the higher weight. Whichever step
+  // stays gets the higher of the two weights.
   const auto rank = [](const Step& one) { return std::pair(!one.faults.empty(), one.weight); };
   const int weight = std::max(known->weight, step.weight);
   if (rank(step) > rank(*known)) *known = std::move(step);
@@ -315,7 +316,8 @@ std::string Chain::other_faults(const std::vector<Step>& dropped,
     for (const std::uint32_t fault : step.faults) unnamed.erase(fault);
   }
 
-  // A redundant fault that some text blames is in neither list, which would contradict that text.
+  // Omit a fault that replays found redundant but that some text blames, because calling it "not
+  // needed" would contradict that text.
   std::set<std::uint32_t> others, not_needed;
   for (const std::uint32_t fault : unnamed) {
     if (!is_redundant(fault)) others.insert(fault);

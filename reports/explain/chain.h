@@ -74,7 +74,7 @@ class Chain {
   bool is_unnecessary(EventIndex effect) const;
   // Makes the step of `event` the decisive one, because it tells the diagnosis better.
   void mark_decisive(EventIndex event);
-  // Does so if the diagnosis blames a failover.
+  // Calls mark_decisive() if the diagnosis blames a failover or an ignored WAIT.
   void mark_failover(EventIndex event) {
     if (blames(Excuse::failover, Cause::wait_ignored)) mark_decisive(event);
   }

@@ -40,7 +40,8 @@ bool can_cause(const Record& record, const Message& command, const Event& e) {
              std::tuple(e.at, e.sent_at(), e.node, record.history.setup.process_of(e.actor));
 }
 
-// Returns what the grant's client was doing with it at the time `at`, which is after its call.
+// Returns which call of the grant was in progress at the time `at`, which must not precede its
+// acquire call.
 Call call_at(const Record& record, const Grant& grant, Nanos at) {
   const auto precedes = [at](const check::Moment& end) { return !end.happened() || at < end.at; };
   if (precedes(grant.returned)) return Call::acquire;
@@ -50,7 +51,7 @@ Call call_at(const Record& record, const Grant& grant, Nanos at) {
   return is_nested ? call_at(record, record.grants[grant.outer], at) : Call::background;
 }
 
-// Is equal for the repetitions of a command that have the same outcome.
+// Returns a value that is equal for repetitions of a command with the same outcome.
 auto kind_of(const SentCommand& sent) {
   const Message& message = *sent.message;
   return std::tuple(message.node, sent.call, sent.name(), message.script, sent.changed_key,
@@ -59,7 +60,7 @@ auto kind_of(const SentCommand& sent) {
 
 std::string sender_text(const Record& record, const SentCommand& sent) {
   const std::string client = record.actor(sent.actor);
-  // Only a changed key tells the callers of a process apart.
+  // If several callers share the process, the sender is known only if the command changed a key.
   const bool is_shared = std::ranges::count(record.history.setup.callers, sent.message->client,
                                             &history::Caller::process) > 0;
   if (is_shared && !sent.changed_key) return client + "'s process";
@@ -221,8 +222,9 @@ const Message* command_behind(const Record& record, EventIndex index) {
   return found;
 }
 
-// Adds the related command, and those of the same grant that
-// belong to the same call, changed the key or were its release. Of repetitions, the last counts.
+// Besides the faulty command, lists Suspect::related, and the same grant's commands that belong to
+// the same call, changed the key or were its release. A repeated command is listed only the last
+// time.
 FaultyCommand describe_suspect(const Record& record, const Suspect& suspect) {
   if (suspect.grant == nullptr) return {};
   const std::vector<SentCommand> all = commands_of(record, suspect);
@@ -303,7 +305,8 @@ SentCommand::SentCommand(const Record& record, const Message& command, history::
   grant = record.grant_at(record.latest_before(actor, lock, index_after(record, command.sent)));
   if (grant != nullptr) call = call_at(record, *grant, command.sent);
 
-  // A holder may also clean up after an earlier attempt, or look at its key.
+  // Not every command during a lease is a renewal: a holder may also clean up after an earlier
+  // attempt, or read its key.
   const auto is_no_renewal = [&](EventIndex one) {
     return all[one].is(Kind::key_deleted) || all[one].call() == Call::nested;
   };
@@ -345,7 +348,8 @@ FaultyCommand faulty_command(const Record& record, const check::Finding& finding
   if (stuck.message) stuck.blocked_at = chain.waiter->until;
   if (harmful.text.empty()) return stuck;
 
-  // A renewal that was never sent has no line, so the line of the last command is only a fact.
+  // The mistake is a renewal that was never sent, so no source line is to blame. Show the last
+  // command only as a note.
   if (chain.blames(Cause::not_renewed, Excuse::watchdog_gives_up) && harmful.is_in_call) {
     harmful.facts.push_back(
         {"note", "No renewal followed this command", std::exchange(harmful.message, {})});

@@ -30,7 +30,8 @@ struct SentCommand {
 // only set up a connection or a transaction.
 std::vector<SentCommand> lock_commands(const Record& record);
 
-// Returns those that the client's process sent during `time`, or at its instant if it is empty.
+// Returns the commands that the client's process sent during `time`. An empty interval stands for
+// its one instant.
 std::vector<const history::Message*> commands_during(const Record& record, history::ActorId client,
                                                      check::Interval time);
 // Returns the command that caused an event, or null. `index` may be kNoEvent.

@@ -30,7 +30,7 @@ bool is_active(const Record& record, const StateChange& effect, EventIndex index
 
 // Returns the number of the latest fault with the symptom and the target of `effect`, or 0.
 std::uint32_t fault_behind(const Record& record, EventIndex effect);
-// Does the same, but returns 0 unless `effect` is one of the links that a split has cut.
+// Like fault_behind(), but returns 0 unless `effect` is a link that a network split has cut.
 std::uint32_t split_behind(const Record& record, EventIndex effect);
 
 // Returns the events that give a clock its initial offset or drift.

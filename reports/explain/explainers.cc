@@ -198,7 +198,7 @@ void trace_lost_quorum(Chain& chain, const Record& record, const Finding& findin
 
 // Blames the last command that the finding's first grant sent before the violation.
 void trace_last_command(Chain& chain, const Record& record, const Finding& finding) {
-  // The next call may begin in the instant in which the harmed one returns.
+  // Stop 1 ns before the harmed call returns, because the next call may begin in that instant.
   const bool follows_call = finding.harmed_call != LockCall::hold;
   chain.culprit = {record.grant(finding.first_grant),
                    finding.overlap.begin - (follows_call ? 1 : 0)};

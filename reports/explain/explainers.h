@@ -1,5 +1,5 @@
-// How reports present the findings of each check. One without a case in explainer() gets a general
-// sentence.
+// How reports present the findings of each check. A check without a case in explainer() gets a
+// general sentence.
 #pragma once
 
 #include <string_view>
@@ -18,8 +18,8 @@ struct HighlightedLanes {
 };
 
 struct Explainer {
-  // Describes the violation in one sentence. The finding must have the events that the check's
-  // check adds.
+  // Describes the violation in one sentence. The finding must have the events that its check
+  // function adds.
   Summary (*summarize)(const Record&, const check::Finding&) = nullptr;
   std::vector<Tracer> tracers = {};
   HighlightedLanes lanes = {};

@@ -11,7 +11,7 @@ namespace holdfast::report {
 namespace {
 
 // Returns true if the event ends a call with a failure. An acquire that merely finds the lock taken
-// is none.
+// does not count as a failure.
 bool is_failed_call(const Event& event) {
   if (event.is(Kind::acquire_returned)) return !event.acquired() && event.note != 0;
   if (event.is(Kind::release_returned))
@@ -37,7 +37,8 @@ struct HarmedCall {
       sent = commands_during(record, grant->actor, time);
   }
 
-  // The messages may be incomplete, so the servers must not have seen a command either.
+  // Returns true if the call certainly sent no command. The recorded messages may be incomplete, so
+  // this also requires that no server executed a command from the caller's process.
   bool sent_nothing() const {
     const history::History& history = record.history;
     const bool has_messages =
@@ -78,7 +79,8 @@ struct HarmedCall {
     return nullptr;
   }
 
-  // Returns what Finding::origin has after the call, or "" if that is unknown.
+  // Returns the part of Finding::origin that follows the call's name, such as " DEL", or "" if it
+  // is unknown.
   std::string origin() const {
     if (!sent_nothing())
       return sent.empty() || shares_commands() ? "" : " " + name_of(*sent.back());
@@ -127,7 +129,8 @@ void identify(const Record& record, check::Finding& bug) {
     bug.origin = std::string(name(call.kind)) + call.origin();
     return;
   }
-  // Every command that compares a shared token shows the same mistake.
+  // Name no command for a shared token, because every command that compares the token would show
+  // the same mistake.
   const history::Message* const command =
       bug.is(Cause::shared_token) ? nullptr : command_behind(record, bug.event);
   bug.origin = std::string(name(bug.call)) + (command == nullptr ? "" : " " + name_of(*command));
@@ -138,7 +141,8 @@ void add_facts(const Record& record, const check::Finding& bug, FaultyCommand& c
   if (call.grant == nullptr) return;
   const std::string caller = record.actor(call.grant->actor);
 
-  // Give the bug a line: that of the last command, or where the call was blocked.
+  // If no command is blamed yet, use the last one, or the place where the call was blocked, so that
+  // the report can show a source line.
   if (command.text.empty()) {
     const Event* const failure = call.sent_nothing() ? call.earlier_failure() : nullptr;
     command = describe_suspect(

@@ -50,7 +50,8 @@ struct KeyLoss {
 
 constexpr Nanos kSameLossWindow = 100'000'000;  // Key losses within 100 ms are grouped.
 
-// Returns true if `key` was lost as those of `loss` were. Null stands for a key that was never set.
+// Returns true if `key` was lost in the same way as the keys of `loss`, and at about the same time.
+// Null stands for a key that was never set.
 bool is_same_loss(const Record& record, const KeyLoss& loss, const StoredKey* key) {
   if (key == nullptr || loss.keys.empty()) return key == nullptr && loss.keys.empty();
   const Event& a = record.event(loss.event);
@@ -61,9 +62,9 @@ bool is_same_loss(const Record& record, const KeyLoss& loss, const StoredKey* ke
   return !a.is(Kind::key_dropped) || a.drop_cause() == b.drop_cause();
 }
 
-// The simulator reports every key of a server as dropped when that crashes. Returns the restart if
-// it came before `index` and after the key's deadline, so that the key had expired either way.
-// Otherwise returns kNoEvent.
+// Returns the restart of the key's server if the key would have expired while the server was down,
+// and the restart came before `index`. Otherwise returns kNoEvent. The simulator reports every key
+// of a crashed server as dropped, so the history does not show such an expiry.
 EventIndex restart_after_deadline(const Record& record, const StoredKey& key, EventIndex index) {
   const EventIndex removed = key.removed.event;
   if (!record.event(removed).is(Kind::key_dropped) ||
@@ -119,7 +120,7 @@ bool includes(const KeyLoss& loss, EventIndex index) {
   return index != kNoEvent && (loss.event == index || std::ranges::any_of(loss.keys, is_removed));
 }
 
-// Returns why the keys expired: the chain's own diagnosis if that is about them.
+// Returns why the keys of `loss` expired. Reuses the chain's diagnosis if it concerns these keys.
 Diagnosis why_expired(const Chain& chain, const Record& record, const Grant& grant,
                       const KeyLoss& loss) {
   const Diagnosis& main = chain.diagnosis;
@@ -132,11 +133,12 @@ Diagnosis why_expired(const Chain& chain, const Record& record, const Grant& gra
                          was_down ? last.deadline : record.event(loss.event).at);
 }
 
-// Returns how long before the end of its TTL the key expired, or 0 if ordinary clocks differ as
-// much.
+// Returns how long before the end of its TTL the key expired, or 0 if ordinary clock drift explains
+// the difference.
 Nanos expired_early(const Record& record, const Grant& grant, const KeyLoss& loss) {
   const KeySpan& last = record.key_spans[loss.keys.front()->last_span];
-  // A replica may only have missed the last renewal.
+  // A replica's copy can expire early just because it missed the last renewal. Count that only if a
+  // clock was wrong.
   const bool is_copy = record.event(last.opened).actor == 0;
   if (is_copy && wrong_clock(record.contract_input, last.to, check::kRounding) == Excuse::none) {
     return 0;
@@ -299,7 +301,8 @@ void add_own_removal(Chain& chain, const Record& record, const Grant& grant, con
                           is_early ? " before its acquire returned" : ""));
   }
 
-  // After a release call, the removal is normal. A renewal may be reacting to a server's fault.
+  // If the owner had called release, show that call, because it explains the removal. If the
+  // removal is the mistake, show the earlier faults, to which a renewal may have reacted.
   if (grant.release_called.event < loss.event) {
     chain.add(grant.release_called.event, weight::kIndirect);
   }

@@ -162,8 +162,9 @@ void trace_leftover_keys(Chain& chain, const Record& record, const check::Findin
   const Grant* grant = record.grant(finding.first_grant);
   const history::ResourceId lock = grant != nullptr ? grant->resource : finding.resource;
 
-  // A leak names one node and begins when the key is overdue. A blocked waiter names no node, and
-  // the keys that count are those that are still there at the end of its wait.
+  // The finding is about a leftover key or about a blocked waiter. The first kind names one node,
+  // and begins when the key is overdue. The second names no node, and the keys that count are those
+  // that still exist at the end of the wait.
   const bool is_leak = finding.node != 0;
   const Nanos until = is_leak ? finding.overlap.begin : finding.overlap.end - 1;
   for (const history::NodeSetup& node : record.history.setup.nodes) {

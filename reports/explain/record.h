@@ -88,7 +88,7 @@ struct Record : check::Timeline {
   const StoredKey* changed_by(EventIndex index) const;
   // Returns the first of keys_at(), or null if there was none.
   const StoredKey* held_at(history::NodeId node, history::ResourceId lock, EventIndex index) const;
-  // Does the same for the keys that belong to `grant`.
+  // Like held_at(), but considers only the keys that belong to `grant`.
   const StoredKey* own_key_at(history::NodeId node, const Grant& grant, EventIndex index) const;
   // Returns the grant's latest key on `node` that was set before `index`, even if it was gone by
   // then, or null.

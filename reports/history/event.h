@@ -161,7 +161,7 @@ enum class Symptom : std::uint8_t {
   failed_replies
 };
 enum class CheckOutcome : std::uint8_t { unknown, passed, failed };
-// How an application misuses its lock. Of two patterns, the earlier one explains more.
+// How an application misuses its lock. If two patterns apply, the one listed first explains more.
 enum class Pattern : std::uint8_t {
   foreign_unlock,
   slow_call,  // The key expires during one call to a service that does not hold the data.

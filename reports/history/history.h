@@ -80,7 +80,7 @@ struct LockClaims {
   bool records_requests = false;
   bool records_crashes = false;  // The history shows if an uncaught error ends the process.
 
-  // Each of these holds under every fault, unless it names one.
+  // Each of these promises holds under every fault, unless its comment names a particular fault.
   bool answers_held = false;          // held() is false once the lease has ended.
   bool cleans_up = false;             // The key of a failed request is removed before its TTL ends.
   bool survives_clock_steps = false;  // A step of the client's wall clock does no harm.
@@ -197,7 +197,7 @@ struct Setup {
   bool low_latency = false;
   Nanos slowest_round_trip = 0;  // Without a fault. Only a simulation knows it.
   bool replicas_lag = false;     // WAIT can time out although no event shows a fault.
-  bool checks_handover = false;  // That check is checked only on request.
+  bool checks_handover = false;  // Enables the check slow-handover, which is off by default.
   Evidence evidence;
   // The claims of every client that is not in `drivers`.
   LockClaims claims = {.claim = Claim::handle,
@@ -205,7 +205,7 @@ struct Setup {
                        .records_requests = true,
                        .plain_keys = true};
   std::vector<DriverSetup> drivers = {};
-  // Set if the clients are the programs of an application. It lists the only checks to check.
+  // Not empty if the clients are the programs of an application. Only the checks listed here run.
   std::set<std::string, std::less<>> application = {};
   // Set if the history is only the part of an external history that violates this check. Each
   // event's note then describes the event.

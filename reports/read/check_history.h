@@ -38,7 +38,7 @@ void check_and_explain(ViolationRun& run, std::optional<check::Check> focus = {}
 void check_lock_log(LineReader& lines, const LogOptions& options, ScenarioResult& result);
 void check_jepsen_history(LineReader& lines, ScenarioResult& result);
 
-// A semaphore's other holders have higher ids.
+// The grant ids of the two parties in an excerpt. A semaphore's other holders have higher ids.
 inline constexpr history::GrantId kEarlierGrant = 1, kViolatingGrant = 2;
 struct ExcerptStep {
   history::Nanos at = 0;

@@ -109,16 +109,17 @@ struct LockLog {
   ScenarioResult& result;
   const LogOptions& options;
   Nanos skew = options.clock_skew.value_or(0);
-  // Lines are numbered across all files. This has the number before each file's first line.
+  // Lines are numbered across all files. This maps the number before a file's first line to the
+  // file's name.
   std::map<std::uint32_t, std::string> files = {};
   history::Names clients = {}, locks = {};
   std::deque<Entry> entries = {};
   std::vector<Section> sections = {};
   std::map<std::uint32_t, Sharing> sharing = {};    // By lock.
-  std::set<std::uint32_t> inconsistent_locks = {};  // Their lines disagree on that.
+  std::set<std::uint32_t> inconsistent_locks = {};  // Locks whose lines disagree on their Sharing.
 
   std::uint64_t unrelated_lines = 0, unusable_lines = 0;
-  std::uint32_t first_unusable = 0;  // That line's number and its problem.
+  std::uint32_t first_unusable = 0;  // The number of the first unusable line, and its problem.
   std::string first_problem = {};
   // The numbers of the unusable lines, by the client that they name. 0 stands for an unknown one.
   std::map<std::uint32_t, std::vector<std::uint32_t>> lost_events = {};
@@ -418,7 +419,8 @@ struct LockLog {
   // if some do not.
   std::vector<Overlap> proven_overlaps(std::size_t pairs, std::string& doubt) {
     std::vector<Overlap> apparent = find_overlaps();
-    // Lost or repeated lines look like nesting.
+    // Lost or repeated lines can look like nested acquisitions, so a damaged log needs a second
+    // pass.
     const bool is_damaged = entries.size() != 2 * pairs || unusable_lines > 0 ||
                             std::ranges::adjacent_find(entries, is_repeat) != entries.end();
     if (apparent.empty() || !is_damaged) return apparent;
@@ -531,7 +533,8 @@ void check_lock_log(LineReader& lines, const LogOptions& options, ScenarioResult
 
   log.check_exclusion(pairs);
   log.check_tokens();
-  // Ordered tokens alone do not make a log valid.
+  // Without a violation, the log counts as checked only if mutual exclusion was checked. Fencing
+  // tokens in the right order are not enough.
   if (result.violations.empty()) result.checked = result.checks.front().held;
 }
 

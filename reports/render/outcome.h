@@ -18,7 +18,7 @@ std::string_view mark(const ScenarioResult& scenario);
 // Says what the violations did to the user, as in "two holders and a stale write". If the
 // application felt none of them, names the most severe. Returns "" if `violated` is empty.
 std::string what_happened(const std::vector<check::Check>& violated, bool is_semaphore);
-// Does the same for the violations of a run.
+// Like the overload above, for the violations of one run.
 std::string what_happened(const ViolationRun& run);
 bool is_semaphore(const ViolationRun& run);
 
@@ -47,7 +47,7 @@ void compare_worlds(Report& report);
 
 // Returns "sim" or, for example, "live on Redis 7.0.15".
 std::string world_text(const ScenarioResult& scenario);
-// Returns the same text, followed by the run's seed if it has one.
+// Returns world_text(), followed by the run's seed if it has one.
 std::string run_text(const ScenarioResult& scenario, const ViolationRun& run);
 
 // Returns the verdict, followed by the reasons for any failure or retry.

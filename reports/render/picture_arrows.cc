@@ -71,7 +71,8 @@ std::vector<const history::Message*> faulty_call(const Record& record, const Vio
   const auto faulty = std::ranges::find(all, call.front(), &SentCommand::message);
   if (faulty == all.end() || faulty->grant == nullptr) return call;
 
-  // A lease has many renewals. The faulty one began after the previous command of its kind.
+  // A lease has many renewals. The faulty renewal consists of the commands since the previous
+  // command with the same name as the faulty one.
   const bool recurs =
       faulty->call != history::Call::acquire && faulty->call != history::Call::release;
   for (const SentCommand& one : all) {
@@ -109,7 +110,8 @@ std::vector<Arrow> message_arrows(const Record& record, const Picture& picture,
 
     Arrow arrow = message_arrow(picture, has_outcome ? message : ending_at_execution(message));
 
-    // One arrow stands for the retries and renewals that follow it, until one arrives in time.
+    // Highlight only the first of several overdue messages with the same route and command. The
+    // retries and renewals after it are drawn as routine, until one arrives in time.
     const std::tuple route(arrow.from, arrow.to, name_of(message));
     if (!message.overdue) {
       stuck.erase(route);
@@ -125,7 +127,8 @@ std::vector<Arrow> message_arrows(const Record& record, const Picture& picture,
     add(std::move(arrow), message.client);
   }
 
-  // Both worlds record the writes to guarded resources. Equal pending writes cannot be matched.
+  // Simulated and live runs both record the writes to guarded resources. Match each executed write
+  // with its sending, and draw no arrow if several identical writes are pending.
   using Write = std::tuple<history::ActorId, history::ResourceId, std::int64_t>;
   std::multimap<Write, Nanos> pending;
   for (const Event& e : record.history.events) {

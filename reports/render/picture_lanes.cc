@@ -223,7 +223,8 @@ std::string fault_label(const Record& record, const Event& fired) {
   const auto word = words.find(fired.symptom());
   if (word != words.end()) return fmt::format("F{}: {}", fired.fault_number(), word->second);
 
-  // Several kinds of fault share each other symptom. The start of the description tells them apart.
+  // Each remaining symptom belongs to several kinds of fault, so use the start of the fault's
+  // description instead.
   constexpr std::size_t kColumns = 22;
   return shortened(fault_name(record.history, fired.fault_number()), kColumns);
 }

@@ -122,7 +122,8 @@ std::vector<std::string> trigger_clauses(const Record& record, const ViolationRu
     kinds[e.symptom()].emplace_back(i, fault_clause(record, i, finding.first_actor));
   }
 
-  // One sentence has room for two faults of a kind. Of more, it keeps those among the steps.
+  // The sentence has room for two faults of each kind. If there are more, keep only those that are
+  // steps of the explanation.
   std::map<EventIndex, std::string> in_order;
   for (auto& [symptom, faults] : kinds) {
     if (faults.size() > 2 && symptom == history::Symptom::partitioned) {

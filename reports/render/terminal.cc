@@ -67,7 +67,8 @@ std::string failure_rows(const ScenarioResult& scenario, bool is_alone) {
     out += row("cause:", scenario.missed_because) + row("replay:", scenario.replay);
   }
 
-  // The author of one scenario may intend its harm. In a suite, new harm is a regression.
+  // Suggest an "expect" that matches the result, because the scenario's author may intend the harm.
+  // In a suite, a worse result is a regression, so make no suggestion then.
   if (!scenario.fitting_expect.empty() && (is_alone || !is_worse)) {
     out += "  If this result is intended, write:\n    " + scenario.fitting_expect + "\n";
   }

@@ -79,14 +79,16 @@ std::optional<std::pair<const KeySpan*, Nanos>> overstay(CheckContext& context,
                                                          const StoredKey& key) {
   const Grant& grant = context.grant(key.grant);
   if (key.grant == 0 || !grant.finished().happened()) return std::nullopt;
-  // A key that is left to expire may have been renewed until its release.
+  // min_hold counts from the acquire. If it is a whole lease or more, the key is simply left to
+  // expire, and may have been renewed until the release. Count from the release in that case.
   const Moment& since = grant.setup->min_hold >= grant.lease ? grant.finished() : grant.returned;
   const Nanos kept_until = grant.acquired ? since.at + grant.setup->min_hold : 0;
   const Nanos due = std::max({grant.finished().at, kept_until, key.set.at}) + kBackgroundGrace +
                     context.history.setup.slack;
   if (key.removed.at <= due || grant.time_of({}, INT64_MAX) <= due) return std::nullopt;
 
-  // Without send times, a slow network looks like a slow cleanup.
+  // Skip a key whose command has no recorded send time, because a slow network would then look like
+  // a slow cleanup.
   const Event& creation = context.event(key.set.event);
   if (creation.is_command() && creation.actor != 0 && creation.connection() == 0) {
     return std::nullopt;
@@ -123,7 +125,7 @@ bool survived_release(const CheckContext& context, const Grant& grant, NodeId no
 }
 
 // Returns true if the clean-up of a failed acquire may still be queued behind its WAIT at `due`.
-// The server times a WAIT by its wall clock.
+// The server times a WAIT by its wall clock, so a fault of that clock can prolong the WAIT.
 bool may_be_stuck_in_wait(const CheckContext& context, const Grant& grant, NodeId node, Nanos due) {
   if (grant.acquired || grant.setup->replicas == 0) return false;
   return std::ranges::any_of(context.timeline.disruptions, [&](EventIndex index) {
@@ -156,7 +158,8 @@ bool check_outlived_grants(CheckContext& context) {
                             adopted.overlaps(key.token, {due, due + 1}, OverlapIndex::kNoOwner);
     if (is_adopted) continue;
 
-    // A fault excuses the key, unless a successful release reached a quorum of keys and left them.
+    // A fault excuses the leftover key, unless a release reported success although it reached a
+    // quorum of nodes and left the key on them.
     const bool was_spared = key.set.before(grant.returned) &&
                             (!grant.setup->is_shared() || key.token == grant.token) &&
                             survived_release(context, grant, key.node);

@@ -1,4 +1,5 @@
-// lock-misuse: a request shows a history::Pattern. That proves no harm, so it is only a warning.
+// Finds lock-misuse: an application's request shows one of the suspicious uses of a lock that
+// history::Pattern lists. A pattern does not prove harm, so the finding is only a warning.
 #include "reports/check/context.h"
 
 namespace holdfast::check {

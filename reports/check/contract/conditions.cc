@@ -43,8 +43,8 @@ Needs broken_by(const Fault& fault) {
   HOLDFAST_UNREACHABLE();
 }
 
-// The errors of clocks in nanoseconds. A later correction cancels none, because keys may have been
-// written in between.
+// The accumulated errors of the clocks, in nanoseconds. A later correction of a clock does not
+// cancel its error, because keys may have been written in between.
 struct ClockErrors {
   double servers = 0, client_drift = 0, client_steps = 0;
 
@@ -121,7 +121,9 @@ Nanos Conditions::restored_at(Needs needs, Nanos at) const {
   return restored;
 }
 
-// A lock must work without a minority of its masters, so only the beginning of such a fault counts.
+// Returns when clients must have recovered from the fault, including the time to reconnect. If only
+// a minority of the masters has faults, that time counts from the fault's beginning, because a lock
+// must work without those masters.
 Nanos Conditions::healed_at(const Fault& fault) const {
   if (broken_by(fault) == 0) return -kNever;
   if (fault.node == 0) return fault.end;
@@ -156,7 +158,8 @@ Nanos Conditions::missed_time(Interval time) const {
          static_cast<Nanos>(std::min(slow.client_drift, static_cast<double>(kNever)));
 }
 
-// Unless the lock compares clocks, only a server that is ahead or a holder that is behind counts.
+// If the lock does not compare timestamps, only two errors can shorten a lease: a server's clock
+// that is ahead, and the holder's clock that is behind.
 Excuse Conditions::clock_of_lease(Interval time, Nanos margin) const {
   if (run_->compares_clocks) return wrong_clock(*run_, time.end, margin);
   ClockErrors errors;

@@ -15,27 +15,29 @@ namespace holdfast::contract {
 // A set of conditions. conditions.cc has the table of the faults that break each one.
 using Needs = unsigned;
 
-// The process.
+// Conditions on the client's process.
 inline constexpr Needs kRuns = 1U << 0;  // It is not paused.
 inline constexpr Needs kLives = 1U << 1;
 inline constexpr Needs kNoCancellation = 1U << 2;
 
-// Its requests.
+// Conditions on the process's requests.
 inline constexpr Needs kServed = 1U << 3;    // The servers execute them in time.
 inline constexpr Needs kAnswered = 1U << 4;  // They get a reply in time, if only an error.
-inline constexpr Needs kNoHang = 1U << 5;    // They get that, or else fail at once.
-// None of its connections has ever broken. A pool can keep a broken one for any length of time, so
-// this lapse has no end. It explains a failed call, but never a stall.
+inline constexpr Needs kNoHang = 1U << 5;    // They get a reply in time, or fail at once.
+// None of the process's connections has ever broken. A pool can keep a broken connection for any
+// length of time, so this condition is never restored. Its lapse excuses a failed call, but never a
+// stall.
 inline constexpr Needs kOpenConnections = 1U << 6;
 
-// The servers' data, and the clocks.
+// Conditions on the servers' data, and on the clocks.
 inline constexpr Needs kIntactKeys = 1U << 7;
 inline constexpr Needs kNoRollback = 1U << 8;  // No deleted or expired key comes back.
 inline constexpr Needs kNoClockStep = 1U << 9;
 
 inline constexpr Needs kUnhindered = kRuns | kServed;
 inline constexpr Needs kUndisturbed = kUnhindered | kNoCancellation | kOpenConnections;
-// Every fault breaks one of these, except a drift. That counts only by its size.
+// Every fault except a clock drift breaks one of these conditions. A drift is judged by the size of
+// the error that it causes.
 inline constexpr Needs kCalm = kUnhindered | kLives | kNoCancellation | kIntactKeys | kNoClockStep;
 
 class Conditions {
@@ -53,23 +55,24 @@ class Conditions {
 
   // Returns true if none of `needs` lapses during `time`.
   bool hold(Needs needs, Interval time) const { return !first_lapse(needs, time); }
-  // Returns the beginning of the first such lapse, which may precede `time`.
+  // Returns when the first lapse of `needs` during `time` began, which may be before `time`.
   std::optional<Nanos> first_lapse(Needs needs, Interval time) const;
   // Returns for how much of `time` any of `needs` lapses.
   Nanos lapsed_time(Needs needs, Interval time) const;
   // Returns when all lapses that begin by the time `at` have ended, or -kNever if there is none.
   Nanos restored_at(Needs needs, Nanos at) const;
 
-  // Returns when all processes have got over the faults that begin by the time `at`, or -kNever.
-  // Omits the replies that `releaser` lost before its grant, if it is set.
+  // Returns when all processes have recovered from the faults that begin by the time `at`, or
+  // -kNever. If `releaser` is set, ignores the broken connections and lost replies that its process
+  // had before its acquire returned.
   Nanos healed_at(Nanos at, const Turn* releaser) const;
   // Returns the first part of `time` that has this length, and in which all faults have healed.
   std::optional<Interval> find_calm(Interval time, Nanos length) const;
 
   // Returns how much of `time` the process has missed, in pauses or because its clock is slow.
   Nanos missed_time(Interval time) const;
-  // Returns the clock that can have taken more than `margin` from the process's lease during
-  // `time`, or Excuse::none.
+  // Returns which clock can have shortened the process's lease by more than `margin` during `time`,
+  // or Excuse::none.
   Excuse clock_of_lease(Interval time, Nanos margin) const;
 
  private:
@@ -84,21 +87,23 @@ class Conditions {
 
 // Returns true if the fault can delay the turn's requests, or make them fail.
 bool hinders(const Fault& fault, const Turn& turn);
-// Returns true if such a fault lasts for some of `time`.
+// Returns true if a fault can delay the turn's requests, or make them fail, during part of `time`.
 bool is_hindered(const Run& run, const Turn& turn, Interval time);
 
-// Returns the last failover, restart or eviction during `time`, or Excuse::none.
+// Returns Excuse::failover if there was a failover during `time`, or else the excuse for the last
+// restart or eviction, or else Excuse::none.
 Excuse data_loss(const Run& run, Interval time);
 
 // Returns whose clock is to blame if the errors of all clocks up to `at` exceed `tolerance`, or
-// Excuse::none. The steps of clients' wall clocks count last, because a lock can avoid those.
+// Excuse::none. Steps of a client's wall clock are blamed only if the other errors stay within
+// `tolerance`, because a lock can avoid them by using a monotonic clock.
 Excuse wrong_clock(const Run& run, Nanos at, Nanos tolerance);
 // Returns Excuse::client_clock if the holder's clock drifted during `time` at a rate that moves a
 // deadline by more than rounding does, or Excuse::none. Even a brief drift has that effect, because
 // a stated deadline assumes that the clock keeps its rate.
 Excuse moved_deadline(const Run& run, const Turn& holder, Interval time);
 // Returns when the jumps of a client's wall clock first add up to more than a scheduling delay, or
-// kNever. Smaller ones count only by their size.
+// kNever.
 Nanos first_wall_clock_step(const Run& run);
 
 }  // namespace holdfast::contract

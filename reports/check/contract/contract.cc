@@ -9,7 +9,8 @@
 namespace holdfast::contract {
 namespace {
 
-// Forgetting the oldest of this many overlapping holders keeps the time linear.
+// If a new holder overlaps more than this many others beyond the lock's permits, the oldest is
+// forgotten. That keeps the running time linear.
 constexpr std::size_t kMostOverlaps = 8;
 
 class HolderRules {
@@ -32,7 +33,8 @@ class HolderRules {
     }
   }
 
-  // Ending the process is a common reaction to a lost lock, and only a weakness.
+  // Reports that the lock library ended the process. If a holder had lost its lease by then, the
+  // crash is only a weakness, because many libraries react to a lost lock in that way.
   void judge_crash(ActorId process, Nanos at) {
     Breach crash{Check::library_crash, nullptr, {at, at}};
     for (const Turn& turn : run_.turns) {
@@ -68,7 +70,8 @@ class HolderRules {
     const bool has_entered = turn.left > at || turn.release.begin == at;
     if (leases.size() < permits || !has_entered) return;
 
-    // The overlap is only as bad as the best excuse among the leases that it needs.
+    // One holder per permit must have had a valid lease to keep the new one out. Take the holders
+    // with the weakest excuses. The best excuse among those applies to the overlap.
     std::ranges::sort(leases);
     const auto [excuse, holder] = leases[permits - 1];
     const Interval overlap{at, std::min({holder->left, turn.left, run_.end})};
@@ -77,8 +80,8 @@ class HolderRules {
   }
 
   // Returns true if the servers granted `later` after `holder`, and nothing can give the lock back
-  // to `holder`. A late copy of its acquire, an old copy of the data or a second master can. So can
-  // an expired key, if its server's clock jumps back.
+  // to `holder`. The lock could come back through a delayed copy of the holder's acquire, an old
+  // copy of the data, a second master, or an expired key whose server's clock jumps back.
   bool proves_loss(const Turn& later, const Turn& holder) const {
     const Interval call{holder.acquire.begin, holder.acquire.end};
     return decided_at(run_, later, later.acquire) > call.end &&
@@ -108,8 +111,9 @@ class HolderRules {
                         &*untrue});
     }
 
-    // A lock has one lease to notice the loss, if it reports losses, keeps moving its deadline, or
-    // is asked.
+    // The lock must notice the loss within one lease. This applies if the lock reports losses, if
+    // its watchdog keeps moving the deadline, or if the caller asks whether it still holds the
+    // lock.
     const auto due_by = [&](Nanos at) {
       return lost + all_.of(holder).missed_time({lost, at}) + check::longest_lease(holder.ttl) +
              run_.slack;
@@ -134,7 +138,9 @@ class HolderRules {
     if (holder.told <= lost) check_undisturbed_hold(holder);
   }
 
-  // A lock cannot notice a pause that follows its last look at the clock.
+  // Reports an acquire that succeeded with a deadline that had already passed. A pause or a slow
+  // clock during the call excuses this, because a lock cannot notice a pause that follows its last
+  // look at the clock.
   void check_deadline(const Turn& holder) {
     const Nanos at = holder.acquire.end;
     if (holder.first_deadline > at) return;
@@ -142,7 +148,8 @@ class HolderRules {
     found_.push_back({Check::validity, &holder, {at, at}});
   }
 
-  // Readers may share a token, and concurrent acquires may get theirs in either order.
+  // Reports a fencing token that does not exceed the highest so far. Readers may share a token, and
+  // concurrent acquires may get their tokens in either order.
   void check_fencing_token(const Turn& later) {
     if (later.fencing_token <= 0 || later.reads) return;
     if (highest_ == nullptr || later.fencing_token > highest_->fencing_token) {
@@ -160,15 +167,15 @@ class HolderRules {
 
   // Reports the first failure of a hold, if nothing had hindered the holder until then.
   void check_undisturbed_hold(const Turn& holder) {
-    // `told` is the start of a call of held(), but its answer may be about any time until it
-    // returns.
+    // If held() revealed the loss, `told` is the start of that call. The loss may have happened at
+    // any time until the call returned, so extend the interval to that return.
     Breach first{Check::undisturbed_hold, &holder, {holder.told, holder.told}};
     for (const Call& check : holder.checks) {
       const bool may_have_told = check.begin - run_.slack <= holder.told && check.end != kNever;
       if (may_have_told) first.time.end = std::max(first.time.end, check.end);
     }
 
-    // Find the earliest of that report and the failed calls.
+    // Find what came first: the report of a loss, or a failed call.
     const auto consider = [&](const Call& call) {
       if (call.ok || call.end == kNever || call.begin > first.time.begin) return;
       first.time = {call.begin, call.end};
@@ -185,12 +192,14 @@ class HolderRules {
     const Nanos lag = first.call == &holder.release ? run_.slack : 0;
     if (first.time.begin > std::min(holder.left + lag, run_.end) || holder.was_cancelled) return;
 
-    // A broken connection may wait in a pool, and a cancellation may close a shared one.
+    // Also consider faults from before the acquire: a broken connection may still be in a pool, and
+    // a cancelled call may have closed a shared connection.
     const Interval hold{holder.acquire.begin - run_.reconnect, first.time.end};
     const bool may_fail = first.call != nullptr && !has_failed(run_, holder, *first.call);
     if (may_fail || !all_.of(holder).hold(kUndisturbed, hold)) return;
 
-    // The report of a loss ends the lease, but must not excuse itself.
+    // Look for an excuse as if the loss had not been reported. The report itself ends the lease, so
+    // it would otherwise always be excused.
     Turn untold = holder;
     untold.told = kNever;
     const bool is_later_extend = first.call != nullptr &&
@@ -243,7 +252,8 @@ std::vector<Breach> judge(const Run& run) {
   for (const auto& [process, at] : run.library_crashes) rules.judge_crash(process, at);
   judge_waiters(run, holds, found);
 
-  // A lock that reads the wall clock can go wrong in any way once that has jumped.
+  // Drop the design limits. Then excuse each breach that follows a jump of a client's wall clock,
+  // because a lock that reads that clock can go wrong in any way after a jump.
   std::erase_if(found, [](const Breach& breach) { return is_design_limit(breach.excuse); });
   const Nanos jump = first_wall_clock_step(run);
   for (Breach& breach : found) {

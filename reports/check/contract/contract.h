@@ -9,8 +9,8 @@
 
 namespace holdfast::contract {
 
-// Harm to a caller. It has no events, which CheckContext adds to make a Finding.
-// Its pointers are into the Run.
+// Harm to a caller. CheckContext turns a Breach into a Finding by adding the events. The pointers
+// point into the Run.
 struct Breach {
   Check check = Check::mutual_exclusion;
   const Turn* turn = nullptr;    // The harmed caller. It is null for a crash before any call.
@@ -24,7 +24,7 @@ struct Breach {
 // Returns the breaches of all rules.
 std::vector<Breach> judge(const Run& run);
 
-// -- What the two halves of the contract share
+// -- Shared by the rules about holders (contract.cc) and about waiting (waiters.cc)
 
 // A successful turn.
 struct Hold {
@@ -33,11 +33,11 @@ struct Hold {
   const Turn* successor = nullptr;
 };
 
-// Appends the breaches of the rules about waiting, which are in waiters.cc. `holds` has those of
-// all locks.
+// Appends the breaches of the rules about waiting, which are in waiters.cc. `holds` has the holds
+// of all locks.
 void judge_waiters(const Run& run, const std::vector<Hold>& holds, std::vector<Breach>& found);
 
-// Returns true if the call failed, and no busy host can have made it time out.
+// Returns true if the call failed, unless the failure may be a timeout caused by a busy host.
 inline bool has_failed(const Run& run, const Turn& turn, const Call& call) {
   const bool may_have_timed_out =
       run.slack > 0 && call.end - call.begin >= run.locks[turn.lock].request_timeout;

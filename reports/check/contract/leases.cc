@@ -35,7 +35,8 @@ bool was_offered_all_masters(const Run& run, const Turn& holder) {
 // Returns what kept a watchdog from renewing during `time`, or Excuse::none if nothing did.
 Excuse why_unrenewed(const Run& run, const Turn& holder, Interval time) {
   Conditions own = Conditions(run).of(holder);
-  // A caller's own extend does not start a watchdog again that an earlier fault has ended.
+  // Consider the faults since the acquire, not only since the last extend. If an earlier fault has
+  // stopped the watchdog, the caller's own extend does not restart it.
   const Interval hold{std::min(time.begin, decided_at(run, holder, holder.acquire)), time.end};
   const bool may_hang = !own.hold(kNoHang, hold);
   if (is_hindered(run, holder, time)) {
@@ -84,8 +85,8 @@ Excuse why_lease_is_over(const Run& run, const Turn& holder, Nanos at) {
   if (data_loss(run, hold) == Excuse::failover) return Excuse::failover;
   if (run.needs_connection && is_hindered(run, holder, time)) return Excuse::outage;
 
-  // Before that end, only a wrong clock can take the lease. After it, only a watchdog can keep it.
-  // A deadline may come from a later renewal, so more than a TTL is never certain to be left.
+  // Before `end`, only a wrong clock can take the lease away. After `end`, only a watchdog can keep
+  // it. The stated deadline may come from a later renewal, so count on at most one TTL from `call`.
   Excuse excuse = Excuse::none;
   if (at < end) {
     const Nanos left = std::min(end, call.end + holder.ttl) - at;
@@ -119,8 +120,8 @@ Nanos decided_at(const Run& run, const Turn& turn, const Call& call) {
 Excuse why_unprotected(const Run& run, const Turn& holder, Nanos at) {
   HOLDFAST_CHECK(holder.acquire.ok);
 
-  // A nested acquire takes a lost lock anew. Its release then frees that lock, whatever has renewed
-  // it in between, so the outer hold never gets its lease back.
+  // If the lock was lost, a nested acquire takes it anew, and the nested release frees it again,
+  // even if it was renewed in between. The outer hold therefore never gets its lease back.
   for (const Interval& reentry : holder.reentries) {
     const Excuse excuse =
         reentry.end < at ? why_lease_is_over(run, holder, reentry.end) : Excuse::none;

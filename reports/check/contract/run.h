@@ -32,7 +32,7 @@ struct Lock {
   Nanos restart_delay = 0;  // How long a restarted server may not vote.
   std::uint32_t permits = 1;
   std::size_t masters = 1;  // A holder needs a majority of them.
-  std::uint32_t group = 0;  // Is equal for the locks that some call acquires together.
+  std::uint32_t group = 0;  // Locks that some call acquires together have the same group.
 };
 
 struct Call {
@@ -63,11 +63,12 @@ struct Turn {
   bool was_cancelled = false;  // The caller itself ended the acquire, or limited the hold.
   std::int64_t fencing_token = 0;
   Nanos first_deadline = kNever, deadline = kNever;  // The first and the last that the lock stated.
-  Nanos told = kNever;  // The lock said that it was lost, or its deadline passed.
-  Nanos left = kNever;  // The caller left its critical section, or crashed.
+  Nanos told = kNever;  // When the lock reported its loss, or its deadline passed.
+  Nanos left = kNever;  // When the caller left its critical section, or crashed.
   Nanos crashed = kNever;
-  Nanos skipped_release = kNever;  // The caller gave up a lost lock without a release.
-  bool needs_release = true;       // A lock may rely on one even after a loss. An election may not.
+  Nanos skipped_release = kNever;  // When the caller gave up a lost lock without a release.
+  // A lock may expect a release even after a loss. A leader election must not.
+  bool needs_release = true;
 
   // Returns which of this turn's calls `call` is. Asking whether it is held counts as a renewal.
   LockCall kind_of(const Call& call) const {
@@ -82,23 +83,23 @@ struct Turn {
 
 struct Fault {
   enum class Type : std::uint8_t {
-    // In a client's process.
+    // Faults in a client's process.
     pause,
     crash,
     cancel,
 
-    // On a server, or on the link to it.
+    // Faults on a server, or on the link to it.
     silence,      // Messages are late.
     cut,          // Connections break, or replies are lost.
     errors,       // The server promptly replies with errors.
     replication,  // Servers cannot reach each other in time.
 
-    // A server may lose keys.
+    // Faults in which a server may lose keys.
     eviction,
     restart,
     failover,  // It lasts until the servers and the clients agree on one master.
 
-    // On the clock of a process or server.
+    // Faults on the clock of a process or server.
     step,
     drift,
   };
@@ -128,7 +129,7 @@ struct Run {
   Nanos reconnect = 0;  // How long clients get to reconnect after a fault on a link or a server.
   Nanos slack = 0;      // By how much a busy host may delay anything. It is 0 in a simulation.
   bool compares_clocks = true;    // The lock may store timestamps or absolute expiry times.
-  bool needs_connection = false;  // The lock is no key, so it may end with its connection.
+  bool needs_connection = false;  // The lock is not a key, so it may end with its connection.
 
   // Returns when the call returned, its process crashed, or the run ended.
   Nanos end_of(const Turn& turn, const Call& call) const {

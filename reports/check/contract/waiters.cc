@@ -23,13 +23,14 @@ Interval with_recovery(Interval time) { return {time.begin - check::kLongestReco
 struct Vacancy {
   std::uint32_t group = 0;
   Interval time;
-  const Turn* last = nullptr;  // The hold with whose end it begins, if any.
+  const Turn* last = nullptr;  // The hold whose end began the vacancy, if any.
   Nanos abandoned = -kNever;   // When a hold last ended without a successful release.
 };
 
 // Returns the vacancies by group and time.
 std::vector<Vacancy> find_vacancies(const Run& run, const std::vector<Hold>& holds) {
-  // The group, the time, whether a hold ends, and its turn. Two without a turn enclose each group.
+  // Each change has the group, the time, whether a hold ends or begins, and the turn. Entries
+  // without a turn mark the start and the end of the run for each group.
   std::vector<std::tuple<std::uint32_t, Nanos, bool, const Turn*>> changes;
   changes.reserve(2 * (holds.size() + run.locks.size()));
   for (const Lock& lock : run.locks) {
@@ -93,7 +94,7 @@ class Waiter {
     const auto lasting =
         quorum_.find_calm({std::max(idle.begin, recovered - stall_), idle.end}, stall_);
 
-    // No lock can resolve split votes if an attempt may take longer than the delay between two.
+    // The lock cannot resolve split votes if an attempt may take longer than the retry delay.
     Excuse excuse = lasting ? Excuse::none : Excuse::slow_recovery;
     const bool retries_fast = lock_.retry < check::longest_attempt(lock_.request_timeout);
     if (lock_.masters > 1 && has_rivals && retries_fast) excuse = Excuse::split_vote;
@@ -101,8 +102,8 @@ class Waiter {
     return breach(Check::progress, lasting.value_or(*first), excuse);
   }
 
-  // Checks a call that no other waiter can have been in the way of. A successful one may take as
-  // long as `usual`, and the time for a handover.
+  // Returns a breach if an acquire of a free lock failed or was slow, although no other waiter can
+  // have been in its way. The call may take as long as `usual`, plus the time for a handover.
   std::optional<Breach> find_refusal(Nanos usual) const {
     const Call& call = turn_.acquire;
     const bool failed = has_failed(run_, turn_, call) && call.end <= end_;
@@ -118,8 +119,9 @@ class Waiter {
                   has_waited && lacks_a_server(time) ? Excuse::no_timeout : Excuse::none);
   }
 
-  // Checks that a released lock does not stay unused. A pause in which no request times out is no
-  // excuse, although it is enough to miss a wake-up message.
+  // Returns a breach if a released lock stayed unused for too long while the caller waited. A pause
+  // that is too short to make a request time out is no excuse, even though it can make the waiter
+  // miss a wake-up message.
   std::optional<Breach> find_slow_handover(Nanos since) const {
     const Interval time{vacancy_.time.begin, vacancy_.time.begin + handover_};
     if (since > time.begin || time.end >= end_ || vacancy_.abandoned + stall_ > time.begin) {
@@ -145,7 +147,8 @@ class Waiter {
   }
 
   // Returns from when the lock is free, given the faults up to `at`. A release may finish in the
-  // background. One that succeeds within its lease makes up for the replies that the acquire lost.
+  // background. A successful release within the lease also removes the keys whose replies the
+  // acquire lost, so those lost replies do not count as faults.
   Nanos free_from(Nanos at) const {
     const Turn* const last = vacancy_.last;
     Nanos from = vacancy_.time.begin;
@@ -180,7 +183,8 @@ void check_bound(const Run& run, const Turn& turn, const Call& call, std::vector
   due += Conditions(run).of(turn).missed_time(time);
   if (time.end <= due) return;
 
-  // A library may count its attempts instead of the time, and a request may have no timeout.
+  // A fault that slowed the call is an excuse: a library may count its attempts instead of the
+  // time, and a request may have no timeout.
   const bool was_slowed = is_hindered(run, turn, with_recovery({call.begin, due}));
   found.push_back({Check::bounded_calls,
                    &turn,
@@ -257,7 +261,8 @@ void judge_waiters(const Run& run, const std::vector<Hold>& holds, std::vector<B
     fastest = std::min(fastest, hold.turn->acquire.end - hold.turn->acquire.begin);
   }
 
-  // A caller that tries again at once is still waiting. These are its failed calls in a row.
+  // A caller that retries at once is still waiting. For each client and group of locks, this has
+  // the period of its consecutive failed calls.
   std::map<std::pair<ActorId, std::uint32_t>, Interval> tries;
   for (const Turn& turn : run.turns) {
     check_durations(run, turn, found);

@@ -1,6 +1,6 @@
-// The checks that the calls alone decide. Their rules are in contract/, which judges all calls in
-// one pass, and CheckContext::finish() reports the breaches. These functions say whether the run
-// could have had one.
+// The checks that need only the calls and their results. Their rules are in contract/, which judges
+// all calls in one pass, and CheckContext::finish() reports the breaches. The functions here only
+// decide whether the run gave each rule a chance to be violated.
 #include "reports/check/contention.h"
 #include "reports/check/context.h"
 #include "reports/check/contract/leases.h"

@@ -46,12 +46,13 @@ Moment lease_end(const CheckContext& context, const Grant& grant, const Event& r
     return {grant.window.end, grant.window_end};
   }
 
-  // This lock does not track its lease. It is wrong only if the application asked after the
-  // declared lease had elapsed, and then from when the grant's last key disappeared.
+  // This lock does not track its lease. A true result is wrong only if the application asked after
+  // the declared lease had elapsed, and after the grant's last key had disappeared.
   const KeySpan& key = context.timeline.key_spans[grant.last_key];
   const bool elapsed = result.called_at() > std::min(grant.confirmed_at(), key.to) + grant.lease;
   if (!requested || !elapsed || !context.history.setup.evidence.server_keys) return {};
-  // Only the server shows when a driver's library last renewed. Its reply needed time to arrive.
+  // A driver does not report its renewals, so take the last one from the key on the server. Allow
+  // one request timeout for the reply to that renewal.
   const Nanos due = key.from + grant.lease + context.lock(grant.lock).request_timeout;
   if (grant.records_requests) return {key.to, key.closed};
   if (result.called_at() <= due || had_slow_clock(context, grant.actor, result.at)) return {};
@@ -102,7 +103,7 @@ bool check_notification(CheckContext& context, GrantIndex index) {
   const Nanos due = runs + grace_period;
   if (grant.lost.happened() && grant.lost.at <= due) return true;
 
-  // None is owed if the lock does not notify, or if the run or the grant was over by then.
+  // No notification is owed if the lock sends none, or if the run or the grant was over by `due`.
   if (grant.claim != Claim::handle || due >= context.timeline.end) return false;
   if (grant.release_called.happened() && grant.release_called.at <= due) return false;
   if (grant.crashed.happened() && grant.crashed.at <= due) return false;

@@ -27,7 +27,7 @@ class WriteOrder {
     writers_.clear();
   }
 
-  // Replays the writes. Returns true if they tested the check.
+  // Replays the writes. Returns true if the run exercised the rule (see the top of this file).
   bool check() {
     for_each_accepted(context_, resource_,
                       [this](const Event& event, Moment now, GrantIndex writer) {

@@ -54,7 +54,7 @@ class Outcomes {
         truth = grant.window.end >= call.begin && deleted_on(index, call, quorum);
         break;
       case ReleaseOutcome::already_expired:
-        // This is false only if the release ended the window, and the lease outlasted the call.
+        // This result is untrue only if the lease was valid at the release call, and outlasted it.
         truth = grant.window_end != grant.release_called.event || grant.valid_until < 0 ||
                 grant.valid_until <= call.end;
         break;

@@ -13,8 +13,9 @@ namespace {
 using history::Event;
 using history::Kind;
 
-// Adds a clock step to `offset`, which is that clock's sum so far. A running clock that NTP keeps
-// never jumps back.
+// Returns true if healthy machines also show the effect: a short delay, or a small clock error.
+// Adds a clock step to `offset`, the sum of that clock's steps so far. A step back after the start
+// is never ordinary, because NTP does not make one.
 bool is_ordinary_effect(const Event& effect, history::Nanos& offset) {
   if (effect.is(Kind::node_impaired)) return effect.delay() > 0 && effect.delay() <= kOrdinaryDelay;
   if (effect.is(Kind::clock_rate)) return std::abs(effect.drift_ppm()) <= check::kHarmlessDriftPpm;
@@ -23,7 +24,8 @@ bool is_ordinary_effect(const Event& effect, history::Nanos& offset) {
   return std::abs(offset) <= kOrdinaryOffset && (effect.at == 0 || effect.clock_step() > 0);
 }
 
-// A copy that is paused before it has done anything merely starts later.
+// Returns true if a copy of the application is paused at time 0, before it has begun any work. Such
+// a copy merely starts later.
 bool is_late_start(const Record& record, EventIndex index) {
   const Event& pause = record.event(index);
   if (!pause.is(Kind::process_paused) || pause.at != 0) return false;
@@ -60,7 +62,8 @@ std::vector<EventIndex> unusual_faults(const Record& record, history::Nanos at) 
     if (is_ordinary_effect(event, offsets[{event.actor, event.node}]) || is_late_start(record, i)) {
       ordinary.insert(fault_behind(record, i));
     } else if (event.changes_clock() && fault_behind(record, i) != 0) {
-      ordinary.erase(fault_behind(record, i));  // A recurring step has added up.
+      // The steps of a recurring fault have added up to an offset that is no longer ordinary.
+      ordinary.erase(fault_behind(record, i));
     } else if (event.is(Kind::fault_fired) || (event.changes_clock() && event.at == 0)) {
       found.push_back(i);
     }
@@ -91,7 +94,8 @@ check::Finding diagnose_application(const Record& record, check::Finding finding
     found = {Cause::printed_overlap};
     return finding;
   }
-  // The file has declared this key as its lock, so the change has ended a holder's exclusion.
+  // The application's file declares this key as its lock, so changing another holder's key breaks
+  // mutual exclusion.
   if (finding.check == Check::non_owner_write) {
     found = diagnose_foreign_write(record, finding.events.back());
     found.call = finding.entry().usual_call;
@@ -102,7 +106,8 @@ check::Finding diagnose_application(const Record& record, check::Finding finding
   const Event* const seen = pattern_event(record.history, finding);
   std::vector<EventIndex> unusual = unusual_faults(record, finding.overlap.begin);
   if (finding.check == Check::keeps_working) {
-    // A TTL exists to survive a crash. Any other stall may just be a long back-off.
+    // Two cases count as harm: a key without a TTL, because a lock must survive its holder's crash,
+    // and a program that dies without an unusual fault. Any other stall may be a long back-off.
     found = name_pattern(record, seen, seen ? Cause::work_stops : Cause::program_dies);
     if (found.is(Cause::key_without_ttl) || (found.is(Cause::program_dies) && unusual.empty())) {
       finding.harmed = Property::keeps_working;
@@ -113,7 +118,8 @@ check::Finding diagnose_application(const Record& record, check::Finding finding
   found = name_pattern(record, seen, Cause::race);
   if (finding.check == Check::lock_misuse) return finding;
 
-  // A dependency may be slow at any time, and a timeout would have kept the work within the TTL.
+  // Slow replies from the called service excuse nothing: a dependency may be slow at any time, and
+  // a timeout would have kept the work within the TTL.
   std::erase_if(unusual, [&](EventIndex index) {
     const Event& fault = record.event(index);
     return found.is(Cause::call_outlasts_ttl) && fault.is(Kind::fault_fired) &&

@@ -10,8 +10,8 @@
 
 namespace holdfast::report {
 
-// What healthy machines in one region have: the time that a busy database or another zone adds to
-// a round trip, and the offset of a clock that NTP keeps.
+// The delay and the clock offset that healthy machines in one region have: the time that a busy
+// database or another zone adds to a round trip, and the offset of a clock that NTP keeps.
 inline constexpr history::Nanos kOrdinaryDelay = 50'000'000, kOrdinaryOffset = 100'000'000;
 
 // Returns the fault_fired events up to `at`, and the initial clock errors, that are not ordinary.

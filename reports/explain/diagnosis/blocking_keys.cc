@@ -13,7 +13,8 @@ using history::Call;
 // Diagnoses a key that its owner's release changed without removing it, because it had
 // been counted twice: by a failed acquire of the same client, or by a repeated command.
 std::optional<Diagnosis> extra_count(const Record& record, const Grant& owner, const KeySpan& key) {
-  // Until the key exists, a waiter's acquire may be credited with the renewals of another caller.
+  // Ignore the commands from before the key was created. While the owner was still waiting, the
+  // renewals of another caller in its process may have been attributed to its acquire.
   const auto is_stored = [&](const StoredKey& one) {
     return one.node == key.node && one.token == key.token && one.set.event <= key.opened &&
            one.removed.event > key.opened;
@@ -89,8 +90,8 @@ Diagnosis leftover_key(const Record& record, const KeySpan& key, Nanos at) {
   if (is_long && at > key.from + owner.lease) return wrong_ttl(record, key);
   if (done > at) return {.grant = key.grant};
 
-  // A failover can undo a release. The commands of a cancelled acquire may be sent during the
-  // client's next one.
+  // Two things excuse the key, unless the lock claims to clean up: a failover that undid the
+  // release, and a cancelled acquire, whose commands may be sent during the client's next acquire.
   const bool is_of_lease = owner.acquired && key.token == owner.token;
   const auto was_cancelled = [&](const Grant& call) {
     return call.acquire_outcome == history::AcquireOutcome::cancelled &&
@@ -122,7 +123,8 @@ Diagnosis diagnose_leak(const Record& record, const Grant& owner, const check::F
 Diagnosis diagnose_blocked_waiter(const Record& record, const Grant& waiter, check::Interval time) {
   if (!record.history.setup.evidence.server_keys) return {.grant = waiter.index};
 
-  // A waiter that polls may not have noticed a key's removal at the very end.
+  // Look at the keys shortly before the end of the wait, because a waiter that polls may not yet
+  // have noticed a later removal.
   const Nanos pause = check::longest_pause_of_waiter(waiter.setup->ttl, waiter.setup->poll);
   time.end = std::max(std::midpoint(time.begin, time.end), time.end - pause);
   const EventIndex end = index_after(record, time.end);
@@ -132,7 +134,8 @@ Diagnosis diagnose_blocked_waiter(const Record& record, const Grant& waiter, che
     const std::vector<const StoredKey*> keys = record.keys_at(node, waiter.resource, end);
     if (keys.size() >= waiter.setup->permits) --open_masters;
     for (const StoredKey* const key : keys) {
-      // A key that came in the second half of the time does not explain the first.
+      // Skip a key that its holder still uses. Also skip one that appeared in the second half of
+      // the wait, because it cannot explain the first half.
       const Grant& owner = record.grants[key->grant];
       const bool is_in_use = owner.section.end >= time.end && key->set.at <= owner.returned.at &&
                              owner.returned.at < time.end;
@@ -140,7 +143,8 @@ Diagnosis diagnose_blocked_waiter(const Record& record, const Grant& waiter, che
         continue;
       }
 
-      // Counters have no TTL either. One that appeared during the wait has not caused it.
+      // A key without a TTL may be a counter. If it appeared during the wait, it did not cause the
+      // wait.
       if (key->set.at > time.begin + record.contract_input.transit &&
           record.deadline_before(*key, end).deadline == history::kNoTtl) {
         continue;

@@ -56,7 +56,8 @@ Diagnosis diagnose_holder(const Record& record, const Grant& holder, Nanos at) {
   if (found.excuse == Excuse::none) found.excuse = excuse;
   if (excuse != Excuse::none || !record.history.setup.evidence.server_keys) return found;
 
-  // The lease was running, so a renewal has hidden the loss, or one of several keys was the lock.
+  // The holder's lease was still running. Either a renewal hid the loss by reporting success, or
+  // the lock has several keys and another client deleted the one that mattered.
   const auto renewal = record.renewal_at(holder, at - 1);
   if (renewal && renewal->succeeded && found.event < renewal->called.event) {
     return {Cause::false_renewal, renewal->returned.event, holder.index};
@@ -188,7 +189,8 @@ Diagnosis diagnose_deadline(const Record& record, const Grant& holder, const Fin
   if (finding.seen == Cause::unchecked_validity) return diagnose_holder(record, holder, at);
   if (loss && !loss->is(Cause::none)) return *loss;
 
-  // Ask what would have taken the lock from the holder if it had stayed.
+  // The holder has not lost its key yet. Find the key that would have expired first if the holder
+  // had kept the lock.
   const KeySpan* first_to_expire = nullptr;
   for (const StoredKey& key : record.keys) {
     if (key.grant != holder.index || key.set.at > at || key.removed.at < at) continue;
@@ -220,7 +222,8 @@ Diagnosis diagnose_deadline(const Record& record, const Grant& holder, const Fin
     }
   }
 
-  // A replica's copy does not show which renewal it comes from.
+  // Blame a short TTL only if a client set it. A replica's copy of the key does not show which
+  // renewal it comes from.
   const bool is_short = record.event(first_to_expire->opened).actor != 0 &&
                         shortfall_of(record, holder, *first_to_expire, first_to_expire->deadline) >
                             check::gross_shortfall(holder.lease);
@@ -309,7 +312,7 @@ Finding diagnose(const Record& record, Finding finding) {
   if (!has_event || !setup.excerpt_of.empty()) return finding;
   if (setup.is_application()) return diagnose_application(record, std::move(finding));
 
-  // A cause precedes its harm.
+  // Discard a cause that happened after the harm, because it cannot have led to it.
   const bool is_harm = finding.harmed != Property::none;
   Diagnosis found = find_cause(record, finding);
   if (is_harm && found.event != kNoEvent && record.event(found.event).at > finding.harmed_at()) {

@@ -61,8 +61,9 @@ class LostLock {
 
 // -- The holder's keys
 
-// Callers in one process may share a token. A key of one that holds the lock at the same time or
-// later is not this holder's, but the key of an earlier one may have been passed on.
+// Returns true if `key` counts as this holder's. Callers in one process may share a token. The key
+// of another such caller counts only if that caller had left its critical section before this
+// holder's acquire returned, because the key may then have been passed on.
 bool LostLock::owns(const KeySpan& key) const {
   const Grant& writer = record_.grants[key.grant];
   if (!record_.backs(key, holder_.index)) return false;
@@ -340,8 +341,8 @@ Diagnosis diagnose_foreign_write(const Record& record, EventIndex index) {
   const StoredKey* const victim = record.changed_by(index);
   const check::GrantIndex owner = victim == nullptr ? 0 : victim->grant;
 
-  // A contender that compares timestamps takes a valid lease for an expired one. The lease began
-  // no earlier than its owner's call.
+  // With a wrong clock, a contender that compares timestamps can mistake a valid lease for an
+  // expired one. `left` is a lower bound, because the lease began no earlier than its owner's call.
   if (write.call() == Call::acquire && victim != nullptr) {
     const Nanos left = record.grants[owner].called.at + record.grants[owner].lease - write.at;
     const contract::Run& calls = record.contract_input;
@@ -362,7 +363,8 @@ Diagnosis diagnose_foreign_write(const Record& record, EventIndex index) {
            key.setter != 0 && record.same_process(key.setter, write.actor) &&
            record.grants[key.grant].outer != record.grants[owner].outer;
   };
-  // Only drivers have messages in every run, and a name must not depend on that.
+  // is_blind_write() needs the recorded messages, which only drivers have in every run. Skip it for
+  // other locks, so that the name of the cause does not depend on what was recorded.
   const bool is_blind = !record.history.setup.drivers.empty() && is_blind_write(record, index);
   if (victim != nullptr && victim->token != 0 && !is_blind) {
     const Grant& writer = record.grants[record.find(write.actor, write.grant)];
@@ -379,7 +381,8 @@ Diagnosis diagnose_foreign_write(const Record& record, EventIndex index) {
 }
 
 LockCall call_behind(const Record& record, const Event& command) {
-  // A watchdog's command is credited to whichever call is in progress in its process.
+  // The history attributes a watchdog's command to whichever call is in progress in its process.
+  // Treat a write as a renewal if a watchdog was running there.
   const auto is_renewing = [&](const Grant& holder) {
     return holder.watchdog && holder.acquired && record.same_process(holder.actor, command.actor) &&
            holder.returned.at < command.sent_at() &&
