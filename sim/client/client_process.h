@@ -172,7 +172,8 @@ class ClientProcess final : public Process, public Env, public TransportHost {
   Instant paused_since_{};  // Valid while the worker thread is paused.
   Ring<LoopEvent> ready_;   // Runnable items. Each runs in its own kernel event.
   EventId next_ready_ = {};
-  // An item's first arm_next() runs in the same kernel event, which saves one event per Redis call.
+  // The first timer that an item passes to arm_next() fires in the same kernel event as the item.
+  // That saves one event per Redis call.
   bool may_chain_ = false;
   std::optional<LoopEvent> chained_;
 

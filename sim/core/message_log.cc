@@ -10,8 +10,8 @@
 namespace holdfast::sim {
 namespace {
 
-// A key may be a hash with a prefix. A value needs only to be told apart from others. The scripts
-// of simple locks fit into six lines of a terminal.
+// Limits on the logged text. A key gets room for a digest with a prefix. A value only needs to be
+// distinguishable from others. The scripts of simple locks fit into six lines of a terminal.
 constexpr std::size_t kMaxKeyBytes = 64, kMaxValueBytes = 20, kMaxTextBytes = 160;
 constexpr std::size_t kMaxScriptBytes = 600;
 

@@ -72,7 +72,7 @@ class MessageLog {
   ScriptSources scripts_;
   std::map<Session, std::deque<std::uint32_t>> unanswered_;
   std::map<history::NodeId, std::uint32_t> running_;  // The command that each node began last.
-  std::map<std::uint32_t, std::uint32_t> commands_;   // By the id of their reply.
+  std::map<std::uint32_t, std::uint32_t> commands_;   // Maps a reply's id to its command's id.
 };
 
 // Return a short text for a message, in printable ASCII. Long keys and values lose their middle.

@@ -24,7 +24,8 @@ class Node {
   virtual bool running() const = 0;
   // Accepts a connection from `client` and returns an id that no other open session has.
   virtual SessionId open_session(history::ActorId client) = 0;
-  // Does the same for a node that listens on several ports. `port` is 0 if the client named none.
+  // Like open_session(), for a node that listens on several ports. `port` is 0 if the client named
+  // none.
   virtual SessionId open_session_on(std::uint16_t /*port*/, history::ActorId client) {
     return open_session(client);
   }

@@ -7,7 +7,7 @@ namespace holdfast::os {
 namespace {
 
 std::mutex claims_mutex;
-std::map<int, int> claims;  // How many each processor has.
+std::map<int, int> claims;  // The number of claims on each processor.
 
 }  // namespace
 

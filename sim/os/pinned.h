@@ -1,5 +1,5 @@
-// Keeps processes that take turns on one processor. Waking another one for each turn costs 60%
-// more.
+// Keeps processes that take turns on a single processor. Waking another processor for each turn
+// costs 60% more.
 #pragma once
 
 #include <sched.h>
@@ -26,8 +26,9 @@ class Pinned {
   cpu_set_t allowed_{};
 };
 
-// Chooses a processor for one run: the current one, unless another has fewer claims of this
-// process. The kernel cannot separate two runs that are pinned to the same. Thread-safe.
+// Chooses a processor for one run: the current one, unless fewer runs of this process have claimed
+// another. The kernel cannot move apart two runs that are pinned to the same processor.
+// Thread-safe.
 class ProcessorClaim {
  public:
   ProcessorClaim();

@@ -22,8 +22,8 @@ std::vector<Mirror::Access> Mirror::apply(int database, const Command& command, 
   std::vector<Access> accesses;
   for_each_key(*spec, command, [&](std::string_view key) {
     const redis::Entry* const entry = data.databases()[database].find(key);
-    // The mirror cannot tell when a real server expires a field. Reporting no change makes the
-    // caller find that the server's notifications disagree.
+    // The mirror cannot tell when the real server expires a hash field, so it reports no change for
+    // a hash with field TTLs. The caller then notices that the server's notifications disagree.
     const bool changed = entry != nullptr && entry->changed_by == data.command() &&
                          entry->value.field_deadlines.size() == 0;
     accesses.push_back({std::string(key), changed ? change_ : Change::none});

@@ -39,9 +39,10 @@ std::string workspace_folder;        // Empty until the Workspace exists.
 std::string workspace_name;          // The last part of that path.
 int workspace_lifeline = -1;
 
-// Reads lines of an inode and a path until the runtime ends, and then removes those files and the
-// folder $0. The inode is 0 while a file is being created. A dying program can still create a file
-// during the first attempt.
+// The shell script that cleans up after the runtime. It reads "inode path" lines until the runtime
+// ends, and then removes those files and the folder $0. An inode of 0 announces a file that is
+// being created. Removing the folder is tried twice, because a dying program can still create a
+// file during the first attempt.
 constexpr const char* kCleaner = R"sh(trap "" PIPE; echo >&0
 while read -r inode file; do
   if [ "$inode" = 0 ]; then latest=$file; else latest=; set -- "$inode" "$file" "$@"; fi
@@ -51,7 +52,8 @@ while [ $# != 0 ]; do find "$2" -maxdepth 0 -inum "$1" -delete; shift 2; done
 rm -rf "$0" || { sleep 1; chmod -R u+rwX "$0"; rm -rf "$0"; }
 [ -z "$latest" ] || rm -f "$latest")sh";
 
-// A program may send the time of a file, so that must not be the time of copying.
+// The modification time of every copied file. It is fixed, because a program may send a file's
+// time, and the time of copying would differ between runs.
 constexpr timespec kLongAgo{1'600'000'000, 0};
 
 // Creates a folder in /tmp or, if that fails, in the user's TMPDIR.
@@ -83,8 +85,9 @@ struct stat status_of(const fs::path& file) {
   return status;
 }
 
-// Makes `to` a copy of `from`. Keeps each file of an earlier call that is unchanged, because a run
-// writes to few of a database's hundreds. `inodes` has those files, and reveals one that was moved.
+// Makes `to` a copy of `from`. Skips the files that an earlier call copied and that are unchanged,
+// because a run writes to only a few of a database's hundreds of files. `inodes` records the inode
+// of each copy, which reveals a file that was replaced by a rename.
 void mirror(const fs::path& from, const fs::path& to, std::map<std::string, ino_t>& inodes) {
   const struct stat wanted = status_of(from), found = status_of(to);
   const bool is_alike = found.st_mode == wanted.st_mode && found.st_ino == inodes[to];
@@ -118,7 +121,8 @@ void remove_unrelated_variables() {
   std::istringstream list(std::string(kRelatedVariables) + (passed == nullptr ? "" : passed));
   for (std::string name; std::getline(list, name, ',');) wanted.push_back(name);
 
-  std::set<std::string> kept{"LANG=C.UTF-8", "TZ=UTC"};  // Sorted, because the order matters too.
+  // A sorted set, because the order of the variables also affects the run.
+  std::set<std::string> kept{"LANG=C.UTF-8", "TZ=UTC"};
   for (char** entry = environ; *entry != nullptr; ++entry) {
     const std::string variable = *entry, name = variable.substr(0, variable.find('='));
     const auto matches = [&](const std::string& one) {
@@ -194,7 +198,8 @@ Workspace::Workspace() : root_(make_temporary_folder()) {
     _exit(1);
   }
 
-  // Until the shell runs, the child keeps the sockets of a running program open.
+  // Wait until the shell has started. Until then, the forked child keeps the sockets of a running
+  // program open.
   childs_end = {};
   char started = 0;
   checked(TEMP_FAILURE_RETRY(read(lifeline_.number(), &started, 1)), "read");

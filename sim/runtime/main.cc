@@ -27,7 +27,7 @@ void send_to_holdfast(std::string_view rest) {
   }
 }
 
-// The kernel then kills everything that this process traces.
+// Sends the error to Holdfast and exits. The kernel then kills every process that this one traces.
 [[noreturn]] void exit_with_error(const std::string& message) {
   send_to_holdfast(line_of({{"type", "error"}, {"message", message}}));
   _exit(0);

@@ -52,7 +52,8 @@ void check_turn() {
   current_turn.first_cpu_time = std::min(current_turn.first_cpu_time, used);
   if (used - current_turn.first_cpu_time < kTimeSlice) return;
 
-  // A program cannot block SIGSTOP. The code tells this one from a signal that the program sends.
+  // Use SIGSTOP, which a program cannot block. SI_QUEUE distinguishes it from a SIGSTOP that the
+  // program sends.
   siginfo_t info{};
   info.si_code = SI_QUEUE;
   syscall(SYS_rt_tgsigqueueinfo, current_turn.pid, current_turn.tid, SIGSTOP, &info);
@@ -87,8 +88,9 @@ class Examination {
  public:
   explicit Examination(Thread& thread) : thread_(thread) {}
 
-  // Returns true if a round of the thread's loop changes nothing. The thread is then left in the
-  // least state of that loop, because the interruption may have come in any of them.
+  // Returns true if one round of the thread's loop changes nothing. The interruption may have come
+  // anywhere in the loop, so for repeatability the thread is left at a fixed point: the one whose
+  // registers compare lowest.
   bool spins() {
     if (!step() || !step_to(thread_.general_registers())) return false;
     const std::string least = least_;  // Further steps change least_ if the loop makes progress.
@@ -123,7 +125,7 @@ class Examination {
   }
 
   Thread& thread_;
-  std::string least_;  // Of the general registers after each step.
+  std::string least_;  // The lowest value of the general registers seen after any step.
   std::optional<int> other_stop_;
 };
 

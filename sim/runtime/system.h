@@ -15,7 +15,7 @@ namespace holdfast::runtime {
 // The end of each error about a feature that the program uses.
 inline constexpr const char* kNotSimulated =
     R"(, which cannot be simulated; remove that, or set "worlds" to ["live"])";
-// Throws that error.
+// Throws an error that names `feature` and ends with kNotSimulated.
 [[noreturn]] void reject(const std::string& feature);
 
 // A timer of the program.

@@ -16,7 +16,8 @@ inline constexpr Nanos kMicrosecond = 1'000, kMillisecond = 1'000'000, kSecond =
 inline constexpr Nanos kNever = std::numeric_limits<Nanos>::max();
 
 // The vDSO has a page of code and a page that starts with the ClockPage. Injected calls may use the
-// second half of that page. The kernel's own pages may be larger, so that one holds both.
+// second half of that page. The kernel's pages may be larger than kPageSize, in which case one of
+// them holds both.
 inline constexpr Word kPageSize = 4096;
 inline constexpr Word kScratchSize = kPageSize / 2;
 

@@ -84,7 +84,7 @@ bool SimExecutor::run_until(std::function<Task<void>()> begin, SimTime limit) {
   env().spawn(run_call(std::move(begin), done), ThreadRole::caller);
   try {
     world_->block([&] { return done || closed_ ? SimTime::min() : limit; }, kMaxEventsOfWait);
-    // A loss that the call has found is then known when it returns.
+    // Run what is due now, so that a loss that the call has found is reported before it returns.
     world_->advance_to(world_->now());
   } catch (...) {
     core_->close();  // This destroys the task, which refers to the caller's stack.

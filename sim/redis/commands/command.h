@@ -65,7 +65,7 @@ inline std::string_view truncate_argument(std::string_view word,
 // Returns the error for an unknown command, or for an unknown subcommand of `container`.
 std::string unknown_command(const Command& command, const CommandSpec* container,
                             const VersionTraits& version);
-// These two functions do the same for the command table of a Sentinel.
+// Like find_command() and unknown_command(), for the command table of a Sentinel.
 const CommandSpec* find_sentinel_command(const Command& command);
 std::string unknown_sentinel_command(const Command& command, const VersionTraits& version);
 
@@ -73,8 +73,8 @@ std::string unknown_sentinel_command(const Command& command, const VersionTraits
 inline std::string not_simulated(std::string_view feature) {
   return "ERR the simulated Redis does not support " + std::string(feature);
 }
-// Tells the observer about a command that the server does not know, unless clients only try it when
-// they connect.
+// Tells the observer about a command that the server does not know. Ignores CLIENT subcommands,
+// which clients merely try when they connect.
 void note_unknown_command(const Command& command, const ServerProcess& process);
 // Tells the observer the oldest version that has a feature which this server lacks. Prefers a
 // version of the same product, Redis or Valkey.

@@ -51,7 +51,8 @@ void note_unknown_command(const Command& command, const ServerProcess& process) 
     const auto has_command = [spec](const VersionTraits& version) {
       return (spec->flags & version.missing_commands) == 0;
     };
-    if (has_command(process.version())) return;  // Only a Sentinel lacks it.
+    // If this version has the command, the server rejected it only because it is a Sentinel.
+    if (has_command(process.version())) return;
     std::string name = to_upper(spec->name);
     std::ranges::replace(name, '|', ' ');
     return note_needed_version(name, process, has_command);

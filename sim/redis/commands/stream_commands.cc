@@ -281,7 +281,8 @@ StreamRead read_xread(Execution& run) {
   return read;
 }
 
-// Blocks the client. Its retry has an ID in place of "$", which would by then mean a later one.
+// Blocks the client. In the command to retry, "$" is replaced by the stream's current last ID,
+// because "$" would skip the new entries at the time of the retry.
 void block_for_entries(Execution& run, const StreamRead& read) {
   Command retry;
   for (std::size_t i = 0; i < run.size() - read.keys.size(); ++i) retry.add(run[i]);

@@ -64,7 +64,7 @@ void Replication::restart(const Snapshot* rdb) {
   alone_since_ = second();
   server_.data().propagation().set_replicas(this);
 
-  // The replicas still have the expired keys that the load skipped.
+  // Send a DEL for each expired key that the load skipped, because the replicas still have it.
   rdb->keys.each([this](const Entry& entry) {
     if (server_.data().find_unexpired(entry.database, entry.name) != nullptr) return;
     const Effect removal{Command{"DEL", entry.name}, entry.database};

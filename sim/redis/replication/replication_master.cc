@@ -106,8 +106,8 @@ void Replication::start_feeding() {
   if (!std::exchange(has_backlog_, true)) {
     backlog_.restart(offset());
     change_id();
-    // A stream that began before the run is not empty. Sentinel therefore prefers its replicas to
-    // one that has lost its data, which reports the offset 1.
+    // Replication that began before the run would have a nonzero offset, so add a PING. Sentinel
+    // then prefers these replicas to one that has lost its data, which reports the offset 1.
     if (process_.predates_run()) backlog_.append(Command{"ping"});
   }
 
@@ -136,8 +136,9 @@ void Replication::start_due_syncs() {
   }
   if (!diskless) return recount();
 
-  // The master looks for the child's exit at each ACK and in serverCron(). If the first ACK comes
-  // before the exit, the stream waits for the second. Redis 7.0.15 did so in 6 of 12 syncs.
+  // The master checks for the exit of the snapshot's child process at each ACK and in serverCron().
+  // If the first ACK arrives before that exit, the stream starts only at the second ACK. That
+  // happened in 6 of 12 syncs with Redis 7.0.15, hence the coin toss.
   child_is_slow_ = process_.toss_coin();
   transfer_timer_.arm(process_.next_cron_tick(process_.kernel().now()));
 }
@@ -294,7 +295,8 @@ void Replication::recount() {
   good_ = std::ranges::count_if(replicas_, [&](const ReplicaState& state) {
     return state.online() && lag(state) <= max_lag;
   });
-  if (too_few_replicas_) refuses_writes();  // The observer sees the recovery without a write.
+  // Re-evaluate now, so that the observer learns of a recovery even if no client writes.
+  if (too_few_replicas_) refuses_writes();
 }
 
 bool Replication::refuses_writes() {

@@ -178,7 +178,8 @@ void Replication::apply(const Message& message) {
       server_.replay(command, backlog_.database);
       backlog_.append(command);
     }
-    if (!message->commands.empty()) broadcast(message);  // It would never leave a cycle.
+    // Do not forward an empty message, which would circulate forever in a cycle of replicas.
+    if (!message->commands.empty()) broadcast(message);
   }
   if (server_.manual_failover().swaps_roles()) server_.manual_failover().end();
 }

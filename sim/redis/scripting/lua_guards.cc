@@ -53,7 +53,8 @@ enum class Search : std::uint8_t { find, match, gmatch, gsub };
 void charge_search_time(lua_State* lua, std::string_view subject, std::string_view pattern,
                         Search what) {
   ScriptEngine& engine = engine_of(lua);
-  // The script hid the function's name from may_loop(), so it cannot be suspended.
+  // may_loop() did not find this function's name in the source, so the script runs without a stack
+  // of its own and cannot be suspended.
   if (!engine.running().may_run_long) luaL_error(lua, "pattern too complex");
   std::uint64_t steps = 0;
   const auto on_steps = [&] {

@@ -260,7 +260,7 @@ bool parse_text(lua_State* lua, std::string_view text, const char* name) {
 // Charges one instruction for each byte that a script passes to the parser.
 void charge_parsing(lua_State* lua, std::size_t bytes) {
   ScriptEngine& engine = engine_of(lua);
-  // The script hid the function's name from may_loop(), so no hook could stop the new code.
+  // may_loop() did not find "load" in the script's source, so no hook could stop the new code.
   if (!engine.running().may_run_long) luaL_error(lua, "call load or loadstring by its name");
   engine.count_work(lua, static_cast<std::int64_t>(bytes));
 }
@@ -304,8 +304,9 @@ int load_pieces(lua_State* lua) {
   luaL_checktype(lua, 1, LUA_TFUNCTION);
   const char* name = luaL_optstring(lua, 2, "=(load)");
   lua_settop(lua, kPiece);
-  // The parser interns the name and calls the reader before it anchors that string, so the reader
-  // could have it collected (CVE-2025-49844). Slot 2 does not help if `name` ends at a NUL byte.
+  // Keep the chunk name on the stack. The parser interns the name but calls the reader before it
+  // protects that string, so the reader could get it garbage-collected (CVE-2025-49844). The
+  // argument in slot 2 is a different string if it contains a NUL byte.
   lua_pushstring(lua, name);
   bool started = false;
   return load_results(lua, lua_load(lua, next_piece, &started, name) == 0);
@@ -441,7 +442,8 @@ LuaMemory& memory_of(lua_State* lua) {
 
 ScriptEngine& engine_of(lua_State* lua) { return memory_of(lua).engine(); }
 
-// The limit keeps a token below 1 GiB, where the lexer's counters overflow (CVE-2025-46819).
+// The memory limit also keeps every token below 1 GiB, the size at which the lexer's counters
+// overflow (CVE-2025-46819).
 bool compile_source(lua_State* lua, std::string_view text, const char* name) {
   LuaMemory& memory = memory_of(lua);
   memory.set_limit();

@@ -100,8 +100,9 @@ void Instance::resume() {
   process_.leave(ServerProcess::kPaused);
   replication_.resume();
 
-  // Redis now reads one socket after another, and new connections last. So a client's command can
-  // run before or after the master's stream, and can overtake the news of a failover.
+  // After a pause, Redis reads its sockets one by one, and new connections last. A client's command
+  // can therefore run before or after the master's stream, and before the messages of other nodes
+  // that announce a failover. The seed chooses the order.
   if (process_.toss_coin()) replication_.read_stream();
   if (process_.toss_coin()) sessions_.put_arrivals_last(is_node_actor);
   dispatcher_.catch_up();
