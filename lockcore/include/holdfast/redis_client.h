@@ -207,7 +207,8 @@ struct Exchange {
 
   // A release must be safe to execute twice, and at any later time.
   bool is_release() const noexcept { return during_discovery == DuringDiscovery::send_in_order; }
-  // Returns true if it is too late to send. A release never is, or its key would stay until expiry.
+  // Returns true if it is too late to send the commands. A release is sent however late it is,
+  // because its key would otherwise stay until it expires.
   bool is_overdue(Instant now) const noexcept { return deadline <= now && !is_release(); }
 };
 

@@ -45,8 +45,8 @@ struct AtFork::Registry {
   }
 };
 
-// Registers the handlers when the library is loaded. On first use, that could overlap with a fork()
-// by another thread, and the child would wait forever for the initialization to finish.
+// Registers the handlers when the library is loaded. Registering them on first use could overlap
+// with a fork() by another thread, and the child would wait forever for that initialization.
 const int AtFork::Registry::kRegistered = pthread_atfork(prepare, parent, child);
 
 AtFork::AtFork(std::mutex& mutex, std::function<void()> in_child)

@@ -23,7 +23,7 @@ class AtFork {
   // Makes every later fork() wait while `is_busy` returns true, for at most kMaxDelay. Requires
   // global_mutex(), which is also held during each call of `is_busy`, but not between the calls.
   static void delay_while(bool (*is_busy)());
-  // Far longer than a name lookup computes, even on a loaded host.
+  // Far longer than a name lookup needs, even on a loaded host, unless it waits for a name server.
   static constexpr std::chrono::seconds kMaxDelay{1};
 
  private:

@@ -73,8 +73,8 @@ void DnsLookup::resolve(const std::string& host) {
     if (error != 0) why = "'" + host + "': " + gai_strerror(error);
   };
   try {
-    // A thread that has used the resolver takes its lock once more when it exits. The lookup must
-    // therefore stay pending until that thread has been joined.
+    // A thread that has used the resolver takes the resolver's lock once more when it exits. The
+    // lookup must therefore stay pending, and delay fork(), until that thread has been joined.
     ServiceThread("holdfast-names", ask_resolver).join();
   } catch (const std::system_error& error) {
     why = error.what();

@@ -161,7 +161,8 @@ bool SharedLoop::run(std::function<Task<void>()> begin) {
     leads = !std::exchange(has_leader_, true);
     if (leads) {
       ++leads_;
-      if (unfinished_ > 0) set_watching(false);  // The replies would wake both threads.
+      // This thread leads now. Without this, each reply would also wake the background thread.
+      if (unfinished_ > 0) set_watching(false);
     } else {
       loop_->core().post(event);
     }
@@ -217,8 +218,8 @@ void SharedLoop::step_down() {
   if (wake) wake_background();
 }
 
-// Decides whether work on the loop ends the background thread's sleep. Does not wake the thread for
-// that, because a hand-over between two callers would then cost two more context switches.
+// Sets whether work on the loop wakes the background thread. The change itself does not wake that
+// thread, because a hand-over between two callers would then cost two more context switches.
 void SharedLoop::set_watching(bool watch) noexcept {
   if (std::exchange(watching_, watch) == watch) return;
   epoll_event event{watch ? std::uint32_t{EPOLLIN} : 0U, {}};

@@ -82,7 +82,7 @@ class SharedLoop final : private BeforeSleepHook {
   bool has_leader_ = false;
   std::uint64_t leads_ = 0;            // How many times a caller has become the leader.
   bool watching_ = false;              // The background thread is polling the loop's descriptor.
-  Instant wakes_at_ = Instant::min();  // When it will wake up by itself.
+  Instant wakes_at_ = Instant::min();  // When the background thread wakes up by itself.
   bool work_due_soon_ = false;         // The last leader left work that is due soon.
   bool woken_ = false;                 // A wakeup is pending.
   const AtFork at_fork_{mutex_, [this] { forked_ = true; }};

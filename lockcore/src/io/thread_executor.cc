@@ -14,8 +14,9 @@ ThreadExecutor::~ThreadExecutor() {
 
 void ThreadExecutor::wait(std::unique_lock<std::mutex>& lock, std::condition_variable& wakeup,
                           const std::stop_token& stop, const std::function<Instant()>& deadline) {
-  // Poll for a stop. A std::stop_callback would be on this thread's stack, which a forked child can
-  // reuse before it requests the stop. An unlimited wait would overflow.
+  // Poll for a stop request. A std::stop_callback would live on this thread's stack, which a forked
+  // child may reuse before it requests the stop. Without a stop token, wait for a day at a time,
+  // because an unlimited wait_for() would overflow.
   const Duration longest = stop.stop_possible() ? kStopPollInterval : std::chrono::days(1);
   while (!stop.stop_requested()) {
     const Instant end = deadline(), time = now();

@@ -18,8 +18,8 @@ namespace {
 
 using EventKind = LockEvent::Kind;
 
-// Raises the fencing counter to the lease's token on a quorum. Every later quorum overlaps this
-// one and so gets a higher token. Without this, two different majorities could produce the same.
+// Raises the fencing counter to the lease's token on a quorum. Every later quorum overlaps this one
+// and so gets a higher token. Without this, two different majorities could produce the same token.
 Task<Tally<NodeReply>> write_back(const LeaseState& lease, const std::shared_ptr<Round>& round) {
   LockEvent event = lease.event(EventKind::fence_sent, round->sent());
   event.fencing_token = lease.fencing_token();
@@ -40,7 +40,8 @@ bool check_validity(const LeaseStates& leases, Instant now) {
 }
 
 // Returns true if an attempt failed for lack of time, as opposed to a reply or a lost connection.
-// Some steps end before the deadline: WAIT at half of the timeout, and Sentinel discovery later.
+// Half of the request timeout counts, because WAIT gives up at that point, and Sentinel discovery
+// also ends before the deadline.
 bool is_timeout(AcquireOutcome outcome, Duration elapsed, Duration request_timeout) {
   return outcome == AcquireOutcome::no_replica_ack ||
          (outcome == AcquireOutcome::unreachable && elapsed >= request_timeout / 2);

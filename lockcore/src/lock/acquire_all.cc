@@ -20,7 +20,8 @@ Task<Tally<T>> on_all(Env& env, const Members& members,
                       Task<Vote<T>> (*operation)(std::shared_ptr<Lease>)) {
   Children<T> children;
   for (const auto& lease : members) children.push_back(operation(lease));
-  const Instant far_future = env.now() + std::chrono::days(366);  // Each has its own timeout.
+  // quorum() needs no deadline, because each operation has its own timeout.
+  const Instant far_future = env.now() + std::chrono::days(366);
   return quorum(env, ThreadRole::caller, std::move(children), members.size(), far_future, {});
 }
 

@@ -52,7 +52,8 @@ Task<void> FairnessBackoff::yield_to_waiters(ClientContext& context, std::string
   const std::shared_ptr<Link> link = context.take_link(handoff.node);
   std::vector<Command> commands = {{"WATCH", key}, {"EXISTS", key}};
   const CallResult exists = co_await call_last(*link, std::move(commands), handoff.until);
-  const bool is_taken = exists.reply.is_integer(1);  // Then this client may join the waiters.
+  // If a waiter already has the lock, this client need not yield any longer.
+  const bool is_taken = exists.reply.is_integer(1);
   if (!is_taken) {
     co_await sleep_until(env, handoff.until, std::move(stop));
   }

@@ -85,7 +85,7 @@ Task<HolderResult> find_holder(LockClient& client, std::string key, Duration tim
   for (std::size_t node = 0; node < nodes; ++node) {
     children.push_back(read_holder(context->shared_link(node), query, deadline));
   }
-  // Each child times out by itself, and knows the reason.
+  // Give quorum() a later deadline, so that each request times out first and reports its reason.
   const Instant later = deadline + std::chrono::seconds(1);
   const auto tally =
       co_await quorum(env, ThreadRole::caller, std::move(children), nodes, later, std::nullopt);

@@ -51,7 +51,8 @@ void LeaseConnections::retire() {
 
 void LeaseConnections::forget_previous() {
   const std::shared_ptr<Link> previous = std::exchange(previous_, nullptr);
-  if (!previous || previous->former_users == 0) return;  // The shared link counts no users.
+  // Only a link from the pool counts its users. The shared link needs no return.
+  if (!previous || previous->former_users == 0) return;
   --previous->former_users;
   return_if_unused(previous);
 }

@@ -112,8 +112,8 @@ Duration quorum_request_timeout(Duration ttl) {
   return std::clamp<Duration>(ttl / 20, kMinDefaultTimeout, 250ms);
 }
 
-// A renewal starts with two thirds of the TTL left, so a fifth allows three tries. At a round trip
-// of 300 ms, two seconds cover the five round trips of TCP, TLS 1.2, AUTH and the request.
+// A renewal starts with two thirds of the TTL left, so a timeout of ttl/5 allows three tries. The
+// cap of 2 s covers the five round trips of TCP, TLS 1.2, AUTH and the request, at 300 ms each.
 Duration default_request_timeout(Duration ttl, std::size_t nodes) {
   if (nodes > 1) return quorum_request_timeout(ttl);
   return std::clamp<Duration>(ttl / 5, kMinDefaultTimeout, 2s);

@@ -11,7 +11,8 @@ namespace holdfast {
 
 namespace {
 
-// A long request timeout must not keep the lock from its waiters after one failed release.
+// Limits the pause before a failed release is retried, so that a long request timeout does not keep
+// the waiters from the lock.
 constexpr Duration kMaxRetryPause = std::chrono::milliseconds(125);
 
 // Whether a caller waits for the release, as opposed to background cleanup.

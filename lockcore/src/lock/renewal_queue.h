@@ -40,7 +40,8 @@ class RenewalQueue {
   void widen() noexcept { ++window_; }
 
  private:
-  // Redis executes this many renewals in about a millisecond. They are not sorted.
+  // The number of renewals that are admitted at once, in arrival order. Redis executes this many in
+  // about a millisecond.
   static constexpr std::size_t kInitialWindow = 64;
 
   void admit();

@@ -22,8 +22,8 @@ InvalidOption find_invalid_option(const LockOptions& options, std::size_t nodes)
 
 // Returns the default of LockOptions::request_timeout for a lock on `nodes` nodes.
 Duration default_request_timeout(Duration ttl, std::size_t nodes);
-// Returns that default for Redlock. It is short, because an attempt that waits for a dead node
-// keeps its keys on the others, and so blocks every rival.
+// Returns the default request timeout for Redlock. It is short, because an attempt that waits for a
+// dead node keeps its keys on the others, and so blocks every rival.
 Duration quorum_request_timeout(Duration ttl);
 // Returns the end of an error message that a timeout caused. It names the option.
 std::string describe_timeout(Duration request_timeout);

@@ -88,7 +88,8 @@ Task<void> watchdog_loop(WatchdogGuard guard) {
     const Instant now = env.now();
     const Instant give_up = lease->max_hold_until();
     if (renews && !early && (lease->consume_reconnects() || lease->server_changed())) {
-      // The other leases must notice it now, or the queue could not put them in order.
+      // Wake the other leases, so that they notice the reconnect now. The queue can order only the
+      // leases that have joined it.
       if (queue.is_idle()) lease->context->notify_leases();
       early.emplace(queue, lease->valid_until(), lease->changed());
     }
@@ -100,15 +101,16 @@ Task<void> watchdog_loop(WatchdogGuard guard) {
     } else if (requested || (renews && now >= next) || (early && early->is_admitted())) {
       const bool renewed = co_await renew(lease, give_up);
       lease->revoke_stale_votes(env.now());
-      // An early renewal keeps the schedule. Otherwise all leases would be due together from now
-      // on.
+      // An early renewal does not move the next regular one. Otherwise all leases would be due
+      // together from now on.
       const bool was_early = early && env.now() < next;
       if (!renewed) {
         next = now + resolved.renew_retry;
       } else if (!was_early) {
         next = lease->next_renewal();
       }
-      // A doubled window can double the delay. At half of the timeout, that looks like a stall.
+      // Widen the window only after a reply within a quarter of the timeout. A doubled window can
+      // double the delay, and at half of the timeout the connection would be suspected of a stall.
       if (early && renewed && env.now() - now < resolved.request_timeout / 4) queue.widen();
       early.reset();
       if (requested) {

@@ -87,8 +87,9 @@ void MasterConnection::submit(Exchange& exchange) {
   const Duration left = exchange.deadline - now;
   // Fail slightly before the deadline, so that the caller sees this error instead of a timeout.
   enqueue(exchange, exchange.deadline - left / 20, unsent_error(error_));
-  // A refresh started by this call needs no fallback, because it times out at left / 2. A release
-  // falls back sooner unless a failover is suspected, because its process may be about to exit.
+  // If discovery is slow, fall back to the last known master. A routine refresh that this call
+  // starts needs no fallback, because it times out at left / 2. A release falls back sooner unless
+  // a failover is suspected, because its process may be about to exit.
   if (exchange.during_discovery != DuringDiscovery::wait || (trusted && discovering_)) {
     const bool releases = trusted && exchange.is_release();
     const Duration delay = releases ? std::min(kMaxReleaseDelay, left / 2) : left / 2;

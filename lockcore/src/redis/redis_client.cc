@@ -51,7 +51,7 @@ bool is_redis_error(std::string_view text) {
 }
 
 bool is_access_denied(std::string_view text) {
-  // The last two come from inside a script, before and since Redis 7.2.
+  // The last two texts are ACL errors from inside a script: before Redis 7.2, and since then.
   return text.starts_with("NOPERM") || text.starts_with("ERR unknown command") ||
          text.find("The user executing the script can't") != text.npos ||
          text.starts_with("ERR ACL failure in script");

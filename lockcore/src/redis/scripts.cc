@@ -38,9 +38,9 @@ return 0
 )lua",
                               "a2ee1ef38d8a62c4a20bcac4dec4491437da6917"};
 
-// The first 32 characters of a token identify the acquisition. A key that one of its earlier
-// attempts wrote late has no other owner, so it counts as absent. That attempt's cleanup deletes
-// it.
+// The first 32 characters of a token identify the acquisition. If the key has the token of an
+// earlier attempt of the same acquisition, it does not belong to another owner, so the script
+// reports it as absent. The cleanup of that attempt deletes it.
 const Script kReleaseScript = {HOLDFAST_READ_LOCK("1") R"lua(
 if held == ARGV[1] then return redis.call('DEL', KEYS[1]) end
 if held and held:sub(1, 32) ~= ARGV[1]:sub(1, 32) then return -1 end

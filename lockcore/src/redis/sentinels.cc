@@ -128,7 +128,8 @@ void Sentinels::notify_followers(const Follower& source) {
   }
 }
 
-// Handles "<name> <old host> <old port> <new host> <new port>". Its publisher is queried first.
+// Handles a +switch-master message: "<name> <old host> <old port> <new host> <new port>". The
+// Sentinel that published it is queried first from now on.
 void Sentinels::on_switch_master(const Sentinel& sentinel, std::string_view text) {
   if (text.substr(0, text.find(' ')) != master_.name) return;
   prefer(sentinel);

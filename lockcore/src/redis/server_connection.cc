@@ -151,7 +151,7 @@ void ServerConnection::establish() {
 
 void ServerConnection::on_socket_timer(Socket& socket) {
   if (socket.state == Socket::State::verified) return replace_socket();
-  // If the first name server is down, every lookup takes five seconds.
+  // Do not time out a name lookup, which takes five seconds if the first name server is down.
   if (socket.transport->is_resolving()) return socket.set_timer(env_.now() + kConnectTimeout);
   drop(socket, socket.pending_step());
 }
@@ -198,7 +198,8 @@ void ServerConnection::shut_down() noexcept {
 
 // -- Replacing a stalled socket
 
-// Opens a candidate, with back-off. An earlier one that is still silent may have stalled too.
+// Opens a second socket, the candidate, which may replace the current one from `replace_at` on.
+// Replaces a candidate that is still silent, with back-off, because it may have stalled too.
 void ServerConnection::suspect_stall(Instant replace_at) {
   const Instant now = env_.now();
   if (candidate_ && candidate_->state == Socket::State::verified) {
@@ -207,7 +208,8 @@ void ServerConnection::suspect_stall(Instant replace_at) {
     return;
   }
   replace_at_ = candidate_ ? std::min(replace_at_, replace_at) : replace_at;
-  // Closing a stalled socket could discard a release. If this many stall, replacing does not help.
+  // Close only the replaced sockets that await no reply, because the others may still carry a
+  // release. If kMaxRetired of them remain, another replacement would not help.
   if (retired_.size() == kMaxRetired) {
     std::erase_if(retired_, [](const auto& socket) { return socket->unanswered == 0; });
   }
@@ -342,8 +344,9 @@ void ServerConnection::on_request_timer(Request& request) {
   Exchange& exchange = *request.exchange;
   const Instant now = env_.now();
   if (is_up() && endpoint_.replace_stalled && request.replies_before == replies_) {
-    // A replacement fails the pending calls. Renewals and releases are retried, but an acquire may
-    // have only one attempt. It keeps its whole timeout, and the next call gets the new socket.
+    // Replacing the socket fails the pending calls. Renewals and releases are retried, but an
+    // acquire may have only one attempt. An acquire therefore keeps the old socket for its whole
+    // timeout, and only the next call gets the new one.
     const bool is_acquire = exchange.during_discovery == DuringDiscovery::wait;
     suspect_stall(is_acquire ? exchange.deadline - 1ns : now);
   }
@@ -381,7 +384,8 @@ void ServerConnection::dequeue(const Request& request) {
 // Detaches the exchange, whose results are final, and schedules its coroutine.
 void ServerConnection::finish(Request& request) {
   Exchange& exchange = *std::exchange(request.exchange, nullptr);
-  // A copy that overtook the release, or its retry, would make the caller misreport the outcome.
+  // Repeat a release on the replaced sockets only now that its result is final. If the copy deleted
+  // the key first, the release would find no key, and the caller would misreport the outcome.
   if (!request.repeat.empty() && exchange.results.back().status != ExecutionStatus::not_executed) {
     repeat_on_retired(request.repeat);
   }

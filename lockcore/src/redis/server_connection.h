@@ -45,8 +45,9 @@ class ServerConnection final : public RedisClient,
   std::uint64_t generation() const noexcept override { return generation_; }
   bool is_unresponsive() const noexcept override { return unresponsive_; }
   bool is_disconnected() const noexcept override { return !is_up(); }
-  // Leaves replaced sockets open for the rest of their minute, even if the last user is gone. Redis
-  // would otherwise execute a late acquire, but discard the release that is queued behind its WAIT.
+  // Leaves each replaced socket open until a minute after its replacement, even if the last user is
+  // gone. Redis would otherwise execute a late acquire on that socket, but discard the release that
+  // is queued behind its WAIT.
   void close() noexcept override;
   // Like close(), but also closes the replaced sockets.
   void shut_down() noexcept;

@@ -113,7 +113,7 @@ std::optional<SlotMap::Route> SlotMap::follow(std::string_view error, Server fro
                                               std::string_view key) {
   const bool asking = error.starts_with("ASK ");
   const bool try_again = error.starts_with("TRYAGAIN ");
-  // A slot keeps its owner until the migration ends.
+  // ASK and TRYAGAIN need no refresh of a known cluster: a slot keeps its owner while it migrates.
   if (!is_cluster() || !(asking || try_again)) refresh();
   if (try_again) return Route{owner(key)};
   if (!asking && !error.starts_with("MOVED ")) return std::nullopt;
