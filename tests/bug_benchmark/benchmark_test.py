@@ -18,6 +18,7 @@ from score import Outcome, Score, score_scenario, score_search
 
 HOLDFAST = pathlib.Path(sys.argv.pop(1))
 REPORTED = Finding("bug", "deleted-by-non-owner", "release", 7)
+WEAKNESS = Finding("weakness", REPORTED.cause, REPORTED.call, 3)
 OTHER = Finding("bug", "long-ttl", "acquire", 1)
 
 
@@ -48,10 +49,18 @@ class SearchScore(unittest.TestCase):
         harm = Finding("bug", "short-ttl", "acquire", property="mutual-exclusion")
         self.expect(Outcome.SEPARATED, entry(cause="mutual-exclusion"), [harm], [])
 
-    def test_fixed_version_may_keep_a_harmless_lead(self):
-        lead = Finding("weakness", REPORTED.cause, REPORTED.call)
-        self.expect(Outcome.RIGHT, entry(), [REPORTED], [lead])
-        self.expect(Outcome.BOTH_VERSIONS, entry(), [lead], [lead])
+    def test_fixed_version_may_keep_the_cause_as_a_weakness(self):
+        self.expect(Outcome.RIGHT, entry(), [REPORTED], [WEAKNESS])
+        self.expect(Outcome.BOTH_VERSIONS, entry(), [WEAKNESS], [WEAKNESS])
+
+    def test_matching_bug_goes_before_a_weakness_in_the_right_call(self):
+        bug = Finding("bug", REPORTED.cause, "acquire", 9)
+        score = score_search(entry(), [WEAKNESS, bug], [])
+        self.assertEqual((score.outcome, score.label, score.first_run), (Outcome.SEPARATED, "bug", 9))
+
+    def test_other_bug_does_not_make_a_weakness_red(self):
+        score = score_search(entry(decided(OTHER, True)), [WEAKNESS, OTHER], [])
+        self.assertEqual((score.is_right_as("bug"), score.is_right_as("weakness")), (False, True))
 
     def test_same_finding_in_the_fixed_version_is_not_right_even_if_it_is_real(self):
         self.expect(Outcome.BOTH_VERSIONS, entry(decided(REPORTED, True)), [REPORTED], [REPORTED])
@@ -78,23 +87,77 @@ class SearchScore(unittest.TestCase):
 
 
 class ScenarioScore(unittest.TestCase):
+    def expect(self, outcome, subject, broken, fixed):
+        self.assertIs(score_scenario(subject, broken, fixed).outcome, outcome)
+
     def test_needs_the_cause_in_the_broken_version_only(self):
-        self.assertIs(score_scenario(entry(), [REPORTED], []), Outcome.RIGHT)
-        self.assertIs(score_scenario(entry(), [OTHER], []), Outcome.MISSED)
-        self.assertIs(score_scenario(entry(), [REPORTED], [REPORTED]), Outcome.BOTH_VERSIONS)
+        self.expect(Outcome.RIGHT, entry(), [REPORTED], [])
+        self.expect(Outcome.MISSED, entry(), [OTHER], [])
+        self.expect(Outcome.BOTH_VERSIONS, entry(), [REPORTED], [REPORTED])
 
     def test_bug_in_the_fixed_version_must_be_real(self):
-        self.assertIs(score_scenario(entry(), [REPORTED], [OTHER]), Outcome.FALSE_BUG)
-        self.assertIs(score_scenario(entry(decided(OTHER, True)), [REPORTED], [OTHER]), Outcome.RIGHT)
+        self.expect(Outcome.FALSE_BUG, entry(), [REPORTED], [OTHER])
+        self.expect(Outcome.RIGHT, entry(decided(OTHER, True)), [REPORTED], [OTHER])
+
+    def test_label_is_that_of_the_reported_cause(self):
+        self.assertEqual(score_scenario(entry(), [WEAKNESS, REPORTED], []).label, "bug")
+        self.assertEqual(score_scenario(entry(), [WEAKNESS, OTHER], []).label, "weakness")
 
 
 class Tables(unittest.TestCase):
+    RED = Score(Outcome.RIGHT, 7, "bug")
+    RED_IN_ANOTHER_CALL = Score(Outcome.SEPARATED, 7, "bug")
+    WEAK = Score(Outcome.RIGHT, 3, "weakness")
+    IN_BOTH = Score(Outcome.BOTH_VERSIONS, 7, "bug")
+
+    def row(self, search, scenario=None, group="working"):
+        return Row(entry(), group, search, scenario, cpu_seconds=[1, 2])
+
+    def cells(self, table, *columns):
+        """Returns the cells of the named columns, for each row of a Markdown table."""
+        header, _, *rows = (line[2:-2].split(" | ") for line in table.splitlines())
+        return [[row[header.index(column)] for column in columns] for row in rows]
+
+    def test_summary_counts_red_results_and_weaknesses_apart(self):
+        table = tables.scores([self.row(self.RED, self.RED), self.row(self.RED_IN_ANOTHER_CALL, self.WEAK),
+                               self.row(self.WEAK, self.WEAK), self.row(self.IN_BOTH, Score(Outcome.MISSED))])
+        self.assertEqual(self.cells(table, "Red", "Only a weakness", "Red and located"),
+                         [["2 of 4", "1 of 4", "1 of 4"]])
+        self.assertEqual(self.cells(table, "Scenario: bug", "Scenario: only a weakness"), [["1 of 4", "2 of 4"]])
+
+    def test_summary_counts_the_weaknesses_of_planted_and_correct_locks_apart(self):
+        def row(expected, *findings):
+            lock = planted.Lock("lock", pathlib.Path("lock.json"), expected)
+            return Row(lock, "planted", findings=list(findings), cpu_seconds=[1], problems=lock.problems(findings))
+
+        bug, weakness = f"bug {REPORTED.cause}", f"weakness {REPORTED.cause}"
+        table = tables.scores([row(bug, REPORTED), row(bug, REPORTED, WEAKNESS), row(bug), row(weakness, WEAKNESS),
+                               row(""), row("", WEAKNESS), row("", WEAKNESS, REPORTED)])
+        self.assertEqual(self.cells(table, "Red", "Only a weakness"), [["2 of 4", "1 of 4"], ["1 of 3", "1 of 3"]])
+
+    def test_entry_is_either_red_or_only_a_weakness(self):
+        scores = (self.RED, self.RED_IN_ANOTHER_CALL, self.WEAK, self.IN_BOTH)
+        table = tables.fixed_bugs([self.row(score, score) for score in scores])
+        self.assertEqual(self.cells(table, "Red", "Only a weakness", "Scenario"),
+                         [["yes, located", "no", "bug"], ["yes", "no", "bug"], ["no", "yes, located", "weakness"],
+                          ["no: both versions accused", "no", "both versions accused"]])
+
     def test_validation_row_does_not_say_why_it_is_wrong(self):
         def line(search, scenario):
-            return tables.terminal_line(Row(entry(), "validation", search, scenario))
+            return tables.terminal_line(self.row(search, scenario, "validation"))
 
-        self.assertEqual(line(Score(Outcome.FALSE_BUG, 7), Outcome.BOTH_VERSIONS),
-                         line(Score(Outcome.MISSED), Outcome.MISSED))
+        self.assertEqual(line(Score(Outcome.FALSE_BUG, 7, "bug"), self.IN_BOTH),
+                         line(Score(Outcome.MISSED), Score(Outcome.MISSED)))
+
+    def test_only_a_replaced_table_gets_the_new_version(self):
+        def section(name, version, table):
+            return f"<!-- {name} -->\n*Measured with Holdfast {version}.*\n\n{table}\nText.\n\n"
+
+        page = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory())) / "page.md"
+        page.write_text(section("one", "1.0", "| old |\n") + section("two", "1.0", "| old |\n"))
+        with mock.patch("tables.PAGE", page):
+            tables.replace_tables({"one": "| new |\n"}, "1.1")
+        self.assertEqual(page.read_text(), section("one", "1.1", "| new |\n") + section("two", "1.0", "| old |\n"))
 
 
 class RealProgram(unittest.TestCase):
@@ -102,6 +165,9 @@ class RealProgram(unittest.TestCase):
         self.folder = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
         self.enterContext(mock.patch("program.CACHE", self.folder))
         self.program = Program(HOLDFAST, seed=1)
+
+    def test_version_is_only_the_number(self):
+        self.assertRegex(self.program.version(), r"^\d+\.\d+\.\d+$")
 
     def test_search_gives_the_cause_and_call_and_is_not_repeated(self):
         def search(name):

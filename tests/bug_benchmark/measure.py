@@ -17,7 +17,7 @@ class Row:
     subject: object  # An Entry or a planted Lock.
     group: str
     search: Score = None
-    scenario: Outcome = None
+    scenario: Score = None
     findings: list = dataclasses.field(default_factory=list)  # Of a planted lock or a current bug.
     cpu_seconds: list = dataclasses.field(default_factory=list)  # Of each search.
     share_after_search: float = None  # Of the search of a broken lock.

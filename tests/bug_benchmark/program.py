@@ -64,6 +64,10 @@ class Program:
         self.identity = digest(CPU_LIMIT, *(hashlib.sha256(file.read_bytes()).digest() for file in files))
         self.change_times = {file: file.stat().st_mtime_ns for file in files}
 
+    def version(self):
+        """Returns the program's version, such as "1.2.3"."""
+        return subprocess.check_output([self.path, "--version"], text=True).split()[-1]
+
     def search(self, file, runs, identity="", environment=None, arguments=()):
         """Returns the result of `holdfast test`. If `runs` is None, it has no random phase.
         `identity` stands for the file's driver."""

@@ -122,7 +122,7 @@ def main():
     if entries and options.only != "search" and not options.live:
         print("Each scenario shows its harm, and none does with a fixed version.")
     if options.publish:
-        tables.publish(rows)
+        tables.publish(rows, program.version())
     return 0
 
 

@@ -18,10 +18,14 @@ class Outcome(enum.Enum):
 class Score:
     outcome: Outcome
     first_run: int = 0  # Of the matching finding, or 0.
-    label: str = ""  # Of that finding.
+    label: str = ""  # Of that finding: "bug" or "weakness".
     # The other findings of a search, each as (version, finding).
     false: list = dataclasses.field(default_factory=list)
     undecided: list = dataclasses.field(default_factory=list)
+
+    def is_right_as(self, label):
+        """Returns true if Holdfast told the two versions apart, and by a finding with this label."""
+        return self.outcome in (Outcome.RIGHT, Outcome.SEPARATED) and self.label == label
 
 
 def matches(entry, finding):
@@ -56,7 +60,9 @@ def score_search(entry, broken, fixed, are_complete=(True, True)):
     # A finding that has the right words for a false reason has not found the bug.
     found = [one for one in broken if matches(entry, one) and (entry.broken, one) not in score.false]
     distinct = [one for one in found if not remains(one, fixed)]
-    best = min(distinct or found, key=lambda one: (one.call != entry.call, one.label, one.first_run), default=None)
+    # Only a bug makes the test red, so it goes before a weakness, even one that blames the right call.
+    best = min(distinct or found, default=None,
+               key=lambda one: (one.label != "bug", one.call != entry.call, one.first_run))
     if best:
         score.first_run, score.label = best.first_run, best.label
 
@@ -90,9 +96,10 @@ def score_scenario(entry, broken, fixed):
 
     found = causes(broken) & set(entry.causes)
     if not found:
-        return Outcome.MISSED
+        return Score(Outcome.MISSED)
     if found <= causes(fixed):
-        return Outcome.BOTH_VERSIONS
+        return Score(Outcome.BOTH_VERSIONS)
     if any(finding.label == "bug" and not is_real(entry.fixed, finding) for finding in fixed):
-        return Outcome.FALSE_BUG
-    return Outcome.RIGHT
+        return Score(Outcome.FALSE_BUG)
+    is_bug = any(finding.label == "bug" and finding.cause in found - causes(fixed) for finding in broken)
+    return Score(Outcome.RIGHT, label="bug" if is_bug else "weakness")

@@ -150,7 +150,8 @@ def main():
     if undecided := [mutant.name for _, mutant in survivors if mutant.name not in verdicts]:
         raise Error(f"these survivors have no verdict: {', '.join(undecided)}; add them to survivors.json")
     if options.publish:
-        tables.replace_tables({"mutants": score_table(results), "survivors": survivor_table(survivors, verdicts)})
+        tables.replace_tables({"mutants": score_table(results), "survivors": survivor_table(survivors, verdicts)},
+                              program.version())
 
 
 if __name__ == "__main__":
