@@ -12,6 +12,7 @@ usage: tests/run.sh [STAGE...] [--filter REGEX]
   --fast        unit tests, simulated tests and short live tests (the default)
   --format      clang-format
   --long        mutants, the live catalogue, soak, third-party clients and other slow tests
+  --mutants     only the mutants of the lock library, which --long also runs
   --sanitizers  ASan, UBSan and TSan; TLS; equal fingerprints with GCC and clang
   --tidy        clang-tidy
   --servers     the live catalogue and the command fuzzer on Redis 8 and Valkey 9 (needs micromamba)
@@ -84,6 +85,11 @@ stage_long() {
   run_tests release long-live || status=1
   quietly bash scenarios/run.sh
   return "$status"
+}
+
+stage_mutants() {
+  build release holdfast_mutants
+  run_tests release long -R '^mutants:'
 }
 
 stage_sanitizers() {

@@ -20,8 +20,8 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        stage: [fast, format, long, sanitizers, servers, fidelity, drivers, applications, benchmark, alternatives,
-          arm64, slurm, fuzz, builds, tidy, ci, package, archive, readme]
+        stage: [fast, format, long, mutants, sanitizers, servers, fidelity, drivers, applications, benchmark,
+          alternatives, arm64, slurm, fuzz, builds, tidy, ci, package, archive, readme]
     runs-on: ubuntu-latest
     timeout-minutes: 180
     container:

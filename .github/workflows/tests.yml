@@ -36,6 +36,22 @@ jobs:
           name: test-logs-${{ matrix.system }}-${{ matrix.runner }}
           path: build/*/ctest-*.log
 
+  # Puts known bugs into the lock library, and checks that the catalogue's scenarios detect each.
+  mutants:
+    runs-on: ubuntu-latest
+    timeout-minutes: 60
+    container:
+      image: buildpack-deps:bookworm-scm
+      options: --init
+    steps:
+      - uses: actions/checkout@v4
+      - run: bash tests/run.sh --mutants
+      - if: failure()
+        uses: actions/upload-artifact@v4
+        with:
+          name: test-logs-mutants
+          path: build/*/ctest-*.log
+
   drivers:
     runs-on: ubuntu-latest
     timeout-minutes: 120

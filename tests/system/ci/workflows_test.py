@@ -173,6 +173,10 @@ class Workflows(unittest.TestCase):
             for system in ("bookworm", "trixie", "noble"):
                 self.assertTrue((self.store / f"reports-{system}-{runner}/index.html").exists())
 
+    def test_push_runs_the_mutants_of_the_lock_library(self):
+        steps = load(ROOT / ".github/workflows/tests.yml")["jobs"]["mutants"]["steps"]
+        self.assertIn({"run": "bash tests/run.sh --mutants"}, steps)
+
     def test_nightly_has_a_job_for_each_stage(self):
         job = load(ROOT / ".github/workflows/nightly.yml")["jobs"]["test"]
         stages = re.findall(r"^stage_(\w+)\(\)", (ROOT / "tests/run.sh").read_text(), re.M)
