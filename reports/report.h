@@ -108,7 +108,7 @@ Explanation explain(const history::History& history, const check::CheckResult& c
 struct ViolationRun {
   std::uint64_t seed = 0;
   std::string reproduce;         // The command line that repeats the run.
-  bool rerun_identical = false;  // True if a replay produced the same fingerprint.
+  bool rerun_identical = false;  // True if a replay had the same fingerprint.
   history::History history;
   check::CheckResult check_result;
   RedundantFaults redundant_faults = {};

@@ -10,7 +10,7 @@ namespace holdfast::report {
 
 // In the order of decreasing severity.
 enum class Label : std::uint8_t {
-  bug,           // A caller was harmed, and no fault excuses that.
+  bug,           // A caller was harmed, and a correct lock would have prevented that.
   weakness,      // It is avoidable, but it harmed nobody, or no lock promises to avoid it.
   design_limit,  // A correct lock of the same kind has it, too.
   violation,     // A production log has no record of the faults, so it may be any of the above.

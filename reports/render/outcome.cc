@@ -154,7 +154,7 @@ RerunHint rerun_hint(const ScenarioResult& scenario, const ViolationRun& run) {
   if (scenario.world != history::World::sim) {
     return {"run again", "live runs are not deterministic, so the result may differ"};
   }
-  return {"replay", run.rerun_identical ? "a replay produced the same fingerprint" : ""};
+  return {"replay", run.rerun_identical ? "a replay gave an identical run" : ""};
 }
 
 std::string history_file(const ViolationRun& run) {

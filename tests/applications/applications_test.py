@@ -407,7 +407,7 @@ class Searches(Case):
         clients = {"shop": web("return 200, str(store.incr('n'))", count=2), "user": script}
         output = self.search(0, clients, {"check": "return tonumber(redis.call('GET', 'n')) >= $SUCCEEDED"},
                              "--faults=crash", "--explain", until="1s")
-        self.assertIn("1 command site of INCRBY n ", output)
+        self.assertIn("1 use of INCRBY n ", output)
 
     def test_check_may_call_a_copy_without_adding_a_response(self):
         check = python("import urllib.request as u; print(int(u.urlopen('http://A', b'').read()) == $SUCCEEDED + 2)")

@@ -64,7 +64,7 @@ TEST(HtmlPage, PartsAppearInOrder) {
       "holdfast test --explain",
       "At 10.900&#160;s two clients held jobs/42",
       "holdfast run scenarios/catalogue/gc-pause.json --seed 7",
-      "the same fingerprint, 123456789abcdef0",
+      "with the fingerprint 123456789abcdef0",
       "<summary>Checks",
       "id=\"events\"",
       "Lock keys",

@@ -166,9 +166,9 @@ TEST(TerminalViolation, TheCommandIsNeverBroken) {
 TEST(TerminalViolation, MentionsReplayOnlyIfFingerprintMatched) {
   ScenarioResult result = result_of(gc_pause(), "description");
   ViolationRun& run = result.violations.front();
-  EXPECT_NE(render_violation(result, run, false).find("same fingerprint"), std::string::npos);
+  EXPECT_NE(render_violation(result, run, false).find("identical run"), std::string::npos);
   run.rerun_identical = false;
-  EXPECT_EQ(render_violation(result, run, false).find("same fingerprint"), std::string::npos);
+  EXPECT_EQ(render_violation(result, run, false).find("identical run"), std::string::npos);
 }
 
 TEST(TerminalViolation, DoesNotClaimLiveRunIsReproducible) {

@@ -484,7 +484,8 @@ class FixTrial {
     const bool changes_foreign_key =
         before_[check::Check::non_owner_write].state == State::violated;
     if (fix.scope == report::FixScope::ttl && changes_foreign_key) {
-      return {FixOutcome::moves_window, "the mistake remains, and returns whenever a key is lost"};
+      return {FixOutcome::moves_window,
+              "the cause remains, and the harm returns whenever a key is lost"};
     }
 
     // Mention a drop in acquisitions, but do not count those that overlapped with another holder.

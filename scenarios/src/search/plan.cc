@@ -135,7 +135,8 @@ class OtherTrials : TrialParts {
 
     const FaultSpec pause = on_process(model::Pause{}, "A", held_, percent(200));
     const ClientSpec unaware = extending(holder(500), 9);
-    add("rival comes and goes in a pause", workload({unaware, waiter(10, percent(150))}), {pause});
+    add("another client locks and unlocks during a pause",
+        workload({unaware, waiter(10, percent(150))}), {pause});
     add("successor crashes",
         workload(
             {unaware, waiter(90, percent(150)), client("C", percent(220), long_wait, percent(10))}),

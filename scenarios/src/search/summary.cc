@@ -386,17 +386,18 @@ std::string Exploration::why_failed() const {
 }
 
 std::string render_coverage(const SearchResult& result) {
-  const std::string work = result.jobs > 0 ? counted(result.jobs, "job")
-                                           : fmt::format("{}, {} of them contended",
-                                                         counted(result.grants, "acquisition"),
-                                                         report::grouped(result.contended_grants));
+  const std::string work = result.jobs > 0
+                               ? counted(result.jobs, "job")
+                               : fmt::format("{}, {} of them while another client wanted the lock",
+                                             counted(result.grants, "acquisition"),
+                                             report::grouped(result.contended_grants));
   std::string text = fmt::format("Covered {} with {}. This is coverage, not a proof of safety:\n",
                                  counted(result.runs, "run"), work);
 
   const Tried tried(result);
-  text += row("sites", counted(tried.sites.size(), "command site") + tried.commands_text());
+  text += row("fault places", counted(tried.sites.size(), "use") + tried.commands_text());
   text += row("faults there", fmt::format("{}", fmt::join(tried.faults, ", ")));
-  text += row("other trials", fmt::format("{}", fmt::join(tried.others, ", ")));
+  text += row("other runs", fmt::format("{}", fmt::join(tried.others, ", ")));
 
   const auto kinds = std::views::keys(result.faults);
   const std::uint64_t planned = result.planned.size() - result.count(PlannedRun::State::not_run);

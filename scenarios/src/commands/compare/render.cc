@@ -39,7 +39,7 @@ constexpr std::array<VerdictText, 10> kVerdicts{{
 
 // Indexed by report::Label. A terminal column has no room for "design limit".
 constexpr std::array<VerdictText, 3> kLabels{{
-    {"bug", "bad", "A caller was harmed, and no fault excuses that."},
+    {"bug", "bad", "A caller was harmed, and a correct lock would have prevented that."},
     {"weakness", "warn", "The violation is avoidable, but the lock does not promise to avoid it."},
     {"limit", "info", "A design limit: a correct lock of this kind has the violation, too."},
 }};
