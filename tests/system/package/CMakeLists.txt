@@ -6,7 +6,7 @@ project(consumer LANGUAGES CXX)
 if(HOLDFAST_SUBDIRECTORY)
   add_subdirectory(${HOLDFAST_SUBDIRECTORY} holdfast EXCLUDE_FROM_ALL)
 else()
-  find_package(holdfast 0.5 REQUIRED COMPONENTS ${CONSUMER_COMPONENTS})
+  find_package(holdfast 0.6 REQUIRED COMPONENTS ${CONSUMER_COMPONENTS})
 endif()
 
 if(TARGET holdfast::prometheus)
