@@ -1,7 +1,6 @@
 // Tests that all references to and from scenarios/catalogue/README.md resolve.
 #include <gtest/gtest.h>
 
-#include <algorithm>
 #include <filesystem>
 #include <fstream>
 #include <iterator>
@@ -9,7 +8,9 @@
 #include <nlohmann/json.hpp>
 #include <regex>
 #include <set>
+#include <sstream>
 #include <string>
+#include <vector>
 
 #include "tests/lint/source_tree.h"
 
@@ -18,8 +19,6 @@ namespace {
 
 namespace fs = std::filesystem;
 using Matches = std::sregex_iterator;
-
-const std::regex kId(R"(\b(?:F\d\d|(?:KLEPP|ANTIREZ|DOCS|A[123])-\d\d)\b)");
 
 std::string text_of(const fs::path& file) {
   std::ifstream in(file);
@@ -51,21 +50,32 @@ std::set<std::string> tests() {
   return names;
 }
 
-// Maps each claim's id to its "Covered by" cell.
-std::map<std::string, std::string> rows(const std::string& table) {
-  const std::regex row(R"(\n\| (\S+) \| [^|]+ \| ([^|]+) \|(?=\n))");
-  std::map<std::string, std::string> found;
-  for (Matches it(table.begin(), table.end(), row), end; it != end; ++it) {
-    EXPECT_TRUE(found.emplace(it->str(1), it->str(2)).second) << it->str(1) << " has two rows";
-  }
-  return found;
-}
-
 std::string readme() { return text_of(HOLDFAST_SOURCE_DIR "/scenarios/catalogue/README.md"); }
 
-const std::map<std::string, std::string>& table() {
-  static const auto all = rows(readme().substr(readme().rfind("|---|")));
-  return all;
+// A row of one of the README's "Covered by" tables.
+struct Row {
+  std::string subject, covered_by;
+  std::string source;  // What a scenario that covers the row must cite. May be empty.
+};
+
+std::vector<Row> rows() {
+  const std::regex cells(R"(\| ([^|]+) \| ([^|]+) \|)");
+  const std::regex citation(R"(Scenarios cite it as `([^`]+)`)");
+  const std::regex link(R"(\]\((https://[^)]+)\))");
+  std::vector<Row> found;
+  std::string cited_as;  // The article that the current section is about.
+  std::istringstream lines(readme());
+  for (std::string line; std::getline(lines, line);) {
+    std::smatch match;
+    if (line.starts_with('#')) cited_as.clear();
+    if (std::regex_search(line, match, citation)) cited_as = match.str(1);
+    if (!std::regex_match(line, match, cells) || match.str(2) == "Covered by") continue;
+
+    Row row{match.str(1), match.str(2), cited_as};
+    if (std::regex_search(line, match, link)) row.source = match.str(1);
+    found.push_back(row);
+  }
+  return found;
 }
 
 TEST(FaultTable, RefersToExistingScenariosTestsAndMutants) {
@@ -74,55 +84,48 @@ TEST(FaultTable, RefersToExistingScenariosTestsAndMutants) {
   const auto mutants = texts_in("tests/system/mutants", ".mutant");
   const std::set<std::string> all_tests = tests();
   const std::regex name(R"((mutant )?`([^`]+)`)");
-  EXPECT_GT(table().size(), 100U);
-  for (const auto& [id, seen] : table()) {
-    EXPECT_TRUE(std::regex_match(id, kId)) << id;
-    Matches it(seen.begin(), seen.end(), name);
+  const std::vector<Row> table = rows();
+  EXPECT_GT(table.size(), 100U);
+  for (const Row& row : table) {
+    SCOPED_TRACE(row.subject);
+    Matches it(row.covered_by.begin(), row.covered_by.end(), name);
     const Matches end;
-    EXPECT_NE(it == end, !seen.starts_with("not covered: "))
-        << id << " has neither coverage nor a reason: " << seen;
+    EXPECT_NE(it == end, !row.covered_by.starts_with("not covered: "))
+        << "the row has neither coverage nor a reason";
     for (; it != end; ++it) {
       const std::string what = it->str(2);
       if (it->str(1) == "mutant ") {
-        EXPECT_TRUE(mutants.contains(what)) << id << ": " << what;
+        EXPECT_TRUE(mutants.contains(what)) << what;
       } else if (what.find('.') != what.npos) {
-        EXPECT_TRUE(all_tests.contains(what)) << id << ": " << what;
+        EXPECT_TRUE(all_tests.contains(what)) << what;
       } else {
-        ASSERT_TRUE(scenarios.contains(what)) << id << ": " << what;
-        EXPECT_NE(scenarios.at(what).find('"' + id + '"'), std::string::npos)
-            << what << " does not name " << id << " as its source";
+        ASSERT_TRUE(scenarios.contains(what)) << what;
+        EXPECT_NE(scenarios.at(what).find(row.source), std::string::npos)
+            << what << " does not cite " << row.source;
       }
     }
   }
 }
 
-TEST(FaultTable, ContainsEveryCitedId) {
-  for (const auto& files :
-       {texts_in("scenarios/catalogue", ".json"), texts_in("scenarios/protocols", ".json"),
-        texts_in("tests/system/mutants", ".mutant")}) {
-    for (const auto& [name, text] : files) {
-      for (Matches it(text.begin(), text.end(), kId), end; it != end; ++it) {
-        EXPECT_TRUE(table().contains(it->str())) << name << " names " << it->str();
-      }
-    }
-  }
-}
-
-// Returns true if `source` is a claim, a bibliography entry, a conformance case or a file.
+// Returns true if `source` is an article or a link of the README, a file, or "FILE: TEST".
 bool resolves(const std::string& source) {
-  if (source.starts_with("conformance ")) {
-    static const auto cases = texts_in("tests/conformance", ".cc");
-    const std::string id = '"' + source.substr(source.find(' ') + 1) + '"';
-    return std::any_of(cases.begin(), cases.end(),
-                       [&](const auto& file) { return file.second.find(id) != std::string::npos; });
+  static const std::string page = readme();
+  if (page.find("cite it as `" + source + "`") != page.npos) return true;
+  if (std::smatch url; std::regex_search(source, url, std::regex("https://[^)]+"))) {
+    return page.find("](" + url.str() + ")") != page.npos;
   }
-  return table().contains(source) || readme().find("- **" + source + "**") != std::string::npos ||
-         fs::is_regular_file(fs::path(HOLDFAST_SOURCE_DIR) / source);
+
+  const auto colon = source.find(": ");
+  const fs::path file = fs::path(HOLDFAST_SOURCE_DIR) / source.substr(0, colon);
+  if (!fs::is_regular_file(file)) return false;
+  return colon == source.npos ||
+         text_of(file).find('"' + source.substr(colon + 2) + '"') != std::string::npos;
 }
 
 TEST(FaultTable, EverySourceResolves) {
-  EXPECT_FALSE(resolves("A9"));
-  EXPECT_FALSE(resolves("conformance Z999"));
+  EXPECT_FALSE(resolves("An unknown article"));
+  EXPECT_FALSE(resolves("https://example.com/"));
+  EXPECT_FALSE(resolves("tests/conformance/cases/expiry_cases.cc: NoSuchCase"));
   for (const char* folder : {"scenarios/catalogue", "scenarios/protocols"}) {
     for (const auto& [name, text] : texts_in(folder, ".json")) {
       const auto file = nlohmann::json::parse(text, nullptr, true, /*ignore_comments=*/true);

@@ -261,7 +261,7 @@ inline ScenarioResult result_of(HistoryBuilder builder, const std::string& descr
   result.world = run.history.setup.world;
   result.description = description;
   result.file = "scenarios/catalogue/" + result.name + ".json";
-  result.source = {"KLEPP-01"};
+  result.source = {"How to do distributed locking"};
   result.runs = result.checked = 1'000;
   result.grants = 2'000;
   result.contended_grants = 1'000;

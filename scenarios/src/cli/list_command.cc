@@ -23,16 +23,7 @@ is the whole catalogue. For a single scenario, also prints expectations and sour
 `holdfast list --files PATH` prints "test FILE" for each lock file of a project, and
 "run FILE" for each scenario.
 
-example: holdfast list gc-pause
-
-source prefixes (scenarios/catalogue/README.md lists every id):
-    KLEPP       Martin Kleppmann, How to do distributed locking (2016)
-    ANTIREZ     Salvatore Sanfilippo, Is Redlock safe? (2016)
-    JEPSEN      Kyle Kingsbury, Jepsen: Redis (2013)
-    DOCS        Redis's documentation, Distributed Locks with Redis
-    F           a bug reported in a lock library or in code that uses one
-    conformance measured behaviour of Redis 7.0.15 (a case in tests/conformance)
-    A           a claim or example from one of three tutorials on Redis locks)";
+example: holdfast list gc-pause)";
 
 // Prints the scenario's expectations, sources, worlds and file.
 void print_details(const Scenario& scenario) {
@@ -52,7 +43,7 @@ void print_details(const Scenario& scenario) {
   if (scenario.live) worlds.emplace_back("live");
 
   print_escaped_line("    expects " + (broken.empty() ? "no violation" : join(broken)));
-  print_escaped_line("    source  " + join(scenario.source));
+  for (const std::string& source : scenario.source) print_escaped_line("    source  " + source);
   print_escaped_line("    worlds  " + join(worlds));
   print_escaped_line("    file    " + scenario.file);
 }

@@ -4,7 +4,6 @@
 #include <algorithm>
 #include <nlohmann/json.hpp>
 
-#include "scenarios/src/model/files/catalogue_files.h"
 #include "scenarios/src/model/read/parse.h"
 #include "tests/reports/markup_check.h"
 #include "tests/scenarios/cli/started_program.h"
@@ -140,21 +139,6 @@ TEST(BadInput, ScalesAtWhichTheClientsAreDoneBeforeTheFailover) {
   sandbox.write("job.json", job("5s", ""));
   expect_refused(sandbox, {"run", "job.json", "--world", "live", "--scale", "0.1"},
                  at + "n1r is promoted while A");
-}
-
-TEST(List, HelpExplainsEverySourcePrefix) {
-  const Sandbox sandbox;
-  const std::string help = run_program(sandbox, {"list", "--help"}).out;
-  const std::string folder = HOLDFAST_SOURCE_DIR "/scenarios/catalogue";
-  for (const std::string& file : model::catalogue_files(folder)) {
-    const auto parsed = model::parse_file(file);
-    for (const std::string& source : std::get<model::Scenario>(parsed).source) {
-      const bool can_be_opened = has_text(source, "/");  // An issue or a path needs no explanation.
-      const std::string origin = source.substr(0, source.find_first_of("0123456789- "));
-      EXPECT_TRUE(can_be_opened || has_text(help, "\n    " + origin + " "))
-          << file << ": " << source;
-    }
-  }
 }
 
 TEST(BadInput, FoldersThatHoldNoReport) {
