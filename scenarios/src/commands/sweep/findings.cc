@@ -169,8 +169,8 @@ Findings state_findings(const Sweep& sweep, const std::vector<Estimate>& estimat
 
   if (std::ranges::any_of(estimates, &Estimate::is_boosted)) {
     findings.details.push_back(fmt::format(
-        "* Computed from extra runs in which the listed causes were more frequent. It assumes that "
-        "nothing else fails, for which the runs alone give a limit of {:.3g} per day.",
+        "* Computed from extra runs in which the listed causes were more frequent. Other causes "
+        "are not included; the runs show only that those add at most {:.3g} per day.",
         std::ranges::max(estimates, {}, &Estimate::background_limit).background_limit));
   }
   if (std::string inputs = dominant_inputs(sweep, estimates); !inputs.empty()) {
