@@ -106,6 +106,7 @@ class Shrinker {
       remove_faults();
       if (!subject_.scenario.application) {
         replace_unusual_faults();
+        if (finding_.is_bug()) replace_racing_pauses();
         attempt(Path("/clients"), remove_last_turns);
         for (const auto& client : before["clients"].items()) remove_client(client.key());
         attempt(Path("/clients"), use_single_keys);
@@ -118,10 +119,7 @@ class Shrinker {
     if (must_last) {
       max_runs_ = UINT64_MAX;  // Only a few attempts remain.
       anchor_faults();
-      if (finding_.is_bug()) {
-        replace_racing_pauses();
-        widen_margins();
-      }
+      if (finding_.is_bug()) widen_margins();
     }
     example.trial = best_.dump();
     example.finding = finding_;
