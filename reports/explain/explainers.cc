@@ -502,7 +502,8 @@ void trace_stall(Chain& chain, const Record& record, const Finding& finding) {
     if (key.lock != grant->lock || key.set.at > end) continue;
     if (last == nullptr || key.removed.at >= last->removed.at) last = &key;
   }
-  if (last != nullptr && last->removed.happened() && last->removed.at < end) {
+  const bool knows_all_keys = record.history.setup.evidence.server_keys;
+  if (knows_all_keys && last != nullptr && last->removed.happened() && last->removed.at < end) {
     const Event& removal = record.event(last->removed.event);
     std::string how = removal.is(Kind::key_expired) ? "expired" : "was lost";
     if (removal.is(Kind::key_deleted)) how = "was deleted";
