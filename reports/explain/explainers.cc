@@ -276,7 +276,8 @@ void trace_non_owner_write(Chain& chain, const Record& record, const Finding& fi
 }
 
 // Lists when each server was due to expire the grant's key, as of `index`: ": n1 until 5.000 s, n2
-// until 5.100 s". Skips replicas and keys without a TTL. Returns "" if no key remains.
+// until 5.100 s". Lists the current and the former masters, and marks the latter. Skips keys
+// without a TTL. Returns "" if no key remains.
 std::string key_deadlines(const Record& record, const Grant& grant, EventIndex index) {
   const std::vector<NodeId> masters = record.masters(*grant.setup, index);
   std::string text;

@@ -364,7 +364,7 @@ EventIndex restart_without(const Record& record, const KeyLoss& loss) {
                              record.next({Kind::node_crashed, 0, node}, started) > loss.event;
   if (running_again) return started;
 
-  // The simulator records it at the crash.
+  // The simulator records the loss at the crash, so the restart is the node's next start.
   return record.next({Kind::node_started, 0, node}, loss.event);
 }
 

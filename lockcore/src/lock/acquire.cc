@@ -27,7 +27,8 @@ Task<Tally<NodeReply>> write_back(const LeaseState& lease, const std::shared_ptr
   return Round::broadcast(round, round->deadline(), std::nullopt);
 }
 
-// Returns true if every lease has more than min_validity left at `now`.
+// Returns true if every lease has more than min_validity left at `now`. Emits the event
+// validity_checked for each lease.
 bool check_validity(const LeaseStates& leases, Instant now) {
   bool enough = true;
   for (const auto& lease : leases) {

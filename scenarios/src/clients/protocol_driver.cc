@@ -50,7 +50,8 @@ Duration retry_delay(Env& env, const LockOptions& options) {
   return options.retry * per_mille / 1000;
 }
 
-// Releases any keys that a failed attempt has set. Retries while there is no reply.
+// Releases any keys that a failed attempt has set. Stops once every command has got a reply, or
+// after Protocol::cleanup_tries attempts.
 Task<void> clean_up(std::shared_ptr<ProtocolContext> context, ProtocolArgs args,
                     std::uint64_t acquisition) {
   const auto& steps = args.reads ? context->protocol.read_release : context->protocol.release;

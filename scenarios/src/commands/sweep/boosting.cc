@@ -26,7 +26,8 @@ constexpr double kMinBoost = 10;
 // The smallest tail (fraction of the longest durations) that is used; a smaller one is rounded up.
 // A double still has millions of distinct values within it.
 constexpr double kMinTail = 1e-9;
-// The largest quantile that Distribution::draw() returns.
+// The largest probability that Distribution::draw() passes to quantile(), so quantile(kLongest) is
+// the longest duration that it can draw.
 constexpr double kLongest = 1 - 0x1p-49;
 // Sentinels need 10 s to discover the replicas, and 18 s to demote a master that has returned.
 constexpr double kSettleSeconds = 30;

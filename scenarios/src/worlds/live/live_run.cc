@@ -276,9 +276,9 @@ class LiveRun final : faults::FaultHost {
     }
   }
 
-  // Injects faults and collects the clients' events until all clients have finished or the time
-  // limit is reached, and returns which. Throws if a process dies unexpectedly or the run is
-  // interrupted.
+  // Injects faults and collects the clients' events until the time limit, or until all clients have
+  // finished and no fault is pending. The next repetition of a recurring fault does not count as
+  // pending. Returns why the run ended. Throws if a process dies or the run is interrupted.
   history::RunEnd loop() {
     const Instant until = start_ + scenario_.until;
     while (!interrupted_) {
