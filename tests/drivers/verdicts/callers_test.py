@@ -40,6 +40,13 @@ class Callers(Case):
     def test_watchdog_must_renew_each_key_of_its_process(self):
         self.assert_red(search(service("renews-last-key", watchdog=True)), "needs no fault")
 
+    def test_key_of_a_cancelled_acquire_is_not_taken_for_a_part_of_a_release(self):
+        lock = {"driver": str(HERE / "locks/ignores_cancel.py")}
+        clients = {"A": turn(), "B": {"process": "A", "steps": turn("100ms")}}
+        unknown = "any of several callers in one process may have set"
+        self.assertNotIn(unknown, run(lock, clients=clients).text)
+        self.assertIn(unknown, run(lock, clients=clients, faults=[{"cancel": "B", "at": "300ms"}]).text)
+
     def test_fixed_key_is_no_bug(self):
         for variant in ("fixed-key", "keeps-first-key", "one-key-at-a-time"):
             result = search(service(variant))

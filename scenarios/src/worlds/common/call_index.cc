@@ -100,6 +100,13 @@ CallIndex::Guess CallIndex::sender(const Event& command, Call likely) const {
   return guess;
 }
 
+bool CallIndex::may_be_from_cancelled_acquire(const Event& command) const {
+  return std::ranges::any_of(setup_.clients, [&](ActorId client) {
+    return setup_.process_of(client) == setup_.process_of(command.actor) &&
+           phase(client, command.resource, command.sent_at()).follows_cancel;
+  });
+}
+
 void CallIndex::attribute(Event& command, ActorId client) const {
   const Phase now = phase(client, command.resource, command.sent_at());
   command.actor = client;

@@ -45,6 +45,9 @@ class CallIndex {
   // or else one that is in a call of the kind `likely`. Among several waiters, picks the first that
   // goes on to get the lock.
   Guess sender(const history::Event& command, history::Call likely) const;
+  // Returns true if, when the command was sent, the latest call on its lock by some client of its
+  // process was an acquire that had been cancelled.
+  bool may_be_from_cancelled_acquire(const history::Event& command) const;
   // Sets the actor of a command to `client`, and its grant and call to the client's at that time.
   void attribute(history::Event& command, history::ActorId client) const;
 

@@ -76,8 +76,8 @@ class KeyResolver {
     bool counts = false;      // Contenders change a count in it, as with INCR.
     bool has_marker = false;  // A release left another value in it, such as the next holder's name.
     bool chosen = false;      // It stores a lock.
-    // A process with several callers added to it while one of them was releasing. The member may be
-    // from a cancelled acquire of another caller, and nobody is known to own it.
+    // A process added a member while one of its callers was releasing, and after the acquire of
+    // another one was cancelled. Either may have written the member.
     bool has_unowned_member = false;
   };
   // One string, field or member on one node, from when it got its owner.
@@ -258,9 +258,7 @@ class KeyResolver {
     const Event command = by_sender(write, lock_of(write, member), Call::acquire, token_in(member));
     if (command.resource == 0) return;
     if (command.call() == Call::release) {
-      const std::vector<history::Caller>& callers = history_.setup.callers;
-      keys_[write.resource].has_unowned_member |=
-          std::ranges::count(callers, process_of(write.actor), &history::Caller::process) > 0;
+      keys_[write.resource].has_unowned_member |= calls_.may_be_from_cancelled_acquire(command);
       return;
     }
 

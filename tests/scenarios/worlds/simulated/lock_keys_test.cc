@@ -112,17 +112,14 @@ TEST(LockKeys, ReleaseMayStoreAValueThatMeansFree) {
             "");
 }
 
-TEST(LockKeys, KeySetDuringAReleaseHasNoKnownOwnerIfTheProcessHasOtherCallers) {
+TEST(LockKeys, ReleaseMaySetTheKeyAgainBesideAnIdleCaller) {
   auto json = test::encoded_lock({"no-fault", {}}, {});
   auto& protocol = json["lock"]["protocol"];
   protocol["acquire"][1]["script"] = kSetJob + "return 1";
   protocol["release"][1]["script"] = kDeleteJob;
   protocol["release"].push_back({{"send", {"SET", "l:job", "late", "NX", "PX", "1"}}});
-  EXPECT_EQ(check_encoded(json)[check::Check::key_lost].why, "");
-
   json["clients"]["other"] = {{"process", "A"}, {"steps", nlohmann::json::array()}};
-  EXPECT_NE(check_encoded(json)[check::Check::key_lost].why.find("several callers"),
-            std::string::npos);
+  EXPECT_EQ(check_encoded(json)[check::Check::key_lost].why, "");
 }
 
 TEST(LockKeys, HistoryHasTheSenderOfEachWrite) {
