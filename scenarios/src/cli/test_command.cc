@@ -59,9 +59,9 @@ bool confirm_live(search::ExplainedExample& example) {
 
   const auto& events = example.run.history.events;
   if (!events.empty() && Duration(events.back().at) > std::chrono::minutes(1)) {
-    print_note(fmt::format("{} takes about {} s on real Redis; a lower lock.ttl shortens it.",
-                           example.finding.title(),
-                           Duration(events.back().at) / std::chrono::seconds(1)));
+    print_note(
+        fmt::format("{} takes about {} s per run on real Redis; a lower lock.ttl shortens it.",
+                    example.finding.title(), Duration(events.back().at) / std::chrono::seconds(1)));
   }
 
   // Real timing differs from run to run, so a bug with a narrow window gets several runs.

@@ -337,12 +337,14 @@ class Shrinker {
       };
       attempt(shifted(Duration()));  // This only rounds the start of a fault.
       for (const Duration by : {error, -error}) {
-        const model::Scenario beyond = shifted(by);
-        if (json_of(beyond) == best_) continue;
+        // Parsing also moves the faults that are derived from the shifted one.
+        const Json trial = json_of(shifted(by));
+        const auto beyond = subject_.parse(trial.dump());
+        if (trial == best_ || !beyond) continue;
         bool remains = true;
         util::run_unless(should_stop_, [&] {
-          simulated::SimRun run(beyond);
-          remains = reproduce(beyond, run, seed_).has_value();
+          simulated::SimRun run(*beyond);
+          remains = reproduce(*beyond, run, seed_).has_value();
         });
         if (remains) continue;
         attempt(shifted(-by));
