@@ -89,7 +89,7 @@ stage_long() {
 
 stage_mutants() {
   build release holdfast_mutants
-  run_tests release long -R '^mutants:'
+  run_tests release mutants
 }
 
 stage_sanitizers() {

@@ -27,7 +27,7 @@ def is_sealed(row, score):
 def planted_label(row):
     """Returns the label under which a planted or correct lock is counted, or "" for neither."""
     if row.subject.expected:
-        return "" if row.problems else row.subject.expected.split()[0]
+        return row.subject.expected.split()[0] if any(map(row.subject.is_expected, row.findings)) else ""
     return next((label for label in LABELS if any(one.label == label for one in row.findings)), "")
 
 

@@ -76,4 +76,4 @@ add_test(NAME "mutants: the search reaches a missing validity check"
 set_tests_properties("mutants: the search reaches a missing validity check"
   PROPERTIES PASS_REGULAR_EXPRESSION "rules .validity")  # To the contract, it looks like a pause.
 get_property(tests DIRECTORY PROPERTY TESTS)
-set_tests_properties(${tests} PROPERTIES TIMEOUT 120 LABELS long)
+set_tests_properties(${tests} PROPERTIES TIMEOUT 120 LABELS "long;mutants")
