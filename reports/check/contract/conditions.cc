@@ -160,10 +160,13 @@ Nanos Conditions::missed_time(Interval time) const {
 
 // If the lock does not compare timestamps, only two errors can shorten a lease: a server's clock
 // that is ahead, and the holder's clock that is behind.
-Excuse Conditions::clock_of_lease(Interval time, Nanos margin) const {
+Excuse Conditions::clock_of_lease(Interval time, Nanos margin, Nanos stated_at) const {
   if (run_->compares_clocks) return wrong_clock(*run_, time.end, margin);
   ClockErrors errors;
-  for (const Fault& fault : run_->faults) {
+  for (Fault fault : run_->faults) {
+    const bool is_assumed_to_last = fault.is(Type::drift) && fault.node == 0 &&
+                                    stated_at != kNever && fault.touches({stated_at, stated_at});
+    if (is_assumed_to_last) fault.end = std::max(fault.end, time.end);
     const bool shortens =
         fault.node != 0 ? fault.size > 0 : fault.process == process_ && fault.size < 0;
     if (shortens) errors.add(fault, time);

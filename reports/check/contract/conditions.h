@@ -73,7 +73,9 @@ class Conditions {
   Nanos missed_time(Interval time) const;
   // Returns which clock can have shortened the process's lease by more than `margin` during `time`,
   // or Excuse::none.
-  Excuse clock_of_lease(Interval time, Nanos margin) const;
+  // A deadline that the lock stated at `stated_at` assumes that the holder's clock keeps its rate,
+  // so a drift at that moment counts for all of the remaining `time`.
+  Excuse clock_of_lease(Interval time, Nanos margin, Nanos stated_at = kNever) const;
 
  private:
   bool breaks(const Fault& fault, Needs needs) const;

@@ -90,8 +90,9 @@ Excuse why_lease_is_over(const Run& run, const Turn& holder, Nanos at) {
   Excuse excuse = Excuse::none;
   if (at < end) {
     const Nanos left = std::min(end, call.end + holder.ttl) - at;
-    excuse = Conditions(run).of(holder).clock_of_lease({time.begin, end},
-                                                       std::max(left, check::kRounding));
+    excuse = Conditions(run).of(holder).clock_of_lease(
+        {time.begin, end}, std::max(left, check::kRounding),
+        holder.deadline == kNever ? kNever : call.end);
   } else if (holder.watchdog && !holder.was_cancelled) {
     excuse = why_unrenewed(run, holder, time);
   } else {

@@ -125,6 +125,14 @@ class Excuses(Case):
                         servers={"n1": {"clock": {"rate_ppm": 20}}})
         self.assertEqual(result.bugs, {"unchecked-validity", "wrong-deadline"}, result.text)
 
+    def test_slow_clock_that_recovers_before_the_stated_deadline_is_no_bug(self):
+        on = {"client": "A", "point": "quorum_counted"}
+        result = run({"protocol": "set-nx-px"}, clients={"A": turn("0s", "4s", {"work": "7s"}), "B": turn("1s")},
+                     faults=[{"clock": "A", "rate_ppm": -400000, "for": "2.8s", "on": on},
+                             {"pause": "A", "for": "1.7s", "on": on}])
+        self.assertEqual(result.bugs, set(), result.text)
+        self.assertIn("two holders", result.text)
+
     def test_wrong_clocks_are_no_bug_of_an_absolute_expiry_time(self):
         result = Result("test --budget 1000runs --faults clock", {"protocol": "pxat-client-clock"})
         self.assertEqual((result.status, result.bugs), (0, set()), result.text)
