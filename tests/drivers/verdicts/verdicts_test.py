@@ -221,6 +221,19 @@ class Findings(Case):
         result = run(flawed(mistake="reenters-by-token", constant_token=True), clients=clients)
         self.assertEqual(result.bugs, {"shared-token"}, result.text)
 
+    def test_keys_that_two_callers_set_at_once_with_one_token_show_a_shared_token(self):
+        # After the pause, B's late DEL and the next attempts of A and C are sent in the same instant.
+        clients = {"A": turn("1s"), "B": {"process": "A", "steps": turn("0s", "0s", {"work": "1.5s"})},
+                   "C": {"process": "A", "steps": turn("1s")}}
+        pause = {"pause": "A", "on": {"client": "A", "point": "before_release"}, "for": "1s"}
+
+        def bugs(protocol):  # A report has only the first seed that violates a property.
+            return {bug for seed in range(1, 16) for bug in Result(
+                f"run --seed {seed} --seeds 1", {"protocol": protocol}, clients=clients, faults=[pause]).bugs}
+
+        self.assertEqual(bugs("constant-value"), {"shared-token"})
+        self.assertEqual(bugs("set-nx-px"), set())
+
 
 class Guesses(Case):
     CLIENTS = {"A": turn(), "B": turn("200ms") + [{"sleep": "1s"}]}
