@@ -70,8 +70,9 @@ void CheckContext::add_breach(const contract::Breach& breach) {
 void CheckContext::judge_damage(Finding& finding) const {
   const history::Setup& setup = history.setup;
   if (finding.harmed != Property::none || finding.check == Check::non_owner_write ||
-      setup.is_application())
+      setup.is_application()) {
     return;
+  }
 
   // A scenario without locks tests a data store, which must reject an outdated write by itself.
   if (!setup.evidence.resource && setup.locks.empty()) {

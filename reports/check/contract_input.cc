@@ -131,8 +131,9 @@ class FaultReader {
       failover_ = faults_.size();
       add(Type::failover, event).end = kNever;
     }
-    if (failover_ && is_over)
+    if (failover_ && is_over) {
       faults_[*std::exchange(failover_, std::nullopt)].end = limited(event.at);
+    }
   }
 
   void read_clock(const Event& event) {
@@ -199,8 +200,9 @@ void read_held_call(const Event& event, const Grant& grant, Turn& turn) {
   const Nanos at = limited(event.at);
   const bool is_reentry = event.held_source() == history::HeldSource::reentry;
   if (is_reentry && event.is(Kind::held_called)) turn.reentries.push_back({at, kNever});
-  if (is_reentry && event.is(Kind::held_returned) && !turn.reentries.empty())
+  if (is_reentry && event.is(Kind::held_returned) && !turn.reentries.empty()) {
     turn.reentries.back().end = at;
+  }
 
   if (event.is(Kind::held_called)) {
     // After a loss, a nested acquire waits like any other.

@@ -33,12 +33,14 @@ FindingName::FindingName(std::string_view written) {
     text.resize(open);
     needs_no_fault = remove_end(origin, "; no fault") || remove_end(origin, "no fault");
     const std::string call = origin.substr(0, origin.find(' '));
-    if (!origin.empty() && std::count(kCallNames.begin(), kCallNames.end(), call) == 0)
+    if (!origin.empty() && std::count(kCallNames.begin(), kCallNames.end(), call) == 0) {
       unknown = origin;
+    }
   }
 
-  for (const char* const link : {", and ", " and ", " causes "})
+  for (const char* const link : {", and ", " and ", " causes "}) {
     boost::replace_all(text, link, ",");
+  }
   boost::replace_all(text, "too many ", "two ");  // The wording for a semaphore.
   std::istringstream parts(text + ",");
   for (std::string part; std::getline(parts >> std::ws, part, ',');) {

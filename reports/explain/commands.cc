@@ -280,8 +280,9 @@ std::vector<const Message*> commands_during(const Record& record, history::Actor
   for (const Message& command : record.history.messages) {
     const bool is_in_time =
         command.sent == time.begin || (command.sent > time.begin && command.sent < time.end);
-    if (is_in_time && command.client == process && is_lock_command(record, command))
+    if (is_in_time && command.client == process && is_lock_command(record, command)) {
       all.push_back(&command);
+    }
   }
   return all;
 }

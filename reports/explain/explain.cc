@@ -166,8 +166,9 @@ Explanation explain(const history::History& history, const check::CheckResult& c
                              violation_index(record, finding));
   explanation.command = faulty_command(record, finding, chain);
   if (finding.is_limit()) explanation.command.script.clear();  // It has no mistake to show.
-  if (finding.is_bug() && !history.setup.is_application())
+  if (finding.is_bug() && !history.setup.is_application()) {
     add_facts(record, finding, explanation.command);
+  }
   add_also(record, check_result, chain, explanation);
   Chain::Result result = chain.build();
   explanation.causes = std::move(result.causes);

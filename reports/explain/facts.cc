@@ -14,8 +14,9 @@ namespace {
 // does not count as a failure.
 bool is_failed_call(const Event& event) {
   if (event.is(Kind::acquire_returned)) return !event.acquired() && event.note != 0;
-  if (event.is(Kind::release_returned))
+  if (event.is(Kind::release_returned)) {
     return event.release_outcome() != history::ReleaseOutcome::released;
+  }
   return event.is(Kind::renewal_failed) ||
          (event.is(Kind::held_returned) && event.reentry_failed());
 }
@@ -33,8 +34,9 @@ struct HarmedCall {
     }
     // What a stalled call sends when it finally goes on does not matter.
     if (time.begin < bug.overlap.end) time.end = std::min(time.end, bug.overlap.end);
-    if (grant != nullptr && kind != LockCall::hold)
+    if (grant != nullptr && kind != LockCall::hold) {
       sent = commands_during(record, grant->actor, time);
+    }
   }
 
   // Returns true if the call certainly sent no command. The recorded messages may be incomplete, so
@@ -82,8 +84,9 @@ struct HarmedCall {
   // Returns the part of Finding::origin that follows the call's name, such as " DEL", or "" if it
   // is unknown.
   std::string origin() const {
-    if (!sent_nothing())
+    if (!sent_nothing()) {
       return sent.empty() || shares_commands() ? "" : " " + name_of(*sent.back());
+    }
     const Event* const failure = earlier_failure();
     if (failure == nullptr) return " without a command";
     return failure->is(Kind::release_returned) ? " after failed release" : " after failed renewal";
@@ -106,8 +109,9 @@ std::string last_change_text(const Record& record, const Grant& grant, EventInde
     const Event& event = record.event(i);
     const StoredKey* const before = event.changes_key() ? record.changed_by(i) : nullptr;
     if (newcomer != 0 && event.grant == newcomer &&
-        (before == nullptr || before->grant == grant.index))
+        (before == nullptr || before->grant == grant.index)) {
       continue;
+    }
     if (event.changes_key() && event.resource == grant.resource &&
         contains(record.masters(*grant.setup, i), event.node)) {
       return fmt::format("Last changed at {} on {}", seconds(event.at),
@@ -182,8 +186,9 @@ void add_facts(const Record& record, const check::Finding& bug, FaultyCommand& c
   // Callers in one process may share more state than the library expects.
   std::set<std::string> callers;
   for (const Grant& other : record.all_grants()) {
-    if (other.called.event < end && record.same_process(other.actor, call.grant->actor))
+    if (other.called.event < end && record.same_process(other.actor, call.grant->actor)) {
       callers.insert(record.actor(other.actor));
+    }
   }
   if (callers.size() > 1) {
     command.facts.push_back({"note", listed(std::vector(callers.begin(), callers.end())) +

@@ -148,8 +148,9 @@ ViolationRun read_violation(const Json& json, const fs::path& dir) {
   std::optional<check::Check> about;
   if (check != check::kChecks) about = static_cast<check::Check>(check);
   check_and_explain(run, about);
-  if (run.location.is_background)
+  if (run.location.is_background) {
     run.explanation.command.text = run.explanation.command.background_text;
+  }
   return run;
 }
 

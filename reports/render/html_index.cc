@@ -174,8 +174,9 @@ std::string render_index(const Report& report) {
   }
 
   Html& skipped = fields["skipped"];
-  for (const SkippedScenario& one : report.skipped)
+  for (const SkippedScenario& one : report.skipped) {
     skipped += html("<li>{}</li>", skipped_text(one));
+  }
 
   Html& bodies = fields["groups"];
   for (const auto& [group, members] : groups) {

@@ -37,8 +37,9 @@ std::vector<check::Check> violated_checks(const ScenarioResult& scenario) {
 Safety safety_of(const ScenarioResult& scenario) {
   using enum check::Check;
   std::vector<check::Check> violated = violated_checks(scenario);
-  for (const ViolationRun& run : scenario.violations)
+  for (const ViolationRun& run : scenario.violations) {
     violated.push_back(run.explanation.finding.check);
+  }
   const auto has = [&](auto... checks) {
     return ((std::ranges::count(violated, checks) > 0) || ...);
   };
@@ -61,8 +62,9 @@ Safety safety_of(const ScenarioResult& scenario) {
 
   // A bug is never safe, whichever property it harms.
   for (const ViolationRun& run : scenario.violations) {
-    if (std::ranges::count(run.labels, Label::bug, &LabelledCause::label) > 0)
+    if (std::ranges::count(run.labels, Label::bug, &LabelledCause::label) > 0) {
       return Safety::at_risk;
+    }
   }
 
   const auto is_unchecked = [](const CheckCount& count) {

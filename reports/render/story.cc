@@ -23,8 +23,9 @@ std::string harm_sentence(const Record& record, const ViolationRun& run) {
   const auto& overlaps = run.check_result[kOverlap].findings;
   std::vector<const Grant*> holders;
   if (explained.check == kOverlap) holders = holders_of(record, explained);
-  if (is_damage(explained.check) && !overlaps.empty())
+  if (is_damage(explained.check) && !overlaps.empty()) {
     holders = holders_of(record, worst_finding(run.check_result, kOverlap));
+  }
   if (holders.size() < 2 || holders.front()->lock != holders.back()->lock) {
     return std::string(check::info(explained.check).meaning);
   }
@@ -33,16 +34,18 @@ std::string harm_sentence(const Record& record, const ViolationRun& run) {
   names.reserve(holders.size());
   for (const Grant* holder : holders) names.push_back(record.actor(holder->actor));
   for (const check::CheckInfo& one : check::all_checks()) {
-    if (is_damage(one.id) && !run.check_result[one.id].findings.empty())
+    if (is_damage(one.id) && !run.check_result[one.id].findings.empty()) {
       damage.emplace_back(one.harm);
+    }
   }
 
   std::string effect;
   const auto is_refusal = [](const Event& e) {
     return e.is(Kind::access_executed) && !e.is_accepted();
   };
-  if (std::ranges::any_of(run.history.events, is_refusal))
+  if (std::ranges::any_of(run.history.events, is_refusal)) {
     effect = ", but the resource rejected the outdated access";
+  }
   if (!damage.empty()) effect = ", which damaged the data: " + listed(damage);
   return fmt::format(R"(Clients {} held the lock "{}" at the same time{}.)", listed(names),
                      record.resource(holders.front()->resource), effect);
@@ -113,12 +116,14 @@ std::vector<std::string> trigger_clauses(const Record& record, const ViolationRu
   std::map<history::Symptom, std::vector<std::pair<EventIndex, std::string>>> kinds;
   for (EventIndex i = 0, end = index_after(record, finding.harmed_at()); i < end; ++i) {
     const Event& e = record.event(i);
-    if (e.is(Kind::node_promoted))
+    if (e.is(Kind::node_promoted)) {
       kinds[history::Symptom::promoted].emplace_back(i, promotion_clause(record, i));
+    }
     if (!e.is(Kind::fault_fired) || e.symptom() == history::Symptom::promoted) continue;
     if (run.redundant_faults &&
-        std::ranges::count(run.redundant_faults->faults, e.fault_number()) > 0)
+        std::ranges::count(run.redundant_faults->faults, e.fault_number()) > 0) {
       continue;
+    }
     kinds[e.symptom()].emplace_back(i, fault_clause(record, i, finding.first_actor));
   }
 
@@ -145,8 +150,9 @@ std::string trigger_sentence(const Record& record, const ViolationRun& run) {
   const auto as_clause = [](const LabelledCause& cause) {
     std::string text = cause.reason;
     if (text.ends_with('.')) text.pop_back();
-    if (!text.empty())
+    if (!text.empty()) {
       text[0] = static_cast<char>(std::tolower(static_cast<unsigned char>(text[0])));
+    }
     return text;
   };
 
@@ -167,8 +173,9 @@ std::string trigger_sentence(const Record& record, const ViolationRun& run) {
     text += fmt::format(" (the TTL is {})", span(holder->lease));
   }
   for (const LabelledCause& other : run.labels) {
-    if (&other != &first && other.label == Label::design_limit)
+    if (&other != &first && other.label == Label::design_limit) {
       text += "; it also happens when " + as_clause(other);
+    }
   }
   return text + ".";
 }
@@ -194,8 +201,9 @@ NodeId granting_server(const history::History& history, EventIndex returned) {
   std::set<NodeId> servers;
   for (EventIndex i = 0; i < returned; ++i) {
     const Event& e = history.events[i];
-    if (e.is(Kind::key_set) && e.actor != 0 && e.grant == history.events[returned].grant)
+    if (e.is(Kind::key_set) && e.actor != 0 && e.grant == history.events[returned].grant) {
       servers.insert(e.node);
+    }
   }
   return servers.size() == 1 ? *servers.begin() : NodeId{0};
 }
@@ -209,8 +217,9 @@ Story story_of(const ViolationRun& run) {
   for (const LabelledCause& cause : run.labels) {
     if (!cause.remedy.empty()) story.action += (story.action.empty() ? "" : " ") + cause.remedy;
   }
-  if (story.action.empty())
+  if (story.action.empty()) {
     story.action = "No remedy is proven. Compare the steps of this run with the lock's code.";
+  }
   return story;
 }
 
@@ -269,8 +278,9 @@ std::string sequence_diagram(const ViolationRun& run) {
   if (names.empty()) return "";
 
   std::string out = "sequenceDiagram\n";
-  for (const auto& [id, name] : names)
+  for (const auto& [id, name] : names) {
     out += fmt::format("  participant {} as {}\n", id, mermaid_text(name));
+  }
   const std::string over_all =
       fmt::format("Note over {},{}", names.begin()->first, names.rbegin()->first);
   for (const auto& [place, text] : rows) {

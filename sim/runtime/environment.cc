@@ -152,8 +152,9 @@ fs::path private_folder() {
 }
 
 void create_until_exit(const std::string& path, const std::function<bool()>& create) {
-  if (path.find('\n') != path.npos)
+  if (path.find('\n') != path.npos) {
     throw std::runtime_error("it creates shared memory with a line break in its name");
+  }
   const auto tell_cleaner = [](const std::string& line) {
     checked(TEMP_FAILURE_RETRY(send(workspace_lifeline, line.data(), line.size(), MSG_NOSIGNAL)),
             "send");

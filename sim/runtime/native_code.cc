@@ -135,8 +135,9 @@ nlohmann::json stack_of(const Modules& modules, pid_t tid, const std::string& ca
       if (is_standard_library(file)) continue;
       stack["frames"].push_back({{"file", file}, {"line", line}, {"function", function}});
     }
-    if (text_or_empty(dwfl_module_addrname(module, address)) == call_symbol)
+    if (text_or_empty(dwfl_module_addrname(module, address)) == call_symbol) {
       stack["in_call"] = true;
+    }
   }
   return stack;
 }

@@ -42,8 +42,9 @@ Client SimExecutor::make_client(std::shared_ptr<TestWorld> world, Observer* obse
 
 SimExecutor& SimExecutor::of(const Client& client, const TestWorld& world) {
   auto* const executor = dynamic_cast<SimExecutor*>(&detail::ClientCore::of(client).executor());
-  if (executor != nullptr && executor->world_.get() == &world && !executor->closed_)
+  if (executor != nullptr && executor->world_.get() == &world && !executor->closed_) {
     return *executor;
+  }
   throw std::invalid_argument("FakeRedis: the client is closed, or is not from this make_client()");
 }
 

@@ -67,7 +67,7 @@ class Executor {
   // Returns true in a child process that inherited the executor through fork().
   virtual bool forked() const noexcept { return false; }
   // Keeps an object forever. A forked child must not destroy what other threads were using.
-  virtual void leak_after_fork(std::shared_ptr<void>) {}
+  virtual void leak_after_fork(const std::shared_ptr<void>&) {}
 };
 
 }  // namespace holdfast::detail

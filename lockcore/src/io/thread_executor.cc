@@ -30,10 +30,10 @@ void ThreadExecutor::end() {
   Notifier::finish(notifier_);
 }
 
-void ThreadExecutor::leak_after_fork(std::shared_ptr<void> what) {
+void ThreadExecutor::leak_after_fork(const std::shared_ptr<void>& what) {
   static auto* const kept = new std::vector<std::shared_ptr<void>>;
   const std::lock_guard lock(AtFork::global_mutex());
-  kept->push_back(std::move(what));
+  kept->push_back(what);
 }
 
 }  // namespace holdfast::detail

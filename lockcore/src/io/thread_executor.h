@@ -27,7 +27,7 @@ class ThreadExecutor final : public Executor {
   void end() override;
   bool closed() const noexcept override { return loop_.closed(); }
   bool forked() const noexcept override { return loop_.forked(); }
-  void leak_after_fork(std::shared_ptr<void> what) override;
+  void leak_after_fork(const std::shared_ptr<void>& what) override;
 
  private:
   SharedLoop loop_;

@@ -264,8 +264,9 @@ std::vector<Breach> judge(const Run& run) {
   for (const Turn& lost : run.turns) {
     if (lost.skipped_release == kNever || !lost.needs_release) continue;
     for (Breach& breach : found) {
-      if (breach.excuse == Excuse::none && follows_skipped_release(run, lost, breach))
+      if (breach.excuse == Excuse::none && follows_skipped_release(run, lost, breach)) {
         breach.excuse = Excuse::needs_release;
+      }
     }
   }
   return found;

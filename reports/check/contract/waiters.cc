@@ -211,8 +211,9 @@ void check_durations(const Run& run, const Turn& turn, std::vector<Breach>& foun
   if (turn.acquire.ok || turn.was_cancelled || tries_once) return;
   if (!check::left_wait_unused(turn.wait, took, run.locks[turn.lock].retry)) return;
 
-  if (!Conditions(run).of(turn).hold(kUndisturbed | kLives | kIntactKeys, with_recovery(call)))
+  if (!Conditions(run).of(turn).hold(kUndisturbed | kLives | kIntactKeys, with_recovery(call))) {
     return;
+  }
   found.push_back({Check::progress, &turn, call,
                    wrong_clock(run, call.end, check::lease_margin(turn.ttl)), nullptr,
                    &turn.acquire, Cause::gives_up_early});

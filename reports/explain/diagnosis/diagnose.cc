@@ -171,8 +171,9 @@ Diagnosis diagnose_unreported_loss(const Record& record, const Grant& holder,
 
   if (finding.seen == Cause::held_after_loss) return {finding.seen, kNoEvent, holder.index};
   if (has_rival && diagnose_lost_lock(record, holder, at)) {
-    if (finding.harmed_call == LockCall::renewal)
+    if (finding.harmed_call == LockCall::renewal) {
       return {Cause::false_renewal, kNoEvent, holder.index};
+    }
     return {.grant = holder.index,
             .remedy =
                 "Report a loss if a renewal is refused, and also if none has succeeded for a TTL."};
@@ -270,8 +271,9 @@ Diagnosis find_cause(const Record& record, const Finding& finding) {
   if (finding.seen == Cause::unchecked_write || finding.seen == Cause::gives_up_early) {
     return {finding.excuse == Excuse::none ? finding.seen : Cause::none};
   }
-  if (check::info(check).needs(check::kDeclaration) || check == Check::stale_write)
+  if (check::info(check).needs(check::kDeclaration) || check == Check::stale_write) {
     return diagnose_access(record, finding);
+  }
   if (check == Check::library_crash) return {Cause::none, finding.events.back()};
   if (check == Check::busy_loop) return diagnose_busy_loop(record, finding);
   if (check == Check::non_owner_write) {
@@ -318,8 +320,9 @@ LockCall call_without_cause(const Finding& finding) {
 
 // Returns true if a design limit hit a holder that also worked past its lease.
 bool is_overdetermined(const Finding& finding, const Grant* holder) {
-  if (holder == nullptr || !holder->acquired || holder->watchdog || !finding.is_limit())
+  if (holder == nullptr || !holder->acquired || holder->watchdog || !finding.is_limit()) {
     return false;
+  }
   const Nanos usable = holder->lease - check::lease_margin(holder->lease);
   return holder->section.end - holder->confirmed_at() > usable &&
          !finding.is(Excuse::pause, Excuse::long_work, Excuse::client_clock);

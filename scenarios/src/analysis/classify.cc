@@ -71,8 +71,9 @@ Finding with_suffix(const model::Scenario& scenario, const report::Record& recor
   if (finding.check == Check::library_crash && !finding.is(report::Excuse::wall_clock)) {
     finding.suffix = error_words(scenario, record.history, finding);
   }
-  if (finding.is(Cause::breaks_after))
+  if (finding.is(Cause::breaks_after)) {
     finding.suffix = fault_words(scenario, record, finding, redundant);
+  }
   return finding;
 }
 

@@ -119,8 +119,9 @@ bool is_checked_enough(const Scenario& scenario, const RunStatistics::Count& cou
 // something. A lock that was acquired and released is exempt, because the clients of some scenarios
 // contend only if the lock is broken.
 bool must_be_checked(const Scenario& scenario, Check check, const RunStatistics& statistics) {
-  if (!scenario.expect.empty() || !statistics.named.empty())
+  if (!scenario.expect.empty() || !statistics.named.empty()) {
     return scenario.expect.contains(std::string(name(check)));
+  }
   if (scenario.application) return true;
 
   const auto was_checked = [&](Check other) {
@@ -255,8 +256,9 @@ void evaluate_expectations(const Scenario& scenario, const BatchResult& batch,
   }
   for (const auto& [name, expected] : scenario.expect_causes) {
     const std::uint64_t runs = statistics.named.contains(name) ? statistics.named.at(name) : 0;
-    if (!met(expected, {.violated = runs}, statistics))
+    if (!met(expected, {.violated = runs}, statistics)) {
       mismatches.add(mismatch_of(expected), out_of_checked(runs, statistics), name);
+    }
   }
   // If no run was checked, the reason above already explains every mismatch.
   const std::string text = mismatches.text();

@@ -528,12 +528,14 @@ class FixTrial {
                                                 ? fmt::format("it returns with seed {}", seed_ + i)
                                                 : "it returns if " + condition};
         }
-        if (is_original && result.grants == 0 && before_.grants > 0)
+        if (is_original && result.grants == 0 && before_.grants > 0) {
           return {FixOutcome::blocks_lock, "with another seed, nobody gets the lock"};
+        }
 
         const bool overlaps = result[check::Check::mutual_exclusion].state == State::violated;
-        if (is_original && overlaps && report::is_damage(check_) && passed.second.empty())
+        if (is_original && overlaps && report::is_damage(check_) && passed.second.empty()) {
           passed.second = "two holders remain";
+        }
       }
     }
     return passed;

@@ -67,8 +67,9 @@ bool covers(const check::CheckResult& run, check::Check expected, check::Check o
 Outcome expected_outcome(const model::Scenario& scenario) {
   Outcome outcome;
   for (const auto& [name, expectation] : scenario.expect) {
-    if (expectation == model::Expectation::outcome)
+    if (expectation == model::Expectation::outcome) {
       outcome.push_back(check::kBySeverity.at(check::find_check(name)));
+    }
   }
   std::ranges::sort(outcome);
   return outcome;

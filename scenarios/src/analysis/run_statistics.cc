@@ -168,8 +168,9 @@ void RunStatistics::add_checks(const history::History& history,
       ++count.violated;
       keep_lowest(count.first_violated_seed, seed);
       const auto check = static_cast<check::Check>(i);
-      if (std::ranges::any_of(check_result[check].findings, &check::Finding::is_bug))
+      if (std::ranges::any_of(check_result[check].findings, &check::Finding::is_bug)) {
         keep_lowest(count.first_bug_seed, seed);
+      }
       const bool is_related =
           scenario != nullptr &&
           (has_expected_causes(*scenario, history, check_result, check, names) ||

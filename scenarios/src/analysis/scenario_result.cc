@@ -39,8 +39,9 @@ std::string first_setback(const history::History& history) {
   for (const history::Event& e : history.events) {
     has_renewed |= e.is(history::Kind::renewal_sent);
     if (e.is(history::Kind::acquire_returned) && !e.acquired()) failure = text(e);
-    if (!e.is(history::Kind::loss_notified) || e.loss_reason() == history::LossReason::released)
+    if (!e.is(history::Kind::loss_notified) || e.loss_reason() == history::LossReason::released) {
       continue;
+    }
     const bool lacks_watchdog = e.loss_reason() == history::LossReason::expired && !has_renewed &&
                                 !history.setup.locks.front().watchdog;
     return text(e) + (lacks_watchdog ? "; no watchdog renewed it" : "");
@@ -64,8 +65,9 @@ std::vector<Example> examples(const report::ScenarioResult& result) {
   std::vector<Example> all;
   for (const report::CheckCount& count : result.checks) {
     if (count.first_bug_seed) all.push_back({count.check, true, *count.first_bug_seed, count.met});
-    if (count.first_violated_seed)
+    if (count.first_violated_seed) {
       all.push_back({count.check, false, *count.first_violated_seed, count.met});
+    }
   }
 
   std::ranges::stable_sort(all, {}, &Example::expected);
@@ -111,8 +113,9 @@ report::ScenarioResult simulated_result(const model::Scenario& scenario, const R
   if (!result.met && result.violations.empty() && result.out_of_budget == 0 && !stop) {
     const std::uint64_t seed = batch.statistics.first_vacuous_seed.value_or(plan.first_seed);
     result.replay = plan.rerun_command(seed) + " --trace";
-    if (!result.unmet_requirement.empty())
+    if (!result.unmet_requirement.empty()) {
       result.missed_because = first_setback(record(seed).history);
+    }
   }
 
   if (plan.trace && !stop) {

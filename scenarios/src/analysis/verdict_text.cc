@@ -25,8 +25,9 @@ namespace {
 // a bug. Otherwise returns "".
 std::string rare_bug_text(const RunStatistics& statistics) {
   for (const RunStatistics::Count& count : statistics.checks) {
-    if (count.first_bug_seed > count.first_violated_seed)
+    if (count.first_bug_seed > count.first_violated_seed) {
       return fmt::format("; seed {} shows a bug", *count.first_bug_seed);
+    }
   }
   return "";
 }
@@ -90,12 +91,14 @@ std::string expectation_text(const Scenario& scenario) {
   std::string violated, possible;
   for (const auto& [name, expectation] : all) {
     if (expectation == Expectation::violated) violated += (violated.empty() ? "" : ", ") + name;
-    if (expectation == Expectation::can_be_violated)
+    if (expectation == Expectation::can_be_violated) {
       possible += (possible.empty() ? "" : ", ") + name;
+    }
   }
 
-  if (!harms.empty())
+  if (!harms.empty()) {
     return (violated.empty() ? "" : violated + " causes ") + report::listed(harms);
+  }
   if (violated.empty() && possible.empty()) return "all hold";
   std::string text = violated.empty() ? "" : "violated: " + violated;
   if (!possible.empty()) text += (text.empty() ? "" : "; ") + ("can be violated: " + possible);

@@ -52,8 +52,9 @@ void print_details(const Scenario& scenario) {
 
 int list_command(const Arguments& arguments) {
   if (std::ranges::count(arguments, "--files") > 0) {
-    if (arguments.size() != 2 || arguments[0] != "--files")
+    if (arguments.size() != 2 || arguments[0] != "--files") {
       bad_input("usage: holdfast list --files PATH");
+    }
     const ProjectFiles found = project_files(arguments[1]);
     for (const std::string& file : found.lock_files) print_escaped_line("test " + file);
     for (const std::string& file : found.scenarios) print_escaped_line("run " + file);

@@ -77,8 +77,9 @@ Sharding read_shards(const ParsedArguments& merge) try {
   if (merge.positional.empty()) throw;
   const std::string out =
       merge.values.contains("out") ? read_out(merge.values) : merge.positional[0];
-  for (const char* command : {"run", "test", "sweep"})
+  for (const char* command : {"run", "test", "sweep"}) {
     remove_old_reports(command, out, merge.values);
+  }
   throw;
 }
 

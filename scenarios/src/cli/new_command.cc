@@ -84,7 +84,7 @@ std::optional<std::string> java_starter(const std::string& name) {
 
     if (names("redisson")) return shipped_text("java/starter-redisson.java");
     if (names("data-redis") || names("data.redis")) {  // Gradle's version catalogs use dots.
-      const std::string text = shipped_text("java/starter-spring.java");
+      std::string text = shipped_text("java/starter-spring.java");
       if (!names("jedis")) return text;
       return boost::replace_all_copy(boost::replace_all_copy(text, "Lettuce", "Jedis"), "lettuce",
                                      "jedis");
@@ -180,8 +180,9 @@ int write_starter(const std::string& name, const std::string& language) {
 std::string obstacle_to_suite(const model::Scenario& lock) {
   if (has_lock_file(lock)) return "is a scenario; pass its lock file " + lock.lock.origin.file;
   if (lock.application) return "is an application, but a suite needs a lock; use holdfast test";
-  if (lock.lock.permits > 1)
+  if (lock.lock.permits > 1) {
     return "is a semaphore, but a suite needs a lock with one holder; use holdfast test";
+  }
   return lock.sim ? "" : R"(cannot be simulated; add "sim" to its "worlds")";
 }
 
@@ -195,8 +196,9 @@ int write_suite(const std::string& file) {
   }
   const auto& lock = std::get<model::Scenario>(parsed);
 
-  if (const std::string why = obstacle_to_suite(lock); !why.empty())
+  if (const std::string why = obstacle_to_suite(lock); !why.empty()) {
     bad_input("new: " + file + " " + why);
+  }
   const fs::path folder = fs::path(file).replace_extension(".suite");
   if (exists(fs::symlink_status(folder))) {
     bad_input("new: " + folder.string() +
@@ -225,9 +227,10 @@ int write_suite(const std::string& file) {
                     report::counted(files.size(), "scenario"), folder.string(), program_name,
                     model::shell_word(folder.string()),
                     driver != nullptr && !driver->folder.empty() ? " --allow-exec" : ""));
-  if (has_bug)
+  if (has_bug) {
     print(
         "A bug is never expected, so the suite fails. Fix the bug, and record the suite again.\n");
+  }
   return has_bug ? kNotMet : kOk;
 }
 

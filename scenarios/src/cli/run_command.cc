@@ -227,8 +227,9 @@ std::optional<std::string> check_live_scale(const Scenario& scenario, const RunO
 std::string version_mismatch(const Scenario& scenario, std::string program) {
   for (const model::ServerSpec& server : scenario.servers) {
     if (!server.version) continue;
-    if (program.empty() && server.version >= model::RedisVersion::valkey_8)
+    if (program.empty() && server.version >= model::RedisVersion::valkey_8) {
       program = "valkey-server";
+    }
     const live::ServerBinary binary = live::find_server_binary(program);
     const bool is_valkey =
         std::filesystem::canonical(binary.path).filename().string().starts_with("valkey");
@@ -249,8 +250,9 @@ std::string obstacle_to_live_run(const Scenario& scenario, const RunOptions& opt
     const auto refused = live::validate_for_existing_servers(scenario, options.redis);
     return refused.empty() ? "" : refused.front().message;
   }
-  if (std::string other = version_mismatch(scenario, options.redis_server); !other.empty())
+  if (std::string other = version_mismatch(scenario, options.redis_server); !other.empty()) {
     return other;
+  }
   if (!uses_drivers(scenario)) return "";
 
   external::check_drivers(scenario);

@@ -73,8 +73,9 @@ std::vector<FaultSpec> links_of_split(const Scenario& scenario, const FaultSpec&
   std::map<std::string, std::size_t> group_of;
   for (std::size_t i = 0; i < split.groups.size(); ++i) {
     for (const std::string& name : split.groups[i]) {
-      for (const auto& host : expand_target(name, scenario))
+      for (const auto& host : expand_target(name, scenario)) {
         group_of[process_of(scenario, host)] = i;
+      }
     }
   }
 

@@ -24,8 +24,9 @@ std::vector<model::Trigger> anchors_for(const model::Scenario& scenario, std::ui
                                         std::size_t index) {
   const model::FaultSpec& fault = scenario.faults.at(index);
   const model::Trigger& when = fault.when;
-  if (when.on ? !counts_all_commands(when) && !counts_attempts(*when.on) : when.at == Duration())
+  if (when.on ? !counts_all_commands(when) && !counts_attempts(*when.on) : when.at == Duration()) {
     return {};
+  }
 
   // Collect the failpoints of the client that is involved, or else of all.
   std::string client = when.on ? when.on->client : "";

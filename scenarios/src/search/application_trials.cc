@@ -268,8 +268,9 @@ class OrdinaryTrials {
   Faults late_starts(Ms lag) const {
     Faults faults;
     for (const model::ClientSpec& copy : targets_.clients) {
-      if (copy.group.empty() || (copy.name != copy.group + "2" && !copy.program->is_extra))
+      if (copy.group.empty() || (copy.name != copy.group + "2" && !copy.program->is_extra)) {
         continue;
+      }
       const Duration start = copy.program->start + (copy.program->is_extra ? 2 : 1) * lag;
       faults.push_back(on_process(model::Pause{}, copy.name, kFromStart, start));
     }

@@ -193,8 +193,9 @@ void explain_finding(const Subject& subject, ExplainedExample& example) {
   HOLDFAST_CHECK(found.has_value());
   example.run = analysis::record_violation(*found, example.seed, "");
   const auto& findings = example.run.check_result[example.finding.check].findings;
-  if (std::ranges::count(findings, example.finding.events, &check::Finding::events) == 0)
+  if (std::ranges::count(findings, example.finding.events, &check::Finding::events) == 0) {
     throw NotReproducible();
+  }
 
   // The run may also have violations with other causes.
   std::vector<check::Check> caused;
@@ -268,8 +269,9 @@ bool supersedes(const Subject& subject, const SearchResult& result, const check:
 
   if (subject.accepts(known) && !subject.accepts(repeated)) return false;
   // A key that is a prefix of another names the same bug, from a run that did not show the command.
-  if (known.key() != repeated.key() && check::begins_with_words(known.key(), repeated.key()))
+  if (known.key() != repeated.key() && check::begins_with_words(known.key(), repeated.key())) {
     return true;
+  }
 
   // Harm without a known cause may come from a bug that fails the test anyway. Attribute it to a
   // bug that ranks before it if the search stopped early, or else to any bug with a known cause if

@@ -21,8 +21,9 @@ void lengthen_waits(std::vector<model::Step>& steps, Duration least, Duration mo
                     bool is_candidate) {
   for (model::Step& step : steps) {
     if (step.wait >= least) *step.wait += more;
-    if (is_candidate && step.kind == model::Step::Kind::work && step.duration >= least)
+    if (is_candidate && step.kind == model::Step::Kind::work && step.duration >= least) {
       step.duration += more;
+    }
     lengthen_waits(step.steps, least, more, is_candidate);
   }
 }

@@ -22,8 +22,9 @@ bool shift_start(ClientSpec& client, Duration by) {
   const Duration start = (sleeps ? steps.front().duration : Duration()) + by;
   if (start < Duration()) return false;
   if (sleeps) steps.erase(steps.begin());
-  if (start > Duration())
+  if (start > Duration()) {
     steps.insert(steps.begin(), {.kind = Step::Kind::sleep, .duration = start});
+  }
   return true;
 }
 

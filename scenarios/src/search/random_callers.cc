@@ -130,8 +130,9 @@ class CallerGenerator {
         add_extends(draw_.name(held_));
       } else {
         add_timed(Step::Kind::work, draw_work());
-        if (action == Action::ask_held)
+        if (action == Action::ask_held) {
           steps_.push_back({Step::Kind::check_held, draw_.name(held_)});
+        }
       }
     }
     held_.pop_back();
@@ -241,8 +242,9 @@ Workload random_workload(const Subject& subject, Length length, Draw& draw) {
   const bool has_two_keys = !subject.has_fixed_key && draw.coin();
   const bool locks_sets = has_two_keys && worlds::can_acquire_any_keys(scenario) && draw.coin();
   if (locks_sets && lock.nodes.size() == 1 && !scenario.cluster && draw.one_in(16)) {
-    for (auto i = draw.between(1, 30); i > 0; --i)
+    for (auto i = draw.between(1, 30); i > 0; --i) {
       workload.keys.push_back("part" + std::to_string(i));
+    }
   }
   if (has_two_keys) workload.keys.emplace_back(kSecondKey);
 

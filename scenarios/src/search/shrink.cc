@@ -302,8 +302,9 @@ class Shrinker {
       const model::Scenario scenario = subject_.parse(best_.dump()).value();
       const model::Trigger old = scenario.faults[i].when;
       std::vector<model::Trigger> anchors;
-      if (!util::run_unless(should_stop_, [&] { anchors = anchors_for(scenario, seed_, i); }))
+      if (!util::run_unless(should_stop_, [&] { anchors = anchors_for(scenario, seed_, i); })) {
         return;
+      }
 
       for (const model::Trigger& anchor : anchors) {
         model::Scenario changed = scenario;

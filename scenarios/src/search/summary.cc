@@ -138,15 +138,17 @@ std::string render_finding(const ExplainedExample& example) {
   if (!example.finding.is_limit()) {
     text += row("command", example.run.explanation.command.text) +
             row("script", example.run.explanation.command.script);
-    for (const auto& fact : example.run.explanation.command.facts)
+    for (const auto& fact : example.run.explanation.command.facts) {
       text += row(fact.label, fact.text);
+    }
   }
 
   text += row("needs", needs_text(example));
   text += row("id", example.id(), SIZE_MAX);
   for (const check::Finding& other : example.same_line) {
-    if (other.is_bug() && !check::FindingName(example.id()).covers(other))
+    if (other.is_bug() && !check::FindingName(example.id()).covers(other)) {
       text += row("id", other.id(), SIZE_MAX);
+    }
   }
   text += row("real Redis", example.live) + row("accepted", example.accepted);
   text += row("replay", example.run.reproduce, SIZE_MAX);  // Not wrapped, so that it can be pasted.
@@ -291,8 +293,9 @@ std::string needs_text(const ExplainedExample& example) {
 
 std::string heading(const ExplainedExample& example) {
   const check::Finding& finding = example.finding;
-  if (finding.is(check::Cause::none))
+  if (finding.is(check::Cause::none)) {
     return finding.title() + (finding.is_bug() ? " violated" : "");
+  }
   return finding.title() +
          (finding.is_bug() || check::info(finding.check).is_felt ? " causes " + example.harm : "");
 }
@@ -350,9 +353,10 @@ std::string render_findings(const std::vector<ExplainedExample>& findings, bool 
 std::string Exploration::why_untested() const {
   if (std::ranges::any_of(findings, &ExplainedExample::fails) || result.is_replay) return "";
   if (!result.was_planned) return result.why_incomplete();
-  if (result.unfinished == result.runs)
+  if (result.unfinished == result.runs) {
     return "no run finished; end any busy loop, or lower lock.ttl (a run lasts about 40 TTLs, and "
            "at most a year)";
+  }
   if (result.grants + result.jobs == 0) {
     return "no client acquired the lock or ran a job; `run --trace` shows why";
   }
@@ -376,9 +380,10 @@ std::string Exploration::headline() const {
 std::string Exploration::why_failed() const {
   std::vector<std::string> titles;
   for (const ExplainedExample& example : findings) {
-    if (example.fails)
+    if (example.fails) {
       titles.push_back(example.finding.is(check::Cause::none) ? example.id()
                                                               : example.finding.title());
+    }
   }
   if (!titles.empty()) return report::listed(titles);
   if (!why_untested().empty()) return "nothing was tested, because " + why_untested();

@@ -100,8 +100,9 @@ void ProcessTap::request_read(int number, int thread) {
     has_event_loop_ |= other->number != 0 && other->thread == thread;
   }
   open_.push_back(&traffic_.requests.emplace_back(Request{actor_, number, thread}));
-  if (cause_ == nullptr || cause_->thread != thread || !is_unstarted(*cause_))
+  if (cause_ == nullptr || cause_->thread != thread || !is_unstarted(*cause_)) {
     cause_ = open_.back();
+  }
 }
 
 // Returns the oldest request of the same thread whose handler has not sent anything, or null.
@@ -225,8 +226,9 @@ std::vector<Call*> ProcessTap::sent(int socket, int thread, const Command& comma
   const bool has_known_token = std::ranges::any_of(tokens, [this](const std::string& token) {
     return tokens_.contains(token) && tokens_[token]->is_open;
   });
-  if (!calls.empty() && !link.in_transaction && !has_known_token)
+  if (!calls.empty() && !link.in_transaction && !has_known_token) {
     notice_next_handler(calls.front());
+  }
   link.user = &owner(link, thread, tokens);
   if (cause_ == nullptr) cause_ = link.user;
   for (const std::string& token : tokens) tokens_[token] = link.user;

@@ -37,8 +37,9 @@ void note_needed_version(std::string_view feature, const ServerProcess& process,
                          const std::function<bool(const VersionTraits&)>& has_feature) {
   using enum RedisVersion;
   std::array versions{redis_7_0, redis_7_2, redis_8_4, valkey_8, valkey_9};
-  if (process.version().is_valkey())
+  if (process.version().is_valkey()) {
     std::ranges::rotate(versions, std::ranges::find(versions, valkey_8));
+  }
   const auto needed = std::ranges::find_if(versions, has_feature, traits_of);
   if (needed != versions.end()) process.observer().needs_version(feature, *needed);
 }

@@ -105,8 +105,9 @@ struct Observed {
   std::string text(const report::ScenarioResult& result) const {
     std::string words =
         report::what_happened(report::violated_checks(result), /*is_semaphore=*/false);
-    if (safety_of(result) == report::Safety::safe && !words.empty())
+    if (safety_of(result) == report::Safety::safe && !words.empty()) {
       words = "no harm, but " + words;
+    }
     if (safety_of(result) == report::Safety::data_protected) words += ", but the data is protected";
     for (const auto& [label, names] : titles) {
       words += fmt::format(" ({}: {})", name(label), report::listed({names.begin(), names.end()}));

@@ -65,8 +65,9 @@ std::string recommend(const Sweep& sweep, const std::vector<std::string>& verdic
     return std::ranges::count(verdicts, "open") > 0 ? "No value can be recommended yet."
                                                     : "Use none of these values.";
   }
-  if (!is_ttl)
+  if (!is_ttl) {
     return path.empty() ? "Keep these settings." : fmt::format("Set {} to {}.", path, good.front());
+  }
   return fmt::format("Use a TTL of {}.", std::ranges::min(good, {}, model::parse_duration));
 }
 

@@ -45,8 +45,9 @@ std::string render_text(const Table& table) {
   rows.insert(rows.begin(), {table.subtitle, ""});
   rows.emplace_back();
   const Findings& findings = table.findings;
-  if (!findings.conclusion.empty())
+  if (!findings.conclusion.empty()) {
     rows.insert(rows.end(), {findings.recommendation, findings.conclusion, ""});
+  }
   rows.insert(rows.end(), findings.details.begin(), findings.details.end());
   rows.insert(rows.end(), table.notes.begin(), table.notes.end());
 

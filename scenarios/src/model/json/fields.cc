@@ -36,8 +36,9 @@ std::string misplaced_key_hint(std::string_view key, const ObjectKeys& keys) {
 
 // Returns how a scenario expresses a directive of redis.conf or sentinel.conf, or "".
 std::string_view directive_hint(std::string_view key) {
-  if (key.starts_with("maxmemory"))
+  if (key.starts_with("maxmemory")) {
     return R"(; to test an eviction, add the fault { "evict": SERVER, "key": KEY, "at": TIME })";
+  }
   if (key.starts_with("append") || key == "save") return R"(; use "persistence")";
   if (key.starts_with("down-after")) return R"(; use "down_after")";
   return key == "slaveof" ? R"(; use "replica_of")" : "";

@@ -17,8 +17,9 @@ std::optional<Value> read_lock_file(const Value& name, const std::string& folder
 
   // Shorten "suite/../a.json" to "a.json" for messages, unless a symbolic link makes them differ.
   std::filesystem::path path = std::filesystem::path(folder) / name.text;
-  if (std::error_code error; equivalent(path, path.lexically_normal(), error))
+  if (std::error_code error; equivalent(path, path.lexically_normal(), error)) {
     path = path.lexically_normal();
+  }
 
   // Allow the parent folder too, because a suite's scenarios are in a folder beside their lock
   // file.
@@ -54,8 +55,9 @@ void copy_shared_keys(const Value& file, bool replaces, Value& document, Errors&
   for (const Member& one : file.members) {
     const bool is_default = one.key == "network" || one.key == "guarded" ||
                             one.key == "abort_on_loss" || one.key == "worlds";
-    if (is_deployment(one) || (is_default && document.find(one.key) == nullptr))
+    if (is_deployment(one) || (is_default && document.find(one.key) == nullptr)) {
       document.members.push_back(one);
+    }
   }
 }
 

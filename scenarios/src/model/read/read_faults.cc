@@ -265,8 +265,9 @@ FaultSpec read_fault_target(const FaultKind& kind, Fields& fields, const Scenari
     // can link any two. read_faults() checks the links of a file.
     const auto servers = std::ranges::count_if(
         scenario.servers, [&](const ServerSpec& server) { return fault.involves(server.name); });
-    if (source == FaultSource::command && servers < 2)
+    if (source == FaultSource::command && servers < 2) {
       check_links(fault, scenario, fields.errors());
+    }
   } else if (source == FaultSource::file) {
     fields.error(kind.name(), "\"{}\" must name the two ends of a link, as in [\"A\", \"n1\"]{}",
                  kind.name(), value.type == Value::Type::array ? "" : ", not " + describe(value));

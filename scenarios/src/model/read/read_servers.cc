@@ -131,8 +131,9 @@ std::optional<RedisVersion> read_version(const Value& value, Errors& errors) {
 ServerSpec read_server(const Member& member, Errors& errors) {
   ServerSpec server{.name = member.key, .origin = member.origin};
   Fields fields(member.value, keys::server, errors);
-  if (const Value* version = fields.find("version"))
+  if (const Value* version = fields.find("version")) {
     server.version = read_version(*version, errors);
+  }
   fields.read("persistence", server.persistence, kPersistenceNames);
   fields.read("replica_of", server.replica_of);
   fields.read("synchronous", server.synchronous);

@@ -91,8 +91,9 @@ std::string why_not_live(const Value& document, const Scenario& scenario) {
     return R"(a live run ignores "latency")" + advice;
   }
   for (const FaultSpec& fault : scenario.faults) {
-    if (fault.when.probability_ppm)
+    if (fault.when.probability_ppm) {
       return R"(one run may miss a fault with "probability")" + advice;
+    }
   }
   return "";
 }

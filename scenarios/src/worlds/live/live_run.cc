@@ -211,8 +211,9 @@ class LiveRun final : faults::FaultHost {
     std::vector<model::Trigger::OnFailpoint> awaited;
     for (const auto& fault : scenario_.faults) {
       const auto& on = fault.when.on;
-      if (on && on->client == client && on->point == Failpoint::command_sent)
+      if (on && on->client == client && on->point == Failpoint::command_sent) {
         awaited.push_back(*on);
+      }
     }
     if (awaited.empty()) return;
 

@@ -41,8 +41,9 @@ void log_in_as_default_user(std::string& request) {
   }
 
   request = fmt::format("*{}\r\n", words.size());
-  for (const std::string_view word : words)
+  for (const std::string_view word : words) {
     request += fmt::format("${}\r\n{}\r\n", word.size(), word);
+  }
 }
 
 }  // namespace

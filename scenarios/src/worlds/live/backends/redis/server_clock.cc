@@ -86,8 +86,9 @@ os::FaultEvidence ServerClock::set_rate(std::int64_t ppm, RedisProcess& server) 
 
 os::FaultEvidence ServerClock::verify(RedisProcess& server) const {
   const Instant begun = os::host_now();
-  if (!server.is_responsive())
+  if (!server.is_responsive()) {
     return {begun, begun, "the server reads this clock when it runs again"};
+  }
 
   // The server's time must lie between two readings of the expected clock.
   const std::int64_t earliest = now().time_since_epoch().count();
