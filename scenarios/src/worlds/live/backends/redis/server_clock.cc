@@ -4,6 +4,8 @@
 #include <time.h>
 
 #include <algorithm>
+#include <cstdlib>
+#include <thread>
 
 #include "scenarios/src/worlds/live/process/shim_support.h"
 #include "scenarios/src/worlds/live/shim/clock_page.h"
@@ -90,13 +92,18 @@ os::FaultEvidence ServerClock::verify(RedisProcess& server) const {
     return {begun, begun, "the server reads this clock when it runs again"};
   }
 
+  // Valkey 9.1 reads the wall clock at most once per millisecond, and adds the time of the
+  // processor's counter in between. It sees a step that much later, and misses that much drift.
+  std::this_thread::sleep_for(std::chrono::milliseconds(1));
+  const std::int64_t missed_drift = std::abs(rate_ppm());  // 1 ppm of 1 ms is 1 ns.
+
   // The server's time must lie between two readings of the expected clock.
   const std::int64_t earliest = now().time_since_epoch().count();
   const std::int64_t reported = server_time_ns(server);
   const std::int64_t latest = now().time_since_epoch().count();
 
   constexpr std::int64_t kMicrosecond = 1000;  // TIME truncates to microseconds.
-  if (reported < earliest - kMicrosecond || reported > latest) {
+  if (reported < earliest - kMicrosecond - missed_drift || reported > latest + missed_drift) {
     throw os::EnvironmentFailure(
         "the clock of redis-server " + server.name() + " is " +
         std::to_string((reported - earliest) / kMicrosecond) +
