@@ -117,7 +117,7 @@ TEST(Explain, TracesNonOwnerDeleteToPause) {
 TEST(Explain, TracesFailoverToStalledReplicationAndCrash) {
   const HistoryBuilder h = failover();
   const Explanation why = explained(h);
-  EXPECT_EQ(why.finding.excuse, contract::Excuse::failover);
+  EXPECT_EQ(why.finding.excuse, check::Excuse::failover);
   EXPECT_EQ(fault_at(h, why, Kind::replication_held, "n1r"), 1);
   EXPECT_EQ(fault_at(h, why, Kind::node_crashed, "n1"), 2);
   const std::string chain = text_of(why.causes);
@@ -151,7 +151,7 @@ TEST(Explain, TracesKeyOnFormerMasterToFailover) {
   h.at(3'500).releases("B").at(3'501).released("B");
   h.ends(3'501);
   const Explanation why = explained(h);
-  EXPECT_EQ(why.finding.excuse, contract::Excuse::failover);
+  EXPECT_EQ(why.finding.excuse, check::Excuse::failover);
   EXPECT_EQ(fault_at(h, why, Kind::node_paused, "n1"), 1);
   EXPECT_EQ(fault_at(h, why, Kind::node_promoted, "n1r"), 0);
   const std::string chain = text_of(why.causes);
@@ -162,7 +162,7 @@ TEST(Explain, TracesKeyOnFormerMasterToFailover) {
       0U)
       << chain;
   // A run without a failover must not mention one.
-  EXPECT_EQ(explained(gc_pause()).finding.excuse, contract::Excuse::pause);
+  EXPECT_EQ(explained(gc_pause()).finding.excuse, check::Excuse::pause);
 }
 
 // A live run observes a replica's keys only after its promotion.
@@ -182,7 +182,7 @@ TEST(Explain, KeyFirstObservedAfterPromotionExpiresOnTime) {
   access(h, "A", 3, 0, kAcceptedWrite, 17'202);
   h.ends(18'901);
   const Explanation why = explained(h);
-  EXPECT_EQ(why.finding.excuse, contract::Excuse::long_work);
+  EXPECT_EQ(why.finding.excuse, check::Excuse::long_work);
   EXPECT_EQ(fault_at(h, why, Kind::key_expired, "n1r"), 0);
 }
 

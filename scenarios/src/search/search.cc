@@ -6,6 +6,7 @@
 #include <atomic>
 #include <exception>
 #include <mutex>
+#include <ranges>
 
 #include "scenarios/src/model/fault_kinds.h"
 #include "scenarios/src/search/application_trials.h"
