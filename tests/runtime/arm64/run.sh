@@ -22,7 +22,8 @@ cross_compile() {
   quietly cmake --build "$work/build" --target holdfast holdfast_{probe_driver,deny_call}
 }
 
-# The host compiles the drivers and Python's library, because the emulator is far slower.
+# The host compiles the Go drivers and Python's library, because the emulator is far slower. Java
+# classes are only reused with the JDK that made them, so the machine compiles its own.
 pack_files() {
   rm -rf "$guest/holdfast"
   mkdir -p "$guest"/holdfast/share/holdfast
@@ -56,7 +57,7 @@ boot() {  # Linux version, processor, suites of init...
 
 install_missing g++-aarch64-linux-gnu qemu-system-arm cpio
 bash "$here/root.sh" "$work" linux-image-cloud-arm64 linux-image-6.12-cloud-arm64 \
-  base-files busybox coreutils dash python3 python3-async-timeout nodejs default-jre-headless \
+  base-files busybox coreutils dash python3 python3-async-timeout nodejs default-jdk-headless \
   lib{boost-program-options,dw,fmt,gmock,hiredis,lua5.1-0,md,re2,seccomp,uv1}-dev nlohmann-json3-dev
 cross_compile
 pack_files
