@@ -161,6 +161,19 @@ std::optional<Diagnosis> find_blind_renewal(const Record& record, const Grant& h
   return std::nullopt;
 }
 
+// Diagnoses a failed call of a holder, or a loss that it was told of. The key may still have been
+// there when the call began. Then only another client's write during the call explains the failure,
+// because the holder's own release is meant to delete the key.
+Diagnosis diagnose_failed_hold(const Record& record, const Grant& holder, const Finding& finding) {
+  Diagnosis before = diagnose_holder(record, holder, finding.overlap.begin);
+  if (before.cause != Cause::none) return before;
+
+  const auto during = diagnose_lost_lock(record, holder, finding.harmed_at());
+  const bool is_foreign =
+      during && during->is(Cause::deleted_by_non_owner, Cause::overwritten_by_non_owner);
+  return is_foreign ? *during : before;
+}
+
 // Diagnoses a holder that did not learn of its loss in time.
 Diagnosis diagnose_unreported_loss(const Record& record, const Grant& holder,
                                    const Finding& finding) {
@@ -289,8 +302,9 @@ Diagnosis find_cause(const Record& record, const Finding& finding) {
     case Check::lease_exclusion:
       return diagnose_overlap(record, holders_of(record, finding), at);
     case Check::key_lost:
-    case Check::undisturbed_hold:
       return diagnose_holder(record, *first, at);
+    case Check::undisturbed_hold:
+      return diagnose_failed_hold(record, *first, finding);
     case Check::validity:
       return diagnose_deadline(record, *first, finding);
     case Check::false_renewal:
