@@ -423,7 +423,7 @@ void TestCluster::record_accesses(const std::vector<MonitorLine>& lines, const C
 void TestCluster::record_server_events(LiveHistory& history, worlds::LockKeys& ids, Instant end) {
   // Wait for the rest of each server's MONITOR output. The timestamps of an existing server are
   // usable only if its clock has not jumped during the run.
-  bool complete = all_seen_;
+  bool complete = all_seen_, has_clock_jumped = false;
   for (auto& one : servers_) {
     if (!one->monitor) continue;
     if (one->process != nullptr) {
@@ -433,7 +433,7 @@ void TestCluster::record_server_events(LiveHistory& history, worlds::LockKeys& i
     const bool caught_up = one->monitor->catch_up(*one->commands, kSyncTimeout);
     complete = complete && caught_up && one->monitor->malformed().empty();
     if (complete && one->process == nullptr) {
-      complete = read_clock(*one->commands).agrees_with(one->clock_reading);
+      has_clock_jumped |= !read_clock(*one->commands).agrees_with(one->clock_reading);
     }
   }
 
@@ -470,8 +470,10 @@ void TestCluster::record_server_events(LiveHistory& history, worlds::LockKeys& i
     keys.expire_until(end);
   }
 
-  if (!complete) names_.setup.evidence.add_key_gap("MONITOR missed some commands; run again");
-  names_.setup.evidence.resource &= complete;
+  history::Evidence& evidence = names_.setup.evidence;
+  if (!complete) evidence.add_key_gap("MONITOR missed some commands; run again");
+  if (has_clock_jumped) evidence.add_key_gap("a server's clock jumped during the run; run again");
+  evidence.resource &= complete && !has_clock_jumped;
 }
 
 }  // namespace holdfast::live
