@@ -1,4 +1,5 @@
-// Adds the effects of faults to the chain of steps that explains a violation.
+// Adds the effects of faults to the chain of steps that explains a violation. An effect is an event
+// that records what a fault did, such as a pause, a crash or a clock jump.
 #pragma once
 
 #include <vector>
@@ -15,7 +16,8 @@ struct EffectFilter {
   EventIndex from = 0, to = 0;  // The effect starts in [from, to).
   EventIndex active_at = 0;     // The effect has not ended before this event.
 };
-// Adds a step for each selected effect.
+
+// Adds a step for each selected effect. `weight` is the steps' importance; see chain.h.
 void add_effects(Chain& chain, const Record& record, const EffectFilter& filter, int weight);
 
 // Marks all effects on lock servers before `end` as irrelevant to the violation.
