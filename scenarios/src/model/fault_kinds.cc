@@ -117,7 +117,7 @@ struct FaultDescriber {
     std::string text = (crash.power_loss ? "cut the power of " : "crash ") + target;
     if (!crash.restart_after) return text;
     return fmt::format(
-        "{} and restart it{} {} later,", text, with(crash.persistence),
+        "{} and restart it{} {} later", text, with(crash.persistence),
         random_duration ? random_duration->describe() : display_duration(*crash.restart_after));
   }
   std::string operator()(const Restart& restart) const {
@@ -270,7 +270,11 @@ std::string FaultSpec::describe() const {
             display_duration(rounded ? std::chrono::round<Centiseconds>(*duration) : *duration);
   }
 
-  if (when.after > Duration::zero()) text += duration ? ", starting" : ",";
+  // A comma keeps two times apart, as in "restart it 1 s later, at 2 s".
+  const bool is_delayed = when.after > Duration::zero();
+  const bool restarts = is<Crash>() && std::get<Crash>(effect).restart_after;
+  if (is_delayed || restarts) text += ",";
+  if (is_delayed && duration) text += " starting";
   return text + " " + describe_trigger(when, target);
 }
 

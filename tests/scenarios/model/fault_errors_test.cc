@@ -260,6 +260,9 @@ TEST(Faults, HaveReadableDescriptions) {
                 R"({ "crash": "n1", "power_loss": true, "at": "1s",
                               "restart_after": "50ms", "persistence": "none" })"),
             "cut the power of n1 and restart it without persistence 50 ms later, at 1 s");
+  EXPECT_EQ(described(R"({ "crash": "n1", "restart_after": "50ms", "after": "10ms",
+                           "on": { "client": "A", "point": "acquired" } })"),
+            "crash n1 and restart it 50 ms later, 10 ms after A's first acquire");
   EXPECT_EQ(described(R"({ "restart": "n1", "replica_of": "n2", "at": "3s" })"),
             "restart n1 as a replica of n2 at 3 s");
   EXPECT_EQ(described(R"({ "clock": "n1", "step": "-10.1s", "at": "1s" })"),
