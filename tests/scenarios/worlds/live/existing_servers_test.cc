@@ -8,6 +8,7 @@
 #include "scenarios/src/model/read/parse.h"
 #include "scenarios/src/worlds/live/backends/redis/monitor.h"
 #include "scenarios/src/worlds/live/backends/redis/redis_process.h"
+#include "scenarios/src/worlds/live/backends/redis/server_clock.h"
 #include "scenarios/src/worlds/live/client/key_prefix.h"
 #include "scenarios/src/worlds/live/network/server_address.h"
 #include "sim/os/environment_failure.h"
@@ -187,6 +188,26 @@ TEST(ExistingServers, OneServerCanHoldLockAndResource) {
       all.at("scenarios").at(0).at("violations").at(0).at("check_result").at("findings");
   EXPECT_EQ(findings.at("key-lost").at("state"), "held")
       << "MONITOR must have provided server-side evidence";
+}
+
+// MONITOR's timestamps come from the server's clock, so after a jump they cannot order the events.
+TEST(ExistingServers, ClockJumpLeavesKeysUnchecked) {
+  const Sandbox place;
+  const test::Servers servers;
+  ServerClock clock(place.work() / "n1.clock", find_clock_shim());
+  RedisOptions options = servers.options("n1");
+  options.environment = clock.environment();
+  const auto node = servers.start(options);
+  holdfast::test::StartedProgram program(
+      place, {"run", catalogue("gc-pause"), "--world", "live", "--redis", at(*node)});
+  ASSERT_TRUE(program.reaches([&] { return !node->call({"DBSIZE"}).is_integer(0); }));
+  clock.step(std::chrono::milliseconds(50), *node);
+
+  const Outcome outcome = program.wait();
+  const std::string report = holdfast::test::contents(place.work() / "reports-out/report.json");
+  EXPECT_NE(report.find("a server's clock jumped during the run"), std::string::npos)
+      << outcome.out << outcome.err;
+  EXPECT_EQ(report.find("MONITOR missed"), std::string::npos);
 }
 
 TEST(ExistingServers, CleansUpAfterCtrlC) {

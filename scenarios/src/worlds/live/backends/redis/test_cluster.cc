@@ -437,6 +437,12 @@ void TestCluster::record_server_events(LiveHistory& history, worlds::LockKeys& i
     }
   }
 
+  // The report names only the first gap. These two come first, because they can cause others.
+  history::Evidence& evidence = names_.setup.evidence;
+  if (!complete) evidence.add_key_gap("MONITOR missed some commands; run again");
+  if (has_clock_jumped) evidence.add_key_gap("a server's clock jumped during the run; run again");
+  evidence.resource &= complete && !has_clock_jumped;
+
   // Turn each server's commands into resource accesses or key changes.
   for (auto& one : servers_) {
     if (one->monitor) one->segments.push_back({one->monitor->take(), {}});
@@ -464,16 +470,11 @@ void TestCluster::record_server_events(LiveHistory& history, worlds::LockKeys& i
     }
 
     const auto node = static_cast<history::NodeId>(names_.nodes.find(one->name));
-    KeyTracker keys({node, one->version, one->notifies, *one->times, connections}, ids,
-                    names_.setup.evidence, history);
+    KeyTracker keys({node, one->version, one->notifies, *one->times, connections}, ids, evidence,
+                    history);
     for (const auto& segment : one->segments) keys.replay(segment.lines, segment.snapshot);
     keys.expire_until(end);
   }
-
-  history::Evidence& evidence = names_.setup.evidence;
-  if (!complete) evidence.add_key_gap("MONITOR missed some commands; run again");
-  if (has_clock_jumped) evidence.add_key_gap("a server's clock jumped during the run; run again");
-  evidence.resource &= complete && !has_clock_jumped;
 }
 
 }  // namespace holdfast::live
