@@ -275,9 +275,9 @@ void trace_non_owner_write(Chain& chain, const Record& record, const Finding& fi
                         record.actor(finding.second_actor), record.node(e.node)));
 }
 
-// Lists when each server was due to expire the grant's key, as of `index`: ": n1 until 5.000 s, n2
-// until 5.100 s". Lists the current and the former masters, and marks the latter. Skips keys
-// without a TTL. Returns "" if no key remains.
+// Lists when the grant's key was due to expire on each current or former master, as of the event
+// `index`. An example is ": n1 until 5.000 s (no longer the master), n2 until 5.100 s". Skips keys
+// without a TTL, and returns "" if there is nothing to list.
 std::string key_deadlines(const Record& record, const Grant& grant, EventIndex index) {
   const std::vector<NodeId> masters = record.masters(*grant.setup, index);
   std::string text;
@@ -377,7 +377,8 @@ Summary summarize_loss_notification(const Record& record, const Finding& finding
         seconds(finding.overlap.begin), client, lock, client, seconds(finding.first.end))};
   }
 
-  // Prefer the event that ended the validity window. The checker's own end is the fallback.
+  // Report the time of the event that ended the lease. If there is no such event before the
+  // violation, report the end that the checker computed.
   const Grant* grant = record.grant(finding.first_grant);
   const bool expired = grant != nullptr && grant->window_end < held &&
                        record.event(grant->window_end).at <= finding.overlap.begin;
@@ -442,7 +443,8 @@ std::vector<std::string> failed_contenders(const Record& record, check::LockInde
   return {clients.begin(), clients.end()};
 }
 
-// Names the lock's masters that the waiter lacked during `time`, if it has several. May return "".
+// Returns a clause that names the lock's masters that had a fault, other than clock drift, during
+// `time`. Returns "" if none had one, or if the lock has only one master.
 std::string missing_servers(const Record& record, const Grant& waiter, check::Interval time) {
   std::vector<NodeId> missing = waiter.setup->nodes;
   std::erase_if(missing, [&](NodeId node) {
@@ -479,14 +481,15 @@ Summary summarize_undisturbed_hold(const Record& record, const Finding& finding)
                    last_event_of(record, finding, Kind::renewal_failed, Kind::release_returned)))};
 }
 
-// Points to the last command of the failed call, unless an earlier one shows the mistake.
+// Explains a holder's call that failed without a fault. If the cause is known, adds how the holder
+// lost its key. Otherwise blames the last command of the failed call.
 void trace_failed_hold(Chain& chain, const Record& record, const Finding& finding) {
   if (chain.diagnosis.cause != Cause::none) return trace_lost_quorum(chain, record, finding);
   chain.culprit = {record.grant(finding.first_grant), finding.overlap.end - 1};
 }
 
-// Notes the command on which the first grant's call was stuck at the end of `finding.overlap`, and
-// adds how the lock had become free.
+// Records which grant was stuck and until when, so that the report can show its last command. For
+// an acquire that kept waiting, also adds the event that had freed the lock.
 void trace_stall(Chain& chain, const Record& record, const Finding& finding) {
   const Grant* grant = record.grant(finding.first_grant);
   if (grant == nullptr) return;
@@ -552,8 +555,8 @@ Summary summarize_progress(const Record& record, const Finding& finding) {
   const StoredKey* blocker = nullptr;
   for (const NodeId node : record.masters(lock, end)) {
     const StoredKey* key = record.held_at(node, grant->resource, end);
-    // While votes are split, a key from after the start of the wait is just another short-lived
-    // vote.
+    // If the clients split the votes, their failed attempts keep setting and deleting keys. In that
+    // case, only a key that was set before the wait began counts as blocking it.
     const bool is_full = record.keys_at(node, grant->resource, end).size() >= lock.permits;
     const bool is_own_attempt = key != nullptr && key->grant == grant->index &&
                                 key->removed.at - key->set.at <= check::kBackgroundGrace;
@@ -622,7 +625,7 @@ Summary summarize_library_crash(const Record& record, const Finding& finding) {
                       error_clause(record, crash))};
 }
 
-// Describes a renewal that reported success in vain.
+// Describes a renewal that reported success, although it had not extended the key.
 Summary summarize_false_renewal(const Record& record, const Finding& finding) {
   const std::string client = record.actor(finding.first_actor);
   const std::string lock = lock_name(record, finding);
@@ -692,7 +695,8 @@ Summary summarize_lost_update(const Record& record, const Finding& finding) {
                       writer, what, other, writer)};
 }
 
-// Traces two conflicting writers as two holders of the lock. Adds nothing if only one held it.
+// Explains how two clients whose writes conflict both came to hold the lock. Adds nothing if the
+// finding has no second grant.
 void trace_writers(Chain& chain, const Record& record, const Finding& finding) {
   if (finding.second_grant == 0) return;
 

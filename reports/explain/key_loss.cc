@@ -84,7 +84,8 @@ std::vector<KeyLoss> key_losses(const Record& record, const Grant& grant,
                                 EventIndex blamed = kNoEvent) {
   std::vector<KeyLoss> losses;
   for (const NodeId node : nodes) {
-    // Of a lock's several keys on one node, tell about the one that the diagnosis names.
+    // A lock can have several keys on one node. Prefer the key that the event `blamed` changed,
+    // because the diagnosis is about that key.
     const StoredKey* key = record.last_own_key(node, grant, index);
     if (blamed < index && record.event(blamed).changes_key() && record.event(blamed).node == node) {
       const StoredKey* const named = record.changed_by(blamed);
@@ -138,8 +139,8 @@ Diagnosis why_expired(const Chain& chain, const Record& record, const Grant& gra
 // the difference.
 Nanos expired_early(const Record& record, const Grant& grant, const KeyLoss& loss) {
   const KeySpan& last = record.key_spans[loss.keys.front()->last_span];
-  // A replica's copy can expire early just because it missed the last renewal. Count that only if a
-  // clock was wrong.
+  // A replica's copy of the key expires early if it missed the last renewal. That is an effect of
+  // replication, so a copy counts as having expired early only if a clock was wrong.
   const bool is_copy = record.event(last.opened).actor == 0;
   if (is_copy && wrong_clock(record.contract_input, last.to, check::kRounding) == Excuse::none) {
     return 0;
@@ -149,7 +150,8 @@ Nanos expired_early(const Record& record, const Grant& grant, const KeyLoss& los
   return early > check::harmless_drift(grant.lease) / 2 + check::kRounding ? early : 0;
 }
 
-// Returns the last pause of the key's owner between its last write of the key and the key's expiry.
+// Returns the last pause of the key's owner between its last write of the key and the key's expiry,
+// or kNoEvent. Ignores very short pauses, and those that left the watchdog running.
 EventIndex pause_before_expiry(const Record& record, const Grant& grant, const KeyLoss& loss) {
   const Nanos written = record.key_spans[loss.keys.front()->last_span].from;
   for (const EventIndex index : record.disruptions | std::views::reverse) {
@@ -178,7 +180,8 @@ bool expired_normally(const Chain& chain, const Record& record, const Grant& gra
          !tried_to_renew(record, grant, written + 1, loss.event);
 }
 
-// Continues "A's key expired on n1" for a key that expired before the end of its TTL.
+// Returns the rest of the sentence "A's key expired on n1", for a key that expired before the end
+// of its TTL. The text says how early that was, and gives the reason if it is known.
 std::string early_clause(const Record& record, const Grant& grant, const KeyLoss& loss,
                          const Diagnosis& why) {
   const std::string when = fmt::format("{} before the end of its TTL of {}",
@@ -192,7 +195,8 @@ std::string early_clause(const Record& record, const Grant& grant, const KeyLoss
                      why.cause == Cause::short_ttl ? "" : " using its own clock");
 }
 
-// Continues "A's key expired on n1 at the end of its TTL" with why no renewal prevented that.
+// Returns the rest of the sentence "A's key expired on n1 at the end of its TTL". The text says why
+// no renewal prevented the expiry.
 std::string unrenewed_clause(const Record& record, const Grant& grant, const KeyLoss& loss,
                              const Diagnosis& why) {
   const std::string client = record.actor(grant.actor);
@@ -229,8 +233,8 @@ std::string unrenewed_clause(const Record& record, const Grant& grant, const Key
   return fmt::format("; no {}renewal had extended it", was_renewed ? "later " : "");
 }
 
-// Adds the faults on the owner during the life of a key that expired on time. Those on servers
-// matter only if they can have blocked a renewal.
+// Adds the faults that hit the owner between its acquire call and the expiry of its key at the end
+// of the TTL. Adds faults on servers only if they could have blocked a renewal.
 void add_faults_before_expiry(Chain& chain, const Record& record, const Grant& grant,
                               const KeyLoss& loss) {
   EffectFilter filter{.actors = {grant.actor}, .from = grant.called.event, .to = loss.event};
@@ -247,7 +251,7 @@ void add_faults_before_expiry(Chain& chain, const Record& record, const Grant& g
   }
 }
 
-// Tells how a key expired, in the terms of its diagnosis.
+// Adds a step that says where and why the keys of `loss` expired, and the faults that led to it.
 void add_expiry(Chain& chain, const Record& record, const Grant& grant, const KeyLoss& loss) {
   const Diagnosis why = why_expired(chain, record, grant, loss);
   if (why.is(Excuse::pause)) {
@@ -353,8 +357,8 @@ void add_foreign_removal(Chain& chain, const Record& record, const Grant& grant,
   }
 }
 
-// Returns the restart from which on clients could see that a crash had lost the key, or kNoEvent if
-// the node never restarted.
+// Returns the event at which the crashed server started again without the key, or kNoEvent if it
+// never restarted.
 EventIndex restart_without(const Record& record, const KeyLoss& loss) {
   const NodeId node = record.event(loss.event).node;
 
@@ -494,7 +498,8 @@ void add_key_loss(Chain& chain, const Record& record, const Grant& grant,
     return add_possible_causes(chain, record, grant, index);
   }
 
-  // If the TTL ran out anywhere, it does not matter that other servers lacked the key even earlier.
+  // If the key reached the end of its TTL on some server without an attempt to renew it, the lease
+  // was over anyway. In that case, leave out the servers that had dropped the key or never had it.
   std::vector<KeyLoss> losses = key_losses(record, grant, nodes, index, chain.diagnosis.event);
   const auto is_normal = [&](const KeyLoss& loss) {
     return expired_normally(chain, record, grant, loss);

@@ -40,15 +40,16 @@ bool check_validity(const LeaseStates& leases, Instant now) {
   return enough;
 }
 
-// Returns true if an attempt failed for lack of time, as opposed to a reply or a lost connection.
-// Half of the request timeout counts, because WAIT gives up at that point, and Sentinel discovery
-// also ends before the deadline.
+// Returns true if an attempt failed because it ran out of time, and not because of a reply or a
+// lost connection. An attempt can time out after only half of the request timeout: WAIT gives up at
+// that point, and Sentinel discovery also ends before the deadline.
 bool is_timeout(AcquireOutcome outcome, Duration elapsed, Duration request_timeout) {
   return outcome == AcquireOutcome::no_replica_ack ||
          (outcome == AcquireOutcome::unreachable && elapsed >= request_timeout / 2);
 }
 
-// Makes one attempt to acquire all `leases`. Takes at most one request timeout per round.
+// Makes one attempt to acquire all `leases`. Waits for at most one request timeout to set the keys,
+// and for at most one more if it must write the fencing token back to several nodes.
 Task<AttemptResult> attempt(const LeaseStates& leases) {
   const std::shared_ptr<LeaseState>& first = leases.front();
   Env& env = first->env();
@@ -146,7 +147,9 @@ Task<AttemptResult> retry_loop(const LeaseStates& leases, Instant called, std::s
   co_return last;
 }
 
-// Starts the watchdog first, so that it renews even if the caller is paused before it returns.
+// Reports that the lock was acquired, and returns the caller's handle to the lease. Starts the
+// watchdog first, so that the lease is renewed even if the caller is paused before the acquire
+// returns.
 Task<std::shared_ptr<Lease>> activate_lease(std::shared_ptr<LeaseState> lease, Instant called) {
   Env& env = lease->env();
   lease->activate();
@@ -163,6 +166,9 @@ Task<std::shared_ptr<Lease>> activate_lease(std::shared_ptr<LeaseState> lease, I
   co_return detail::make_pooled<LeaseHandle>(std::move(lease));
 }
 
+// Converts the last attempt to the result of the acquire call, without its lease. After a failure,
+// the text gives the reason. After a success, it lists the nodes that granted the lock but denied
+// INFO.
 AcquireResult summarize(ClientContext& context, const AttemptResult& last) {
   AcquireResult result{last.outcome};
   const auto& votes = last.tally.votes;

@@ -24,6 +24,8 @@ Duration clock_of(ProtocolContext& context) {
   return context.env.now().time_since_epoch();
 }
 
+// Returns a value for the lock key, of the kind that the protocol asks for: "1", the client's name,
+// or 32 random hexadecimal digits.
 std::string token_for_call(ProtocolContext& context) {
   if (context.protocol.token == TokenKind::constant) return "1";
   if (context.protocol.token == TokenKind::process) return context.client.name;
@@ -39,6 +41,8 @@ std::string token_for_call(ProtocolContext& context) {
   return token;
 }
 
+// Returns how long to sleep before the next attempt. That is `options.retry`, made longer or
+// shorter at random by up to the fraction `options.retry_jitter`.
 Duration retry_delay(Env& env, const LockOptions& options) {
   if (options.retry_jitter <= 0) return options.retry;
   std::array<std::byte, 4> bytes{};
@@ -65,8 +69,9 @@ Task<void> clean_up(std::shared_ptr<ProtocolContext> context, ProtocolArgs args,
   }
 }
 
-// Returns how long a lease must be held before its release is sent. Release steps that set a TTL
-// keep the key for min_hold themselves, as ShedLock's do.
+// Returns how long a lease must be held before its release is sent, which is normally `min_hold`.
+// Returns zero if a release step sets a TTL, as ShedLock's does, because that TTL keeps the key
+// until min_hold has passed.
 Duration release_delay(const Protocol& protocol, bool reads, Duration min_hold) {
   if (min_hold == Duration::zero()) return min_hold;
   for (const model::ProtocolStep& step : reads ? protocol.read_release : protocol.release) {
@@ -78,7 +83,8 @@ Duration release_delay(const Protocol& protocol, bool reads, Duration min_hold) 
   return min_hold;
 }
 
-// Runs the acquire steps once. The result has no lease yet.
+// Runs the acquire steps once, and returns the outcome. After a success, the caller must create the
+// lease.
 Task<AcquireResult> attempt(std::shared_ptr<ProtocolContext> context, ProtocolArgs args) {
   const Duration started = clock_of(*context);
   const auto& steps = args.reads ? context->protocol.read_acquire : context->protocol.acquire;

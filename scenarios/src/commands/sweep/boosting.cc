@@ -21,15 +21,17 @@ using model::Scenario;
 using model::Step;
 using Role = Variant::Role;
 
-// With a smaller boost, brute force is about as fast, and incidents often overlap in time.
+// The smallest boost that is worth using. Below it, brute force is about as fast, and incidents
+// often overlap in time.
 constexpr double kMinBoost = 10;
-// The smallest tail (fraction of the longest durations) that is used; a smaller one is rounded up.
-// A double still has millions of distinct values within it.
+// A tail is the fraction of a distribution that consists of its longest durations. Smaller tails
+// than this one are rounded up, so that a double has millions of distinct values within each tail.
 constexpr double kMinTail = 1e-9;
 // The largest probability that Distribution::draw() passes to quantile(), so quantile(kLongest) is
 // the longest duration that it can draw.
 constexpr double kLongest = 1 - 0x1p-49;
-// Sentinels need 10 s to discover the replicas, and 18 s to demote a master that has returned.
+// The shortest time that a trial waits before and after its fault. Sentinels need 10 s to discover
+// the replicas, and 18 s to demote a master that has returned.
 constexpr double kSettleSeconds = 30;
 // A sweep checks its budget and Ctrl-C only between runs, so a run must not have too many trials.
 // One simulated hour of short trials stays below this limit.
@@ -39,7 +41,7 @@ constexpr double kMostTrialsPerRun = 100;
 
 double seconds_in(Duration duration) { return std::chrono::duration<double>(duration).count(); }
 
-// Limits the result, so that a sum of a few of them cannot overflow.
+// Converts seconds to a Duration of at most kMaxDuration, so that a sum of a few cannot overflow.
 Duration as_duration(double seconds) {
   return Duration(std::llround(std::min(seconds, seconds_in(model::kMaxDuration)) * 1e9));
 }
@@ -66,7 +68,8 @@ double mean_of(const Distribution& lengths, double tail = 1, Function function =
   return sum;
 }
 
-// Returns the mean length of the step that is running at a random moment.
+// Returns the mean length of the step that is running at a random moment. A long step is more
+// likely to be running than a short one, so each length is weighted by itself.
 double mean_by_time(const Distribution& lengths) {
   return mean_of(lengths, 1, [](double x) { return x * x; }) / std::max(mean_of(lengths), 1e-9);
 }
@@ -105,6 +108,8 @@ double tail_above(const Distribution& lengths, double limit) {
   return high;
 }
 
+// Returns a copy of `lengths` that takes the fraction `share` of its draws from the fraction `tail`
+// of the longest durations. A share of zero removes those durations.
 model::RandomDuration with_tail(Distribution lengths, double tail, double share) {
   lengths.tail = tail;
   lengths.tail_share = share;
@@ -119,7 +124,8 @@ model::RandomDuration exponential(double mean) {
 
 double interval_of(const FaultSpec& fault) { return seconds_in(fault.when.every->values.front()); }
 
-// Returns the mean time between two occurrences on one target. None starts while another lasts.
+// Returns the mean time from one start of the fault on a target to the next. That includes the
+// fault's length, because it does not start again while it lasts.
 double period_of(const FaultSpec& fault) { return interval_of(fault) + mean_of(length_of(fault)); }
 
 std::string target_of(const FaultSpec& fault) {
@@ -209,6 +215,9 @@ struct Loop {
 
 using Members = decltype(model::FaultGroup::members);
 
+// Builds the variants of a scenario. It first removes the long pauses and the long work, which
+// leaves the background. It then makes variants in which one of those causes, or one server fault,
+// is more frequent than in the original.
 class Planner {
  public:
   explicit Planner(const Scenario& original) : original_(original), background_(original) {
@@ -224,13 +233,15 @@ class Planner {
       const auto steps = std::ranges::count(client.steps[0].steps, Step::Kind::work, &Step::kind);
       if (steps > 0) work_per_second_ += static_cast<double>(steps) / loop.cycle;
     }
-    // The start of a run is not typical, and its end hides the overlaps of about one TTL.
+    // Make the runs long, so that their start and end hardly affect the rate. The start of a run is
+    // not typical, and its end hides the overlaps of about one TTL.
     background_.until = std::max(
         original.until, as_duration(30 * std::max({2 * ttl_, slowest_.cycle, slowest_.hold})));
   }
 
-  // Each variant has the causes of the earlier ones at their natural rates. A violation that needs
-  // two different causes therefore belongs to the later one.
+  // Returns the variants, or the reason why the scenario cannot be boosted. Each variant also has
+  // the causes of the earlier variants, at their original rates. A violation that needs two
+  // different causes is therefore counted for the later one.
   Boosting plan() {
     const bool has_watchdog = original_.lock.options.watchdog;
     if (!has_watchdog) remove_long_work();
@@ -273,7 +284,8 @@ class Planner {
     return fault.is<model::Pause>() && !is_on_server(fault);
   }
 
-  // Times a client's loop. For the hold, `length` converts each step's distribution to seconds.
+  // Returns the timing of a client's loop. `length` chooses how many seconds each step within a
+  // critical section counts for, given the step's distribution.
   Loop time_loop(const model::ClientSpec& client,
                  const std::function<double(const Distribution&)>& length) const {
     Loop loop;
@@ -298,7 +310,7 @@ class Planner {
     return loop;
   }
 
-  // Removes random work above half the TTL from the background.
+  // Removes the durations above half the TTL from the random work steps of the background.
   void remove_long_work() {
     for (const model::ClientSpec& client : original_.clients) {
       for (const Step& step : client.steps[0].steps) {
@@ -314,8 +326,8 @@ class Planner {
     }
   }
 
-  // Returns the longest hold of any client in the background. Each step takes its quantile
-  // `fraction`, or less if its tail was removed.
+  // Returns the longest critical section of any client in the background. Assumes that each step
+  // lasts for the quantile `fraction` of its distribution, unless durations that long were removed.
   double background_hold(double fraction) const {
     const auto length = [fraction](const Distribution& lengths) {
       return seconds_in(lengths.quantile(std::min(fraction, 1 - lengths.tail)));
@@ -401,8 +413,9 @@ class Planner {
     return 86'400 * (holds_per_second_ + leases) * std::exp(exponent);
   }
 
-  // Adds a variant that has no trials, with a cheaper copy without Sentinels if no fault hits them.
-  // The background variant keeps its Sentinels, to confirm that they stay idle.
+  // Adds a variant that has no trials. If no fault hits the Sentinels, also gives the variant a
+  // copy of its scenario without them, which runs faster. The background variant gets no such copy,
+  // because it must confirm that the Sentinels stay idle.
   void add(Variant variant) {
     variant.days_per_run = variant.boost * seconds_in(background_.until) / 86'400;
     const bool has_idle_sentinels =
@@ -490,7 +503,8 @@ class Planner {
     const double warm_up = std::max({slowest_.cycle, slowest_.hold, kSettleSeconds});
     const double length = 1.5 * warm_up + mean_of(length_of(fault)) + recovery;
 
-    // A run of trials costs about as much as any other run. Each variant gets two runs or more.
+    // Choose the number of trials in a run so that it costs about as much as any other run. Each
+    // variant gets at least two runs, which together must fire the fault kFewestFirings times.
     const double trials = std::clamp(std::ceil(seconds_in(background_.until) / length),
                                      kFewestFirings / 2.0, kMostTrialsPerRun);
     const double targets = fault.group ? static_cast<double>(fault.group->members.size()) : 1;

@@ -204,9 +204,10 @@ class LiveRun final : faults::FaultHost {
     return os::host_now();
   }
 
-  // Puts a gate on the client's links to the lock servers, which holds its requests once it has
-  // sent the command that a fault waits for. A live driver owns its sockets, so only the proxy can
-  // detect Failpoint::command_sent.
+  // Detects Failpoint::command_sent for a client with a driver. The driver owns its sockets, so
+  // only the proxy sees its commands. This function puts a gate on the client's links to the lock
+  // servers. The gate holds back requests once the client has sent a command that may trigger a
+  // fault.
   void watch_commands(const std::string& client) {
     std::vector<model::Trigger::OnFailpoint> awaited;
     for (const auto& fault : scenario_.faults) {
@@ -218,7 +219,7 @@ class LiveRun final : faults::FaultHost {
     if (awaited.empty()) return;
 
     // The gate cannot tell which call a command belongs to, so it stops at every command with the
-    // awaited name, and the runner decides.
+    // awaited name. open_gate() then decides whether that command triggers a fault.
     const auto gate = std::make_shared<RequestGate>(
         [&names = history_, awaited, count = std::uint64_t{0}](std::string_view request) mutable {
           sim::redis::RequestParser parser;
@@ -243,7 +244,8 @@ class LiveRun final : faults::FaultHost {
     gates_[client] = gate;
   }
 
-  // Injects the faults that wait for the gate's stops, and lets the requests pass.
+  // Injects the faults of each command at which the gate has stopped, and then lets the client's
+  // requests pass.
   void open_gate(const std::string& name, RequestGate& gate) {
     while (const auto stop = gate.next_stop()) {
       read_lines();  // The client has reported its call before the command was sent.
@@ -325,8 +327,9 @@ class LiveRun final : faults::FaultHost {
     poll(descriptors.data(), descriptors.size(), static_cast<int>(std::max<std::int64_t>(left, 0)));
   }
 
-  // Adds the clients' pending events to the history. Passes failpoint hits to the scheduler
-  // instead, and resumes a client that waits for the faults of its hit.
+  // Reads the events that the clients have reported, and adds them to the history. A failpoint hit
+  // goes to the fault scheduler instead. If the client is waiting at that failpoint, it is resumed
+  // once the faults have been injected.
   void read_lines() {
     // Iterate by index: a restart triggered by a failpoint appends to clients_.
     for (std::size_t i = 0; i < clients_.size(); ++i) {
@@ -352,7 +355,8 @@ class LiveRun final : faults::FaultHost {
 
   // Returns true if every client has been killed, or finished its steps a while ago.
   bool all_done() {
-    // Background releases get four request timeouts. A lock that is still held is watched longer.
+    // Wait four request timeouts for releases that continue in the background. If the client still
+    // holds a lock, observe it for one more second.
     const Duration clean_up = 4 * model::request_timeout(scenario_.lock);
     for (auto& client : clients_) {
       if (!client->process().running() && client->events() < 0) continue;
@@ -362,8 +366,10 @@ class LiveRun final : faults::FaultHost {
     return true;
   }
 
-  // Waits for the delayed requests of finished clients, even beyond the time limit. Ignores later
-  // ones, because a watchdog may keep sending. Returns false if there is nothing to wait for.
+  // Waits until the requests that a fault is delaying have reached their servers, even beyond the
+  // time limit. Does not wait for requests that are sent meanwhile, because a watchdog may never
+  // stop sending. Returns false at once if no request is delayed, or if a client still has steps to
+  // run.
   bool await_delayed_requests() {
     const auto has_steps_left = [](auto& one) { return !one->done() && one->process().running(); };
     const Instant last = std::max(cluster_.last_request_due(), locks_.last_request_due());
