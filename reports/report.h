@@ -164,6 +164,8 @@ struct ScenarioResult {
   // If "expect" is the only thing that is not met: a value that would be met, as JSON. Saved
   // reports omit it.
   std::string fitting_expect = {};
+  // The largest Measurement::unused of the runs, or 0 if it is negligible. Saved reports omit it.
+  history::Nanos unused = 0;
   std::string vacuous_reason = {};
   // Set if `vacuous_reason` is about an entry of `requires`. Saved reports omit it.
   std::string unmet_requirement = {};
@@ -195,7 +197,6 @@ struct Report {
   std::size_t requested = 0;    // The number of (scenario, world) pairs that were requested.
   std::string index_path = {};  // Empty until index.html has been written.
   std::vector<SkippedScenario> skipped = {};
-  std::string headline = {};  // If set, replaces the number of expectations met. It is not saved.
 };
 
 }  // namespace holdfast::report

@@ -169,7 +169,7 @@ foreach(shard 1/4 2/4 3/4 4/4)
   set_tests_properties(${name} PROPERTIES COST 100)
 endforeach()
 holdfast_command_test("docs: the generated vocabulary is up to date" unit ${python} tests/support/vocabulary.py)
-holdfast_tests(scenarios/commands unit holdfast_compare holdfast_sweep holdfast_search
+holdfast_tests(scenarios/commands unit holdfast_sweep holdfast_search
   AND scenarios/commands/* scenarios/search scenarios/clients/external
   LONG *BoostedAccuracy* *.IntervalCoversCorrelated* PlannedTrials.AreValid* PlanGrid.EveryDeclaration*)
 holdfast_tests(scenarios/worlds/live live holdfast_live_analysis holdfast_serve Hiredis::Hiredis
@@ -258,9 +258,6 @@ set_tests_properties("applications: Walkthroughs" PROPERTIES RUN_SERIAL ON)
 
 # Real lock libraries.
 holdfast_tests(drivers drivers holdfast_random_runs)
-holdfast_command_test("libraries: the matrix warns of an option that makes a library crash" drivers bash -c
-  "\"$0\" compare redis-semaphore --fault partition --fault late-reply --seeds 1 --out \"$1\" && grep 'commandTimeout.*under partition it violates library-crash' \"$1/compare/matrix.md\""
-  $<TARGET_FILE:holdfast> ${CMAKE_CURRENT_BINARY_DIR}/side-effects)
 foreach(world sim live)
   holdfast_command_test("libraries: every ${world} scenario meets its expectations" drivers
     holdfast run scenarios/comparisons/libraries --world ${world} --out ${CMAKE_CURRENT_BINARY_DIR}/libraries-${world})
@@ -271,7 +268,7 @@ endforeach()
 holdfast_command_test("bug benchmark: the score is strict, and every entry is well-formed" unit
   ${python} tests/bug_benchmark/benchmark_test.py $<TARGET_FILE:holdfast>)
 holdfast_command_test("libraries: the documented matrix is current" drivers
-  bash scenarios/comparisons/update_docs.sh $<TARGET_FILE:holdfast> --check)
+  ${python} scenarios/comparisons/update_matrix.py $<TARGET_FILE:holdfast> --check)
 set_tests_properties("libraries: the documented matrix is current"
   "libraries: every sim scenario meets its expectations"
   "regressions: every sim scenario with a driver meets its expectations"
@@ -306,12 +303,17 @@ if(NOT HOLDFAST_SANITIZE)  # An unsanitized project cannot link sanitized librar
     bash tests/system/package/workflow_test.sh ${PROJECT_BINARY_DIR})
 endif()
 
-holdfast_command_test("suite: generated suites guard their lock" unit
-  ${python} tests/scenarios/cli/suite_test.py $<TARGET_FILE:holdfast> LockFiles Suites)
-holdfast_command_test("suite: the remedies for public incidents remove their harm" long
-  ${python} tests/scenarios/cli/suite_test.py $<TARGET_FILE:holdfast> Advice)
-holdfast_command_test("suite: generated suites and public incidents pass on real Redis" long-live
-  ${python} tests/scenarios/cli/suite_test.py $<TARGET_FILE:holdfast> Live)
+holdfast_python_tests(baseline unit scenarios/cli/baseline_test.py Cases Protections Rules Evidence)
+holdfast_python_tests(baseline long scenarios/cli/baseline_test.py Twins Stability)
+holdfast_python_tests(baseline long-live scenarios/cli/baseline_test.py Live)
+holdfast_command_test("lock files: scenarios can share one" unit
+  ${python} tests/scenarios/cli/lock_file_test.py $<TARGET_FILE:holdfast> LockFiles)
+holdfast_command_test("incidents: the remedies remove their harm" long
+  ${python} tests/scenarios/cli/lock_file_test.py $<TARGET_FILE:holdfast> Advice)
+holdfast_command_test("incidents: they also happen on real Redis" long-live
+  ${python} tests/scenarios/cli/lock_file_test.py $<TARGET_FILE:holdfast> Live)
+holdfast_command_test("alternatives: the script derives the documented table" unit
+  ${python} tests/bench/alternatives_test.py)
 
 holdfast_command_test("package: without apt, the set-up script lists what it needs" unit
   bash tests/system/package/without_apt_test.sh)

@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "reports/check/finding.h"
+#include "reports/check/measurement.h"
 #include "reports/history/history.h"
 
 namespace holdfast::check {
@@ -41,6 +42,7 @@ inline constexpr std::string_view kNoJobRan = "no job ran";
 struct CheckResult {
   RunVerdict verdict = RunVerdict::vacuous;
   std::array<Status, kChecks> statuses;
+  Measurement measured = {};
   // Why the run did not exercise what the scenario describes, or "" if it did. This can also be set
   // for a violated run, whose violation then had an unintended cause.
   std::string vacuous_reason = {};

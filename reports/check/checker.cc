@@ -4,6 +4,7 @@
 
 #include "reports/check/contention.h"
 #include "reports/check/context.h"
+#include "reports/check/measure.h"
 #include "reports/check/timeline_builder.h"
 
 namespace holdfast::check {
@@ -114,6 +115,7 @@ const CheckResult& Checker::check(const history::History& history,
   result.jobs = history.setup.is_application() ? count_jobs(history) : 0;
   for (const CheckInfo& check : all_checks()) context.run(check);
 
+  measure(context);
   find_unserved(context);
   find_random_faults(context);
   result.verdict = verdict_of(context, unmet_requires);

@@ -113,6 +113,12 @@ const Entry& info(Cause cause);
 const Entry& info(Excuse excuse);
 inline std::string_view name(Check check) { return info(check).name; }
 
+// Returns true if a violation of the check means that guarded data is wrong.
+inline bool is_damage(Check check) {
+  return info(check).needs(kAccessLog) || info(check).needs(kDeclaration) ||
+         check == Check::final_data;
+}
+
 // Returns what replaces a name of Holdfast 0.5.0, or else `name` itself. See finding_name.h.
 std::string_view current_name(std::string_view name);
 // Returns the numeric value of the check with this name or former name, or else kChecks.

@@ -1,6 +1,9 @@
 #include "reports/explain/harm.h"
 
+#include <fmt/format.h>
+
 #include <algorithm>
+#include <array>
 
 #include "reports/text/plain_text.h"
 
@@ -29,6 +32,23 @@ std::string what_happened(const ViolationRun& run) {
 bool is_semaphore(const ViolationRun& run) {
   return std::ranges::any_of(run.history.setup.locks,
                              [](const auto& lock) { return lock.permits > 1; });
+}
+
+std::string_view name(check::DataState data) {
+  constexpr std::array kNames{"not tested", "safe", "protected", "damaged"};
+  return kNames.at(static_cast<std::size_t>(data));
+}
+
+std::string unused_text(history::Nanos unused) {
+  return unused == check::kForEver ? "for ever" : span(unused);
+}
+
+std::string unused_sentence(const history::History& history, const check::Measurement& measured) {
+  if (measured.waiter == 0) return "";
+  const std::string length =
+      measured.unused == check::kForEver ? "until the run ended" : "for " + span(measured.unused);
+  return fmt::format("From {} on, the lock was unused {} while {} wanted it.",
+                     seconds(measured.unused_from), length, history.actors[measured.waiter]);
 }
 
 }  // namespace holdfast::report

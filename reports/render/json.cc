@@ -4,6 +4,7 @@
 #include <nlohmann/json.hpp>
 
 #include "reports/explain/explain.h"
+#include "reports/explain/harm.h"
 #include "reports/explain/text.h"
 #include "reports/history/kind_names.h"
 #include "reports/metrics_timeline.h"
@@ -47,6 +48,12 @@ OrderedJson check_result_json(const History& h, const check::CheckResult& check_
   json["verdict"] = check::name(check_result.verdict);
   json["grants"] = check_result.grants;
   json["contended_grants"] = check_result.contended_grants;
+  const check::Measurement& measured = check_result.measured;
+  json["measured"] = {
+      {"two_holders", measured.two_holders},
+      {"data", name(measured.data)},
+      {"unused_ns",
+       measured.unused == check::kForEver ? OrderedJson() : OrderedJson(measured.unused)}};
   json["findings"] = OrderedJson::object();
   for (std::size_t i = 0; i < check::kChecks; ++i) {
     const check::Status& status = check_result.statuses[i];

@@ -20,12 +20,6 @@ std::string_view mark(const ScenarioResult& scenario) {
   return scenario.starved ? "starved" : "ok";
 }
 
-bool is_damage(check::Check check) {
-  const check::Entry& row = check::info(check);
-  return row.needs(check::kAccessLog) || row.needs(check::kDeclaration) ||
-         check == check::Check::final_data;
-}
-
 std::vector<check::Check> violated_checks(const ScenarioResult& scenario) {
   std::vector<check::Check> violated;
   for (const CheckCount& count : scenario.checks) {
@@ -43,7 +37,7 @@ Safety safety_of(const ScenarioResult& scenario) {
   const auto has = [&](auto... checks) {
     return ((std::ranges::count(violated, checks) > 0) || ...);
   };
-  if (std::ranges::any_of(violated, is_damage)) return Safety::damaged;
+  if (std::ranges::any_of(violated, check::is_damage)) return Safety::damaged;
 
   // A lost key is harmless if rivals tried and still had to wait, as with a restart delay.
   const bool excludes = std::ranges::any_of(scenario.checks, [](const CheckCount& count) {
@@ -123,7 +117,6 @@ std::string full_verdict(const ScenarioResult& scenario) {
 }
 
 std::string headline(const Report& report) {
-  if (!report.headline.empty()) return report.headline;
   const auto met = std::ranges::count(report.scenarios, true, &ScenarioResult::met);
   const auto all = std::ranges::count(report.scenarios, false, &ScenarioResult::interrupted);
   return fmt::format(

@@ -15,9 +15,6 @@ namespace holdfast::report {
 // Returns "ok", "NOT MET" or, for an interrupted scenario, "stopped".
 std::string_view mark(const ScenarioResult& scenario);
 
-// Returns true if a violation of the check means that guarded data is wrong.
-bool is_damage(check::Check check);
-
 std::vector<check::Check> violated_checks(const ScenarioResult& scenario);
 
 // The answer to "is my data safe?", whatever the scenario expects. Later ones are worse.

@@ -106,6 +106,9 @@ std::string render_details(const Report& report, bool colour) {
     for (std::string line; std::getline(verdict, line); prefix = "  | ") {
       out += prefix + escape_terminal(line) + "\n";
     }
+    if (scenario.unused > 0) {
+      out += "  unused: " + unused_text(scenario.unused) + ", while a caller wanted the lock\n";
+    }
     if (!scenario.met && !scenario.interrupted) out += failure_rows(scenario, single);
     for (const ViolationRun& run : scenario.violations) {
       if (!run.html_path.empty()) out += "  report: " + escape_terminal(run.html_path) + "\n";

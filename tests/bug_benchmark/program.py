@@ -71,7 +71,7 @@ class Program:
     def search(self, file, runs, identity="", environment=None, arguments=()):
         """Returns the result of `holdfast test`. If `runs` is None, it has no random phase.
         `identity` stands for the file's driver."""
-        options = ["--keep-going", *arguments,
+        options = [*arguments,
                    *([f"--budget={runs}runs", f"--seed={self.seed}"] if runs else [])]
         folder, seconds = self.execute("test", file, options, identity, environment)
 

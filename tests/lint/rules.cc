@@ -24,7 +24,7 @@ const std::vector<std::vector<std::string_view>> kProgramLayers = {
     {"worlds/live/", "worlds/serve/"},
     {"analysis/"},
     {"analysis/live/"},
-    {"commands/compare/", "commands/sweep/", "search/"},
+    {"commands/sweep/", "search/"},
     {"cli/"}};
 
 struct Place {

@@ -60,12 +60,20 @@ std::vector<report::OutputLine> output_around(history::Nanos focus,
   return kept;
 }
 
+report::ViolationRun empty_record(const model::Scenario& scenario, std::uint64_t seed) {
+  report::ViolationRun record;
+  record.seed = seed;
+  record.versions = "Holdfast " HOLDFAST_VERSION " with simulated " + simulated_versions(scenario);
+  return record;
+}
+
 }  // namespace
 
 void BatchResult::add(const history::History& history, const check::CheckResult& result,
                       const model::Scenario* scenario) {
   statistics.add(history, result, scenario);
   ttl_margin = std::max(ttl_margin, result.ttl_margin);
+  unused = std::max(unused, result.measured.unused);
   version_warnings.insert(history.version_warnings.begin(), history.version_warnings.end());
 
   // Keep each reason of this run if no lower seed has one.
@@ -86,6 +94,7 @@ void BatchResult::add(const BatchResult& other) {
   statistics.add(other.statistics);
   seconds += other.seconds;
   ttl_margin = std::max(ttl_margin, other.ttl_margin);
+  unused = std::max(unused, other.unused);
   version_warnings.insert(other.version_warnings.begin(), other.version_warnings.end());
 
   // Take each reason from `other` if it has the lowest seed with such a reason.
@@ -126,19 +135,31 @@ double seconds_since(std::chrono::steady_clock::time_point start) {
   return std::chrono::duration<double>(std::chrono::steady_clock::now() - start).count();
 }
 
-report::ViolationRun record_violation(const model::Scenario& scenario, std::uint64_t seed,
-                                      std::string reproduce) {
-  report::ViolationRun violation;
-  violation.seed = seed;
-  violation.reproduce = std::move(reproduce);
+std::string simulated_versions(const model::Scenario& scenario) {
   std::set<std::string> servers;
   for (const model::ServerSpec& server : scenario.servers) {
     const auto version = server.version.value_or(model::RedisVersion::redis_7_0);
     servers.insert((version < model::RedisVersion::valkey_8 ? "Redis " : "") +
                    model::kVersionNames.word(version));
   }
-  violation.versions = "Holdfast " HOLDFAST_VERSION " with simulated " +
-                       report::listed({servers.begin(), servers.end()});
+  return report::listed({servers.begin(), servers.end()});
+}
+
+report::ViolationRun record_run(const model::Scenario& scenario, std::uint64_t seed,
+                                history::Nanos focus) {
+  report::ViolationRun record = empty_record(scenario, seed);
+  simulated::SimRun run(scenario);
+  record.output = output_around(focus, run.record_messages(seed, focus));
+  record.history = run.history();
+  record.check_result = check::Checker().check(record.history, {});
+  name_triggering_commands(scenario, record.history);
+  return record;
+}
+
+report::ViolationRun record_violation(const model::Scenario& scenario, std::uint64_t seed,
+                                      std::string reproduce) {
+  report::ViolationRun violation = empty_record(scenario, seed);
+  violation.reproduce = std::move(reproduce);
 
   simulated::SimRun run(scenario);
   violation.check_result = run.run(seed);

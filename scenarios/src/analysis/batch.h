@@ -26,6 +26,7 @@ struct BatchResult {
   std::array<bool, check::kChecks> had_key_gap = {};
   std::string environment_failure = {};         // Set by the caller of a live run.
   history::Nanos ttl_margin = 0;                // The largest CheckResult::ttl_margin.
+  history::Nanos unused = 0;                    // The largest Measurement::unused.
   std::set<std::string> version_warnings = {};  // See history::History.
   double seconds = 0;  // The wall-clock time of the runs. Adding batches adds their times.
 
@@ -42,9 +43,18 @@ BatchResult run_seeds(const model::Scenario& scenario, std::uint64_t first, std:
 // Returns the wall-clock time since `start`.
 double seconds_since(std::chrono::steady_clock::time_point start);
 
+// Returns the versions of the simulated servers: "Redis 7.0".
+std::string simulated_versions(const model::Scenario& scenario);
+
 // Simulates one seed and returns its full record, without an explanation. `reproduce` is the
 // command line that the report shows. Throws external::Failure if a driver does not repeat the run.
 report::ViolationRun record_violation(const model::Scenario& scenario, std::uint64_t seed,
                                       std::string reproduce);
+
+// Like record_violation(), but does not verify that the run repeats. That is much faster with a
+// driver, whose steps may then come from the step cache. Keeps the messages around the time
+// `focus`.
+report::ViolationRun record_run(const model::Scenario& scenario, std::uint64_t seed,
+                                history::Nanos focus);
 
 }  // namespace holdfast::analysis

@@ -7,6 +7,7 @@
 #include <map>
 #include <vector>
 
+#include "reports/check/thresholds.h"
 #include "reports/explain/explain.h"
 #include "reports/text/plain_text.h"
 #include "scenarios/src/analysis/related_violations.h"
@@ -329,6 +330,9 @@ ScenarioResult conclude(const Scenario& scenario, history::World world, std::uin
   result.kernel_events = statistics.kernel_events;
   result.vacuous_reason = batch.vacuous_reason;
   result.unmet_requirement = batch.unmet_requirement;
+  if (batch.unused > check::negligible_unused_time(scenario.lock.options.ttl.count())) {
+    result.unused = batch.unused;
+  }
 
   result.expectation_text = expectation_text(scenario);
   evaluate_expectations(scenario, batch, result);

@@ -339,7 +339,7 @@ bool became_unavailable(const history::History& history) {
 // Returns true if the run has a violation that damaged guarded data.
 bool has_damage(const check::CheckResult& result) {
   return std::ranges::any_of(check::kBySeverity, [&](check::Check one) {
-    return report::is_damage(one) && result[one].state == State::violated;
+    return check::is_damage(one) && result[one].state == State::violated;
   });
 }
 
@@ -397,7 +397,7 @@ class FixTrial {
 
     // A fix that leaves some overlaps may still protect the data in all of them.
     if (verdict.first == FixOutcome::moves_window && adds_fencing(fix.scenario) &&
-        has_damage(before_) && !report::is_damage(check_)) {
+        has_damage(before_) && !check::is_damage(check_)) {
       verdict.first = FixOutcome::protects_data;
     }
     if (verdict.first <= FixOutcome::protects_data) verdict = challenge(fix.scenario, verdict);
@@ -533,7 +533,7 @@ class FixTrial {
         }
 
         const bool overlaps = result[check::Check::mutual_exclusion].state == State::violated;
-        if (is_original && overlaps && report::is_damage(check_) && passed.second.empty()) {
+        if (is_original && overlaps && check::is_damage(check_) && passed.second.empty()) {
           passed.second = "two holders remain";
         }
       }
@@ -546,8 +546,7 @@ class FixTrial {
   bool harm_returns(const history::History& history, const check::CheckResult& result,
                     FixOutcome claimed) const {
     if (claimed == FixOutcome::protects_data) return has_damage(result);
-    const bool led_to_damage =
-        check_ == check::Check::mutual_exclusion || report::is_damage(check_);
+    const bool led_to_damage = check_ == check::Check::mutual_exclusion || check::is_damage(check_);
     return has_same_cause(history, result) ||
            (led_to_damage && has_damage(before_) && has_damage(result));
   }
@@ -738,18 +737,6 @@ void advise(const Scenario& scenario, const std::vector<report::TestedFix>& fixe
         "No tested setting prevents it and keeps the lock available. Make the resource reject "
         "outdated writes by itself, for example with a version check.";
   }
-}
-
-std::vector<std::string> new_violations(const Scenario& original, const Scenario& changed,
-                                        std::uint64_t seeds) {
-  const auto violated_by = [seeds](const Scenario& scenario) {
-    Checks all;
-    simulated::SimRun run(scenario);
-    for (std::uint64_t seed = 1; seed <= seeds; ++seed) all |= violated_in(run.run(seed));
-    return all;
-  };
-  const Checks after = violated_by(changed);
-  return check_names(after.any() ? after & ~violated_by(original) : after);
 }
 
 }  // namespace holdfast::analysis

@@ -45,9 +45,4 @@ std::vector<report::TestedFix> test_fixes(
 void advise(const model::Scenario& scenario, const std::vector<report::TestedFix>& fixes,
             report::ViolationRun& run);
 
-// Returns the names of the checks that `changed` violates with a seed from 1 to `seeds`, and
-// `original` with none of them.
-std::vector<std::string> new_violations(const model::Scenario& original,
-                                        const model::Scenario& changed, std::uint64_t seeds);
-
 }  // namespace holdfast::analysis

@@ -42,7 +42,7 @@ bool covers(const check::CheckResult& run, check::Check expected, check::Check o
   if (other == expected) return true;
 
   const bool is_stuck = is_stage_of_stuck_lock(expected) && is_stage_of_stuck_lock(other);
-  const bool leads_to_damage = report::is_damage(expected) && is_stage_of_two_holders(other);
+  const bool leads_to_damage = check::is_damage(expected) && is_stage_of_two_holders(other);
   const bool is_shared =
       leads_to_damage || (is_stage_of_two_holders(expected) && is_stage_of_two_holders(other));
   if (is_further_harm(expected, other) && !leads_to_damage) return false;

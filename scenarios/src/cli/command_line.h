@@ -24,7 +24,6 @@ class Sharding;
 int run_command(const Arguments& arguments, Sharding& sharding);
 int sweep_command(const Arguments& arguments, Sharding& sharding);
 int test_command(const Arguments& arguments, Sharding& sharding);
-int compare_command(const Arguments& arguments);
 int check_command(const Arguments& arguments);
 int list_command(const Arguments& arguments);
 int new_command(const Arguments& arguments);

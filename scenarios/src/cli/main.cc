@@ -54,13 +54,13 @@ struct CommandRow {
 
 // --help describes the first kListedCommands, with a blank line after the everyday ones. It only
 // names the rest.
-constexpr std::size_t kEverydayCommands = 3, kListedCommands = 8;
+constexpr std::size_t kEverydayCommands = 3, kListedCommands = 7;
 constexpr std::array kCommands{
     CommandRow{"new", new_command, "write a starter for your own lock, or print a scenario"},
-    CommandRow{"test", test_command, "try each fault at each command of a lock, and fail on a bug"},
+    CommandRow{"test", test_command,
+               "put a lock through all faults, and fail on a bug or a worse result"},
     CommandRow{"run", run_command, "run scenarios, and check their expectations"},
     CommandRow{"sweep", sweep_command, "measure violation rates and costs as one setting varies"},
-    CommandRow{"compare", compare_command, "run several locks through the same faults"},
     CommandRow{"check", check_command, "check a production lock log or a Jepsen history"},
     CommandRow{"list", list_command, "list the catalogue of scenarios by topic"},
     CommandRow{"serve", serve_command, "expose a scenario's simulated servers to any Redis client"},
@@ -96,6 +96,7 @@ int merge_command(const Arguments& arguments) {
   add("json", po::value<std::string>(), "as for run");
   add("save-in", po::value<std::string>(), "as for test");
   add("confirm-live", "as for test");
+  add("update", "as for test");
   add("allow-exec", "trust the shards and their scenarios, which may then run any program");
 
   ParsedArguments parsed = parse_arguments("merge", arguments, options);
@@ -131,8 +132,9 @@ void print_help() {
   print(
       "\nalso: fault (for serve), merge (for --shard), report (to write the pages again)\n"
       "\nexample: holdfast new mylock --driver python && holdfast test\n"
-      "\nexit codes: 0 passed, 1 a bug or an expectation that was not met, 2 bad usage or input,\n"
-      "            3 environment failure (a driver, Redis or the disk), 130 interrupted\n");
+      "\nexit codes: 0 passed, 1 a bug, a worse result or an expectation that was not met,\n"
+      "            2 bad usage or input, 3 environment failure (a driver, Redis or the disk),\n"
+      "            130 interrupted\n");
 }
 
 extern "C" void exit_at_once(int) { _exit(kInterrupted); }
@@ -183,6 +185,25 @@ void reject_old_search(const std::string& command, const Arguments& rest) {
   bad_input(fmt::format("there is no holdfast {}; {}run: holdfast test{}", removed, advice, line));
 }
 
+// Rejects a command line that version 0.6.0 accepted: says what replaces it, and throws Exit.
+void reject_removed_features(const std::string& command, const Arguments& rest) {
+  const auto has = [&](const std::string& option) {
+    return std::ranges::any_of(
+        rest, [&](const std::string& word) { return word.substr(0, word.find('=')) == option; });
+  };
+  if (command == "compare") {
+    bad_input(
+        "there is no holdfast compare; pass several lock files to holdfast test, which prints "
+        "their tables side by side");
+  }
+  if (command == "new" && has("--suite")) {
+    bad_input("there is no holdfast new --suite; record a baseline with holdfast test --update");
+  }
+  if (command == "test" && has("--keep-going")) {
+    bad_input("there is no --keep-going; remove it, because a test now goes on after a bug");
+  }
+}
+
 // Runs the named subcommand and returns its exit code.
 int dispatch(const std::string& command, const Arguments& rest) {
   if (command == "live-client") {  // Runs one client process of a live run.
@@ -191,6 +212,7 @@ int dispatch(const std::string& command, const Arguments& rest) {
   }
 
   reject_old_search(command, rest);
+  reject_removed_features(command, rest);
   for (const auto& row : kCommands) {
     if (row.name != command) continue;
     if (const auto* plain = std::get_if<PlainCommand>(&row.run)) return (*plain)(rest);

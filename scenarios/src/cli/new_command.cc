@@ -1,4 +1,4 @@
-// `holdfast new` writes a starter driver or a suite, or prints a commented scenario.
+// `holdfast new` writes a starter driver, or prints a commented scenario.
 #include <fmt/format.h>
 
 #include <array>
@@ -12,16 +12,9 @@
 #include <stdexcept>
 
 #include "reports/output_files.h"
-#include "reports/text/plain_text.h"
 #include "scenarios/src/cli/parse_arguments.h"
-#include "scenarios/src/clients/external/capabilities.h"
 #include "scenarios/src/clients/external/description.h"
-#include "scenarios/src/commands/compare/suite.h"
 #include "scenarios/src/model/files/file_text.h"
-#include "scenarios/src/model/files/trust.h"
-#include "scenarios/src/model/json/overrides.h"
-#include "scenarios/src/model/read/lock_file.h"
-#include "scenarios/src/model/read/parse.h"
 #include "scenarios/src/model/write/starter.h"
 
 namespace holdfast::cli {
@@ -176,64 +169,6 @@ int write_starter(const std::string& name, const std::string& language) {
   return kOk;
 }
 
-// Returns why the standard faults do not fit the file, or "".
-std::string obstacle_to_suite(const model::Scenario& lock) {
-  if (has_lock_file(lock)) return "is a scenario; pass its lock file " + lock.lock.origin.file;
-  if (lock.application) return "is an application, but a suite needs a lock; use holdfast test";
-  if (lock.lock.permits > 1) {
-    return "is a semaphore, but a suite needs a lock with one holder; use holdfast test";
-  }
-  return lock.sim ? "" : R"(cannot be simulated; add "sim" to its "worlds")";
-}
-
-// Writes the scenarios for a lock file into a new folder beside it, and prints their results.
-int write_suite(const std::string& file) {
-  model::allow_exec();  // As `test` does, this runs the user's own driver.
-  const model::ParseResult parsed = model::parse_file(file, {}, model::Worlds::sim_only);
-  if (const auto* errors = std::get_if<std::vector<model::ParseError>>(&parsed)) {
-    print_all(*errors);
-    return kBadInput;
-  }
-  const auto& lock = std::get<model::Scenario>(parsed);
-
-  if (const std::string why = obstacle_to_suite(lock); !why.empty()) {
-    bad_input("new: " + file + " " + why);
-  }
-  const fs::path folder = fs::path(file).replace_extension(".suite");
-  if (exists(fs::symlink_status(folder))) {
-    bad_input("new: " + folder.string() +
-              " already exists; move or delete it to record the suite again");
-  }
-  print_all(lock.warnings);
-  external::check_drivers(lock);
-
-  std::vector<NewFile> files;
-  bool has_bug = false;
-  compare::make_suite(lock, [&](const compare::SuiteScenario& one) {
-    if (interrupted) throw Exit{kInterrupted};
-    constexpr std::array kResults{"survives", "does not survive", "BUG", "left out"};
-    print_escaped_line(fmt::format("{:<18}{}{}{}", one.name,
-                                   kResults.at(static_cast<std::size_t>(one.result)),
-                                   one.detail.empty() ? "" : ": ", one.detail));
-    has_bug |= one.result == compare::SuiteScenario::Result::bug;
-    if (!one.text.empty()) files.emplace_back(folder / (one.name + ".json"), one.text);
-  });
-  if (files.empty()) bad_input("new: no scenario tests " + file + "; see the reasons above");
-
-  exit_on_error(report::create_folder(folder));
-  for (const auto& [path, text] : files) exit_on_error(report::write_file(path, text));
-  const model::DriverSpec* const driver = lock.lock.driver();
-  print(fmt::format("\nWrote {} to {}. Run them with:\n  {} run {}{}\n",
-                    report::counted(files.size(), "scenario"), folder.string(), program_name,
-                    model::shell_word(folder.string()),
-                    driver != nullptr && !driver->folder.empty() ? " --allow-exec" : ""));
-  if (has_bug) {
-    print(
-        "A bug is never expected, so the suite fails. Fix the bug, and record the suite again.\n");
-  }
-  return has_bug ? kNotMet : kOk;
-}
-
 }  // namespace
 
 int new_command(const Arguments& arguments) {
@@ -245,15 +180,8 @@ int new_command(const Arguments& arguments) {
   auto add = options.add_options();
   add("driver", po::value<std::string>(), "the language of your lock (default NAME: mylock)");
   add("app", "write a starter for a whole program, which needs no driver (default NAME: myapp)");
-  add("suite", po::value<std::string>(),
-      "in place of NAME: write a folder of scenarios for this lock file, which expect today's "
-      "results");
 
   auto [values, names, given] = parse_arguments("new", arguments, options);
-  if (values.contains("suite")) {
-    if (!names.empty() || given.size() > 1) bad_input("usage: holdfast new --suite LOCK_FILE");
-    return write_suite(read_path(values, "suite"));
-  }
   if (names.empty() && values.contains("driver")) names = {"mylock"};
   if (names.empty() && values.contains("app")) names = {"myapp"};
   if (names.size() != 1 || (values.contains("app") && values.contains("driver"))) {

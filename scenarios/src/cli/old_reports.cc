@@ -44,8 +44,6 @@ void remove_old_reports(std::string_view command, const std::string& out,
   if (command == "test") {
     remove_files(out, "test",
                  {"index.html", "junit.xml", "report.md", "findings.json", "annotations.txt"});
-  } else if (command == "compare") {
-    remove_files(out, "compare", {"index.html", "matrix.md"});
   } else if (command == "sweep") {
     remove_files(out, ".", {"sweep.csv", "sweep.html", "sweep-junit.xml"});
   } else if (is_report(fs::path(out) / "report.json")) {

@@ -39,7 +39,7 @@ HOLDFAST_SHARD_MEMBERS(RunStatistics, runs, checked, vacuous, out_of_budget, env
                        promoted_with_key, random_faults, checks, named, first_vacuous_seed,
                        fingerprints)
 HOLDFAST_SHARD_MEMBERS(BatchResult, statistics, vacuous_reason, unmet_requirement,
-                       not_checked_reasons, had_key_gap, environment_failure, ttl_margin,
+                       not_checked_reasons, had_key_gap, environment_failure, ttl_margin, unused,
                        version_warnings, seconds)
 
 }  // namespace holdfast::analysis
@@ -340,7 +340,7 @@ void run_all_live(const Scenarios& wanted, const RunOptions& options, std::size_
   std::vector<std::optional<report::ScenarioResult>> done(wanted.size());
   std::mutex mutex;  // Guards `done` and `printed`.
   std::size_t printed = 0;
-  analysis::for_each_index(wanted.size(), options.jobs.value_or(3), [&](std::size_t i) {
+  analysis::for_each_index(wanted.size(), options.jobs.value_or(kLiveJobs), [&](std::size_t i) {
     if (interrupted) return;
     report::ScenarioResult result = run_live(*wanted[i], options);
     const std::lock_guard lock(mutex);

@@ -15,6 +15,9 @@
 
 namespace holdfast::cli {
 
+// Live runs mostly wait, so several can share few cores.
+inline constexpr unsigned kLiveJobs = 3;
+
 // The options of `holdfast run`.
 struct RunOptions {
   std::vector<std::string> files;                     // The scenarios.
@@ -23,7 +26,7 @@ struct RunOptions {
   bool live = false;
   std::optional<std::uint64_t> seeds = {};  // Defaults to Scenario::seeds, or 1 for live runs.
   std::uint64_t seed = 1;                   // The first seed.
-  std::optional<unsigned> jobs = {};        // Defaults to one per core, or 3 for live runs.
+  std::optional<unsigned> jobs = {};        // Defaults to one per core, or kLiveJobs.
   std::string out = {};                     // The report folder.
   std::string junit = {};
   std::string json = {};

@@ -179,6 +179,9 @@ std::vector<std::string> scenario_files(const std::vector<std::string>& paths) {
       bad_input(path +
                 " is a driver; pass the JSON file that names it, or see holdfast new --help");
     }
+    if (path.ends_with(model::kBaselineSuffix)) {
+      bad_input(path + " is a baseline; pass only its lock file, or the folder of both");
+    }
     std::error_code error;
     const bool is_folder = fs::is_directory(path, error);
     auto found = model::catalogue_files(path);

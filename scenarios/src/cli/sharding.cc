@@ -30,8 +30,7 @@ constexpr std::array kSavedOptions = {"--brute-force", "--budget",     "--explai
                                       "--seeds",       "--set",        "--strict",     "--target",
                                       "--trace",       "--vary"};
 // The options that apply only to the shard's own process. All others must be given to the merge.
-constexpr std::array kLocalOptions = {"--keep-going", "--allow-exec", "--jobs",
-                                      "--out",        "--shard",      "--world"};
+constexpr std::array kLocalOptions = {"--allow-exec", "--jobs", "--out", "--shard", "--world"};
 
 std::string option_name(const std::string& option) { return option.substr(0, option.find('=')); }
 
@@ -172,6 +171,8 @@ ParsedArguments Sharding::parse(const std::string& command, Arguments arguments,
   for (const std::string& option : parsed.options) {
     if (is_among(option, kSavedOptions)) {
       command_.push_back(option);
+    } else if (option == "--fail-fast") {
+      bad_input("a shard cannot know whether its bug is the first; remove --fail-fast");
     } else if (!is_among(option, kLocalOptions)) {
       bad_input(option_name(option) + " has no effect with --shard; pass it to holdfast merge");
     }

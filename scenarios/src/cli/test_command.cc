@@ -1,5 +1,5 @@
-// `holdfast test` replays the saved findings of a lock, and then searches for the faults and timing
-// that break it.
+// `holdfast test` replays the saved findings of a lock, searches for the faults and timing that
+// break it, and compares the harm of each kind of fault with the baseline.
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
@@ -7,19 +7,20 @@
 #include <chrono>
 #include <filesystem>
 #include <map>
+#include <ranges>
 #include <set>
 
 #include "reports/output_files.h"
 #include "reports/text/plain_text.h"
+#include "scenarios/src/analysis/batch.h"
+#include "scenarios/src/cli/confirm_live.h"
 #include "scenarios/src/cli/output_copy.h"
-#include "scenarios/src/cli/run_scenario.h"
 #include "scenarios/src/cli/sharding.h"
+#include "scenarios/src/cli/table_files.h"
 #include "scenarios/src/cli/test_options.h"
 #include "scenarios/src/clients/external/capabilities.h"
 #include "scenarios/src/clients/external/description.h"
-#include "scenarios/src/model/files/trust.h"
 #include "scenarios/src/model/json/overrides.h"
-#include "scenarios/src/model/read/parse.h"
 #include "scenarios/src/search/application_trials.h"
 #include "scenarios/src/search/first_calls.h"
 #include "scenarios/src/search/saved_findings.h"
@@ -29,12 +30,14 @@
 namespace holdfast::check {
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE(Finding, check, harmed, cause, excuse, call, suffix, origin,
                                    needs_no_fault)
+HOLDFAST_SHARD_MEMBERS(Measurement, two_holders, data, unused, unused_from, waiter)
 }  // namespace holdfast::check
 
 namespace holdfast::search {
 HOLDFAST_SHARD_MEMBERS(Example, trial, finding, rank, first_run, seed, complete, worst_harm,
                        needs_no_fault)
-HOLDFAST_SHARD_MEMBERS(PlannedRun, site, command, fault, is_generated, state, worst)
+HOLDFAST_SHARD_MEMBERS(PlannedRun, site, command, fault, is_generated, row, needs_failover,
+                       is_row_filtered, state, worst, has_bug, measured, trial, seed)
 HOLDFAST_SHARD_MEMBERS(SearchResult, runs, unfinished, grants, contended_grants, jobs, faults,
                        checked, examples, planned, ttl_margin, version_warnings, key_gap,
                        was_planned, lacks_sites, stopped_at_bug, is_replay)
@@ -45,71 +48,19 @@ namespace {
 
 using std::chrono::steady_clock;
 
-// Replays a finding on real Redis and records the result. Returns false if the environment failed.
-bool confirm_live(search::ExplainedExample& example) {
-  std::map<std::string, std::string> set{{"/worlds", R"(["live"])"}};
-  set["/expect"] = fmt::format(R"({{"{}": "can-be-violated"}})", name(example.finding.check));
-
-  const auto parsed = model::parse_text(example.text, example.name, set);
-  if (const auto* errors = std::get_if<std::vector<model::ParseError>>(&parsed)) {
-    // Omit the advice, which is meant for the author of a scenario file.
-    example.live = "not run: " + errors->front().message;
-    return true;
-  }
-
-  const auto& events = example.run.history.events;
-  if (!events.empty() && Duration(events.back().at) > std::chrono::minutes(1)) {
-    print_note(
-        fmt::format("{} takes about {} s per run on real Redis; a lower lock.ttl shortens it.",
-                    example.finding.title(), Duration(events.back().at) / std::chrono::seconds(1)));
-  }
-
-  // Real timing differs from run to run, so a bug with a narrow window gets several runs.
-  const std::uint64_t runs = example.finding.is_bug() ? 3 : 1;
-  example.live = runs == 1 ? "not reproduced in one run" : "not reproduced in three runs";
-  for (RunOptions options; options.seed <= runs; ++options.seed) {
-    report::ScenarioResult result;
-    try {
-      result = run_live(std::get<model::Scenario>(parsed), options);
-    } catch (const external::Failure& failure) {
-      if (failure.exit_code != external::Failure::kRejected) throw;
-      example.live = std::string("not run: ") + failure.what();
-      return true;
-    } catch (const model::NotPermitted& error) {
-      example.live = std::string("not run: ") + error.what();
-      return true;
-    }
-
-    if (result.environment_failures > 0) {
-      example.live = "failed: " + result.environment_failure;
-      return false;
-    }
-    const bool confirmed = std::ranges::any_of(result.checks, [&](const auto& count) {
-      return count.check == example.finding.check && count.violated > 0;
-    });
-    if (confirmed || result.interrupted) {
-      example.live = result.interrupted ? "interrupted" : "confirmed";
-      break;
-    }
-  }
-  return true;
+// Prints the steps of a saved finding that the user has asked for.
+void print_steps(const search::ExplainedExample& example) {
+  report::ScenarioResult steps;
+  steps.world = history::World::sim;
+  steps.name = example.finding.title();
+  steps.violations.emplace_back(example.run).fixes = example.fixes;
+  print_violations(steps);
+  if (!example.live.empty()) print("On real Redis: " + example.live + "\n");
 }
 
-// Prints the result for one file, and ends with its worst finding.
-void print_exploration(const TestOptions& options, const search::Subject& subject,
-                       const search::Exploration& done) {
-  for (const search::ExplainedExample& example : done.findings) {
-    if (options.finding.empty() || !example.is_explained) continue;
-    report::ScenarioResult steps;
-    steps.world = history::World::sim;
-    steps.name = example.finding.title();
-    steps.violations.emplace_back(example.run).fixes = example.fixes;
-    print_violations(steps);
-    if (!example.live.empty()) print("On real Redis: " + example.live + "\n");
-  }
-  if (!options.finding.empty()) return;
-
-  std::string text = done.result.is_replay ? "" : render_overview(done, options.is_verbose);
+// Returns a line for each entry of "accept" that is too narrow, or no longer needed.
+std::string unused_accepts(const search::Subject& subject, const search::Exploration& done) {
+  std::string text;
   for (const search::Subject::Accepted& entry : subject.accepted) {
     const auto is_covered = [&](const auto& example) {
       return entry.name.covers(example.second.finding);
@@ -118,19 +69,23 @@ void print_exploration(const TestOptions& options, const search::Subject& subjec
       return one.fails && std::ranges::count(entry.name.titles, one.finding.title()) > 0;
     };
     if (std::ranges::any_of(done.findings, has_title)) {
-      text += fmt::format("The accepted \"{}\" does not cover the id below.\n", entry.written);
+      text += fmt::format("The accepted \"{}\" does not cover the id of the bug.\n", entry.written);
     } else if (done.why_failed().empty() &&
                std::ranges::none_of(done.result.examples, is_covered)) {
       text += fmt::format("{} was not found; you can remove it from \"accept\".\n", entry.written);
     }
   }
-  print(text + render_findings(done.findings, options.is_verbose));
+  return text;
 }
 
-// Writes the pages, junit.xml and report.md. Returns the first error.
+// Writes the pages, junit.xml, report.md and the evidence. Returns the first error.
 std::optional<std::string> write_pages(const TestOptions& options,
                                        const std::vector<search::Exploration>& explorations) {
   const std::filesystem::path folder = std::filesystem::path(options.out) / "test";
+  for (const search::Exploration& one : explorations) {
+    if (auto problem = write_evidence(options.out, one)) return problem;
+  }
+
   const std::map<std::string, std::string> pages = render_pages(explorations);
   for (const auto& [file, page] : pages) {
     if (auto problem = report::write_file(folder / file, page)) return problem;
@@ -141,7 +96,7 @@ std::optional<std::string> write_pages(const TestOptions& options,
 // The test of one lock file.
 class LockTest {
  public:
-  // Reads the saved findings. Throws Exit if they are damaged.
+  // Reads the saved findings and the baseline. Throws Exit if they are damaged.
   LockTest(const TestOptions& options, const search::Subject& subject, Progress& status)
       : options_(options),
         subject_(subject),
@@ -152,71 +107,54 @@ class LockTest {
       bad_input(*problem);
     }
     if (print_all(saved_.errors)) throw Exit{kBadInput};
+    if (options.finding.empty()) baseline_ = read_baseline(subject, options.updates_baseline);
   }
 
-  // Simulates a share of the trials.
-  search::SearchResult search(analysis::Share share = {}) const {
-    std::uint64_t runs = 0, planned = 0;
-    std::set<std::string> bugs;
-    search::SearchOptions search = options_.search;
-    search.share = share;
-
-    // The last quarter of a time budget is for shrinking and for testing fixes.
-    search.should_stop = [this] { return has_used(0.75); };
-    search.ends_search = [this](const check::Finding& one) {
-      return !options_.keeps_going && one.is_bug() && fails(one);
-    };
-    search.is_accepted = [this](const auto& one) { return subject_.accepts(one); };
-    search.on_plan = [&](std::size_t count) { planned = count; };
-    search.on_run = [&](const std::vector<check::Finding>& found) {
-      // Announce only the run's first bug. Its others may be the same mistake.
-      const auto bug = std::ranges::find_if(
-          found, [this](const auto& one) { return one.is_bug() && fails(one); });
-      if (bug != found.end() && bugs.insert(bug->title()).second) {
-        show_status("");
-        print_note(fmt::format("Found {}: {}", bug->title(), bug->reason()));
-      }
-      ++runs;
-      status_.show([&] {
-        return "run " + report::grouped(runs) +
-               (runs <= planned ? " of " + report::grouped(planned) : ", at random");
-      });
-    };
-    search::SearchResult result = search::search(subject_, search);
-    show_status("");
-    return result;
+  // Simulates a share of the trials, for a shard.
+  search::SearchResult search_share(analysis::Share share) const {
+    search::SearchOptions options = options_.search;
+    options.share = share;
+    return search(std::move(options));
   }
 
-  // Replays, searches, and saves the findings. During a merge, `merged` replaces the search.
+  // Replays, searches, and saves and prints the findings. During a merge, `merged` replaces the
+  // search.
   search::Exploration run(const search::SearchResult* merged) {
     start_ = steady_clock::now();
     search::SearchResult result = replay();
-    if (options_.finding.empty() && (result.examples.empty() || options_.keeps_going)) {
-      auto replayed = std::move(result.examples);
-      result = merged != nullptr ? *merged : search();
-      for (auto& [group, example] : replayed) result.examples[group] = std::move(example);
+    const bool replay_ends_test =
+        !options_.finding.empty() || (options_.fails_fast && !result.examples.empty());
+    if (!replay_ends_test) {
+      print_early(result);
+      replayed_ = std::move(result.examples);
+      search::SearchOptions options = options_.search;
+      options.on_bug = [this](const search::SearchResult& so_far) { print_new_bugs(so_far); };
+      if (merged != nullptr) print_new_bugs(*merged);
+      result = merged != nullptr ? *merged : search(std::move(options));
+      for (const auto& [key, example] : replayed_) result.examples[key] = example;
     }
 
     const auto search_end = steady_clock::now();
-    std::vector<search::ExplainedExample> findings = findings_of(result);
-    for (search::ExplainedExample& example : findings) judge_and_save(example);
-    for (search::ExplainedExample& example : findings) {
-      if (!options_.confirm_live || interrupted) break;
-      status_.show([&] { return "replaying " + example.name + " on real Redis"; });
-      has_environment_failure |= !confirm_live(example);
-    }
+    const model::LockSpec& lock = subject_.scenario.lock;
+    search::Exploration done{.name = subject_.scenario.name,
+                             .result = std::move(result),
+                             .findings = {},
+                             .file = subject_.scenario.file,
+                             .lacks_watchdog = lock.driver() != nullptr && !lock.options.watchdog,
+                             .unchecked = list_unchecked(subject_),
+                             .updates_baseline = options_.updates_baseline};
+    if (lock.driver())
+      done.versions = external::describe(subject_.scenario, *lock.driver()).versions;
+    add_table(done);
+    done.findings = findings_of(done.result, options_.depth);
+    if (options_.confirm_live) has_environment_failure |= !confirm_live(done, status_);
     show_status("");
 
-    const model::LockSpec& lock = subject_.scenario.lock;
-    return {.name = subject_.scenario.name,
-            .result = result,
-            .findings = std::move(findings),
-            .was_interrupted = interrupted,
-            .file = subject_.scenario.file,
-            .lacks_watchdog = lock.driver() != nullptr && !lock.options.watchdog,
-            .unchecked = list_unchecked(subject_),
-            .seconds = analysis::seconds_since(start_),
-            .seconds_after_search = analysis::seconds_since(search_end)};
+    done.was_interrupted = interrupted;
+    done.seconds = analysis::seconds_since(start_);
+    done.seconds_after_search = analysis::seconds_since(search_end);
+    print_result(done);
+    return done;
   }
 
   bool has_replays() const { return !saved_.scenarios.empty(); }
@@ -252,14 +190,66 @@ class LockTest {
                        .is_accepted = [this](const auto& one) { return !fails(one); }});
     if (saved_.scenarios.empty() || interrupted || !options_.finding.empty()) return result;
 
-    const char* const failure =
-        options_.keeps_going ? "" : ". The search will follow once no replay fails";
     print(fmt::format("Replayed {}{}.\n", report::counted(saved_.scenarios.size(), "saved finding"),
-                      result.examples.empty() ? " without a failure" : failure));
+                      result.examples.empty() ? " without a failure" : ""));
     return result;
   }
 
-  std::vector<search::ExplainedExample> findings_of(search::SearchResult& result) const {
+  // Simulates the trials, and shows the progress.
+  search::SearchResult search(search::SearchOptions search) const {
+    std::uint64_t runs = 0, planned = 0;
+    std::set<std::string> bugs;
+
+    // The last quarter of a time budget is for the table, for shrinking and for testing fixes.
+    search.should_stop = [this] { return has_used(0.75); };
+    search.ends_search = [this](const check::Finding& one) {
+      return options_.fails_fast && one.is_bug() && fails(one);
+    };
+    search.is_accepted = [this](const auto& one) { return subject_.accepts(one); };
+    search.on_plan = [&](std::size_t count) { planned = count; };
+    search.on_run = [&](const std::vector<check::Finding>& found) {
+      // Announce only the run's first bug. Its others may be the same mistake.
+      const auto bug = std::ranges::find_if(
+          found, [this](const auto& one) { return one.is_bug() && fails(one); });
+      if (bug != found.end() && bugs.insert(bug->title()).second) {
+        show_status("");
+        print_note(fmt::format("Found {}: {}", bug->title(), bug->reason()));
+      }
+      ++runs;
+      status_.show([&] {
+        return "run " + report::grouped(runs) +
+               (runs <= planned ? " of " + report::grouped(planned) : ", at random");
+      });
+    };
+    search::SearchResult result = search::search(subject_, search);
+    show_status("");
+    return result;
+  }
+
+  // Returns the options for the work after the search.
+  search::SearchOptions analysis_options() const {
+    search::SearchOptions options = options_.search;
+    options.should_stop = [this] { return has_used(1); };
+    options.on_progress = [this](const std::string& activity) {
+      status_.show([&] { return activity; });
+    };
+    return options;
+  }
+
+  // Adds the table, if the search has finished its plan, and compares it with the baseline.
+  void add_table(search::Exploration& done) const {
+    // A time budget must not end this work, or else a worse result could pass.
+    search::SearchOptions options = analysis_options();
+    options.should_stop = [] { return interrupted.load(); };
+    done.table = make_table(subject_, done.result, options);
+    if (!done.table) return;
+    name_evidence(options_.out, subject_, *done.table);
+    if (baseline_) compare(subject_, *baseline_, *done.table);
+  }
+
+  // Analyses the examples of `result`, decides which fail the test, and saves those.
+  std::vector<search::ExplainedExample> findings_of(search::SearchResult& result,
+                                                    search::Depth depth) {
     for (const auto& [group, example] : result.examples) {
       const bool is_known = static_cast<std::size_t>(example.finding.check) < check::kChecks;
       const bool is_file_name = example.finding.suffix.find('/') == std::string::npos;
@@ -268,17 +258,14 @@ class LockTest {
       }
     }
 
-    search::SearchOptions search = options_.search;
-    search.should_stop = [this] { return has_used(1); };
-    search.on_progress = [this](const std::string& activity) {
-      status_.show([&] { return activity; });
-    };
-
     // After stopping at a bug, drop the unconfirmed design limits instead of making the user wait.
-    search::SearchOptions confirming = search;
+    search::SearchOptions confirming = analysis_options();
     if (result.stopped_at_bug) confirming.should_stop = [] { return true; };
     confirm_design_limits(subject_, confirming, result);
-    return make_findings(subject_, result, search, options_.depth);
+
+    auto findings = make_findings(subject_, result, analysis_options(), depth, &analysed_);
+    for (search::ExplainedExample& example : findings) judge_and_save(example);
+    return findings;
   }
 
   // Decides whether the finding fails the test, and saves it if so.
@@ -291,16 +278,80 @@ class LockTest {
       example.run.reproduce = program_name + " test " + model::shell_word(saved_.save(example)) +
                               model::as_options(subject_.scenario.overrides);
     } catch (const std::runtime_error& error) {
+      if (std::exchange(has_failed_to_save_, true)) return;
       has_environment_failure =
           print_error(std::string(error.what()) + "; choose a folder with --save-in");
     }
+  }
+
+  // Prints the failing bugs that a search has found so far, if any of them is new.
+  void print_new_bugs(const search::SearchResult& so_far) {
+    // Later runs can still show that harm without a known cause comes from one of these bugs.
+    search::SearchResult bugs{.stopped_at_bug = true};
+    bool has_new = false;
+    for (const auto& [key, example] : so_far.examples) {
+      if (!example.finding.is_bug() || !fails(example.finding)) continue;
+      if (so_far.may_be_named_later(example) || replayed_.contains(key)) continue;
+      bugs.examples.emplace(key, example);
+      has_new |= known_bugs_.insert(key).second;
+    }
+    if (!has_new) return;
+
+    bugs.planned = so_far.planned;
+    bugs.examples.insert(replayed_.begin(), replayed_.end());
+    print_early(bugs);
+  }
+
+  // Prints the failing findings of `result` while the test goes on. There is no need to if the test
+  // ends at the first bug, or will print every finding with its fixes or its result on real Redis.
+  void print_early(search::SearchResult& result) {
+    if (options_.fails_fast || options_.is_verbose) return;
+    const auto findings =
+        findings_of(result, std::min(options_.depth, search::Depth::design_limits));
+    show_status("");
+    print_unprinted(findings);
+  }
+
+  // Prints each finding that fails or, with the verbose options, every finding. The worst comes
+  // last. Prints one again only if it has gained an id, which "accept" would need.
+  void print_unprinted(const std::vector<search::ExplainedExample>& findings) {
+    for (const search::ExplainedExample& example : findings | std::views::reverse) {
+      if (!example.fails && !options_.is_verbose) continue;
+      bool is_new = options_.is_verbose;
+      for (const std::string& id : example.ids()) is_new |= printed_ids_.insert(id).second;
+      if (!is_new) continue;
+      const bool is_first = printed_keys_.insert(example.finding.key()).second;
+      print(is_first ? render_finding(example) : render_worse_finding(example));
+    }
+  }
+
+  // Prints what the test has found in this file, except for its table.
+  void print_result(const search::Exploration& done) {
+    if (!options_.finding.empty()) {
+      for (const search::ExplainedExample& example : done.findings) {
+        if (example.is_explained) print_steps(example);
+      }
+      return;
+    }
+
+    const std::string overview =
+        done.result.is_replay ? "" : render_overview(done, options_.is_verbose);
+    print((printed_ids_.empty() ? "" : "\n") + overview + unused_accepts(subject_, done));
+    print_unprinted(done.findings);
   }
 
   const TestOptions& options_;
   const search::Subject& subject_;
   Progress& status_;
   search::SavedFindings saved_;
+  std::optional<search::Baseline> baseline_;
   steady_clock::time_point start_ = steady_clock::now();
+
+  std::map<std::string, search::Example> replayed_;  // The saved findings that fail, by key.
+  std::set<std::string> known_bugs_;                 // The keys that print_new_bugs() has seen.
+  search::AnalysedExamples analysed_;
+  std::set<std::string> printed_keys_, printed_ids_;
+  bool has_failed_to_save_ = false;
 };
 
 // Returns the driver's interpreter and the versions of its packages, each after a comma.
@@ -403,7 +454,7 @@ int test_command(const Arguments& arguments, Sharding& sharding) {
   std::vector<search::SearchResult> merged;
   if (sharding.is_sharded()) {
     merged = sharding.collect(inputs, options.out, [&](std::size_t i, analysis::Share share) {
-      return tests[i].search(share);
+      return tests[i].search_share(share);
     });
   }
 
@@ -411,17 +462,21 @@ int test_command(const Arguments& arguments, Sharding& sharding) {
   for (std::size_t i = 0; i < tests.size(); ++i) {
     print_search_plan(options, options.subjects[i]);
     done.push_back(tests[i].run(merged.empty() ? nullptr : &merged[i]));
-    print_exploration(options, options.subjects[i], done.back());
     if (done.back().was_interrupted) break;
   }
 
-  const bool is_unwritten = print_error(write_pages(options, done));
-  if (!is_unwritten) {
-    print((options.finding.empty() ? "\nreport: " : "report: ") +
-          (std::filesystem::path(options.out) / "test/index.html").string() + "\n");
+  print(render_tables(done) + (options.finding.empty() ? "\n" : ""));
+
+  bool has_environment_failure = std::ranges::any_of(tests, &LockTest::has_environment_failure);
+  for (std::size_t i = 0; options.updates_baseline && i < done.size(); ++i) {
+    has_environment_failure |= print_error(update_baseline(options.subjects[i], done[i]));
   }
-  const bool has_environment_failure =
-      is_unwritten || std::ranges::any_of(tests, &LockTest::has_environment_failure);
+  if (print_error(write_pages(options, done))) {
+    has_environment_failure = true;
+  } else {
+    print("report: " + (std::filesystem::path(options.out) / "test/index.html").string() + "\n");
+  }
+
   const bool has_passed = print_verdict(options, done, has_environment_failure);
   if (done.back().was_interrupted) return kInterrupted;
   if (has_environment_failure) return kEnvironmentFailure;

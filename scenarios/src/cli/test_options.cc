@@ -31,19 +31,21 @@ po::options_description test_options_description() {
       "usage: holdfast test [FILE|DIR...] [options]\n"
       "       holdfast test FINDING\n"
       "Tests each lock file: replays the findings that are saved beside it, and then tries each\n"
-      "fault at each command that the lock sends. Stops at the first bug, saves it, and exits\n"
-      "with 1. The default is the working directory. This runs the project's code.\n"
+      "fault at each command that the lock sends. Prints each bug, and a table with the worst\n"
+      "result for each kind of fault. Exits with 1 for a bug, or a result that is worse than in\n"
+      "NAME.baseline.json. The default is the working directory. This runs the project's code.\n"
       "With a saved finding, replays only that, step by step.\n\n"
       "example: holdfast test mylock.json\n\noptions");
   auto add = options.add_options();
+  add("update", po::bool_switch(), "record the table as NAME.baseline.json");
+  add("fail-fast", po::bool_switch(), "stop at the first bug, without a table");
   add("budget", po::value<std::string>(),
       "add random runs, up to this time (5m) or count (1000runs) per file");
   add("seed", po::value<Count>(), "selects the random runs (default: 1)");
-  add("keep-going", po::bool_switch(), "search on after the first bug");
   add("strict", po::bool_switch(), "also fail on weaknesses and design limits");
   add("explain", po::bool_switch(),
       "print every finding in full, and test settings as fixes (slow)");
-  add("confirm-live", po::bool_switch(), "replay the findings on real Redis");
+  add("confirm-live", po::bool_switch(), "repeat the findings and the table's runs on real Redis");
   add("faults", po::value<std::string>(), "use only these kinds, as in pause,partition");
   add("max-faults", po::value<Count>(), "per run (default: 50)");
   add("set", po::value<Arguments>(), kSetHelp);
@@ -58,9 +60,6 @@ po::options_description test_options_description() {
 
 void read_search_options(const po::variables_map& values, bool sharded, TestOptions& options) {
   search::SearchOptions& search = options.search;
-
-  // A shard always keeps going, because it cannot know whether another shard has an earlier bug.
-  options.keeps_going = values["keep-going"].as<bool>() || sharded;
 
   search.has_random_runs = values.contains("budget");
   if (search.has_random_runs) {
@@ -85,6 +84,10 @@ std::optional<model::FindingSource> source_of_finding(const std::string& file) {
       model::read_document(model::read_text_file(file).value_or(""), file, errors);
   if (!document || document->find("finding") == nullptr) return std::nullopt;
 
+  if (document->find("expect") != nullptr && document->find("finding")->find("cause") == nullptr) {
+    bad_input(file + " is the evidence of a table; pass it to holdfast run");
+  }
+
   model::Scenario scenario;
   scenario.file = file;
   model::read_finding(*document->find("finding"), scenario, errors);
@@ -101,7 +104,7 @@ void check_replay_arguments(const ParsedArguments& parsed, const std::string& fi
   if (parsed.positional.size() > 1) {
     bad_input(finding + " is a finding; pass it alone, or its lock file to replay all");
   }
-  for (const char* name : {"budget", "keep-going", "faults", "max-faults", "shard"}) {
+  for (const char* name : {"budget", "update", "fail-fast", "faults", "max-faults", "shard"}) {
     if (!parsed.values.contains(name) || parsed.values[name].defaulted()) continue;
     bad_input(fmt::format("--{} has no effect on the replay of a finding; remove it", name));
   }
@@ -204,6 +207,15 @@ void read_fault_filter(const std::string& list, TestOptions& options) {
   }
 }
 
+// Rejects the options with which --update would not record the whole table of the lock file.
+void check_update_arguments(const po::variables_map& values) {
+  for (const char* name : {"faults", "max-faults", "set"}) {
+    if (!values.contains(name)) continue;
+    bad_input(
+        fmt::format("--update records the whole test of the file as it is; remove --{}", name));
+  }
+}
+
 }  // namespace
 
 TestOptions parse_test_options(const Arguments& arguments, Sharding& sharding) {
@@ -219,9 +231,16 @@ TestOptions parse_test_options(const Arguments& arguments, Sharding& sharding) {
   options.strict = values["strict"].as<bool>();
   options.confirm_live = values["confirm-live"].as<bool>();
   options.is_verbose = values["explain"].as<bool>() || options.confirm_live;
+  options.fails_fast = values["fail-fast"].as<bool>();
+  options.updates_baseline = values["update"].as<bool>();
+  if (options.updates_baseline) check_update_arguments(values);
   read_search_options(values, sharding.is_sharded(), options);
   options.search.filter.only_for_bugs = !options.strict && !values.contains("faults");
   read_subjects(parsed, options);
+  const auto has_table = [](const search::Subject& one) { return !one.scenario.application; };
+  if (options.updates_baseline && std::ranges::none_of(options.subjects, has_table)) {
+    bad_input("an application has no table that a baseline could record; remove --update");
+  }
   if (values.contains("faults")) read_fault_filter(values["faults"].as<std::string>(), options);
 
   if (options.strict || options.confirm_live || !options.finding.empty()) {

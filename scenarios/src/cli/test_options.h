@@ -17,7 +17,8 @@ struct TestOptions {
   std::optional<Duration> time;  // The budget of each subject, unless it is a number of runs.
   bool strict = false;           // Weaknesses and design limits also fail the test.
   bool confirm_live = false;
-  bool keeps_going = false;  // Search on after a bug.
+  bool fails_fast = false;  // Stop at the first bug.
+  bool updates_baseline = false;
   search::Depth depth = search::Depth::mistakes;
   bool is_verbose = false;  // Print every finding in full.
   std::string out;

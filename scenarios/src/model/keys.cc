@@ -12,8 +12,7 @@ const ObjectKeys scenario{
      "expect",  "min_checked",   "seeds",     "live_scale",  "finding", "accept",
      "app",     "services",      "lock_file", "load"},
     {"servers"}};
-const ObjectKeys finding{
-    "finding", "the finding", {"file", "set", "cause", "command"}, {"file", "cause"}};
+const ObjectKeys finding{"finding", "the finding", {"file", "set", "cause", "command"}, {"file"}};
 const ObjectKeys server{
     "server",
     "a server",

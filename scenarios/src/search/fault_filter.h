@@ -17,6 +17,8 @@ struct FaultFilter {
   std::size_t max_faults = 50;
   bool only_for_bugs = false;  // Omits the trials of an application that can only show a weakness.
 
+  bool removes_planned_trials() const { return !kinds.empty() || max_faults == 0; }
+
   bool allows(const model::FaultSpec& fault) const {
     return kinds.empty() || kinds.contains(kind_of(fault).name());
   }

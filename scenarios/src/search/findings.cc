@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <mutex>
 #include <nlohmann/json.hpp>
 #include <set>
 #include <tuple>
@@ -132,7 +133,8 @@ void add_tested_fixes(const Subject& subject, const Scenario& found, const Searc
     const std::string warning = tested->violates_another ? "; " + tested->detail : "";
     const Subject fixed{.scenario = std::move(fix.scenario),
                         .workload = subject.workload,
-                        .has_fixed_key = subject.has_fixed_key};
+                        .has_fixed_key = subject.has_fixed_key,
+                        .aborts_on_loss = subject.aborts_on_loss};
     search_again(fixed, found, example.finding, options, *tested);
     if (tested->outcome != report::FixOutcome::moves_window) {
       repeat_on_added_masters(found, example, *tested);
@@ -212,6 +214,19 @@ void explain_finding(const Subject& subject, ExplainedExample& example) {
   example.is_explained = true;
   analysis::locate_source(*found, example.run);
   if (example.finding.is_bug()) example.if_intended = fitting_shape(*found, example);
+}
+
+void shrink_and_explain(const Subject& subject, const SearchResult& result,
+                        const SearchOptions& options, ExplainedExample& example) {
+  const SearchOptions shrinking = reporting(options, "shrinking " + example.finding.group());
+  example.complete = false;
+  if_time_remains([&] {
+    static_cast<Example&>(example) =
+        shrink(subject, example, shrinking.should_stop, shrinking_runs(subject, result, example));
+  });
+
+  options.on_progress("explaining " + example.finding.key());
+  if_time_remains([&] { explain_finding(subject, example); });
 }
 
 // Returns true if both findings blame the same command, sent from the same source line. If the line
@@ -370,22 +385,34 @@ void complete_finding(const Subject& subject, const SearchOptions& options, bool
 
 }  // namespace
 
-std::vector<ExplainedExample> make_findings(const Subject& subject, const SearchResult& result,
-                                            const SearchOptions& options, Depth depth) {
-  const auto is_wanted = [depth](const ExplainedExample& example) {
-    return !example.finding.is_limit() || depth >= Depth::design_limits;
-  };
+std::vector<std::string> ExplainedExample::ids() const {
+  std::vector<std::string> all{id()};
+  for (const check::Finding& other : same_line) {
+    if (other.is_bug() && !check::FindingName(id()).covers(other)) all.push_back(other.id());
+  }
+  return all;
+}
 
+std::vector<ExplainedExample> make_findings(const Subject& subject, const SearchResult& result,
+                                            const SearchOptions& options, Depth depth,
+                                            AnalysedExamples* earlier) {
   std::vector<ExplainedExample> findings = distinct_examples(subject, result);
+  std::mutex mutex;  // Guards `earlier`.
   analysis::for_each_index(findings.size(), options.jobs, [&](std::size_t i) {
-    if (!is_wanted(findings[i])) return;
-    Example& example = findings[i];
-    const SearchOptions shrinking = reporting(options, "shrinking " + example.finding.group());
-    example.complete = false;
-    if_time_remains([&] {
-      example =
-          shrink(subject, example, shrinking.should_stop, shrinking_runs(subject, result, example));
-    });
+    ExplainedExample& example = findings[i];
+    if (example.finding.is_limit() && depth < Depth::design_limits) return;
+    const Example found = example;
+    const std::pair id(found.finding.key(), found.trial);
+
+    if (const std::lock_guard lock(mutex); earlier != nullptr && earlier->contains(id)) {
+      // Later runs may have shown more about the mistake.
+      example = earlier->at(id);
+      example.worst_harm = found.worst_harm;
+      example.needs_no_fault = found.needs_no_fault;
+      return;
+    }
+    shrink_and_explain(subject, result, options, example);
+    if (const std::lock_guard lock(mutex); earlier != nullptr) earlier->emplace(id, example);
   });
 
   // Shrinking can change an example's Finding::key(). Keep the most severe and smallest per key.
@@ -396,12 +423,6 @@ std::vector<ExplainedExample> make_findings(const Subject& subject, const Search
   });
   const auto key_of = [](const Example& example) { return example.finding.key(); };
   findings.erase(std::ranges::unique(findings, {}, key_of).begin(), findings.end());
-
-  analysis::for_each_index(findings.size(), options.jobs, [&](std::size_t i) {
-    if (!is_wanted(findings[i])) return;
-    options.on_progress("explaining " + key_of(findings[i]));
-    if_time_remains([&] { explain_finding(subject, findings[i]); });
-  });
   merge_same_lines(subject, findings);
 
   // Bugs with different origins may share a group, but each needs its own page.

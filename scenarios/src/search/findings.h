@@ -2,7 +2,9 @@
 #pragma once
 
 #include <cstdint>
+#include <map>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "reports/report.h"
@@ -28,6 +30,9 @@ struct ExplainedExample : Example {
   std::string accepted = {};  // Why the lock file accepts the finding, if it does.
   bool fails = false;         // The finding makes the command fail.
 
+  // Returns the entries that "accept" needs for this finding and the bugs in `same_line`.
+  std::vector<std::string> ids() const;
+
   report::LabelledCause labelled() const {
     return is_explained ? run.labels.at(0) : finding.labelled();
   }
@@ -40,13 +45,18 @@ enum class Depth : std::uint8_t {
   all_fixes,      // Also test fixes for bugs and weaknesses. With a driver, only for bugs.
 };
 
+// What make_findings() has shrunk and explained, by the example's Finding::key() and trial.
+using AnalysedExamples = std::map<std::pair<std::string, std::string>, ExplainedExample>;
+
 // Returns one finding per mistake or design limit, bugs first. Searches again under each fix that
 // prevents a finding. Call confirm_design_limits() first: no example may have late timers.
 // Once options.should_stop() is true, the remaining findings are kept without shrinking or fixes.
 // Once runs are abandoned (see util::Stopped), they are also kept without an explanation.
+// Calls for the same search can share `earlier`, so that no example is analysed twice.
 std::vector<ExplainedExample> make_findings(const Subject& subject, const SearchResult& result,
                                             const SearchOptions& options,
-                                            Depth depth = Depth::design_limits);
+                                            Depth depth = Depth::design_limits,
+                                            AnalysedExamples* earlier = nullptr);
 
 // Returns the prefix of the names of the subject's findings, such as "mylock-".
 std::string finding_prefix(const Subject& subject);

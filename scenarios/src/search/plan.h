@@ -2,7 +2,7 @@
 //
 // 1. Workloads without a placed fault, and under lasting conditions such as a dead minority.
 // 2. Each fault of a short menu at each site (see sites.h) of some of those workloads.
-// 3. The few situations that no site leads to, such as a failover or a wrong clock.
+// 3. The situations that no site leads to, such as a failover or a wrong clock. See situations.h.
 // 4. Generated callers, without a fault and with one fault of that menu.
 #pragma once
 

@@ -73,13 +73,11 @@ SavedFindings::SavedFindings(const Subject& subject, const std::string& parent,
     } else if (scenario) {
       if (const model::Value* name = document->find("name")) scenario->name = name->text;
       scenario->finding = {.file = file};
-      // Try several seeds only without a driver, because only then may shrinking have changed the
-      // seed.
-      scenario->seeds = uses_drivers(*scenario) ? kTrialSeed : kSeedsPerFinding;
-      if (const model::Value* seeds = document->find("seeds"); seeds && scenario->application) {
-        scenario->seeds =
-            std::clamp(static_cast<std::uint64_t>(seeds->integer), kTrialSeed, kSeedsPerFinding);
-      }
+      // Without a driver, runs are cheap enough to try every seed that a finding can have.
+      const model::Value* const seeds = document->find("seeds");
+      const auto own = seeds == nullptr ? kTrialSeed : static_cast<std::uint64_t>(seeds->integer);
+      scenario->seeds = uses_drivers(*scenario) ? std::clamp(own, kTrialSeed, kSeedsPerFinding)
+                                                : kSeedsPerFinding;
       scenarios.push_back(std::move(*scenario));
     } else if (const auto alone = model::parse_file(file);
                std::holds_alternative<model::Scenario>(alone)) {
@@ -101,18 +99,27 @@ SearchResult SavedFindings::replay(const SearchOptions& options) {
   return result;
 }
 
-std::string SavedFindings::save(const ExplainedExample& example) const {
+std::string SavedFindings::save(const ExplainedExample& example) {
   const auto known = std::ranges::find_if(reproducing_, [&](const auto& one) {
     return check::begins_with_words(example.finding.key(), one.first);
   });
   if (known != reproducing_.end()) return known->second;
+
+  if (const auto own = written_.find(example.finding.key()); own != written_.end()) {
+    if (const auto problem = report::write_file(own->second, example.text)) {
+      throw std::runtime_error(*problem);
+    }
+    return own->second;
+  }
 
   auto problem = report::create_folder(folder.parent_path(), folder.filename());
   const std::string start = folder / example.finding.title();
   for (int number = 1; !problem; ++number) {
     std::string file = number == 1 ? start + ".json" : fmt::format("{}-{}.json", start, number);
     problem = report::write_file(file, example.text, report::IfExists::keep);
-    if (report::is_plain_file(file) && model::read_text_file(file) == example.text) return file;
+    if (report::is_plain_file(file) && model::read_text_file(file) == example.text) {
+      return written_[example.finding.key()] = file;
+    }
   }
   throw std::runtime_error(*problem);
 }

@@ -21,9 +21,10 @@ class SavedFindings {
   // Replays the scenarios. Of their violations, keeps those for which options.ends_search is true.
   SearchResult replay(const SearchOptions& options);
 
-  // Returns the file that reproduces the finding, and writes one if there is none. Never replaces a
-  // file, and is safe while another process saves. Throws std::runtime_error if it cannot write.
-  std::string save(const ExplainedExample& example) const;
+  // Returns the file that reproduces the finding, and writes one if there is none. Replaces only an
+  // earlier example of the same finding that this object has saved, and is safe while another
+  // process saves. Throws std::runtime_error if it cannot write.
+  std::string save(const ExplainedExample& example);
 
   const std::filesystem::path folder;
   std::vector<model::Scenario> scenarios;  // Each one's `finding` names its saved file.
@@ -33,7 +34,8 @@ class SavedFindings {
   std::vector<model::ParseError> errors;  // From files that are not valid findings.
 
  private:
-  std::map<std::string, std::string> reproducing_;  // The file for each Finding::key().
+  // The files that replay() has seen fail, and those that save() has written, by Finding::key().
+  std::map<std::string, std::string> reproducing_, written_;
 };
 
 }  // namespace holdfast::search

@@ -60,6 +60,10 @@ void add_coverage(const model::Scenario& scenario, const history::History& histo
 struct TrialResult {
   SearchResult sum = {};  // Its `planned` list is empty.
   PlannedRun::State state = PlannedRun::State::unfinished;
+  check::Measurement measured = {};
+  bool has_own_bug = false;  // Unlike `violations`, this ignores the derived runs.
+  std::string trial = {};    // These two are as in PlannedRun.
+  std::uint64_t seed = kTrialSeed;
   std::vector<check::Finding> violations = {};
   std::exception_ptr failure = nullptr;
 
@@ -84,20 +88,29 @@ struct TrialSettings {
   bool has_sites = false;
   Duration exact_timers_until = Duration::max();
   bool follows_leads = true;
+  bool needs_failover = false;
 };
 
 Example example_of(const check::Finding& finding, const model::Scenario& scenario,
                    const simulated::SimRun& run, const TrialSettings& trial,
                    const SearchOptions& options) {
   const history::History& history = run.history();
-  return {.trial = trial_text(scenario),
-          .finding = finding,
-          .rank = {run.has_late_timers(), options.is_accepted(finding),
-                   !history.setup.evidence.server_keys, finding.is_overdetermined,
-                   finding.is_limit() ? 0 : unusualness(scenario.faults), finding.severity_rank(),
-                   scenario.faults.size(), history.events.size(), trial.index},
-          .first_run = trial.index + 1,
-          .seed = trial.seed};
+  Example example{.trial = trial_text(scenario),
+                  .finding = finding,
+                  .first_run = trial.index + 1,
+                  .seed = trial.seed};
+  const bool is_bug = finding.is_bug();
+  const std::uint64_t rarity = is_bug ? !finding.needs_no_fault : unusualness(scenario.faults);
+  example.rank = {run.has_late_timers(),
+                  options.is_accepted(finding),
+                  !history.setup.evidence.server_keys,
+                  !is_bug && finding.is_overdetermined,
+                  finding.is_limit() ? 0 : rarity,
+                  finding.severity_rank(),
+                  is_bug ? 0 : scenario.faults.size(),
+                  is_bug ? 0 : history.events.size(),
+                  trial.index};
+  return example;
 }
 
 // Simulates one trial. It has no scenario if it exceeds a limit of the file format.
@@ -117,6 +130,9 @@ TrialResult run_trial(const std::optional<model::Scenario>& scenario, const Sear
     return run_trial(scenario, options, trial);
   }
 
+  result.measured = checked.measured;
+  result.has_own_bug = std::ranges::any_of(result.violations, &check::Finding::is_bug);
+  result.seed = trial.seed;
   add_coverage(*scenario, run.history(), checked, options, result.sum);
   for (const check::Finding& finding : result.violations) {
     keep_best(result.sum, example_of(finding, *scenario, run, trial, options));
@@ -135,30 +151,35 @@ TrialResult run_trial(const std::optional<model::Scenario>& scenario, const Sear
   // A run that was cut short, as by a busy loop, counts as finished only if it found a violation
   // and no other trials are derived from its commands: the later commands are missing.
   if (was_cut && (result.violations.empty() || trial.has_sites)) return result;
-  const bool had_effect = scenario->faults.empty() ||
-                          std::ranges::count(run.history().events, history::Kind::fault_verified,
-                                             &history::Event::kind) > 0;
-  result.state = had_effect ? PlannedRun::State::tested : PlannedRun::State::no_effect;
+  result.state = state_after(*scenario, run.history(), trial.needs_failover);
   result.sum.unfinished = 0;
+  return result;
+}
+
+// Simulates a planned trial, and then its error path.
+TrialResult run_planned(const Subject& subject, const SearchOptions& options,
+                        const PlannedTrial& planned, std::uint64_t index) {
+  const auto scenario = subject.scenario_of(planned.trial);
+  TrialResult result = run_trial(scenario, options,
+                                 {.index = index,
+                                  .seed = planned.trial.seed,
+                                  .has_sites = planned.has_sites,
+                                  .exact_timers_until = planned.exact_timers_until,
+                                  .needs_failover = planned.needs_failover});
+  if (scenario && planned.row != Row::none) result.trial = trial_text(*scenario);
+
+  if (!planned.error_path || result.ends(options)) return result;
+  for (const Trial& deeper : planned.error_path()) {
+    if (!options.filter.allows_all(deeper.faults) || options.filter.max_faults < 2) continue;
+    result.add_bugs_of(run_trial(subject.scenario_of(deeper), options, {index}));
+  }
   return result;
 }
 
 // Simulates the planned or random trial with this number.
 TrialResult run_numbered(const Subject& subject, const SearchOptions& options,
                          const std::vector<PlannedTrial>& plan, std::uint64_t index) {
-  if (index < plan.size()) {
-    const PlannedTrial planned = plan[index].completed();
-    const Trial& trial = planned.trial;
-    TrialResult result =
-        run_trial(subject.scenario_of(trial), options,
-                  {index, trial.seed, planned.has_sites, planned.exact_timers_until});
-    if (!planned.error_path || result.ends(options)) return result;
-    for (const Trial& deeper : planned.error_path()) {
-      if (!options.filter.allows_all(deeper.faults) || options.filter.max_faults < 2) continue;
-      result.add_bugs_of(run_trial(subject.scenario_of(deeper), options, {index}));
-    }
-    return result;
-  }
+  if (index < plan.size()) return run_planned(subject, options, plan[index].completed(), index);
 
   const auto draw = subject.scenario.application ? random_application_trial : random_trial;
   const Trial trial = draw(subject, options.filter, options.seed, index - plan.size());
@@ -172,22 +193,21 @@ void add_trial(const SearchOptions& options, std::uint64_t index, TrialResult tr
   if (trial.failure) std::rethrow_exception(trial.failure);
   result.add(trial.sum);
   if (index < result.planned.size()) {
-    result.planned[index].state = trial.state;
-    if (!trial.violations.empty()) result.planned[index].worst = trial.violations.front().group();
+    PlannedRun& planned = result.planned[index];
+    planned.state = trial.state;
+    if (!trial.violations.empty()) planned.worst = trial.violations.front().group();
+    planned.has_bug = trial.has_own_bug;
+    planned.measured = trial.measured;
+    planned.trial = std::move(trial.trial);
+    planned.seed = trial.seed;
   }
 
   options.on_run(trial.violations);
-
-  // A run may lack evidence about the lock's keys, for example if nobody got the lock, and then
-  // cannot name a bug's cause. If other runs had that evidence, go on: a remaining planned run may
-  // name it.
-  const bool has_keys = result.checked.contains(std::string(name(check::Check::non_owner_write)));
-  const bool can_name = has_keys && !result.is_replay && index + 1 < result.planned.size();
+  if (std::ranges::any_of(trial.violations, &check::Finding::is_bug)) options.on_bug(result);
   result.stopped_at_bug = std::ranges::any_of(
       result.is_replay ? trial.sum.examples : result.examples, [&](const auto& entry) {
-        const Example& one = entry.second;
-        return options.ends_search(one.finding) &&
-               !(can_name && one.lacks_keys() && one.finding.is(check::Cause::none));
+        return options.ends_search(entry.second.finding) &&
+               !result.may_be_named_later(entry.second);
       });
 }
 
@@ -199,7 +219,8 @@ class OrderedTrials {
                 const std::vector<PlannedTrial>& plan)
       : subject_(subject), options_(options), plan_(plan) {
     for (const PlannedTrial& one : plan) {
-      result_.planned.push_back({one.site, one.command, one.fault, one.is_generated});
+      result_.planned.push_back({one.site, one.command, one.fault, one.is_generated, one.row,
+                                 one.needs_failover, one.is_row_filtered});
     }
   }
 
@@ -234,8 +255,12 @@ class OrderedTrials {
 
   void add_first_waiting() {
     auto first = waiting_.extract(waiting_.begin());
-    has_ended_ = first.mapped().failure != nullptr;
-    add_trial(options_, options_.share[first.key()], std::move(first.mapped()), result_);
+    try {
+      add_trial(options_, options_.share[first.key()], std::move(first.mapped()), result_);
+    } catch (...) {
+      has_ended_ = true;
+      throw;
+    }
     has_ended_ = result_.stopped_at_bug;
     ++added_turns_;
   }
@@ -279,6 +304,14 @@ std::size_t SearchResult::count(PlannedRun::State state) const {
   return static_cast<std::size_t>(std::ranges::count(planned, state, &PlannedRun::state));
 }
 
+// A run may lack evidence about the lock's keys, for example if nobody got the lock, and then
+// cannot name a bug's cause. If other runs had that evidence, a later one may have it too.
+bool SearchResult::may_be_named_later(const Example& example) const {
+  const bool has_keys = checked.contains(std::string(name(check::Check::non_owner_write)));
+  return example.lacks_keys() && example.finding.is(check::Cause::none) && has_keys && !is_replay &&
+         count(PlannedRun::State::not_run) > 0;
+}
+
 std::string SearchResult::why_incomplete() const {
   if (stopped_at_bug) return "";
   if (!was_planned) return "the search ended before its first run";
@@ -300,6 +333,16 @@ std::string SearchResult::why_incomplete() const {
   return all == 0 ? "no runs can be planned for this lock; give the file \"clients\"" : "";
 }
 
+PlannedRun::State state_after(const model::Scenario& scenario, const history::History& history,
+                              bool needs_failover) {
+  const auto has = [&](history::Kind kind) {
+    return std::ranges::count(history.events, kind, &history::Event::kind) > 0;
+  };
+  const bool had_effect = scenario.faults.empty() || has(history::Kind::fault_verified);
+  const bool did_work = had_effect && (!needs_failover || has(history::Kind::node_promoted));
+  return did_work ? PlannedRun::State::tested : PlannedRun::State::no_effect;
+}
+
 std::uint64_t unusualness(const std::vector<model::FaultSpec>& faults) {
   const auto rank = [](const model::FaultSpec& fault) -> std::uint64_t {
     using namespace model;
@@ -317,7 +360,7 @@ SearchResult search(const Subject& subject, const SearchOptions& options) {
   if (!util::run_unless(options.should_stop, make_plan)) return {.was_planned = false};
   options.on_plan(plan.size());
   SearchResult result = OrderedTrials(subject, options, plan).run();
-  const bool is_filtered = !options.filter.kinds.empty() || options.filter.max_faults == 0;
+  const bool is_filtered = options.filter.removes_planned_trials();
   const auto shows_site = [&](const PlannedTrial& one) {
     return subject.scenario.application ? one.has_sites : !one.site.empty();
   };

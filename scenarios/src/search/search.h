@@ -29,6 +29,8 @@ namespace holdfast::search {
 // Polled between and during runs, by several threads. Returns true if the work must end.
 using ShouldStop = std::function<bool()>;
 
+struct SearchResult;
+
 struct SearchOptions {
   FaultFilter filter = {};
   // If set, other violations are ignored. The search that tests a fix uses this.
@@ -48,6 +50,8 @@ struct SearchOptions {
   // Called for each run in order, by one thread at a time, with the violations that count as
   // findings.
   std::function<void(const std::vector<check::Finding>&)> on_run = [](const auto&) {};
+  // Called after on_run() if the run had a bug, with the result so far. The search waits for it.
+  std::function<void(const SearchResult&)> on_bug = [](const auto&) {};
   // Called often after the search, by several threads, with a text such as "shrinking
   // bug-short-ttl".
   std::function<void(const std::string&)> on_progress = [](const auto&) {};
@@ -60,7 +64,9 @@ struct Example {
   // Of the examples with the same Finding::key(), the one with the lowest rank is kept. The
   // elements are: has late timers, is accepted, lacks evidence about the Redis keys, has a second
   // cause, unusualness() (0 for a design limit), severity, number of faults, number of events,
-  // trial number.
+  // trial number. A bug is printed as soon as it is found, so only an example that shows more may
+  // replace its first one: it has 0 for a second cause and for the two numbers, and an
+  // unusualness() of 0 without a fault and otherwise 1.
   std::array<std::uint64_t, 9> rank = {};
   std::uint64_t first_run = 0;  // The first trial that showed such a finding, counted from 1.
   std::uint64_t seed = kTrialSeed;
@@ -85,10 +91,17 @@ struct Example {
 // What became of a planned trial.
 struct PlannedRun {
   enum class State : std::uint8_t { not_run, unfinished, no_effect, tested };
-  std::string site, command, fault;  // These four are as in PlannedTrial.
+  std::string site, command, fault;  // These, down to `is_row_filtered`, are as in PlannedTrial.
   bool is_generated = false;
+  Row row = Row::none;
+  bool needs_failover = false, is_row_filtered = false;
+
   State state = State::not_run;
   std::string worst = {};  // The Finding::group() of its first violation, if it had one.
+  bool has_bug = false;
+  check::Measurement measured = {};
+  std::string trial = {};  // See trial_text(). Empty unless the run has a row.
+  std::uint64_t seed = kTrialSeed;
 };
 
 struct SearchResult {
@@ -109,10 +122,16 @@ struct SearchResult {
 
   void add(const SearchResult& other);
   std::size_t count(PlannedRun::State state) const;
+  // Returns true if the example has no cause, and a planned run that is still to come may name one.
+  bool may_be_named_later(const Example& example) const;
   // Returns why some planned trials were not tested, with advice where there is any. Returns "" if
   // all were tested, or if the search has stopped at a bug.
   std::string why_incomplete() const;
 };
+
+// Returns `tested` if the faults of a finished run did their work, and otherwise `no_effect`.
+PlannedRun::State state_after(const model::Scenario& scenario, const history::History& history,
+                              bool needs_failover);
 
 // Rates how unusual the most unusual of `faults` is: 0 for no fault, 1 for a pause, 2 for a slow or
 // lost message, 3 for a crash, 4 for other failures, and 5 for those that are rare on real Redis or

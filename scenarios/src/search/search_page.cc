@@ -5,6 +5,7 @@
 #include "reports/render/html.h"
 #include "reports/text/plain_text.h"
 #include "scenarios/src/search/summary.h"
+#include "scenarios/src/search/table_text.h"
 
 namespace holdfast::search {
 namespace {
@@ -77,16 +78,25 @@ report::Html site_table(const Exploration& search) {
 
 std::string render_search_page(const std::vector<Exploration>& explorations) {
   const bool is_single = explorations.size() == 1;
-  report::HtmlFields fields{
-      {"failing", {}}, {"passing", {}}, {"limits", {}}, {"coverage", {}}, {"sites", {}}};
+  report::HtmlFields fields{{"failing", {}},
+                            {"passing", {}},
+                            {"limits", {}},
+                            {"coverage", {}},
+                            {"sites", {}},
+                            {"notes", {}},
+                            {"table", tables_as_html(explorations)}};
   std::array<std::size_t, 3> counts{};  // By label.
-  std::string untested;
+  std::string remark;
   for (const Exploration& one : explorations) {
     if (!is_single) fields["coverage"] += "\n" + one.name + ": " + one.headline() + "\n";
     fields["coverage"] += render_coverage(one.result);
     fields["sites"] += site_table(one);
-    if (!one.result.why_incomplete().empty()) untested = "; incomplete for " + one.name;
-    if (!one.why_untested().empty()) untested = "; nothing was tested in " + one.name;
+    for (const std::string& note : one.table ? baseline_notes(one) : std::vector<std::string>()) {
+      fields["notes"] += report::html("<p>{}{}</p>", is_single ? "" : one.name + ": ", note);
+    }
+    if (one.is_worse()) remark = "; worse than the baseline in " + one.name;
+    if (!one.result.why_incomplete().empty()) remark = "; incomplete for " + one.name;
+    if (!one.why_untested().empty()) remark = "; nothing was tested in " + one.name;
 
     for (const ExplainedExample& example : one.findings) {
       const char* const folded = example.finding.is_limit() ? "limits" : "passing";
@@ -100,7 +110,7 @@ std::string render_search_page(const std::vector<Exploration>& explorations) {
       is_single ? explorations[0].name : report::counted(explorations.size(), "file");
   fields["name"] = name;
   fields["headline"] = is_single ? explorations[0].headline()
-                                 : count_findings(counts[0], counts[1], counts[2]) + untested;
+                                 : count_findings(counts[0], counts[1], counts[2]) + remark;
   return report::html_page(name + ": test", "search.html", fields);
 }
 

@@ -68,6 +68,16 @@ void remove_last_turns(Json& clients) {
   }
 }
 
+// Removes all reads and writes of the guarded resources, which most findings do not need.
+void remove_accesses(Json& value) {
+  if (!value.is_structured()) return;
+  if (value.is_array()) {
+    std::erase_if(value.get_ref<Json::array_t&>(),
+                  [](const Json& step) { return step.contains("read") || step.contains("write"); });
+  }
+  for (Json& child : value) remove_accesses(child);
+}
+
 void remove_from_splits(Json& faults, const std::string& host) {
   for (Json& fault : faults) {
     if (!fault.contains("partition")) continue;
@@ -110,6 +120,7 @@ class Shrinker {
         attempt(Path("/clients"), remove_last_turns);
         for (const auto& client : before["clients"].items()) remove_client(client.key());
         attempt(Path("/clients"), use_single_keys);
+        attempt(Path("/clients"), remove_accesses);
         simplify(Path("/clients"));
       }
       simplify(Path());  // The faults and the other keys.
@@ -468,6 +479,13 @@ class Shrinker {
 Example shrink(const Subject& subject, const Example& example, const ShouldStop& should_stop,
                std::uint64_t max_runs) {
   return Shrinker(subject, example, should_stop, max_runs).run(example);
+}
+
+std::string without_epilogue(const std::string& trial) {
+  Json shorter = Json::parse(trial);
+  remove_last_turns(shorter["clients"]);
+  shorter["clients"].erase(kLastClient);
+  return shorter.dump();
 }
 
 }  // namespace holdfast::search

@@ -25,4 +25,7 @@ struct NotReproducible : std::runtime_error {
 Example shrink(const Subject& subject, const Example& example, const ShouldStop& should_stop,
                std::uint64_t max_runs = UINT64_MAX);
 
+// Returns the text of a valid trial without what add_epilogue() has added. Does not simulate it.
+std::string without_epilogue(const std::string& trial);
+
 }  // namespace holdfast::search

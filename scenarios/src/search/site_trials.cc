@@ -30,10 +30,25 @@ enum class Entry : std::uint8_t {
   lost_key,
   cancel,
 };
-constexpr std::array kEntryNames{"slow reply",   "long pause", "late reply",  "short pause",
-                                 "late request", "restart",    "release now", "crash",
-                                 "error",        "one error",  "lost reply",  "lost key",
-                                 "cancel"};
+struct EntryInfo {
+  const char* name;
+  Row row;
+};
+constexpr auto kEntries = std::to_array<EntryInfo>({
+    {"slow reply", Row::slow_network},
+    {"long pause", Row::gc_pause},
+    {"late reply", Row::slow_network},
+    {"short pause", Row::short_pause},
+    {"late request", Row::slow_network},
+    {"restart", Row::restart},
+    {"release now", Row::no_fault},
+    {"crash", Row::client_crash},
+    {"error", Row::server_errors},
+    {"one error", Row::server_errors},
+    {"lost reply", Row::lost_reply},
+    {"lost key", Row::lost_key},
+    {"cancel", Row::cancel},
+});
 
 // Lengths in percent of the TTL. A long fault outlasts the key by 30 %, during which a waiter takes
 // the lock. That waiter works for at least 90 %, so it still holds the lock when the fault ends. A
@@ -196,11 +211,17 @@ Faults faults_at(TrialParts parts, const Site& site, Entry entry) {
   HOLDFAST_UNREACHABLE();
 }
 
+Row row_of(Entry entry, const Site& site) {
+  const bool is_long_error = entry == Entry::error && site.call == history::Call::acquire;
+  return is_long_error ? Row::outage : kEntries[static_cast<std::size_t>(entry)].row;
+}
+
 // Returns the workload of crowd(), in which A releases while its renewal at `site` is in flight.
 Workload releasing_at(const TrialParts& parts, const Site& site) {
   ClientSpec turn = parts.client("A", {}, parts.long_wait, *site.renews_after + Duration(1));
   std::erase_if(turn.steps, [](const Step& step) {
-    return step.kind == Step::Kind::check_held || step.kind == Step::Kind::write;
+    using enum Step::Kind;
+    return step.kind == check_held || step.kind == read || step.kind == write;
   });
   return parts.workload(crowd(parts, turn));
 }
@@ -243,7 +264,7 @@ std::vector<Trial> error_path_trials(const Subject& subject, const TrialParts& p
 void add_menu_trials(const Subject& subject, const TrialParts& parts,
                      const std::vector<Base>& bases, bool generates,
                      std::vector<PlannedTrial>& trials) {
-  for (std::size_t index = 0; index < kEntryNames.size(); ++index) {
+  for (std::size_t index = 0; index < kEntries.size(); ++index) {
     const auto entry = static_cast<Entry>(index);
     for (const Base& base : bases) {
       if (!base.menu.empty() && std::ranges::count(base.menu, entry) == 0) continue;
@@ -258,7 +279,8 @@ void add_menu_trials(const Subject& subject, const TrialParts& parts,
           add_punctual_contender(parts, site, entry, trial.workload);
         }
         trials.push_back({fmt::format("{} {}. {}", base.name, i + 1, site.name), site.command,
-                          kEntryNames[index], trial, /*has_sites=*/false, site.at});
+                          kEntries[index].name, trial, /*has_sites=*/false, site.at});
+        trials.back().row = row_of(entry, site);
         if (base.has_error_paths && entry != Entry::crash) {
           trials.back().error_path = [&subject, parts, trial, known = base.sites.all] {
             return error_path_trials(subject, parts, trial, known);
@@ -270,6 +292,9 @@ void add_menu_trials(const Subject& subject, const TrialParts& parts,
         if (&base != &bases.front() || on_minority(trial.faults).empty()) continue;
         PlannedTrial& milder = trials.emplace_back(PlannedTrial(trials.back()));
         milder.fault += " on a minority";
+        // A lock that is held on a bare majority does not survive the loss of even one key. Whether
+        // a run has such a hold is luck, so those faults stay in the row of all masters.
+        if (entry != Entry::restart && entry != Entry::lost_key) milder.row = Row::minority;
         milder.trial.faults = on_minority(trial.faults);
       }
     }
@@ -288,7 +313,7 @@ void add_drawn_fault(const Subject& subject, const TrialParts& parts, const Faul
 
   std::vector<std::pair<Duration, Faults>> choices;
   for (const Site& site : sites) {
-    for (std::size_t entry = 0; entry < kEntryNames.size(); ++entry) {
+    for (std::size_t entry = 0; entry < kEntries.size(); ++entry) {
       const Faults faults = faults_at(parts, site, static_cast<Entry>(entry));
       if (!faults.empty() && filter.allows_all(faults)) choices.emplace_back(site.at, faults);
     }
@@ -343,6 +368,7 @@ std::vector<PlannedTrial> site_trials(const Subject& subject, const TrialParts& 
   std::vector<PlannedTrial> trials;
   for (Base& base : bases) {
     trials.push_back({"", "", base.name, {base.workload}, /*has_sites=*/true, Duration::max()});
+    trials.back().row = Row::no_fault;
     const auto scenario = subject.scenario_of({base.workload});
     const bool has_warm_up = generates && (base.menu.empty() || base.is_warmed_up);
     if (scenario) {

@@ -43,10 +43,10 @@ void keep_shared_keys(Subject& subject, Json document) {
     if (!document[key].empty()) subject.ignored.emplace_back(key);
     document.erase(key);
   }
-  // These apply only to the file's own clients.
-  for (const char* key : {"abort_on_loss", "until"}) {
-    if (document.erase(key) > 0 && !subject.workload) subject.ignored.emplace_back(key);
-  }
+  const bool has_limit = document.erase("until") > 0;  // It applies only to the file's own clients.
+  if (has_limit && !subject.workload) subject.ignored.emplace_back("until");
+  subject.aborts_on_loss = document.value("abort_on_loss", false);
+  document.erase("abort_on_loss");
   for (const char* key :
        {"$schema", "source", "worlds", "live_scale", "min_checked", "finding", "accept"}) {
     document.erase(key);
@@ -162,6 +162,20 @@ std::optional<model::Scenario> Subject::scenario_of(const Trial& trial) const {
   model::Scenario loaded = scenario;
   set_load(loaded, trial.load);
   return with_workload(loaded, loaded.clients, trial.faults, Ms(load.until_ms));
+}
+
+const model::GuardedSpec* Subject::planned_resource() const {
+  const std::vector<std::string>& guards = scenario.lock.guards;
+  const auto suits = [&](const model::GuardedSpec& resource) {
+    // The other checks assume particular values, which only the file's own clients write.
+    const auto allows_any_value = [](const std::string& property) {
+      return property == name(check::Check::lost_update);
+    };
+    return std::ranges::all_of(resource.checked_by, allows_any_value) &&
+           (guards.empty() || std::ranges::count(guards, resource.name) > 0);
+  };
+  const auto found = std::ranges::find_if(scenario.guarded, suits);
+  return found == scenario.guarded.end() ? nullptr : &*found;
 }
 
 std::string Subject::stored_key(const std::string& name) const {

@@ -11,11 +11,13 @@
 
 #include "reports/check/finding_name.h"
 #include "scenarios/src/model/model.h"
+#include "scenarios/src/search/rows.h"
 #include "scenarios/src/search/workload.h"
 
 namespace holdfast::search {
 
-// The seed of a trial, unless it is for an application. A lock's trials vary its clients instead.
+// The seed of a trial, unless its result is a matter of luck. Most trials vary their clients
+// instead.
 inline constexpr std::uint64_t kTrialSeed = 1;
 
 struct Trial {
@@ -39,8 +41,11 @@ struct PlannedTrial {
   // If set, fills in the parts of the trial that need a simulation. It is called only when the
   // trial is due, so a search that stops early saves that work.
   std::function<void(PlannedTrial&)> complete = {};
-  bool is_generated =
-      false;  // Its callers were drawn, so it may have many steps that it does not need.
+  // Its callers were drawn, so it may have many steps that it does not need.
+  bool is_generated = false;
+  Row row = Row::none;
+  bool needs_failover = false;   // Its faults have done their work only if a replica is promoted.
+  bool is_row_filtered = false;  // The filter has removed other trials of its row.
 
   // Returns the trial as it is to be run. Throws like SimRun::run().
   PlannedTrial completed() const {
@@ -59,8 +64,9 @@ struct Subject {
   std::string setup = {};                 // A JSON object with the keys that all trials share.
   std::optional<Workload> workload = {};  // The file's own clients, if it has any.
   std::vector<std::string> ignored = {};  // The keys of the file that the search replaces.
-  bool has_fixed_key = false;  // The lock cannot hold a second key independently of the first.
-  bool answers_held = true;    // False for a driver whose library has no held().
+  bool has_fixed_key = false;   // The lock cannot hold a second key independently of the first.
+  bool answers_held = true;     // False for a driver whose library has no held().
+  bool aborts_on_loss = false;  // The file's "abort_on_loss", which the planned callers follow.
   struct Accepted {
     std::string written, reason;
     check::FindingName name{written};
@@ -70,6 +76,10 @@ struct Subject {
   // Returns the reason for which the file accepts the finding, or "".
   std::string why_accepted(const check::Finding& finding) const;
   bool accepts(const check::Finding& finding) const { return !why_accepted(finding).empty(); }
+
+  // Returns the resource that the planned callers read and write, or null if the file has none
+  // whose checks allow that.
+  const model::GuardedSpec* planned_resource() const;
 
   // Returns the scenario of a generated trial, or nullopt if it exceeds a limit of the file format.
   std::optional<model::Scenario> scenario_of(const Trial& trial) const;

@@ -14,7 +14,8 @@ TrialParts::TrialParts(const Subject& subject)
       claims(worlds::claims_of(scenario)),
       key(subject.workload && !subject.workload->keys.empty() ? subject.workload->keys.front()
                                                               : kFirstKey),
-      writes(!subject.workload && !scenario.guarded.empty()) {
+      resource(subject.planned_resource()),
+      aborts_on_loss(subject.aborts_on_loss) {
   if (scenario.cluster && !scenario.application) {
     masters = {worlds::server_of(scenario, subject.stored_key(key)).name};
   }
@@ -22,12 +23,15 @@ TrialParts::TrialParts(const Subject& subject)
 
 ClientSpec TrialParts::client(const char* name, Ms start, Ms wait, Duration length) const {
   using enum Step::Kind;
-  std::vector<Step> steps{acquire_step(wait), {.kind = work, .duration = length}};
-  if (start > Ms::zero()) steps.insert(steps.begin(), {.kind = sleep, .duration = start});
+  std::vector<Step> steps;
+  if (start > Ms::zero()) steps.push_back({.kind = sleep, .duration = start});
+  steps.push_back(acquire_step(wait));
+  if (resource != nullptr) steps.push_back({read, resource->name});
+  steps.push_back({.kind = work, .duration = length});
   if (!claims.answers_held) steps.push_back({check_held, key});
-  if (writes) steps.push_back({write, scenario.guarded.front().name});
+  if (resource != nullptr) steps.push_back({write, resource->name});
   steps.push_back({release, key});
-  return {.name = name, .steps = steps};
+  return {.name = name, .abort_on_loss = aborts_on_loss, .steps = steps};
 }
 
 ClientSpec TrialParts::poller(const char* name, Ms start, Ms interval, int count) const {
@@ -57,14 +61,15 @@ ClientSpec TrialParts::extending(ClientSpec client, int count) const {
   return client;
 }
 
-Workload TrialParts::workload(Clients clients) const {
+Workload TrialParts::workload(Clients clients, Duration outage) const {
   for (int permit = 2; permit <= scenario.lock.permits; ++permit) {
     ClientSpec copy = clients.front();
     copy.name += std::to_string(permit);
     clients.push_back(std::move(copy));
   }
-  Workload all{std::move(clients), {key}, 2 * to_ms(ttl), 5 * long_wait.count()};
+  Workload all{std::move(clients), {key}, to_ms(std::max(2 * ttl, outage)), 5 * long_wait.count()};
   add_epilogue(all, scenario);
+  for (ClientSpec& one : all.clients) one.abort_on_loss = aborts_on_loss;
   return all;
 }
 

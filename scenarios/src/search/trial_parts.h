@@ -27,7 +27,8 @@ struct TrialParts {
   Ms percent(std::int64_t share) const { return std::max(Ms(1), Ms(to_ms(ttl) * share / 100)); }
 
   model::Step acquire_step(Ms wait) const { return search::acquire_step(scenario, key, wait); }
-  // Returns a client that takes the lock once, and writes at the end of its work.
+  // Returns a client that takes the lock once. It reads the resource before its work and writes it
+  // afterwards, so that a second holder can cause a lost update or a stale write.
   model::ClientSpec client(const char* name, Ms start, Ms wait, Duration length) const;
   model::ClientSpec holder(int work) const { return client("A", {}, long_wait, percent(work)); }
   model::ClientSpec waiter(int work, Ms start = {}) const {
@@ -41,7 +42,8 @@ struct TrialParts {
 
   // Returns a workload of `clients` with an epilogue (see add_epilogue()). For a semaphore, adds
   // copies of the first client, which take the other permits.
-  Workload workload(Clients clients) const;
+  // The epilogue allows for faults that end within two TTLs, or within `outage`.
+  Workload workload(Clients clients, Duration outage = {}) const;
 
   // Applies a fault to every master, or to the link from `client` to every master.
   Faults on_masters(const model::Fault& effect, const std::string& client,
@@ -53,7 +55,8 @@ struct TrialParts {
   const model::Scenario& scenario;
   const history::LockClaims claims;
   const std::string key;
-  const bool writes;  // False if the file has its own clients: only they can use its resources.
+  const model::GuardedSpec* const resource;  // May be null.
+  const bool aborts_on_loss;
   // For an application, set after a run has shown the TTL.
   Duration ttl = scenario.lock.options.ttl;
   const bool has_watchdog = scenario.lock.options.watchdog;

@@ -113,7 +113,8 @@ void add_epilogue(Workload& workload, const Scenario& scenario) {
   };
   for (model::ClientSpec& client : workload.clients) add_turn(client, settle_ms);
   if (workload.clients.size() < model::kMaxDriverClients) {
-    workload.clients.push_back({.name = unused_name(scenario, workload.clients, "Z"), .steps = {}});
+    workload.clients.push_back(
+        {.name = unused_name(scenario, workload.clients, kLastClient), .steps = {}});
     add_turn(workload.clients.back(), arrival_ms);
   }
   workload.until_ms = std::max(workload.until_ms + settle_ms, arrival_ms) + wait_ms + work_ms;

@@ -14,6 +14,9 @@ namespace holdfast::search {
 // derives from them cannot collide.
 inline constexpr const char *kFirstKey = "job", *kSecondKey = "report";
 
+// The name of the new client in an epilogue.
+inline constexpr const char* kLastClient = "Z";
+
 struct Workload {
   std::vector<model::ClientSpec> clients = {};
   std::vector<std::string> keys = {};  // The lock keys.

@@ -94,7 +94,7 @@ class Python(Project):
         self.edit("\n        return Lease(release=lock.unlock)", self.HEARTBEAT)
         self.assertIn('If that is a renewal, set "watchdog": true', self.holdfast("test --budget 1runs", 1))
         # The starter's release is broken too.
-        text = self.holdfast("test --faults pause --strict --keep-going", 1, {"watchdog": True})
+        text = self.holdfast("test --faults pause --strict", 1, {"watchdog": True})
         self.assertRegex(text, r"line +mylock.py:\d+ in \w+\n +\| client.pexpire")
 
     def test_watchdog_that_is_not_seen_is_a_bug(self):
@@ -138,7 +138,7 @@ class Python(Project):
 
     def test_bug_replays_after_ctrl_c(self):
         self.holdfast("run --seeds 1", 0)
-        command = [HOLDFAST, "test", "--keep-going", "--budget=1h"]
+        command = [HOLDFAST, "test", "--budget=1h"]
         with subprocess.Popen(command, cwd=self.folder, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True) as test:
             next(line for line in test.stdout if line.startswith("Found deleted-by-non-owner"))
             test.send_signal(signal.SIGINT)
@@ -289,7 +289,7 @@ export async function withLock(redis: any, key: string, ttlMs: number, body: Bod
                                        "  return async ({")
         self.edit('wait: "limited"', 'wait: "once"')
         self.edit("import type", 'import { withLock } from "./lock";\nimport type')
-        text = self.holdfast("test --faults pause --strict --keep-going", 1, {"watchdog": True})
+        text = self.holdfast("test --faults pause --strict", 1, {"watchdog": True})
         self.assertRegex(text, r"line +lock.ts:\d+.*\n +\| .*redis.pexpire")
         self.assertIn("A: locked", self.holdfast("run --seeds 1 --trace", 1, clients=CRASH["clients"]))
 

@@ -53,8 +53,8 @@ class Result:
         with tempfile.TemporaryDirectory() as folder:
             file = pathlib.Path(folder, "case.json")
             file.write_text(json.dumps({"servers": {"n1": {}}, "lock": {"ttl": "2s", **lock}, **keys}))
-            whole = ["--keep-going"] if command.startswith("test") and keep_going else []
-            done = holdfast(*command.split(), *whole, file, "--out", folder)
+            stop = ["--fail-fast"] if command.startswith("test") and not keep_going else []
+            done = holdfast(*command.split(), *stop, file, "--out", folder)
             found = read_labels(pathlib.Path(folder))
             report = "".join(file.read_text() for file in pathlib.Path(folder).glob("report.md"))
         self.status = done.returncode

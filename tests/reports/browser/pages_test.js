@@ -48,7 +48,7 @@ function writeReports() {
     faults: [{ pause: "payment-reconciliation-cron", at: "10ms", for: "2s" }],
   });
   scenario("race", { lock: { protocol: "get-then-del", ttl: "2s" } });
-  holdfast("test race.json --keep-going --out race", 1);
+  holdfast("test race.json --out race", 1);
   scenario("brief", {
     servers: { n1: { sentinels: 3, down_after: "1s" }, n1r: { replica_of: "n1" } },
     lock: { ttl: "30s" },
@@ -64,7 +64,8 @@ function writeReports() {
   holdfast("run big.json --seeds 1 --trace --out big");
   holdfast("test bare-del --budget 20runs --out . --save-in .", 1);
   holdfast("sweep gc-pause --vary lock.ttl=5s,10s --seeds 5 --out sweep");
-  holdfast("compare holdfast --seeds 1 --out .");
+  fs.writeFileSync("plain.json", JSON.stringify({ servers: { n1: {} }, lock: { protocol: "set-nx-px" } }));
+  holdfast("test plain.json --out table");
 }
 
 // Runs `check` on a page. Fails on any script error, dialog, or request for something but a page.
@@ -114,7 +115,7 @@ describe("HTML reports", () => {
   });
 
   for (const file of [PAUSE, TRACE, INDEX, "both/gc-pause-live-seed-1.trace.html", "big/big-sim-seed-1.trace.html",
-    "test/index.html", "sweep/sweep.html", "compare/index.html"]) {
+    "test/index.html", "sweep/sweep.html", "table/test/index.html", "table/test/plain.client-crash.html"]) {
     it(`${file} is small, follows dark mode, has no dead link and fits 800 pixels`, () => visit(file, async (page) => {
       assert.ok(fs.statSync(file).size < 2e6);
       const isBright = () => page.$eval(".card:not(li)", (card) => ["backgroundColor", "color"]

@@ -7,8 +7,7 @@ set -euo pipefail
 holdfast=$(realpath "$1")
 rounds=$2
 cd "$(dirname "$0")/../../../scenarios/comparisons"
-out=$(mktemp -d)
-trap 'rm -rf "$out"' EXIT
+out=$(mktemp -d)  # After a failure, it keeps the reports.
 
 rejects() {  # lock, setting, part of the message
   local status=0
@@ -34,5 +33,6 @@ sequence=$(seq "$rounds")
 for round in $sequence; do
   echo "round $round of $rounds"
   "$holdfast" run alternatives/*/control-*.json --world live --out "$out"
-  bash update_alternatives.sh "$holdfast" --check
+  python3 ../../tests/bench/alternatives.py "$holdfast" --check --out "$out/comparison"
 done
+rm -rf "$out"

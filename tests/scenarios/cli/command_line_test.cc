@@ -225,8 +225,7 @@ TEST(ExitCode, IsThreeImmediatelyIfOutputIsNotWritable) {
   refused({"--out", "folder", "--junit", "missing/junit.xml"},
           "cannot write missing/junit.xml: No such file or directory");
   refused({"--out", "folder", "--json", "folder"}, "cannot write folder: Is a directory");
-  for (Args command : {Args{"test", "gc-pause"}, Args{"sweep", "gc-pause", "--vary=lock.ttl=9s"},
-                       Args{"compare", "set-nx-px"}}) {
+  for (Args command : {Args{"test", "gc-pause"}, Args{"sweep", "gc-pause", "--vary=lock.ttl=9s"}}) {
     command.push_back("--out=taken");
     EXPECT_EQ(run_program(sandbox, command).code, 3) << command[0];
   }
@@ -436,7 +435,7 @@ TEST(Help, IncludesExampleForEveryCommand) {
 TEST(Help, HasAShortOption) {
   const Sandbox sandbox;
   for (const char* command :
-       {"run", "list", "new", "test", "sweep", "compare", "check", "serve", "fault", "report"}) {
+       {"run", "list", "new", "test", "sweep", "check", "serve", "fault", "report"}) {
     const Outcome outcome = run_program(sandbox, {command, "-h"});
     EXPECT_EQ(outcome.code, 0) << command;
     EXPECT_EQ(outcome.out, run_program(sandbox, {command, "--help"}).out) << command;

@@ -128,16 +128,15 @@ TEST_F(HostileFile, SavedReportCannotIncludeAFile) {
 // -- The output folder
 
 TEST_F(HostileFile, LinksInTheOutputFolderAreReplaced) {
-  for (const char* name : {"report.md", "index.html", "sweep.csv", "sweep.html",
-                           "shard-1-of-1.json", "test/index.html", "compare/matrix.md"}) {
+  for (const char* name :
+       {"report.md", "index.html", "sweep.csv", "sweep.html", "shard-1-of-1.json",
+        "test/index.html", "test/s.evidence/no-fault.json"}) {
     link(fs::path("reports-out") / name, victim_);
   }
   ASSERT_EQ(mkfifo((sandbox_.work() / "reports-out/report.json").c_str(), 0600), 0);
-  for (const Words& command :
-       {Words{"run", "s.json"}, Words{"run", "s.json", "--shard=1/1"},
-        Words{"sweep", "s.json", "--vary=lock.ttl=5s", "--seeds=2"},
-        Words{"test", "s.json", "--max-faults=0"},
-        Words{"compare", "set-nx-px", "--fault=holder-pause", "--seeds=1"}}) {
+  for (const Words& command : {Words{"run", "s.json"}, Words{"run", "s.json", "--shard=1/1"},
+                               Words{"sweep", "s.json", "--vary=lock.ttl=5s", "--seeds=2"},
+                               Words{"test", "s.json", "--max-faults=0"}}) {
     const Outcome outcome = run(command);
     EXPECT_EQ(outcome.code, 0) << outcome.err;
     EXPECT_EQ(contents(victim_), kSecret) << command[0];
@@ -148,15 +147,14 @@ TEST_F(HostileFile, LinksToOtherFoldersAreRefused) {
   const fs::path elsewhere = sandbox_.path("elsewhere");
   fs::create_directory(elsewhere);
   const Words search{"test", "s.json", "--budget=1runs"};
-  const Words compare{"compare", "set-nx-px", "--fault=holder-pause", "--seeds=1"};
+  const Words table{"test", "s.json", "--max-faults=0"};
   const std::vector<std::pair<std::string, Words>> cases = {
       {"reports-out", {"run", "s.json"}},
       {"reports-out/check", {"check", "s.json"}},
       {"reports-out/x", {"run", "s.json", "--junit=reports-out/x/junit.xml"}},
       {"s.findings", search},
       {"reports-out/test", search},
-      {"reports-out/compare", compare},
-      {"reports-out/compare/set-nx-px.holder-pause", compare}};
+      {"reports-out/test/s.evidence", table}};
   for (const auto& [name, command] : cases) {
     link(name, elsewhere);
     const Outcome outcome = run(command);

@@ -35,10 +35,10 @@ class TestCommand : public testing::Test {
   Sandbox sandbox;
 };
 
-TEST_F(TestCommand, EndsWithTheBugAndSavesOnlyThat) {
-  const Outcome found = test("--budget 60runs --faults pause --keep-going");
+TEST_F(TestCommand, PrintsTheBugBeforeItFinishesAndSavesOnlyThat) {
+  const Outcome found = test("--budget 60runs --faults pause");
   EXPECT_EQ(found.code, 1) << found.err;
-  EXPECT_GT(found.out.find("BUG: deleted-by-non-owner"), found.out.find("Like a correct lock"));
+  EXPECT_LT(found.out.find("BUG: deleted-by-non-owner"), found.out.find("Like a correct lock"));
   EXPECT_TRUE(has_text(found.out, "Compare the caller's own token and delete"));
   EXPECT_TRUE(
       has_text(found.out, "no protection against a long pause and work that outlasts the TTL."));
@@ -47,20 +47,32 @@ TEST_F(TestCommand, EndsWithTheBugAndSavesOnlyThat) {
   EXPECT_EQ(take_findings().size(), 1U);
 }
 
+TEST_F(TestCommand, WorseRunOfABugReplacesTheFirst) {
+  const Outcome found = test("--set lock.ttl=2s --faults pause");
+  EXPECT_TRUE(has_text(found.out, "BUG: deleted-by-non-owner causes a failed hold")) << found.out;
+  EXPECT_EQ(found.out.find("BUG:"), found.out.rfind("BUG:"));
+  EXPECT_TRUE(has_text(found.out, "in a worse run: deleted-by-non-owner causes two holders"));
+
+  const auto findings = take_findings();
+  ASSERT_EQ(findings.size(), 1U);
+  EXPECT_TRUE(has_text(findings.begin()->second, "two clients held"));
+}
+
 TEST_F(TestCommand, StopsAtTheSameFirstBugWithAnyNumberOfJobs) {
-  const Outcome one = test("--set lock.protocol=get-then-del --budget 1h --jobs 1");
+  const Outcome one = test("--set lock.protocol=get-then-del --budget 1h --fail-fast --jobs 1");
   EXPECT_TRUE(has_text(one.out, "Stopped at the first bug")) << one.out;
   EXPECT_FALSE(has_text(one.out, "planned runs")) << one.out;
   EXPECT_TRUE(has_text(contents(sandbox.work() / "reports-out/test/findings.json"),
                        R"("complete": false)"));
   const auto findings = take_findings();
-  EXPECT_EQ(test("--set lock.protocol=get-then-del --budget 1h --jobs 8").out, one.out);
+  EXPECT_EQ(test("--set lock.protocol=get-then-del --budget 1h --fail-fast --jobs 8").out, one.out);
   EXPECT_EQ(take_findings(), findings);
 }
 
 TEST_F(TestCommand, AcceptedBugDoesNotStopTheSearch) {
   const Outcome found = run_program(
-      sandbox, {"test", "lock.json", "--set=accept.deleted-by-non-owner (no fault)=known"});
+      sandbox,
+      {"test", "lock.json", "--fail-fast", "--set=accept.deleted-by-non-owner (no fault)=known"});
   EXPECT_FALSE(has_text(found.out, "Stopped")) << found.out;
   EXPECT_TRUE(has_text(found.out, "clock error")) << found.out;  // The last trials have that.
 }
@@ -125,8 +137,10 @@ TEST_F(TestCommand, VariesTheTimingOfTheFilesOwnClients) {
 
 TEST_F(TestCommand, ResultsDoNotDependOnJobsOrShards) {
   for (const std::string budget : {" --budget 100runs", ""}) {
-    const std::string options = "--keep-going --faults pause" + budget;
+    const std::string options = "--faults pause" + budget;
     const Outcome one = test(options + " --jobs 1");
+    const fs::path report = sandbox.work() / "reports-out/test/report.md";
+    const std::string whole = contents(report);
     const auto findings = take_findings();
     ASSERT_FALSE(findings.empty());
     EXPECT_EQ(test(options + " --jobs 3").out, one.out);
@@ -134,16 +148,15 @@ TEST_F(TestCommand, ResultsDoNotDependOnJobsOrShards) {
     for (const char* shard : {" --shard 1/3", " --shard 2/3", " --shard 3/3"}) {
       EXPECT_EQ(test(options + shard).code, 0);
     }
-    const Outcome merged = run_program(sandbox, {"merge", "reports-out"});
-    EXPECT_EQ(merged.code, one.code);
-    EXPECT_EQ(merged.out, one.out);
+    // The merge prints only the worst run of a bug, because it does not see the first one arrive.
+    EXPECT_EQ(run_program(sandbox, {"merge", "reports-out"}).code, one.code);
+    EXPECT_EQ(contents(report), whole);
     EXPECT_EQ(take_findings(), findings);
   }
 }
 
 TEST_F(TestCommand, CtrlCKeepsTheFindings) {
-  StartedProgram program(sandbox,
-                         {"test", "lock.json", "--budget", "1h", "--jobs", "1", "--keep-going"});
+  StartedProgram program(sandbox, {"test", "lock.json", "--budget", "1h", "--jobs", "1"});
   ASSERT_TRUE(program.reaches(
       [&] { return has_text(contents(sandbox.path("err")), "Found deleted-by-non-owner"); }));
   program.interrupt();
@@ -169,6 +182,8 @@ TEST_F(TestCommand, BadInputGetsOneErrorBeforeAnythingRuns) {
       {"--faults slow_fsync", "\"slow_fsync\" is not a fault that this search can inject"},
       {"--max-faults 51", "expected 0 to 50"},
       {"--seed 2", "add --budget"},
+      {"--keep-going", "a test now goes on after a bug"},
+      {"--shard 1/2 --fail-fast", "remove --fail-fast"},
       {"--set servers=null", "lock.json:1:1: "},
       {"lock.json", "would have the same names"}};
   for (const auto& [options, message] : errors) {

@@ -37,7 +37,6 @@ TEST_F(Workflow, ServersAndLockAreEnoughForEveryCommand) {
   write_lock("get-then-del");
   const Outcome run = expect("run my-lock.json --seeds 20", 0, "runs the default workload");
   EXPECT_TRUE(run.out.starts_with("ok       my-lock ")) << run.out;
-  expect("compare my-lock.json --fault holder-pause --seeds 1", 0, "2 holders");
   expect("sweep my-lock.json --vary lock.ttl=1s,2s --seeds 2", 0, "runs the default workload");
   expect("list my-lock.json", 0, "my-lock");
 }
@@ -71,7 +70,8 @@ TEST_F(Workflow, OnlyServeNeedsNoLock) {
 
 TEST_F(Workflow, TestIsRedUntilTheBugIsGone) {
   write_lock("get-then-del");
-  const Outcome found = expect("test", 1, "BUG: deleted-by-non-owner causes two holders");
+  const Outcome found =
+      expect("test --fail-fast", 1, "BUG: deleted-by-non-owner causes two holders");
   EXPECT_LE(std::ranges::count(found.out + found.err, '\n'), 30) << found.out;
   EXPECT_TRUE(found.out.ends_with("\nfailed: my-lock.json: deleted-by-non-owner\n")) << found.out;
   EXPECT_TRUE(has_text(contents(sandbox.work() / "reports-out/test/annotations.txt"),
@@ -79,14 +79,16 @@ TEST_F(Workflow, TestIsRedUntilTheBugIsGone) {
 
   // The saved finding fails at once, and is not written again.
   const std::string saved = contents(sandbox.work() / kSaved);
-  EXPECT_FALSE(has_text(expect("test", 1, "Replayed 1 saved finding").out, "Covered"));
+  EXPECT_FALSE(has_text(expect("test --fail-fast", 1, "Replayed 1 saved finding").out, "Covered"));
   EXPECT_EQ(contents(sandbox.work() / kSaved), saved);
   const std::string replay = std::string("test ") + kSaved;
   EXPECT_TRUE(has_text(found.out, replay + "\n"));
   expect(replay, 1, "VIOLATED  deleted-by-non-owner");
   expect(replay + " --set accept.deleted-by-non-owner=known", 1);
-  expect(replay + " --keep-going", 2, "--keep-going has no effect");
-  expect("test --keep-going", 1, "Covered");
+  expect(replay + " --fail-fast", 2, "--fail-fast has no effect");
+  const Outcome whole = expect("test", 1, "Covered");
+  EXPECT_EQ(whole.out.find("BUG:"), whole.out.rfind("BUG:")) << whole.out;
+  EXPECT_EQ(std::ranges::distance(fs::directory_iterator(sandbox.work() / "my-lock.findings")), 1);
 
   // Neither a longer TTL nor another bug is a fix.
   expect("test --set lock.ttl=20s", 1, "BUG: deleted-by-non-owner");
@@ -204,18 +206,19 @@ TEST_F(Workflow, OldCommandLineGetsTheNewOne) {
 TEST_F(Workflow, TestSearchesEachLockOfAFolderButNoFinding) {
   write_lock("bare-del", "broken.json");
   write_lock("set-nx-px", "correct.json");
-  const Outcome first = expect("test . --max-faults 0 --keep-going", 1,
-                               "failed: broken.json: deleted-by-non-owner\n");
+  expect("test . --max-faults 0", 1, "failed: broken.json: deleted-by-non-owner\n");
 
   const std::string markdown = contents(sandbox.work() / "reports-out/test/report.md");
-  EXPECT_TRUE(has_text(markdown, "**NOT MET** | broken-bug-deleted-by-non-owner")) << markdown;
-  EXPECT_TRUE(has_text(markdown, "| ok | correct |")) << markdown;
+  EXPECT_TRUE(has_text(markdown, "**failed** broken: Found 1 bug")) << markdown;
+  EXPECT_TRUE(has_text(markdown, "**passed** correct: Found 0 bugs")) << markdown;
 
   fs::remove_all(sandbox.work() / "broken.findings");
   for (const char* shard : {"1/2", "2/2"}) {
     expect(std::string("test . --max-faults 0 --shard ") + shard, 0);
   }
-  EXPECT_EQ(expect("merge reports-out", 1).out, first.out);
+  fs::remove(sandbox.work() / "reports-out/test/report.md");
+  expect("merge reports-out", 1, "failed: broken.json: deleted-by-non-owner\n");
+  EXPECT_EQ(contents(sandbox.work() / "reports-out/test/report.md"), markdown);
 
   fs::create_directory(sandbox.work() / "more");
   write_lock("bare-del", "more/broken.json");
@@ -256,8 +259,7 @@ TEST_F(Workflow, NoOldReportSurvivesAFailedCommand) {
       {"test my-lock.json --max-faults 0 --junit copy",
        {"out/test/junit.xml", "out/test/report.md", "out/test/index.html", "copy"}},
       {"run my-lock.json --seeds 2 --json copy", {"out/junit.xml", "out/index.html", "copy"}},
-      {"sweep my-lock.json --vary lock.ttl=1s,2s --seeds 2", {"out/sweep.html"}},
-      {"compare my-lock.json --fault holder-pause --seeds 1", {"out/compare/matrix.md"}}};
+      {"sweep my-lock.json --vary lock.ttl=1s,2s --seeds 2", {"out/sweep.html"}}};
   const std::map<int, std::string> failures{
       {2, "{"}, {3, R"({ "servers": { "n1": {} }, "lock": { "driver": ["false"] } })"}};
 

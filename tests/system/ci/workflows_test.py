@@ -249,18 +249,20 @@ class Workflows(unittest.TestCase):
         self.assertIn("deleted-by-non-owner", (job.home / "summary").read_text())
         self.assertTrue(list(self.store.glob("holdfast-reports/locks/bare-del.findings/*.json")))
 
-    def test_action_runs_the_scenarios_beside_a_lock_file(self):
+    def test_action_compares_a_lock_with_its_baseline_and_runs_its_scenarios(self):
         for status, fencing in enumerate(["true", "false"]):
             job = Job(self.store)
             lock = job.work / "my lock.json"
             lock.write_text('{"servers": {"n1": {}}, "lock": {"ttl": "2s", "fencing": true}}')
-            subprocess.run([BUILD / "holdfast", "new", "--suite", lock], check=True, capture_output=True)
+            subprocess.run([BUILD / "holdfast", "test", "--update"], cwd=job.work, check=True, capture_output=True)
+            (job.work / "reports-out/test/my-lock.evidence/client-crash.json").rename(job.work / "crash.json")
             lock.write_text(lock.read_text().replace("true", fencing))
             (job.work / "tsconfig.json").write_text('{"compilerOptions": {}}')
             job.composite({"artifact": fencing})
             self.assertEqual(job.status, status, job.log)
-            self.assertIn("passed: no bug found in my lock.json", job.log)
-            self.assertEqual("NOT MET** | gc" in (job.home / "summary").read_text(), status == 1)
+            self.assertIn("1 of 1 expectations met", job.log)
+            summary = (job.home / "summary").read_text()
+            self.assertIn("| GC pause | yes | " + ["protected", r"**protected -\> damaged**"][status], summary)
 
     def test_action_does_not_evaluate_its_inputs(self):
         job = Job(self.store)

@@ -29,7 +29,6 @@ echo '{ "servers": { "n1": {} }, "lock": { "protocol": "bare-del", "ttl": "1s" }
 exits_with 1 holdfast test lock.json --faults pause --out known
 grep '^BUG: ' log
 exits_with 0 holdfast test lock.json --faults pause --set 'accept.deleted-by-non-owner (no fault)=known'
-exits_with 0 holdfast compare set-nx-px --fault holder-pause --seeds 2
 
 echo "== a driver without its packages names the installed script"
 exits_with 0 holdfast new mine --driver python

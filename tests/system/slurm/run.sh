@@ -95,7 +95,7 @@ compare() {  # holdfast arguments...
 
 start_cluster
 cp "$here/bare-del.json" .
-compare test bare-del.json --budget "${runs}runs" --keep-going
+compare test bare-del.json --budget "${runs}runs"
 [ -n "$(ls bare-del.findings)" ]
 compare run "$here/random-pauses.json" --seeds "$runs"
 compare sweep "$here/random-pauses.json" --vary lock.ttl=1s,2s --seeds "$runs"

@@ -26,13 +26,14 @@ std::vector<std::string> catalogue_files(const std::string& folder) {
   std::error_code error;
   fs::recursive_directory_iterator it(folder, fs::directory_options::skip_permission_denied, error);
 
-  // Skip hidden entries, everything below a hidden folder, and the packages of a Node.js driver.
+  // Skip hidden entries, the packages of a Node.js driver, and what `holdfast test` has written.
   for (; !error && it != fs::recursive_directory_iterator(); it.increment(error)) {
     const fs::path& path = it->path();
     const std::string name = path.filename();
     const bool is_npms =
         name == "node_modules" || name == "package.json" || name == "package-lock.json";
-    if (name.starts_with('.') || is_npms) {
+    const bool is_of_test = name.ends_with(kBaselineSuffix) || name.ends_with(kEvidenceSuffix);
+    if (name.starts_with('.') || is_npms || is_of_test) {
       it.disable_recursion_pending();
     } else if (path.extension() == ".json" && is_file(path) && !is_protocol_or_report(path)) {
       files.push_back(path);

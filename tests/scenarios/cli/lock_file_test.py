@@ -1,46 +1,16 @@
-"""Tests shared lock files, generated suites, their logs, and the advice for public incidents.
+"""Tests scenarios that share a lock file, and the advice for public incidents.
 
-usage: suite_test.py HOLDFAST [TEST...]
+usage: lock_file_test.py HOLDFAST [TEST...]
 """
 
 import json
-import os
-import re
-import subprocess
-import sys
-import tempfile
 import unittest
 from pathlib import Path
 
-PROGRAM = Path(sys.argv[1]).resolve()
+from project import Project
+
 INCIDENTS = Path(__file__).resolve().parent / "incidents"
-CI_PAGE = (INCIDENTS.parents[3] / "scenarios/docs/ci.md").read_text()
-PROTECTED = re.search(r"```jsonc\n(.*?)```", CI_PAGE, re.S)[1]
 PLAIN = {"servers": {"n1": {}}, "lock": {"ttl": "2s", "watchdog": False}}
-DRIVER = {"servers": {"n1": {}, "n2": {"replica_of": "n1"}}, "lock": {"driver": "redis-py", "ttl": "3s"}}
-ENVIRONMENT = {"HOLDFAST_PYTHON": "/usr/bin/python3"} | os.environ | {"PATH": f"{PROGRAM.parent}:{os.environ['PATH']}"}
-
-
-class Project(unittest.TestCase):
-    def setUp(self):
-        self.work = Path(self.enterContext(tempfile.TemporaryDirectory()))
-
-    def write(self, name, content):
-        (self.work / name).parent.mkdir(parents=True, exist_ok=True)
-        (self.work / name).write_text(content if isinstance(content, str) else json.dumps(content))
-
-    def read(self, name):
-        return (self.work / name).read_text()
-
-    def holdfast(self, command, *more, status=0):
-        words = ["holdfast", *command.split(), *more]
-        result = subprocess.run(words, cwd=self.work, env=ENVIRONMENT, capture_output=True, text=True, timeout=600)
-        self.assertEqual(result.returncode, status, result.stdout + result.stderr)
-        return result.stdout + result.stderr
-
-    def record(self, lock, status=0):
-        self.write("mylock.json", lock)
-        return self.holdfast("new --suite mylock.json", status=status)
 
 
 class LockFiles(Project):
@@ -86,8 +56,6 @@ class LockFiles(Project):
             "run clock-drift": 'did you mean "clocks"',
             "run gc-pause --set lock.driver=mylock.py": "--set lock_file=FILE",
             "test suite/a.json": "holdfast run",
-            "compare suite/a.json": "pass its lock file lock.json",
-            "new --suite suite/a.json": "pass its lock file lock.json",
         }.items():
             self.assertIn(fix, self.holdfast(command, status=2))
 
@@ -104,48 +72,6 @@ class LockFiles(Project):
         self.write("suite/b.json", json.dumps(self.scenario)[:-1])
         self.write("other.json", {"lock_file": "yarn.lock"})
         self.assertEqual(self.holdfast("list --files ."), "test lock.json\nrun suite/a.json\nrun suite/b.json\n")
-
-
-class Suites(Project):
-    def test_each_protection_is_guarded(self):
-        self.assertIn(self.record(PROTECTED), CI_PAGE)
-        self.assertIn("7 of 7", self.holdfast("run mylock.suite"))
-        self.assertIn("The data is safe in 7 of 7", self.read("reports-out/index.html"))
-        self.assertIn(">overlap, data protected<", self.read("reports-out/index.html"))
-
-        for setting, off, scenario, reason in [
-            ('"fencing": true', '"fencing": false', "gc-pause", "remedy:.*fencing tokens"),
-            ('"replicas": 1', '"replicas": 0', "split-brain", "remedy: WAIT"),
-            ('"watchdog": true', '"watchdog": false', "long-work", "cause:.*no watchdog"),
-        ]:
-            self.write("mylock.json", PROTECTED.replace(setting, off))
-            log = self.holdfast("run mylock.suite --seeds 10", status=1)
-            failure = re.search(rf"^{scenario} \(sim\).*?\n\n", log, re.M | re.S)[0]
-            self.assertRegex(failure, reason)
-            self.assertNotIn('"expect"', failure)
-            self.assertIn("|---:|\n| **NOT MET**", self.read("reports-out/report.md"))
-            self.holdfast(re.search("replay: holdfast (.*)", failure)[1], status=1)
-
-    def test_bug_is_never_expected(self):
-        self.holdfast("new mylock --driver python")
-        self.write("mylock.py", self.read("mylock.py").replace("self.client.get(self.key) == self.token and ", ""))
-        self.assertRegex(self.holdfast("new --suite mylock.json", status=1), "gc-pause +BUG.*deleted-by-non-owner")
-        log = self.holdfast("run mylock.suite/gc-pause.json --allow-exec --seeds 2", status=1)
-        self.assertIn("cause:  bug (deleted-by-non-owner)", log)
-
-    def test_suite_is_not_overwritten(self):
-        self.assertRegex(self.record(PLAIN), "lost-replication +left out")
-        self.assertIn("already exists", self.record(PLAIN, status=2))
-
-    def test_faults_hit_a_majority_of_redlock(self):
-        lock = {"servers": {name: {} for name in "vwxyz"}, "lock": PLAIN["lock"] | {"algorithm": "redlock"}}
-        self.assertRegex(self.record(lock), "(?s)restart +survives.*clock-drift +does not survive: two holders")
-        self.holdfast("run mylock.suite")
-
-    def test_faults_hit_the_shard_of_the_lock(self):
-        servers = {name: {} for name in "xyz"} | {name + "r": {"replica_of": name} for name in "xyz"}
-        lock = {"servers": servers, "cluster": {"node_timeout": "1s"}, "lock": {"ttl": "10s"}}
-        self.assertRegex(self.record(lock), "lost-replication +does not survive: two holders")
 
 
 class Advice(Project):
@@ -193,17 +119,8 @@ class Advice(Project):
 
 
 class Live(Project):
-    def test_protected_lock(self):
-        self.record(PROTECTED)
-        self.assertIn("14 of 14", self.holdfast("run mylock.suite --world both"))
-        self.assertIn("On real Redis: confirmed", self.read("reports-out/gc-pause-sim-seed-1.html"))
-
-    def test_driver(self):
-        self.record(DRIVER)
-        self.assertIn("14 of 14", self.holdfast("run mylock.suite --world both"))
-
     def test_incidents(self):
         self.assertIn("16 of 16", self.holdfast("run --world both", INCIDENTS))
 
 
-unittest.main(argv=sys.argv[:1] + sys.argv[2:])
+unittest.main()

@@ -1,0 +1,233 @@
+#include "reports/check/measure.h"
+
+#include <algorithm>
+#include <map>
+#include <span>
+#include <tuple>
+#include <utility>
+#include <vector>
+
+#include "reports/check/accesses.h"
+
+namespace holdfast::check {
+namespace {
+
+// Sorted intervals that do not overlap.
+using Periods = std::vector<Interval>;
+
+// Returns the periods in which at least `least` of the intervals overlap.
+Periods covered_periods(const std::vector<Interval>& intervals, std::int64_t least = 1) {
+  // At the same time, a beginning sorts before an end, so an empty interval is a period too.
+  constexpr int kBegin = 0, kEnd = 1;
+  std::vector<std::pair<Nanos, int>> edges;
+  edges.reserve(2 * intervals.size());
+  for (const Interval& one : intervals) {
+    edges.insert(edges.end(), {{one.begin, kBegin}, {std::max(one.begin, one.end), kEnd}});
+  }
+  std::ranges::sort(edges);
+
+  Periods periods;
+  std::int64_t open = 0;
+  for (const auto& [at, edge] : edges) {
+    if (edge == kBegin && ++open == least) periods.push_back({at, at});
+    if (edge == kEnd && open-- == least) periods.back().end = at;
+  }
+  return periods;
+}
+
+std::span<const Interval> periods_touching(const Periods& periods, Interval time) {
+  const auto first = std::ranges::lower_bound(periods, time.begin, {}, &Interval::end);
+  return {first, std::ranges::upper_bound(first, periods.end(), time.end, {}, &Interval::begin)};
+}
+
+// Returns the periods in which a fault was in progress. A fault with a duration lasts until its
+// end, and a server's crash until its restart. Of the faults that never end, only those that hold
+// up messages count. A lock has to get over the others, such as a crashed holder or a dead master.
+Periods fault_periods(const CheckContext& context) {
+  using history::Symptom;
+  if (context.timeline.faults.empty()) return {};
+
+  std::vector<Interval> faults;
+  std::map<std::tuple<std::int64_t, ActorId, NodeId>, const Event*> running;
+  std::map<NodeId, Nanos> down_since;
+  for (const Event& event : context.history.events) {
+    if (event.is(Kind::fault_fired)) {
+      running[{event.fault_number(), event.actor, event.node}] = &event;
+    } else if (event.is(Kind::fault_ended)) {
+      const auto fired = running.extract({event.fault_number(), event.actor, event.node});
+      if (fired) faults.push_back({fired.mapped()->at, event.at});
+    } else if (event.is(Kind::node_crashed)) {
+      down_since.try_emplace(event.node, event.at);
+    } else if (event.is(Kind::node_started)) {
+      const auto crash = down_since.extract(event.node);
+      if (crash) faults.push_back({crash.mapped(), event.at});
+    }
+  }
+
+  for (const auto& [id, fired] : running) {
+    const Symptom symptom = fired->symptom();
+    const bool holds_up_messages = symptom == Symptom::paused || symptom == Symptom::partitioned ||
+                                   symptom == Symptom::slow_replies;
+    if (holds_up_messages) faults.push_back({fired->at, context.timeline.end});
+  }
+  return covered_periods(faults);
+}
+
+// The time in which one caller wants one lock.
+struct Demand {
+  ActorId caller = 0;
+  LockIndex lock = kNoLock;
+  Interval time;
+};
+
+// Returns a demand for each acquire call, ordered like Timeline::calls. A caller that soon repeats
+// a failed call wants the lock in between, too.
+std::vector<Demand> list_demands(const CheckContext& context) {
+  std::vector<Demand> demands;
+  const Grant* previous = nullptr;
+  for (const GrantIndex index : context.timeline.calls) {
+    const Grant& call = context.grant(index);
+    if (!call.called.happened()) continue;
+    const Interval time{call.called.at, call.time_of(call.returned, context.timeline.end)};
+
+    const Nanos pause = longest_pause_of_waiter(call.setup->ttl, call.setup->poll) + kTransit;
+    const bool is_retry = previous != nullptr && !previous->acquired &&
+                          previous->same_owner(call) && previous->lock == call.lock &&
+                          time.begin - demands.back().time.end <= pause;
+    if (is_retry) {
+      demands.back().time.end = time.end;
+    } else {
+      demands.push_back({call.actor, call.lock, time});
+    }
+    previous = &call;
+  }
+  return demands;
+}
+
+// Finds the longest time for which a caller wanted a lock that nobody held.
+class UnusedTime {
+ public:
+  explicit UnusedTime(const CheckContext& context)
+      : context_(context), faults_(fault_periods(context)), demands_(list_demands(context)) {
+    std::vector<Interval> sections;
+    for (std::size_t lock = 0; lock < context.timeline.of_lock.size(); ++lock) {
+      sections.clear();
+      for (const GrantIndex index : context.timeline.of_lock[lock].acquired) {
+        sections.push_back(context.grant(index).section);
+      }
+      held_.push_back(covered_periods(sections, context.history.setup.locks[lock].permits));
+    }
+  }
+
+  void measure(Measurement& longest) const {
+    for (const Demand& demand : demands_) {
+      const bool is_in_group = context_.lock(demand.lock).group != 0;
+      const Periods of_group = is_in_group ? held_in_group(demand) : Periods();
+      const Periods& held = is_in_group ? of_group : held_[demand.lock];
+
+      Nanos free_from = demand.time.begin;
+      for (const Interval& hold : periods_touching(held, demand.time)) {
+        consider(demand, {free_from, hold.begin}, longest);
+        free_from = hold.end;
+      }
+      consider(demand, {free_from, demand.time.end}, longest);
+    }
+  }
+
+ private:
+  // Returns the periods around `demand` in which any lock that its caller wants together with that
+  // one is held. Such a caller cannot use the others either.
+  Periods held_in_group(const Demand& demand) const {
+    const auto end_of = [](const Demand& one) {
+      return std::tuple(one.caller, one.lock, one.time.end);
+    };
+    std::vector<Interval> holds;
+    for (LockIndex lock = 0; lock < static_cast<LockIndex>(held_.size()); ++lock) {
+      if (context_.lock(lock).group != context_.lock(demand.lock).group) continue;
+      const auto other = std::ranges::lower_bound(
+          demands_, std::tuple(demand.caller, lock, demand.time.begin), {}, end_of);
+      const bool is_wanted = other != demands_.end() && other->caller == demand.caller &&
+                             other->lock == lock && other->time.begin <= demand.time.end;
+      if (!is_wanted) continue;
+      const auto periods = periods_touching(held_[lock], demand.time);
+      holds.insert(holds.end(), periods.begin(), periods.end());
+    }
+    return covered_periods(holds);
+  }
+
+  // Keeps the time `free` of a demand if it is the longest so far.
+  void consider(const Demand& demand, Interval free, Measurement& longest) const {
+    if (free.empty()) return;
+    Nanos length = free.length();
+    for (const Interval& fault : periods_touching(faults_, free)) {
+      length -= intersection(fault, free).length();
+    }
+
+    const history::LockSetup& lock = context_.lock(demand.lock);
+    const auto& grants = context_.timeline.of_lock[demand.lock].acquired;
+    const bool recovers = !grants.empty() && context_.grant(grants.back()).returned.at >= free.end;
+    const bool outlasts_demand = free.end == demand.time.end && !recovers;
+    if (outlasts_demand && length > longest_stall(lock.ttl, lock.poll)) length = kForEver;
+
+    if (length <= longest.unused) return;
+    longest.unused = length;
+    longest.unused_from = free.begin;
+    longest.waiter = demand.caller;
+  }
+
+  const CheckContext& context_;
+  const Periods faults_;
+  const std::vector<Demand> demands_;
+  std::vector<Periods> held_;  // For each lock, when all of its permits were in use.
+};
+
+// Returns true if a holder read the resource, and wrote it after another client had done so. Unlike
+// the property lost-update, this needs no declaration, because it looks only at single holds.
+bool has_lost_update(const CheckContext& context, ResourceId resource) {
+  std::vector<Moment>& seen = context.workspace.moments;  // When each grant last saw the value.
+  seen.assign(context.timeline.grants.size(), Moment());
+  Moment written;
+  ActorId writer = 0;
+  bool is_lost = false;
+
+  for_each_accepted(context, resource, [&](const Event& event, Moment now, GrantIndex grant) {
+    if (event.is_write()) {
+      is_lost |= seen[grant].before(written) && writer != event.actor;
+      written = now;
+      writer = event.actor;
+    } else if (grant != 0) {
+      seen[grant] = now;
+    }
+  });
+  return is_lost;
+}
+
+DataState measure_data(const CheckContext& context) {
+  const history::Setup& setup = context.history.setup;
+  const auto shows_damage = [&](const CheckInfo& check) {
+    return is_damage(check.id) && context.result[check.id].state == State::violated;
+  };
+  if (std::ranges::any_of(all_checks(), shows_damage)) return DataState::damaged;
+
+  const auto is_semaphore = [](const history::LockSetup& lock) { return lock.permits > 1; };
+  if (context.timeline.accesses.empty() || std::ranges::any_of(setup.locks, is_semaphore)) {
+    return DataState::not_tested;
+  }
+
+  const auto is_lost = [&](ResourceId resource) { return has_lost_update(context, resource); };
+  if (std::ranges::any_of(setup.guarded, is_lost)) return DataState::damaged;
+  const auto is_accepted = [&](EventIndex access) { return context.event(access).is_accepted(); };
+  return std::ranges::all_of(context.timeline.accesses, is_accepted) ? DataState::safe
+                                                                     : DataState::fenced;
+}
+
+}  // namespace
+
+void measure(CheckContext& context) {
+  Measurement& measured = context.result.measured;
+  measured = {.two_holders = context.result[Check::mutual_exclusion].state == State::violated,
+              .data = measure_data(context)};
+  UnusedTime(context).measure(measured);
+}
+
+}  // namespace holdfast::check

@@ -1,0 +1,35 @@
+// The harm that a run did to the callers of a lock. A measurement knows no excuse, and does not ask
+// what the lock promises, so it means the same for every lock and in both worlds.
+// Whether that harm is a bug is a separate question, which contract/contract.h answers.
+#pragma once
+
+#include <cstdint>
+#include <limits>
+
+#include "reports/history/event.h"
+
+namespace holdfast::check {
+
+// What happened to the guarded resources. Later values are worse.
+enum class DataState : std::uint8_t {
+  not_tested,  // No client accessed one, or the lock is a semaphore, which orders no accesses.
+  safe,
+  fenced,   // A resource rejected an access because of its fencing token, and nothing was damaged.
+  damaged,  // A resource accepted a stale write, lost an update, or failed one of its checks.
+};
+
+inline constexpr history::Nanos kForEver = std::numeric_limits<history::Nanos>::max();
+
+struct Measurement {
+  bool two_holders = false;  // For a semaphore: more holders than permits.
+  DataState data = DataState::not_tested;
+
+  // The longest time for which a caller wanted a lock that nobody held, without the time in which a
+  // fault was in progress. It is kForEver if that time exceeded longest_stall(), and nobody got the
+  // lock again before the run ended.
+  history::Nanos unused = 0;
+  history::Nanos unused_from = 0;  // When that time began.
+  history::ActorId waiter = 0;     // The caller. 0 if `unused` is 0.
+};
+
+}  // namespace holdfast::check

@@ -1,0 +1,98 @@
+#include "scenarios/src/cli/table_files.h"
+
+#include <fmt/format.h>
+#include <unistd.h>
+
+#include <filesystem>
+
+#include "reports/output_files.h"
+#include "reports/render/escape.h"
+#include "scenarios/src/cli/command_line.h"
+#include "scenarios/src/model/files/catalogue_files.h"
+#include "scenarios/src/model/files/file_text.h"
+#include "scenarios/src/model/json/overrides.h"
+#include "scenarios/src/search/table_text.h"
+
+namespace holdfast::cli {
+namespace {
+
+namespace fs = std::filesystem;
+
+// Returns the folder for the evidence of a lock file, relative to the report folder.
+fs::path evidence_folder(const std::string& lock_file) {
+  return fs::path("test") / (report::file_name(model::stem(lock_file)) + model::kEvidenceSuffix);
+}
+
+}  // namespace
+
+std::optional<search::Baseline> read_baseline(const search::Subject& subject,
+                                              bool will_be_replaced) {
+  const std::string path = baseline_path(subject);
+  if (std::error_code missing; !exists(fs::symlink_status(path, missing))) return std::nullopt;
+  if (subject.scenario.application) {
+    bad_input(path + ": an application has no table that this could be compared with; delete it");
+  }
+
+  const auto text = model::is_file(path) ? model::read_text_file(path) : std::nullopt;
+  if (!text) bad_input(path + ": this baseline cannot be read; restore or delete it");
+  auto parsed = search::parse_baseline(*text, path);
+  if (auto* baseline = std::get_if<search::Baseline>(&parsed)) return std::move(*baseline);
+  if (will_be_replaced) return std::nullopt;
+  print_all({std::get<model::ParseError>(parsed)});
+  throw Exit{kBadInput};
+}
+
+std::optional<std::string> update_baseline(const search::Subject& subject,
+                                           const search::Exploration& done) {
+  if (subject.scenario.application) return std::nullopt;
+  const std::string path = baseline_path(subject);
+  if (interrupted || !done.table || !done.why_failed().empty()) {
+    const bool has_failing_finding =
+        std::ranges::any_of(done.findings, &search::ExplainedExample::fails);
+    print_escaped_line(fmt::format("Did not record {}: {}.", path,
+                                   has_failing_finding
+                                       ? R"(fix each finding first, or list it in "accept")"
+                                       : "the test is incomplete"));
+    return std::nullopt;
+  }
+
+  auto problem = report::write_file(path, baseline_text(make_baseline(subject, *done.table)));
+  if (!problem) print_escaped_line("Recorded " + path + ". Commit it.");
+  return problem;
+}
+
+void name_evidence(const std::string& out, const search::Subject& subject, search::Table& table) {
+  const model::DriverSpec* const driver = subject.scenario.lock.driver();
+  const bool runs_own_code = driver != nullptr && !driver->folder.empty();
+  for (search::TableRow& row : table.rows) {
+    for (search::Evidence& one : row.evidence) {
+      one.file = out / evidence_folder(subject.scenario.file) / (one.name + ".json");
+      const std::uint64_t seed = one.run.seed;
+      one.run.reproduce =
+          fmt::format("{} run {}{}{} {}", program_name, model::shell_word(one.file),
+                      runs_own_code ? " --allow-exec" : "",
+                      seed == search::kTrialSeed ? "" : fmt::format(" --seed {} --seeds 1", seed),
+                      one.run.is_trace ? "--trace" : "--explain");
+    }
+  }
+}
+
+std::optional<std::string> write_evidence(const std::string& out, const search::Exploration& done) {
+  if (!done.table) return std::nullopt;
+  const fs::path folder = evidence_folder(done.file);
+  if (auto problem = report::create_folder(out, folder)) return problem;
+
+  for (const std::string& old : model::json_files(out / folder)) {
+    const search::Evidence gone{.name = model::stem(old)};
+    unlink(old.c_str());
+    unlink((fs::path(out) / "test" / (page_name(done, gone) + ".html")).c_str());
+  }
+  for (const search::TableRow& row : done.table->rows) {
+    for (const search::Evidence& one : row.evidence) {
+      if (auto problem = report::write_file(one.file, one.text)) return problem;
+    }
+  }
+  return std::nullopt;
+}
+
+}  // namespace holdfast::cli

@@ -1,0 +1,274 @@
+// Renders the files that a test writes for people and for CI.
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+
+#include <nlohmann/json.hpp>
+
+#include "reports/explain/harm.h"
+#include "reports/render/escape.h"
+#include "reports/render/formats.h"
+#include "reports/render/html.h"
+#include "reports/text/plain_text.h"
+#include "scenarios/src/search/summary.h"
+#include "scenarios/src/search/table_text.h"
+
+namespace holdfast::search {
+namespace {
+
+using Json = nlohmann::ordered_json;
+using report::counted;
+
+// Returns the finding as the result of its scenario.
+report::ScenarioResult finding_result(const ExplainedExample& example) {
+  report::ScenarioResult result;
+  result.name = example.name;
+  result.world = history::World::sim;
+  result.met = true;
+  result.description = example.finding.reason();
+  if (example.is_explained) {
+    result.violations.emplace_back(example.run).fixes = example.fixes;
+    result.violations.back().on_real_redis = example.live;
+  }
+  return result;
+}
+
+// Returns the labels and texts that explain a worse row, and what has changed, one per line.
+std::string regression_text(const Exploration& search, const TableRow& row) {
+  std::string text;
+  for (const auto& [label, detail] : regression_details(row)) {
+    text += fmt::format("{}: {}\n", label, detail);
+  }
+  return fmt::format("{}{}", text, fmt::join(baseline_notes(search), "\n"));
+}
+
+// Adds each row of the search's table as the result of a scenario, or as a skipped one.
+void add_rows(const Exploration& search, report::Report& all) {
+  for (const TableRow& row : search.table->rows) {
+    const std::string name = search.name + ": " + row.name;
+    if (!row.worst && !search.fails(row)) {
+      all.skipped.push_back({name, search.file, history::World::sim, "not tested"});
+      continue;
+    }
+
+    report::ScenarioResult& result = all.scenarios.emplace_back();
+    result.name = name;
+    result.file = search.file;
+    result.world = history::World::sim;
+    result.met = !search.fails(row);
+    result.expectation_text = row.before ? "at worst " + harm_text(*row.before) : "any result";
+    result.verdict_text = row.worst ? harm_text(*row.worst) : "not tested";
+    if (result.met) continue;
+    result.not_met_reason = "worse than the baseline: " + result.verdict_text;
+    result.verdict_text += "\n" + regression_text(search, row);
+  }
+}
+
+// Returns each search, row and finding as the result of a scenario, which is met unless it fails
+// the command.
+report::Report as_report(const std::vector<Exploration>& explorations) {
+  report::Report all;
+  for (const Exploration& one : explorations) {
+    report::ScenarioResult& search = all.scenarios.emplace_back();
+    search.name = one.name;
+    search.file = one.file;
+    search.seconds = one.seconds;
+    search.description = "A search of " + counted(one.result.runs, "run");
+    search.world = history::World::sim;
+    search.interrupted = one.was_interrupted;
+    search.met =
+        one.why_untested().empty() && one.result.why_incomplete().empty() && !one.was_interrupted;
+    search.expectation_text = "all planned runs test the lock";
+    search.verdict_text = one.headline();
+    for (const auto& warning : one.result.version_warnings) search.verdict_text += "; " + warning;
+    if (one.table) add_rows(one, all);
+
+    for (const ExplainedExample& example : one.findings) {
+      report::ScenarioResult& result = all.scenarios.emplace_back(finding_result(example));
+      result.file = one.file;
+      result.met = !example.fails;
+      result.expectation_text = example.fails ? "no such finding" : "does not fail the test";
+      result.verdict_text = fmt::format("{}, {}", example.harm, name(example.finding.label()));
+      if (!example.accepted.empty()) result.verdict_text += "; accepted: " + example.accepted;
+      if (example.fails) result.not_met_reason = example.labelled().text();
+      // Omit the details of a weakness or design limit that does not fail: it has its own page.
+      if (!example.fails && !example.finding.is_bug()) result.violations.clear();
+    }
+  }
+  return all;
+}
+
+// Returns the tables, what got worse, and the findings, for a pull request.
+std::string render_test_markdown(const std::vector<Exploration>& explorations) {
+  const auto md = [](const std::string& text) {
+    return report::escape_markdown(report::without_local_paths(text));
+  };
+  std::string verdicts, details;
+  for (const Exploration& one : explorations) {
+    const bool has_passed = one.why_failed().empty() && !one.was_interrupted;
+    verdicts += fmt::format("- **{}** {}: {}.\n", has_passed ? "passed" : "failed", md(one.name),
+                            md(one.headline()));
+    for (const auto& warning : one.result.version_warnings) verdicts += "  - " + md(warning) + "\n";
+
+    for (const ExplainedExample& example : one.findings) {
+      if (example.finding.is_limit() && !example.fails) continue;
+      verdicts +=
+          fmt::format("  - {}: {}{}\n", name(example.finding.label()), md(heading(example)),
+                      example.accepted.empty() ? "" : "; accepted: " + md(example.accepted));
+      const report::ScenarioResult shown = finding_result(example);
+      if (example.is_explained && (example.fails || example.finding.is_bug())) {
+        details += render_markdown(shown, shown.violations.front());
+      }
+    }
+    if (!one.table) continue;
+
+    for (const std::string& note : baseline_notes(one)) verdicts += "  - " + md(note) + "\n";
+    for (const TableRow& row : one.table->rows) {
+      if (!one.fails(row)) continue;
+      details += fmt::format("### {}: {} got worse\n\n", md(one.name), md(row.name));
+      for (const auto& [label, detail] : regression_details(row)) {
+        details += fmt::format("- {}: {}\n", report::capitalized(label), md(detail));
+      }
+      details += "\n";
+    }
+  }
+  return fmt::format("# Holdfast test\n\n{}\n{}\n{}", verdicts, tables_as_markdown(explorations),
+                     details);
+}
+
+Json table_json(const Table& table) {
+  constexpr std::array kChanges{"none", "better", "new", "worse"};
+  Json rows = Json::array();
+  for (const TableRow& row : table.rows) {
+    Json entry = {{"row", report::valid_utf8(row.name)},
+                  {"meaning", row.meaning},
+                  {"tested", row.worst.has_value()},
+                  {"bug", row.has_bug},
+                  {"change", kChanges[static_cast<std::size_t>(row.change)]}};
+    if (row.worst) {
+      const std::chrono::duration<double> unused = Duration(row.worst->unused);
+      entry["two_holders"] = row.worst->two_holders;
+      entry["data"] = report::name(row.worst->data);
+      entry["unused"] = row.worst->unused == check::kForEver ? Json() : Json(unused.count());
+      for (const Column column : kColumns) {
+        entry["evidence"].push_back(report::valid_utf8(row.evidence_of(column).file));
+      }
+    }
+    rows.push_back(std::move(entry));
+  }
+  return rows;
+}
+
+// Returns the GitHub workflow commands that mark the line of each failing finding, or else its lock
+// file. A failing row marks the lock file.
+std::string render_annotations(const std::vector<Exploration>& explorations) {
+  const auto encoded = [](const std::string& text, std::string_view reserved) {
+    std::string out;
+    for (const char c : report::escape_terminal(text)) {
+      out += reserved.find(c) == reserved.npos ? std::string(1, c) : fmt::format("%{:02X}", int{c});
+    }
+    return out;
+  };
+
+  std::string text;
+  for (const Exploration& one : explorations) {
+    for (const ExplainedExample& example : one.findings) {
+      if (!example.fails) continue;
+      const report::SourceLocation& location = example.run.location;
+      const auto place =
+          location.is_users ? location.stack[location.chosen] : report::Frame{one.file, 1, ""};
+      const report::LabelledCause cause = example.labelled();
+      text += fmt::format("::error file={},line={},title={}::{}\n", encoded(place.file, "%:,"),
+                          place.line, encoded(heading(example), "%:,"),
+                          encoded(cause.reason + " " + cause.remedy, "%"));
+    }
+
+    for (std::size_t i = 0; one.table && i < one.table->rows.size(); ++i) {
+      const TableRow& row = one.table->rows[i];
+      if (!one.fails(row)) continue;
+      const std::string now = row.worst ? harm_text(*row.worst) : "not tested";
+      text +=
+          fmt::format("::error file={},line=1,title={}::{}\n", encoded(one.file, "%:,"),
+                      encoded(row.name + " got worse", "%:,"),
+                      encoded("Before: " + harm_text(*row.before) + ". Now: " + now + ".", "%"));
+    }
+  }
+  return text;
+}
+
+// Returns the searches and their findings for other programs. test.md lists the keys.
+std::string render_findings_json(const std::vector<Exploration>& explorations) {
+  const auto describe = [](const check::Finding& one) {
+    return Json{
+        {"label", name(one.label())},
+        {"id", report::valid_utf8(one.id())},
+        {"cause", one.entry().name},
+        {"property",
+         one.harmed == check::Property::none ? "" : name(static_cast<check::Check>(one.harmed))},
+        {"call", one.is_limit() ? "" : name(one.call)}};
+  };
+
+  Json searches = Json::array();
+  for (const Exploration& one : explorations) {
+    Json findings = Json::array();
+    for (const ExplainedExample& example : one.findings) {
+      Json entry = {{"name", report::valid_utf8(example.name)}, {"first_run", example.first_run}};
+      entry.update(describe(example.finding));
+      for (const report::Frame& frame : example.run.location.stack) {
+        entry["stack"].push_back(report::valid_utf8(frame.text()));
+      }
+      entry["also"] = Json::array();
+      for (const auto& other : example.same_line) entry["also"].push_back(describe(other));
+      findings.push_back(std::move(entry));
+    }
+    searches.push_back({{"name", report::valid_utf8(one.name)},
+                        {"versions", one.versions},
+                        {"runs", one.result.runs},
+                        {"tested", one.why_untested().empty()},
+                        {"complete", one.result.why_incomplete().empty() &&
+                                         !one.result.stopped_at_bug && !one.result.is_replay},
+                        {"interrupted", one.was_interrupted},
+                        {"seconds", one.seconds},
+                        {"seconds_after_search", one.seconds_after_search},
+                        {"table", one.table ? table_json(*one.table) : Json::array()},
+                        {"findings", findings}});
+  }
+  return Json{{"holdfast_findings", 1}, {"searches", searches}}.dump(1) + "\n";
+}
+
+void add_evidence_pages(const Exploration& search, std::map<std::string, std::string>& pages) {
+  for (const TableRow& row : search.table->rows) {
+    for (const Evidence& evidence : row.evidence) {
+      report::ScenarioResult shown;
+      shown.name = search.name + ": " + row.name;
+      shown.description = row.meaning;
+      shown.file = evidence.file;
+      shown.world = history::World::sim;
+      shown.met = true;
+      pages[page_name(search, evidence) + ".html"] =
+          report::render_html(shown, evidence.run, evidence.text);
+    }
+  }
+}
+
+}  // namespace
+
+std::map<std::string, std::string> render_pages(const std::vector<Exploration>& explorations) {
+  std::map<std::string, std::string> pages{{"junit.xml", render_junit(as_report(explorations))},
+                                           {"report.md", render_test_markdown(explorations)},
+                                           {"findings.json", render_findings_json(explorations)},
+                                           {"annotations.txt", render_annotations(explorations)}};
+
+  pages["index.html"] = render_search_page(explorations);
+  for (const Exploration& one : explorations) {
+    for (const ExplainedExample& example : one.findings) {
+      if (!example.is_explained) continue;
+      const report::ScenarioResult shown = finding_result(example);
+      pages[example.name + ".html"] =
+          report::render_html(shown, shown.violations.front(), example.text);
+    }
+    if (one.table) add_evidence_pages(one, pages);
+  }
+  return pages;
+}
+
+}  // namespace holdfast::search

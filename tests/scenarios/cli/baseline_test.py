@@ -1,0 +1,364 @@
+"""Tests the table of `holdfast test`, its evidence, and its comparison with a baseline.
+
+usage: baseline_test.py HOLDFAST [TEST...]
+"""
+
+import json
+import re
+import shutil
+import signal
+import unittest
+from pathlib import Path
+from xml.etree import ElementTree
+
+from project import Project
+
+HERE = Path(__file__).resolve().parent
+CI_PAGE = (HERE.parents[2] / "scenarios/docs/ci.md").read_text()
+PROTECTED = re.search(r"```jsonc\n(.*?)```", CI_PAGE, re.S)[1]  # The built-in lock on Sentinel.
+ONE_SERVER = {"n1": {}}
+PLAIN = {"servers": ONE_SERVER, "lock": {"protocol": "set-nx-px", "ttl": "10s"}}
+FENCED = {"servers": ONE_SERVER, "lock": {"ttl": "2s", "fencing": True}}
+REPLICATED = {"n1": {}, "n2": {"replica_of": "n1"}}
+BASELINE = "mylock.baseline.json"
+
+
+def with_lock(file, **settings):
+    return file | {"lock": file["lock"] | settings}
+
+
+class Locks(Project):
+    def record(self, lock):
+        self.write("mylock.json", lock)
+        return self.holdfast("test mylock.json --update")
+
+    def table(self, search=0):
+        """Returns the rows of the last test by name."""
+        rows = json.loads(self.read("reports-out/test/findings.json"))["searches"][search]["table"]
+        return {row["row"]: row for row in rows}
+
+    def rows_that_are(self, change):
+        return {name for name, row in self.table().items() if row["change"] == change}
+
+    def assert_worse(self, lock, row, *phrases, options=()):
+        """Expects the lock file to fail in this row, without a bug."""
+        self.write("mylock.json", lock)
+        log = self.holdfast("test mylock.json", *options, status=1)
+        self.assertIn(row, self.rows_that_are("worse"), log)
+        self.assertNotIn("BUG", log)
+        for phrase in (f"WORSE: {row}\n", *phrases):
+            self.assertIn(phrase, log)
+        return log
+
+    def edit_baseline(self, edit):
+        baseline = json.loads(self.read(BASELINE))
+        edit(baseline)
+        self.write(BASELINE, baseline)
+
+    def assert_separates_twins(self, name, row, faults):
+        shutil.copy(HERE / f"twins/{name}.py", self.work)
+        twin = json.loads((HERE / f"twins/{name}.json").read_text())
+        self.record(twin)
+        self.assert_worse(with_lock(twin, options={"broken": True}), row, "lock.options.broken: false -> true",
+                          options=faults.split())
+
+
+class Cases(Locks):
+    def test_tables_side_by_side_tell_a_bare_del_from_a_correct_lock(self):
+        self.write("bare-del.json", with_lock(PLAIN, protocol="bare-del"))
+        self.write("correct.json", PLAIN)
+        log = self.holdfast("test bare-del.json correct.json", status=1)
+        self.assertRegex(log, r"\n +bare-del.json \(TTL 10 s\) +correct.json \(TTL 10 s\)\n")
+        self.assertRegex(log, r"\nGC pause +yes +damaged +[\d.]+ s +bug +yes +damaged +[\d.]+ s\n")
+        self.assertFalse(any(row["bug"] for row in self.table(1).values()))
+
+    def test_lock_that_takes_its_own_key_for_a_rivals_is_worse(self):
+        self.assert_separates_twins("own_key", "lost reply", "--faults drop_reply")
+        self.assertAlmostEqual(self.table()["lost reply"]["unused"], 5, delta=0.5)  # The TTL.
+
+    def test_row_that_no_longer_applies_is_worse(self):
+        self.record(FENCED | {"servers": REPLICATED})
+        log = self.assert_worse(FENCED, "lost replication", "no longer applies", 'servers.n2.replica_of: "n1" -> not set')
+        self.assertRegex(log, r"\nsplit brain +not tested +WORSE\n")
+
+        self.record(FENCED)
+        self.assertNotIn("split brain", self.read(BASELINE))
+
+
+class Protections(Locks):
+    """Each test takes one protection from the lock of ci.md. The log must name the setting."""
+
+    def assert_guarded(self, edits, row, *phrases):
+        self.record(PROTECTED)
+        weaker = PROTECTED
+        for old, new in edits.items():
+            weaker = weaker.replace(old, new)
+        return self.assert_worse(weaker, row, *phrases)
+
+    def test_fencing(self):
+        log = self.assert_guarded({'"fencing": true': '"fencing": false'}, "GC pause", "lock.fencing: true -> false")
+        shown = re.search(r"\$ holdfast test\n(.*?)```", CI_PAGE, re.S)[1]
+        for part in shown.split("...\n"):
+            self.assertIn(part, log)
+
+    def test_fencing_of_reads(self):
+        self.assert_guarded({'"lock":': '"guarded": { "data": { "fencing": "writes" } }, "lock":'}, "GC pause",
+                            'guarded.data.fencing: true -> "writes"')
+
+    def test_wait(self):
+        self.assert_guarded({'"replicas": 1': '"replicas": 0'}, "split brain", "lock.replicas: 1 -> 0")
+
+    def test_confirmed_renewals(self):
+        self.assert_guarded({'"replicas": 1': '"replicas": 1, "confirm_renewals": false'}, "split brain",
+                            "lock.confirm_renewals: not set -> false")
+
+    def test_watchdog(self):
+        self.assert_guarded({'"watchdog": true': '"watchdog": false'}, "clock drift", "lock.watchdog: true -> false")
+
+    def test_stop_on_loss(self):
+        self.assert_guarded({'"abort_on_loss": true': '"abort_on_loss": false'}, "long outage",
+                            "abort_on_loss: true -> false")
+
+    def test_fsync(self):
+        self.assert_guarded({"aof_always": "aof_everysec"}, "power loss", '"aof_always" -> "aof_everysec"')
+
+    def test_wait_with_a_slow_failover(self):
+        self.assert_guarded({'"replicas": 1': '"replicas": 0', '"down_after": "1s"': '"down_after": "30s"'},
+                            "split brain", "lock.replicas: 1 -> 0", 'down_after: "1s" -> "30s"')
+
+
+class Rules(Locks):
+    def test_harm_fails_only_against_a_baseline(self):
+        self.write("mylock.json", PLAIN)
+        self.assertRegex(self.holdfast("test"), r"\nGC pause +yes +damaged")
+        self.assertFalse((self.work / BASELINE).exists())
+
+    def test_update_is_repeatable_and_folders_skip_its_files(self):
+        self.record(PLAIN)
+        recorded = self.read(BASELINE)
+        self.assertIn('\n    "GC pause": { "two_holders": true, "data": "damaged", "unused": "', recorded)
+        self.assertIn("No result is worse", self.holdfast("test --update --jobs 3"))
+        self.assertEqual(self.read(BASELINE), recorded)
+        self.assertEqual(self.holdfast("list --files ."), "test mylock.json\n")
+        self.assertIn("1 of 1", self.holdfast("run . --seeds 1"))
+
+    def test_better_result_and_new_row_pass(self):
+        self.record(with_lock(FENCED, fencing=False))
+        self.write("mylock.json", FENCED | {"servers": REPLICATED})
+        log = self.holdfast("test")
+        self.assertRegex(log, r"\nGC pause +yes +damaged -> protected .* better\n")
+        self.assertIn("Not yet in the baseline: lost replication and split brain.\nRecord the new results", log)
+
+    def test_time_is_worse_only_beyond_a_quarter_of_the_ttl(self):
+        self.record(PLAIN)
+        crash = self.table()["client crash"]["unused"]
+        for ttl, before, status in [(10, crash - 2.4, 0), (10, crash - 2.7, 1), (5, crash / 2, 0), (5, crash / 2 - 1.5, 1),
+                                    (20, crash, 0), (20, crash - 5.5, 1)]:
+            with self.subTest(ttl=ttl, before=before):
+                self.edit_baseline(lambda file: file.update(ttl=f"{ttl}s"))
+                self.edit_baseline(lambda file: file["rows"]["client crash"].update(unused=f"{before:.2f}s"))
+                self.holdfast("test --faults crash", status=status)
+
+    def test_update_accepts_a_worse_result_but_no_bug(self):
+        self.record(PLAIN)
+        recorded = self.read(BASELINE)
+        broken = with_lock(PLAIN, protocol="get-then-del")
+        self.write("mylock.json", broken)
+        self.assertIn(f"Did not record {BASELINE}", self.holdfast("test --update", status=1))
+        self.assertEqual(self.read(BASELINE), recorded)
+
+        self.record(broken | {"accept": {"deleted-by-non-owner": "known"}})
+        self.assertTrue(json.loads(self.read(BASELINE))["rows"]["slow network"]["two_holders"])
+        self.write("mylock.json", broken)
+        self.assertIn("BUG: deleted-by-non-owner", self.holdfast("test", status=1))
+
+    def test_update_refuses_part_of_a_test(self):
+        self.write("mylock.json", PLAIN)
+        for option in "--faults=pause", "--max-faults=1", "--set=lock.ttl=5s":
+            self.assertIn("remove " + option.split("=")[0], self.holdfast("test --update", option, status=2))
+        self.assertIn("the test is incomplete", self.holdfast("test --update --budget 20runs", status=1))
+
+        with self.start("test", "--update", "--budget=1h") as test:
+            self.assertIn("Testing", test.stdout.readline())
+            test.send_signal(signal.SIGINT)
+            test.communicate()
+        self.assertEqual(test.returncode, 130)
+        self.assertFalse((self.work / BASELINE).exists())
+
+    def test_random_runs_do_not_enter_the_table(self):
+        self.record(PLAIN)
+        recorded = self.read(BASELINE)
+        self.holdfast("test --update --budget 500runs --seed 7")
+        self.assertEqual(self.read(BASELINE), recorded)
+
+    def test_filter_compares_only_its_own_rows(self):
+        self.record(FENCED)
+        self.write("mylock.json", with_lock(FENCED, fencing=False))
+        self.holdfast("test --faults drop_reply")
+        self.assertNotIn("GC pause", self.table())
+        self.holdfast("test --faults pause", status=1)
+
+    def test_row_with_filtered_runs_does_not_count_as_better(self):
+        # A minority also fails in other ways than by lost replies, and these runs cannot rule out their harm.
+        self.record({"servers": {"n1": {}, "n2": {}, "n3": {}}, "lock": {"algorithm": "redlock", "ttl": "2s"}})
+        self.assertRegex(self.holdfast("test --faults drop_reply"), r"\nminority fails .* partly tested\n")
+        self.assertEqual(self.rows_that_are("better"), set())
+
+    def test_merge_compares_and_records_the_whole_table(self):
+        self.record(FENCED)
+        recorded = self.read(BASELINE)
+        self.write("mylock.json", with_lock(FENCED, fencing=False))
+        whole = self.holdfast("test", status=1)
+        for shard in "1/2", "2/2":
+            self.holdfast("test --shard", shard)
+        self.assertEqual(self.holdfast("merge reports-out", status=1), whole)
+
+        self.assertIn("pass it to holdfast merge", self.holdfast("test --shard 1/2 --update", status=2))
+        self.holdfast("merge reports-out --update")
+        self.assertNotEqual(self.read(BASELINE), recorded)
+        self.holdfast("test")
+
+    def test_failure_names_a_changed_version(self):
+        self.record(FENCED)
+        self.edit_baseline(lambda file: file["versions"].update(Holdfast="0.0.1"))
+        self.holdfast("test")
+        self.assert_worse(with_lock(FENCED, fencing=False) | {"servers": {"n1": {"version": "7.2"}}}, "GC pause",
+                          'Holdfast: "0.0.1" -> ', '"Redis 7.0" -> "Redis 7.2"')
+
+    def test_damaged_baseline_is_one_error(self):
+        self.record(PLAIN)
+        recorded = self.read(BASELINE)
+        for text in ["", "[]", recorded[:200], "<<<<<<< HEAD\n" + recorded, "[" * 100_000,
+                     recorded.replace('"damaged"', '"fine"'), recorded.replace('"10s"', '"0s"'),
+                     recorded.replace('"two_holders": true, ', ""), recorded.replace('"unused": "', '"unused": "-'),
+                     recorded.replace('"holdfast_baseline": 1', '"holdfast_baseline": 2'),
+                     json.dumps(json.loads(recorded) | {"rows": {}})]:
+            with self.subTest(text[:300]):
+                self.write(BASELINE, text)
+                self.assertRegex(self.holdfast("test", status=2), rf"\A{BASELINE}:\d+:\d+: .*--update\n\Z")
+        self.holdfast("test --update")
+        self.assertEqual(self.read(BASELINE), recorded)
+
+    def test_each_bug_is_printed_before_the_test_ends(self):
+        self.write("mylock.json", with_lock(PLAIN, protocol="bare-del"))
+        with self.start("test", "--budget=1h") as test:
+            self.assertTrue(any(line.startswith("  remedy") for line in test.stdout))
+            self.assertTrue((self.work / "mylock.findings/deleted-by-non-owner.json").exists())
+            test.send_signal(signal.SIGINT)
+            self.assertNotIn("BUG: deleted-by-non-owner causes two holders", test.communicate()[0])
+
+    def test_removed_commands_name_their_replacement(self):
+        self.assertIn("pass several lock files to holdfast test", self.holdfast("compare a b", status=2))
+        self.assertIn("holdfast test --update", self.holdfast("new --suite mylock.json", status=2))
+
+
+class Evidence(Locks):
+    def assert_each_cell_is_shown(self):
+        """Runs the scenario of each cell from another folder, and compares its measurement with the cell."""
+        shutil.copytree(self.work / "reports-out/test/mylock.evidence", self.work / "kept")
+        self.holdfast("run kept --allow-exec --trace --out kept-out")
+        results = json.loads(self.read("kept-out/report.json"))["scenarios"]
+        measured = {Path(one["file"]).name: one["traces"][0]["check_result"]["measured"] for one in results}
+
+        for name, row in self.table().items():
+            with self.subTest(name):
+                holders, data, unused = (measured[Path(file).name] for file in row["evidence"])
+                self.assertEqual(holders["two_holders"], row["two_holders"])
+                self.assertEqual(data["data"], row["data"])
+                self.assertAlmostEqual(unused["unused_ns"] / 1e9, row["unused"], delta=0.1)
+        for page in re.findall(r'<td><a href="([^"]*)"', self.read("reports-out/test/index.html")):
+            self.assertTrue((self.work / "reports-out/test" / page).exists(), page)
+
+    def test_scenarios_of_the_built_in_lock_show_their_cells(self):
+        self.record(FENCED | {"servers": REPLICATED})
+        self.assert_each_cell_is_shown()
+
+    def test_scenarios_of_a_driver_show_their_cells(self):
+        shutil.copy(HERE / "twins/own_key.py", self.work)
+        self.write("mylock.json", {"servers": ONE_SERVER, "lock": {"driver": "own_key.py", "ttl": "2s"}})
+        self.holdfast("test --faults pause,crash")
+        self.assert_each_cell_is_shown()
+        self.assertIn("holdfast run", self.holdfast("test kept/gc-pause.json", status=2))
+
+    def test_reports_show_a_worse_row(self):
+        self.record(FENCED)
+        log = self.assert_worse(with_lock(FENCED, fencing=False), "GC pause")
+        replay = re.search(r"replay +holdfast (.*)", log)[1]
+        self.assertIn("a lost update", self.holdfast(replay, "--out=other"))
+
+        markdown = self.read("reports-out/test/report.md")
+        self.assertIn(r"| GC pause | yes | **protected -\> damaged** |", markdown)
+        self.assertIn(r"lock.fencing: true -\> false", markdown)
+        self.assertIn("title=GC pause got worse", self.read("reports-out/test/annotations.txt"))
+
+        cases = {case.get("name"): case for case in ElementTree.parse(self.work / "reports-out/test/junit.xml").iter("testcase")}
+        for name, row in self.table().items():
+            self.assertEqual(cases[f"mylock: {name}"].find("failure") is not None, row["change"] == "worse")
+
+
+class Twins(Locks):
+    """Each broken lock has no bug by the contract, and is worse than its correct twin. Cases has one more."""
+
+    def test_missed_wake_up(self):
+        self.assert_separates_twins("missed_wake_up", "short pause", "--faults pause")
+
+    def test_redlock_that_cleans_up_where_it_was_granted(self):
+        self.assert_separates_twins("redlock_cleans_granted", "lost reply", "--faults drop_reply")
+
+    def test_redlock_that_cleans_up_the_first_masters(self):
+        self.assert_separates_twins("redlock_cleans_first", "lost reply", "--faults drop_reply")
+
+    def test_failed_try_that_keeps_its_first_key(self):
+        self.assert_separates_twins("two_keys", "no fault", "--max-faults 0")
+
+
+class Stability(Locks):
+    """A harmless change to a correct lock makes no cell worse."""
+
+    def assert_stable(self, lock, ttl):
+        self.record(lock)
+        self.holdfast(f"test --set lock.ttl={2 * ttl}s")
+        self.holdfast(f"test --set lock.ttl={ttl / 2}s")
+        self.holdfast("test --set lock.retry=100ms")
+        # Other latencies change the order of events much as another seed would.
+        self.holdfast("test --set network.latency.median=170us --set network.latency.p99=1ms")
+
+    def test_built_in_lock_on_sentinel(self):
+        self.assert_stable(PROTECTED, 3)
+
+    def test_built_in_redlock(self):
+        self.assert_stable({"servers": {name: {} for name in "xyz"}, "lock": {"algorithm": "redlock", "ttl": "4s"}}, 4)
+
+    def test_built_in_lock_on_a_cluster(self):
+        servers = {name: {} for name in "xyz"} | {name + "r": {"replica_of": name} for name in "xyz"}
+        self.assert_stable({"servers": servers, "cluster": {"node_timeout": "1s"}, "lock": {"ttl": "10s"}}, 10)
+        self.assertTrue(self.table()["lost replication"]["two_holders"])  # The faults hit the key's shard.
+
+    def test_protocol(self):
+        self.assert_stable(PLAIN, 10)
+
+    def test_redis_py(self):
+        self.assert_stable({"servers": ONE_SERVER, "lock": {"driver": "redis-py", "ttl": "5s"}}, 5)
+
+    def test_driver_that_waits_for_a_message(self):
+        shutil.copy(HERE / "twins/missed_wake_up.py", self.work)
+        self.assert_stable(json.loads((HERE / "twins/missed_wake_up.json").read_text()), 5)
+
+        self.write("missed_wake_up.py", self.read("missed_wake_up.py").replace("request.key", '("app:" + request.key)'))
+        self.holdfast("test")
+
+
+class Live(Locks):
+    def test_stale_write_of_a_driver(self):
+        self.write("stale.json", QUEUED_STALE_WRITE)
+        self.holdfast("run stale.json --world live")
+
+    def test_evidence_is_confirmed(self):
+        self.write("mylock.json", with_lock(FENCED, ttl="1s"))
+        log = self.holdfast("test --faults pause,crash --confirm-live")
+        self.assertRegex(log, r"gc-pause +confirmed: two holders, data protected")
+        self.assertRegex(log, r"client-crash +confirmed: one holder, data safe, lock unused for (0\.9|1)")
+        self.assertRegex(log, r"power-loss +not run: ")
+
+
+unittest.main()
