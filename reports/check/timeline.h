@@ -96,7 +96,8 @@ struct Grant {
   bool watchdog = false;      // The lock renews the lease by itself.
 
   Moment called, last_attempt, returned;
-  Moment sent;  // When the successful attempt was sent.
+  Moment sent;     // When the successful attempt was sent. Without a record of attempts, `called`.
+  Moment granted;  // The servers granted the lock no earlier than this. It orders the holders.
   Moment release_called, release_sent, release_returned;
   Moment renewed;        // The last successful renewal.
   Moment lost, crashed;  // The first loss notification, and the client's crash.

@@ -322,6 +322,7 @@ void TimelineBuilder::on_acquired(const Event& event, Moment now, Grant& grant) 
   if (owner_of(event.token) == grant.index && token_sent_[event.token].happened()) {
     grant.sent = token_sent_[event.token];
   }
+  grant.granted = grant.last_attempt.happened() ? grant.sent : quorum_stored(grant);
 
   // The acquire is nested if the client still holds the same lock with the same token.
   auto& sections = open_sections_[grant.actor];
@@ -339,6 +340,30 @@ void TimelineBuilder::on_acquired(const Event& event, Moment now, Grant& grant) 
   grant.section_open = true;
   grant.window_open = !grant.window_ended;
   if (grant.window_ended) grant.window_end = now.event;
+}
+
+// Returns when a quorum of servers had last stored the keys of an acquire that is just returning.
+// Returns the start of the call if the history does not show that. The call may have waited for a
+// long time, so its start says little about the order of the holders.
+Moment TimelineBuilder::quorum_stored(const Grant& grant) const {
+  if (!history_->setup.evidence.server_keys) return grant.called;
+
+  // Earlier keys in the same place are from failed attempts. Of several keys on one server, the
+  // first counts, because a lock may store the others after it has been granted.
+  std::set<std::pair<NodeId, std::uint8_t>> places;
+  std::map<NodeId, EventIndex> stored;
+  for (const StoredKey& key : keys | std::views::reverse) {
+    if (!grant.called.before(key.set)) break;
+    const bool is_own = key.grant == grant.index && history_->events[key.set.event].actor != 0;
+    if (is_own && places.emplace(key.node, key.entry).second) stored[key.node] = key.set.event;
+  }
+
+  std::vector<EventIndex> events;
+  for (const auto& [node, event] : stored) events.push_back(event);
+  std::ranges::sort(events, std::greater());
+  const std::size_t quorum = std::max(1U, grant.setup->quorum);
+  if (events.size() < quorum) return grant.called;
+  return {history_->events[events[quorum - 1]].at, events[quorum - 1]};
 }
 
 void TimelineBuilder::on_validity_checked(const Event& event, Moment now) {

@@ -48,6 +48,7 @@ class TimelineBuilder : private Timeline {
   GrantIndex grant_for(const Event& event);
   void on_acquire(const Event& event, Moment now, Grant& grant);
   void on_acquired(const Event& event, Moment now, Grant& grant);
+  Moment quorum_stored(const Grant& grant) const;
   void on_validity_checked(const Event& event, Moment now);
   void on_lease(const Event& event, Moment now, Grant& grant);
   void on_release(const Event& event, Moment now, Grant& grant);

@@ -1,7 +1,7 @@
 // stale-write: a guarded resource never accepts a write from an earlier holder after a write from a
 // later holder.
 //
-// Grant g1 is earlier than g2 if g1's acquire returned before g2's successful attempt was sent.
+// Grant g1 is earlier than g2 if g1's acquire returned before g2's Grant::granted.
 // Interleaved writes (g1, g2, g1) are always a violation. The check uses the resource's execution
 // order and ignores fencing tokens. It also ignores writes made without a grant. Locks that one
 // owner holds at the same time count as a single grant. Two readers may write in any order, and so
@@ -57,7 +57,7 @@ class WriteOrder {
     if (writer != last_) writers_.push_back(writer);
     wrote_[writer] = now;
     last_ = writer;
-    if (newest_ == 0 || context_.grant(newest_).sent.before(grant.sent)) newest_ = writer;
+    if (newest_ == 0 || context_.grant(newest_).granted.before(grant.granted)) newest_ = writer;
   }
 
   bool held_together(GrantIndex a, GrantIndex b) const {
@@ -70,7 +70,7 @@ class WriteOrder {
   // Returns the most recent grant that is later than `writer` and has already written, or 0.
   GrantIndex later_writer(GrantIndex writer) const {
     const Moment& returned = context_.grant(writer).returned;
-    if (newest_ == 0 || !returned.before(context_.grant(newest_).sent)) return 0;
+    if (newest_ == 0 || !returned.before(context_.grant(newest_).granted)) return 0;
     if (!held_together(newest_, writer)) return newest_;
 
     // The newest writer is another lock of the same owner, so search the other writers.
@@ -80,9 +80,9 @@ class WriteOrder {
       const GrantIndex other = writers_[i];
       if (other == writer || wrote_[other].before(returned)) break;
       const Grant& grant = context_.grant(other);
-      if (!returned.before(grant.sent)) continue;
+      if (!returned.before(grant.granted)) continue;
       if (held_together(other, writer)) continue;
-      if (latest == 0 || context_.grant(latest).sent.before(grant.sent)) latest = other;
+      if (latest == 0 || context_.grant(latest).granted.before(grant.granted)) latest = other;
     }
     return latest;
   }
@@ -90,7 +90,7 @@ class WriteOrder {
   // Reports that a write of `late` was accepted after a write of `other`.
   void report(GrantIndex late, GrantIndex other, Moment now) {
     Finding& finding = report_access(context_, resource_, now, late, other);
-    add_event(finding, context_.grant(other).sent.event);
+    add_event(finding, context_.grant(other).granted.event);
     add_event(finding, wrote_[other].event);
   }
 
@@ -99,7 +99,7 @@ class WriteOrder {
   std::vector<Moment>& wrote_;        // The last accepted write of each grant.
   std::vector<GrantIndex>& writers_;  // In the order of their writes, without direct repeats.
   GrantIndex last_ = 0;               // The grant that wrote last.
-  GrantIndex newest_ = 0;             // The writer whose acquire attempt was sent last.
+  GrantIndex newest_ = 0;             // The writer that was granted the lock last.
 };
 
 }  // namespace

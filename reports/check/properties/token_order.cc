@@ -1,5 +1,5 @@
 // token-order: the fencing tokens of a lock are unique and increase. If g1's acquire returned
-// before g2's successful attempt was sent, g2 has the higher token. Concurrent acquires may get
+// before g2's Grant::granted, g2 has the higher token. Concurrent acquires may get
 // their tokens in either order. Readers are ignored, because they may share a token.
 //
 // Not checked unless a lock issued fencing tokens to at least two grants.
@@ -41,11 +41,11 @@ class TokenOrder {
       highest_.push_back(higher ? index : highest_.back());
     }
 
-    // Compare each grant with the prefix that had returned before its attempt was sent.
+    // Compare each grant with the prefix that had returned before it was granted.
     for (const GrantIndex index : grants_) {
-      const Moment& sent = context_.grant(index).sent;
+      const Moment& granted = context_.grant(index).granted;
       const auto end = std::partition_point(grants_.begin(), grants_.end(), [&](GrantIndex other) {
-        return context_.grant(other).returned.before(sent);
+        return context_.grant(other).returned.before(granted);
       });
       if (end == grants_.begin()) continue;
       const GrantIndex before = highest_[static_cast<std::size_t>(end - grants_.begin()) - 1];
@@ -64,7 +64,7 @@ class TokenOrder {
       if (token(a) != token(b)) continue;
       const Grant& first = context_.grant(a);
       const Grant& second = context_.grant(b);
-      if (first.returned.before(second.sent) || second.returned.before(first.sent)) continue;
+      if (first.returned.before(second.granted) || second.returned.before(first.granted)) continue;
       report(a, b);
     }
   }
@@ -77,7 +77,7 @@ class TokenOrder {
     finding.first = a.section;
     finding.second = b.section;
     finding.overlap = {known, known};
-    add_event(finding, b.sent.event);
+    add_event(finding, b.granted.event);
   }
 
   CheckContext& context_;

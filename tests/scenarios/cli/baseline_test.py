@@ -63,6 +63,23 @@ class Locks(Project):
                           options=faults.split())
 
 
+# A and B both wait behind X. B is briefly paused, so that A is served first, and A then writes too late.
+QUEUED_STALE_WRITE = {
+    "servers": ONE_SERVER,
+    "guarded": {"stock": {}},
+    "lock": {"driver": "redis-py", "ttl": "2s", "retry": "100ms"},
+    "clients": {
+        "X": [{"acquire": "job"}, {"work": "500ms"}, {"release": "job"}],
+        "A": [{"sleep": "100ms"}, {"acquire": "job", "wait": "30s"}, {"write": "stock"}, {"release": "job"}],
+        "B": [{"sleep": "50ms"}, {"acquire": "job", "wait": "30s"}, {"write": "stock"}, {"release": "job"}],
+    },
+    "faults": [{"pause": "B", "at": "300ms", "for": "1s"},
+               {"pause": "A", "on": {"client": "A", "point": "before_write"}, "for": "4s"}],
+    "seeds": 3,
+    "expect": "two holders and a stale write",
+}
+
+
 class Cases(Locks):
     def test_tables_side_by_side_tell_a_bare_del_from_a_correct_lock(self):
         self.write("bare-del.json", with_lock(PLAIN, protocol="bare-del"))
@@ -71,6 +88,26 @@ class Cases(Locks):
         self.assertRegex(log, r"\n +bare-del.json \(TTL 10 s\) +correct.json \(TTL 10 s\)\n")
         self.assertRegex(log, r"\nGC pause +yes +damaged +[\d.]+ s +bug +yes +damaged +[\d.]+ s\n")
         self.assertFalse(any(row["bug"] for row in self.table(1).values()))
+
+    def test_stale_write_of_a_driver_is_seen_if_the_rival_was_already_waiting(self):
+        self.write("stale.json", QUEUED_STALE_WRITE)
+        self.holdfast("run stale.json")
+        self.write("stale.json", QUEUED_STALE_WRITE | {"faults": QUEUED_STALE_WRITE["faults"][:1], "expect": "no violation"})
+        self.holdfast("run stale.json")
+
+    def test_driver_that_is_granted_first_but_returns_last_makes_no_write_stale(self):
+        # The servers grant A before B. A writes first, so the writes are in the order of the grants.
+        self.write("late.json", QUEUED_STALE_WRITE | {
+            "clients": {
+                "A": [{"acquire": "job", "wait": "0s"}, {"write": "stock"}, {"release": "job"}],
+                "B": [{"sleep": "1s"}, {"acquire": "job", "wait": "9s"}, {"work": "1500ms"}, {"write": "stock"},
+                      {"release": "job"}],
+            },
+            "faults": [{"pause": "A", "on": {"client": "A", "point": "command_sent"}, "for": "2500ms"}],
+            "requires": ["A acquired after B acquired", "B wrote after A wrote"],
+            "expect": {"mutual-exclusion": "violated", "stale-write": "holds"},
+        })
+        self.holdfast("run late.json")
 
     def test_lock_that_takes_its_own_key_for_a_rivals_is_worse(self):
         self.assert_separates_twins("own_key", "lost reply", "--faults drop_reply")
