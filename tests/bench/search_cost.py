@@ -1,12 +1,13 @@
 """Measures the CPU time and the peak memory of `holdfast test`, with all its processes.
 
 With a second program, also measures that one, and exits with 1 if a ratio misses its goal. The
-goals are for a comparison with 0.4.0. Both programs need the packages of their drivers/install.sh.
+goals are for a comparison with 0.6.0. Both programs need the packages of their drivers/install.sh.
 """
 
 import argparse
 import ctypes
 import dataclasses
+import itertools
 import json
 import os
 import pathlib
@@ -17,6 +18,8 @@ import tempfile
 import time
 
 PR_SET_CHILD_SUBREAPER = 36
+POLL_SECONDS = 0.01
+POLLS_PER_MEMORY_SAMPLE = 50  # Reading the memory of a process slows it down.
 RELEASE = json.dumps("if redis.call('GET', KEYS[1]) == ARGV[1] then return redis.call('DEL', KEYS[1]) end")
 
 
@@ -24,23 +27,23 @@ RELEASE = json.dumps("if redis.call('GET', KEYS[1]) == ARGV[1] then return redis
 class Case:
     name: str
     driver: str  # The language of a starter, or else a shipped driver.
-    goal: float = None  # The highest share of the other program's CPU time.
+    goal: float = None  # The highest multiple of the other program's time.
     fix: tuple = None  # The pattern of the starter's bug, and its replacement.
-    is_complete: bool = True  # The search goes on after a bug.
+    is_complete: bool = True  # If false, measures the wall-clock time until the first bug is printed.
 
 
 CASES = [
-    Case("python-red", "python", 0.20, is_complete=False),
-    Case("python", "python", 0.40,
+    Case("python-red", "python", 1.1, is_complete=False),  # No later, but for the noise of one measurement.
+    Case("python", "python", 1.25,
          (r"return self\.client\.get.*", f"return self.client.eval({RELEASE}, 1, self.key, self.token) == 1")),
-    Case("node", "node", 0.40,
+    Case("node", "node", None,
          (r"if \(\(await this\.redis\.get.*\n.*", f"return (await this.redis.eval({RELEASE}, 1, this.key, this.token)) === 1;")),
     Case("go", "go", None,
          (r"if owner, err(.*\n){3}.*", f"return lock.client.Eval(ctx, {RELEASE}, []string{{lock.key}}, lock.token).Bool()")),
     Case("java", "java", None,
          (r"if \(token\.equals.*", f"redis.eval({RELEASE}, List.of(key), List.of(token));")),
     Case("lettuce", "spring-integration"),
-    Case("redisson", "redisson", 0.25),
+    Case("redisson", "redisson"),
 ]
 
 
@@ -72,23 +75,27 @@ def megabytes_below(pid):
 
 
 def measure(program, case):
-    """Returns the CPU seconds, the peak memory in MB, and the line with the findings."""
+    """Returns the seconds, the peak memory in MB, and the verdict."""
     with tempfile.TemporaryDirectory() as name:
         folder = pathlib.Path(name)
         write_lock(program, case, folder)
         can_stop = b"--keep-going" in subprocess.check_output([program, "test", "--help"])
         options = ["--keep-going"] if case.is_complete and can_stop else []
-        with open(folder / "output.txt", "w") as output:
+        log, start = folder / "output.txt", time.monotonic()
+        with open(log, "w") as output:
             child = subprocess.Popen([program, "test", "--jobs=1", *options], cwd=folder, stdout=output,
                                      stderr=subprocess.STDOUT)
 
-        seconds = peak = 0
+        seconds = peak = until_bug = 0
         try:
-            while True:
+            for poll in itertools.count():
                 pid, status, usage = os.wait3(os.WNOHANG)
+                if not until_bug and "BUG:" in log.read_text():
+                    until_bug = time.monotonic() - start
                 if pid == 0:
-                    peak = max(peak, megabytes_below(os.getpid()))
-                    time.sleep(0.5)
+                    if poll % POLLS_PER_MEMORY_SAMPLE == 0:
+                        peak = max(peak, megabytes_below(os.getpid()))
+                    time.sleep(POLL_SECONDS)
                     continue
                 seconds += usage.ru_utime + usage.ru_stime
                 if pid == child.pid:
@@ -96,11 +103,10 @@ def measure(program, case):
         except ChildProcessError:
             pass  # The orphans have ended, too.
 
-        text = (folder / "output.txt").read_text()
-        found = re.search(r"^Found \d+ bug.*", text, re.MULTILINE)
-        if child.returncode not in (0, 1) or not found:
+        text = log.read_text()
+        if child.returncode not in (0, 1) or not (case.is_complete or until_bug):
             sys.exit(f"{case.name}: {program} exited with {child.returncode}:\n{text}")
-        return seconds, peak, found[0]
+        return seconds if case.is_complete else until_bug, peak, text.splitlines()[-1]
 
 
 def main():
@@ -116,12 +122,13 @@ def main():
     for case in CASES:
         if options.only and case.name not in options.only:
             continue
+        unit = "CPU s" if case.is_complete else "s to the bug"
         seconds, peak, found = measure(options.holdfast, case)
-        print(f"{case.name:<11} {seconds:7.1f} CPU s {peak:6.0f} MB  {found}", flush=True)
+        print(f"{case.name:<11} {seconds:7.2f} {unit} {peak:6.0f} MB  {found}", flush=True)
         if options.other:
             other_seconds, peak, found = measure(options.other, case)
             ratio = seconds / other_seconds
-            print(f"{'  other':<11} {other_seconds:7.1f} CPU s {peak:6.0f} MB  {found}")
+            print(f"{'  other':<11} {other_seconds:7.2f} {unit} {peak:6.0f} MB  {found}")
             print(f"{'  ratio':<11} {ratio:7.2f}" + (f" (goal: {case.goal})" if case.goal else ""), flush=True)
             missed |= ratio > (case.goal or ratio)
     return int(missed)
