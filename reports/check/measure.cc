@@ -202,7 +202,7 @@ bool has_lost_update(const CheckContext& context, ResourceId resource) {
   return is_lost;
 }
 
-DataState measure_data(const CheckContext& context) {
+DataState measure_data(const CheckContext& context, bool two_holders) {
   const history::Setup& setup = context.history.setup;
   const auto shows_damage = [&](const CheckInfo& check) {
     return is_damage(check.id) && context.result[check.id].state == State::violated;
@@ -210,9 +210,12 @@ DataState measure_data(const CheckContext& context) {
   if (std::ranges::any_of(all_checks(), shows_damage)) return DataState::damaged;
 
   const auto is_semaphore = [](const history::LockSetup& lock) { return lock.permits > 1; };
-  if (context.timeline.accesses.empty() || std::ranges::any_of(setup.locks, is_semaphore)) {
+  if (setup.guarded.empty() || std::ranges::any_of(setup.locks, is_semaphore)) {
     return DataState::not_tested;
   }
+
+  // A lock that refuses every caller keeps the data safe. Two idle holders show nothing.
+  if (context.timeline.accesses.empty() && two_holders) return DataState::not_tested;
 
   const auto is_lost = [&](ResourceId resource) { return has_lost_update(context, resource); };
   if (std::ranges::any_of(setup.guarded, is_lost)) return DataState::damaged;
@@ -225,8 +228,8 @@ DataState measure_data(const CheckContext& context) {
 
 void measure(CheckContext& context) {
   Measurement& measured = context.result.measured;
-  measured = {.two_holders = context.result[Check::mutual_exclusion].state == State::violated,
-              .data = measure_data(context)};
+  const bool two_holders = context.result[Check::mutual_exclusion].state == State::violated;
+  measured = {.two_holders = two_holders, .data = measure_data(context, two_holders)};
   UnusedTime(context).measure(measured);
 }
 

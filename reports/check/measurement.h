@@ -12,7 +12,9 @@ namespace holdfast::check {
 
 // What happened to the guarded resources. Later values are worse.
 enum class DataState : std::uint8_t {
-  not_tested,  // No client accessed one, or the lock is a semaphore, which orders no accesses.
+  // There is no resource, or the lock is a semaphore, which orders no accesses, or the run had two
+  // holders but no access.
+  not_tested,
   safe,
   fenced,   // A resource rejected an access because of its fencing token, and nothing was damaged.
   damaged,  // A resource accepted a stale write, lost an update, or failed one of its checks.

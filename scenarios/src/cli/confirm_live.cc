@@ -109,7 +109,7 @@ bool confirm_evidence(search::Evidence& evidence, Duration ttl) {
 
 }  // namespace
 
-bool confirm_live(search::Exploration& done, Progress& status) {
+bool confirm_live(search::Exploration& done, std::optional<unsigned> jobs, Progress& status) {
   std::atomic<bool> has_worked = true;
   for (search::ExplainedExample& example : done.findings) {
     if (interrupted) break;
@@ -122,7 +122,7 @@ bool confirm_live(search::Exploration& done, Progress& status) {
   for (search::TableRow& row : done.table->rows) {
     for (search::Evidence& evidence : row.evidence) all.push_back(&evidence);
   }
-  analysis::for_each_index(all.size(), kLiveJobs, [&](std::size_t i) {
+  analysis::for_each_index(all.size(), jobs.value_or(kLiveJobs), [&](std::size_t i) {
     if (interrupted) return;
     status.show([&] { return fmt::format("on real Redis: run {} of {}", i + 1, all.size()); });
     if (!confirm_evidence(*all[i], done.table->ttl)) has_worked = false;

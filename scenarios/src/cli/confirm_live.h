@@ -7,7 +7,8 @@
 namespace holdfast::cli {
 
 // Repeats each finding and each piece of the table's evidence, and sets its `live` to the result.
-// Returns false if the environment failed. Returns early after Ctrl-C.
-bool confirm_live(search::Exploration& done, Progress& status);
+// Makes `jobs` runs at once, by default kLiveJobs. Returns false if the environment failed. Returns
+// early after Ctrl-C.
+bool confirm_live(search::Exploration& done, std::optional<unsigned> jobs, Progress& status);
 
 }  // namespace holdfast::cli

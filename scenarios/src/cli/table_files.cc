@@ -23,12 +23,32 @@ fs::path evidence_folder(const std::string& lock_file) {
   return fs::path("test") / (report::file_name(model::stem(lock_file)) + model::kEvidenceSuffix);
 }
 
+// Throws Exit if the folder of the missing baseline `path` has one without a lock file. The user
+// has probably renamed the lock file, and the test would silently stop comparing.
+void reject_orphan_beside(const std::string& path) {
+  const std::string_view suffix = model::kBaselineSuffix;
+  const fs::path folder = fs::path(path).parent_path();
+  std::error_code ignored;
+  for (const auto& entry : fs::directory_iterator(folder.empty() ? "." : folder, ignored)) {
+    const std::string other = folder / entry.path().filename();
+    if (!other.ends_with(suffix)) continue;
+    const std::string lock_file = other.substr(0, other.size() - suffix.size()) + ".json";
+    if (fs::exists(lock_file, ignored)) continue;
+    bad_input(
+        fmt::format("{}: its lock file {} is missing; rename the baseline to {}, or delete it",
+                    other, lock_file, path));
+  }
+}
+
 }  // namespace
 
 std::optional<search::Baseline> read_baseline(const search::Subject& subject,
                                               bool will_be_replaced) {
   const std::string path = baseline_path(subject);
-  if (std::error_code missing; !exists(fs::symlink_status(path, missing))) return std::nullopt;
+  if (std::error_code missing; !exists(fs::symlink_status(path, missing))) {
+    if (!will_be_replaced && !subject.scenario.application) reject_orphan_beside(path);
+    return std::nullopt;
+  }
   if (subject.scenario.application) {
     bad_input(path + ": an application has no table that this could be compared with; delete it");
   }

@@ -58,8 +58,12 @@ void print_steps(const search::ExplainedExample& example) {
   if (!example.live.empty()) print("On real Redis: " + example.live + "\n");
 }
 
-// Returns a line for each entry of "accept" that is too narrow, or no longer needed.
-std::string unused_accepts(const search::Subject& subject, const search::Exploration& done) {
+// Returns a line for each entry of "accept" that is too narrow, or no longer needed. Only a search
+// with all faults can show the latter.
+std::string unused_accepts(const search::Subject& subject, const search::FaultFilter& filter,
+                           const search::Exploration& done) {
+  const bool has_all_faults =
+      filter.kinds.empty() && filter.max_faults == search::FaultFilter().max_faults;
   std::string text;
   for (const search::Subject::Accepted& entry : subject.accepted) {
     const auto is_covered = [&](const auto& example) {
@@ -70,7 +74,7 @@ std::string unused_accepts(const search::Subject& subject, const search::Explora
     };
     if (std::ranges::any_of(done.findings, has_title)) {
       text += fmt::format("The accepted \"{}\" does not cover the id of the bug.\n", entry.written);
-    } else if (done.why_failed().empty() &&
+    } else if (has_all_faults && done.why_failed().empty() &&
                std::ranges::none_of(done.result.examples, is_covered)) {
       text += fmt::format("{} was not found; you can remove it from \"accept\".\n", entry.written);
     }
@@ -107,7 +111,8 @@ class LockTest {
       bad_input(*problem);
     }
     if (print_all(saved_.errors)) throw Exit{kBadInput};
-    if (options.finding.empty()) baseline_ = read_baseline(subject, options.updates_baseline);
+    const bool searches = options.finding.empty() || !has_replays();
+    if (searches) baseline_ = read_baseline(subject, options.updates_baseline);
   }
 
   // Simulates a share of the trials, for a shard.
@@ -147,7 +152,8 @@ class LockTest {
       done.versions = external::describe(subject_.scenario, *lock.driver()).versions;
     add_table(done);
     done.findings = findings_of(done.result, options_.depth);
-    if (options_.confirm_live) has_environment_failure |= !confirm_live(done, status_);
+    if (options_.confirm_live)
+      has_environment_failure |= !confirm_live(done, options_.live_jobs, status_);
     show_status("");
 
     done.was_interrupted = interrupted;
@@ -336,7 +342,8 @@ class LockTest {
 
     const std::string overview =
         done.result.is_replay ? "" : render_overview(done, options_.is_verbose);
-    print((printed_ids_.empty() ? "" : "\n") + overview + unused_accepts(subject_, done));
+    print((printed_ids_.empty() ? "" : "\n") + overview +
+          unused_accepts(subject_, options_.search.filter, done));
     print_unprinted(done.findings);
   }
 

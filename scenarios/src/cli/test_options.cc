@@ -49,7 +49,7 @@ po::options_description test_options_description() {
   add("faults", po::value<std::string>(), "use only these kinds, as in pause,partition");
   add("max-faults", po::value<Count>(), "per run (default: 50)");
   add("set", po::value<Arguments>(), kSetHelp);
-  add("jobs", po::value<Count>(), "parallel jobs (default: one per core)");
+  add("jobs", po::value<Count>(), "parallel jobs (default: one per core; 3 live)");
   add("shard", po::value<std::string>(), kShardHelp);
   add("junit", po::value<std::string>()->default_value(""), "also write JUnit XML to this file");
   add("out", po::value<std::string>()->default_value("reports-out"), "folder for the reports");
@@ -75,6 +75,7 @@ void read_search_options(const po::variables_map& values, bool sharded, TestOpti
   std::size_t& most = search.filter.max_faults;
   most = read_count(values, "max-faults", 0, most).value_or(most);
   search.jobs = read_jobs(values);
+  if (values.contains("jobs")) options.live_jobs = search.jobs;
 }
 
 // Returns the lock file and the overrides from which a finding comes, or nullopt for another file.

@@ -19,6 +19,7 @@ struct TestOptions {
   bool confirm_live = false;
   bool fails_fast = false;  // Stop at the first bug.
   bool updates_baseline = false;
+  std::optional<unsigned> live_jobs;  // The value of --jobs, if it was given.
   search::Depth depth = search::Depth::mistakes;
   bool is_verbose = false;  // Print every finding in full.
   std::string out;

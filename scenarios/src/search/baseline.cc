@@ -226,9 +226,12 @@ bool is_unused_longer(history::Nanos now, Duration ttl_now, history::Nanos befor
                       Duration ttl_before) {
   if (before == check::kForEver || now == check::kForEver) return before != check::kForEver;
   const double growth = std::max(1.0, std::chrono::duration<double>(ttl_now) / ttl_before);
+
+  // Halving the TTL keeps the old allowance for noise. A much shorter TTL must not, or else a stall
+  // of several TTLs would pass.
+  const Duration ttl = std::clamp(ttl_before, ttl_now, 2 * ttl_now);
   // A time beyond the TTL comes from timers of the servers or the client, which vary as much.
-  const history::Nanos noise =
-      check::negligible_unused_time(std::max({ttl_now.count(), ttl_before.count(), before}));
+  const history::Nanos noise = check::negligible_unused_time(std::max(ttl.count(), before));
   return static_cast<double>(now - noise) > growth * static_cast<double>(before);
 }
 

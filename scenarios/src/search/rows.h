@@ -48,7 +48,7 @@ inline constexpr auto kRows = std::to_array<RowInfo>({
     {"cancelled call", "A caller cancels its acquire."},
     {"slow network", "A request or its reply is delayed, even beyond the TTL."},
     {"lost reply", "A server executes a command, but the connection is reset before the reply."},
-    {"server errors", "The masters reject writes for up to a fifth of the TTL."},
+    {"server errors", "The masters reject writes for a fifth of the TTL, at most 2 s."},
     {"long outage",
      "A partition or errors keep a client from the masters for longer than the TTL."},
     {"minority fails", "A minority of the masters is down, slow or failing."},

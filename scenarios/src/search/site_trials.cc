@@ -55,6 +55,10 @@ constexpr auto kEntries = std::to_array<EntryInfo>({
 // short fault ends before the key expires.
 constexpr int kLongFault = 130, kShortFault = 50, kContendersWork = 90;
 
+// The table measures errors of at most this length. Clients retry for a fixed time, usually a few
+// seconds, so longer errors would make a lock look worse only because its TTL was raised.
+constexpr Ms kLongestMeasuredErrors{2'000};
+
 // A workload, and what to try at its sites.
 struct Base {
   std::string name;
@@ -301,6 +305,21 @@ void add_menu_trials(const Subject& subject, const TrialParts& parts,
   }
 }
 
+// Takes the trials whose errors exceed kLongestMeasuredErrors out of the table, and adds a copy of
+// each with shorter errors. The long ones still search for bugs.
+void add_shorter_errors(std::vector<PlannedTrial>& trials) {
+  for (std::size_t i = 0, count = trials.size(); i < count; ++i) {
+    if (trials[i].row != Row::server_errors) continue;
+    if (trials[i].trial.faults.front().duration <= kLongestMeasuredErrors) continue;
+
+    PlannedTrial shorter = trials[i];
+    for (model::FaultSpec& fault : shorter.trial.faults) fault.duration = kLongestMeasuredErrors;
+    shorter.error_path = {};
+    trials[i].row = Row::none;
+    trials.push_back(std::move(shorter));
+  }
+}
+
 // Simulates the trial up to its epilogue, and adds a fault of the menu at one of its commands.
 void add_drawn_fault(const Subject& subject, const TrialParts& parts, const FaultFilter& filter,
                      Draw draw, PlannedTrial& planned) {
@@ -377,6 +396,7 @@ std::vector<PlannedTrial> site_trials(const Subject& subject, const TrialParts& 
   }
 
   add_menu_trials(subject, parts, bases, generates, trials);
+  add_shorter_errors(trials);
   return trials;
 }
 

@@ -36,6 +36,48 @@ void remove_faults_and_expectations(model::Scenario& scenario) {
   scenario.checks_handover = true;
 }
 
+// Returns false if a check of the resource assumes values that only the file's own clients write.
+bool allows_any_value(const model::GuardedSpec& resource) {
+  return std::ranges::all_of(resource.checked_by, [](const std::string& property) {
+    return property == name(check::Check::lost_update);
+  });
+}
+
+// Returns the lock's resource that checks the fewest fencing tokens, or null if the lock has no
+// resource. Among equals, prefers one that allows any value.
+const model::GuardedSpec* least_protected(const model::Scenario& scenario) {
+  const auto rank = [](const model::GuardedSpec& one) {
+    return std::tuple(one.fencing, one.fencing && one.fence_reads, !allows_any_value(one));
+  };
+  const std::vector<std::string>& guards = scenario.lock.guards;
+  const model::GuardedSpec* least = nullptr;
+  for (const model::GuardedSpec& resource : scenario.guarded) {
+    if (!guards.empty() && std::ranges::count(guards, resource.name) == 0) continue;
+    if (least == nullptr || rank(resource) < rank(*least)) least = &resource;
+  }
+  return least;
+}
+
+// If the planned callers would break a check of their resource, adds a copy of it without checks to
+// the scenario and to its document.
+void add_unchecked_copy(model::Scenario& scenario, Json& document) {
+  const model::GuardedSpec* const resource = least_protected(scenario);
+  if (resource == nullptr || allows_any_value(*resource)) return;
+
+  model::GuardedSpec copy = *resource;
+  copy.checked_by.clear();
+  Json keys = document["guarded"][copy.name];
+  keys.erase("checked_by");
+  while (document["guarded"].contains(copy.name)) copy.name += "-copy";
+
+  document["guarded"][copy.name] = std::move(keys);
+  if (!scenario.lock.guards.empty()) {
+    document["lock"]["guards"].push_back(copy.name);
+    scenario.lock.guards.push_back(copy.name);
+  }
+  scenario.guarded.push_back(std::move(copy));
+}
+
 // Sets subject.setup to the keys of `document` that no trial replaces, and lists the replaced keys
 // that the user may miss in subject.ignored.
 void keep_shared_keys(Subject& subject, Json document) {
@@ -164,19 +206,7 @@ std::optional<model::Scenario> Subject::scenario_of(const Trial& trial) const {
   return with_workload(loaded, loaded.clients, trial.faults, Ms(load.until_ms));
 }
 
-const model::GuardedSpec* Subject::planned_resource() const {
-  const std::vector<std::string>& guards = scenario.lock.guards;
-  const auto suits = [&](const model::GuardedSpec& resource) {
-    // The other checks assume particular values, which only the file's own clients write.
-    const auto allows_any_value = [](const std::string& property) {
-      return property == name(check::Check::lost_update);
-    };
-    return std::ranges::all_of(resource.checked_by, allows_any_value) &&
-           (guards.empty() || std::ranges::count(guards, resource.name) > 0);
-  };
-  const auto found = std::ranges::find_if(scenario.guarded, suits);
-  return found == scenario.guarded.end() ? nullptr : &*found;
-}
+const model::GuardedSpec* Subject::planned_resource() const { return least_protected(scenario); }
 
 std::string Subject::stored_key(const std::string& name) const {
   if (worlds::all_claim(scenario, &history::LockClaims::plain_keys)) return name;
@@ -251,6 +281,7 @@ std::variant<Subject, std::vector<model::ParseError>> parse_subject(
   // A finding lists these keys first.
   Json document = {{"holdfast", 1}, {"name", subject.scenario.name}, {"description", "Explored"}};
   document.update(Json::parse(model::to_json(*located)));
+  if (!scenario.application) add_unchecked_copy(subject.scenario, document);
   keep_shared_keys(subject, std::move(document));
   return subject;
 }

@@ -77,8 +77,8 @@ struct Subject {
   std::string why_accepted(const check::Finding& finding) const;
   bool accepts(const check::Finding& finding) const { return !why_accepted(finding).empty(); }
 
-  // Returns the resource that the planned callers read and write, or null if the file has none
-  // whose checks allow that.
+  // Returns the resource that the planned callers read and write, or null if the file has none. It
+  // is the one that fencing protects least.
   const model::GuardedSpec* planned_resource() const;
 
   // Returns the scenario of a generated trial, or nullopt if it exceeds a limit of the file format.

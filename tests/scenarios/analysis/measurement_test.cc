@@ -137,7 +137,14 @@ TEST(MeasuredData, IsProtectedOnlyIfReadsAreFencedToo) {
   EXPECT_EQ(measured(read_and_write(R"("writes")", "8s"), fenced).data, DataState::damaged);
 }
 
-TEST(MeasuredData, IsNotTestedWithoutAnAccess) {
+TEST(MeasuredData, IsSafeIfNobodyGetsTheLock) {
+  const char* const refused = R"("guarded": { "data": {} },
+      "clients": { "A": [ { "acquire": "job", "wait": "1s" }, { "write": "data" } ] },
+      "faults": [ { "crash": "n1", "at": "0s" } ])";
+  EXPECT_EQ(measured(refused).data, DataState::safe);
+}
+
+TEST(MeasuredData, IsNotTestedWithoutAResource) {
   EXPECT_EQ(measured(behind_holder(kWaits, "")).data, DataState::not_tested);
 }
 

@@ -241,6 +241,41 @@ class Rules(Locks):
         self.assertRegex(self.holdfast("test --faults drop_reply"), r"\nminority fails .* partly tested\n")
         self.assertEqual(self.rows_that_are("better"), set())
 
+    def test_every_resource_needs_its_fencing(self):
+        guarded = {"orders": {"fencing": True}, "stock": {"fencing": True, "start": 5, "checked_by": ["oversold"]}}
+        self.record(FENCED | {"guarded": guarded})
+        self.assertEqual(self.table()["GC pause"]["data"], "protected")
+        for name, resource in guarded.items():
+            self.assert_worse(FENCED | {"guarded": guarded | {name: resource | {"fencing": False}}}, "GC pause",
+                              f"guarded.{name}.fencing: true -> false", options=["--faults", "pause"])
+            self.holdfast("run reports-out/test/mylock.evidence/gc-pause.json")
+
+    def test_much_shorter_ttl_hides_no_stall(self):
+        self.record(with_lock(PLAIN, ttl="30s"))
+        self.holdfast("test --max-faults 0 --set lock.ttl=2s --set lock.retry=4s", status=1)
+        self.assertIn("no fault", self.rows_that_are("worse"))
+
+    def test_lock_that_refuses_callers_keeps_the_data_safe(self):
+        self.record({"servers": REPLICATED, "lock": {"ttl": "2s", "replicas": 1}})
+        self.assertEqual(self.table()["lost replication"]["data"], "safe")
+
+    def test_renamed_lock_file_does_not_lose_its_baseline(self):
+        self.record(PLAIN)
+        (self.work / "mylock.json").rename(self.work / "renamed.json")
+        self.assertIn("rename the baseline to renamed.baseline.json", self.holdfast("test renamed.json", status=2))
+
+    def test_search_that_replaces_an_outdated_finding_uses_the_baseline(self):
+        self.write("mylock.json", with_lock(PLAIN, protocol="get-then-del"))
+        self.holdfast("test --fail-fast", status=1)
+        self.record(with_lock(FENCED, ttl="10s"))
+        self.write("mylock.json", PLAIN)
+        self.assertIn("WORSE", self.holdfast("test mylock.findings/deleted-by-non-owner.json", status=1))
+
+    def test_filtered_test_does_not_advise_to_remove_an_accepted_bug(self):
+        self.write("mylock.json", PLAIN | {"accept": {"deleted-by-non-owner": "Known."}})
+        self.assertIn("you can remove it", self.holdfast("test"))
+        self.assertNotIn("you can remove it", self.holdfast("test --faults crash"))
+
     def test_merge_compares_and_records_the_whole_table(self):
         self.record(FENCED)
         recorded = self.read(BASELINE)
@@ -317,6 +352,10 @@ class Evidence(Locks):
         self.assert_each_cell_is_shown()
         self.assertIn("holdfast run", self.holdfast("test kept/gc-pause.json", status=2))
 
+        # The file finds its driver from any working directory.
+        self.work = self.work / "kept"
+        self.holdfast("run gc-pause.json --allow-exec")
+
     def test_reports_show_a_worse_row(self):
         self.record(FENCED)
         log = self.assert_worse(with_lock(FENCED, fencing=False), "GC pause")
@@ -370,6 +409,9 @@ class Stability(Locks):
         servers = {name: {} for name in "xyz"} | {name + "r": {"replica_of": name} for name in "xyz"}
         self.assert_stable({"servers": servers, "cluster": {"node_timeout": "1s"}, "lock": {"ttl": "10s"}}, 10)
         self.assertTrue(self.table()["lost replication"]["two_holders"])  # The faults hit the key's shard.
+
+    def test_default_lock_whose_retries_do_not_grow_with_the_ttl(self):
+        self.assert_stable({"servers": ONE_SERVER, "lock": {"ttl": "10s"}}, 10)
 
     def test_protocol(self):
         self.assert_stable(PLAIN, 10)

@@ -37,6 +37,12 @@ std::string find_in_checkout(const std::string& path, const std::string& finding
   for (const fs::path& root : {own, fs::path(checkout_root()), fs::current_path()}) {
     if (is_file(root / path)) return normal_path(root / path);
   }
+
+  // Outside a checkout, the path is relative to the folder in which the test ran.
+  for (fs::path above = normal_path(finding); above.has_relative_path();) {
+    above = above.parent_path();
+    if (is_file(above / path)) return normal_path(above / path);
+  }
   return normal_path(own / path);
 }
 
