@@ -91,18 +91,24 @@ bool confirm_evidence(search::Evidence& evidence, Duration ttl) {
   const check::CheckResult& checked = checker.check(live.history, {});
   const check::Measurement real = search::rounded(checked.measured, ttl);
   const check::Measurement& simulated = evidence.run.check_result.measured;
-  const bool agrees = std::ranges::all_of(evidence.columns, [&](search::Column column) {
-    if (column != search::Column::unused)
-      return harm_in(column, real) == harm_in(column, simulated);
-    return !search::is_unused_longer(real.unused, ttl, simulated.unused, ttl) &&
-           !search::is_unused_longer(simulated.unused, ttl, real.unused, ttl);
-  });
+  const auto exceeds = [&](const check::Measurement& one, const check::Measurement& other) {
+    return std::ranges::any_of(evidence.columns, [&](search::Column column) {
+      return column == search::Column::unused
+                 ? search::is_unused_longer(one.unused, ttl, other.unused, ttl)
+                 : harm_in(column, one) > harm_in(column, other);
+    });
+  };
+
+  // Less harm does not refute the simulation: the worst run often needs a particular timing.
+  std::string outcome = "confirmed: ";
+  if (exceeds(simulated, real)) outcome = "not reproduced: ";
+  if (exceeds(real, simulated)) outcome = "worse: ";
 
   // A fault that missed says nothing, unless it has missed in the simulation too.
   const bool has_missed =
       !live.result.vacuous_reason.empty() && evidence.run.check_result.vacuous_reason.empty();
-  evidence.live = has_missed ? "not tested: " + live.result.vacuous_reason
-                             : (agrees ? "confirmed: " : "differs: ") + search::harm_text(real);
+  evidence.live =
+      has_missed ? "not tested: " + live.result.vacuous_reason : outcome + search::harm_text(real);
   evidence.run.on_real_redis = evidence.live;
   return true;
 }

@@ -132,7 +132,7 @@ class Python(Project):
         texts = []
         for jobs in (1, 3):
             shutil.rmtree(self.folder / "mylock.findings", ignore_errors=True)
-            texts.append(self.holdfast(f"test --jobs {jobs}", 1))
+            texts.append(self.holdfast(f"test --fail-fast --jobs {jobs}", 1))
         self.assertEqual(*(re.sub(r"(?m)^run \d+ of .*\n|^(shrinking|explaining|replaying) .*\n", "", text) for text in texts))
         self.assertRegex(texts[0], r"(?s)Stopped at the first bug.*\n  line +mylock.py:\d+ in unlock")
 

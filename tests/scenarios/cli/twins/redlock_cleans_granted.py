@@ -7,9 +7,9 @@ The correct twin cleans up all masters.
 
 import contextlib
 import random
+import threading
 import time
 import uuid
-from concurrent.futures import ThreadPoolExecutor
 
 import redis
 
@@ -47,8 +47,20 @@ class Attempt:
                 return
 
     def in_parallel(self, action, masters):
-        with ThreadPoolExecutor(len(self.masters)) as pool:
-            return list(pool.map(action, masters))
+        results = [None] * len(masters)
+
+        def call(index):
+            results[index] = action(masters[index])
+
+        threads = [threading.Thread(target=call, args=[index]) for index in range(len(masters))]
+        try:
+            for thread in threads:
+                thread.start()
+        finally:
+            for thread in threads:
+                if thread.ident:
+                    thread.join()
+        return results
 
     def run(self):
         votes = self.in_parallel(self.lock_on, self.masters)
