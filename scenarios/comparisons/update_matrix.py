@@ -20,7 +20,9 @@ LOCKS_PER_TABLE = 4
 
 def test_locks(program, out):
     """Returns the entries of findings.json. Several of these libraries have a bug, so the test may fail."""
-    status = subprocess.run([program, "test", HERE / "locks", "--out", out, "--save-in", out]).returncode
+    # Runs with more faults do not enter a table.
+    command = [program, "test", HERE / "locks", "--max-faults=1", "--out", out, "--save-in", out]
+    status = subprocess.run(command).returncode
     if status not in (0, 1):
         sys.exit(status)
     return json.loads((out / "test/findings.json").read_text())["searches"]

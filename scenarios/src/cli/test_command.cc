@@ -148,12 +148,14 @@ class LockTest {
                              .lacks_watchdog = lock.driver() != nullptr && !lock.options.watchdog,
                              .unchecked = list_unchecked(subject_),
                              .updates_baseline = options_.updates_baseline};
-    if (lock.driver())
+    if (lock.driver()) {
       done.versions = external::describe(subject_.scenario, *lock.driver()).versions;
+    }
     add_table(done);
     done.findings = findings_of(done.result, options_.depth);
-    if (options_.confirm_live)
+    if (options_.confirm_live) {
       has_environment_failure |= !confirm_live(done, options_.live_jobs, status_);
+    }
     show_status("");
 
     done.was_interrupted = interrupted;

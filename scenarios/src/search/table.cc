@@ -9,6 +9,7 @@
 #include <nlohmann/json.hpp>
 #include <tuple>
 
+#include "reports/check/thresholds.h"
 #include "reports/explain/harm.h"
 #include "reports/render/escape.h"
 #include "scenarios/src/analysis/batch.h"
