@@ -359,6 +359,7 @@ Moment TimelineBuilder::quorum_stored(const Grant& grant) const {
   }
 
   std::vector<EventIndex> events;
+  events.reserve(stored.size());
   for (const auto& [node, event] : stored) events.push_back(event);
   std::ranges::sort(events, std::greater());
   const std::size_t quorum = std::max(1U, grant.setup->quorum);
