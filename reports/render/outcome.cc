@@ -158,7 +158,8 @@ std::string history_file(const ViolationRun& run) {
 }
 
 std::string trace_file(const ViolationRun& run) {
-  return run.is_trace ? std::filesystem::path(run.html_path).stem().string() + ".json" : "";
+  const bool has_file = run.is_trace && !run.html_path.empty();
+  return has_file ? std::filesystem::path(run.html_path).stem().string() + ".json" : "";
 }
 
 std::vector<TestedFix> by_usefulness(const std::vector<TestedFix>& fixes) {
