@@ -134,7 +134,7 @@ struct CheckCount {
   bool met = true;
   std::string not_checked_reason = {};
   std::optional<std::uint64_t> first_violated_seed = {};
-  std::optional<std::uint64_t> first_bug_seed = {};  // Saved reports omit it.
+  std::optional<std::uint64_t> first_bug_seed = {};
 };
 
 struct ScenarioResult {
@@ -157,20 +157,19 @@ struct ScenarioResult {
   bool is_fenced = false;  // It has guarded resources, and they all check fencing tokens.
   bool starved = false;    // No run had a violation, but a client starved in one.
   bool has_warning =
-      false;  // `verdict_text` must be shown even after a pass. Saved reports omit it.
+      false;  // `verdict_text` must be shown even after a pass.
   // True if a signal ended the scenario early. It then counts as neither passed nor failed.
   bool interrupted = false;
   std::string not_met_reason = {};
-  // If "expect" is the only thing that is not met: a value that would be met, as JSON. Saved
-  // reports omit it.
+  // If "expect" is the only thing that is not met: a value that would be met, as JSON.
   std::string fitting_expect = {};
-  // The largest Measurement::unused of the runs, or 0 if it is negligible. Saved reports omit it.
+  // The largest Measurement::unused of the runs, or 0 if it is negligible.
   history::Nanos unused = 0;
   std::string vacuous_reason = {};
-  // Set if `vacuous_reason` is about an entry of `requires`. Saved reports omit it.
+  // Set if `vacuous_reason` is about an entry of `requires`.
   std::string unmet_requirement = {};
   // For a failed simulation without a violation: the first call or lease that went wrong, if any,
-  // and the command that traces that run. Saved reports omit both.
+  // and the command that traces that run.
   std::string missed_because = {}, replay = {};
   std::string environment_failure = {};
   std::string retry_reason = {};  // Why a live run was retried, or empty.
@@ -178,8 +177,6 @@ struct ScenarioResult {
   // come first.
   std::vector<ViolationRun> violations;
   std::string text = {};  // The scenario's source text. If empty, it is read from `file`.
-  // For a lock log, the lines that list its overlaps and skipped lines. Saved reports omit them.
-  std::vector<std::string> listing = {};
   std::vector<ViolationRun> traces = {};  // The first run, if a trace was requested.
 };
 

@@ -35,7 +35,6 @@ struct TestedFix {
   std::string change;  // The changed settings, such as "ttl: 30s".
   FixOutcome outcome = FixOutcome::inconclusive;
   std::string detail = {};  // Qualifies the outcome. May be empty.
-  // Saved reports omit these three.
   FixScope scope = FixScope::option;
   bool violates_another = false;  // The fix breaks a check that held. `detail` names it.
   std::string advice = {};        // The change as an instruction, without a full stop.

@@ -151,6 +151,10 @@ holdfast_tests(sim unit holdfast_sim
   LONG LuaSandbox.BuffersOutsideLuaAreLimited LuaSandbox.LongStringDelimiterIsLimitedByMemory
     *.ResumingWithoutMemory* *.MemoryIsReclaimedAfter* *.ExponentialEncoding* *.CatastrophicBacktracking*)
 add_subdirectory(conformance)
+holdfast_library(holdfast_tcp system/tcp/tcp_server.cc)
+target_link_libraries(holdfast_tcp PUBLIC holdfast_sim)
+add_executable(holdfast_tcp_server system/tcp/main.cc)
+target_link_libraries(holdfast_tcp_server PRIVATE holdfast_warnings holdfast_tcp)
 holdfast_tests(reports unit holdfast_reports)
 holdfast_command_test("browser: the HTML pages work in Chromium" long-live
   bash tests/reports/browser/run.sh $<TARGET_FILE:holdfast> ${CMAKE_CURRENT_BINARY_DIR}/browser)
@@ -172,12 +176,12 @@ holdfast_command_test("docs: the generated vocabulary is up to date" unit ${pyth
 holdfast_tests(scenarios/commands unit holdfast_sweep holdfast_search
   AND scenarios/commands/* scenarios/search scenarios/clients/external
   LONG *BoostedAccuracy* *.IntervalCoversCorrelated* PlannedTrials.AreValid* PlanGrid.EveryDeclaration*)
-holdfast_tests(scenarios/worlds/live live holdfast_live_analysis holdfast_serve Hiredis::Hiredis
-  AND scenarios/worlds/serve scenarios/faults
+holdfast_tests(scenarios/worlds/live live holdfast_live_analysis holdfast_tcp Hiredis::Hiredis
+  AND system/tcp scenarios/faults
   LONG-LIVE LiveSentinels.* RoleWatcherTest.*)
 holdfast_tests(scenarios/cli unit holdfast_live
   LIVE *CtrlC* *TimeBudget* *.Interrupted* *.ReachesLive* *.HangingProcess* *.CompilerIs* *.IsThreeOnRedis*
-    HostileFile.ProtocolCannot* HostileFile.*Server HostileFile.*Servers HostileFile.Denial* Report.RenderedAgain*
+    HostileFile.ProtocolCannot* HostileFile.*Server HostileFile.*Servers HostileFile.Denial* Report.LivePage*
   LONG ExpensiveScript.CountsTowards* SweepCommand.RunBudgetGives*
   LONG-LIVE LiveRun.* TestCommand.Confirms* *.EndsTheCommandAfterAMinute)
 foreach(name live cli)

@@ -267,9 +267,6 @@ void read_setup(const history::Setup& setup, contract::Run& run) {
   run.compares_clocks = !setup.all_claim(&history::LockClaims::survives_clock_steps);
   run.needs_connection = !setup.all_claim(std::not_fn(&history::LockClaims::keyless));
 
-  const bool has_fault_record = setup.excerpt_of.empty() && setup.world != history::World::log &&
-                                setup.world != history::World::jepsen;
-
   // A driver's timeouts are its own, and a second is a common default. It may or may not WAIT for
   // replicas.
   const bool has_driver = !setup.all_claim(&history::LockClaims::records_requests);
@@ -287,7 +284,7 @@ void read_setup(const history::Setup& setup, contract::Run& run) {
   // If any request can time out, model that as a fault that never ends. If only a request that must
   // first connect can time out, model it as a connection that broke long ago: a single call may
   // fail, but nobody may stall.
-  if (!has_fault_record || (setup.replicas_lag && may_await_replicas) ||
+  if ((setup.replicas_lag && may_await_replicas) ||
       setup.slowest_round_trip > timeout) {
     run.faults.push_back({Fault::Type::silence});
   } else if (slowest_request(setup) > timeout) {

@@ -7,8 +7,7 @@
 namespace holdfast::check {
 
 // Fills `run`, and reuses its memory. Each outermost grant becomes a turn, whose id is its index in
-// the timeline. A history without a record of faults, such as a production log, gets a fault that
-// never ends.
+// the timeline.
 void read_contract_input(const history::History& history, const Timeline& timeline,
                          contract::Run& run);
 

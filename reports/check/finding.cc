@@ -4,7 +4,6 @@ namespace holdfast::check {
 
 report::Label Finding::label() const {
   using enum report::Label;
-  if (!has_fault_record) return violation;
   if (is_design_limit(excuse)) return design_limit;
   return harmed != Property::none && excuse == Excuse::none ? bug : weakness;
 }

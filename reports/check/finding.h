@@ -1,5 +1,5 @@
 // A finding is one thing that went wrong in a run. A check creates it with its evidence, and
-// report::diagnose() completes it. Scenarios, tests, applications and logs all use this type.
+// report::diagnose() completes it. Scenarios, tests and applications all use this type.
 #pragma once
 
 #include <cstdint>
@@ -58,7 +58,6 @@ struct Finding : Diagnosis {
   std::vector<EventIndex> events;  // Sorted.
   Cause seen = Cause::none;        // What the check has seen, if it looks for several things.
   bool leases_overlap = false;     // Two holders also had valid leases at the same time.
-  bool has_fault_record = true;
 
   // The property that a caller was owed and did not get. Set it only from calls and conditions,
   // never from keys, because it makes the finding a bug unless there is an `excuse`. Damage that

@@ -13,10 +13,8 @@ enum class Label : std::uint8_t {
   bug,           // A caller was harmed, and a correct lock would have prevented that.
   weakness,      // It is avoidable, but it harmed nobody, or no lock promises to avoid it.
   design_limit,  // A correct lock of the same kind has it, too.
-  violation,     // A production log has no record of the faults, so it may be any of the above.
 };
-inline constexpr std::array<std::string_view, 4> kLabelNames = {"bug", "weakness", "design limit",
-                                                                "violation"};
+inline constexpr std::array<std::string_view, 3> kLabelNames = {"bug", "weakness", "design limit"};
 inline std::string_view name(Label label) { return kLabelNames[static_cast<std::size_t>(label)]; }
 
 // A finding as reports print and save it.

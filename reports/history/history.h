@@ -163,16 +163,12 @@ struct Caller {
 
 // Where a history was recorded.
 enum class World : std::uint8_t {
-  unknown,  // The history's file does not say.
+  unknown,
   sim,
   live,
-  serve,   // Simulated servers with real clients, which are not observed.
-  jepsen,  // An excerpt of a Jepsen history.
-  log,     // An excerpt of a production lock log.
 };
 // The words in files and reports.
-inline constexpr std::array<std::string_view, 6> kWorldNames = {"",      "sim",    "live",
-                                                                "serve", "jepsen", "log"};
+inline constexpr std::array<std::string_view, 3> kWorldNames = {"", "sim", "live"};
 inline std::string world_name(World world) {
   return std::string(kWorldNames[static_cast<std::size_t>(world)]);
 }
@@ -207,9 +203,6 @@ struct Setup {
   std::vector<DriverSetup> drivers = {};
   // Not empty if the clients are the programs of an application. Only the checks listed here run.
   std::set<std::string, std::less<>> application = {};
-  // Set if the history is only the part of an external history that violates this check. Each
-  // event's note then describes the event.
-  std::string excerpt_of = {}, summary = {};
 
   bool is_application() const { return !application.empty(); }
   bool has_child_processes() const { return is_application() || !drivers.empty(); }

@@ -109,7 +109,7 @@ Html key_rows(const Record& record, const Excerpt& rows) {
 
 Html metric_rows(const Record& record, Nanos violation) {
   const std::vector<MetricsBucket> buckets = metrics_timeline(record);
-  if (buckets.size() < 2 || !record.history.setup.excerpt_of.empty()) return {};
+  if (buckets.size() < 2) return {};
   Html out;
   for (const MetricsBucket& bucket : buckets) {
     const bool is_violated = bucket.begin <= violation && violation < bucket.end;

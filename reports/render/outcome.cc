@@ -140,7 +140,6 @@ std::string world_text(const ScenarioResult& scenario) {
 }
 
 std::string run_text(const ScenarioResult& scenario, const ViolationRun& run) {
-  if (!run.history.setup.excerpt_of.empty()) return world_name(scenario.world);
   return fmt::format("{}, seed {}", world_text(scenario), run.seed);
 }
 

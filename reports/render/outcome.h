@@ -37,7 +37,7 @@ void compare_worlds(Report& report);
 
 // Returns "sim" or, for example, "live on Redis 7.0.15".
 std::string world_text(const ScenarioResult& scenario);
-// Returns world_text(), followed by the run's seed if it has one.
+// Returns world_text(), followed by the run's seed.
 std::string run_text(const ScenarioResult& scenario, const ViolationRun& run);
 
 // Returns the verdict, followed by the reasons for any failure or retry.

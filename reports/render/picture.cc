@@ -275,7 +275,6 @@ Picture make_picture(const Record& record, const ViolationRun& run) {
     picture.caption += record.history.messages.empty() ? " Lock messages were not recorded."
                                                        : " Replies were not recorded.";
   }
-  if (!record.history.setup.excerpt_of.empty()) picture.caption = "An excerpt of the history.";
   remove_empty_lanes(picture, record, run);
   limit_lanes(picture, run);
   picture.arrows = message_arrows(record, picture, run);

@@ -180,8 +180,7 @@ void add_grant(Lane& lane, const Record& record, const Grant& grant, check::Inte
           grant.fencing_token == 0 ? fmt::format("holding {}", lock)
                                    : fmt::format("holding {}, token {}", lock, grant.fencing_token),
           grant.returned.event);
-  if (grant.claim != history::Claim::none && !grant.window.empty() &&
-      record.history.setup.excerpt_of.empty()) {
+  if (grant.claim != history::Claim::none && !grant.window.empty()) {
     add_bar(lane, "window", grant.window, "valid lease on " + lock, grant.returned.event);
   }
   add_backed(lane, record, grant);

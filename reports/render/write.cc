@@ -6,17 +6,16 @@
 #include <array>
 #include <filesystem>
 #include <fstream>
-#include <iterator>
+#include <nlohmann/json.hpp>
 #include <set>
 #include <sstream>
 #include <system_error>
 #include <vector>
 
 #include "reports/output_files.h"
-#include "reports/read/history_json.h"
-#include "reports/read/read_report.h"
 #include "reports/render/escape.h"
 #include "reports/render/formats.h"
+#include "reports/render/history_json.h"
 #include "reports/render/html.h"
 #include "reports/render/outcome.h"
 
@@ -25,10 +24,29 @@ namespace {
 
 namespace fs = std::filesystem;
 
-std::string contents_of(const fs::path& path) {
-  if (!is_plain_file(path)) return {};
-  std::ifstream file(path, std::ios::binary);
-  return {std::istreambuf_iterator<char>(file), std::istreambuf_iterator<char>()};
+// Returns the names of the pages and histories that `dir`/report.json lists, if it is a report.
+std::set<std::string> violation_files(const fs::path& dir) try {
+  if (!is_plain_file(dir / "report.json")) return {};
+  const auto report = nlohmann::json::parse(std::ifstream(dir / "report.json"));
+  if (!report.contains("holdfast_report")) return {};
+
+  // The caller deletes these files, so accept only names that Holdfast generates.
+  std::set<std::string> names;
+  const auto add_files = [&](const nlohmann::json& run) {
+    for (const auto& [key, ending] : {std::pair{"page", ".html"},
+                                      {"history", ".history.jsonl"},
+                                      {"chrome_trace", ".trace.json"}}) {
+      const std::string name = fs::path(run.value(key, "")).filename();
+      if (name.find("-seed-") != name.npos && name.ends_with(ending)) names.insert(name);
+    }
+  };
+  for (const nlohmann::json& scenario : report.at("scenarios")) {
+    std::ranges::for_each(scenario.at("violations"), add_files);
+    if (scenario.contains("traces")) std::ranges::for_each(scenario.at("traces"), add_files);
+  }
+  return names;
+} catch (const nlohmann::json::exception&) {
+  return {};
 }
 
 // Writes and removes the files of one folder, and remembers the first error.
@@ -37,8 +55,6 @@ class Files {
   explicit Files(fs::path dir) : dir_(std::move(dir)) {}
 
   bool write(const std::string& name, const std::string& contents) {
-    // Skip unchanged files, so that `holdfast report` does not rewrite its own input.
-    if (contents_of(dir_ / name) == contents) return true;
     const auto problem = write_file(dir_ / name, contents);
     if (!problem_) problem_ = problem;
     return !problem;
@@ -63,10 +79,8 @@ class Files {
 // Returns a file name for the run's page that is not in `taken`.
 std::string page_name(const ScenarioResult& scenario, const ViolationRun& run,
                       const std::vector<std::string>& taken) {
-  const auto id =
-      run.history.setup.excerpt_of.empty() ? fmt::format("seed-{}", run.seed) : "excerpt";
   const std::string stem =
-      file_name(fmt::format("{}-{}-{}", scenario.name, world_name(scenario.world), id));
+      file_name(fmt::format("{}-{}-seed-{}", scenario.name, world_name(scenario.world), run.seed));
   const char* const ending = run.is_trace ? ".trace.html" : ".html";
   std::string name = stem + ending;
   for (int copy = 2; std::find(taken.begin(), taken.end(), name) != taken.end(); ++copy) {

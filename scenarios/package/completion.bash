@@ -2,7 +2,7 @@
 _holdfast() {
   local program=${1/#\~/$HOME} current=$2 previous=$3 help words=
   if [ "$COMP_CWORD" = 1 ]; then
-    words="--help --version fault merge report $("$program" --help 2>/dev/null | awk '/^  [a-z]/ { print $1 }')"
+    words="--help --version $("$program" --help 2>/dev/null | awk '/^  [a-z]/ { print $1 }')"
   else
     help=$("$program" "${COMP_WORDS[1]}" --help 2>/dev/null)
     if [ "$previous" = --world ]; then

@@ -26,7 +26,7 @@ holdfast \\- test Redis locks under faults
 TEXT
 "$holdfast" --help | to_roff
 echo .SH COMMANDS
-for command in $("$holdfast" --help | awk '/^  [a-z]/ { print $1 }') fault merge report; do
+for command in $("$holdfast" --help | awk '/^  [a-z]/ { print $1 }'); do
   echo ".SS $command"
   "$holdfast" "$command" --help | to_roff
 done

@@ -1,16 +1,16 @@
 #!/usr/bin/env bash
-# Usage: run.sh [kernel] [locks] [contention] [explore] [sweep] [serve] [drivers] [search] [check]
+# Usage: run.sh [kernel] [locks] [contention] [explore] [sweep] [drivers] [search]
 # Installs missing packages, then builds and runs the named benchmarks (default: all).
 set -euo pipefail
 cd "$(dirname "$0")/../.."
 source scenarios/package/packages.sh
 PATH=$PWD/tests/support/system_python:$PATH
 parts=("$@")
-if [ "${#parts[@]}" = 0 ]; then parts=(kernel locks contention explore sweep serve drivers search check); fi
+if [ "${#parts[@]}" = 0 ]; then parts=(kernel locks contention explore sweep drivers search); fi
 for part in "${parts[@]}"; do
   case "$part" in
-    kernel | locks | contention | explore | sweep | serve | drivers | search | check) ;;
-    *) echo "usage: tests/bench/run.sh [kernel] [locks] [contention] [explore] [sweep] [serve] [drivers] [search] [check]" >&2; exit 2 ;;
+    kernel | locks | contention | explore | sweep | drivers | search) ;;
+    *) echo "usage: tests/bench/run.sh [kernel] [locks] [contention] [explore] [sweep] [drivers] [search]" >&2; exit 2 ;;
   esac
 done
 
@@ -47,14 +47,6 @@ for part in "${parts[@]}"; do
     sweep)
       quietly cmake --build build/release --target holdfast
       python3 tests/bench/sweep_speedup.py build/release/holdfast || status=1
-      ;;
-    check)
-      quietly cmake --build build/release --target holdfast
-      python3 tests/bench/check_scaling.py build/release/holdfast || status=1
-      ;;
-    serve)
-      quietly cmake --build build/release --target holdfast
-      bash tests/bench/serve_throughput.sh build/release/holdfast
       ;;
     drivers)
       bash scenarios/drivers/install.sh

@@ -4,9 +4,9 @@
 #include <csignal>
 #include <filesystem>
 #include <fstream>
+#include <nlohmann/json.hpp>
 #include <set>
 
-#include "reports/read/read_report.h"
 #include "reports/render/write.h"
 #include "tests/reports/golden_file.h"
 #include "tests/reports/sample_histories.h"
@@ -110,10 +110,9 @@ TEST(WriteReports, WritesPageAndHistoryOrNeither) {
     EXPECT_NE(file_contents(folder / name).find("clock-step-sim-seed-7"), std::string::npos)
         << name;
   }
-  const auto again = read_report(folder.path());
-  ASSERT_TRUE(std::holds_alternative<Report>(again)) << std::get<ReportError>(again).text();
-  EXPECT_TRUE(std::get<Report>(again).scenarios[0].violations.empty());
-  EXPECT_EQ(std::get<Report>(again).scenarios[1].violations.size(), 1u);
+  const auto saved = nlohmann::json::parse(file_contents(folder / "report.json"));
+  EXPECT_FALSE(saved["scenarios"][0]["violations"][0].contains("page"));
+  EXPECT_TRUE(saved["scenarios"][1]["violations"][0].contains("page"));
 }
 
 TEST(WriteReports, RemovesOnlyFilesOfPreviousReport) {

@@ -345,12 +345,8 @@ bool is_overdetermined(const Finding& finding, const Grant* holder) {
 }  // namespace
 
 Finding diagnose(const Record& record, Finding finding) {
-  // The findings of an external history may lack events.
-  const history::Setup& setup = record.history.setup;
-  const bool has_event =
-      !finding.events.empty() && finding.events.back() < record.history.events.size();
-  if (!has_event || !setup.excerpt_of.empty()) return finding;
-  if (setup.is_application()) return diagnose_application(record, std::move(finding));
+  if (finding.events.empty()) return finding;
+  if (record.history.setup.is_application()) return diagnose_application(record, std::move(finding));
 
   // Discard a cause that happened after the harm, because it cannot have led to it.
   const bool is_harm = finding.harmed != Property::none;

@@ -24,12 +24,8 @@ class Sharding;
 int run_command(const Arguments& arguments, Sharding& sharding);
 int sweep_command(const Arguments& arguments, Sharding& sharding);
 int test_command(const Arguments& arguments, Sharding& sharding);
-int check_command(const Arguments& arguments);
 int list_command(const Arguments& arguments);
 int new_command(const Arguments& arguments);
-int report_command(const Arguments& arguments);
-int serve_command(const Arguments& arguments);
-int fault_command(const Arguments& arguments);
 
 // The value of argv[0], used in the commands that reports suggest.
 extern std::string program_name;

@@ -52,21 +52,16 @@ struct CommandRow {
   std::string_view what;
 };
 
-// --help describes the first kListedCommands, with a blank line after the everyday ones. It only
-// names the rest.
-constexpr std::size_t kEverydayCommands = 3, kListedCommands = 7;
+// --help prints a blank line after the everyday commands.
+constexpr std::size_t kEverydayCommands = 3;
 constexpr std::array kCommands{
     CommandRow{"new", new_command, "write a starter for your own lock, or print a scenario"},
     CommandRow{"test", test_command,
                "put a lock through all faults, and fail on a bug or a worse result"},
     CommandRow{"run", run_command, "run scenarios, and check their expectations"},
     CommandRow{"sweep", sweep_command, "measure violation rates and costs as one setting varies"},
-    CommandRow{"check", check_command, "check a production lock log or a Jepsen history"},
     CommandRow{"list", list_command, "list the catalogue of scenarios by topic"},
-    CommandRow{"serve", serve_command, "expose a scenario's simulated servers to any Redis client"},
-    CommandRow{"fault", fault_command, ""},
-    CommandRow{"merge", merge_command, ""},
-    CommandRow{"report", report_command, ""},
+    CommandRow{"merge", merge_command, "combine the results of commands that ran with --shard"},
 };
 
 // Reads the shards of a merge. If they are unusable, their command is unknown, so the old reports
@@ -125,12 +120,11 @@ void print_help() {
   print(
       "Holdfast tests Redis locks under faults, in simulation and on real servers.\n"
       "\nusage: holdfast COMMAND [options]\n       holdfast COMMAND --help\n\n");
-  for (std::size_t i = 0; i < kListedCommands; ++i) {
+  for (std::size_t i = 0; i < kCommands.size(); ++i) {
     print(fmt::format("{}  {:<8} {}\n", i == kEverydayCommands ? "\n" : "", kCommands[i].name,
                       kCommands[i].what));
   }
   print(
-      "\nalso: fault (for serve), merge (for --shard), report (to write the pages again)\n"
       "\nexample: holdfast new mylock --driver python && holdfast test\n"
       "\nexit codes: 0 passed, 1 a bug, a worse result or an expectation that was not met,\n"
       "            2 bad usage or input, 3 environment failure (a driver, Redis or the disk),\n"
@@ -185,16 +179,23 @@ void reject_old_search(const std::string& command, const Arguments& rest) {
   bad_input(fmt::format("there is no holdfast {}; {}run: holdfast test{}", removed, advice, line));
 }
 
+// The commands of version 0.6.0 that are gone, each with what to do instead.
+constexpr auto kRemovedCommands = std::to_array<std::pair<std::string_view, std::string_view>>({
+    {"compare", "pass several lock files to holdfast test, which prints their tables side by side"},
+    {"serve", "to put your own program through faults, use holdfast new NAME --app and holdfast test"},
+    {"fault", R"(write the fault in the "faults" of a scenario file, and use holdfast run)"},
+    {"check", "to reproduce an overlap from production, write its faults in a scenario file, and use holdfast run"},
+    {"report", "repeat the holdfast run, which gives the same pages for the same seeds"},
+});
+
 // Rejects a command line that version 0.6.0 accepted: says what replaces it, and throws Exit.
 void reject_removed_features(const std::string& command, const Arguments& rest) {
   const auto has = [&](const std::string& option) {
     return std::ranges::any_of(
         rest, [&](const std::string& word) { return word.substr(0, word.find('=')) == option; });
   };
-  if (command == "compare") {
-    bad_input(
-        "there is no holdfast compare; pass several lock files to holdfast test, which prints "
-        "their tables side by side");
+  for (const auto& [removed, instead] : kRemovedCommands) {
+    if (command == removed) bad_input(fmt::format("there is no holdfast {}; {}", removed, instead));
   }
   if (command == "new" && has("--suite")) {
     bad_input("there is no holdfast new --suite; record a baseline with holdfast test --update");

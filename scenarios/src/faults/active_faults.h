@@ -14,7 +14,7 @@ namespace holdfast::faults {
 
 enum class LinkType : std::uint8_t {
   none,         // The fault targets a process.
-  client,       // From one client or service, or all clients, to a node or service.
+  client,       // From one client or service to a node or service.
   sentinel,     // From a Sentinel to another node.
   cluster,      // Between two Redis Cluster nodes: the cluster bus and any replication.
   replication,  // Between two servers, of which one is or may become the other's replica.
@@ -29,9 +29,7 @@ struct ResolvedFault : model::FaultSpec {
   LinkType link = LinkType::none;
   // For a split: the partition of each link that it cuts. They share its `number`.
   std::vector<const ResolvedFault*> parts;
-  std::string label;  // The command that injected the fault, or empty.
   bool is_between_nodes() const { return link != LinkType::none && link != LinkType::client; }
-  std::string title() const { return label.empty() ? describe() : label; }
 };
 
 class ActiveFaults {

@@ -1,4 +1,4 @@
-// The two interfaces through which FaultScheduler drives a simulated, live or served run.
+// The two interfaces through which FaultScheduler drives a simulated or live run.
 #pragma once
 
 #include <cstdint>
@@ -43,8 +43,6 @@ class FaultHost {
   // Called when a fault is scheduled, and again when its last timed step has run.
   virtual void fault_scheduled() {}
   virtual void fault_completed() {}
-  // Reports progress to an interactive user. `status` is empty when the fault is injected.
-  virtual void log(const ResolvedFault& /*fault*/, std::string_view /*status*/) {}
 };
 
 struct Support {

@@ -1,11 +1,10 @@
 // FaultScheduler decides when faults are injected and healed, tracks those that overlap, and
-// records them in the history. Simulated runs, live runs and `holdfast serve` all use it, each with
-// its own FaultInjector. scenarios/docs/faults.md describes the rules.
+// records them in the history. Simulated and live runs both use it, each with its own
+// FaultInjector. scenarios/docs/faults.md describes the rules.
 #pragma once
 
 #include <cstdint>
 #include <deque>
-#include <functional>
 #include <string>
 #include <vector>
 
@@ -40,12 +39,6 @@ class FaultScheduler {
   // Lets the injector verify the remaining faults at the end of the run.
   void finish();
 
-  // Injects an additional fault, ignoring its trigger. An unsupported fault has no effect.
-  Injection inject_now(const model::FaultSpec& spec, std::string label);
-  // Heals the matching active faults early, and returns how many there were.
-  std::size_t heal_if(const std::function<bool(const ResolvedFault&)>& matches);
-  const ActiveFaults& active() const { return active_; }
-
  private:
   ResolvedFault& add(const model::FaultSpec& spec);
   void add_parts(ResolvedFault& fault);
@@ -54,8 +47,8 @@ class FaultScheduler {
   void schedule(const ResolvedFault& fault, Instant at, std::uint32_t kind = kFaultAction);
   Duration draw(const ResolvedFault& fault, const model::Distribution& distribution);
   void schedule_recovery(const ResolvedFault& fault, Instant fired_at);
-  Injection inject(const ResolvedFault& fault);
-  Injection inject_split(const ResolvedFault& split);
+  void inject(const ResolvedFault& fault);
+  void inject_split(const ResolvedFault& split);
   void heal(const ResolvedFault& fault);
 
   // Timer callbacks.

@@ -1,4 +1,4 @@
-// The table of fault kinds, which scenario files and `holdfast fault` share.
+// The table of fault kinds.
 #pragma once
 
 #include <concepts>
@@ -36,25 +36,11 @@ enum class FaultTarget : std::uint8_t {
 
 using history::Symptom;
 
-// One `holdfast fault` command: VERB NODE [ARGUMENT] [OPTIONS].
-struct CommandForm {
-  // An example that doubles as the grammar. "[power-loss]" is a flag, "[replica-of n2]" is an
-  // option with a value, and "[for 5s]" is the duration. Options are file keys with '-' instead of
-  // '_'.
-  std::string_view usage;
-  std::string_view help;
-  std::string_view argument = {};   // The key that ARGUMENT sets, if any.
-  bool zero_heals = false;          // An ARGUMENT of 0 or "" heals the fault instead.
-  std::string_view implied = "{}";  // Additional keys, as JSON.
-  std::string_view verb() const { return usage.substr(0, usage.find(' ')); }
-};
-
 struct FaultKind {
   Fault prototype;
   FaultTarget target;
   Symptom symptom;
   ObjectKeys object;  // The first key names the kind, and its value is the target.
-  std::vector<CommandForm> commands;
   bool needs_running_target = false;  // The fault has no effect while its target is down.
   std::string_view name() const { return object.keys.front(); }
 };

@@ -365,7 +365,6 @@ struct ClockChange {
 struct Partition {
   PartitionMode mode = PartitionMode::hold;
   Direction direction = Direction::both;
-  bool from_current_master = false;  // The `hold` command names only the replica.
   // If not empty, the fault is a split: it cuts every link between two groups, and has no target or
   // peer. The names are as written, such as "n1" or "each worker". See links.h.
   std::vector<std::vector<std::string>> groups = {};
@@ -419,8 +418,6 @@ struct FaultSpec {
   Fault effect = {};
   // The affected process, or the ends of a link in the order of order_link_ends(). For ErrorReply,
   // `peer` is the affected client, or empty for all.
-  // `holdfast fault` may leave a link's `target` empty. That means all clients of `peer`, or the
-  // current master of `peer` for a replication-only partition.
   std::string target = {}, peer = {};
   Trigger when = {};
   std::optional<Duration> duration = {};  // If absent, the fault lasts until the run ends.

@@ -1,5 +1,4 @@
-// UvLoop is a LoopCore that also runs a libuv loop, for the listening sockets and signals of the
-// proxy and of `holdfast serve`.
+// UvLoop is a LoopCore that also runs a libuv loop, for the listening sockets of the proxy.
 #pragma once
 
 #include <uv.h>

@@ -20,7 +20,7 @@ class Memory {
   std::int64_t limit() const { return limit_; }
   std::int64_t used();  // Returns the estimated used_memory in bytes.
   bool is_full() { return exhausted_ || is_over_limit(); }
-  // Forces OOM errors. `holdfast serve` sets this when the real machine runs low on memory.
+  // Forces OOM errors.
   void set_exhausted(bool exhausted) { exhausted_ = exhausted; }
   bool exhausted() const { return exhausted_; }
   // Returns the key that the caller must evict next according to maxmemory-policy, and counts it.

@@ -82,13 +82,10 @@ class Python(Project):
         self.start("python")
         self.edit("import time", "import logging, threading, time")
 
-    def test_line_is_in_the_terminal_the_page_and_a_saved_report(self):
+    def test_line_is_in_the_terminal_and_on_the_page(self):
         self.assert_line("client.delete(")
         page = self.folder / "reports-out/mylock-sim-seed-1.html"
-        first = page.read_text()
-        self.assertRegex(first, r'(?s)<mark> +\d+ +return self.client.get.*id="timeline".*class="faulty')
-        subprocess.run([HOLDFAST, "report", "reports-out"], cwd=self.folder, check=True, capture_output=True)
-        self.assertEqual(page.read_text(), first)
+        self.assertRegex(page.read_text(), r'(?s)<mark> +\d+ +return self.client.get.*id="timeline".*class="faulty')
 
     def test_line_of_a_watchdog_that_nobody_declared(self):
         self.edit("\n        return Lease(release=lock.unlock)", self.HEARTBEAT)
@@ -229,13 +226,6 @@ class Python(Project):
         self.assertIn("cannot show a rate below about 44 per day", text)
         command = re.search(r"simulate:\n +(.*)", text)[1]
         subprocess.run(command, shell=True, cwd=self.folder, check=True, capture_output=True)
-
-    def test_log_comes_from_standard_input(self):
-        lines = [{"client": client, "lock": "k", "event": event, "time": time}
-                 for time, (event, client) in enumerate((e, c) for e in ("acquired", "released") for c in "AB")]
-        result = subprocess.run([HOLDFAST, "check", "-"], input="\n".join(map(json.dumps, lines)), cwd=self.folder,
-                                capture_output=True, text=True)
-        self.assertIn("1 overlap", result.stdout, result.stderr)
 
 
 class Interpreter(Project):

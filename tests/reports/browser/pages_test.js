@@ -324,11 +324,8 @@ describe("HTML reports", () => {
     assert.deepEqual(await names(), ["unmet"]);
   }));
 
-  it("`report` restores a trace, and a later run removes it", () => {
-    holdfast("report run --out again");
-    for (const file of [TRACE, TRACE.replace("html", "json")]) {
-      assert.ok(fs.readFileSync(file).equals(fs.readFileSync(file.replace("run", "again"))), file);
-    }
+  it("a later run removes a trace", () => {
+    fs.cpSync("run", "again", { recursive: true });
     holdfast("run slow-reply --seeds 1 --out again");
     assert.deepEqual(fs.readdirSync("again").filter((file) => file.includes("trace")), []);
   });

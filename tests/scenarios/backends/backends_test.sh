@@ -39,10 +39,7 @@ expect_exit() {
   [[ $code == "$1" && $output == *"$2"* ]] || fail "${*:3}: exit $code: $output"
 }
 
-for command in test serve; do
-  expect_exit 2 "election.json:3:14: etcd cannot be simulated" "$holdfast" $command election.json
-done
-expect_exit 2 "cannot be simulated; use holdfast run" "$holdfast" test election.json
+expect_exit 2 "election.json:3:14: etcd cannot be simulated; use holdfast run" "$holdfast" test election.json
 mkdir "$TMPDIR/bin"
 ln -s /usr/bin/env "$TMPDIR/bin"
 expect_exit 3 "servers/install.sh etcd" env PATH="$TMPDIR/bin" "${run[@]}" election.json

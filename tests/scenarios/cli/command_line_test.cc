@@ -141,15 +141,12 @@ TEST(BadInput, ScalesAtWhichTheClientsAreDoneBeforeTheFailover) {
                  at + "n1r is promoted while A");
 }
 
-TEST(BadInput, FoldersThatHoldNoReport) {
+TEST(BadInput, RemovedCommandNamesItsReplacement) {
   const Sandbox sandbox;
-  sandbox.write("a-file", "");
-  expect_refused(sandbox, {"report"}, "expected one folder");
-  expect_refused(sandbox, {"report", "a", "b"}, "expected one folder");
-  expect_refused(sandbox, {"report", "missing"},
-                 "missing: expected an output folder of `holdfast run`");
-  expect_refused(sandbox, {"report", "a-file"}, "a-file: expected an output");
-  expect_refused(sandbox, {"report", "."}, "report.json: cannot be read");
+  expect_refused(sandbox, {"serve", "gc-pause"}, "use holdfast new NAME --app");
+  expect_refused(sandbox, {"fault", "pause n1"}, R"(in the "faults" of a scenario file)");
+  expect_refused(sandbox, {"check", "locks.log"}, "write its faults in a scenario file");
+  expect_refused(sandbox, {"report", "reports-out"}, "repeat the holdfast run");
 }
 
 TEST(ExitCode, IsZeroWhenExpectationsAreMetAndOneWhenNot) {
@@ -322,7 +319,7 @@ TEST(ScenarioArgument, CatalogueNameIsUsedUnlessPathExists) {
 
 TEST(ScenarioArgument, UnknownNameGetsSuggestion) {
   const Sandbox sandbox;
-  for (const char* command : {"run", "list", "serve"}) {
+  for (const char* command : {"run", "list"}) {
     expect_refused(sandbox, {command, "gc-puase"}, "did you mean \"gc-pause\"?");
   }
 }
@@ -335,7 +332,6 @@ TEST(ScenarioArgument, FolderIsSearchedRecursively) {
   EXPECT_TRUE(
       has_text(run_program(sandbox, {"run", "all", "--seeds", "1"}).out, "2 of 2 expectations"));
   EXPECT_TRUE(has_text(run_program(sandbox, {"list", "all"}).out, "\nb:\n  bare-del "));
-  expect_refused(sandbox, {"serve", "all"}, "expected one scenario");
 }
 
 TEST(ScenarioArgument, FolderSearchSkipsReportsAndProtocolsButNotMalformedScenarios) {
@@ -357,15 +353,6 @@ TEST(ScenarioArgument, TopicSelectsItsScenarios) {
   const std::string listed = run_program(sandbox, {"list", "pauses"}).out;
   EXPECT_TRUE(has_text(listed, "gc-pause-fenced"));
   EXPECT_FALSE(has_text(listed, "bare-del"));
-}
-
-TEST(ScenarioArgument, ServeAcceptsCatalogueName) {
-  const Sandbox sandbox;
-  StartedProgram program(sandbox, {"serve", "gc-pause"});
-  ASSERT_TRUE(
-      program.reaches([&] { return has_text(contents(sandbox.path("out")), "127.0.0.1"); }));
-  program.interrupt();
-  EXPECT_EQ(program.wait().code, 0);
 }
 
 TEST(Files, PreviousReportIsRemoved) {
@@ -394,7 +381,7 @@ TEST(Files, JUnitAndJsonAreValid) {
   EXPECT_EQ(all.at("scenarios").at(0).at("violations").at(0).at("rerun_identical"), true);
 }
 
-TEST(Report, RenderedAgainIsTheSame) {
+TEST(Report, LivePageNamesNoSeedToReplay) {
   const Sandbox sandbox;
   // fast-server-clock covers drift that is configured instead of injected.
   const Args run{
@@ -402,40 +389,25 @@ TEST(Report, RenderedAgainIsTheSame) {
       "first"};
   const Outcome first = run_program(sandbox, run);
   ASSERT_EQ(first.code, 0) << first.err;
-  fs::copy(sandbox.work() / "first", sandbox.work() / "kept");
-  fs::remove(sandbox.work() / "first/gc-pause-sim-seed-1.html");
-  fs::remove(sandbox.work() / "first/index.html");
-  const Outcome again = run_program(sandbox, {"report", "first"});
-  EXPECT_EQ(again.code, 0) << again.err;
-  EXPECT_EQ(again.out, first.out);
   EXPECT_FALSE(has_text(contents(sandbox.work() / "first/gc-pause-live-seed-1.html"), "--seed "))
       << "live";
-  for (const auto& kept : fs::directory_iterator(sandbox.work() / "kept")) {
-    const auto name = kept.path().filename();
-    EXPECT_EQ(contents(kept.path()), contents(sandbox.work() / "first" / name)) << name;
-  }
-  EXPECT_EQ(run_program(sandbox, {"report", "first", "--out", "elsewhere"}).code, 0);
-  EXPECT_EQ(contents(sandbox.work() / "elsewhere/gc-pause-sim-seed-1.html"),
-            contents(sandbox.work() / "kept/gc-pause-sim-seed-1.html"));
 }
 
 TEST(Help, IncludesExampleForEveryCommand) {
   const Sandbox sandbox;
   EXPECT_EQ(run_program(sandbox, {}).code, 2);
   for (const Args& arguments : {Args{"--help"}, Args{"run", "--help"}, Args{"list", "--help"},
-                                Args{"new", "--help"}, Args{"report", "--help"}}) {
+                                Args{"new", "--help"}}) {
     const Outcome outcome = run_program(sandbox, arguments);
     EXPECT_EQ(outcome.code, 0) << arguments[0];
     EXPECT_TRUE(has_text(outcome.out, "example: holdfast ")) << outcome.out;
   }
-  EXPECT_TRUE(
-      has_text(run_program(sandbox, {"report", "--help"}).out, "do not affect the exit code"));
 }
 
 TEST(Help, HasAShortOption) {
   const Sandbox sandbox;
   for (const char* command :
-       {"run", "list", "new", "test", "sweep", "check", "serve", "fault", "report"}) {
+       {"run", "list", "new", "test", "sweep", "merge"}) {
     const Outcome outcome = run_program(sandbox, {command, "-h"});
     EXPECT_EQ(outcome.code, 0) << command;
     EXPECT_EQ(outcome.out, run_program(sandbox, {command, "--help"}).out) << command;

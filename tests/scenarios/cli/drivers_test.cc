@@ -81,7 +81,6 @@ TEST_F(FakeDriver, OnlyItsClaimIsChecked) {
   expect_run("sim", 1, "unexpected violation: lease-exclusion");
   scenario_["expect"]["lease-exclusion"] = "violated";
   expect_run("sim", 0, ", as expected");  // Without a token, the keys are not checked.
-  expect({"report", "reports-out"}, 0, "");
 }
 
 TEST_F(FakeDriver, CompetesWithTheBuiltInLockAndReceivesItsSettings) {

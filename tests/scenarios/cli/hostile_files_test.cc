@@ -111,20 +111,6 @@ TEST_F(HostileFile, SentinelNameCannotBeAPath) {
   expect_refused({"run", "s.json"}, "is not a valid name");
 }
 
-TEST_F(HostileFile, SavedReportCannotIncludeAFile) {
-  ASSERT_EQ(run({"run", "gc-pause", "--seeds=1", "--out=o"}).code, 0);
-  auto report = Json::parse(contents(sandbox_.work() / "o/report.json"));
-  report["scenarios"][0].update({{"text", ""}, {"file", victim_}});
-  sandbox_.write("o/report.json", report.dump());
-  ASSERT_EQ(run({"report", "o"}).code, 0);
-  for (const auto& file : fs::directory_iterator(sandbox_.work() / "o")) {
-    EXPECT_FALSE(has_text(contents(file), kSecret)) << file;
-  }
-
-  link("o/gc-pause-sim-seed-1.history.jsonl", victim_);
-  expect_refused({"report", "o"}, "cannot open");
-}
-
 // -- The output folder
 
 TEST_F(HostileFile, LinksInTheOutputFolderAreReplaced) {
@@ -150,7 +136,6 @@ TEST_F(HostileFile, LinksToOtherFoldersAreRefused) {
   const Words table{"test", "s.json", "--max-faults=0"};
   const std::vector<std::pair<std::string, Words>> cases = {
       {"reports-out", {"run", "s.json"}},
-      {"reports-out/check", {"check", "s.json"}},
       {"reports-out/x", {"run", "s.json", "--junit=reports-out/x/junit.xml"}},
       {"s.findings", search},
       {"reports-out/test", search},
@@ -201,7 +186,6 @@ TEST_F(HostileFile, EveryCommandEscapesNamesAndKeys) {
     steps[1]["work"] = "3s";
   }
   for (const Words& command : {Words{"list", "s.json"}, Words{"run", "s.json", "--explain"},
-                               Words{"report", "reports-out", "--explain"},
                                Words{"sweep", "s.json", "--vary=lock.ttl=2s", "--seeds=2"},
                                Words{"test", "s.json", "--max-faults=0", "--strict"}}) {
     const Outcome outcome = run(command);
@@ -226,13 +210,6 @@ TEST_F(HostileFile, SuggestedCommandQuotesTheFileName) {
 
 TEST_F(HostileFile, MalformedAddressIsNotEchoed) {
   expect_refused({"run", "gc-pause", "--world=live", "--redis=host:6379:hunter2"}, "address 1");
-}
-
-// A quadratic reader would need hours.
-TEST_F(HostileFile, LongRunOfEdnDiscardsIsRead) {
-  std::string discards;
-  for (int i = 0; i < 1'000'000; ++i) discards += "#_";
-  expect_refused({"check", sandbox_.write("h.edn", discards)}, "h.edn:1:");
 }
 
 // -- Protocols on real servers

@@ -112,7 +112,7 @@ TEST_F(Shards, ForgedShardCannotNameAProgramOrAPath) {
     file["command"] = {"run", R"(--set=lock={"driver":["./program"]})"};
   });
   expect_rejected({"merge", "a"}, "--allow-exec");
-  forge([](nlohmann::json& file) { file["command"] = {"serve"}; });
+  forge([](nlohmann::json& file) { file["command"] = {"list"}; });
   expect_rejected({"merge", "a"}, "not from run, test or sweep");
   EXPECT_FALSE(fs::exists(sandbox_.work() / "canary"));
 }

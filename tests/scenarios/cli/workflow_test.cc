@@ -52,19 +52,13 @@ TEST_F(Workflow, DefaultWorkloadCatchesALockThatDoesNotExclude) {
   expect("run my-lock.json --seeds 20 --set lock.permits=3", 1, "unexpected: too many holders");
 }
 
-TEST_F(Workflow, OnlyServeNeedsNoLock) {
+TEST_F(Workflow, MissingLockIsOneError) {
   for (const std::string servers :
        {R"("n1": {}, "n1r": { "replica_of": "n1" } })", R"("n1": {}, "n2": {}, "n3": {} })",
         R"("n1": {}, "n2": {}, "n3": {} }, "cluster": {})"}) {
     sandbox.write("servers.json", R"({ "servers": { )" + servers + " }");
     const Outcome refused = expect("run servers.json", 2, "servers.json:1:1: \"lock\" is missing");
     EXPECT_EQ(std::ranges::count(refused.err, '\n'), 1) << refused.err;
-
-    StartedProgram serve(sandbox, {"serve", "servers.json", "--control", "./control.sock"});
-    ASSERT_TRUE(serve.reaches([&] { return has_text(contents(sandbox.path("out")), "127.0.0.1"); }))
-        << contents(sandbox.path("err"));
-    serve.interrupt();
-    EXPECT_EQ(serve.wait().code, 0);
   }
 }
 

@@ -1,12 +1,10 @@
-// The three fault injectors, each with real targets and a client that can observe them.
+// The two fault injectors, each with real targets and a client that can observe them.
 #pragma once
 
 #include <chrono>
-#include <future>
 #include <string>
 
 #include "scenarios/src/worlds/live/live_injector.h"
-#include "scenarios/src/worlds/serve/serve_injector.h"
 #include "scenarios/src/worlds/simulated/history_writer.h"
 #include "scenarios/src/worlds/simulated/sim_injector.h"
 
@@ -90,31 +88,6 @@ class LiveBackend final : public Backend {
  private:
   live::TestCluster cluster_;
   live::LiveInjector injector_;
-};
-
-class ServeBackend final : public Backend {
- public:
-  ServeBackend(const model::Scenario& scenario, history::History& names)
-      : frontend_(loop_, scenario, unobserved_, {}), injector_(scenario, names, frontend_) {
-    frontend_.skip(std::chrono::seconds(10));
-  }
-  FaultInjector& injector() override { return injector_; }
-  std::string call(const Command& command, Duration timeout) override {
-    bool done = false;
-    auto reply = std::async(std::launch::async, [&, port = frontend_.listener(1).port()] {
-      std::string text = call_port(port, command, timeout);
-      loop_.post([&done] { done = true; });
-      return text;
-    });
-    loop_.run([&done] { return done; });
-    return reply.get();
-  }
-
- private:
-  util::UvLoop loop_;
-  sim::ServerObserver unobserved_;
-  serve::TcpFrontend frontend_;
-  serve::ServeInjector injector_;
 };
 
 }  // namespace holdfast::faults::test

@@ -31,16 +31,10 @@ class InjectorContract : public testing::TestWithParam<history::World>, public F
       "clients": { "A": [ { "acquire": "lock" } ] }, "faults": [)";
     scenario_ = std::get<model::Scenario>(model::parse_text(text + faults + "]}", "test"));
     worlds::init_history(scenario_, GetParam(), names_);
-    for (model::FaultSpec& fault : scenario_.faults) {
-      // Served clients are anonymous, so A's link becomes the link of all clients.
-      if (GetParam() == history::World::serve && fault.has_ends("A", "n1")) fault.target.clear();
-    }
     if (GetParam() == history::World::sim)
       backend_ = std::make_unique<SimBackend>(scenario_, names_);
     if (GetParam() == history::World::live)
       backend_ = std::make_unique<LiveBackend>(scenario_, names_);
-    if (GetParam() == history::World::serve)
-      backend_ = std::make_unique<ServeBackend>(scenario_, names_);
     scheduler_.emplace(scenario_, names_, backend_->injector(), *this);
     scheduler_->start(now_, 1);
   }
@@ -181,7 +175,6 @@ TEST_P(InjectorContract, EndOfASplitLeavesAnotherPartition) {
 }
 
 TEST_P(InjectorContract, LinkFaultsStayWithTheOldMaster) {
-  if (GetParam() == history::World::serve) GTEST_SKIP() << "its client faults belong to a port";
   start(
       R"({ "partition": ["A", "n1"], "at": "1s" }, { "delay": ["A", "n1"], "by": "1m", "at": "1s" },
            { "partition": ["A", "n1"], "mode": "refuse", "at": "1s" },
@@ -191,7 +184,6 @@ TEST_P(InjectorContract, LinkFaultsStayWithTheOldMaster) {
 }
 
 TEST_P(InjectorContract, LinkFaultsOnAReplicaApplyOnceItIsPromoted) {
-  if (GetParam() == history::World::serve) GTEST_SKIP() << "its client faults belong to a port";
   start(
       R"({ "partition": ["A", "n1r"], "at": "1s", "for": "2s" },
            { "promote": "n1r", "at": "2s" })");
@@ -239,27 +231,6 @@ TEST_P(InjectorContract, ClockOfACrashedServerCanJump) {
   const std::int64_t before = std::stoll(call(time));
   EXPECT_EQ(run_until(3s), "node_crashed n1, clock_stepped n1, node_started n1");
   EXPECT_GE(std::stoll(call(time)), before + 7200);
-}
-
-TEST_P(InjectorContract, EarlyHealIsNotRepeatedByTheTimer) {
-  start(R"({ "pause": "n1", "at": "1s", "for": "2s" })");
-  run_until(1s);
-  EXPECT_EQ(scheduler_->heal_if([](const ResolvedFault&) { return true; }), 1U);
-  EXPECT_EQ(call({"PING"}), "PONG");
-  EXPECT_EQ(run_until(3s), "node_resumed n1");
-}
-
-TEST_P(InjectorContract, UnsupportedFaultIsRejectedWithAReason) {
-  start("");
-  const std::map<history::World, model::FaultSpec> unsupported{
-      {history::World::sim, {.effect = model::Partition{}, .peer = "n1"}},
-      {history::World::live, {.effect = model::Crash{.power_loss = true}, .target = "n1"}},
-      {history::World::serve, {.effect = model::Pause{}, .target = "A"}}};
-  const Injection result = scheduler_->inject_now(unsupported.at(GetParam()), "");
-  EXPECT_EQ(result.outcome, Outcome::no_effect);
-  EXPECT_NE(result.note, "");
-  EXPECT_TRUE(last_.empty());
-  EXPECT_EQ(call({"PING"}), "PONG");
 }
 
 struct KindCase {
@@ -310,8 +281,7 @@ TEST_P(InjectorContract, EveryKindHasItsOwnEffectOrIsSkipped) {
 }
 
 INSTANTIATE_TEST_SUITE_P(All, InjectorContract,
-                         testing::Values(history::World::sim, history::World::live,
-                                         history::World::serve),
+                         testing::Values(history::World::sim, history::World::live),
                          [](const auto& test) { return world_name(test.param); });
 
 }  // namespace

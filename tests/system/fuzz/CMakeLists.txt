@@ -10,5 +10,4 @@ holdfast_fuzzer(request_parser_fuzz holdfast_sim)
 holdfast_fuzzer(commands_fuzz holdfast_sim)
 holdfast_fuzzer(scenario_fuzz holdfast_model)
 holdfast_fuzzer(script_fuzz holdfast_sim)
-holdfast_fuzzer(history_fuzz holdfast_reports)
 target_compile_definitions(holdfast_sim PRIVATE HOLDFAST_FUZZ)  # See lua_memory.h.

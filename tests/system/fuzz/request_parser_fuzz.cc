@@ -8,7 +8,7 @@
 
 #include "sim/redis/text/request_parser.h"
 
-namespace holdfast::serve {
+namespace holdfast::fuzz {
 namespace {
 
 struct Parsed {
@@ -38,10 +38,10 @@ Parsed parse(std::string_view bytes, std::size_t piece) {
 }
 
 }  // namespace
-}  // namespace holdfast::serve
+}  // namespace holdfast::fuzz
 
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
-  using holdfast::serve::parse;
+  using holdfast::fuzz::parse;
   if (size < 2) return 0;
   const std::string_view bytes(reinterpret_cast<const char*>(data) + 1, size - 1);
   const auto whole = parse(bytes, bytes.size());

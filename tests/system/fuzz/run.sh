@@ -11,7 +11,7 @@ seconds=${1:-120}
 # shellcheck disable=SC2086
 install_missing $program_packages clang-19 libclang-rt-19-dev
 quietly cmake --preset fuzz
-quietly cmake --build --preset fuzz --target holdfast_{request_parser,commands,script,scenario,history}_fuzz
+quietly cmake --build --preset fuzz --target holdfast_{request_parser,commands,script,scenario}_fuzz
 inputs=$PWD/tests/system/fuzz
 catalogue=$PWD/scenarios/catalogue
 cd build/fuzz
@@ -31,4 +31,3 @@ fuzz request_parser 512
 fuzz commands 512
 fuzz script 1024
 fuzz scenario 4096 "$catalogue"
-fuzz history 16384

@@ -1,4 +1,4 @@
-"""redis-cli in its common modes and redis-benchmark against a served node."""
+"""redis-cli in its common modes and redis-benchmark against the simulated Redis."""
 
 import csv
 import json

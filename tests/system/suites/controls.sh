@@ -1,9 +1,9 @@
 #!/usr/bin/env bash
-# controls.sh HOLDFAST: checks that the harness detects failed, missing and skipped tests, and a
-# failed client of `holdfast serve`.
+# controls.sh TCP_SERVER: checks that the harness detects failed, missing and skipped tests, and a
+# failed client of the simulated Redis.
 set -euo pipefail
 here=$(cd "$(dirname "$0")" && pwd)
-holdfast=$1
+server=$1
 folder=$(mktemp -d)
 trap 'rm -rf "$folder"' EXIT
 
@@ -24,7 +24,7 @@ fails node "$here/run_mocha.js" 0 one.js
 fails node "$here/run_mocha.js" 1 pending.js
 fails node "$here/run_mocha.js" 1 failing.js
 
-served() { bash "$here/served.sh" "$holdfast" "$here/single_node.json" "$@"; }
+served() { bash "$here/served.sh" "$server" "$@"; }
 served redis-cli ping
 fails served false
-fails served bash -c 'redis-cli -s "$CONTROL" crash n1; redis-cli -e ping'
+fails served redis-cli -e get

@@ -1,4 +1,4 @@
-// Tests ioredis 4 and 5 against a served node, including reconnects.
+// Tests ioredis 4 and 5 against the simulated Redis, including reconnects.
 'use strict';
 
 const assert = require('assert');
@@ -55,7 +55,7 @@ for (const name of ['ioredis', 'ioredis-5']) {
       assert.strictEqual(await redis.publish('news', 'first'), 1);
       assert.strictEqual(await first, 'news');
       const again = new Promise((resolve) => subscriber.once('ready', resolve));
-      await connect({ path: process.env.CONTROL, enableReadyCheck: false }).call('reset', 'n1');
+      await redis.call('client', 'kill', 'type', 'pubsub');
       await again;
       const second = received('second');
       while (await redis.publish('news', 'second') === 0);

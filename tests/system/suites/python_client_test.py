@@ -1,12 +1,9 @@
-"""redis-py's pub/sub, pipelines, transactions and scripts against a served node."""
+"""redis-py's pub/sub, pipelines, transactions and scripts against the simulated Redis."""
 
-import os
 import unittest
 
 import redis
 from redis.exceptions import ResponseError, WatchError
-
-control = redis.Redis(unix_socket_path=os.environ["CONTROL"], decode_responses=True)
 
 
 class ClientTest(unittest.TestCase):
@@ -52,7 +49,7 @@ class ClientTest(unittest.TestCase):
             pubsub.subscribe("__keyspace@0__:jobs/42")
             self.messages(pubsub, 1)
             self.redis.set("jobs/42", "mine", nx=True, px=10000)
-            control.execute_command("advance", "11s")
+            self.redis.execute_command("ADVANCE", 11)
             events = [data for _, _, data in self.messages(pubsub, 3)]
             self.assertEqual(events, ["set", "expire", "expired"])
 

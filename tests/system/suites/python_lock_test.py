@@ -1,6 +1,5 @@
-"""Tests redis-py's Lock against a served node. The `advance` command skips ahead in time."""
+"""Tests redis-py's Lock against the simulated Redis. The ADVANCE command skips ahead in time."""
 
-import os
 import threading
 import time
 import unittest
@@ -8,11 +7,11 @@ import unittest
 import redis
 from redis.exceptions import LockError, LockNotOwnedError
 
-control = redis.Redis(unix_socket_path=os.environ["CONTROL"], decode_responses=True)
+control = redis.Redis()
 
 
-def advance(how_long):
-    control.execute_command("advance", how_long)
+def advance(seconds):
+    control.execute_command("ADVANCE", seconds)
 
 
 class LockTest(unittest.TestCase):
@@ -65,7 +64,7 @@ class LockTest(unittest.TestCase):
 
     def test_waiter_acquires_when_it_expires(self):
         self.lock().acquire()
-        timer = threading.Timer(0.1, advance, ["11s"])
+        timer = threading.Timer(0.1, advance, [11])
         timer.start()
         self.assertTrue(self.lock().acquire(blocking_timeout=20))
         timer.join()
@@ -73,7 +72,7 @@ class LockTest(unittest.TestCase):
     def test_is_no_longer_owned_after_its_expiry(self):
         lock = self.lock()
         lock.acquire()
-        advance("11s")
+        advance(11)
         self.assertFalse(lock.owned() or lock.locked())
         with self.assertRaises(LockNotOwnedError):
             lock.extend(5)
@@ -85,7 +84,7 @@ class LockTest(unittest.TestCase):
     def test_former_holder_cannot_release(self):
         former, holder = self.lock(), self.lock()
         former.acquire()
-        advance("11s")
+        advance(11)
         holder.acquire()
         with self.assertRaises(LockNotOwnedError):
             former.release()
@@ -102,7 +101,7 @@ class LockTest(unittest.TestCase):
         self.ttl_is_near(30)
         self.assertTrue(lock.extend(7, replace_ttl=True))
         self.ttl_is_near(7)
-        advance("6s")
+        advance(6)
         self.assertTrue(lock.reacquire())
         self.ttl_is_near(10)
 

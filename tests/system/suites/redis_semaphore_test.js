@@ -1,4 +1,4 @@
-// redis-semaphore 4 and 5 (mutex, semaphore, multi-semaphore, Redlock mutex) against a served node.
+// redis-semaphore 4 and 5 (mutex, semaphore, multi-semaphore, Redlock mutex) against the simulated Redis.
 'use strict';
 
 const assert = require('assert');

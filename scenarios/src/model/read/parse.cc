@@ -119,7 +119,7 @@ Value default_value(std::string_view key, const std::string& json, const Origin&
 }
 
 // Adds the keys that a file may omit, except "clients", which depends on the parsed lock.
-void add_default_keys(Value& document, Worlds worlds, Errors& errors) {
+void add_default_keys(Value& document, Errors& errors) {
   const auto add = [&](const char* key, const std::string& json) {
     document.members.push_back({key, document.origin, default_value(key, json, document.origin)});
   };
@@ -142,9 +142,7 @@ void add_default_keys(Value& document, Worlds worlds, Errors& errors) {
 
   const Value* const servers = document.find("servers");
   if (has_lock || servers == nullptr) return;
-  if (worlds == Worlds::served && is_application) {
-    errors.add(document.origin, R"(serve has no programs; remove "app", or use holdfast run)");
-  } else if (worlds != Worlds::served && !is_application) {
+  if (!is_application) {
     errors.add(document.origin,
                R"("lock" is missing in a scenario file; "lock": {} selects the built-in lock)");
   }
@@ -278,7 +276,7 @@ ParseResult parse_text(std::string_view text, const std::string& file,
   include_sample_files(*document, scenario, errors);
   if (errors.size() > earlier_errors) return errors.sorted();
 
-  if (document->type == Value::Type::object) add_default_keys(*document, worlds, errors);
+  if (document->type == Value::Type::object) add_default_keys(*document, errors);
   if (const Value* lock = document->find("lock");
       lock != nullptr && document->find("app") == nullptr) {
     document->set_ttl(ttl_of(*lock, scenario));

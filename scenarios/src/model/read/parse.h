@@ -16,9 +16,8 @@ namespace holdfast::model {
 // A valid scenario, or all errors found, sorted by position.
 using ParseResult = std::variant<Scenario, std::vector<ParseError>>;
 
-// `sim_only` and `served` remove "live" from the scenario's worlds, so the limits of live runs do
-// not apply. With `served`, the clients are the user's own programs, so the file needs no "lock".
-enum class Worlds : std::uint8_t { as_written, sim_only, served };
+// `sim_only` removes "live" from the scenario's worlds, so the limits of live runs do not apply.
+enum class Worlds : std::uint8_t { as_written, sim_only };
 
 // Parses a scenario after applying the overrides in `set` (see overrides.h).
 ParseResult parse_file(const std::string& path, const std::map<std::string, std::string>& set = {},

@@ -19,7 +19,6 @@ struct FaultOptionReader {
   FaultSpec& fault;
   Fields& fields;
   const Scenario& scenario;
-  bool from_file;
   const ServerSpec* server = find_server(scenario, fault.target);
   bool on_guarded = server == &scenario.guarded_server;
   bool on_other_process = server == nullptr && !fault.target.empty();
@@ -90,7 +89,7 @@ struct FaultOptionReader {
           "a clock fault needs exactly one of \"step\", \"slew\", \"rate_ppm\" and \"freeze\"");
     }
     reject_if(!freeze, "freeze", "must be true; use \"for\" to end the freeze");
-    reject_if(from_file && fields.has("step"), "for",
+    reject_if(fields.has("step"), "for",
               "cannot be combined with \"step\"; add a second fault to step the clock back");
 
     if (fields.has("freeze")) clock.mode = ClockChange::Mode::freeze;
@@ -136,12 +135,12 @@ struct FaultOptionReader {
     fields.read("reset", drop.then_reset);
   }
 
-  // Rejects a promotion that cannot work in the scenario. A command may promote any node.
+  // Rejects a promotion that cannot work in the scenario.
   void operator()(Promote& promote) {
     fields.reject("every", "cannot repeat a promotion; use \"sentinels\" and a recurring crash");
-    reject_if(from_file && server != nullptr && server->replica_of.empty(), "promote",
+    reject_if(server != nullptr && server->replica_of.empty(), "promote",
               fmt::format("must name a replica, but \"{}\" is a master", fault.target));
-    reject_if(from_file && scenario.cluster, "promote",
+    reject_if(scenario.cluster.has_value(), "promote",
               "is not supported in Redis Cluster, which elects its masters; use \"failover\", or "
               "crash the master");
 
@@ -203,7 +202,7 @@ struct FaultOptionReader {
     fields.read("text", error.text);
     reject_if(error.text.starts_with('-'), "text", "must not start with '-'; the server adds it");
     reject_if(
-        from_file && (error.text.starts_with("MOVED ") || error.text.starts_with("ASK ")), "text",
+        (error.text.starts_with("MOVED ") || error.text.starts_with("ASK ")), "text",
         "must not be a redirect, which clients would follow; use \"migrate_to\" in a cluster");
 
     fields.read("writes_only", error.writes_only);
@@ -221,11 +220,10 @@ struct FaultOptionReader {
 
 }  // namespace
 
-void read_fault_options(FaultSpec& fault, Fields& fields, const Scenario& scenario,
-                        FaultSource source) {
+void read_fault_options(FaultSpec& fault, Fields& fields, const Scenario& scenario) {
   read_random_duration(fields, "for", LowerBound::above_zero, fault.duration,
                        fault.random_duration);
-  std::visit(FaultOptionReader{fault, fields, scenario, source == FaultSource::file}, fault.effect);
+  std::visit(FaultOptionReader{fault, fields, scenario}, fault.effect);
   const bool lasts =
       std::ranges::count(kind_of(fault).object.keys, "for") > 0 && !fields.has("step");
   fields.reject_if(lasts && !fault.duration, "every", "needs a fault that ends; add \"for\"");

@@ -131,6 +131,32 @@ void check_restart_limit(const FaultSpec& fault, const Scenario& scenario, Error
              fault.target, kMaxClientRestarts);
 }
 
+// Reads a target that is one process or one link.
+FaultSpec read_fault_target(const FaultKind& kind, Fields& fields, const Scenario& scenario) {
+  FaultSpec fault{.effect = kind.prototype, .origin = fields.value().origin};
+  const Value& value = *fields.find(kind.name());
+  const auto read_name = [&](const Value& name, FaultTarget type) {
+    return check_fault_target(name, type, scenario, fields.errors()) ? name.text : "";
+  };
+
+  // "leader" means the backend's current leader, unless a process has that name.
+  if (kind.target != FaultTarget::link) {
+    fault.on_leader = !scenario.is_redis() && value.text == "leader" && !fault.is<Promote>() &&
+                      !is_client(scenario, value.text) &&
+                      find_server(scenario, value.text) == nullptr;
+    fault.target = fault.on_leader ? "the leader" : read_name(value, kind.target);
+  } else if (value.items.size() == 2) {
+    fault.target = read_name(value.items[0], FaultTarget::process);
+    fault.peer = read_name(value.items[1], FaultTarget::process);
+    if (fault.target.empty() || fault.peer.empty()) return fault;
+    order_link_ends(fault, scenario);
+  } else {
+    fields.error(kind.name(), "\"{}\" must name the two ends of a link, as in [\"A\", \"n1\"]{}",
+                 kind.name(), value.type == Value::Type::array ? "" : ", not " + describe(value));
+  }
+  return fault;
+}
+
 // Reads a target that may stand for several processes or links, and validates each of them.
 FaultSpec read_fault_targets(const FaultKind& kind, Fields& fields, const Scenario& scenario) {
   const Value& written = *fields.find(kind.name());
@@ -149,7 +175,7 @@ FaultSpec read_fault_targets(const FaultKind& kind, Fields& fields, const Scenar
   const std::vector<std::string> targets = expand_target(group.target, scenario);
   const std::vector<std::string> peers = expand_target(group.peer, scenario);
   if (targets.front() == group.target && peers.front() == group.peer) {
-    return read_fault_target(kind, fields, scenario, FaultSource::file);
+    return read_fault_target(kind, fields, scenario);
   }
 
   // Read a copy of the fault for each combination, with the names substituted.
@@ -163,7 +189,7 @@ FaultSpec read_fault_targets(const FaultKind& kind, Fields& fields, const Scenar
     for (const std::string& peer : peers) {
       (is_link ? names.items[0] : names).text = target;
       if (is_link) names.items[1].text = peer;
-      fault = read_fault_target(kind, member_fields, scenario, FaultSource::file);
+      fault = read_fault_target(kind, member_fields, scenario);
       if (fields.errors().size() > earlier_errors) return fault;
       group.members.emplace_back(fault.target, fault.peer);
     }
@@ -242,44 +268,6 @@ void add_fault(FaultSpec fault, Scenario& scenario, Errors& errors) {
 
 }  // namespace
 
-FaultSpec read_fault_target(const FaultKind& kind, Fields& fields, const Scenario& scenario,
-                            FaultSource source) {
-  FaultSpec fault{.effect = kind.prototype, .origin = fields.value().origin};
-  const Value& value = *fields.find(kind.name());
-  const auto read_name = [&](const Value& name, FaultTarget type) {
-    return check_fault_target(name, type, scenario, fields.errors()) ? name.text : "";
-  };
-
-  // "leader" means the backend's current leader, unless a process has that name.
-  if (kind.target != FaultTarget::link) {
-    fault.on_leader = !scenario.is_redis() && value.text == "leader" && !fault.is<Promote>() &&
-                      !is_client(scenario, value.text) &&
-                      find_server(scenario, value.text) == nullptr;
-    fault.target = fault.on_leader ? "the leader" : read_name(value, kind.target);
-  } else if (value.items.size() == 2) {
-    fault.target = read_name(value.items[0], FaultTarget::process);
-    fault.peer = read_name(value.items[1], FaultTarget::process);
-    if (fault.target.empty() || fault.peer.empty()) return fault;
-    order_link_ends(fault, scenario);
-    // Check a command's link here, unless it joins two servers: under `holdfast serve`, REPLICAOF
-    // can link any two. read_faults() checks the links of a file.
-    const auto servers = std::ranges::count_if(
-        scenario.servers, [&](const ServerSpec& server) { return fault.involves(server.name); });
-    if (source == FaultSource::command && servers < 2) {
-      check_links(fault, scenario, fields.errors());
-    }
-  } else if (source == FaultSource::file) {
-    fields.error(kind.name(), "\"{}\" must name the two ends of a link, as in [\"A\", \"n1\"]{}",
-                 kind.name(), value.type == Value::Type::array ? "" : ", not " + describe(value));
-  } else if (value.items.empty()) {  // "n1" means the links of all its clients.
-    fault.peer = read_name(value, FaultTarget::node);
-  } else {  // ["n1r"] means its replication link.
-    fault.peer = read_name(value.items[0], FaultTarget::server);
-    std::get<Partition>(fault.effect).from_current_master = true;
-  }
-  return fault;
-}
-
 void read_faults(const Value& faults, Scenario& scenario, Errors& errors) {
   if (!check_array(faults, "\"faults\"", errors)) return;
   for (const Value& value : faults.items) {
@@ -287,7 +275,7 @@ void read_faults(const Value& faults, Scenario& scenario, Errors& errors) {
     if (kind == nullptr) continue;
     Fields fields(value, kind->object, errors);
     FaultSpec fault = read_fault_targets(*kind, fields, scenario);
-    read_fault_options(fault, fields, scenario, FaultSource::file);
+    read_fault_options(fault, fields, scenario);
     fault.when = read_trigger(fields, scenario);
     add_fault(std::move(fault), scenario, errors);
   }

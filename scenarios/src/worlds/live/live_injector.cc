@@ -361,9 +361,6 @@ std::string LiveInjector::replica_on(const model::FaultSpec& link) const {
 }
 
 faults::Support LiveInjector::supports(const model::FaultSpec& fault) const {
-  if (fault.target.empty() && !fault.is_split()) {
-    return {"a link fault must name its client in a live run"};
-  }
   return {live_limitation(scenario_, fault)};
 }
 

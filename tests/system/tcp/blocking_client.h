@@ -1,4 +1,4 @@
-// A scenario and a Redis client for tests of served clusters.
+// A Redis client for the tests of TcpServer.
 #pragma once
 
 #include <hiredis/hiredis.h>
@@ -7,16 +7,7 @@
 #include <string>
 #include <vector>
 
-#include "scenarios/src/worlds/serve/loopback_server.h"
-#include "tests/scenarios/worlds/serve/tcp_client.h"
-
-namespace holdfast::serve::test {
-
-inline constexpr std::string_view kMasterAndReplica = R"({ "holdfast": 1, "name": "pair",
-  "description": "a master and its replica",
-  "servers": { "n1": {}, "n1r": { "replica_of": "n1" } },
-  "lock": { "algorithm": "single", "nodes": ["n1"], "ttl": "10s" },
-  "clients": { "A": [ { "acquire": "jobs/42" }, { "release": "jobs/42" } ] } })";
+namespace holdfast::tcp::test {
 
 // A blocking hiredis client that formats replies as text: "OK", "(nil)", ":1", "-ERR ...".
 class Client {
@@ -42,10 +33,6 @@ class Client {
     freeReplyObject(reply);
     return text;
   }
-  std::string acquire(const std::string& key, const std::string& token,
-                      const std::string& ttl = "10000") {
-    return call({"SET", key, token, "NX", "PX", ttl});
-  }
 
  private:
   static std::string show(const redisReply& reply) {
@@ -65,4 +52,4 @@ class Client {
   redisContext* context_;
 };
 
-}  // namespace holdfast::serve::test
+}  // namespace holdfast::tcp::test

@@ -1,4 +1,4 @@
-// Sends the same bytes to a real redis-server and a served node, and compares the replies.
+// Sends the same bytes to a real redis-server and a simulated one, and compares the replies.
 #include <gtest/gtest.h>
 
 #include <algorithm>
@@ -7,9 +7,11 @@
 #include <vector>
 
 #include "tests/scenarios/worlds/live/one_redis.h"
-#include "tests/scenarios/worlds/serve/serve_fixture.h"
+#include "tests/system/tcp/blocking_client.h"
+#include "tests/system/tcp/tcp_client.h"
+#include "tests/system/tcp/tcp_server.h"
 
-namespace holdfast::serve {
+namespace holdfast::tcp {
 namespace {
 
 using test::TcpClient;
@@ -25,7 +27,7 @@ std::string replies(std::uint16_t port, const std::string& bytes) {
 TEST(RealProtocol, RepliesMatchByteForByte) {
   const live::test::Servers servers;
   const auto real = servers.start("n1");
-  LoopbackServer served;
+  TcpServer simulated;
   const std::vector<std::string> rows{
       "PING\r\n",
       "PING\nPING\n",
@@ -62,7 +64,7 @@ TEST(RealProtocol, RepliesMatchByteForByte) {
   };
   for (const auto& bytes : rows) {
     const std::string expected = replies(real->port(), bytes);
-    EXPECT_EQ(replies(served.port(), bytes), expected)
+    EXPECT_EQ(replies(simulated.port(), bytes), expected)
         << testing::PrintToString(bytes.substr(0, 80));
   }
 }
@@ -70,8 +72,8 @@ TEST(RealProtocol, RepliesMatchByteForByte) {
 TEST(RealProtocol, ConfiguredLimitsMatch) {
   const live::test::Servers servers;
   const auto real = servers.start("n1");
-  LoopbackServer served;
-  for (const std::uint16_t port : {real->port(), served.port()}) {
+  TcpServer simulated;
+  for (const std::uint16_t port : {real->port(), simulated.port()}) {
     test::Client client(port);
     ASSERT_EQ(client.call({"CONFIG", "SET", "proto-max-bulk-len", "1mb"}), "OK");
     ASSERT_EQ(client.call({"CONFIG", "SET", "requirepass", "p"}), "OK");
@@ -79,7 +81,7 @@ TEST(RealProtocol, ConfiguredLimitsMatch) {
   for (const std::string bytes :
        {"*11\r\n", "*10\r\n$4\r\n", "*1\r\n$16385\r\n", "*1\r\n$16384\r\n",
         "AUTH p\r\n*11\r\n$16385\r\n", "AUTH p\r\n*1\r\n$1048577\r\n"}) {
-    EXPECT_EQ(replies(served.port(), bytes), replies(real->port(), bytes)) << bytes;
+    EXPECT_EQ(replies(simulated.port(), bytes), replies(real->port(), bytes)) << bytes;
   }
 }
 
@@ -97,18 +99,18 @@ std::int64_t input_buffer(std::uint16_t port) {
 TEST(RealProtocol, QueryBufferGrowsForALargeArgument) {
   const live::test::Servers servers;
   const auto real = servers.start("n1");
-  LoopbackServer served;
+  TcpServer simulated;
   const auto soon = [](auto condition) {
     for (int i = 0; i < 5'000 && !condition(); ++i) usleep(1'000);
     return condition();
   };
-  for (const std::uint16_t port : {real->port(), served.port()}) {
+  for (const std::uint16_t port : {real->port(), simulated.port()}) {
     constexpr std::int64_t kLarge = 32'768;
     TcpClient client(port);
     EXPECT_TRUE(client.replies("CLIENT SETNAME w\r\n", "+OK\r\n"));
     // The simulator follows Redis 7.0. Since Redis 8, clients share one buffer for small requests.
     const std::string info = test::Client(port).call({"INFO", "server"});
-    const bool is_7_0 = port == served.port() || info.find("redis_version:7.0.") != info.npos;
+    const bool is_7_0 = port == simulated.port() || info.find("redis_version:7.0.") != info.npos;
     EXPECT_GE(input_buffer(port), is_7_0 ? 16'384 : 0);
     EXPECT_LT(input_buffer(port), kLarge);
     const std::string large = std::string(400'000, 'A') + "\r\n";
@@ -124,4 +126,4 @@ TEST(RealProtocol, QueryBufferGrowsForALargeArgument) {
 }
 
 }  // namespace
-}  // namespace holdfast::serve
+}  // namespace holdfast::tcp

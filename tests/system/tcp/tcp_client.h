@@ -10,7 +10,7 @@
 #include <string>
 #include <string_view>
 
-namespace holdfast::serve::test {
+namespace holdfast::tcp::test {
 
 class TcpClient {
  public:
@@ -75,4 +75,4 @@ class TcpClient {
   int error_ = 0;
 };
 
-}  // namespace holdfast::serve::test
+}  // namespace holdfast::tcp::test

@@ -7,7 +7,7 @@
 
 #include "sim/core/random.h"
 
-namespace holdfast::serve {
+namespace holdfast::sim::redis {
 namespace {
 
 using Result = sim::redis::RequestParser::Result;
@@ -156,4 +156,4 @@ TEST(RequestParser, ReadsAMegabyteInSmallPieces) {
 }
 
 }  // namespace
-}  // namespace holdfast::serve
+}  // namespace holdfast::sim::redis

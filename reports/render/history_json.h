@@ -1,4 +1,4 @@
-// Reads and writes histories as JSON Lines: a header object followed by one event per line.
+// Writes a history as JSON Lines: a header object followed by one event per line.
 //
 //   {"holdfast-history":1,"setup":{...},"actors":["A","B"],"nodes":["n1"],"resources":[...],
 //    "tokens":[...],"faults":[...],"notes":[...],"fingerprint":"00f3...","kernel_events":812}
@@ -15,16 +15,7 @@
 
 namespace holdfast::report {
 
-// The limit of 73 years keeps sums of times and durations from overflowing.
-inline constexpr history::Nanos kLatestTime = std::int64_t{1} << 61;
-
-struct LineReader;
-
 // Writes a history. The caller must check the stream for errors.
 void write_history(std::ostream& out, const history::History& history);
-
-// Parses a history from the current line on. Throws FormatError for invalid JSON, an unknown kind,
-// field or name, a number out of range, or events out of order.
-history::History read_history(LineReader& lines);
 
 }  // namespace holdfast::report
