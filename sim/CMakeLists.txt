@@ -7,7 +7,7 @@ list(FILTER sim_sources EXCLUDE REGEX "/sim/(os|runtime)/[^/]+$")
 holdfast_library(holdfast_sim ${sim_sources})
 add_library(holdfast::sim ALIAS holdfast_sim)
 target_link_libraries(holdfast_sim PUBLIC holdfast_lockcore holdfast_history holdfast::md
-  PRIVATE holdfast::lua)
+  PRIVATE holdfast::lua holdfast::context)
 add_subdirectory(package)
 
 holdfast_library(holdfast_os os/child_process.cc os/pinned.cc)

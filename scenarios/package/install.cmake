@@ -52,6 +52,6 @@ tests fixes. This package has the program, its scenarios and the C++ libraries."
   # Unlike redis-server, redis-tools provides the server without enabling a service.
   set(CPACK_DEBIAN_PACKAGE_DEPENDS redis-tools)
   set(CPACK_DEBIAN_PACKAGE_SUGGESTS
-    "bash-completion, nodejs, npm, python3, postgresql, mariadb-server-core, mariadb-client-core, libhiredis-dev, liblua5.1-0-dev, libmd-dev, pkg-config")
+    "bash-completion, nodejs, npm, python3, postgresql, mariadb-server-core, mariadb-client-core, libboost-context-dev, libhiredis-dev, liblua5.1-0-dev, libmd-dev, pkg-config")
   include(CPack)
 endif()

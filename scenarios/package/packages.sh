@@ -2,7 +2,7 @@
 
 # The Debian packages needed to build and run the program. The redis-server package is avoided because
 # it enables a service. redis-tools contains the same binary under the name redis-check-rdb.
-program_packages="g++ cmake ninja-build pkg-config libhiredis-dev libboost-program-options-dev
+program_packages="g++ cmake ninja-build pkg-config libhiredis-dev libboost-program-options-dev libboost-context-dev
   nlohmann-json3-dev libuv1-dev liblua5.1-0-dev libmd-dev libfmt-dev libseccomp-dev node-d3-zoom
   libre2-dev libdw-dev redis-tools"
 

@@ -1,12 +1,14 @@
-// Switches stacks with ucontext and annotates each switch for the sanitizers. Debian's build of
-// Boost.Context lacks these annotations, so exceptions on its fibers cause false ASan errors.
+// Switches stacks with Boost.Context, which unlike swapcontext() makes no system call.
+//
+// Debian's build of its `fiber` class does not tell the sanitizers about a switch, so exceptions on
+// a fiber cause false ASan errors. This file therefore calls the two functions below that class,
+// and annotates each switch itself.
 #include "sim/redis/scripting/script_stack.h"
 
 #include <sys/mman.h>
-#include <ucontext.h>
 
+#include <boost/context/detail/fcontext.hpp>
 #include <cstddef>
-#include <cstdint>
 #include <new>
 
 #include <holdfast/detail/assert.h>
@@ -34,6 +36,8 @@ namespace holdfast::sim::redis {
 
 namespace {
 
+namespace context = boost::context::detail;
+
 // The stack has the usual size of a main thread's stack, with a guard region below it. Untouched
 // pages use no memory.
 constexpr std::size_t kStackSize = 8 << 20;
@@ -58,7 +62,7 @@ class StackMemory {
 
 // An execution context and its sanitizer state.
 struct Fiber {
-  ucontext_t context{};
+  context::fcontext_t suspended = nullptr;  // Where it goes on.
 #ifdef HOLDFAST_ASAN_STACKS
   void* fake_stack = nullptr;
   const void* bottom = nullptr;
@@ -69,21 +73,23 @@ struct Fiber {
 #endif
 };
 
-void leave_stack(Fiber& from, Fiber& to) {
+// Completes a switch from `other` to `self`.
+void arrive_at_stack([[maybe_unused]] Fiber& self, Fiber& other, context::transfer_t transfer) {
+#ifdef HOLDFAST_ASAN_STACKS
+  __sanitizer_finish_switch_fiber(self.fake_stack, &other.bottom, &other.size);
+#endif
+  other.suspended = transfer.fctx;
+}
+
+// Goes on in `to`, and returns when that switches back. A fiber that starts receives `data`.
+void switch_stacks(Fiber& from, Fiber& to, void* data) {
 #ifdef HOLDFAST_ASAN_STACKS
   __sanitizer_start_switch_fiber(&from.fake_stack, to.bottom, to.size);
 #endif
 #ifdef HOLDFAST_TSAN_STACKS
   __tsan_switch_to_fiber(to.fiber, 0);
 #endif
-  ::swapcontext(&from.context, &to.context);
-}
-
-// Completes a switch from `other` to `self`.
-void arrive_at_stack([[maybe_unused]] Fiber& self, [[maybe_unused]] Fiber& other) {
-#ifdef HOLDFAST_ASAN_STACKS
-  __sanitizer_finish_switch_fiber(self.fake_stack, &other.bottom, &other.size);
-#endif
+  arrive_at_stack(from, to, context::jump_fcontext(to.suspended, data));
 }
 
 }  // namespace
@@ -98,14 +104,8 @@ struct ScriptStack::Contexts {
   bool finished = true;
 
   Contexts() {
-    ::getcontext(&worker.context);
-    worker.context.uc_stack.ss_sp = memory.stack();
-    worker.context.uc_stack.ss_size = kStackSize;
-    worker.context.uc_link = nullptr;
-    // makecontext only passes int arguments, so split the pointer in two.
-    const auto self = reinterpret_cast<std::uintptr_t>(this);
-    ::makecontext(&worker.context, reinterpret_cast<void (*)()>(&Contexts::worker_main), 2,
-                  static_cast<unsigned>(self >> 32), static_cast<unsigned>(self));
+    void* const top = static_cast<std::byte*>(memory.stack()) + kStackSize;
+    worker.suspended = context::make_fcontext(top, kStackSize, &Contexts::worker_main);
 #ifdef HOLDFAST_ASAN_STACKS
     worker.bottom = memory.stack();
     worker.size = kStackSize;
@@ -122,27 +122,22 @@ struct ScriptStack::Contexts {
   Contexts(const Contexts&) = delete;
   Contexts& operator=(const Contexts&) = delete;
 
-  static void worker_main(unsigned high, unsigned low) {
-    // NOLINTNEXTLINE(performance-no-int-to-ptr): makecontext only passes integers.
-    auto& self = *reinterpret_cast<Contexts*>((std::uintptr_t{high} << 32) | low);
-    arrive_at_stack(self.worker, self.caller);
+  static void worker_main(context::transfer_t transfer) {
+    auto& self = *static_cast<Contexts*>(transfer.data);
+    arrive_at_stack(self.worker, self.caller, transfer);
     while (true) {
       self.work(self.argument);
       self.finished = true;
       self.to_caller();
     }
   }
-  void to_caller() {
-    leave_stack(worker, caller);
-    arrive_at_stack(worker, caller);
-  }
+  void to_caller() { switch_stacks(worker, caller, this); }
   bool to_worker() {
 #ifdef HOLDFAST_TSAN_STACKS
     caller.fiber = __tsan_get_current_fiber();
 #endif
     running = true;
-    leave_stack(caller, worker);
-    arrive_at_stack(caller, worker);
+    switch_stacks(caller, worker, this);
     running = false;
     return finished;
   }
