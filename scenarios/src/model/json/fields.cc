@@ -4,6 +4,7 @@
 #include <fmt/ranges.h>
 
 #include <algorithm>
+#include <array>
 #include <cctype>
 
 #include "scenarios/src/model/json/all_keys.h"
@@ -34,8 +35,17 @@ std::string misplaced_key_hint(std::string_view key, const ObjectKeys& keys) {
   return fmt::format("; it belongs in {}", fmt::join(locations, " or "));
 }
 
-// Returns how a scenario expresses a directive of redis.conf or sentinel.conf, or "".
-std::string_view directive_hint(std::string_view key) {
+// Returns how a scenario expresses what a server's unknown key asks for, or "". Such keys come from
+// redis.conf, sentinel.conf, or the settings of a client's connection.
+std::string_view server_key_hint(std::string_view key) {
+  constexpr std::array kOfConnection{"host", "hostname", "ip",       "port", "address",  "addr",
+                                     "url",  "uri",      "password", "user", "username", "db"};
+  if (std::count(kOfConnection.begin(), kOfConnection.end(), key) > 0) {
+    return "; remove it, and reach your own server with --world live --redis HOST:PORT";
+  }
+  if (key == "lag" || key.ends_with("_lag") || key.ends_with("delay") || key.ends_with("latency")) {
+    return R"(; use "replication_lag" or "latency" in "network", or a "delay" fault)";
+  }
   if (key.starts_with("maxmemory")) {
     return R"(; to test an eviction, add the fault { "evict": SERVER, "key": KEY, "at": TIME })";
   }
@@ -48,8 +58,8 @@ std::string_view directive_hint(std::string_view key) {
 // for a lock option.
 std::string unknown_key_hint(const std::string& key, const ObjectKeys& keys,
                              const std::vector<std::string>& known) {
-  std::string elsewhere = misplaced_key_hint(key, keys);
-  if (elsewhere.empty() && keys.name == keys::server.name) elsewhere = directive_hint(key);
+  std::string elsewhere(keys.name == keys::server.name ? server_key_hint(key) : "");
+  if (elsewhere.empty()) elsewhere = misplaced_key_hint(key, keys);
   if (!elsewhere.empty()) return elsewhere;
   const bool is_typo = !nearest_name(key, known).empty();
   const std::string_view match =

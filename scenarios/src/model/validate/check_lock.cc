@@ -64,11 +64,12 @@ struct LockCheck {
                    "algorithm \"redlock\" needs more than one node; list three or five independent "
                    "servers, or use algorithm \"single\"");
     } else if (count > 1 && !lock.uses_quorum() && !lock.driver()) {
-      const std::string what = lock.algorithm == Algorithm::protocol
-                                   ? "a protocol without \"quorum\""
-                                   : "algorithm \"single\"";
-      fields.error("nodes", "{} needs exactly one node, but \"nodes\" {} {}", what,
-                   fields.has("nodes") ? "has" : "defaults to all masters and has", count);
+      const bool is_protocol = lock.algorithm == Algorithm::protocol;
+      fields.error(
+          "nodes", R"({} needs exactly one node, but "nodes" {} {}; {}, or list one node)",
+          is_protocol ? R"(a protocol without "quorum")" : R"(algorithm "single")",
+          fields.has("nodes") ? "has" : "defaults to all masters and has", count,
+          is_protocol ? R"(add "quorum" to the protocol)" : R"(set "algorithm": "redlock")");
     }
   }
 
