@@ -14,10 +14,36 @@ project_of() {
   [ -k "$above" ] || printf %s "$above"
 }
 
+# Runs in a session of its own, so that no signal to the launch script $0 reaches it. If that script
+# ends while the folder $1 exists, kills the compiler and removes the unfinished files. In the
+# state's folder $2, those end with the script's process id.
+cleaner='while [ -d "$1" ] && read -r _ _ _ parent _ </proc/$$/stat && [ "$parent" = "$0" ]; do sleep 0.05; done
+[ -d "$1" ] || exit 0
+kill -KILL "-$0"
+rm -rf "$1" "$2"/*/*/*."$0" || { sleep 1; rm -rf "$1" "$2"/*/*/*."$0"; }'
+
+# Gives the compiler a temporary folder that does not outlive this script.
+begin_compiling() {
+  users_tmpdir=${TMPDIR-}
+  TMPDIR=$(mktemp -d --tmpdir holdfast-compiler-XXXXXX) || exit
+  export TMPDIR
+  setsid sh -c "$cleaner" $$ "$TMPDIR" "$state" >/dev/null 2>&1 3>&- &
+  cleaner_process=$!
+}
+
+end_compiling() {
+  rm -rf "$TMPDIR"
+  wait "$cleaner_process"
+  TMPDIR=$users_tmpdir
+  [ -n "$TMPDIR" ] || unset TMPDIR
+}
+
 # Tells Holdfast that a launch script is "compiling", which has no time limit, or has "compiled".
 # Sends only a change.
 announce() {
-  [ "$mode" = --compile ] || [ "$1" = "$announced" ] || echo "{\"type\":\"$1\"}" >&3
+  if [ "$mode" = --compile ] || [ "$1" = "$announced" ]; then return; fi
+  if [ "$1" = compiling ]; then begin_compiling; else end_compiling; fi
+  echo "{\"type\":\"$1\"}" >&3
   announced=$1
 }
 mode=${2-}

@@ -182,9 +182,12 @@ void reject_old_search(const std::string& command, const Arguments& rest) {
 // The commands of version 0.6.0 that are gone, each with what to do instead.
 constexpr auto kRemovedCommands = std::to_array<std::pair<std::string_view, std::string_view>>({
     {"compare", "pass several lock files to holdfast test, which prints their tables side by side"},
-    {"serve", "to put your own program through faults, use holdfast new NAME --app and holdfast test"},
+    {"serve",
+     "to put your own program through faults, use holdfast new NAME --app and holdfast test"},
     {"fault", R"(write the fault in the "faults" of a scenario file, and use holdfast run)"},
-    {"check", "to reproduce an overlap from production, write its faults in a scenario file, and use holdfast run"},
+    {"check",
+     "to reproduce an overlap from production, write its faults in a scenario file, and use "
+     "holdfast run"},
     {"report", "repeat the holdfast run, which gives the same pages for the same seeds"},
 });
 
@@ -257,6 +260,7 @@ int main(int argc, char** argv) {
   using namespace holdfast::cli;
   std::signal(SIGINT, on_signal);
   std::signal(SIGTERM, on_signal);
+  if (std::signal(SIGHUP, on_signal) == SIG_IGN) std::signal(SIGHUP, SIG_IGN);  // As with nohup.
   std::signal(SIGPIPE, SIG_IGN);
   if (argc > 0) program_name = argv[0];
   holdfast::external::on_compiling = note_compiling;
