@@ -14,6 +14,7 @@
 #include "scenarios/src/analysis/verdict_text.h"
 #include "scenarios/src/model/enum_names.h"
 #include "scenarios/src/model/trigger.h"
+#include "scenarios/src/traffic/secrets.h"
 #include "scenarios/src/util/stop.h"
 #include "scenarios/src/worlds/simulated/sim_run.h"
 
@@ -151,6 +152,7 @@ report::ViolationRun record_run(const model::Scenario& scenario, std::uint64_t s
   simulated::SimRun run(scenario);
   record.output = output_around(focus, run.record_messages(seed, focus));
   record.history = run.history();
+  traffic::mask_secrets(record.history);
   record.check_result = check::Checker().check(record.history, {});
   name_triggering_commands(scenario, record.history);
   return record;
@@ -182,6 +184,7 @@ report::ViolationRun record_violation(const model::Scenario& scenario, std::uint
   if (violation.rerun_identical) {
     violation.history.messages = again.history().messages;
   }
+  traffic::mask_secrets(violation.history);
   name_triggering_commands(scenario, violation.history);
   return violation;
 }

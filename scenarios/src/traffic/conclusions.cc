@@ -6,7 +6,6 @@
 #include <set>
 
 #include "reports/text/plain_text.h"
-#include "scenarios/src/traffic/secrets.h"
 
 namespace holdfast::traffic {
 namespace {
@@ -126,10 +125,6 @@ std::vector<Conclusion> conclude(const model::Scenario& scenario, const history:
 void describe_messages(const model::Scenario& scenario, const Traffic& traffic,
                        history::History& history) {
   for (history::Message& message : history.messages) {
-    for (std::string* text : {&message.text, &message.reply, &message.script}) {
-      *text = masked(*text);
-    }
-    for (std::string& call : message.calls) call = masked(call);
     const std::string& host = history.nodes[message.node];
     if (!is_service(scenario, host)) continue;
 

@@ -24,7 +24,7 @@ std::vector<Conclusion> conclude(const model::Scenario& scenario, const history:
 Nanos healed_at(const model::Scenario& scenario, const history::History& history);
 
 // Makes the history's messages readable: replaces the raw bytes sent to a service by the decoded
-// statement or request, and masks secrets.
+// statement or request.
 void describe_messages(const model::Scenario& scenario, const Traffic& traffic,
                        history::History& history);
 

@@ -93,4 +93,29 @@ std::string masked(std::string text) {
   return text;
 }
 
+void mask_secrets(history::History& history) {
+  for (history::Message& message : history.messages) {
+    for (std::string* text : {&message.text, &message.reply, &message.script}) {
+      *text = masked(*text);
+    }
+    for (std::string& call : message.calls) call = masked(call);
+  }
+  for (history::LockSetup& lock : history.setup.locks) {
+    for (std::string& key : lock.keys) key = masked(key);
+  }
+  for (history::DriverSetup& driver : history.setup.drivers) {
+    driver.description = masked(driver.description);
+    driver.claims.stored_at = masked(driver.claims.stored_at);
+  }
+  history.setup.claims.stored_at = masked(history.setup.claims.stored_at);
+
+  // Each token keeps its id, even if two become equal.
+  history::Names tokens;
+  for (std::uint32_t id = 1; id < history.tokens.size(); ++id) {
+    std::string token = masked(history.tokens[id]);
+    while (tokens.intern(token) != id) token += '*';
+  }
+  history.tokens = std::move(tokens);
+}
+
 }  // namespace holdfast::traffic

@@ -16,6 +16,7 @@
 #include "scenarios/src/analysis/related_violations.h"
 #include "scenarios/src/model/requires.h"
 #include "scenarios/src/model/scale.h"
+#include "scenarios/src/traffic/secrets.h"
 #include "scenarios/src/worlds/simulated/sim_run.h"
 
 namespace holdfast::analysis {
@@ -44,6 +45,9 @@ CheckedRun run_and_check_live(const model::Scenario& scenario, const live::LiveO
   if (const std::string misfit = simulated::probe_keys(scenario); !misfit.empty()) {
     result.history.setup.evidence.add_key_gap(misfit);
   }
+  traffic::mask_secrets(result.history);
+  history::Evidence& evidence = result.history.setup.evidence;
+  evidence.key_gap = traffic::masked(evidence.key_gap);
   check::Checker checker;
   result.check_result =
       checker.check(result.history, completed ? missing_precondition(scaled, result.history) : "");
