@@ -32,7 +32,7 @@ configure_file(assets/assets.cc.in assets.cc @ONLY)
 # Explanations and output formats.
 find_package(nlohmann_json 3.10 REQUIRED)
 find_package(fmt REQUIRED)
-file(GLOB report_sources CONFIGURE_DEPENDS *.cc explain/*.cc explain/diagnosis/*.cc render/*.cc text/*.cc)
+file(GLOB report_sources CONFIGURE_DEPENDS *.cc explain/*.cc render/*.cc text/*.cc)
 holdfast_library(holdfast_reports ${report_sources} ${CMAKE_CURRENT_BINARY_DIR}/assets.cc)
 target_link_libraries(holdfast_reports PUBLIC holdfast_check fmt::fmt PRIVATE nlohmann_json::nlohmann_json)
 # An edited asset then recompiles only this file.

@@ -4,7 +4,8 @@
 #include <cstdint>
 #include <vector>
 
-#include "reports/explain/record.h"
+#include "reports/check/diagnosis/record.h"
+#include "reports/explain/text.h"
 
 namespace holdfast::report {
 

@@ -3,6 +3,7 @@
 #include <tuple>
 #include <utility>
 
+#include "reports/check/contract/applications.h"
 #include "reports/check/contract/leases.h"
 #include "reports/check/contract_input.h"
 
@@ -24,6 +25,10 @@ void CheckContext::add_breach(const contract::Breach& breach) {
            (one.first_grant == harmed.id || rival.setup->permits > 1);
   });
   const bool is_new = known == findings.end();
+
+  // The checks of two holders have their own, exact rules. A design limit only excuses their
+  // result.
+  if (is_new && rival.id != 0 && is_design_limit(breach.excuse)) return;
   Finding& finding = is_new ? add_violation(harmed.index, rival.index) : *known;
   finding.harmed = property_of(breach.check);
   finding.excuse = breach.excuse;
@@ -69,10 +74,11 @@ void CheckContext::add_breach(const contract::Breach& breach) {
 // and which fault excuses it.
 void CheckContext::judge_damage(Finding& finding) const {
   const history::Setup& setup = history.setup;
-  if (finding.harmed != Property::none || finding.check == Check::non_owner_write ||
-      setup.is_application()) {
+  if (setup.is_application()) {
+    finding.harmed = harm_to_application(report::Record(history), finding);
     return;
   }
+  if (finding.harmed != Property::none || finding.check == Check::non_owner_write) return;
 
   // A scenario without locks tests a data store, which must reject an outdated write by itself.
   if (!setup.evidence.resource && setup.locks.empty()) {
@@ -276,10 +282,14 @@ std::string format_instant(history::Nanos at) {
 }
 
 std::string format_seconds(history::Nanos length) {
-  // Rounds up without overflow, because a history file may contain any number.
-  std::string digits = std::to_string(length / kSecond + (length % kSecond > 0 ? 1 : 0));
+  const Nanos seconds = length / kSecond + (length % kSecond > 0 ? 1 : 0);
+  return with_commas(static_cast<std::uint64_t>(seconds)) + " s";
+}
+
+std::string with_commas(std::uint64_t number) {
+  std::string digits = std::to_string(number);
   for (std::size_t at = digits.size(); at > 3;) digits.insert(at -= 3, ",");
-  return digits + " s";
+  return digits;
 }
 
 }  // namespace holdfast::check

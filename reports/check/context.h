@@ -113,5 +113,6 @@ bool has_write_during_lease(const CheckContext& context);
 std::string format_instant(history::Nanos at);
 // Formats a duration in whole seconds, rounded up: "3,608 s".
 std::string format_seconds(history::Nanos length);
+std::string with_commas(std::uint64_t number);  // "3,608"
 
 }  // namespace holdfast::check

@@ -4,7 +4,7 @@ namespace holdfast::check {
 
 report::Label Finding::label() const {
   using enum report::Label;
-  if (is_design_limit(excuse)) return design_limit;
+  if (is_design_limit(excuse)) return cause == Cause::none ? design_limit : weakness;
   return harmed != Property::none && excuse == Excuse::none ? bug : weakness;
 }
 

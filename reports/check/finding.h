@@ -77,6 +77,9 @@ struct Finding : Diagnosis {
   std::string origin = {};
   bool needs_no_fault = false;  // A lock's bug occurred before any fault.
 
+  // Returns true if a caller was harmed, and no design limit explains that.
+  bool is_avoidable_harm() const { return harmed != Property::none && !is_design_limit(excuse); }
+
   // Returns when the harm had occurred. Nothing later can have caused it.
   history::Nanos harmed_at() const {
     return harmed_call == LockCall::hold ? overlap.begin : overlap.end;

@@ -6,8 +6,9 @@
 #include <string>
 #include <vector>
 
+#include "reports/check/diagnosis/record.h"
 #include "reports/check/finding.h"
-#include "reports/explain/record.h"
+#include "reports/explain/text.h"
 #include "reports/report.h"
 
 namespace holdfast::report {

@@ -22,24 +22,6 @@ constexpr Nanos kNoticeableDelay = 20'000'000;
 // Four earlier commands cover the other nodes of a Redlock with five.
 constexpr std::size_t kMaxBefore = 4, kMaxAfter = 2;
 
-// Returns false for a message that is no command, only sets up a connection, or goes to a server
-// without locks.
-bool is_lock_command(const Record& record, const Message& message) {
-  constexpr auto kHousekeeping = std::to_array<std::string_view>(
-      {"ASKING", "AUTH", "CLIENT", "CLUSTER", "COMMAND", "HELLO", "INFO", "MULTI", "PING", "QUIT",
-       "ROLE", "SCRIPT", "SELECT"});
-  const bool is_relevant =
-      record.stores_locks(message.node) || record.history.setup.is_application();
-  return message.client != 0 && !message.is_reply && is_relevant &&
-         std::ranges::count(kHousekeeping, name_of(message)) == 0;
-}
-
-bool can_cause(const Record& record, const Message& command, const Event& e) {
-  return e.is_command() && e.actor != 0 && !command.is_reply &&
-         std::tuple(command.ran, command.sent, command.node, command.client) ==
-             std::tuple(e.at, e.sent_at(), e.node, record.history.setup.process_of(e.actor));
-}
-
 // Returns which call of the grant was in progress at the time `at`, which must not precede its
 // acquire call.
 Call call_at(const Record& record, const Grant& grant, Nanos at) {
@@ -202,26 +184,6 @@ std::optional<Suspect> suspect_of_diagnosis(const Record& record, const check::F
 
 }  // namespace
 
-std::string name_of(const Message& command) {
-  if (command.text.starts_with("EVAL")) return "script";
-  return command.text.substr(0, command.text.find(' '));
-}
-
-// The commands of a pipeline share their times.
-// Of those, the first write creates a key, and the last one changes or deletes it.
-const Message* command_behind(const Record& record, EventIndex index) {
-  if (index == kNoEvent) return nullptr;
-  const Event& e = record.event(index);
-  const Message* found = nullptr;
-  for (const Message& command : record.history.messages) {
-    if (!can_cause(record, command, e)) continue;
-    const bool is_better =
-        command.writes && !(found != nullptr && found->writes && e.is(Kind::key_set));
-    if (found == nullptr || is_better) found = &command;
-  }
-  return found;
-}
-
 // Besides the faulty command, lists Suspect::related, and the same grant's commands that belong to
 // the same call, changed the key or were its release. A repeated command is listed only the last
 // time.
@@ -271,20 +233,6 @@ FaultyCommand describe_suspect(const Record& record, const Suspect& suspect) {
   for (const auto& [when, text] : before) result.before.push_back(text);
   for (const auto& [when, text] : after) result.after.push_back(text);
   return result;
-}
-
-std::vector<const Message*> commands_during(const Record& record, history::ActorId client,
-                                            check::Interval time) {
-  std::vector<const Message*> all;
-  const history::ActorId process = record.history.setup.process_of(client);
-  for (const Message& command : record.history.messages) {
-    const bool is_in_time =
-        command.sent == time.begin || (command.sent > time.begin && command.sent < time.end);
-    if (is_in_time && command.client == process && is_lock_command(record, command)) {
-      all.push_back(&command);
-    }
-  }
-  return all;
 }
 
 SentCommand::SentCommand(const Record& record, const Message& command, history::ActorId client,
@@ -355,7 +303,7 @@ FaultyCommand faulty_command(const Record& record, const check::Finding& finding
     harmful.facts.push_back(
         {"note", "No renewal followed this command", std::exchange(harmful.message, {})});
   }
-  if (chain.diagnosis.cause == Cause::none && finding.harmed != Property::none &&
+  if (chain.diagnosis.cause == Cause::none && finding.is_avoidable_harm() &&
       finding.second_grant != 0) {
     const bool is_first = culprit->grant->id == finding.first_grant;
     const Grant* const other = record.grant(is_first ? finding.second_grant : finding.first_grant);

@@ -4,6 +4,7 @@
 #include <string>
 #include <vector>
 
+#include "reports/check/diagnosis/messages.h"
 #include "reports/explain/chain.h"
 
 namespace holdfast::report {
@@ -29,14 +30,6 @@ struct SentCommand {
 // Returns what the clients sent to the lock's servers, in that order, without the commands that
 // only set up a connection or a transaction.
 std::vector<SentCommand> lock_commands(const Record& record);
-
-// Returns the commands that the client's process sent during `time`. An empty interval stands for
-// its one instant.
-std::vector<const history::Message*> commands_during(const Record& record, history::ActorId client,
-                                                     check::Interval time);
-// Returns the command that caused an event, or null. `index` may be kNoEvent.
-const history::Message* command_behind(const Record& record, EventIndex index);
-std::string name_of(const history::Message& command);  // Such as "GET", or "script".
 
 // Describes the suspect's command. The result is empty if it has none.
 FaultyCommand describe_suspect(const Record& record, const Suspect& suspect);

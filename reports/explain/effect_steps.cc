@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "reports/explain/effects.h"
+#include "reports/check/diagnosis/effects.h"
 
 namespace holdfast::report {
 

@@ -6,12 +6,13 @@
 #include <set>
 #include <utility>
 
+#include "reports/check/diagnosis/diagnose.h"
+#include "reports/check/diagnosis/record.h"
 #include "reports/explain/commands.h"
-#include "reports/explain/diagnosis/diagnose.h"
 #include "reports/explain/effect_steps.h"
 #include "reports/explain/explainers.h"
 #include "reports/explain/facts.h"
-#include "reports/explain/record.h"
+#include "reports/explain/text.h"
 #include "reports/explain/tracing.h"
 
 namespace holdfast::report {

@@ -300,7 +300,7 @@ Summary summarize_validity(const Record& record, const Finding& finding) {
       last_event_of(record, finding, Kind::validity_checked, Kind::valid_until);
   const std::string client = record.actor(finding.first_actor);
   const std::string lock = lock_name(record, finding);
-  if (finding.harmed != Property::none) {
+  if (finding.is_avoidable_harm()) {
     return {fmt::format("At {} {} was granted {} with a deadline that had already passed",
                         seconds(finding.overlap.begin), client, lock)};
   }

@@ -7,7 +7,7 @@
 #include <set>
 #include <utility>
 
-#include "reports/explain/effects.h"
+#include "reports/check/diagnosis/effects.h"
 #include "reports/explain/text.h"
 
 namespace holdfast::report {

@@ -8,9 +8,9 @@
 #include <string>
 
 #include "reports/check/contract/leases.h"
-#include "reports/explain/diagnosis/lost_locks.h"
+#include "reports/check/diagnosis/effects.h"
+#include "reports/check/diagnosis/lost_locks.h"
 #include "reports/explain/effect_steps.h"
-#include "reports/explain/effects.h"
 #include "reports/explain/failover.h"
 #include "reports/explain/text.h"
 

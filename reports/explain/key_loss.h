@@ -4,8 +4,9 @@
 
 #include <vector>
 
+#include "reports/check/diagnosis/record.h"
 #include "reports/explain/chain.h"
-#include "reports/explain/record.h"
+#include "reports/explain/text.h"
 
 namespace holdfast::report {
 

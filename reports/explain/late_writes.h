@@ -1,7 +1,8 @@
 // Determines what a holder did after its lease had ended.
 #pragma once
 
-#include "reports/explain/record.h"
+#include "reports/check/diagnosis/record.h"
+#include "reports/explain/text.h"
 
 namespace holdfast::report {
 

@@ -2,8 +2,9 @@
 #pragma once
 
 #include "reports/check/checker.h"
+#include "reports/check/diagnosis/record.h"
 #include "reports/explain/chain.h"
-#include "reports/explain/record.h"
+#include "reports/explain/text.h"
 
 namespace holdfast::report {
 

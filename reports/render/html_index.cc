@@ -6,8 +6,9 @@
 #include <set>
 #include <utility>
 
+#include "reports/check/diagnosis/record.h"
 #include "reports/explain/harm.h"
-#include "reports/explain/record.h"
+#include "reports/explain/text.h"
 #include "reports/render/html.h"
 #include "reports/render/markup.h"
 #include "reports/render/outcome.h"

@@ -7,7 +7,8 @@
 #include <string_view>
 #include <vector>
 
-#include "reports/explain/record.h"
+#include "reports/check/diagnosis/record.h"
+#include "reports/explain/text.h"
 #include "reports/report.h"
 
 namespace holdfast::report {

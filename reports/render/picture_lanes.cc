@@ -6,7 +6,7 @@
 #include <span>
 #include <utility>
 
-#include "reports/explain/effects.h"
+#include "reports/check/diagnosis/effects.h"
 #include "reports/explain/failover.h"
 #include "reports/explain/text.h"
 #include "reports/render/picture.h"

@@ -8,7 +8,7 @@
 #include <map>
 #include <set>
 
-#include "reports/explain/effects.h"
+#include "reports/check/diagnosis/effects.h"
 #include "reports/explain/explain.h"
 #include "reports/render/escape.h"
 #include "reports/render/outcome.h"

@@ -211,7 +211,9 @@ class HolderRules {
                   data_loss(run_, {decided_at(run_, holder, holder.acquire), hold.end}),
                   wrong_clock(run_, hold.end, check::kRounding),
                   first.call == nullptr ? moved_deadline(run_, holder, hold) : Excuse::none});
-    found_.push_back(first);
+
+    // A design limit means that the lease was over or a fault had ended it. Failing is then right.
+    if (!is_design_limit(first.excuse)) found_.push_back(first);
   }
 
   const Run& run_;
@@ -252,9 +254,8 @@ std::vector<Breach> judge(const Run& run) {
   for (const auto& [process, at] : run.library_crashes) rules.judge_crash(process, at);
   judge_waiters(run, holds, found);
 
-  // Drop the design limits. Then excuse each breach that follows a jump of a client's wall clock,
-  // because a lock that reads that clock can go wrong in any way after a jump.
-  std::erase_if(found, [](const Breach& breach) { return is_design_limit(breach.excuse); });
+  // Excuse each breach that follows a jump of a client's wall clock, because a lock that reads that
+  // clock can go wrong in any way after a jump.
   const Nanos jump = first_wall_clock_step(run);
   for (Breach& breach : found) {
     const bool follows_jump = jump != kNever && jump <= breach.time.end;

@@ -15,7 +15,7 @@ struct Breach {
   Check check = Check::mutual_exclusion;
   const Turn* turn = nullptr;    // The harmed caller. It is null for a crash before any call.
   Interval time;                 // When the harm occurred. It may be an instant.
-  Excuse excuse = Excuse::none;  // judge() drops the breach if this is a design limit.
+  Excuse excuse = Excuse::none;  // Why the harm is no bug, if it is none.
   const Turn* rival = nullptr;   // The later holder, if the rule is about two.
   const Call* call = nullptr;    // The call of `turn` that failed or was late, if one was.
   Cause seen = Cause::none;      // The mistake, if the calls alone show it.

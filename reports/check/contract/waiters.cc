@@ -102,6 +102,21 @@ class Waiter {
     return breach(Check::progress, lasting.value_or(*first), excuse);
   }
 
+  // Returns a design limit if the call waited in vain for all of `stall_` while the lock was
+  // unheld, but was hindered by a fault on a server or on the link to it.
+  std::optional<Breach> find_outage() const {
+    const Interval idle{std::max(turn_.acquire.begin, vacancy_.time.begin), end_};
+    const bool was_stopped = turn_.was_cancelled || turn_.crashed < turn_.acquire.end;
+    if (turn_.acquire.ok || was_stopped || idle.length() <= stall_) return std::nullopt;
+
+    const auto is_outage = [&](const Fault& fault) {
+      return fault.node != 0 && hinders(fault, turn_) &&
+             fault.touches({idle.begin - run_.reconnect, idle.end});
+    };
+    if (std::ranges::none_of(run_.faults, is_outage)) return std::nullopt;
+    return Breach{Check::progress, &turn_, idle, Excuse::unreachable, nullptr, &turn_.acquire};
+  }
+
   // Returns a breach if an acquire of a free lock failed or was slow, although no other waiter can
   // have been in its way. The call may take as long as `usual`, plus the time for a handover.
   std::optional<Breach> find_refusal(Nanos usual) const {
@@ -291,6 +306,7 @@ void judge_waiters(const Run& run, const std::vector<Hold>& holds, std::vector<B
       std::optional<Breach> breach = waiter.find_stall(wait.begin, has_rivals);
       if (!breach && !has_rivals) breach = waiter.find_refusal(fastest);
       if (!breach) breach = waiter.find_slow_handover(wait.begin);
+      if (!breach) breach = waiter.find_outage();
       if (breach && !waits_for_own_process(run, replaced, *breach)) found.push_back(*breach);
     }
   }

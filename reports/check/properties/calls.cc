@@ -1,9 +1,7 @@
 // The checks that need only the calls and their results. Their rules are in contract/, which judges
 // all calls in one pass, and CheckContext::finish() reports the breaches. The functions here only
 // decide whether the run gave each rule a chance to be violated.
-#include "reports/check/contention.h"
 #include "reports/check/context.h"
-#include "reports/check/contract/leases.h"
 
 namespace holdfast::check {
 namespace {
@@ -25,19 +23,7 @@ std::string_view why_waits_are_unchecked(const CheckContext& context) {
 
 }  // namespace
 
-void check_progress(CheckContext& context) {
-  const auto starved_after_fault = [&](GrantIndex index) {
-    const Grant& grant = context.grant(index);
-    if (!has_starved(context.timeline, grant)) return false;
-    const Interval wait = active_interval(context.timeline, grant);
-    return context.is_disturbed(grant, wait) ||
-           wrong_clock(context.workspace.calls, wait.end, lease_margin(grant.lease)) !=
-               contract::Excuse::none;
-  };
-  const bool is_unclear = std::ranges::any_of(context.timeline.calls, starved_after_fault);
-  context.finish(is_unclear ? "a client starved, but faults may be the cause"
-                            : why_waits_are_unchecked(context));
-}
+void check_progress(CheckContext& context) { context.finish(why_waits_are_unchecked(context)); }
 
 void check_slow_handover(CheckContext& context) {
   context.finish(context.result.contended_grants > 0 ? why_waits_are_unchecked(context)

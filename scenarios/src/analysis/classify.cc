@@ -7,8 +7,8 @@
 #include <sstream>
 #include <tuple>
 
-#include "reports/explain/diagnosis/applications.h"
-#include "reports/explain/diagnosis/diagnose.h"
+#include "reports/check/contract/applications.h"
+#include "reports/check/diagnosis/diagnose.h"
 #include "reports/explain/explain.h"
 #include "scenarios/src/model/fault_kinds.h"
 

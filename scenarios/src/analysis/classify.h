@@ -1,5 +1,5 @@
 // Lists the distinct problems of a run, each with its label: bug, weakness or design limit.
-// reports/explain/diagnosis/ finds the cause of each single finding.
+// reports/check/diagnosis/ finds the cause of each single finding.
 #pragma once
 
 #include <cstddef>

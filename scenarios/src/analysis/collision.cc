@@ -10,7 +10,7 @@
 #include <set>
 #include <sstream>
 
-#include "reports/explain/diagnosis/applications.h"
+#include "reports/check/contract/applications.h"
 #include "reports/render/wrap.h"
 #include "reports/text/plain_text.h"
 #include "scenarios/src/analysis/stack_frames.h"

@@ -11,9 +11,9 @@
 #include <set>
 #include <utility>
 
-#include "reports/explain/diagnosis/diagnose.h"
+#include "reports/check/diagnosis/diagnose.h"
+#include "reports/check/diagnosis/record.h"
 #include "reports/explain/explain.h"
-#include "reports/explain/record.h"
 #include "reports/render/outcome.h"
 #include "reports/text/plain_text.h"
 #include "scenarios/src/clients/external/capabilities.h"

@@ -4,7 +4,7 @@
 #include <map>
 #include <set>
 
-#include "reports/explain/diagnosis/applications.h"
+#include "reports/check/contract/applications.h"
 #include "scenarios/src/clients/external/description.h"
 #include "scenarios/src/search/draw.h"
 #include "scenarios/src/search/site_trials.h"

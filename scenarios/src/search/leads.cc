@@ -1,6 +1,6 @@
 #include "scenarios/src/search/leads.h"
 
-#include "reports/explain/record.h"
+#include "reports/check/diagnosis/record.h"
 #include "scenarios/src/model/read/parse.h"
 #include "scenarios/src/search/trial_parts.h"
 

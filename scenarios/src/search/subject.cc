@@ -3,8 +3,8 @@
 #include <nlohmann/json.hpp>
 #include <utility>
 
+#include "reports/check/diagnosis/record.h"
 #include "reports/check/thresholds.h"
-#include "reports/explain/record.h"
 #include "scenarios/src/analysis/classify.h"
 #include "scenarios/src/clients/external/capabilities.h"
 #include "scenarios/src/model/distribution.h"

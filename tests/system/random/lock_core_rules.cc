@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "reports/explain/diagnosis/diagnose.h"
+#include "reports/check/diagnosis/diagnose.h"
 #include "scenarios/src/analysis/classify.h"
 #include "tests/system/random/guarantees.h"
 #include "tests/system/random/retry_progress.h"

@@ -88,7 +88,7 @@ bool is_first_example(const RunStatistics& statistics, std::uint64_t seed) {
 constexpr history::Nanos kLateWakeUp = 50'000'000;
 
 bool is_late_wake_up(const check::Finding& finding) {
-  return !finding.leases_overlap && finding.harmed == check::Property::none &&
+  return !finding.leases_overlap && !finding.is_avoidable_harm() &&
          finding.overlap.end - finding.overlap.begin < kLateWakeUp;
 }
 

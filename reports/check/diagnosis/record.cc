@@ -1,4 +1,4 @@
-#include "reports/explain/record.h"
+#include "reports/check/diagnosis/record.h"
 
 #include "reports/check/contract_input.h"
 #include "reports/check/timeline_builder.h"

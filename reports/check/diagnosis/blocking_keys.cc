@@ -1,9 +1,9 @@
-#include "reports/explain/diagnosis/blocking_keys.h"
+#include "reports/check/diagnosis/blocking_keys.h"
 
 #include <numeric>
 
 #include "reports/check/contract/leases.h"
-#include "reports/explain/diagnosis/lost_locks.h"
+#include "reports/check/diagnosis/lost_locks.h"
 
 namespace holdfast::report {
 namespace {

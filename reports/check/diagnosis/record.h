@@ -1,9 +1,10 @@
-// A history together with its Timeline, and the lookups that explanations and pictures need.
+// A history together with its Timeline, and the lookups that diagnoses and reports need.
 #pragma once
 
 #include <algorithm>
 #include <cstdint>
 #include <map>
+#include <ranges>
 #include <set>
 #include <span>
 #include <tuple>
@@ -14,7 +15,6 @@
 #include "reports/check/contract/run.h"
 #include "reports/check/thresholds.h"
 #include "reports/check/timeline.h"
-#include "reports/explain/text.h"
 #include "reports/history/history.h"
 
 namespace holdfast::report {
@@ -54,10 +54,10 @@ struct Record : check::Timeline {
   contract::Run contract_input;
 
   const history::Event& event(EventIndex index) const { return history.events[index]; }
-  // Return the names for these ids.
-  std::string actor(history::ActorId id) const { return actor_name(history, id); }
-  std::string node(history::NodeId id) const { return node_name(history, id); }
-  std::string resource(history::ResourceId id) const { return resource_name(history, id); }
+  // Return the names for these ids, or "?" for the id 0.
+  std::string actor(history::ActorId id) const { return name_in(history.actors, id); }
+  std::string node(history::NodeId id) const { return name_in(history.nodes, id); }
+  std::string resource(history::ResourceId id) const { return name_in(history.resources, id); }
   // Returns "A's key" or, for a shared lock, "A's permit", "A's read lock" or "A's write lock".
   // `owner` names the client if `grant` is the unused element 0.
   std::string key_of(const Grant& grant, history::ActorId owner = 0) const;
@@ -105,6 +105,9 @@ struct Record : check::Timeline {
   EventIndex next(const StateChange& change, EventIndex index) const;
 
  private:
+  static std::string name_in(const history::Names& names, std::uint32_t id) {
+    return id != 0 && id < names.size() ? names[id] : "?";
+  }
   void index_state_change(EventIndex index);
 
   // The position in `keys`, by node, lock, entry and the event that set the key.

@@ -4,7 +4,7 @@
 
 #include <vector>
 
-#include "reports/explain/record.h"
+#include "reports/check/diagnosis/record.h"
 
 namespace holdfast::report {
 

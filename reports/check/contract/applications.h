@@ -1,14 +1,15 @@
-// Diagnoses the violations of an application. A label follows from the harm and the faults
-// that it needs. The pattern in the traffic gives the name.
+// The contract of an application: it must work under the faults that healthy machines also have.
 #pragma once
 
 #include <vector>
 
-#include "reports/check/checker.h"
-#include "reports/check/finding.h"
-#include "reports/explain/record.h"
+#include "reports/check/diagnosis/record.h"
 
 namespace holdfast::report {
+
+// Returns the Finding::harmed of an application's violation. That is Property::none if the
+// violation is only a warning, or follows an unusual fault.
+Property harm_to_application(const Record& record, const check::Finding& finding);
 
 // The delay and the clock offset that healthy machines in one region have: the time that a busy
 // database or another zone adds to a round trip, and the offset of a clock that NTP keeps.
@@ -19,9 +20,5 @@ std::vector<EventIndex> unusual_faults(const Record& record, history::Nanos at);
 
 // Returns the event that has the pattern behind a violation, or null.
 const history::Event* pattern_event(const history::History& history, const check::Finding& finding);
-
-// Returns the finding with its cause. Also sets Finding::harmed, if the application had the
-// conditions under which it must work.
-check::Finding diagnose_application(const Record& record, check::Finding finding);
 
 }  // namespace holdfast::report

@@ -1,9 +1,9 @@
 // Finds out why a key stayed too long.
 #pragma once
 
-#include "reports/check/checker.h"
+#include "reports/check/check_result.h"
+#include "reports/check/diagnosis/record.h"
 #include "reports/check/finding.h"
-#include "reports/explain/record.h"
 
 namespace holdfast::report {
 

@@ -1,4 +1,4 @@
-#include "reports/explain/diagnosis/lost_locks.h"
+#include "reports/check/diagnosis/lost_locks.h"
 
 #include <algorithm>
 #include <functional>
@@ -6,7 +6,7 @@
 
 #include "reports/check/contract/leases.h"
 #include "reports/check/contract_input.h"
-#include "reports/explain/commands.h"
+#include "reports/check/diagnosis/messages.h"
 
 namespace holdfast::report {
 namespace {

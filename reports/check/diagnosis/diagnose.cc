@@ -1,16 +1,15 @@
-#include "reports/explain/diagnosis/diagnose.h"
-
-#include <fmt/format.h>
+#include "reports/check/diagnosis/diagnose.h"
 
 #include <algorithm>
 #include <set>
 #include <utility>
 
+#include "reports/check/context.h"
 #include "reports/check/contract/leases.h"
-#include "reports/explain/diagnosis/applications.h"
-#include "reports/explain/diagnosis/blocking_keys.h"
-#include "reports/explain/diagnosis/lost_locks.h"
-#include "reports/explain/facts.h"
+#include "reports/check/diagnosis/applications.h"
+#include "reports/check/diagnosis/blocking_keys.h"
+#include "reports/check/diagnosis/lost_locks.h"
+#include "reports/check/diagnosis/origin.h"
 
 namespace holdfast::report {
 namespace {
@@ -219,7 +218,7 @@ Diagnosis diagnose_renewal(const Record& record, const Grant& holder, const Find
 Diagnosis diagnose_deadline(const Record& record, const Grant& holder, const Finding& finding) {
   const Nanos at = finding.overlap.begin;
   const auto loss = diagnose_lost_lock(record, holder, at);
-  if (finding.harmed != Property::none) {
+  if (finding.is_avoidable_harm()) {
     // If the key is still there, the lock may just have miscalculated its deadline.
     return {loss ? Cause::unchecked_validity : Cause::none, kNoEvent, holder.index};
   }
@@ -275,7 +274,7 @@ Diagnosis diagnose_busy_loop(const Record& record, const Finding& finding) {
   return {.cause = Cause::busy_loop,
           .event = last,
           .call = call_behind(record, record.event(last)),
-          .detail = fmt::format("That is {} commands per second.", grouped(rate))};
+          .detail = "That is " + check::with_commas(rate) + " commands per second."};
 }
 
 // Returns what the keys and commands show about a finding, with an excuse if they show no mistake.
@@ -317,6 +316,8 @@ Diagnosis find_cause(const Record& record, const Finding& finding) {
       return diagnose_leak(record, *first, finding);
     case Check::progress:
     case Check::slow_handover:
+      // A fault that excuses the wait can also leave a key behind, or keep it from expiring.
+      if (is_design_limit(finding.excuse)) return {.grant = first->index};
       return diagnose_blocked_waiter(record, *first, finding.overlap);
     case Check::token_order:
     case Check::truthful_outcome:
@@ -346,7 +347,10 @@ bool is_overdetermined(const Finding& finding, const Grant* holder) {
 
 Finding diagnose(const Record& record, Finding finding) {
   if (finding.events.empty()) return finding;
-  if (record.history.setup.is_application()) return diagnose_application(record, std::move(finding));
+  if (record.history.setup.is_application()) {
+    static_cast<Diagnosis&>(finding) = diagnose_application(record, finding);
+    return finding;
+  }
 
   // Discard a cause that happened after the harm, because it cannot have led to it.
   const bool is_harm = finding.harmed != Property::none;
@@ -356,10 +360,11 @@ Finding diagnose(const Record& record, Finding finding) {
   }
 
   // An excuse that the keys suggest counts only if nobody was harmed and no command shows a
-  // mistake.
+  // mistake. If several design limits fit the harm, the keys show which one has really caused it.
   const bool was_bug = finding.is_bug();
   if (found.cause == Cause::none && found.excuse != Excuse::none) found.detail = found.remedy = "";
-  if (is_harm || found.cause != Cause::none) found.excuse = finding.excuse;
+  const bool refines_limit = is_design_limit(finding.excuse) && is_design_limit(found.excuse);
+  if ((is_harm && !refines_limit) || found.cause != Cause::none) found.excuse = finding.excuse;
   static_cast<Diagnosis&>(finding) = std::move(found);
   HOLDFAST_CHECK(finding.is_bug() == was_bug);
 

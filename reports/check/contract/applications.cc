@@ -1,17 +1,13 @@
-#include "reports/explain/diagnosis/applications.h"
+#include "reports/check/contract/applications.h"
 
 #include <cstdlib>
 #include <map>
 #include <set>
 
-#include "reports/explain/diagnosis/lost_locks.h"
-#include "reports/explain/effects.h"
+#include "reports/check/diagnosis/effects.h"
 
 namespace holdfast::report {
 namespace {
-
-using history::Event;
-using history::Kind;
 
 // Returns true if healthy machines also show the effect: a short delay, or a small clock error.
 // Adds a clock step to `offset`, the sum of that clock's steps so far. A step back after the start
@@ -34,21 +30,6 @@ bool is_late_start(const Record& record, EventIndex index) {
   };
   return record.history.nodes.find(record.actor(pause.actor)) == 0 &&
          std::none_of(&record.event(0), &pause, has_worked);
-}
-
-// Returns the cause for the event's pattern, or else `otherwise`.
-Diagnosis name_pattern(const Record& record, const Event* event, Cause otherwise) {
-  using enum Cause;
-  constexpr std::array kCauses{
-      deleted_by_non_owner, call_outlasts_ttl, expired_under_holder, ignored_refusal,
-      commit_after_unlock,  read_before_lock,  different_keys,       early_unlock,
-      key_without_ttl,      no_lock,           logic_error};
-  static_assert(kCauses.size() == static_cast<std::size_t>(history::Pattern::none));
-  if (event == nullptr) return {otherwise};
-
-  const auto index = static_cast<std::size_t>(event->pattern());
-  return {.cause = index < kCauses.size() ? kCauses[index] : otherwise,
-          .detail = record.history.notes[event->note]};
 }
 
 }  // namespace
@@ -87,50 +68,35 @@ const Event* pattern_event(const history::History& history, const check::Finding
   return found == history.events.end() ? nullptr : &*found;
 }
 
-check::Finding diagnose_application(const Record& record, check::Finding finding) {
+Property harm_to_application(const Record& record, const check::Finding& finding) {
   using check::Check;
-  Diagnosis& found = finding;
-  if (finding.check == Check::printed_overlap) {
-    found = {Cause::printed_overlap};
-    return finding;
+  if (finding.check == Check::printed_overlap || finding.check == Check::lock_misuse) {
+    return Property::none;
   }
   // The application's file declares this key as its lock, so changing another holder's key breaks
   // mutual exclusion.
-  if (finding.check == Check::non_owner_write) {
-    found = diagnose_foreign_write(record, finding.events.back());
-    found.call = finding.entry().usual_call;
-    finding.harmed = Property::mutual_exclusion;
-    return finding;
-  }
+  if (finding.check == Check::non_owner_write) return Property::mutual_exclusion;
 
   const Event* const seen = pattern_event(record.history, finding);
+  const auto shows = [&](history::Pattern one) {
+    return seen != nullptr && seen->pattern() == one;
+  };
   std::vector<EventIndex> unusual = unusual_faults(record, finding.overlap.begin);
   if (finding.check == Check::keeps_working) {
     // Two cases count as harm: a key without a TTL, because a lock must survive its holder's crash,
     // and a program that dies without an unusual fault. Any other stall may be a long back-off.
-    found = name_pattern(record, seen, seen ? Cause::work_stops : Cause::program_dies);
-    if (found.is(Cause::key_without_ttl) || (found.is(Cause::program_dies) && unusual.empty())) {
-      finding.harmed = Property::keeps_working;
-    }
-    return finding;
+    const bool has_died = seen == nullptr && unusual.empty();
+    return has_died || shows(history::Pattern::no_ttl) ? Property::keeps_working : Property::none;
   }
-
-  found = name_pattern(record, seen, Cause::race);
-  if (finding.check == Check::lock_misuse) return finding;
 
   // Slow replies from the called service excuse nothing: a dependency may be slow at any time, and
   // a timeout would have kept the work within the TTL.
   std::erase_if(unusual, [&](EventIndex index) {
     const Event& fault = record.event(index);
-    return found.is(Cause::call_outlasts_ttl) && fault.is(Kind::fault_fired) &&
+    return shows(history::Pattern::slow_call) && fault.is(Kind::fault_fired) &&
            fault.symptom() == history::Symptom::slow_replies && fault.node == seen->node;
   });
-  if (unusual.empty()) {
-    finding.harmed = property_of(finding.check);
-  } else {
-    found = {Cause::breaks_after};
-  }
-  return finding;
+  return unusual.empty() ? property_of(finding.check) : Property::none;
 }
 
 }  // namespace holdfast::report

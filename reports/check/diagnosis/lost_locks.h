@@ -7,8 +7,8 @@
 
 #include <optional>
 
+#include "reports/check/diagnosis/record.h"
 #include "reports/check/finding.h"
-#include "reports/explain/record.h"
 
 namespace holdfast::report {
 

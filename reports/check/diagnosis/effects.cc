@@ -1,4 +1,4 @@
-#include "reports/explain/effects.h"
+#include "reports/check/diagnosis/effects.h"
 
 #include <algorithm>
 #include <cstdlib>
