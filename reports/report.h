@@ -154,13 +154,13 @@ struct ScenarioResult {
   std::string expectation_text;  // For example, "stale-write violated".
   std::string verdict_text;      // For example, "violated in 1,000 of 1,000".
   bool met = false;
-  bool is_fenced = false;  // It has guarded resources, and they all check fencing tokens.
-  bool starved = false;    // No run had a violation, but a client starved in one.
-  bool has_warning =
-      false;  // `verdict_text` must be shown even after a pass.
+  bool is_fenced = false;    // It has guarded resources, and they all check fencing tokens.
+  bool starved = false;      // No run had a violation, but a client starved in one.
+  bool has_warning = false;  // `verdict_text` must be shown even after a pass.
   // True if a signal ended the scenario early. It then counts as neither passed nor failed.
   bool interrupted = false;
   std::string not_met_reason = {};
+  std::vector<std::string> unnamed_bugs = {};  // The titles of the bugs that fail the scenario.
   // If "expect" is the only thing that is not met: a value that would be met, as JSON.
   std::string fitting_expect = {};
   // The largest Measurement::unused of the runs, or 0 if it is negligible.

@@ -20,7 +20,7 @@ std::string Finding::title() const {
   return text;
 }
 
-std::string Finding::group() const {
+std::string Finding::slug() const {
   return std::string(is_limit() ? "limit" : name(label())) + "-" + title();
 }
 

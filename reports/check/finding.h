@@ -96,10 +96,10 @@ struct Finding : Diagnosis {
   std::string_view reason() const { return entry().meaning; }
   // Returns the name of entry() with any suffix: "key-without-ttl", "deleted-by-owner-in-renewal".
   std::string title() const;
-  std::string group() const;  // Returns the label and the title: "bug-key-without-ttl".
-  // Returns group() and the origin. Two findings of the same mistake have the same key.
-  std::string key() const { return origin.empty() ? group() : group() + " " + origin; }
-  // Returns the name that accepts exactly this finding. See finding_name.h.
+  std::string slug() const;  // Returns the label and the title, for a file name: "bug-short-ttl".
+  // Returns the finding's identity. Two findings of the same mistake have the same key, in any run.
+  std::string key() const { return origin.empty() ? slug() : slug() + " " + origin; }
+  // Returns the words that accept exactly this finding. See finding_name.h.
   std::string id() const;
   report::LabelledCause labelled() const;
   // Returns a key that sorts by label, then puts findings with a cause first, and then follows the

@@ -21,7 +21,7 @@ bool is_title(std::string title) {
     if (title.starts_with(start)) return true;
   }
   for (const std::string call : kCallNames) remove_end(title, "-in-" + call);
-  return title == kUnconfirmed || std::ranges::count(all_names(), title) > 0;
+  return title == kUnconfirmed || title == kAnyBug || std::ranges::count(all_names(), title) > 0;
 }
 
 }  // namespace
@@ -54,14 +54,21 @@ FindingName::FindingName(std::string_view written) {
   }
 }
 
+FindingName FindingName::in_expect(std::string_view written) {
+  FindingName name(written);
+  name.needs_no_fault = name.ignores_ending = true;
+  return name;
+}
+
 bool FindingName::covers(const Finding& finding) const {
   const auto has = [this](std::string_view title) { return std::ranges::count(titles, title) > 0; };
   if (has(kUnconfirmed)) return finding.is(Cause::none) && !finding.is_bug();
 
   // A name that has only a harm, such as "two holders", matches a finding without a cause.
   const auto is_its_harm = [&](Check harm) { return name(harm) == finding.title(); };
-  const bool has_title =
-      titles.empty() ? std::ranges::any_of(harms, is_its_harm) : has(finding.title());
+  const bool is_listed = has(finding.title()) || (ignores_ending && has(finding.entry().name)) ||
+                         (finding.is_bug() && has(kAnyBug));
+  const bool has_title = titles.empty() ? std::ranges::any_of(harms, is_its_harm) : is_listed;
   // Runs can show different causes for one mistake. The name therefore also matches a finding with
   // another cause, if its harm and its faulty command are the same.
   const bool has_facts = !titles.empty() && std::ranges::count(harms, finding.check) > 0 &&

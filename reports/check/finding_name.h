@@ -2,6 +2,7 @@
 //
 //   two holders and a stale write
 //   progress violated
+//   a bug causes a stale write
 //   deleted-by-non-owner causes two holders (release DEL; no fault)
 #pragma once
 
@@ -13,9 +14,15 @@
 
 namespace holdfast::check {
 
+// The title that matches every bug, with or without a known cause.
+inline constexpr std::string_view kAnyBug = "a bug";
+
 struct FindingName {
   // Also takes the names of Holdfast 0.5.0. Sets `unknown` if the text is invalid.
   explicit FindingName(std::string_view written);
+  // Returns a name of "expect". A scenario fixes its faults and its calls, so such a name need not
+  // say "no fault", and need not have the ending of a title, such as "-in-renewal".
+  static FindingName in_expect(std::string_view written);
 
   // Returns true if accepting this name accepts the finding. A name with a harm does not cover a
   // worse harm, and a name with an origin does not cover another origin. A bug that occurs without
@@ -26,6 +33,7 @@ struct FindingName {
   std::vector<Check> harms;
   std::string origin;
   bool needs_no_fault = false;
+  bool ignores_ending = false;
   std::optional<std::string> unknown;  // A part of the text that was not recognized.
 };
 

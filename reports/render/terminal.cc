@@ -36,6 +36,10 @@ std::string short_verdict(const ScenarioResult& scenario) {
 
   const bool has_permits = std::ranges::any_of(scenario.violations, is_semaphore);
   if (!unexpected.empty()) return "unexpected: " + what_happened(unexpected, has_permits);
+  if (!scenario.unnamed_bugs.empty()) {
+    return fmt::format("unexpected: {} causes {}", listed(scenario.unnamed_bugs),
+                       what_happened(violated, has_permits));
+  }
   return what_happened(violated, has_permits) +
          (scenario.met ? ", as expected" : ", but not as expected");
 }
@@ -46,9 +50,10 @@ std::string failure_rows(const ScenarioResult& scenario, bool is_alone) {
     return text.empty() ? "" : fmt::format("  {:<8}{}\n", label, escape_terminal(text));
   };
   std::string out;
-  const bool is_worse = std::ranges::any_of(scenario.checks, [](const CheckCount& count) {
-    return !count.met && count.violated > 0 && count.expected == "holds";
-  });
+  const bool is_worse = !scenario.unnamed_bugs.empty() ||
+                        std::ranges::any_of(scenario.checks, [](const CheckCount& count) {
+                          return !count.met && count.violated > 0 && count.expected == "holds";
+                        });
   const bool is_better = !is_worse && !scenario.fitting_expect.empty() &&
                          std::ranges::any_of(scenario.checks, [](const CheckCount& count) {
                            return !count.met && count.expected != "holds";

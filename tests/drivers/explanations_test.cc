@@ -3,7 +3,7 @@
 
 #include <string>
 
-#include "scenarios/src/analysis/batch.h"
+#include "scenarios/src/analysis/recorded_runs.h"
 #include "scenarios/src/model/files/trust.h"
 #include "scenarios/src/model/read/parse.h"
 

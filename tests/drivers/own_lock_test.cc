@@ -28,8 +28,8 @@ std::string group_with(const nlohmann::json& options,
       HOLDFAST_SOURCE_DIR "/tests/drivers/explore/own.json", {{"/lock/options", options.dump()}}));
   const auto scenario = subject.scenario_of({subject.workload.value(), faults}).value();
   simulated::SimRun run(scenario);
-  const auto violations = analysis::classify(scenario, run.history(), run.run(kTrialSeed));
-  return violations.empty() ? "" : violations.front().group();
+  const auto violations = engine::classify(scenario, run.history(), run.run(kTrialSeed));
+  return violations.empty() ? "" : violations.front().slug();
 }
 
 TEST(OwnLock, ReusedTokenIsBlamedOnlyWhenAnotherClientsKeyIsDeleted) {
@@ -76,7 +76,7 @@ TEST(OwnLock, SemaphoreIsCorrectWithItsOwnPermitsAndRejectedWithOthers) {
     return search(subject, {.filter = {{}, 0}, .runs = 20});
   };
   const SearchResult result = search_with("2");
-  EXPECT_GT(result.contended_grants, 0U);
+  EXPECT_GT(result.totals.contended_grants, 0U);
   for (const auto& [group, example] : result.examples)
     EXPECT_FALSE(group.starts_with("bug")) << group;
   EXPECT_THROW(search_with("1"), external::Failure);
@@ -93,7 +93,7 @@ TEST(OwnLock, DefaultSearchFindsTheRaceInEachStarter) {
     bool found = false;
     SearchOptions options{.runs = 200, .should_stop = [&] { return found; }};
     options.on_run = [&](const auto& violations) {
-      found = !violations.empty() && violations.front().group() == "bug-deleted-by-non-owner";
+      found = !violations.empty() && violations.front().slug() == "bug-deleted-by-non-owner";
     };
     search(subject, options);
     EXPECT_TRUE(found) << starter;

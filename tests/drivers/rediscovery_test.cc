@@ -20,15 +20,15 @@ void expect_rediscovery(const std::string& name, const std::string& group,
   SearchOptions options{.runs = 2'000};
   options.should_stop = [&] { return found; };
   options.on_run = [&](const std::vector<check::Finding>& violations) {
-    found = std::ranges::count(violations, group, &check::Finding::group) > 0;
+    found = std::ranges::count(violations, group, &check::Finding::slug) > 0;
   };
   const SearchResult result = search(subject, options);
   ASSERT_TRUE(found);
 
   const Example shrunk =
       shrink(subject, result.examples.lower_bound(group)->second, [] { return false; });
-  std::cout << "found in run " << result.runs << ": " << subject.file_text(shrunk.trial);
-  EXPECT_EQ(shrunk.finding.group(), group);
+  std::cout << "found in run " << result.totals.runs << ": " << subject.file_text(shrunk.trial);
+  EXPECT_EQ(shrunk.finding.slug(), group);
   EXPECT_EQ(subject.parse(shrunk.trial).value().faults.empty(), !needs_fault);
 }
 

@@ -22,9 +22,10 @@ const std::vector<std::vector<std::string_view>> kProgramLayers = {
     {"worlds/common/"},
     {"worlds/simulated/"},
     {"worlds/live/"},
+    {"engine/"},
     {"analysis/"},
     {"analysis/live/"},
-    {"commands/sweep/", "search/"},
+    {"sweep/", "search/"},
     {"cli/"}};
 
 struct Place {

@@ -1,20 +1,15 @@
-// Compares the results of a scenario's runs with its `expect` section.
+// Puts the gate's decision about a scenario into words, for the reports.
 #pragma once
 
 #include <cstdint>
 
-#include "scenarios/src/analysis/batch.h"
+#include "reports/report.h"
+#include "scenarios/src/engine/tally.h"
 
 namespace holdfast::analysis {
 
-// Returns true if the scenario expects or allows the run's violation of the check.
-bool is_expected(const model::Scenario& scenario, const check::CheckResult& run,
-                 check::Check violated);
-
-// Builds the scenario's result and decides whether its expectations are met. Each check in
-// `expect` must also be checked in `min_checked` of the runs. Without `expect`, that applies to
-// mutual-exclusion, or else to both progress and key-left-behind.
+// Returns the scenario's result, without examples of its violations. engine/gate.h decides `met`.
 report::ScenarioResult conclude(const model::Scenario& scenario, history::World world,
-                                std::uint64_t first_seed, const BatchResult& batch);
+                                std::uint64_t first_seed, const engine::Tally& tally);
 
 }  // namespace holdfast::analysis

@@ -17,6 +17,7 @@
 #include "reports/render/outcome.h"
 #include "reports/text/plain_text.h"
 #include "scenarios/src/clients/external/capabilities.h"
+#include "scenarios/src/engine/runner.h"
 #include "scenarios/src/model/scale.h"
 #include "scenarios/src/model/text/duration.h"
 #include "scenarios/src/util/stop.h"
@@ -426,10 +427,13 @@ class FixTrial {
   // the timing and can hide a race by chance, so a fix must pass all these seeds. Only the first
   // call does any work.
   void run_seeds_without_fix() {
-    simulated::SimRun run(scenario_);
-    for (; seeds_ < max_seeds_ && violations_ < kEnoughViolations; ++seeds_) {
-      if (recurs(run, seed_ + seeds_, violated_)) ++violations_;
-    }
+    if (seeds_ >= max_seeds_ || violations_ >= kEnoughViolations) return;
+    const auto is_enough = [&](const history::History& history, const check::CheckResult& result) {
+      ++seeds_;
+      if (recurs(history, result, violated_)) ++violations_;
+      return violations_ == kEnoughViolations;
+    };
+    engine::find_seed(scenario_, {seed_ + seeds_, max_seeds_ - seeds_}, is_enough);
   }
 
   // Replays the violation in the changed scenario, and rules out the ways in which a useless change
@@ -479,7 +483,7 @@ class FixTrial {
     if (tries_slower_first && recurs_when_slower(fixed)) return when_slower;
 
     run_seeds_without_fix();
-    if (const auto verdict = compare_seeds(fix, run, violated)) return *verdict;
+    if (const auto verdict = compare_seeds(fix, violated)) return *verdict;
     if (recurs_when_slower(fixed)) return when_slower;
     const bool changes_foreign_key =
         before_[check::Check::non_owner_write].state == State::violated;
@@ -519,24 +523,27 @@ class FixTrial {
       const std::uint64_t all = std::min<std::uint64_t>(uses_drivers(fixed) ? 12 : 60, max_seeds_);
       const bool is_original = &variant == &variants.front().second;
       const std::uint64_t seeds = is_original ? all : all / (variants.size() - 1);
-      simulated::SimRun run(variant);
-      for (std::uint64_t i = 0; i < seeds; ++i) {
-        const check::CheckResult& result = run.run(seed_ + i);
-        if (harm_returns(run.history(), result, passed.first)) {
-          if (is_original && i == 0) return {FixOutcome::still_violated, ""};
-          return {FixOutcome::moves_window, is_original
-                                                ? fmt::format("it returns with seed {}", seed_ + i)
-                                                : "it returns if " + condition};
-        }
-        if (is_original && result.grants == 0 && before_.grants > 0) {
-          return {FixOutcome::blocks_lock, "with another seed, nobody gets the lock"};
+      std::optional<Verdict> defeat;
+      const auto defeats = [&, &shift = condition](const history::History& history,
+                                                   const check::CheckResult& result) {
+        const std::uint64_t seed = history.setup.seed;
+        if (harm_returns(history, result, passed.first)) {
+          defeat = {FixOutcome::moves_window, is_original
+                                                  ? fmt::format("it returns with seed {}", seed)
+                                                  : "it returns if " + shift};
+          if (is_original && seed == seed_) defeat = {FixOutcome::still_violated, ""};
+        } else if (is_original && result.grants == 0 && before_.grants > 0) {
+          defeat = {FixOutcome::blocks_lock, "with another seed, nobody gets the lock"};
         }
 
         const bool overlaps = result[check::Check::mutual_exclusion].state == State::violated;
         if (is_original && overlaps && check::is_damage(check_) && passed.second.empty()) {
           passed.second = "two holders remain";
         }
-      }
+        return defeat.has_value();
+      };
+      engine::find_seed(variant, {seed_, seeds}, defeats);
+      if (defeat) return *defeat;
     }
     return passed;
   }
@@ -553,19 +560,22 @@ class FixTrial {
 
   // Runs the other seeds with the fix. Returns nullopt if the violation is gone in all of them, and
   // otherwise the verdict.
-  std::optional<Verdict> compare_seeds(const Fix& fix, simulated::SimRun& run,
-                                       Checks& violated) const {
+  std::optional<Verdict> compare_seeds(const Fix& fix, Checks& violated) const {
     const bool can_act = fix.acts_on == nullptr || std::ranges::any_of(events_, fix.acts_on);
     const std::uint64_t without = violations_ - 1;  // The first seed was chosen because it fails.
     std::uint64_t with = 0;
-    for (std::uint64_t i = 1; i < seeds_; ++i) {
-      if (!recurs(run, seed_ + i, violated)) continue;
+    const auto is_too_often = [&](const history::History& history,
+                                  const check::CheckResult& result) {
+      if (!recurs(history, result, violated)) return false;
       ++with;
       // The violation is significantly rarer if the counts differ by at least two standard
       // deviations, that is, by twice the square root of their sum.
       const bool is_rarer =
           with < without && (without - with) * (without - with) >= 4 * (without + with);
-      if (!can_act || !is_rarer) return Verdict{FixOutcome::still_violated, ""};
+      return !can_act || !is_rarer;
+    };
+    if (engine::find_seed(fix.scenario, {seed_ + 1, seeds_ - 1}, is_too_often)) {
+      return Verdict{FixOutcome::still_violated, ""};
     }
 
     if (violations_ < kMinViolations) {
@@ -579,12 +589,12 @@ class FixTrial {
                                without, seeds_ - 1)};
   }
 
-  // Returns true if `seed` violates the check for a cause like the original one. Adds all
+  // Returns true if the run violates the check for a cause like the original one. Adds all
   // that it violates to `violated`.
-  bool recurs(simulated::SimRun& run, std::uint64_t seed, Checks& violated) const {
-    const check::CheckResult& result = run.run(seed);
+  bool recurs(const history::History& history, const check::CheckResult& result,
+              Checks& violated) const {
     violated |= violated_in(result);
-    return has_same_cause(run.history(), result);
+    return has_same_cause(history, result);
   }
 
   bool has_same_cause(const history::History& history, const check::CheckResult& result) const {
@@ -608,12 +618,9 @@ class FixTrial {
     slower.lock.implementation = fixed.lock.implementation;
     for (auto& client : slower.clients) scale_step_ttls(client.steps, 1, kTtlFactor);
 
-    simulated::SimRun run(slower);
-    Checks ignored;  // The original scenario was not run at this speed.
-    for (std::uint64_t i = 0; i < seeds_; ++i) {
-      if (recurs(run, seed_ + i, ignored)) return true;
-    }
-    return false;
+    return engine::find_seed(slower, {seed_, seeds_},
+                             std::bind_front(&FixTrial::has_same_cause, this))
+        .has_value();
   }
 
   // Returns what the original run exercised and this one did not, or "".

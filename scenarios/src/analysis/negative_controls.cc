@@ -3,7 +3,7 @@
 #include <fmt/format.h>
 
 #include "reports/text/plain_text.h"
-#include "scenarios/src/worlds/simulated/sim_run.h"
+#include "scenarios/src/engine/runner.h"
 
 namespace holdfast::analysis {
 
@@ -20,26 +20,23 @@ model::ParseResult parse_control(const model::Scenario& scenario,
   return parsed;
 }
 
-std::string uncaught_control(const model::Scenario& scenario, std::uint64_t seeds,
-                             const std::atomic<bool>& stop) {
+std::string uncaught_control(const model::Scenario& scenario) {
   for (const model::NegativeControl& control : scenario.negative_controls) {
     auto variant = std::get<model::Scenario>(parse_control(scenario, control));
     variant.max_events = scenario.max_events;
-    simulated::SimRun run(variant);
 
     // Try seeds until each check that the control must break has been violated once.
     std::vector<std::string> unseen = control.violates;
-    for (std::uint64_t seed = 1; seed <= seeds && !unseen.empty() && !stop; ++seed) {
-      const check::CheckResult& result = run.run(seed);
+    const auto completes = [&](const history::History&, const check::CheckResult& result) {
       std::erase_if(unseen, [&](const std::string& check) {
         return result.statuses[check::find_check(check)].state == check::State::violated;
       });
-    }
-
-    if (unseen.empty()) continue;
+      return unseen.empty();
+    };
+    if (engine::find_seed(variant, {1, scenario.seeds}, completes)) continue;
     return fmt::format("negative control \"{}\" (line {}) did not violate {} in {} simulated runs",
                        control.name, control.origin.line, report::listed(unseen),
-                       report::grouped(seeds));
+                       report::grouped(scenario.seeds));
   }
   return {};
 }

@@ -1,8 +1,6 @@
 // Runs the negative controls of a scenario in the simulator.
 #pragma once
 
-#include <atomic>
-#include <cstdint>
 #include <string>
 
 #include "scenarios/src/model/read/parse.h"
@@ -14,9 +12,8 @@ model::ParseResult parse_control(const model::Scenario& scenario,
                                  const model::NegativeControl& control);
 
 // Simulates each control from seed 1 until it has violated all of its checks, for at most
-// `seeds` runs or until `stop` is set. Describes the first control that has not, or returns "". The
-// controls must parse.
-std::string uncaught_control(const model::Scenario& scenario, std::uint64_t seeds,
-                             const std::atomic<bool>& stop);
+// the scenario's "seeds". Describes the first control that has not, or returns "". The controls
+// must parse. Throws util::Stopped like engine::find_seed().
+std::string uncaught_control(const model::Scenario& scenario);
 
 }  // namespace holdfast::analysis

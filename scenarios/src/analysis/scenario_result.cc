@@ -5,12 +5,15 @@
 #include <utility>
 
 #include "reports/explain/text.h"
-#include "scenarios/src/analysis/classify.h"
 #include "scenarios/src/analysis/expectations.h"
 #include "scenarios/src/analysis/fixes.h"
+#include "scenarios/src/analysis/labels.h"
 #include "scenarios/src/analysis/negative_controls.h"
+#include "scenarios/src/analysis/recorded_runs.h"
 #include "scenarios/src/analysis/replays.h"
 #include "scenarios/src/analysis/source_location.h"
+#include "scenarios/src/engine/gate.h"
+#include "scenarios/src/util/stop.h"
 
 namespace holdfast::analysis {
 namespace {
@@ -84,11 +87,11 @@ bool covers(const report::ViolationRun& run, const Example& example) {
 }  // namespace
 
 report::ScenarioResult simulated_result(const model::Scenario& scenario, const RunPlan& plan,
-                                        const BatchResult& batch, const std::atomic<bool>& stop) {
+                                        const engine::Tally& tally, const std::atomic<bool>& stop) {
   const auto start = std::chrono::steady_clock::now();
-  auto result = conclude(scenario, history::World::sim, plan.first_seed, batch);
+  auto result = conclude_with_controls(scenario, history::World::sim, plan, tally, stop);
 
-  // The batch has only counters, so replay the seeds that the report shows.
+  // The tally has only counters, so replay the seeds that the report shows.
   const auto record = [&](std::uint64_t seed) {
     return record_violation(scenario, seed, plan.rerun_command(seed));
   };
@@ -111,7 +114,7 @@ report::ScenarioResult simulated_result(const model::Scenario& scenario, const R
   }
 
   if (!result.met && result.violations.empty() && result.out_of_budget == 0 && !stop) {
-    const std::uint64_t seed = batch.statistics.first_vacuous_seed.value_or(plan.first_seed);
+    const std::uint64_t seed = tally.first_vacuous_seed.value_or(plan.first_seed);
     result.replay = plan.rerun_command(seed) + " --trace";
     if (!result.unmet_requirement.empty()) {
       result.missed_because = first_setback(record(seed).history);
@@ -124,8 +127,7 @@ report::ScenarioResult simulated_result(const model::Scenario& scenario, const R
     result.traces = {as_trace(known == result.violations.end() ? record(plan.first_seed) : *known)};
   }
 
-  check_completeness(scenario, plan, stop, result);
-  result.seconds = batch.seconds + seconds_since(start);
+  result.seconds = tally.seconds + engine::seconds_since(start);
   return result;
 }
 
@@ -138,19 +140,26 @@ report::ViolationRun as_trace(report::ViolationRun run) {
   return run;
 }
 
-void check_completeness(const model::Scenario& scenario, const RunPlan& plan,
-                        const std::atomic<bool>& stop, report::ScenarioResult& result) {
-  if (result.runs < plan.seeds) mark_interrupted(result);
-  if (!result.met || !plan.check_controls) return;
+report::ScenarioResult conclude_with_controls(const model::Scenario& scenario, history::World world,
+                                              const RunPlan& plan, engine::Tally tally,
+                                              const std::atomic<bool>& stop) {
+  bool is_complete = tally.totals.runs >= plan.seeds;
+  const bool runs_controls = is_complete && plan.check_controls &&
+                             !scenario.negative_controls.empty() &&
+                             engine::judge_scenario(scenario, world, tally).empty();
+  if (runs_controls) {
+    is_complete = util::run_unless([&] { return stop.load(); },
+                                   [&] { tally.uncaught_control = uncaught_control(scenario); });
+  }
 
-  result.not_met_reason = uncaught_control(scenario, scenario.seeds, stop);
-  result.met = result.not_met_reason.empty();
-  if (!result.met && stop) mark_interrupted(result);
+  report::ScenarioResult result = conclude(scenario, world, plan.first_seed, tally);
+  if (!is_complete) mark_interrupted(result);
   for (const model::NegativeControl& control : scenario.negative_controls) {
-    if (!result.met || control.set.empty()) continue;
+    if (!runs_controls || !result.met || control.set.empty()) continue;
     result.verdict_text +=
         "; the control \"" + control.name + "\" violates " + report::listed(control.violates);
   }
+  return result;
 }
 
 std::vector<report::ViolationRun> witness_runs(

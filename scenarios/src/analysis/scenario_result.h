@@ -9,7 +9,7 @@
 #include <vector>
 
 #include "reports/report.h"
-#include "scenarios/src/analysis/batch.h"
+#include "scenarios/src/engine/tally.h"
 
 namespace holdfast::analysis {
 
@@ -24,20 +24,21 @@ struct RunPlan {
   std::function<std::string(std::uint64_t seed)> rerun_command = {};
 };
 
-// Evaluates `batch`, which holds the simulated runs of `plan`. Replays some seeds to explain their
+// Evaluates `tally`, which holds the simulated runs of `plan`. Replays some seeds to explain their
 // violations and to test fixes. Skips the remaining replays once `stop` is set.
 report::ScenarioResult simulated_result(const model::Scenario& scenario, const RunPlan& plan,
-                                        const BatchResult& batch, const std::atomic<bool>& stop);
+                                        const engine::Tally& tally, const std::atomic<bool>& stop);
 
 // The steps that simulated and live results share.
 
 // Returns `run` as an entry of ScenarioResult::traces.
 report::ViolationRun as_trace(report::ViolationRun run);
 
-// Marks `result` as interrupted if it has fewer runs than planned. Fails an otherwise passing
-// result if one of the negative controls is not caught.
-void check_completeness(const model::Scenario& scenario, const RunPlan& plan,
-                        const std::atomic<bool>& stop, report::ScenarioResult& result);
+// Like conclude(), but first runs the negative controls of a scenario that has otherwise passed.
+// The result is marked as interrupted if it lacks any of the planned runs.
+report::ScenarioResult conclude_with_controls(const model::Scenario& scenario, history::World world,
+                                              const RunPlan& plan, engine::Tally tally,
+                                              const std::atomic<bool>& stop);
 
 // The maximum number of explained runs per scenario.
 inline constexpr std::size_t kMaxWitnessRuns = 5;

@@ -14,6 +14,7 @@
 namespace holdfast::analysis {
 
 using check::Check;
+using engine::Tally;
 using model::Expectation;
 using model::Scenario;
 using report::grouped;
@@ -23,8 +24,8 @@ namespace {
 
 // Returns a clause that names a seed with a bug, if an earlier seed violated the same check without
 // a bug. Otherwise returns "".
-std::string rare_bug_text(const RunStatistics& statistics) {
-  for (const RunStatistics::Count& count : statistics.checks) {
+std::string rare_bug_text(const Tally& tally) {
+  for (const Tally::Count& count : tally.checks) {
     if (count.first_bug_seed > count.first_violated_seed) {
       return fmt::format("; seed {} shows a bug", *count.first_bug_seed);
     }
@@ -39,14 +40,14 @@ std::string in_runs(std::uint64_t runs, std::uint64_t checked) {
 
 // Lists the clients that most often failed to get a lock. Without this, a lock that is never
 // granted would simply be reported as "no violation".
-std::string unserved_text(const RunStatistics& statistics) {
+std::string unserved_text(const Tally& tally) {
   constexpr std::size_t kMaxClauses = 2;
   constexpr std::size_t kMaxNames = 3;
 
   // Group the clients by lock and by the number of runs in which they were served.
   std::map<std::pair<std::uint64_t, std::string>, std::vector<std::string>> groups;
-  for (const auto& [subject, runs] : statistics.unserved) {
-    groups[{statistics.checked - runs, subject.first}].push_back(subject.second);
+  for (const auto& [subject, runs] : tally.unserved) {
+    groups[{tally.checked - runs, subject.first}].push_back(subject.second);
   }
 
   // Write one clause for each group, starting with the clients that were served least often.
@@ -60,83 +61,58 @@ std::string unserved_text(const RunStatistics& statistics) {
     if (more > 0) clients.push_back(fmt::format("{} more", more));
 
     text += fmt::format("; {} never got the lock {}", report::listed(clients), lock);
-    text += in_runs(statistics.checked - served_runs, statistics.checked);
+    text += in_runs(tally.checked - served_runs, tally.checked);
   }
   return text;
 }
 
 // Reports how often each fault with `probability` or `every` took effect.
-std::string random_faults_text(const Scenario& scenario, const RunStatistics& statistics) {
+std::string random_faults_text(const Scenario& scenario, const Tally& tally) {
   std::string text;
   for (std::size_t i = 0; i < scenario.faults.size(); ++i) {
-    if (!scenario.faults[i].is_optional() || scenario.faults[i].in_trace) continue;
-    const auto found = statistics.random_faults.find(i);
+    if (!scenario.faults[i].is_optional() || scenario.faults[i].is_recorded) continue;
+    const auto found = tally.random_faults.find(i);
     text += fmt::format("; F{} took effect in {} of {} runs", i + 1,
-                        grouped(found == statistics.random_faults.end() ? 0 : found->second),
-                        grouped(statistics.checked));
+                        grouped(found == tally.random_faults.end() ? 0 : found->second),
+                        grouped(tally.checked));
   }
   return text;
 }
 
-}  // namespace
-
-std::string expectation_text(const Scenario& scenario) {
-  std::vector<std::string> harms;
-  for (const Check one : expected_outcome(scenario)) harms.emplace_back(check::info(one).harm);
-
-  std::vector<std::pair<std::string, Expectation>> all(scenario.expect.begin(),
-                                                       scenario.expect.end());
-  std::ranges::sort(all, {}, [](const auto& one) { return check::find_check(one.first); });
-  all.insert(all.end(), scenario.expect_causes.begin(), scenario.expect_causes.end());
-  std::string violated, possible;
-  for (const auto& [name, expectation] : all) {
-    if (expectation == Expectation::violated) violated += (violated.empty() ? "" : ", ") + name;
-    if (expectation == Expectation::can_be_violated) {
-      possible += (possible.empty() ? "" : ", ") + name;
-    }
+// Says how many runs had a violation or, if none had, how much they have tested.
+std::string runs_text(const Scenario& scenario, const ScenarioResult& result, const Tally& tally) {
+  if (tally.environment_failures > 0) return "environment failure";
+  if (tally.runs_violated > 0) {
+    return fmt::format("violated in {} of {}{}", grouped(tally.runs_violated),
+                       grouped(tally.totals.runs), rare_bug_text(tally));
   }
 
-  if (!harms.empty()) {
-    return (violated.empty() ? "" : violated + " causes ") + report::listed(harms);
-  }
-  if (violated.empty() && possible.empty()) return "all hold";
-  std::string text = violated.empty() ? "" : "violated: " + violated;
-  if (!possible.empty()) text += (text.empty() ? "" : "; ") + ("can be violated: " + possible);
-  return text;
-}
-
-std::string verdict_text(const Scenario& scenario, const ScenarioResult& result,
-                         const RunStatistics& statistics) {
-  if (statistics.environment_failures > 0) return "environment failure";
-  if (statistics.runs_violated > 0) {
-    return fmt::format("violated in {} of {}{}", grouped(statistics.runs_violated),
-                       grouped(statistics.runs), rare_bug_text(statistics));
-  }
-
-  if (statistics.checked == 0 && statistics.vacuous > 0) {
-    return fmt::format("not tested in {} of {}", grouped(statistics.vacuous),
-                       grouped(statistics.runs));
+  if (tally.checked == 0 && tally.vacuous > 0) {
+    return fmt::format("not tested in {} of {}", grouped(tally.vacuous),
+                       grouped(tally.totals.runs));
   }
 
   std::string text = fmt::format("no violation in {}, {} checked",
                                  report::counted(result.runs, "run"), grouped(result.checked));
-  if (scenario.application) return text + random_faults_text(scenario, statistics);
+  if (scenario.application) return text + random_faults_text(scenario, tally);
 
   // Add whatever shows how much, or how little, the runs have tested.
   text += ", " + report::counted(result.contended_grants, "contended grant");
-  text += random_faults_text(scenario, statistics) + unserved_text(statistics);
+  text += random_faults_text(scenario, tally) + unserved_text(tally);
   const auto add = [&](const std::map<std::string, std::uint64_t>& counts, std::string_view what) {
     for (const auto& [subject, runs] : counts) {
-      text += fmt::format("; {} {}{}", subject, what, in_runs(runs, statistics.checked));
+      text += fmt::format("; {} {}{}", subject, what, in_runs(runs, tally.checked));
     }
   };
-  add(statistics.starved, "waited for over 2.5 TTLs in vain");
-  add(statistics.timed_out, "was still in its critical section when \"until\" ended the run");
-  add(statistics.down_without_failover, "crashed and no replica was promoted");
-  add(statistics.promoted_with_key, "had the lock when it was promoted");
+  add(tally.starved, "waited for over 2.5 TTLs in vain");
+  add(tally.timed_out, "was still in its critical section when \"until\" ended the run");
+  add(tally.down_without_failover, "crashed and no replica was promoted");
+  add(tally.promoted_with_key, "had the lock when it was promoted");
   return text;
 }
 
+// Sends the acquire steps of the scenario's protocol file to an empty simulated server. Returns a
+// clause about the first unexpected reply, or "".
 std::string uncontended_failure_text(const Scenario& scenario) {
   const model::Protocol& protocol = *scenario.lock.protocol();
   sim::FakeRedis redis;
@@ -157,6 +133,52 @@ std::string uncontended_failure_text(const Scenario& scenario) {
                        answer);
   }
   return "";
+}
+
+}  // namespace
+
+std::string expectation_text(const Scenario& scenario) {
+  if (!scenario.outcome_text.empty()) return scenario.outcome_text;
+
+  std::vector<std::pair<std::string, Expectation>> all(scenario.expect.begin(),
+                                                       scenario.expect.end());
+  std::ranges::sort(all, {}, [](const auto& one) { return check::find_check(one.first); });
+  all.insert(all.end(), scenario.expect_causes.begin(), scenario.expect_causes.end());
+  std::string violated, possible;
+  for (const auto& [name, expectation] : all) {
+    if (expectation == Expectation::violated) violated += (violated.empty() ? "" : ", ") + name;
+    if (expectation == Expectation::can_be_violated) {
+      possible += (possible.empty() ? "" : ", ") + name;
+    }
+  }
+
+  if (violated.empty() && possible.empty()) return "all hold";
+  std::string text = violated.empty() ? "" : "violated: " + violated;
+  if (!possible.empty()) text += (text.empty() ? "" : "; ") + ("can be violated: " + possible);
+  return text;
+}
+
+std::string verdict_text(const Scenario& scenario, const ScenarioResult& result,
+                         const Tally& tally) {
+  std::string text = runs_text(scenario, result, tally);
+
+  // Without contention or evidence about keys, "no violation" covers less than a reader would
+  // assume.
+  const report::CheckCount& exclusion = result.checks.front();
+  if (result.met && scenario.expect.empty() && exclusion.held == 0 && tally.checked > 0) {
+    text += "; mutual-exclusion not checked: " + exclusion.not_checked_reason;
+  }
+  if (tally[Check::key_lost].had_key_gap && tally[Check::key_left_behind].had_key_gap) {
+    text += scenario.is_redis() ? "; lock keys not checked: " : "; ";
+    text += tally[Check::key_lost].not_checked_reason;
+  }
+
+  if (tally.totals.ttl_margin > 0) text += "; " + ttl_margin_text(tally.totals.ttl_margin);
+  for (const std::string& warning : tally.totals.version_warnings) text += "; " + warning;
+  if (scenario.lock.protocol() && result.grants == 0 && result.checked > 0) {
+    text += uncontended_failure_text(scenario);
+  }
+  return text;
 }
 
 std::string ttl_margin_text(history::Nanos margin) {

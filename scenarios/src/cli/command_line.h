@@ -8,14 +8,15 @@
 #include <vector>
 
 #include "scenarios/src/cli/print.h"
+#include "scenarios/src/engine/gate.h"
 
 namespace holdfast::cli {
 
-inline constexpr int kOk = 0;
-inline constexpr int kNotMet = 1;
-inline constexpr int kBadInput = 2;
-inline constexpr int kEnvironmentFailure = 3;
-inline constexpr int kInterrupted = 130;
+using engine::kBadInput;
+using engine::kEnvironmentFailure;
+using engine::kFailed;
+using engine::kInterrupted;
+using engine::kOk;
 
 using Arguments = std::vector<std::string>;
 
@@ -32,6 +33,11 @@ extern std::string program_name;
 
 // Set by SIGINT and SIGTERM. Long-running work polls this flag.
 extern std::atomic<bool> interrupted;
+
+// Returns options with which the runner stops at Ctrl-C, and counts its runs in `progress`, as in
+// "gc-pause: run 20 of 1,000". `runs` is 0 if their number is not known.
+engine::RunnerOptions runner_options(unsigned jobs, engine::Share share, Progress& progress,
+                                     const std::string& prefix = "", std::uint64_t runs = 0);
 
 // Thrown to end the command once the reason has been printed.
 struct Exit {

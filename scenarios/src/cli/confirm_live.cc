@@ -128,7 +128,7 @@ bool confirm_live(search::Exploration& done, std::optional<unsigned> jobs, Progr
   for (search::TableRow& row : done.table->rows) {
     for (search::Evidence& evidence : row.evidence) all.push_back(&evidence);
   }
-  analysis::for_each_index(all.size(), jobs.value_or(kLiveJobs), [&](std::size_t i) {
+  engine::for_each_index(all.size(), jobs.value_or(kLiveJobs), [&](std::size_t i) {
     if (interrupted) return;
     status.show([&] { return fmt::format("on real Redis: run {} of {}", i + 1, all.size()); });
     if (!confirm_evidence(*all[i], done.table->ttl)) has_worked = false;

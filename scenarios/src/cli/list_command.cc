@@ -31,7 +31,7 @@ void print_details(const Scenario& scenario) {
   auto expected = scenario.expect;
   expected.insert(scenario.expect_causes.begin(), scenario.expect_causes.end());
   for (const auto& [check, expectation] : expected) {
-    if (expectation == Expectation::violated || expectation == Expectation::outcome) {
+    if (expectation == Expectation::violated) {
       broken.push_back(check + " violated");
     }
     if (expectation == Expectation::can_be_violated) {

@@ -13,6 +13,7 @@
 
 #include <holdfast/version.h>
 
+#include "reports/text/plain_text.h"
 #include "scenarios/src/cli/command_line.h"
 #include "scenarios/src/cli/old_reports.h"
 #include "scenarios/src/cli/parse_arguments.h"
@@ -29,6 +30,16 @@ namespace holdfast::cli {
 
 std::atomic<bool> interrupted{false};
 std::string program_name = "holdfast";
+
+engine::RunnerOptions runner_options(unsigned jobs, engine::Share share, Progress& progress,
+                                     const std::string& prefix, std::uint64_t runs) {
+  const std::string of_all = runs == 0 ? "" : " of " + report::grouped(share.size(runs));
+  const auto count = [=, &progress, done = std::make_shared<std::uint64_t>(0)] {
+    ++*done;
+    progress.show([&] { return prefix + "run " + report::grouped(*done) + of_all; });
+  };
+  return {jobs, share, [] { return interrupted.load(); }, count};
+}
 
 void bad_input(const std::string& message) {
   print_error(message);
@@ -73,6 +84,7 @@ Sharding read_shards(const ParsedArguments& merge) try {
   const std::string out =
       merge.values.contains("out") ? read_out(merge.values) : merge.positional[0];
   for (const char* command : {"run", "test", "sweep"}) {
+    const FolderReservation folder(command, out, /*is_shard=*/true);
     remove_old_reports(command, out, merge.values);
   }
   throw;
@@ -267,5 +279,5 @@ int main(int argc, char** argv) {
 
   const int code = run(Arguments(argv + 1, argv + argc));
   const bool output_lost = print_error(output_error());
-  return output_lost && (code == kOk || code == kNotMet) ? kEnvironmentFailure : code;
+  return output_lost && (code == kOk || code == kFailed) ? kEnvironmentFailure : code;
 }

@@ -1,9 +1,12 @@
 #include "scenarios/src/cli/old_reports.h"
 
+#include <fcntl.h>
+#include <sys/file.h>
 #include <unistd.h>
 
 #include <algorithm>
 #include <array>
+#include <cerrno>
 #include <filesystem>
 #include <fstream>
 #include <vector>
@@ -38,6 +41,28 @@ void remove_files(const fs::path& out, const char* folder, const std::vector<con
 }
 
 }  // namespace
+
+FolderReservation::FolderReservation(std::string_view command, const std::string& out,
+                                     bool is_shard) {
+  const fs::path below = command == "test" ? "test" : "";
+  const fs::path folder = below.empty() ? fs::path(out) : out / below;
+  std::error_code ignored;
+  for (fs::path one = folder; one.has_relative_path() && !fs::exists(one, ignored);
+       one = one.parent_path()) {
+    created_.push_back(one);
+  }
+  if (report::create_folder(out, below)) return;
+
+  folder_ = os::Descriptor(open(folder.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC));
+  if (flock(folder_.number(), (is_shard ? LOCK_SH : LOCK_EX) | LOCK_NB) == 0) return;
+  if (errno != EWOULDBLOCK) return;
+  exit_on_error(folder.string() +
+                " is in use by another holdfast command; wait for it, or pass another --out");
+}
+
+FolderReservation::~FolderReservation() {
+  for (const fs::path& folder : created_) rmdir(folder.c_str());
+}
 
 void remove_old_reports(std::string_view command, const std::string& out,
                         const po::variables_map& values) {

@@ -2,7 +2,6 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <mutex>
 #include <utility>
 
 #include <holdfast/version.h>
@@ -29,20 +28,19 @@
 #include "scenarios/src/worlds/live/backends/redis/server_binary.h"
 #include "scenarios/src/worlds/simulated/sim_run.h"
 
-namespace holdfast::analysis {
+namespace holdfast::engine {
 
-HOLDFAST_SHARD_MEMBERS(RunStatistics::Count, held, violated, not_checked, first_violated_seed,
-                       first_not_checked_seed, first_unrelated_seed, first_bug_seed)
-HOLDFAST_SHARD_MEMBERS(RunStatistics, runs, checked, vacuous, out_of_budget, environment_failures,
-                       runs_violated, violated_vacuous, missed_facts, grants, contended_grants,
-                       kernel_events, unserved, starved, timed_out, down_without_failover,
-                       promoted_with_key, random_faults, checks, named, first_vacuous_seed,
-                       fingerprints)
-HOLDFAST_SHARD_MEMBERS(BatchResult, statistics, vacuous_reason, unmet_requirement,
-                       not_checked_reasons, had_key_gap, environment_failure, ttl_margin, unused,
-                       version_warnings, seconds)
+HOLDFAST_SHARD_MEMBERS(Tally::Count, held, violated, not_checked, first_violated_seed,
+                       first_not_checked_seed, first_bug_seed, first_unexpected_seed,
+                       first_unnamed_bug_seed, leads, not_checked_reason, had_key_gap)
+HOLDFAST_SHARD_MEMBERS(Tally, totals, checked, vacuous, out_of_budget, environment_failures,
+                       runs_violated, violated_vacuous, missed_facts, first_vacuous_seed,
+                       vacuous_reason, unmet_requirement, checks, named, bugs, unnamed_bugs,
+                       unserved, starved, timed_out, down_without_failover, promoted_with_key,
+                       random_faults, unused, kernel_events, fingerprints, seconds,
+                       environment_failure, uncaught_control)
 
-}  // namespace holdfast::analysis
+}  // namespace holdfast::engine
 
 namespace holdfast::cli {
 
@@ -337,42 +335,36 @@ using Scenarios = std::vector<const Scenario*>;
 // a core, so the default is three at a time.
 void run_all_live(const Scenarios& wanted, const RunOptions& options, std::size_t name_width,
                   std::vector<report::ScenarioResult>& results) {
-  std::vector<std::optional<report::ScenarioResult>> done(wanted.size());
-  std::mutex mutex;  // Guards `done` and `printed`.
-  std::size_t printed = 0;
-  analysis::for_each_index(wanted.size(), options.jobs.value_or(kLiveJobs), [&](std::size_t i) {
-    if (interrupted) return;
-    report::ScenarioResult result = run_live(*wanted[i], options);
-    const std::lock_guard lock(mutex);
-    done[i] = std::move(result);
-    while (printed < done.size() && done[printed]) print_line(*done[printed++], name_width);
-  });
-
-  // After an interruption, some results are missing.
-  for (auto& result : done) {
-    if (result) results.push_back(std::move(*result));
-  }
+  // A live run watches for Ctrl-C itself, so that it can stop its servers and report.
+  const auto run = [&](std::uint64_t i) {
+    return interrupted ? std::nullopt : std::optional(run_live(*wanted[i], options));
+  };
+  const auto add = [&](std::uint64_t, std::optional<report::ScenarioResult> result) {
+    if (result) print_line(results.emplace_back(std::move(*result)), name_width);
+    return engine::Next::go_on;
+  };
+  engine::run_trials(wanted.size(), {.jobs = options.jobs.value_or(kLiveJobs)}, run, add);
 }
 
-// Evaluates the batch of a merge, or else simulates the scenario. A command that the simulator
+// Evaluates the tally of a merge, or else simulates the scenario. A command that the simulator
 // lacks fails only this result, so that the other scenarios and the live runs still take place.
 report::ScenarioResult run_simulated(const Scenario& scenario, const RunOptions& options,
-                                     const analysis::BatchResult* merged) {
+                                     const engine::Tally* merged) {
   try {
-    return evaluate_batch(scenario, options,
+    return evaluate_tally(scenario, options,
                           merged != nullptr ? *merged : simulate(scenario, options));
   } catch (const simulated::NotSimulated& missing) {
-    analysis::BatchResult failed;
-    failed.statistics.runs = failed.statistics.environment_failures = 1;
+    engine::Tally failed;
+    failed.totals.runs = failed.environment_failures = 1;
     failed.environment_failure = missing.what();
     return analysis::conclude(scenario, history::World::sim, options.seed, failed);
   }
 }
 
 // Runs and prints the simulated scenarios, and then the live ones. During a merge, `merged` has the
-// batch of each scenario, and replaces its simulation.
+// tally of each scenario, and replaces its simulation.
 report::Report run_all(const std::vector<Scenario>& scenarios, const RunOptions& options,
-                       const std::vector<analysis::BatchResult>& merged) {
+                       const std::vector<engine::Tally>& merged) {
   Scenarios live;
   report::Report report{HOLDFAST_VERSION, {}};
   std::size_t name_width = 0;
@@ -401,17 +393,6 @@ report::Report run_all(const std::vector<Scenario>& scenarios, const RunOptions&
   return report;
 }
 
-// Returns the code of the most serious outcome: interrupted, environment failure, not met, or ok.
-int exit_code(const report::Report& report, bool write_failed) {
-  if (report.interrupted) return kInterrupted;
-  int code = write_failed ? kEnvironmentFailure : kOk;
-  for (const auto& result : report.scenarios) {
-    if (result.environment_failures > 0) return kEnvironmentFailure;
-    if (!result.met && code == kOk) code = kNotMet;
-  }
-  return code;
-}
-
 // Writes the report files, prints the summary and returns the exit code.
 int write_results(report::Report& report, const RunOptions& options) {
   bool failed = print_error(report::write_reports(report, options.out));
@@ -420,7 +401,13 @@ int write_results(report::Report& report, const RunOptions& options) {
   }
   if (!options.json.empty()) failed |= print_error(write_copy(options.json, render_json(report)));
   print_report(report, options.explain);
-  return exit_code(report, failed);
+
+  engine::Ending ending{report.interrupted, failed, /*has_passed=*/true};
+  for (const report::ScenarioResult& result : report.scenarios) {
+    ending.has_environment_failure |= result.environment_failures > 0;
+    ending.has_passed &= result.met;
+  }
+  return engine::exit_code(ending);
 }
 
 }  // namespace
@@ -439,10 +426,10 @@ int run_command(const Arguments& arguments, Sharding& sharding) {
   }
 
   // Without shards, run_all() simulates, so that each verdict is printed as soon as it is known.
-  std::vector<analysis::BatchResult> merged;
+  std::vector<engine::Tally> merged;
   if (sharding.is_sharded()) {
-    merged = sharding.collect(scenarios, options.out, [&](std::size_t i, analysis::Share share) {
-      return scenarios[i].sim ? simulate(scenarios[i], options, share) : analysis::BatchResult();
+    merged = sharding.collect(scenarios, options.out, [&](std::size_t i, engine::Share share) {
+      return scenarios[i].sim ? simulate(scenarios[i], options, share) : engine::Tally();
     });
   }
 

@@ -42,21 +42,26 @@ std::string live_rerun_command(const Scenario& scenario, const RunOptions& optio
 
 }  // namespace
 
-analysis::BatchResult simulate(const Scenario& scenario, const RunOptions& options,
-                               analysis::Share share) {
-  return analysis::run_seeds(scenario, options.seed, options.seeds.value_or(scenario.seeds),
-                             options.jobs.value_or(core_count()), interrupted, share);
+engine::Tally simulate(const Scenario& scenario, const RunOptions& options, engine::Share share) {
+  const engine::Seeds seeds{options.seed, options.seeds.value_or(scenario.seeds)};
+  Progress progress;
+  engine::Tally tally =
+      engine::tally_seeds(scenario, seeds,
+                          runner_options(options.jobs.value_or(core_count()), share, progress,
+                                         scenario.name + ": ", seeds.count));
+  show_status("");
+  return tally;
 }
 
-report::ScenarioResult evaluate_batch(const Scenario& scenario, const RunOptions& options,
-                                      const analysis::BatchResult& batch) {
+report::ScenarioResult evaluate_tally(const Scenario& scenario, const RunOptions& options,
+                                      const engine::Tally& tally) {
   const analysis::RunPlan plan{
       .first_seed = options.seed,
       .seeds = options.seeds.value_or(scenario.seeds),
       .trace = options.trace,
       .always_test_fixes = options.explain,
       .rerun_command = [&](std::uint64_t seed) { return reproduce_simulated(scenario, seed); }};
-  return analysis::simulated_result(scenario, plan, batch, interrupted);
+  return analysis::simulated_result(scenario, plan, tally, interrupted);
 }
 
 report::ScenarioResult run_live(const Scenario& scenario, const RunOptions& options,

@@ -9,7 +9,7 @@
 #include <vector>
 
 #include "reports/report.h"
-#include "scenarios/src/analysis/batch.h"
+#include "scenarios/src/engine/tally.h"
 #include "scenarios/src/model/model.h"
 #include "scenarios/src/worlds/live/network/server_address.h"
 
@@ -39,12 +39,12 @@ struct RunOptions {
 };
 
 // Simulates the scenario's seeds, or a shard's `share` of them.
-analysis::BatchResult simulate(const model::Scenario& scenario, const RunOptions& options,
-                               analysis::Share share = {});
+engine::Tally simulate(const model::Scenario& scenario, const RunOptions& options,
+                       engine::Share share = {});
 
-// Evaluates the batch of all seeds, and records an example of each violation.
-report::ScenarioResult evaluate_batch(const model::Scenario& scenario, const RunOptions& options,
-                                      const analysis::BatchResult& batch);
+// Evaluates the tally of all seeds, and records an example of each violation.
+report::ScenarioResult evaluate_tally(const model::Scenario& scenario, const RunOptions& options,
+                                      const engine::Tally& tally);
 
 // Runs the seeds one after another on real servers and records an example of each violation.
 // Copies the last run to `last`, unless that is null.

@@ -11,7 +11,6 @@
 #include <holdfast/version.h>
 
 #include "reports/output_files.h"
-#include "scenarios/src/cli/old_reports.h"
 #include "scenarios/src/model/files/file_text.h"
 #include "scenarios/src/model/text/duration.h"
 
@@ -67,7 +66,7 @@ bool is_unchanged(const ShardInput& input) {
 }
 
 // Parses K/N. Shard K gets every Nth run, starting with run K - 1.
-analysis::Share read_shard_option(std::string_view text) {
+engine::Share read_shard_option(std::string_view text) {
   const std::size_t slash = text.find('/');
   const auto number = model::parse_number<std::uint64_t>(text.substr(0, slash)).value_or(0);
   const auto count = model::parse_number<std::uint64_t>(text.substr(slash + 1)).value_or(0);
@@ -142,6 +141,12 @@ struct ShardSet {
 
 }  // namespace
 
+void Sharding::take_output_folder(const std::string& command, const po::variables_map& values) {
+  const std::string out = read_out(values);
+  output_ = std::make_unique<FolderReservation>(command, out, values.contains("shard"));
+  remove_old_reports(command, out, values);
+}
+
 ParsedArguments Sharding::parse(const std::string& command, Arguments arguments,
                                 const po::options_description& options,
                                 Arguments (*expand)(const Arguments&)) {
@@ -149,7 +154,7 @@ ParsedArguments Sharding::parse(const std::string& command, Arguments arguments,
   if (is_merging()) {
     arguments.insert(arguments.end(), command_.begin() + 1, command_.end());
     ParsedArguments parsed = parse_arguments(command, arguments, options);
-    remove_old_reports(command, read_out(parsed.values), parsed.values);
+    take_output_folder(command, parsed.values);
     for (const ShardInput& input : scenarios_) {
       if (!is_unchanged(input)) reject_changed_inputs();
       parsed.positional.push_back(input.path);
@@ -158,7 +163,7 @@ ParsedArguments Sharding::parse(const std::string& command, Arguments arguments,
   }
 
   ParsedArguments parsed = parse_arguments(command, arguments, options);
-  remove_old_reports(command, read_out(parsed.values), parsed.values);
+  take_output_folder(command, parsed.values);
   if (parsed.positional.empty() && command == "sweep") {
     bad_input("sweep needs one scenario; see holdfast sweep --help");
   }

@@ -9,14 +9,16 @@
 #pragma once
 
 #include <cstdint>
+#include <memory>
 #include <nlohmann/json.hpp>
 #include <optional>
 #include <span>
 #include <string>
 #include <vector>
 
-#include "scenarios/src/analysis/batch_runner.h"
+#include "scenarios/src/cli/old_reports.h"
 #include "scenarios/src/cli/parse_arguments.h"
+#include "scenarios/src/engine/tally.h"
 #include "scenarios/src/model/model.h"
 
 namespace holdfast::cli {
@@ -49,6 +51,7 @@ class Sharding {
 
   // Parses a command's arguments like parse_arguments(), reads --shard, and expands the positional
   // arguments with `expand`. During a merge, adds the options and files of the shards.
+  // Also reserves the output folder, and removes its old reports.
   ParsedArguments parse(const std::string& command, Arguments arguments,
                         const po::options_description& options,
                         Arguments (*expand)(const Arguments&) = scenario_files);
@@ -67,7 +70,7 @@ class Sharding {
   template <class Compute>
   auto collect(std::span<const model::Scenario> inputs, const std::string& out,
                const Compute& compute) const {
-    using Result = decltype(compute(0, analysis::Share()));
+    using Result = decltype(compute(0, engine::Share()));
     const std::size_t hash = is_sharded() ? inputs_hash(inputs) : 0;
     std::vector<Result> results(inputs.size());
 
@@ -80,7 +83,7 @@ class Sharding {
     }
 
     for (std::size_t i = 0; i < results.size(); ++i) {
-      results[i] = compute(i, shard_.value_or(analysis::Share()));
+      results[i] = compute(i, shard_.value_or(engine::Share()));
     }
     if (shard_) save_and_exit(results, hash, out);
     return results;
@@ -91,20 +94,26 @@ class Sharding {
   bool is_merging() const { return !saved_results_.empty(); }
 
  private:
+  void take_output_folder(const std::string& command, const po::variables_map& values);
   // Returns a hash of the scenarios and of the files that they include.
   static std::size_t inputs_hash(std::span<const model::Scenario> inputs);
   [[noreturn]] static void reject_changed_inputs();
   [[noreturn]] void save_and_exit(nlohmann::json results, std::size_t inputs,
                                   const std::string& out) const;
 
+  std::unique_ptr<FolderReservation> output_;
   Arguments command_;  // The name, followed by the options that determine the results.
   std::vector<ShardInput> scenarios_;
-  std::optional<analysis::Share> shard_;       // Set with --shard.
+  std::optional<engine::Share> shard_;         // Set with --shard.
   std::vector<nlohmann::json> saved_results_;  // During a merge, one array for each shard.
   std::size_t saved_inputs_ = 0;               // The hash of the inputs of `saved_results_`.
 };
 
 }  // namespace holdfast::cli
+
+namespace holdfast::engine {
+HOLDFAST_SHARD_MEMBERS(Totals, runs, grants, contended_grants, jobs, ttl_margin, version_warnings)
+}  // namespace holdfast::engine
 
 // Stores an empty std::optional as null.
 template <class T>

@@ -1,22 +1,20 @@
 // `holdfast sweep` measures a scenario for each value of one setting.
 #include <fmt/format.h>
 
-#include <atomic>
+#include <algorithm>
 #include <chrono>
 #include <filesystem>
 
 #include "reports/output_files.h"
 #include "reports/render/escape.h"
 #include "reports/text/plain_text.h"
-#include "scenarios/src/analysis/batch.h"
 #include "scenarios/src/cli/parse_arguments.h"
 #include "scenarios/src/cli/sharding.h"
-#include "scenarios/src/commands/sweep/table.h"
 #include "scenarios/src/model/enum_names.h"
 #include "scenarios/src/model/json/overrides.h"
 #include "scenarios/src/model/read/parse.h"
 #include "scenarios/src/model/text/nearest_name.h"
-#include "scenarios/src/util/stop.h"
+#include "scenarios/src/sweep/table.h"
 
 namespace holdfast::sweep {
 
@@ -215,34 +213,34 @@ void print_built_in_command(const sweep::Sweep& sweep, const ParsedArguments& pa
 // Returns the evidence for each value, from runs or from the shards of a merge.
 std::vector<sweep::Evidence> collect_evidence(const sweep::Sweep& sweep, const Sharding& sharding,
                                               unsigned jobs, const std::string& out) {
-  const auto start = std::chrono::steady_clock::now();
-  std::atomic<std::uint64_t> started{0};
-  const auto should_stop = [&] {
-    const bool is_timed = sweep.budget.unit == sweep::Budget::Unit::seconds;
-    return interrupted || (is_timed && analysis::seconds_since(start) >= sweep.budget.amount);
-  };
   Progress progress;
-  const sweep::Proceed proceed = [&](const std::function<void()>& run) {
-    const std::uint64_t count = ++started;
-    progress.show([&] { return "run " + report::grouped(count); });
-    const auto begun = std::chrono::steady_clock::now();
-    if (!util::run_unless(should_stop, run)) return false;
+  engine::RunnerOptions options = runner_options(jobs, {}, progress);
+  const auto start = std::chrono::steady_clock::now();
+  if (sweep.budget.unit == sweep::Budget::Unit::seconds) {
+    options.should_stop = [&] {
+      return interrupted || engine::seconds_since(start) >= sweep.budget.amount;
+    };
+  }
 
-    // Time a later run, because the first run of each thread also starts its drivers.
-    if (count == jobs + 1 && uses_drivers(sweep.scenarios.front())) {
-      print_resolution(sweep, analysis::seconds_since(begun), jobs);
+  // Time the second run of each thread, because the first also starts its drivers.
+  std::uint64_t finished = 0;
+  auto warm = start;
+  options.on_progress = [&, show = options.on_progress] {
+    show();
+    if (++finished == jobs) warm = std::chrono::steady_clock::now();
+    if (finished == 2 * std::uint64_t{jobs} && uses_drivers(sweep.scenarios.front())) {
+      print_resolution(sweep, engine::seconds_since(warm), jobs);
     }
-    return true;
   };
 
   // The values share one budget, so the first call simulates them all.
   std::vector<sweep::Evidence> gathered;
-  auto evidence =
-      sharding.collect(sweep.scenarios, out, [&](std::size_t row, analysis::Share share) {
-        if (row == 0) gathered = gather_evidence(sweep, share, jobs, proceed);
-        show_status("");
-        return std::move(gathered[row]);
-      });
+  auto evidence = sharding.collect(sweep.scenarios, out, [&](std::size_t row, engine::Share share) {
+    options.share = share;
+    if (row == 0) gathered = gather_evidence(sweep, options);
+    show_status("");
+    return std::move(gathered[row]);
+  });
 
   for (std::size_t row = 0; row < evidence.size(); ++row) {
     if (evidence[row].tallies.size() != sweep.boostings[row].variants.size()) {
@@ -276,8 +274,15 @@ int sweep_command(const Arguments& arguments, Sharding& sharding) {
   }
   print("report: " + out + "/sweep.html\n");
 
-  if (interrupted) return kInterrupted;
-  return sweep.target && !table.findings.is_met ? kNotMet : kOk;
+  const bool has_grant = std::ranges::any_of(sweep.evidence, [](const sweep::Evidence& one) {
+    return one.plain.total(&sweep::Measurement::Run::acquisitions) > 0;
+  });
+  if (!has_grant && !interrupted) {
+    print_error("sweep: nothing was tested, because no finished run acquired the lock");
+  }
+  const auto meets_target = sweep.target ? std::optional(table.findings.is_met) : std::nullopt;
+  return engine::exit_code({.was_interrupted = interrupted,
+                            .has_passed = engine::passes_sweep(has_grant, meets_target)});
 }
 
 }  // namespace holdfast::cli

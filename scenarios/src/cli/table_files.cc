@@ -66,7 +66,7 @@ std::optional<std::string> update_baseline(const search::Subject& subject,
                                            const search::Exploration& done) {
   if (subject.scenario.application) return std::nullopt;
   const std::string path = baseline_path(subject);
-  if (interrupted || !done.table || !done.why_failed().empty()) {
+  if (interrupted || !done.table || !done.has_passed()) {
     const bool has_failing_finding =
         std::ranges::any_of(done.findings, &search::ExplainedExample::fails);
     print_escaped_line(fmt::format("Did not record {}: {}.", path,

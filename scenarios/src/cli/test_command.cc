@@ -12,7 +12,6 @@
 
 #include "reports/output_files.h"
 #include "reports/text/plain_text.h"
-#include "scenarios/src/analysis/batch.h"
 #include "scenarios/src/cli/confirm_live.h"
 #include "scenarios/src/cli/output_copy.h"
 #include "scenarios/src/cli/sharding.h"
@@ -34,13 +33,14 @@ HOLDFAST_SHARD_MEMBERS(Measurement, two_holders, data, unused, unused_from, wait
 }  // namespace holdfast::check
 
 namespace holdfast::search {
+HOLDFAST_SHARD_MEMBERS(Rank, has_late_timers, is_accepted, lacks_keys, has_second_cause,
+                       unusualness, severity, faults, events, trial_number)
 HOLDFAST_SHARD_MEMBERS(Example, trial, finding, rank, first_run, seed, complete, worst_harm,
                        needs_no_fault)
 HOLDFAST_SHARD_MEMBERS(PlannedRun, site, command, fault, is_generated, row, needs_failover,
                        is_row_filtered, state, worst, has_bug, measured, trial, seed)
-HOLDFAST_SHARD_MEMBERS(SearchResult, runs, unfinished, grants, contended_grants, jobs, faults,
-                       checked, examples, planned, ttl_margin, version_warnings, key_gap,
-                       was_planned, lacks_sites, stopped_at_bug, is_replay)
+HOLDFAST_SHARD_MEMBERS(SearchResult, totals, unfinished, faults, checked, examples, planned,
+                       key_gap, was_planned, lacks_sites, stopped_at_bug, is_replay)
 }  // namespace holdfast::search
 
 namespace holdfast::cli {
@@ -65,7 +65,7 @@ std::string unused_accepts(const search::Subject& subject, const search::FaultFi
   const bool has_all_faults =
       filter.kinds.empty() && filter.max_faults == search::FaultFilter().max_faults;
   std::string text;
-  for (const search::Subject::Accepted& entry : subject.accepted) {
+  for (const model::Accepted& entry : subject.scenario.accepted) {
     const auto is_covered = [&](const auto& example) {
       return entry.name.covers(example.second.finding);
     };
@@ -74,7 +74,7 @@ std::string unused_accepts(const search::Subject& subject, const search::FaultFi
     };
     if (std::ranges::any_of(done.findings, has_title)) {
       text += fmt::format("The accepted \"{}\" does not cover the id of the bug.\n", entry.written);
-    } else if (has_all_faults && done.why_failed().empty() &&
+    } else if (has_all_faults && done.has_passed() &&
                std::ranges::none_of(done.result.examples, is_covered)) {
       text += fmt::format("{} was not found; you can remove it from \"accept\".\n", entry.written);
     }
@@ -116,7 +116,7 @@ class LockTest {
   }
 
   // Simulates a share of the trials, for a shard.
-  search::SearchResult search_share(analysis::Share share) const {
+  search::SearchResult search_share(engine::Share share) const {
     search::SearchOptions options = options_.search;
     options.share = share;
     return search(std::move(options));
@@ -159,8 +159,8 @@ class LockTest {
     show_status("");
 
     done.was_interrupted = interrupted;
-    done.seconds = analysis::seconds_since(start_);
-    done.seconds_after_search = analysis::seconds_since(search_end);
+    done.seconds = engine::seconds_since(start_);
+    done.seconds_after_search = engine::seconds_since(search_end);
     print_result(done);
     return done;
   }
@@ -175,14 +175,11 @@ class LockTest {
     return interrupted || (options_.time && steady_clock::now() - start_ >= share * *options_.time);
   }
 
-  // Returns true if the finding fails the test. A saved finding that the user passed by name fails
-  // as long as it reproduces, even if it is no bug. Its scenario's name ends with its
-  // Finding::group().
   bool fails(const check::Finding& one) const {
-    if (!options_.finding.empty() && saved_.scenarios.at(0).name.ends_with("-" + one.group())) {
-      return true;
-    }
-    return (one.is_bug() || options_.strict) && !subject_.accepts(one);
+    // The name of a saved finding's scenario ends with its Finding::slug().
+    const bool is_asked_for =
+        !options_.finding.empty() && saved_.scenarios.at(0).name.ends_with("-" + one.slug());
+    return engine::fails_test(subject_.scenario, one, options_.strict, is_asked_for);
   }
 
   search::SearchResult replay() {
@@ -278,7 +275,7 @@ class LockTest {
 
   // Decides whether the finding fails the test, and saves it if so.
   void judge_and_save(search::ExplainedExample& example) {
-    example.accepted = subject_.why_accepted(example.finding);
+    example.accepted = subject_.scenario.why_accepted(example.finding);
     example.fails = fails(example.finding);
     if (!example.fails) return;
 
@@ -415,13 +412,13 @@ void prepare_output(const TestOptions& options) {
   }
 }
 
-// Prints the last line, which starts with "passed" or "failed". Returns true if all files passed.
-bool print_verdict(const TestOptions& options, const std::vector<search::Exploration>& all,
+// Prints the last line, which starts with "passed" or "failed".
+void print_verdict(const TestOptions& options, const std::vector<search::Exploration>& all,
                    bool has_environment_failure) {
   std::vector<std::string> failures;
   bool has_accepted_bug = false;
   for (const search::Exploration& one : all) {
-    if (!one.why_failed().empty()) failures.push_back(one.file + ": " + one.why_failed());
+    if (!one.has_passed()) failures.push_back(one.file + ": " + one.why_failed());
     const bool was_cut =
         !one.result.stopped_at_bug &&
         (!one.result.was_planned || one.result.count(search::PlannedRun::State::not_run) > 0);
@@ -441,7 +438,6 @@ bool print_verdict(const TestOptions& options, const std::vector<search::Explora
     print(fmt::format("passed: no {}bug found in {}\n", has_accepted_bug ? "new " : "",
                       all.size() == 1 ? all[0].file : report::counted(all.size(), "file")));
   }
-  return failures.empty();
 }
 
 }  // namespace
@@ -462,7 +458,7 @@ int test_command(const Arguments& arguments, Sharding& sharding) {
 
   std::vector<search::SearchResult> merged;
   if (sharding.is_sharded()) {
-    merged = sharding.collect(inputs, options.out, [&](std::size_t i, analysis::Share share) {
+    merged = sharding.collect(inputs, options.out, [&](std::size_t i, engine::Share share) {
       return tests[i].search_share(share);
     });
   }
@@ -486,10 +482,9 @@ int test_command(const Arguments& arguments, Sharding& sharding) {
     print("report: " + (std::filesystem::path(options.out) / "test/index.html").string() + "\n");
   }
 
-  const bool has_passed = print_verdict(options, done, has_environment_failure);
-  if (done.back().was_interrupted) return kInterrupted;
-  if (has_environment_failure) return kEnvironmentFailure;
-  return has_passed ? kOk : kNotMet;
+  print_verdict(options, done, has_environment_failure);
+  return engine::exit_code({done.back().was_interrupted, has_environment_failure,
+                            std::ranges::all_of(done, &search::Exploration::has_passed)});
 }
 
 }  // namespace holdfast::cli

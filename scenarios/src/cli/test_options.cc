@@ -127,12 +127,14 @@ auto parse_within_budget(const std::string& text, const std::string& file,
     }
   };
   if (util::run_unless(is_late, parse)) return result;
-  if (!is_late()) throw Exit{kInterrupted};
 
-  print_error(
-      file +
-      ": nothing was tested, because the start and one run take longer than --budget; raise it");
-  throw Exit{kNotMet};
+  // A file that has tested nothing fails.
+  if (is_late()) {
+    print_error(file +
+                ": nothing was tested, because the start and one run take longer than "
+                "--budget; raise it");
+  }
+  throw Exit{engine::exit_code({.was_interrupted = !is_late(), .has_passed = false})};
 }
 
 // Parses the lock files, or prints their errors and throws Exit.

@@ -185,4 +185,35 @@ bool Protocol::has_gaps() const {
   return std::ranges::any_of(step_lists(), [](const auto* steps) { return steps->size() > 1; });
 }
 
+std::optional<Expectation> Scenario::expected(std::string_view check) const {
+  const auto found = expect.find(std::string(check));
+  return found == expect.end() ? std::nullopt : std::optional(found->second);
+}
+
+std::string Scenario::why_accepted(const check::Finding& found) const {
+  const auto entry =
+      std::ranges::find_if(accepted, [&](const Accepted& one) { return one.name.covers(found); });
+  return entry == accepted.end() ? "" : entry->reason;
+}
+
+std::vector<check::Check> applicable_checks(const Scenario& scenario) {
+  const auto applies = [&](check::Check check) {
+    const check::CheckInfo& row = info(check);
+    const auto lists_it = [&](const auto& names) {
+      return std::ranges::count(names, row.name) > 0;
+    };
+    if (scenario.expected(row.name)) return true;
+    if (scenario.application) return lists_it(application_checks(scenario));
+    if (row.needs(check::kApplication)) return false;
+    if (row.needs(check::kDriver)) return uses_drivers(scenario);
+    if (check == check::Check::slow_handover) return checks_handover(scenario);
+    return !row.needs(check::kDeclaration) ||
+           std::ranges::any_of(scenario.guarded, lists_it, &GuardedSpec::checked_by);
+  };
+
+  std::vector<check::Check> checks;
+  std::ranges::copy_if(check::kBySeverity, std::back_inserter(checks), applies);
+  return checks;
+}
+
 }  // namespace holdfast::model

@@ -16,6 +16,7 @@
 #include <holdfast/env.h>
 #include <holdfast/lock.h>
 
+#include "reports/check/finding_name.h"
 #include "reports/history/claim.h"
 #include "scenarios/src/model/fact.h"
 #include "scenarios/src/model/text/line_pattern.h"
@@ -426,11 +427,11 @@ struct FaultSpec {
   RandomDuration random_duration = {};
   // If set, `target` and `peer` are those of the group's first member.
   std::shared_ptr<const FaultGroup> group = {};
-  bool in_trace = false;   // One of a long list of timed faults of this kind.
-  bool on_leader = false;  // The backend's leader replaces `target` each time the fault fires.
+  bool is_recorded = false;  // It has a fixed time, and the file has "recorded_faults".
+  bool on_leader = false;    // The backend's leader replaces `target` each time the fault fires.
 
   // Returns true if a run counts even when this fault has no effect.
-  bool is_optional() const { return when.probability_ppm || when.every || in_trace; }
+  bool is_optional() const { return when.probability_ppm || when.every || is_recorded; }
 
   template <class... Kinds>
   bool is() const {
@@ -461,7 +462,6 @@ enum class Expectation : std::uint8_t {
   holds,            // No checked run violates the check.
   violated,         // Every checked run violates the check.
   can_be_violated,  // At least one checked run violates the check.
-  outcome,  // Like `violated`, and related violations are allowed. See related_violations.h.
 };
 
 // A variant of the scenario that must violate a check. It applies the overrides in `set` (see
@@ -478,6 +478,12 @@ struct NegativeControl {
 struct FindingSource {
   std::string file;                             // The explored file. See checkout.h.
   std::map<std::string, std::string> set = {};  // The search's overrides of that file.
+};
+
+// An entry of "accept": a known finding, which does not fail a command.
+struct Accepted {
+  std::string written, reason;
+  check::FindingName name{written};
 };
 
 struct Scenario {
@@ -510,6 +516,10 @@ struct Scenario {
   std::map<std::string, Expectation> expect;  // Checks that are not listed must hold.
   // The entries of "expect" that name a cause or a design limit instead of a check.
   std::map<std::string, Expectation> expect_causes = {};
+  // Set if "expect" is a phrase. That also allows related violations; see related_violations.h.
+  std::string outcome_text = {};
+  std::vector<Accepted> accepted = {};
+  bool has_recorded_faults = false;       // The file's "recorded_faults".
   bool checks_handover = false;           // Set by commands that look for weaknesses.
   double min_checked = 0.9;               // The fraction of runs that must be checked.
   std::uint64_t seeds = 1000;             // The default --seeds for simulated runs.
@@ -518,6 +528,12 @@ struct Scenario {
   std::string file = {};
   std::string text = {};                         // The file's contents, for reports.
   std::vector<std::string> included_files = {};  // The paths of other files that the parser read.
+
+  // Returns what "expect" says about the check with this name, if it lists the check.
+  std::optional<Expectation> expected(std::string_view check) const;
+  // Returns the reason for which the file accepts the finding, or "".
+  std::string why_accepted(const check::Finding& found) const;
+  bool accepts(const check::Finding& found) const { return !why_accepted(found).empty(); }
   std::map<std::string, std::string> overrides = {};  // Applied to `text`. See overrides.h.
   std::vector<ParseError> warnings = {};              // Valid but probably unintended constructs.
 
@@ -548,6 +564,9 @@ std::string process_of(const Scenario& scenario, const std::string& name);
 inline bool checks_handover(const Scenario& scenario) {
   return scenario.checks_handover || scenario.expect.contains("slow-handover");
 }
+// Returns the checks that apply to the scenario, the most severe first. That leaves out, for
+// example, a check that no guarded resource declares, or a check for drivers if there is none.
+std::vector<check::Check> applicable_checks(const Scenario& scenario);
 // Returns true if a cancel fault targets the client.
 bool may_be_cancelled(const Scenario& scenario, const std::string& client);
 // Returns true if the steps, or the loops among them, have a step of this kind.

@@ -13,7 +13,7 @@
 #include "reports/check/thresholds.h"
 #include "reports/explain/harm.h"
 #include "reports/render/wrap.h"
-#include "scenarios/src/analysis/batch.h"
+#include "scenarios/src/analysis/recorded_runs.h"
 #include "scenarios/src/clients/external/capabilities.h"
 #include "scenarios/src/model/files/catalogue_files.h"
 #include "scenarios/src/model/json/fields.h"

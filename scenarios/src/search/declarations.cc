@@ -12,7 +12,7 @@ namespace {
 bool has_any_bug(const model::Scenario& scenario, std::uint64_t seed) {
   simulated::SimRun run(scenario);
   const check::CheckResult& result = run.run(seed);
-  return std::ranges::any_of(analysis::classify(scenario, run.history(), result),
+  return std::ranges::any_of(engine::classify(scenario, run.history(), result),
                              &check::Finding::is_bug);
 }
 

@@ -20,20 +20,14 @@ std::size_t count_labelled(const std::vector<ExplainedExample>& findings, report
 }  // namespace
 
 std::string Exploration::why_untested() const {
-  if (std::ranges::any_of(findings, &ExplainedExample::fails) || result.is_replay) return "";
-  if (!result.was_planned) return result.why_incomplete();
-  if (result.unfinished == result.runs) {
-    return "no run finished; end any busy loop, or lower lock.ttl (a run lasts about 40 TTLs, and "
-           "at most a year)";
-  }
-  if (result.grants + result.jobs == 0) {
-    return "no client acquired the lock or ran a job; `run --trace` shows why";
-  }
-  if (result.contended_grants + result.jobs == 0) return "no two clients wanted the lock at once";
-  if (result.lacks_sites && result.unfinished == 0) {
-    return "no command for the lock reached a server";
-  }
-  return result.checked.empty() ? "no run could check any property" : "";
+  const auto gap = engine::why_untested(result.coverage());
+  return gap && std::ranges::none_of(findings, &ExplainedExample::fails) ? result.gap_text(*gap)
+                                                                         : "";
+}
+
+bool Exploration::has_passed() const {
+  return engine::passes_test(result.coverage(),
+                             std::ranges::any_of(findings, &ExplainedExample::fails), is_worse());
 }
 
 bool Exploration::is_worse() const {

@@ -31,8 +31,11 @@ struct Exploration {
   // Returns a sentence without a full stop: "Found 1 bug, 0 weaknesses and 7 design limits".
   std::string headline() const;
   // Returns true if the row fails the test, because it is worse than the baseline.
-  bool fails(const TableRow& row) const { return row.change == Change::worse && !updates_baseline; }
-  bool is_worse() const;  // Returns true if any row fails.
+  bool fails(const TableRow& row) const {
+    return engine::fails_baseline(row.change == Change::worse, updates_baseline);
+  }
+  bool is_worse() const;    // Returns true if any row fails.
+  bool has_passed() const;  // Asks engine/gate.h.
   // Returns the names of the failing findings and rows, or what was not tested, or "" if the test
   // passed.
   std::string why_failed() const;

@@ -13,15 +13,16 @@
 #include "reports/render/outcome.h"
 #include "reports/render/wrap.h"
 #include "reports/text/plain_text.h"
-#include "scenarios/src/analysis/batch.h"
 #include "scenarios/src/analysis/fixes.h"
+#include "scenarios/src/analysis/labels.h"
+#include "scenarios/src/analysis/recorded_runs.h"
 #include "scenarios/src/analysis/source_location.h"
 #include "scenarios/src/model/fault_kinds.h"
 #include "scenarios/src/model/files/checkout.h"
 #include "scenarios/src/model/files/file_text.h"
 #include "scenarios/src/search/declarations.h"
+#include "scenarios/src/search/duplicates.h"
 #include "scenarios/src/util/stop.h"
-#include "scenarios/src/worlds/simulated/sim_run.h"
 
 namespace holdfast::search {
 namespace {
@@ -41,15 +42,15 @@ void search_again(const Subject& fixed, const Scenario& found, const check::Find
   bool recurred = false;
   again.should_stop = [&] { return recurred || options.should_stop(); };
   again.on_run = [&](const std::vector<check::Finding>& others) {
-    recurred = std::ranges::count(others, finding.group(), &check::Finding::group) > 0;
+    recurred = std::ranges::count(others, finding.slug(), &check::Finding::slug) > 0;
   };
   const SearchResult result = search(fixed, again);
 
-  const std::string runs = report::grouped(result.runs);
+  const std::string runs = report::grouped(result.totals.runs);
   if (recurred) {
     fix.outcome = report::FixOutcome::moves_window;
     fix.detail = fmt::format("a new search found it again in run {}", runs);
-  } else if (result.runs < again.runs || result.checked.empty()) {
+  } else if (result.totals.runs < again.runs || result.checked.empty()) {
     fix.outcome = report::FixOutcome::inconclusive;
     fix.detail = "it prevents this run, but the new search was too short";
   } else {
@@ -103,15 +104,13 @@ void repeat_on_added_masters(const Scenario& found, const ExplainedExample& exam
       }
     }
 
-    simulated::SimRun run(changed.scenario);
-    for (std::uint64_t i = 0; i < kSeedsPerFinding; ++i) {
-      if (run.run(example.seed + i)[example.finding.check].state != check::State::violated) {
-        continue;
-      }
-      fix.outcome = report::FixOutcome::moves_window;
-      fix.detail = "it returns if the same faults also hit the added masters";
-      return;
-    }
+    const auto recurs = [&](const history::History&, const check::CheckResult& result) {
+      return result[example.finding.check].state == check::State::violated;
+    };
+    if (!engine::find_seed(changed.scenario, {example.seed, kSeedsPerFinding}, recurs)) continue;
+    fix.outcome = report::FixOutcome::moves_window;
+    fix.detail = "it returns if the same faults also hit the added masters";
+    return;
   }
 }
 
@@ -164,7 +163,7 @@ std::uint64_t shrinking_runs(const Subject& subject, const SearchResult& result,
   if (!uses_drivers(subject.scenario)) return UINT64_MAX;
 
   // A random trial is larger, and may have any number of faults that it does not need.
-  const std::uint64_t number = example.trial_number();
+  const std::uint64_t number = example.rank.trial_number;
   const bool is_random = number >= result.planned.size() || result.planned[number].is_generated;
   if (finding.is_limit()) return is_random ? kFewRuns : 0;
 
@@ -202,8 +201,7 @@ void explain_finding(const Subject& subject, ExplainedExample& example) {
   // The run may also have violations with other causes.
   std::vector<check::Check> caused;
   for (const check::Check check : check::kBySeverity) {
-    const auto all =
-        analysis::classify(*found, example.run.history, example.run.check_result, check);
+    const auto all = engine::classify(*found, example.run.history, example.run.check_result, check);
     if (std::ranges::count(all, example.finding.title(), &check::Finding::title) > 0) {
       caused.push_back(check);
     }
@@ -218,7 +216,7 @@ void explain_finding(const Subject& subject, ExplainedExample& example) {
 
 void shrink_and_explain(const Subject& subject, const SearchResult& result,
                         const SearchOptions& options, ExplainedExample& example) {
-  const SearchOptions shrinking = reporting(options, "shrinking " + example.finding.group());
+  const SearchOptions shrinking = reporting(options, "shrinking " + example.finding.slug());
   example.complete = false;
   if_time_remains([&] {
     static_cast<Example&>(example) =
@@ -227,93 +225,6 @@ void shrink_and_explain(const Subject& subject, const SearchResult& result,
 
   options.on_progress("explaining " + example.finding.key());
   if_time_remains([&] { explain_finding(subject, example); });
-}
-
-// Returns true if both findings blame the same command, sent from the same source line. If the line
-// is unknown, compares the lock call (such as acquire or release) instead.
-bool has_same_line(const ExplainedExample& one, const ExplainedExample& other) {
-  const auto line_of = [](const ExplainedExample& example) {
-    const report::FaultyCommand& command = example.run.explanation.command;
-    const std::vector<report::Frame>& stack = example.run.location.stack;
-    const std::string call(stack.empty() ? name(example.finding.call) : "");
-    return std::tuple(stack, call, command.id.substr(command.id.find(' ') + 1), command.script);
-  };
-  // The causes listed here blame no command: the client mishandles a reply or fails to send one of
-  // its commands.
-  const auto blames_command = [](const ExplainedExample& example) {
-    using enum report::Cause;
-    const check::Finding& found = example.finding;
-    return found.cause != none && !example.run.explanation.command.id.empty() &&
-           !found.is(unchecked_validity, wrong_deadline, not_renewed, wait_ignored, busy_loop,
-                     gives_up_early);
-  };
-  return blames_command(one) && blames_command(other) && line_of(one) == line_of(other);
-}
-
-// Merges findings that blame the same line: moves each later one into `same_line` of the first.
-void merge_same_lines(const Subject& subject, std::vector<ExplainedExample>& findings) {
-  for (auto next = findings.begin(); next != findings.end();) {
-    const auto first = std::find_if(findings.begin(), next, [&](const ExplainedExample& earlier) {
-      // Do not merge an unaccepted bug into an accepted finding. The test would pass, although the
-      // search may have stopped at that bug.
-      const bool would_hide = next->finding.is_bug() && subject.accepts(earlier.finding) &&
-                              !subject.accepts(next->finding);
-      return !would_hide && has_same_line(*next, earlier);
-    });
-    if (first == next) {
-      ++next;
-      continue;
-    }
-    first->same_line.push_back(next->finding);
-    next = findings.erase(next);
-  }
-}
-
-// Returns true if the finding `repeated` is probably only another symptom of the bug `known`.
-bool supersedes(const Subject& subject, const SearchResult& result, const check::Finding& known,
-                const check::Finding& repeated) {
-  if (!known.is_bug() || repeated.is_limit()) return false;
-
-  // `repeated` is a milder form of `known` if it has the same title, if the subject is an
-  // application (which already fails without the other runs' faults), or if it blames a clock jump
-  // for a check that the bug breaks anyway.
-  const bool is_of_clock = repeated.is(report::Excuse::wall_clock) && known.check == repeated.check;
-  const bool is_milder_form =
-      known.title() == repeated.title() || subject.scenario.application || is_of_clock;
-  if (!repeated.is_bug() && is_milder_form) return true;
-
-  if (subject.accepts(known) && !subject.accepts(repeated)) return false;
-  // A key that is a prefix of another names the same bug, from a run that did not show the command.
-  if (known.key() != repeated.key() && check::begins_with_words(known.key(), repeated.key())) {
-    return true;
-  }
-
-  // Harm without a known cause may come from a bug that fails the test anyway. Attribute it to a
-  // bug that ranks before it if the search stopped early, or else to any bug with a known cause if
-  // the run had no evidence about the Redis keys.
-  if (repeated.cause != report::Cause::none || subject.accepts(known)) return false;
-  if ((result.stopped_at_bug || result.is_replay) && repeated.is_bug()) {
-    return std::tuple(known.order(), known.check) < std::tuple(repeated.order(), repeated.check);
-  }
-  const bool needs_keys = repeated.check != check::Check::bounded_calls &&
-                          repeated.check != check::Check::library_crash;
-  return needs_keys && known.cause != report::Cause::none &&
-         result.examples.at(repeated.key()).lacks_keys();
-}
-
-// Returns the examples that no other example supersedes. Throws NotReproducible if an example's
-// trial is invalid or has late timers, as may happen with a forged shard file.
-std::vector<ExplainedExample> distinct_examples(const Subject& subject,
-                                                const SearchResult& result) {
-  std::vector<ExplainedExample> distinct;
-  for (const Example& one : result.examples | std::views::values) {
-    if (!subject.parse(one.trial) || one.has_late_timers()) throw NotReproducible();
-    const auto is_better = [&](const auto& other) {
-      return supersedes(subject, result, other.second.finding, one.finding);
-    };
-    if (std::ranges::none_of(result.examples, is_better)) distinct.push_back({one});
-  }
-  return distinct;
 }
 
 // Returns the "finding" object of a saved scenario: the lock file, its overrides and the cause.
@@ -396,11 +307,17 @@ std::vector<std::string> ExplainedExample::ids() const {
 std::vector<ExplainedExample> make_findings(const Subject& subject, const SearchResult& result,
                                             const SearchOptions& options, Depth depth,
                                             AnalysedExamples* earlier) {
-  std::vector<ExplainedExample> findings = distinct_examples(subject, result);
+  std::vector<ExplainedExample> findings;
+  for (const auto& [key, one] : result.examples) {
+    if (!subject.parse(one.trial) || one.rank.has_late_timers) throw NotReproducible();
+    findings.push_back({one});
+  }
+
   std::mutex mutex;  // Guards `earlier`.
-  analysis::for_each_index(findings.size(), options.jobs, [&](std::size_t i) {
+  engine::for_each_index(findings.size(), options.jobs, [&](std::size_t i) {
     ExplainedExample& example = findings[i];
     if (example.finding.is_limit() && depth < Depth::design_limits) return;
+    if (is_symptom(subject, result, example)) return;
     const Example found = example;
     const std::pair id(found.finding.key(), found.trial);
 
@@ -415,36 +332,29 @@ std::vector<ExplainedExample> make_findings(const Subject& subject, const Search
     if (const std::lock_guard lock(mutex); earlier != nullptr) earlier->emplace(id, example);
   });
 
-  // Shrinking can change an example's Finding::key(). Keep the most severe and smallest per key.
-  std::ranges::sort(findings, {}, [&](const Example& example) {
-    const check::Finding& finding = example.finding;
-    return std::tuple(finding.order(), finding.key(), subject.accepts(finding),
-                      finding.severity_rank(), example.trial.size(), example.trial);
-  });
-  const auto key_of = [](const Example& example) { return example.finding.key(); };
-  findings.erase(std::ranges::unique(findings, {}, key_of).begin(), findings.end());
-  merge_same_lines(subject, findings);
+  findings = merge_duplicates(subject, result, std::move(findings));
 
-  // Bugs with different origins may share a group, but each needs its own page.
+  // Bugs with different origins may share a slug, but each needs its own page.
   std::map<std::string, int> counts;
   for (ExplainedExample& one : findings) {
-    const int number = ++counts[one.finding.group()];
+    const int number = ++counts[one.finding.slug()];
     one.name =
         report::file_name(finding_prefix(subject) +
-                          (number == 1 ? "" : fmt::format("{}-", number)) + one.finding.group());
+                          (number == 1 ? "" : fmt::format("{}-", number)) + one.finding.slug());
   }
 
   // A finding has several fixes, so each new search gets only a small share of the runs.
   SearchOptions per_fix = options;
   const std::uint64_t least = uses_drivers(subject.scenario) ? 50 : 200;
-  const std::uint64_t most = result.stopped_at_bug || result.is_replay ? options.runs : result.runs;
-  per_fix.runs = std::min(most, std::clamp<std::uint64_t>(result.runs / 40, least, 5'000));
-  analysis::for_each_index(findings.size(), options.jobs, [&](std::size_t i) {
+  const std::uint64_t most =
+      result.stopped_at_bug || result.is_replay ? options.runs : result.totals.runs;
+  per_fix.runs = std::min(most, std::clamp<std::uint64_t>(result.totals.runs / 40, least, 5'000));
+  engine::for_each_index(findings.size(), options.jobs, [&](std::size_t i) {
     // A bug or weakness comes with a remedy in the code. Only a setting can help with a design
     // limit, so its fixes are tested at a lower depth.
     const bool tests_fixes = depth == Depth::all_fixes ||
                              (depth == Depth::design_limits && findings[i].finding.is_limit());
-    complete_finding(subject, reporting(per_fix, "testing fixes for " + key_of(findings[i])),
+    complete_finding(subject, reporting(per_fix, "testing fixes for " + findings[i].finding.key()),
                      tests_fixes, findings[i]);
   });
   return findings;

@@ -52,6 +52,7 @@ using AnalysedExamples = std::map<std::pair<std::string, std::string>, Explained
 // prevents a finding. Call confirm_design_limits() first: no example may have late timers.
 // Once options.should_stop() is true, the remaining findings are kept without shrinking or fixes.
 // Once runs are abandoned (see util::Stopped), they are also kept without an explanation.
+// Throws NotReproducible if an example is invalid, as may happen with a forged shard file.
 // Calls for the same search can share `earlier`, so that no example is analysed twice.
 std::vector<ExplainedExample> make_findings(const Subject& subject, const SearchResult& result,
                                             const SearchOptions& options,

@@ -3,7 +3,7 @@
 
 #include <optional>
 
-#include "scenarios/src/analysis/classify.h"
+#include "scenarios/src/engine/classify.h"
 #include "scenarios/src/search/fault_filter.h"
 
 namespace holdfast::search {

@@ -72,14 +72,15 @@ report::Report as_report(const std::vector<Exploration>& explorations) {
     search.name = one.name;
     search.file = one.file;
     search.seconds = one.seconds;
-    search.description = "A search of " + counted(one.result.runs, "run");
+    search.description = "A search of " + counted(one.result.totals.runs, "run");
     search.world = history::World::sim;
     search.interrupted = one.was_interrupted;
     search.met =
         one.why_untested().empty() && one.result.why_incomplete().empty() && !one.was_interrupted;
     search.expectation_text = "all planned runs test the lock";
     search.verdict_text = one.headline();
-    for (const auto& warning : one.result.version_warnings) search.verdict_text += "; " + warning;
+    for (const auto& warning : one.result.totals.version_warnings)
+      search.verdict_text += "; " + warning;
     if (one.table) add_rows(one, all);
 
     for (const ExplainedExample& example : one.findings) {
@@ -104,10 +105,11 @@ std::string render_test_markdown(const std::vector<Exploration>& explorations) {
   };
   std::string verdicts, details;
   for (const Exploration& one : explorations) {
-    const bool has_passed = one.why_failed().empty() && !one.was_interrupted;
+    const bool has_passed = one.has_passed() && !one.was_interrupted;
     verdicts += fmt::format("- **{}** {}: {}.\n", has_passed ? "passed" : "failed", md(one.name),
                             md(one.headline()));
-    for (const auto& warning : one.result.version_warnings) verdicts += "  - " + md(warning) + "\n";
+    for (const auto& warning : one.result.totals.version_warnings)
+      verdicts += "  - " + md(warning) + "\n";
 
     for (const ExplainedExample& example : one.findings) {
       if (example.finding.is_limit() && !example.fails) continue;
@@ -222,7 +224,7 @@ std::string render_findings_json(const std::vector<Exploration>& explorations) {
     }
     searches.push_back({{"name", report::valid_utf8(one.name)},
                         {"versions", one.versions},
-                        {"runs", one.result.runs},
+                        {"runs", one.result.totals.runs},
                         {"tested", one.why_untested().empty()},
                         {"complete", one.result.why_incomplete().empty() &&
                                          !one.result.stopped_at_bug && !one.result.is_replay},

@@ -39,7 +39,7 @@ bool may_move(const model::FaultSpec& fault) {
 bool still_fits(const model::Scenario& scenario) {
   simulated::SimRun run(scenario);
   const check::CheckResult& result = run.run(kTrialSeed);
-  const auto found = analysis::classify(scenario, run.history(), result);
+  const auto found = engine::classify(scenario, run.history(), result);
   if (std::ranges::any_of(found, &check::Finding::is_bug)) return true;
 
   const auto fired =
@@ -94,7 +94,7 @@ SearchResult SavedFindings::replay(const SearchOptions& options) {
   std::erase_if(result.examples,
                 [&](const auto& entry) { return !options.ends_search(entry.second.finding); });
   for (const auto& [group, example] : result.examples) {
-    reproducing_[group] = scenarios.at(example.trial_number()).finding->file;
+    reproducing_[group] = scenarios.at(example.rank.trial_number).finding->file;
   }
   return result;
 }

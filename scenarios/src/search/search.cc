@@ -3,9 +3,6 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <atomic>
-#include <exception>
-#include <mutex>
 #include <ranges>
 
 #include "scenarios/src/model/fault_kinds.h"
@@ -30,11 +27,7 @@ void keep_best(SearchResult& result, Example example) {
 void add_coverage(const model::Scenario& scenario, const history::History& history,
                   const check::CheckResult& checked, const SearchOptions& options,
                   SearchResult& result) {
-  result.grants += checked.grants;
-  result.jobs += checked.jobs;
-  result.contended_grants += checked.contended_grants;
-  result.ttl_margin = std::max(result.ttl_margin, checked.ttl_margin);
-  result.version_warnings.insert(history.version_warnings.begin(), history.version_warnings.end());
+  result.totals = engine::Totals::of_run(history, checked);
   if (!history.setup.evidence.server_keys) {
     result.key_gap = std::max(result.key_gap, history.setup.evidence.key_gap);
   }
@@ -65,7 +58,6 @@ struct TrialResult {
   std::string trial = {};    // These two are as in PlannedRun.
   std::uint64_t seed = kTrialSeed;
   std::vector<check::Finding> violations = {};
-  std::exception_ptr failure = nullptr;
 
   bool ends(const SearchOptions& search) const {
     return std::ranges::any_of(violations, search.ends_search);
@@ -101,28 +93,28 @@ Example example_of(const check::Finding& finding, const model::Scenario& scenari
                   .seed = trial.seed};
   const bool is_bug = finding.is_bug();
   const std::uint64_t rarity = is_bug ? !finding.needs_no_fault : unusualness(scenario.faults);
-  example.rank = {run.has_late_timers(),
-                  options.is_accepted(finding),
-                  !history.setup.evidence.server_keys,
-                  !is_bug && finding.is_overdetermined,
-                  finding.is_limit() ? 0 : rarity,
-                  finding.severity_rank(),
-                  is_bug ? 0 : scenario.faults.size(),
-                  is_bug ? 0 : history.events.size(),
-                  trial.index};
+  example.rank = {.has_late_timers = run.has_late_timers(),
+                  .is_accepted = options.is_accepted(finding),
+                  .lacks_keys = !history.setup.evidence.server_keys,
+                  .has_second_cause = !is_bug && finding.is_overdetermined,
+                  .unusualness = finding.is_limit() ? 0 : rarity,
+                  .severity = finding.severity_rank(),
+                  .faults = is_bug ? 0 : scenario.faults.size(),
+                  .events = is_bug ? 0 : history.events.size(),
+                  .trial_number = trial.index};
   return example;
 }
 
 // Simulates one trial. It has no scenario if it exceeds a limit of the file format.
 TrialResult run_trial(const std::optional<model::Scenario>& scenario, const SearchOptions& options,
                       TrialSettings trial) {
-  TrialResult result{.sum = {.runs = 1, .unfinished = 1}};
+  TrialResult result{.sum = {.totals = {.runs = 1}, .unfinished = 1}};
   if (!scenario) return result;
 
   simulated::SimRun run(*scenario);
   run.skip_idle_ticks_after(trial.exact_timers_until);
   const check::CheckResult& checked = run.run(trial.seed);
-  result.violations = analysis::classify(*scenario, run, checked, options.check);
+  result.violations = engine::classify(*scenario, run, checked, options.check);
   const bool was_cut = run.history().events.back().run_end() == history::RunEnd::out_of_budget;
   const bool has_only_limits = std::ranges::all_of(result.violations, &check::Finding::is_limit);
   if (run.has_late_timers() && (was_cut || !has_only_limits)) {
@@ -187,15 +179,14 @@ TrialResult run_numbered(const Subject& subject, const SearchOptions& options,
                    {.index = index, .seed = trial.seed, .exact_timers_until = Duration()});
 }
 
-// Adds the trial with the number `index` to `result`, or throws its failure.
+// Adds the trial with the number `index` to `result`.
 void add_trial(const SearchOptions& options, std::uint64_t index, TrialResult trial,
                SearchResult& result) {
-  if (trial.failure) std::rethrow_exception(trial.failure);
   result.add(trial.sum);
   if (index < result.planned.size()) {
     PlannedRun& planned = result.planned[index];
     planned.state = trial.state;
-    if (!trial.violations.empty()) planned.worst = trial.violations.front().group();
+    if (!trial.violations.empty()) planned.worst = trial.violations.front().slug();
     planned.has_bug = trial.has_own_bug;
     planned.measured = trial.measured;
     planned.trial = std::move(trial.trial);
@@ -211,88 +202,16 @@ void add_trial(const SearchOptions& options, std::uint64_t index, TrialResult tr
       });
 }
 
-// Runs the trials of a search on several threads, and adds them up in the order of their numbers.
-// The trial that ends the search is thus the same for any number of threads.
-class OrderedTrials {
- public:
-  OrderedTrials(const Subject& subject, const SearchOptions& options,
-                const std::vector<PlannedTrial>& plan)
-      : subject_(subject), options_(options), plan_(plan) {
-    for (const PlannedTrial& one : plan) {
-      result_.planned.push_back({one.site, one.command, one.fault, one.is_generated, one.row,
-                                 one.needs_failover, one.is_row_filtered});
-    }
-  }
-
-  SearchResult run() {
-    analysis::for_each_index(options_.jobs, options_.jobs, [this](std::size_t) { work(); });
-
-    // An abandoned trial leaves a gap in the numbers. Add the finished trials behind that gap.
-    while (!waiting_.empty() && !has_ended_) add_first_waiting();
-    return std::move(result_);
-  }
-
- private:
-  void work() {
-    const ShouldStop should_stop = [this] { return has_ended_ || options_.should_stop(); };
-    for (std::uint64_t turn = 0; (turn = next_turn_++) < options_.share.size(options_.runs);) {
-      const std::uint64_t index = options_.share[turn];
-      if (index >= plan_.size() && !options_.has_random_runs) return;
-
-      TrialResult trial;
-      try {
-        const auto simulate = [&] { trial = run_numbered(subject_, options_, plan_, index); };
-        if (!util::run_unless(should_stop, simulate)) return;
-      } catch (const std::exception&) {
-        trial.failure = std::current_exception();
-      }
-
-      const std::lock_guard lock(mutex_);
-      waiting_.emplace(turn, std::move(trial));
-      while (waiting_.contains(added_turns_) && !has_ended_) add_first_waiting();
-    }
-  }
-
-  void add_first_waiting() {
-    auto first = waiting_.extract(waiting_.begin());
-    try {
-      add_trial(options_, options_.share[first.key()], std::move(first.mapped()), result_);
-    } catch (...) {
-      has_ended_ = true;
-      throw;
-    }
-    has_ended_ = result_.stopped_at_bug;
-    ++added_turns_;
-  }
-
-  const Subject& subject_;
-  const SearchOptions& options_;
-  const std::vector<PlannedTrial>& plan_;
-  std::atomic<std::uint64_t> next_turn_ = 0;  // A turn is a position in options_.share.
-  std::atomic<bool> has_ended_ = false;
-
-  std::mutex mutex_;  // Guards the rest.
-  // Finished trials, by turn, that wait for an earlier trial to finish.
-  std::map<std::uint64_t, TrialResult> waiting_;
-  std::uint64_t added_turns_ = 0;
-  SearchResult result_;
-};
-
 }  // namespace
 
 void SearchResult::add(const SearchResult& other) {
-  runs += other.runs;
+  totals.add(other.totals);
   unfinished += other.unfinished;
-  grants += other.grants;
-  jobs += other.jobs;
-  contended_grants += other.contended_grants;
-  ttl_margin = std::max(ttl_margin, other.ttl_margin);
-  version_warnings.insert(other.version_warnings.begin(), other.version_warnings.end());
   key_gap = std::max(key_gap, other.key_gap);
   lacks_sites |= other.lacks_sites;
   for (const auto& [kind, count] : other.faults) faults[kind] += count;
   for (const auto& [check, count] : other.checked) checked[check] += count;
-  for (const auto& [group, example] : other.examples) keep_best(*this, example);
+  for (const auto& [key, example] : other.examples) keep_best(*this, example);
 
   planned.resize(std::max(planned.size(), other.planned.size()));
   for (std::size_t i = 0; i < other.planned.size(); ++i) {
@@ -308,29 +227,62 @@ std::size_t SearchResult::count(PlannedRun::State state) const {
 // cannot name a bug's cause. If other runs had that evidence, a later one may have it too.
 bool SearchResult::may_be_named_later(const Example& example) const {
   const bool has_keys = checked.contains(std::string(name(check::Check::non_owner_write)));
-  return example.lacks_keys() && example.finding.is(check::Cause::none) && has_keys && !is_replay &&
-         count(PlannedRun::State::not_run) > 0;
+  return example.rank.lacks_keys && example.finding.is(check::Cause::none) && has_keys &&
+         !is_replay && count(PlannedRun::State::not_run) > 0;
+}
+
+engine::Coverage SearchResult::coverage() const {
+  return {.totals = totals,
+          .is_replay = is_replay,
+          .stopped_at_bug = stopped_at_bug,
+          .was_planned = was_planned,
+          .unfinished_runs = unfinished,
+          .planned = planned.size(),
+          .planned_not_run = count(PlannedRun::State::not_run),
+          .planned_unfinished = count(PlannedRun::State::unfinished),
+          .lacks_sites = lacks_sites,
+          .checked_any_property = !checked.empty(),
+          .lacks_application_check = std::ranges::count(checked | std::views::values, 0U) > 0};
+}
+
+std::string SearchResult::gap_text(engine::Gap gap) const {
+  const std::size_t all = planned.size();
+  switch (gap) {
+    using enum engine::Gap;
+    case not_planned:
+      return "the search ended before its first run";
+    case no_finished_run:
+      return "no run finished; end any busy loop, or lower lock.ttl (a run lasts about 40 TTLs, "
+             "and at most a year)";
+    case no_grant:
+      return "no client acquired the lock or ran a job; `run --trace` shows why";
+    case no_contention:
+      return "no two clients wanted the lock at once";
+    case no_command:
+      return "no command for the lock reached a server";
+    case no_property:
+      return "no run could check any property";
+    case runs_left:
+      return fmt::format("the search ended after {} of its {} planned runs",
+                         all - count(PlannedRun::State::not_run), all);
+    case runs_too_long:
+      return fmt::format(
+          "{} of its {} planned runs were too long; end any busy loop, lower lock.ttl or raise "
+          "lock.retry",
+          count(PlannedRun::State::unfinished), all);
+    case no_evidence: {
+      const auto unchecked = std::ranges::find(checked | std::views::values, 0U).base();
+      return fmt::format(R"(no run had evidence for {}; correct "app")", unchecked->first);
+    }
+    case empty_plan:
+      return R"(no runs can be planned for this lock; give the file "clients")";
+  }
+  HOLDFAST_UNREACHABLE();
 }
 
 std::string SearchResult::why_incomplete() const {
-  if (stopped_at_bug) return "";
-  if (!was_planned) return "the search ended before its first run";
-
-  const std::size_t all = planned.size();
-  if (const std::size_t left = count(PlannedRun::State::not_run); left > 0) {
-    return fmt::format("the search ended after {} of its {} planned runs", all - left, all);
-  }
-  if (const std::size_t failed = count(PlannedRun::State::unfinished); failed > 0) {
-    return fmt::format(
-        "{} of its {} planned runs were too long; end any busy loop, lower lock.ttl or raise "
-        "lock.retry",
-        failed, all);
-  }
-  if (is_replay) return "";
-  for (const auto& [check, count] : checked) {
-    if (count == 0) return fmt::format(R"(no run had evidence for {}; correct "app")", check);
-  }
-  return all == 0 ? "no runs can be planned for this lock; give the file \"clients\"" : "";
+  const auto gap = engine::why_incomplete(coverage());
+  return gap ? gap_text(*gap) : "";
 }
 
 PlannedRun::State state_after(const model::Scenario& scenario, const history::History& history,
@@ -359,7 +311,21 @@ SearchResult search(const Subject& subject, const SearchOptions& options) {
   const auto make_plan = [&] { plan = plan_trials(subject, options.filter); };
   if (!util::run_unless(options.should_stop, make_plan)) return {.was_planned = false};
   options.on_plan(plan.size());
-  SearchResult result = OrderedTrials(subject, options, plan).run();
+
+  SearchResult result;
+  for (const PlannedTrial& one : plan) {
+    result.planned.push_back({one.site, one.command, one.fault, one.is_generated, one.row,
+                              one.needs_failover, one.is_row_filtered});
+  }
+  const auto run = [&](std::uint64_t index) { return run_numbered(subject, options, plan, index); };
+  const auto add = [&](std::uint64_t index, TrialResult trial) {
+    add_trial(options, index, std::move(trial), result);
+    return result.stopped_at_bug ? engine::Next::stop : engine::Next::go_on;
+  };
+  const std::uint64_t count =
+      options.has_random_runs ? options.runs : std::min<std::uint64_t>(options.runs, plan.size());
+  engine::run_trials(count, {options.jobs, options.share, options.should_stop}, run, add);
+
   const bool is_filtered = options.filter.removes_planned_trials();
   const auto shows_site = [&](const PlannedTrial& one) {
     return subject.scenario.application ? one.has_sites : !one.site.empty();
@@ -372,21 +338,20 @@ void confirm_design_limits(const Subject& subject, const SearchOptions& options,
                            SearchResult& result) {
   std::vector<Example> unconfirmed;
   std::erase_if(result.examples, [&](const auto& entry) {
-    if (entry.second.has_late_timers()) unconfirmed.push_back(entry.second);
-    return entry.second.has_late_timers();
+    if (entry.second.rank.has_late_timers) unconfirmed.push_back(entry.second);
+    return entry.second.rank.has_late_timers;
   });
 
-  std::vector<TrialResult> repeats(unconfirmed.size());
-  analysis::for_each_index(repeats.size(), options.jobs, [&](std::size_t i) {
+  const auto repeat = [&](std::uint64_t i) {
     const Example& example = unconfirmed[i];
-    util::run_unless(options.should_stop, [&] {
-      repeats[i] = run_trial(subject.parse(example.trial), options,
-                             {.index = example.trial_number(), .seed = example.seed});
-    });
-  });
-  for (const TrialResult& repeat : repeats) {
-    for (const auto& [group, example] : repeat.sum.examples) keep_best(result, example);
-  }
+    return run_trial(subject.parse(example.trial), options,
+                     {.index = example.rank.trial_number, .seed = example.seed});
+  };
+  const auto add = [&](std::uint64_t, const TrialResult& repeated) {
+    for (const auto& [key, example] : repeated.sum.examples) keep_best(result, example);
+    return engine::Next::go_on;
+  };
+  engine::run_trials(unconfirmed.size(), {options.jobs, {}, options.should_stop}, repeat, add);
 }
 
 SearchResult replay(const std::vector<model::Scenario>& scenarios, const SearchOptions& options) {
@@ -394,12 +359,15 @@ SearchResult replay(const std::vector<model::Scenario>& scenarios, const SearchO
   for (const model::Scenario& scenario : scenarios) {
     const std::size_t index = result.planned.size();
     result.planned.push_back({"", "", scenario.name});
-    for (std::uint64_t seed = 1; seed <= scenario.seeds && !result.stopped_at_bug; ++seed) {
-      util::run_unless(options.should_stop, [&] {
-        const TrialSettings trial{index, seed, /*has_sites=*/scenario.faults.empty()};
-        add_trial(options, index, run_trial(scenario, options, trial), result);
-      });
-    }
+    const auto run = [&](std::uint64_t number) {
+      return run_trial(scenario, options,
+                       {index, 1 + number, /*has_sites=*/scenario.faults.empty()});
+    };
+    const auto add = [&](std::uint64_t, TrialResult trial) {
+      add_trial(options, index, std::move(trial), result);
+      return result.stopped_at_bug ? engine::Next::stop : engine::Next::go_on;
+    };
+    engine::run_trials(scenario.seeds, {.should_stop = options.should_stop}, run, add);
     result.stopped_at_bug = false;
   }
   return result;

@@ -1,5 +1,5 @@
 // Simulates the planned trials (see plan.h) and then random ones, and keeps the best example of
-// each group of violations. Trials are numbered and independent, so the result does not depend on
+// each finding. Trials are numbered and independent, so the result does not depend on
 // how they are divided among threads or shards.
 //
 // A trial includes the runs that follow its leads (see leads.h) and its error path.
@@ -9,7 +9,6 @@
 // example of each is repeated, by confirm_design_limits().
 #pragma once
 
-#include <array>
 #include <cstddef>
 #include <cstdint>
 #include <functional>
@@ -20,14 +19,13 @@
 #include <string>
 #include <vector>
 
-#include "scenarios/src/analysis/batch_runner.h"
-#include "scenarios/src/analysis/classify.h"
+#include "scenarios/src/engine/classify.h"
+#include "scenarios/src/engine/gate.h"
 #include "scenarios/src/search/random_faults.h"
 
 namespace holdfast::search {
 
-// Polled between and during runs, by several threads. Returns true if the work must end.
-using ShouldStop = std::function<bool()>;
+using engine::ShouldStop;
 
 struct SearchResult;
 
@@ -38,7 +36,7 @@ struct SearchOptions {
   std::uint64_t seed = 1;  // Selects the random trials.
   // The search runs the trials of `share` below `runs`.
   std::uint64_t runs = std::numeric_limits<std::int64_t>::max();
-  analysis::Share share = {};
+  engine::Share share = {};
   unsigned jobs = 1;
   ShouldStop should_stop = [] { return false; };
   bool has_random_runs = true;  // Random trials follow the planned ones.
@@ -57,17 +55,27 @@ struct SearchOptions {
   std::function<void(const std::string&)> on_progress = [](const auto&) {};
 };
 
+// Of the examples with the same Finding::key(), the one with the lowest rank is kept. The members
+// are compared in their order. A bug is printed as soon as it is found, so only an example that
+// shows more may replace its first one. Its second cause and its sizes therefore count as 0.
+struct Rank {
+  bool has_late_timers = false;
+  bool is_accepted = false;
+  bool lacks_keys = false;        // The run had no evidence about the Redis keys.
+  bool has_second_cause = false;  // See Finding::is_overdetermined.
+  // For a weakness, see unusualness(). It is 1 for a bug that needs a fault, and otherwise 0.
+  std::uint64_t unusualness = 0;
+  std::uint64_t severity = 0;  // See Finding::severity_rank().
+  std::uint64_t faults = 0, events = 0;
+  std::uint64_t trial_number = 0;
+  friend auto operator<=>(const Rank&, const Rank&) = default;
+};
+
 // A finding with a trial that shows it.
 struct Example {
   std::string trial;            // See trial_text(). It may come from a shard.
   check::Finding finding = {};  // If read from a shard, has only its names and its label.
-  // Of the examples with the same Finding::key(), the one with the lowest rank is kept. The
-  // elements are: has late timers, is accepted, lacks evidence about the Redis keys, has a second
-  // cause, unusualness() (0 for a design limit), severity, number of faults, number of events,
-  // trial number. A bug is printed as soon as it is found, so only an example that shows more may
-  // replace its first one: it has 0 for a second cause and for the two numbers, and an
-  // unusualness() of 0 without a fault and otherwise 1.
-  std::array<std::uint64_t, 9> rank = {};
+  Rank rank = {};
   std::uint64_t first_run = 0;  // The first trial that showed such a finding, counted from 1.
   std::uint64_t seed = kTrialSeed;
   bool complete = true;  // False if shrinking or the test of fixes was cut short.
@@ -82,10 +90,6 @@ struct Example {
     widest.needs_no_fault |= needs_no_fault;
     return widest.id();
   }
-
-  bool has_late_timers() const { return rank[0] != 0; }
-  bool lacks_keys() const { return rank[2] != 0; }
-  std::uint64_t trial_number() const { return rank.back(); }
 };
 
 // What became of a planned trial.
@@ -97,7 +101,7 @@ struct PlannedRun {
   bool needs_failover = false, is_row_filtered = false;
 
   State state = State::not_run;
-  std::string worst = {};  // The Finding::group() of its first violation, if it had one.
+  std::string worst = {};  // The Finding::slug() of its first violation, if it had one.
   bool has_bug = false;
   check::Measurement measured = {};
   std::string trial = {};  // See trial_text(). Empty unless the run has a row.
@@ -105,15 +109,12 @@ struct PlannedRun {
 };
 
 struct SearchResult {
-  std::uint64_t runs = 0;
+  engine::Totals totals = {};
   std::uint64_t unfinished = 0;  // Trials that were invalid or exceeded the event budget.
-  std::uint64_t grants = 0, contended_grants = 0, jobs = 0;
   std::map<std::string, std::uint64_t> faults = {};   // How often each kind of fault fired.
   std::map<std::string, std::uint64_t> checked = {};  // How many runs checked each check.
   std::map<std::string, Example> examples = {};       // By Finding::key().
   std::vector<PlannedRun> planned = {};
-  history::Nanos ttl_margin = 0;                // The largest CheckResult::ttl_margin.
-  std::set<std::string> version_warnings = {};  // See history::History.
   std::string key_gap = {};     // Why some run had no evidence about the keys, if one had none.
   bool was_planned = true;      // False if the search was stopped while planning its trials.
   bool lacks_sites = false;     // The lock sent no command at which a fault could be tried.
@@ -124,7 +125,9 @@ struct SearchResult {
   std::size_t count(PlannedRun::State state) const;
   // Returns true if the example has no cause, and a planned run that is still to come may name one.
   bool may_be_named_later(const Example& example) const;
-  // Returns why some planned trials were not tested, with advice where there is any. Returns "" if
+  engine::Coverage coverage() const;
+  std::string gap_text(engine::Gap gap) const;  // With advice where there is any.
+  // Returns why some planned trials were not tested. Returns "" if
   // all were tested, or if the search has stopped at a bug.
   std::string why_incomplete() const;
 };

@@ -146,7 +146,7 @@ class Shrinker {
                                           std::uint64_t seed) {
     ++runs_;
     const check::CheckResult& result = run.run(seed);
-    auto all = analysis::classify(scenario, run, result, finding_.check);
+    auto all = engine::classify(scenario, run, result, finding_.check);
     // A smaller trial may show the command of a finding that had only a call.
     const auto same = std::ranges::find_if(all, [this](const check::Finding& one) {
       return check::begins_with_words(one.key(), finding_.key()) &&

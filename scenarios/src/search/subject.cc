@@ -5,8 +5,8 @@
 
 #include "reports/check/diagnosis/record.h"
 #include "reports/check/thresholds.h"
-#include "scenarios/src/analysis/classify.h"
 #include "scenarios/src/clients/external/capabilities.h"
+#include "scenarios/src/engine/classify.h"
 #include "scenarios/src/model/distribution.h"
 #include "scenarios/src/model/files/file_text.h"
 #include "scenarios/src/model/json/overrides.h"
@@ -31,6 +31,7 @@ void remove_faults_and_expectations(model::Scenario& scenario) {
   scenario.negative_controls.clear();
   scenario.expect.clear();
   scenario.expect_causes.clear();
+  scenario.has_recorded_faults = false;
   scenario.guarded_server.persistence = model::Persistence::none;
   scenario.live = false;
   scenario.checks_handover = true;
@@ -89,8 +90,8 @@ void keep_shared_keys(Subject& subject, Json document) {
   if (has_limit && !subject.workload) subject.ignored.emplace_back("until");
   subject.aborts_on_loss = document.value("abort_on_loss", false);
   document.erase("abort_on_loss");
-  for (const char* key :
-       {"$schema", "source", "worlds", "live_scale", "min_checked", "finding", "accept"}) {
+  for (const char* key : {"$schema", "source", "worlds", "live_scale", "min_checked",
+                          "recorded_faults", "finding", "accept"}) {
     document.erase(key);
   }
   if (!subject.scenario.application) document.erase("clients");
@@ -110,16 +111,6 @@ void keep_shared_keys(Subject& subject, Json document) {
                                                /*allow_exceptions=*/true, /*ignore_comments=*/true);
   }
   subject.setup = document.dump();
-}
-
-void read_accepted(const model::Value& accept, Subject& subject, model::Errors& errors) {
-  for (const model::Member& member : accept.members) {
-    subject.accepted.push_back({member.key, member.value.text});
-    if (const auto& unknown = subject.accepted.back().name.unknown) {
-      errors.add(member.origin, R"(unknown finding "{}"{})", *unknown,
-                 model::suggestion(*unknown, check::all_names()));
-    }
-  }
 }
 
 // Runs the scenario's clients, to learn their keys and how long they are active.
@@ -259,7 +250,6 @@ std::variant<Subject, std::vector<model::ParseError>> parse_subject(
   if (auto* problems = std::get_if<std::vector<model::ParseError>>(&parsed)) return *problems;
   subject.scenario = std::get<model::Scenario>(std::move(parsed));
   remove_faults_and_expectations(subject.scenario);
-  if (const model::Value* accept = located->find("accept")) read_accepted(*accept, subject, errors);
   if (!errors.empty()) return errors.sorted();
 
   const model::Scenario& scenario = subject.scenario;
@@ -284,12 +274,6 @@ std::variant<Subject, std::vector<model::ParseError>> parse_subject(
   if (!scenario.application) add_unchecked_copy(subject.scenario, document);
   keep_shared_keys(subject, std::move(document));
   return subject;
-}
-
-std::string Subject::why_accepted(const check::Finding& finding) const {
-  const auto entry =
-      std::ranges::find_if(accepted, [&](const Accepted& one) { return one.name.covers(finding); });
-  return entry == accepted.end() ? "" : entry->reason;
 }
 
 }  // namespace holdfast::search

@@ -67,15 +67,8 @@ struct Subject {
   bool has_fixed_key = false;   // The lock cannot hold a second key independently of the first.
   bool answers_held = true;     // False for a driver whose library has no held().
   bool aborts_on_loss = false;  // The file's "abort_on_loss", which the planned callers follow.
-  struct Accepted {
-    std::string written, reason;
-    check::FindingName name{written};
-  };
-  std::vector<Accepted> accepted = {};  // The file's "accept".
 
-  // Returns the reason for which the file accepts the finding, or "".
-  std::string why_accepted(const check::Finding& finding) const;
-  bool accepts(const check::Finding& finding) const { return !why_accepted(finding).empty(); }
+  bool accepts(const check::Finding& finding) const { return scenario.accepts(finding); }
 
   // Returns the resource that the planned callers read and write, or null if the file has none. It
   // is the one that fencing protects least.

@@ -72,11 +72,12 @@ std::string render_caveats(const SearchResult& result) {
         "not checked, because the file's latency or replication lag can make any request time out");
   }
   if (const auto check = result.checked.find("final-check");
-      check != result.checked.end() && check->second < result.runs) {
-    text += row("check", "gave no result in " + counted(result.runs - check->second, "run"));
+      check != result.checked.end() && check->second < result.totals.runs) {
+    text += row("check", "gave no result in " + counted(result.totals.runs - check->second, "run"));
   }
-  if (result.ttl_margin > 0) text += row("TTL", analysis::ttl_margin_text(result.ttl_margin));
-  for (const std::string& warning : result.version_warnings) text += row("warning", warning);
+  if (result.totals.ttl_margin > 0)
+    text += row("TTL", analysis::ttl_margin_text(result.totals.ttl_margin));
+  for (const std::string& warning : result.totals.version_warnings) text += row("warning", warning);
 
   if (result.unfinished == 0) return text;
   return text + row("unfinished", counted(result.unfinished, "run") + " (invalid or too long)");
@@ -106,7 +107,7 @@ std::string render_live_results(const Table& table, const std::string& of_file) 
 // States in one sentence what the search covered, and adds the caveats.
 std::string brief_coverage(const SearchResult& result) {
   const std::size_t sites = Tried(result).sites.size();
-  std::string text = "Covered " + counted(result.runs, "run");
+  std::string text = "Covered " + counted(result.totals.runs, "run");
   if (sites > 0) text += ", with faults at " + counted(sites, "command");
   return text + ". This is not a proof of safety.\n" + render_caveats(result);
 }
@@ -162,7 +163,7 @@ std::string render_overview(const Exploration& search, bool is_verbose) {
         "file.\n";
   }
 
-  if (!search.unchecked.empty() && search.why_failed().empty()) {
+  if (!search.unchecked.empty() && search.has_passed()) {
     text += "Not checked:\n";
     for (const Unchecked& one : search.unchecked) text += row(one.what, one.advice);
   }
@@ -254,13 +255,13 @@ std::string render_tables(const std::vector<Exploration>& explorations) {
 }
 
 std::string render_coverage(const SearchResult& result) {
-  const std::string work = result.jobs > 0
-                               ? counted(result.jobs, "job")
+  const std::string work = result.totals.jobs > 0
+                               ? counted(result.totals.jobs, "job")
                                : fmt::format("{}, {} of them while another client wanted the lock",
-                                             counted(result.grants, "acquisition"),
-                                             report::grouped(result.contended_grants));
+                                             counted(result.totals.grants, "acquisition"),
+                                             report::grouped(result.totals.contended_grants));
   std::string text = fmt::format("Covered {} with {}. This is coverage, not a proof of safety:\n",
-                                 counted(result.runs, "run"), work);
+                                 counted(result.totals.runs, "run"), work);
 
   const Tried tried(result);
   text += row("fault places", counted(tried.sites.size(), "use") + tried.commands_text());
@@ -270,13 +271,14 @@ std::string render_coverage(const SearchResult& result) {
   const auto kinds = std::views::keys(result.faults);
   const std::uint64_t planned = result.planned.size() - result.count(PlannedRun::State::not_run);
   text +=
-      row("random runs", result.runs > planned ? report::grouped(result.runs - planned) : "none");
+      row("random runs",
+          result.totals.runs > planned ? report::grouped(result.totals.runs - planned) : "none");
   text += row("all faults", kinds.empty() ? "none" : fmt::format("{}", fmt::join(kinds, ", ")));
 
   // Name the checks that the user could expect, but that no run checked.
   std::vector<std::string> missed;
   for (const check::CheckInfo& check : check::all_checks()) {
-    const bool applies_to_all = result.jobs == 0 && !check.needs(check::kDeclaration) &&
+    const bool applies_to_all = result.totals.jobs == 0 && !check.needs(check::kDeclaration) &&
                                 !check.needs(check::kDriver) && !check.needs(check::kApplication);
     if (applies_to_all && !result.checked.contains(std::string(check.name))) {
       missed.emplace_back(check.name);

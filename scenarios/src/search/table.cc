@@ -12,8 +12,9 @@
 #include "reports/check/thresholds.h"
 #include "reports/explain/harm.h"
 #include "reports/render/escape.h"
-#include "scenarios/src/analysis/batch.h"
 #include "scenarios/src/analysis/fixes.h"
+#include "scenarios/src/analysis/labels.h"
+#include "scenarios/src/analysis/recorded_runs.h"
 #include "scenarios/src/model/files/checkout.h"
 #include "scenarios/src/model/files/file_text.h"
 #include "scenarios/src/search/shrink.h"
@@ -262,7 +263,7 @@ std::optional<Table> make_table(const Subject& subject, const SearchResult& resu
               .is_filtered = options.filter.removes_planned_trials(),
               .rows = std::vector<TableRow>(rows.size())};
   std::atomic<bool> is_complete = true;
-  analysis::for_each_index(rows.size(), options.jobs, [&](std::size_t i) {
+  engine::for_each_index(rows.size(), options.jobs, [&](std::size_t i) {
     options.on_progress("repeating the worst runs for the table");
     const auto build = [&] { table.rows[i] = RowBuilder(subject, result, rows[i]).build(); };
     if (!util::run_unless(options.should_stop, build)) is_complete = false;

@@ -11,14 +11,14 @@ namespace {
 using std::chrono::steady_clock;
 
 std::atomic<steady_clock::time_point> end_of_all_work = steady_clock::time_point::max();
-thread_local const std::function<bool()>* stop_condition = nullptr;
+thread_local const std::function<bool()>* thread_condition = nullptr;
 
 }  // namespace
 
 bool run_unless(const std::function<bool()>& should_stop, const std::function<void()>& work) {
   if (should_stop()) return false;
-  const auto restore = [outer = std::exchange(stop_condition, &should_stop)](const void*) {
-    stop_condition = outer;
+  const auto restore = [outer = std::exchange(thread_condition, &should_stop)](const void*) {
+    thread_condition = outer;
   };
   const std::unique_ptr<const void, decltype(restore)> scope(&work, restore);
 
@@ -30,8 +30,13 @@ bool run_unless(const std::function<bool()>& should_stop, const std::function<vo
   }
 }
 
+std::function<bool()> stop_condition() {
+  if (thread_condition != nullptr) return *thread_condition;
+  return [] { return false; };
+}
+
 void check_for_stop() {
-  const bool is_wanted = stop_condition != nullptr && (*stop_condition)();
+  const bool is_wanted = thread_condition != nullptr && (*thread_condition)();
   if (is_wanted || steady_clock::now() >= end_of_all_work.load()) throw Stopped();
 }
 

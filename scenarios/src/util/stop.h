@@ -14,6 +14,9 @@ struct Stopped {};
 // at a check_for_stop() of this thread.
 bool run_unless(const std::function<bool()>& should_stop, const std::function<void()>& work);
 
+// Returns the `should_stop` of this thread's innermost run_unless(), or one that is never true.
+std::function<bool()> stop_condition();
+
 // Throws Stopped if the work of this thread is to be abandoned. Code that can take long calls this
 // many times per second.
 void check_for_stop();

@@ -8,9 +8,9 @@
 #include <string>
 #include <vector>
 
-#include "scenarios/src/analysis/batch.h"
 #include "scenarios/src/analysis/expectations.h"
 #include "scenarios/src/analysis/negative_controls.h"
+#include "scenarios/src/analysis/recorded_runs.h"
 #include "scenarios/src/model/read/parse.h"
 #include "scenarios/src/worlds/simulated/sim_run.h"
 
@@ -50,16 +50,14 @@ class Catalogue : public testing::TestWithParam<std::string> {};
 TEST_P(Catalogue, MeetsItsExpectationsInTheSimulatedWorld) {
   const Scenario scenario = parse(GetParam());
   if (!scenario.sim) return;
-  const std::atomic<bool> stop{false};
-  const auto batch = analysis::run_seeds(scenario, 1, 50, 1, stop);
-  const auto result = analysis::conclude(scenario, history::World::sim, 1, batch);
+  const auto tally = engine::tally_seeds(scenario, {1, 50});
+  const auto result = analysis::conclude(scenario, history::World::sim, 1, tally);
   EXPECT_TRUE(result.met) << summary(result);
 }
 
 TEST_P(Catalogue, NegativeControlsFail) {
   const Scenario scenario = parse(GetParam());
 
-  const std::atomic<bool> stop{false};
   EXPECT_EQ(analysis::uncaught_control(scenario, 50, stop), "");
 }
 

@@ -6,8 +6,8 @@
 #include <set>
 
 #include "reports/explain/explain.h"
-#include "scenarios/src/analysis/batch.h"
-#include "scenarios/src/analysis/classify.h"
+#include "scenarios/src/analysis/recorded_runs.h"
+#include "scenarios/src/engine/classify.h"
 #include "scenarios/src/model/read/parse.h"
 
 namespace holdfast::analysis {
@@ -42,7 +42,7 @@ struct Overlap {
     const model::Scenario parsed = scenario();
     const report::ViolationRun run = record_violation(parsed, 1, "");
     const std::string_view labelled =
-        classify(parsed, run.history, run.check_result, kOverlap).at(0).entry().name;
+        engine::classify(parsed, run.history, run.check_result, kOverlap).at(0).entry().name;
     EXPECT_EQ(report::explain(run.history, run.check_result, kOverlap).finding.entry().name,
               labelled);
     return labelled;
@@ -71,7 +71,8 @@ TEST(Diagnosis, ShortSlewOfTheServerIsNoWrongDeadline) {
       Overlap{.claim = "deadline", .faults = R"({ "clock": "n1", "slew": "10ms", "at": "0s" })"}
           .scenario();
   const report::ViolationRun run = record_violation(scenario, 1, "");
-  EXPECT_EQ(classify(scenario, run.history, run.check_result).at(0).title(), "server-clock");
+  EXPECT_EQ(engine::classify(scenario, run.history, run.check_result).at(0).title(),
+            "server-clock");
 }
 
 TEST(Diagnosis, ClockThatErrsInTheSafeDirectionExcusesNothing) {
@@ -93,7 +94,7 @@ TEST(Diagnosis, ShortTtlIsHarmlessIfTheKeyOutlastsTheDeadline) {
                                                                     "reconnect.json"));
   for (std::uint64_t seed = 1; seed <= 20; ++seed) {
     const report::ViolationRun run = record_violation(scenario, seed, "");
-    EXPECT_EQ(classify(scenario, run.history, run.check_result).at(0).title(), "long-work");
+    EXPECT_EQ(engine::classify(scenario, run.history, run.check_result).at(0).title(), "long-work");
   }
 }
 
@@ -115,9 +116,9 @@ TEST(Diagnosis, MistakeInAnUnusualCallIsAnotherFinding) {
   check::Finding deleted;
   deleted.cause = Cause::deleted_by_owner;
   deleted.harmed = check::Property::mutual_exclusion;
-  EXPECT_EQ(deleted.group(), "bug-deleted-by-owner");
+  EXPECT_EQ(deleted.slug(), "bug-deleted-by-owner");
   deleted.call = report::LockCall::renewal;
-  EXPECT_EQ(deleted.group(), "bug-deleted-by-owner-in-renewal");
+  EXPECT_EQ(deleted.slug(), "bug-deleted-by-owner-in-renewal");
 }
 
 }  // namespace

@@ -5,6 +5,8 @@
 
 #include <map>
 
+#include "scenarios/src/engine/gate.h"
+
 namespace holdfast::analysis {
 namespace {
 
@@ -12,6 +14,7 @@ using check::Check;
 using check::CheckResult;
 using check::RunVerdict;
 using check::State;
+using engine::Tally;
 using model::Expectation;
 
 struct RunOutcome {
@@ -22,7 +25,7 @@ struct RunOutcome {
 report::ScenarioResult concluded(const std::vector<RunOutcome>& runs, Expectation expected) {
   model::Scenario scenario;
   scenario.expect["lease-exclusion"] = expected;
-  BatchResult batch;
+  Tally tally;
   history::History history;
   for (const RunOutcome& run : runs) {
     ++history.setup.seed;
@@ -31,9 +34,9 @@ report::ScenarioResult concluded(const std::vector<RunOutcome>& runs, Expectatio
     check_result.vacuous_reason = run.vacuous_reason;
     const bool violated = run.verdict == RunVerdict::violated;
     check_result[Check::lease_exclusion].state = violated ? State::violated : State::held;
-    batch.add(history, check_result);
+    tally.add(Tally::of_run(scenario, history, check_result));
   }
-  return conclude(scenario, history::World::sim, 1, batch);
+  return conclude(scenario, history::World::sim, 1, tally);
 }
 
 TEST(Expectations, ViolatedRequiresViolationInEveryRun) {
@@ -60,15 +63,16 @@ TEST(Expectations, CanBeViolatedAcceptsVacuousViolation) {
 
 TEST(Expectations, OutcomeDoesNotCoverAnotherKindOfFailureOfTheSameHolder) {
   model::Scenario scenario;
-  scenario.expect["mutual-exclusion"] = Expectation::outcome;
+  scenario.expect["mutual-exclusion"] = Expectation::violated;
+  scenario.outcome_text = "two holders";
   check::Finding finding;
   finding.first_actor = 1;
   finding.first_grant = 1;
   CheckResult run;
   run[Check::mutual_exclusion] = {.state = State::violated, .findings = {finding}};
   run[Check::key_left_behind] = run[Check::validity] = run[Check::mutual_exclusion];
-  EXPECT_TRUE(is_expected(scenario, run, Check::validity));
-  EXPECT_FALSE(is_expected(scenario, run, Check::key_left_behind));
+  EXPECT_FALSE(engine::is_unexpected(scenario, run, Check::validity));
+  EXPECT_TRUE(engine::is_unexpected(scenario, run, Check::key_left_behind));
 }
 
 TEST(Expectations, VacuousRunsAreNotChecked) {
@@ -84,7 +88,7 @@ report::ScenarioResult injected_in(int runs, int of_all) {
   model::Scenario scenario;
   scenario.faults.emplace_back().target = "A";
   scenario.faults[0].when.probability_ppm = 100;
-  BatchResult batch;
+  Tally tally;
   for (int i = 0; i < of_all; ++i) {
     history::History history;
     history.setup.seed = static_cast<std::uint64_t>(i) + 1;
@@ -92,9 +96,9 @@ report::ScenarioResult injected_in(int runs, int of_all) {
     if (i < runs) check_result.random_faults = {1};
     check_result.verdict = RunVerdict::no_violation;
     check_result[Check::mutual_exclusion].state = State::held;
-    batch.add(history, check_result);
+    tally.add(Tally::of_run(scenario, history, check_result));
   }
-  return conclude(scenario, history::World::sim, 1, batch);
+  return conclude(scenario, history::World::sim, 1, tally);
 }
 
 TEST(Expectations, RandomFaultMustTakeEffectAtLeastOnce) {
@@ -108,21 +112,21 @@ TEST(Expectations, RandomFaultMustTakeEffectAtLeastOnce) {
   EXPECT_NE(never.not_met_reason.find("took effect in no run"), std::string::npos);
 }
 
-TEST(Expectations, BatchesMergeInAnyOrder) {
+TEST(Expectations, TalliesMergeInAnyOrder) {
   history::History history;
   CheckResult check_result;
   check_result.verdict = RunVerdict::violated;
-  BatchResult parts[2];
+  Tally parts[2];
   for (std::uint64_t seed : {2U, 1U}) {
     history.setup.seed = seed;
     check_result.vacuous_reason = seed == 1 ? "first" : "second";
-    parts[seed - 1].add(history, check_result);
+    parts[seed - 1].add(Tally::of_run({}, history, check_result));
   }
-  BatchResult forwards = parts[0], backwards = parts[1];
+  Tally forwards = parts[0], backwards = parts[1];
   forwards.add(parts[1]);
   backwards.add(parts[0]);
-  for (const BatchResult& sum : {forwards, backwards}) {
-    EXPECT_EQ(sum.statistics.violated_vacuous, 2U);
+  for (const Tally& sum : {forwards, backwards}) {
+    EXPECT_EQ(sum.violated_vacuous, 2U);
     EXPECT_EQ(sum.vacuous_reason, "first");
   }
 }
@@ -133,7 +137,7 @@ report::ScenarioResult run_checked(const std::vector<std::map<Check, State>>& ru
                                    const std::string& why = "no contention") {
   model::Scenario scenario;
   scenario.expect = expect;
-  BatchResult batch;
+  Tally tally;
   history::History history;
   for (const auto& states : runs) {
     ++history.setup.seed;
@@ -144,9 +148,9 @@ report::ScenarioResult run_checked(const std::vector<std::map<Check, State>>& ru
       check_result[check].state = state;
       if (state == State::violated) check_result.verdict = RunVerdict::violated;
     }
-    batch.add(history, check_result);
+    tally.add(Tally::of_run(scenario, history, check_result));
   }
-  return conclude(scenario, history::World::sim, 1, batch);
+  return conclude(scenario, history::World::sim, 1, tally);
 }
 
 TEST(Expectations, ExpectedInvariantsMustBeChecked) {
@@ -208,15 +212,15 @@ TEST(Expectations, VerdictMentionsAGapInTheKeysButNoOtherSharedReason) {
     CheckResult check_result;
     check_result.verdict = RunVerdict::no_violation;
     for (check::Status& status : check_result.statuses) status.why = "REASON";
-    BatchResult batch;
-    batch.add(history, check_result);
-    EXPECT_EQ(conclude({}, history::World::sim, 1, batch).verdict_text.ends_with("REASON"),
+    Tally tally;
+    tally.add(Tally::of_run({}, history, check_result));
+    EXPECT_EQ(conclude({}, history::World::sim, 1, tally).verdict_text.ends_with("REASON"),
               has_gap);
   }
 }
 
 TEST(Expectations, VerdictPointsToABugBehindDesignLimits) {
-  BatchResult batch;
+  Tally tally;
   history::History history;
   for (history.setup.seed = 2; history.setup.seed <= 4; ++history.setup.seed) {
     CheckResult check_result;
@@ -224,9 +228,9 @@ TEST(Expectations, VerdictPointsToABugBehindDesignLimits) {
     check_result[Check::mutual_exclusion].state = State::violated;
     check::Finding& finding = check_result[Check::mutual_exclusion].findings.emplace_back();
     if (history.setup.seed == 3) finding.harmed = check::Property::mutual_exclusion;
-    batch.add(history, check_result);
+    tally.add(Tally::of_run({}, history, check_result));
   }
-  const auto result = conclude({}, history::World::sim, 2, batch);
+  const auto result = conclude({}, history::World::sim, 2, tally);
   EXPECT_EQ(result.verdict_text, "violated in 3 of 3; seed 3 shows a bug");
   EXPECT_EQ(result.checks[0].first_violated_seed, 2U);
 }
@@ -245,15 +249,15 @@ TEST(Expectations, LiveVerdictShowsTheExceptionOfAnUnservedDriver) {
   check_result.verdict = RunVerdict::no_violation;
   check_result.grants = 1;
   check_result.unserved.push_back({failed.actor, failed.resource});
-  BatchResult batch;
-  batch.add(history, check_result);
+  Tally tally;
+  tally.add(Tally::of_run({}, history, check_result));
   EXPECT_TRUE(
-      conclude({}, history::World::live, 1, batch).verdict_text.ends_with("[connection closed]"));
+      conclude({}, history::World::live, 1, tally).verdict_text.ends_with("[connection closed]"));
 }
 
 // A lock that is never granted violates no safety check, so the verdict must point it out.
 TEST(Expectations, VerdictListsUnservedClients) {
-  BatchResult batch;
+  Tally tally;
   history::History history;
   for (const char* name : {"A", "B", "C", "D", "E"}) history.actors.intern(name);
   const auto lock = static_cast<history::ResourceId>(history.resources.intern("jobs/42"));
@@ -262,8 +266,8 @@ TEST(Expectations, VerdictListsUnservedClients) {
     CheckResult check_result;
     check_result.verdict = RunVerdict::no_violation;
     for (const auto actor : unserved) check_result.unserved.push_back({actor, lock});
-    batch.add(history, check_result);
-    const std::string text = conclude({}, history::World::sim, 1, batch).verdict_text;
+    tally.add(Tally::of_run({}, history, check_result));
+    const std::string text = conclude({}, history::World::sim, 1, tally).verdict_text;
     return text.substr(text.find("grants") + 6);
   };
   EXPECT_EQ(verdict_after({}), "");
@@ -282,24 +286,24 @@ TEST(Expectations, VerdictListsUnservedClients) {
   event(history::Kind::node_crashed, "n1");
   const auto replica = static_cast<history::NodeId>(history.nodes.intern("n1r"));
   history.setup.nodes.push_back({replica, history.events[0].node, false});
-  BatchResult once;
-  std::swap(batch, once);
+  Tally once;
+  std::swap(tally, once);
   EXPECT_EQ(verdict_after({2}),
             "; B never got the lock jobs/42; n1 crashed and no replica was promoted");
   event(history::Kind::node_promoted, "n1r");
-  batch = {};
+  tally = {};
   EXPECT_EQ(verdict_after({2}), "; B never got the lock jobs/42");
-  batch = {};
+  tally = {};
   EXPECT_EQ(verdict_after({1, 2, 3, 4, 5}), "; A, B, C and 2 more never got the lock jobs/42");
   // The verdict mentions that the failover lost no key, which explains the absence of a violation.
   history.setup.locks.emplace_back().resource = lock;
   history.events.insert(history.events.begin(),
                         {.kind = history::Kind::key_set, .node = replica, .resource = lock});
-  batch = {};
+  tally = {};
   EXPECT_EQ(verdict_after({}), "; n1r had the lock when it was promoted");
   history.events.insert(history.events.begin() + 1,
                         {.kind = history::Kind::key_expired, .node = replica, .resource = lock});
-  batch = {};
+  tally = {};
   EXPECT_EQ(verdict_after({}), "");
 }
 

@@ -9,7 +9,7 @@
 #include "reports/render/formats.h"
 #include "reports/render/html.h"
 #include "reports/render/terminal.h"
-#include "scenarios/src/analysis/batch.h"
+#include "scenarios/src/analysis/recorded_runs.h"
 #include "scenarios/src/analysis/replays.h"
 #include "scenarios/src/model/read/parse.h"
 

@@ -3,7 +3,7 @@
 
 #include <algorithm>
 
-#include "scenarios/src/analysis/batch.h"
+#include "scenarios/src/analysis/recorded_runs.h"
 #include "scenarios/src/model/read/parse.h"
 #include "sim/core/message_log.h"
 

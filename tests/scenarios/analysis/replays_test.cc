@@ -7,7 +7,7 @@
 #include <variant>
 #include <vector>
 
-#include "scenarios/src/analysis/batch.h"
+#include "scenarios/src/analysis/recorded_runs.h"
 #include "scenarios/src/model/read/parse.h"
 
 namespace holdfast::analysis {

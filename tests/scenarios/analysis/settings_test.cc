@@ -73,13 +73,13 @@ std::string behaviour(const Json& document) {
   }
   const auto& scenario = std::get<model::Scenario>(parsed);
   simulated::SimRun run(scenario);
-  analysis::BatchResult batch;
-  batch.add(run.history(), run.run(1));
+  const auto tally = engine::Tally::of_run(scenario, run.history(), run.run(1));
   std::string text =
-      analysis::conclude(scenario, history::World::sim, 1, batch).met ? "met" : "not met";
-  text += analysis::uncaught_control(scenario, 1, false);
-  for (const auto& count : batch.statistics.checks)
-    text += fmt::format(" {}/{}", count.held, count.violated);
+      analysis::conclude(scenario, history::World::sim, 1, tally).met ? "met" : "not met";
+  model::Scenario once = scenario;
+  once.seeds = 1;
+  text += analysis::uncaught_control(once);
+  for (const auto& count : tally.checks) text += fmt::format(" {}/{}", count.held, count.violated);
   for (const history::Event& e : run.history().events) {
     if (e.kind <= acquire_called || e.kind > command_executed || e.is(release_called)) continue;
     text += fmt::format("\n{} {} {} {} {} {} {}", e.at, static_cast<int>(e.kind), e.actor, e.node,

@@ -3,7 +3,7 @@
 #include <gtest/gtest.h>
 
 #include "reports/render/picture.h"
-#include "scenarios/src/analysis/batch.h"
+#include "scenarios/src/analysis/recorded_runs.h"
 #include "scenarios/src/model/read/parse.h"
 
 namespace holdfast::analysis {

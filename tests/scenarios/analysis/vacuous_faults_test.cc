@@ -211,12 +211,11 @@ TEST(VacuousFaults, UnreachedFailpointReportsWhyTheAcquireFailed) {
                 { "pause": "A", "on": { "client": "A", "point": "acquired" }, "for": "20s" } ],
     "until": "60s" })");
   simulated::SimRun run(scenario);
-  BatchResult batch;
   const check::CheckResult& check_result = run.run(1);
-  batch.add(run.history(), check_result);
-  EXPECT_TRUE(batch.vacuous_reason.ends_with(
+  const auto tally = engine::Tally::of_run(scenario, run.history(), check_result);
+  EXPECT_TRUE(tally.vacuous_reason.ends_with(
       "first acquire) did not fire; A never got the lock k: no_replica_ack"))
-      << batch.vacuous_reason;
+      << tally.vacuous_reason;
 }
 
 }  // namespace

@@ -124,7 +124,7 @@ TEST(Starter, ParsesAndSupportsBothWorlds) {
   EXPECT_EQ(scenario.name, "my-lock");
   EXPECT_TRUE(scenario.sim);
   EXPECT_TRUE(scenario.live);
-  EXPECT_EQ(scenario.expect.at("mutual-exclusion"), Expectation::outcome);
+  EXPECT_EQ(scenario.expect.at("mutual-exclusion"), Expectation::violated);
   EXPECT_GT(std::count(text.begin(), text.end(), '\n'), 40) << "it is commented";
 }
 

@@ -53,7 +53,7 @@ std::optional<Example> first_bug(const Subject& subject, std::uint64_t runs) {
   };
   const SearchResult result = search(subject, options);
   EXPECT_EQ(result.unfinished, 0U);
-  EXPECT_GT(result.grants, 0U);
+  EXPECT_GT(result.totals.grants, 0U);
   if (group.empty()) return std::nullopt;
   return shrink(subject, result.examples.at(group), [] { return false; });
 }
@@ -68,7 +68,7 @@ void expect_small_bug(const Subject& subject) {
 
 void expect_no_bug(const Subject& subject, std::uint64_t runs) {
   const auto bug = first_bug(subject, runs);
-  if (bug) FAIL() << bug->finding.group() << "\n" << subject.file_text(bug->trial);
+  if (bug) FAIL() << bug->finding.slug() << "\n" << subject.file_text(bug->trial);
 }
 
 std::string renewal(const std::string& every, const std::string& ttl = "$lease_ms") {
@@ -88,7 +88,7 @@ std::uint64_t fingerprint_of(const Scenario& scenario) {
 std::vector<std::string> fault_summaries(const Scenario& scenario) {
   std::vector<std::string> all;
   for (const model::FaultSpec& fault : scenario.faults) {
-    all.push_back(fault.describe() + (fault.in_trace ? " in a trace, " : ", ") +
+    all.push_back(fault.describe() + (fault.is_recorded ? " in a trace, " : ", ") +
                   std::to_string(fault.duration.value_or(Duration()).count()));
   }
   return all;
@@ -291,12 +291,12 @@ TEST(Classify, SeparatesBugsFromLimitsInTheCatalogue) {
   for (const std::string& file : model::catalogue_files(kScenarios + "catalogue")) {
     const auto model = std::get<Scenario>(model::parse_file(file));
     simulated::SimRun run(model);
-    const auto violations = analysis::classify(model, run.history(), run.run(1));
+    const auto violations = engine::classify(model, run.history(), run.run(1));
     if (violations.empty()) continue;
     EXPECT_TRUE(model.lock.protocol() || violations.front().is_limit())
-        << file << ": " << violations.front().group();
+        << file << ": " << violations.front().slug();
     if (!expected.contains(model.name)) continue;
-    EXPECT_EQ(violations.front().group(), expected.at(model.name));
+    EXPECT_EQ(violations.front().slug(), expected.at(model.name));
     ++compared;
   }
   EXPECT_EQ(compared, expected.size());
@@ -413,7 +413,7 @@ const SearchOptions kPlannedOnly{.has_random_runs = false};
 TEST(PlannedTrials, FindTheGapBetweenTwoCommandsAndNameItsSite) {
   const SearchResult broken = search(with_protocol("get-then-del"), kPlannedOnly);
   EXPECT_EQ(broken.why_incomplete(), "");
-  EXPECT_EQ(broken.runs, broken.planned.size());
+  EXPECT_EQ(broken.totals.runs, broken.planned.size());
   const auto first =
       std::ranges::find(broken.planned, "bug-deleted-by-non-owner", &PlannedRun::worst);
   ASSERT_NE(first, broken.planned.end());

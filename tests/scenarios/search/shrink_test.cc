@@ -71,7 +71,7 @@ TEST(Shrinker, ReplacesAPauseWithinARoundTripByALostReply) {
   const model::Scenario scenario = subject.parse(example.trial).value();
   simulated::SimRun run(scenario);
   const check::CheckResult& result = run.run(example.seed);
-  example.finding = analysis::classify(scenario, run, result, check::Check::progress).at(0);
+  example.finding = engine::classify(scenario, run, result, check::Check::progress).at(0);
 
   const Example shrunk = shrink(subject, example, [] { return false; });
   EXPECT_TRUE(shrunk.finding.is_bug());

@@ -57,7 +57,7 @@ std::string describe(const Search& search, const model::Scenario& scenario,
   const auto shrunk = search::shrink(*search.subject, example, [] { return false; });
   const auto found = search.subject->parse(shrunk.trial).value_or(model::Scenario());
   return fmt::format("{:6} {:7}  {}: {} ({})", found.faults.size(), found.clients.size(),
-                     found.name, shrunk.finding.group(), name(bug.check));
+                     found.name, shrunk.finding.slug(), name(bug.check));
 }
 
 // The search would follow a lead up, and a protocol's reliance on the wall clock is never a bug.
@@ -81,7 +81,7 @@ bool print_first_bug(double cpu_seconds, const std::string& protocol) {
     const check::CheckResult& result = run.run(search::kTrialSeed);
     ++runs;
 
-    const auto violations = analysis::classify(*scenario, run.history(), result);
+    const auto violations = engine::classify(*scenario, run.history(), result);
     if (const auto bug = std::ranges::find_if(violations, is_mistake); bug != violations.end()) {
       const std::string until_found = effort();
       fmt::print("{} {}\n", until_found, describe(next, *scenario, *bug));

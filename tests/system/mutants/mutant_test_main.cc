@@ -17,8 +17,8 @@
 #include <vector>
 
 #include "reports/check/checker.h"
-#include "scenarios/src/analysis/batch.h"
 #include "scenarios/src/analysis/expectations.h"
+#include "scenarios/src/engine/tally.h"
 #include "scenarios/src/model/read/parse.h"
 #include "scenarios/src/worlds/simulated/sim_run.h"
 #include "tests/support/catalogue.h"
@@ -56,25 +56,26 @@ bool expects(const Scenario& scenario, const std::string& check) {
 // because they often occur only with the bug.
 bool check_control(const NegativeControl& control, Scenario scenario, bool mutated) {
   if (!mutated) scenario.required_facts.clear();
-  analysis::BatchResult batch;
+  engine::Tally tally;
   simulated::SimRun run(scenario);
   for (std::uint64_t seed = 1; seed <= kSeeds; ++seed) {
     const check::CheckResult& result = run.run(seed);
-    batch.add(run.history(), check::with_lock_core_rules(run.history(), result));
+    tally.add(engine::Tally::of_run(scenario, run.history(),
+                                    check::with_lock_core_rules(run.history(), result)));
   }
 
   bool good = true;
   bool distinguishes = false;
   std::printf("%s: %s: %llu of %llu runs checked\n", scenario.name.c_str(), control.name.c_str(),
-              static_cast<unsigned long long>(batch.statistics.checked),
-              static_cast<unsigned long long>(batch.statistics.runs));
-  if (batch.statistics.checked == 0) good = fail("no run was checked: " + batch.vacuous_reason);
+              static_cast<unsigned long long>(tally.checked),
+              static_cast<unsigned long long>(tally.totals.runs));
+  if (tally.checked == 0) good = fail("no run was checked: " + tally.vacuous_reason);
   for (const std::string& check : control.violates) {
-    const auto& count = batch.statistics.checks[check::find_check(check)];
+    const auto& count = tally.checks[check::find_check(check)];
     std::printf("  %s: violated in %llu, held in %llu; %s\n", check.c_str(),
                 static_cast<unsigned long long>(count.violated),
                 static_cast<unsigned long long>(count.held),
-                batch.not_checked_reasons[check::find_check(check)].c_str());
+                tally.not_checked_reasons[check::find_check(check)].c_str());
     const bool expected = expects(scenario, check);
     distinguishes = distinguishes || (!expected && (mutated || count.held > 0));
     if (mutated && count.violated == 0) good = fail("the bug does not violate " + check);

@@ -4,7 +4,7 @@
 
 #include <stdexcept>
 
-#include "scenarios/src/analysis/classify.h"
+#include "scenarios/src/engine/classify.h"
 #include "scenarios/src/model/files/file_text.h"
 #include "scenarios/src/search/random_faults.h"
 #include "scenarios/src/worlds/simulated/sim_run.h"
@@ -43,8 +43,8 @@ void run_trial(const search::Subject& subject, std::uint64_t number, Outcome& ou
 
   const auto bug = find_bug(scenario, run.history(), result);
   if (!bug || ++outcome.violation_count > 20) return;
-  const auto found = analysis::classify(scenario, run.history(), result);
-  const std::string group = found.empty() ? "retry_progress.h" : found.front().group();
+  const auto found = engine::classify(scenario, run.history(), result);
+  const std::string group = found.empty() ? "retry_progress.h" : found.front().slug();
   outcome.violations.push_back(
       {number, *bug, "// " + group + "\n" + subject.file_text(search::trial_text(scenario))});
 }

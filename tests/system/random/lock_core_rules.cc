@@ -3,7 +3,7 @@
 #include <algorithm>
 
 #include "reports/check/diagnosis/diagnose.h"
-#include "scenarios/src/analysis/classify.h"
+#include "scenarios/src/engine/classify.h"
 #include "tests/system/random/guarantees.h"
 #include "tests/system/random/retry_progress.h"
 
@@ -128,7 +128,7 @@ bool is_lead(const check::Finding& found) {
 
 std::optional<Check> find_bug(const model::Scenario& scenario, const history::History& history,
                               const check::CheckResult& result) {
-  const auto found = analysis::classify(scenario, history, result);
+  const auto found = engine::classify(scenario, history, result);
   if (!found.empty() && found.front().is_bug()) return found.front().check;
   if (!history.setup.all_claim(&history::LockClaims::tracks_leases)) return std::nullopt;
 

@@ -5,7 +5,7 @@
 #include <optional>
 
 #include "reports/check/checker.h"
-#include "scenarios/src/analysis/classify.h"
+#include "scenarios/src/engine/classify.h"
 #include "scenarios/src/model/model.h"
 
 namespace holdfast::random {

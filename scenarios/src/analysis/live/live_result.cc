@@ -9,11 +9,10 @@
 #include <holdfast/version.h>
 
 #include "reports/text/plain_text.h"
-#include "scenarios/src/analysis/classify.h"
-#include "scenarios/src/analysis/expectations.h"
 #include "scenarios/src/analysis/expected_milestones.h"
 #include "scenarios/src/analysis/fixes.h"
-#include "scenarios/src/analysis/related_violations.h"
+#include "scenarios/src/analysis/labels.h"
+#include "scenarios/src/engine/gate.h"
 #include "scenarios/src/model/requires.h"
 #include "scenarios/src/model/scale.h"
 #include "scenarios/src/traffic/secrets.h"
@@ -75,12 +74,11 @@ report::ViolationRun live_record(CheckedRun run, const RunPlan& plan) {
 }
 
 // Returns true if `seed` is the first with a kind of violation.
-bool is_first_example(const RunStatistics& statistics, std::uint64_t seed) {
-  const auto is_first = [seed](const RunStatistics::Count& count) {
-    return count.first_violated_seed == seed || count.first_unrelated_seed == seed ||
-           count.first_bug_seed == seed;
-  };
-  return std::ranges::any_of(statistics.checks, is_first);
+bool is_first_example(const engine::Tally& tally, std::uint64_t seed) {
+  return std::ranges::any_of(tally.checks, [seed](const engine::Tally::Count& count) {
+    return count.first_violated_seed == seed || count.first_unexpected_seed == seed ||
+           count.first_bug_seed == seed || count.first_unnamed_bug_seed == seed;
+  });
 }
 
 // A busy host may wake a client late when its lease ends. That can explain an overlap of critical
@@ -107,8 +105,7 @@ std::string inconclusive_reason(const model::Scenario& scenario, const CheckedRu
   bool woke_late = false;
   for (const check::Check check : check::kBySeverity) {
     const check::Status& status = run.check_result[check];
-    if (status.state != check::State::violated) continue;
-    if (is_expected(scenario, run.check_result, check)) continue;
+    if (!engine::is_unexpected(scenario, run.check_result, check)) continue;
     woke_late = check == check::Check::mutual_exclusion &&
                 std::ranges::all_of(status.findings, is_late_wake_up);
     if (!woke_late) return {};
@@ -137,7 +134,7 @@ report::ScenarioResult live_result(const model::Scenario& scenario, const RunPla
                                    live::LiveOptions options, const std::atomic<bool>& stop,
                                    history::History* last) {
   const auto start = std::chrono::steady_clock::now();
-  BatchResult batch;
+  engine::Tally tally;
   std::map<std::uint64_t, report::ViolationRun> examples;  // A live run cannot be replayed later.
   std::vector<report::ViolationRun> traces;
   std::string server, retry_reason, first_vacuous_reason;
@@ -148,21 +145,21 @@ report::ScenarioResult live_result(const model::Scenario& scenario, const RunPla
     // Ctrl-C also kills the servers and clients, so ignore the resulting failure.
     if (failed && stop) break;
 
-    batch.add(run.history, run.check_result, &scenario);
-    if (failed) batch.environment_failure = run.environment_failure;
-    if (batch.statistics.first_vacuous_seed == options.seed) {
+    tally.add(engine::Tally::of_run(scenario, run.history, run.check_result));
+    if (failed) tally.environment_failure = run.environment_failure;
+    if (tally.first_vacuous_seed == options.seed) {
       first_vacuous_reason = run.check_result.vacuous_reason;
     }
     if (server.empty()) server = run.history.setup.server;
 
     if (last != nullptr) *last = run.history;
     if (plan.trace && i == 0 && !failed) traces = {as_trace(live_record(run, plan))};
-    if (is_first_example(batch.statistics, options.seed)) {
+    if (is_first_example(tally, options.seed)) {
       examples[options.seed] = live_record(std::move(run), plan);
     }
   }
 
-  auto result = conclude(scenario, history::World::live, plan.first_seed, batch);
+  auto result = conclude_with_controls(scenario, history::World::live, plan, tally, stop);
   result.server = server;
   result.traces = std::move(traces);
   result.violations = witness_runs(result, [&](std::uint64_t seed) { return examples.at(seed); });
@@ -172,12 +169,11 @@ report::ScenarioResult live_result(const model::Scenario& scenario, const RunPla
   }
 
   // If the retries did not help, the result already states their reason.
-  const bool is_repetition = retry_reason == failure_headline(batch.environment_failure) ||
+  const bool is_repetition = retry_reason == failure_headline(tally.environment_failure) ||
                              retry_reason == first_vacuous_reason;
   if (!is_repetition) result.retry_reason = retry_reason;
 
-  check_completeness(scenario, plan, stop, result);
-  result.seconds = seconds_since(start);
+  result.seconds = engine::seconds_since(start);
   return result;
 }
 
@@ -187,8 +183,7 @@ bool may_be_caused_by_stall(Duration stall, const model::Scenario& scenario,
   bool has_unexpected = false;
   for (const Check check : check::kBySeverity) {
     const check::Status& status = check_result[check];
-    if (status.state != check::State::violated) continue;
-    if (analysis::is_expected(scenario, check_result, check)) continue;
+    if (!engine::is_unexpected(scenario, check_result, check)) continue;
     has_unexpected = true;
 
     // These checks do not depend on timing.

@@ -54,7 +54,8 @@ void copy_shared_keys(const Value& file, bool replaces, Value& document, Errors&
 
   for (const Member& one : file.members) {
     const bool is_default = one.key == "network" || one.key == "guarded" ||
-                            one.key == "abort_on_loss" || one.key == "worlds";
+                            one.key == "abort_on_loss" || one.key == "worlds" ||
+                            one.key == "accept";
     if (is_deployment(one) || (is_default && document.find(one.key) == nullptr)) {
       document.members.push_back(one);
     }

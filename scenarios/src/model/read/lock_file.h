@@ -15,6 +15,7 @@ bool include_lock_file(Value& document, Scenario& scenario, Errors& errors);
 // its lock file.
 const std::string& file_at(const Origin& origin, const Scenario& scenario);
 
+// Returns true if the scenario's lock comes from another file.
 inline bool has_lock_file(const Scenario& scenario) {
   return file_at(scenario.lock.origin, scenario) != scenario.file;
 }

@@ -77,6 +77,7 @@ void read_head(Fields& fields, Scenario& scenario) {
   fields.read("description", scenario.description);
   fields.read("source", scenario.source);
   fields.read("until", scenario.until, LowerBound::above_zero);
+  fields.read("recorded_faults", scenario.has_recorded_faults);
   fields.read("min_checked", scenario.min_checked, 0, 1);
   fields.read("seeds", scenario.seeds, 1, 1'000'000);
   if (fields.has("live_scale")) {
@@ -84,7 +85,7 @@ void read_head(Fields& fields, Scenario& scenario) {
   }
   read_worlds(fields, scenario);
   if (const Value* value = fields.find("finding")) read_finding(*value, scenario, fields.errors());
-  if (const Value* value = fields.find("accept")) check_accept(*value, fields.errors());
+  if (const Value* value = fields.find("accept")) read_accept(*value, scenario, fields.errors());
 }
 
 constexpr Duration kLongestDefault = std::chrono::hours(24);

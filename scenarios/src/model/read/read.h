@@ -15,7 +15,7 @@ namespace holdfast::model {
 
 void read_finding(const Value& finding, Scenario& scenario, Errors& errors);
 // Only validates "accept", which the search reads itself.
-void check_accept(const Value& accept, Errors& errors);
+void read_accept(const Value& accept, Scenario& scenario, Errors& errors);
 void read_servers(const Value& servers, Scenario& scenario, Errors& errors);
 void read_cluster(const Value& cluster, Scenario& scenario, Errors& errors);
 void read_network(const Value& network, Scenario& scenario, Errors& errors);

@@ -1,5 +1,6 @@
 // Reads "requires", "expect", "negative_controls" and "finding".
 #include <fmt/ranges.h>
+#include <re2/re2.h>
 
 #include <algorithm>
 #include <filesystem>
@@ -86,27 +87,46 @@ void add_expected(const std::string& text, Expectation expectation, const Origin
                   Scenario& scenario, Errors& errors) {
   check::FindingName wanted(text);
   if (wanted.unknown) {
-    errors.add(origin,
-               R"(unknown result "{}" in "expect"; use a printed one, such as "two holders"{})",
-               *wanted.unknown, suggestion(*wanted.unknown, check::all_names()));
+    const std::string nearest = nearest_name(*wanted.unknown, check::all_names());
+    errors.add(origin, R"(unknown result "{}" in "expect"; {})", *wanted.unknown,
+               nearest.empty() ? R"(write "no violation", or a result such as "two holders")"
+                               : R"(did you mean ")" + nearest + R"("?)");
     return;
   }
-  if (!wanted.origin.empty() || wanted.needs_no_fault) {
-    errors.add(origin,
-               R"(only "accept" can name a call, as in "{}"; remove the part in parentheses)",
-               check::current_name(text));
-  }
 
-  for (const check::Check harm : wanted.harms) wanted.titles.emplace_back(name(harm));
-  for (const std::string& name : wanted.titles) {
-    const bool is_check = check::find_check(name) < check::kChecks;
-    if (is_check && !check_is_enabled(name, scenario, origin, errors)) continue;
-    const Expectation value =
-        !is_check && expectation == Expectation::outcome ? Expectation::violated : expectation;
-    if ((is_check ? scenario.expect : scenario.expect_causes).emplace(name, value).first->second !=
-        value) {
-      errors.add(origin, R"("expect" already has another value for "{}"; remove one)", name);
+  const auto add = [&](auto& expectations, const std::string& name) {
+    if (expectations.emplace(name, expectation).first->second == expectation) return;
+    errors.add(origin, R"("expect" already has another value for "{}"; remove one)", name);
+  };
+  const auto add_check = [&](const std::string& name) {
+    if (check_is_enabled(name, scenario, origin, errors)) add(scenario.expect, name);
+  };
+  for (const check::Check harm : wanted.harms) add_check(std::string(name(harm)));
+  for (const std::string& title : wanted.titles) {
+    const bool is_check = check::find_check(title) < check::kChecks;
+    if (is_check) add_check(title);
+
+    // The id of a bug also names its call, as in "mutual-exclusion (acquire)".
+    if (!wanted.origin.empty()) {
+      add(scenario.expect_causes, title + " (" + wanted.origin + ")");
+    } else if (!is_check) {
+      add(scenario.expect_causes, title);
     }
+  }
+}
+
+// Reads a phrase. What follows the word "sometimes" need not occur in every run.
+void add_outcome(const Value& phrase, Scenario& scenario, Errors& errors) {
+  static const RE2 with_rare_part("(?:(.*?),? (?:and )?)?sometimes (.*)");
+  std::string always = phrase.text, sometimes;
+  const bool has_rare_part = RE2::FullMatch(phrase.text, with_rare_part, &always, &sometimes);
+
+  scenario.outcome_text = phrase.text;
+  if (!has_rare_part || !always.empty()) {
+    add_expected(always, Expectation::violated, phrase.origin, scenario, errors);
+  }
+  if (has_rare_part) {
+    add_expected(sometimes, Expectation::can_be_violated, phrase.origin, scenario, errors);
   }
 }
 
@@ -151,23 +171,28 @@ void read_finding(const Value& finding, Scenario& scenario, Errors& errors) {
   scenario.finding = std::move(source);
 }
 
-void check_accept(const Value& accept, Errors& errors) {
+void read_accept(const Value& accept, Scenario& scenario, Errors& errors) {
   if (accept.type != Value::Type::object) {
     errors.add(accept.origin,
                R"("accept" must be an object with a reason for each finding, not {})",
                describe(accept));
   }
   for (const Member& member : accept.members) {
-    if (!member.value.text.empty()) continue;
-    errors.add(member.value.origin, "\"{}\" needs a reason, as a string that is not empty",
-               member.key);
+    scenario.accepted.push_back({member.key, member.value.text});
+    if (member.value.text.empty()) {
+      errors.add(member.value.origin, "\"{}\" needs a reason, as a string that is not empty",
+                 member.key);
+    } else if (const auto& unknown = scenario.accepted.back().name.unknown) {
+      errors.add(member.origin, R"(unknown finding "{}"{})", *unknown,
+                 suggestion(*unknown, check::all_names()));
+    }
   }
 }
 
 void read_expect(const Value& expect, Scenario& scenario, Errors& errors) {
   if (expect.type != Value::Type::object) {
     if (!string_of(expect, "\"expect\"", errors) || expect.text == "no violation") return;
-    return add_expected(expect.text, Expectation::outcome, expect.origin, scenario, errors);
+    return add_outcome(expect, scenario, errors);
   }
 
   for (const Member& member : expect.members) {

@@ -2,7 +2,6 @@
 #include <fmt/format.h>
 
 #include <map>
-#include <set>
 #include <tuple>
 #include <utility>
 
@@ -207,23 +206,6 @@ FaultSpec read_fault_targets(const FaultKind& kind, Fields& fields, const Scenar
   return fault;
 }
 
-// Sets `in_trace` on the timed faults of each kind that has at least ten different times. Such a
-// long list was presumably recorded in production, not placed by hand.
-void mark_traces(std::vector<FaultSpec>& faults) {
-  constexpr std::size_t kMinTraceTimes = 10;
-  const auto is_timed = [](const FaultSpec& fault) {
-    return fault.when.at && !fault.is_optional();
-  };
-  std::map<std::size_t, std::set<Duration>> times;  // By kind.
-  for (const FaultSpec& fault : faults) {
-    if (is_timed(fault)) times[fault.effect.index()].insert(*fault.when.at);
-  }
-
-  for (FaultSpec& fault : faults) {
-    fault.in_trace = is_timed(fault) && times[fault.effect.index()].size() >= kMinTraceTimes;
-  }
-}
-
 // Expands "old_master_returns_after" to a restart of the old master as a replica.
 void add_old_master_restart(FaultSpec fault, Scenario& scenario) {
   const auto delay = std::get<Promote>(fault.effect).old_master_returns_after;
@@ -256,6 +238,8 @@ void aim_at_processes(FaultSpec& fault, const Scenario& scenario) {
 // Adds the fault and what it implies to the scenario.
 void add_fault(FaultSpec fault, Scenario& scenario, Errors& errors) {
   aim_at_processes(fault, scenario);
+  if (scenario.has_recorded_faults && fault.when.at && !fault.is_optional())
+    fault.is_recorded = true;
 
   // The guarded resources must survive a crash, unless the fault sets "persistence".
   if (fault.is<Crash, Restart>() && fault.target == scenario.guarded_server.name) {
@@ -283,7 +267,6 @@ void read_faults(const Value& faults, Scenario& scenario, Errors& errors) {
   for (const FaultSpec& fault : scenario.faults) {
     if (kind_of(fault).target == FaultTarget::link) check_links(fault, scenario, errors);
   }
-  mark_traces(scenario.faults);
 }
 
 void add_faults(std::vector<FaultSpec> faults, Scenario& scenario, Errors& errors) {
@@ -291,8 +274,6 @@ void add_faults(std::vector<FaultSpec> faults, Scenario& scenario, Errors& error
     if (kind_of(fault).target == FaultTarget::link) order_link_ends(fault, scenario);
     add_fault(std::move(fault), scenario, errors);
   }
-
-  mark_traces(scenario.faults);
 }
 
 }  // namespace holdfast::model

@@ -2,18 +2,13 @@
 #include <cmath>
 #include <set>
 
-#include "scenarios/src/commands/sweep/sweep.h"
 #include "scenarios/src/model/distribution.h"
 #include "scenarios/src/model/json/overrides.h"
+#include "scenarios/src/sweep/sweep.h"
 #include "tests/scenarios/commands/sweep/sweep_testing.h"
 
 namespace holdfast::sweep {
 namespace {
-
-bool always(const std::function<void()>& run) {
-  run();
-  return true;
-}
 
 using model::Texts;
 using testing::HasSubstr;
@@ -68,7 +63,7 @@ Sweep sweep_of(const char* text, const std::vector<Texts>& values, Budget budget
   return sweep;
 }
 
-std::vector<Evidence> gather(const Sweep& sweep) { return gather_evidence(sweep, {}, 1, always); }
+std::vector<Evidence> gather(const Sweep& sweep) { return gather_evidence(sweep, {}); }
 
 Estimate estimate_first(const Sweep& sweep) {
   return estimate(sweep.boostings[0], gather(sweep)[0]);
@@ -151,7 +146,7 @@ TEST(Boosting, OnlyRunsWithoutAServerFaultSkipTheSentinels) {
   int with_crash = 0;
   for (std::uint64_t seed = 1; seed <= 20; ++seed) {
     const bool crashes = measure(*variant.without_sentinels, 1, seed).server_recovery.count() > 0;
-    EXPECT_EQ(tally_seeds(variant, {seed, 1}, 1, always).cut_short, crashes) << seed;
+    EXPECT_EQ(tally_seeds(variant, {seed, 1}, {}).cut_short, crashes) << seed;
     with_crash += crashes ? 1 : 0;
   }
   EXPECT_GT(with_crash, 0);
@@ -263,7 +258,7 @@ TEST(BoostingRefusal, ShortPausesThatAddUpAreNotLeftOut) {
 
 TEST(BoostingRefusal, InterruptedSweepSaysThatItStopped) {
   const Sweep sweep = sweep_of(kWorkers, {{}});
-  const Evidence none = gather_evidence(sweep, {}, 1, [](const auto&) { return false; })[0];
+  const Evidence none = gather_evidence(sweep, {.should_stop = [] { return true; }})[0];
   EXPECT_THAT(estimate(sweep.boostings[0], none).refusal, HasSubstr("the sweep stopped"));
 }
 

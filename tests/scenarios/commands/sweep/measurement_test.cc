@@ -1,6 +1,6 @@
 // Tests the measures of a sweep on scenarios whose results can be worked out by hand.
-#include "scenarios/src/commands/sweep/table.h"
 #include "scenarios/src/model/files/catalogue_files.h"
+#include "scenarios/src/sweep/table.h"
 #include "tests/scenarios/commands/sweep/sweep_testing.h"
 
 namespace holdfast::sweep {

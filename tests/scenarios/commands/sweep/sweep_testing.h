@@ -3,7 +3,7 @@
 
 #include <string>
 
-#include "scenarios/src/commands/sweep/measurement.h"
+#include "scenarios/src/sweep/measurement.h"
 #include "tests/scenarios/model/format_testing.h"
 
 namespace holdfast::sweep {
@@ -21,7 +21,7 @@ inline Measurement measure(const model::Scenario& scenario, std::uint64_t runs,
   simulated::SimRun simulator(scenario);
   Measurement measurement;
   for (std::uint64_t i = 0; i < runs; ++i) {
-    measurement.measure(simulator, first_seed + i, check::Check::mutual_exclusion);
+    measurement.measure(simulator, simulator.run(first_seed + i), check::Check::mutual_exclusion);
   }
   return measurement;
 }

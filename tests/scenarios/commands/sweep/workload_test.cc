@@ -154,10 +154,9 @@ TEST(RecurringFaults, DoNotProlongTheRun) {
 TEST(FaultTraces, NeedOnlyOneEffectiveFault) {
   auto scenario = std::get<model::Scenario>(model::parse_file(
       HOLDFAST_SOURCE_DIR "/tests/scenarios/regressions/workloads/pause-trace-vacuous.json"));
-  const std::atomic<bool> stop{false};
   const auto failure = [&] {
     return analysis::conclude(scenario, history::World::sim, 1,
-                              analysis::run_seeds(scenario, 1, 2, 1, stop))
+                              engine::tally_seeds(scenario, {1, 2}))
         .not_met_reason;
   };
   EXPECT_EQ(failure(), "");

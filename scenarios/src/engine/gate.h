@@ -1,0 +1,113 @@
+// The gate decides every exit code that depends on results. It reads counts and labels, and no
+// text. reports/check has already labelled each finding as a bug, a weakness or a design limit.
+//
+//   1. A bug fails, unless the file names it.
+//   2. Other harm fails a scenario, unless "expect" names it. It fails a test if a cell of the
+//      table is worse than the baseline, or with --strict.
+//   3. A scenario also fails if something that it expects did not occur.
+//   4. A file fails if its runs tested nothing, or too little.
+//   5. A sweep fails if no value is shown to meet its --target.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <span>
+#include <vector>
+
+#include "scenarios/src/engine/tally.h"
+
+namespace holdfast::engine {
+
+inline constexpr int kOk = 0;
+inline constexpr int kFailed = 1;
+inline constexpr int kBadInput = 2;            // The command line or a file is invalid.
+inline constexpr int kEnvironmentFailure = 3;  // Of a driver, a real server or the disk.
+inline constexpr int kInterrupted = 130;
+
+// How a command has ended. `merge` ends like the command whose shards it combines.
+struct Ending {
+  bool was_interrupted = false;
+  bool has_environment_failure = false;
+  bool has_passed = false;  // Every file has, by the rules below.
+};
+int exit_code(const Ending& ending);
+
+// -- `holdfast run`
+
+// Returns true if the finding is a bug that neither "expect" nor "accept" names.
+bool is_unnamed_bug(const model::Scenario& scenario, const check::Finding& finding);
+
+// Returns true if the run violates the check, and "expect" does not allow that harm. `findings` are
+// the run's diagnosed findings. They may be omitted if "expect" names no cause.
+bool is_unexpected(const model::Scenario& scenario, const check::CheckResult& run,
+                   check::Check check, std::span<const check::Finding> findings = {});
+
+struct Failure {
+  enum class Reason : std::uint8_t {
+    environment,       // A run could not be made.
+    too_few_runs,      // Fewer than "min_checked" of the runs went as the scenario intends.
+    idle_fault,        // An optional fault never took effect. See `fault`.
+    unnamed_bug,       // These four are about `check`.
+    unexpected_harm,   //
+    missing_harm,      //
+    rarely_checked,    //
+    wrong_cause,       // `cause` occurred more or less often than "expect" says.
+    uncaught_control,  // A negative control did not violate what it must.
+  };
+  Reason reason = Reason::environment;
+  std::optional<check::Check> check = {};
+  std::size_t fault = 0;  // An index into Scenario::faults.
+  std::string cause = {};
+};
+// Returns every reason for which the scenario fails. It passes if there is none.
+std::vector<Failure> judge_scenario(const model::Scenario& scenario, history::World world,
+                                    const Tally& tally);
+
+// -- `holdfast test`
+
+// Returns true if the finding fails the test of the lock file. A saved finding that the user has
+// asked for by its path fails as long as it reproduces, whatever its label is.
+bool fails_test(const model::Scenario& lock_file, const check::Finding& finding, bool is_strict,
+                bool is_asked_for);
+
+// How far the search of a lock file has come.
+struct Coverage {
+  Totals totals = {};
+  bool is_replay = false;       // Only saved findings ran.
+  bool stopped_at_bug = false;  // With --fail-fast.
+  bool was_planned = true;      // False if --budget or a signal ended the planning.
+  std::uint64_t unfinished_runs = 0;
+  std::size_t planned = 0, planned_not_run = 0, planned_unfinished = 0;
+  bool lacks_sites = false;  // The lock sent no command at which a fault could be tried.
+  bool checked_any_property = false;
+  bool lacks_application_check = false;  // No run had the evidence for a check of "app".
+};
+enum class Gap : std::uint8_t {
+  not_planned,
+  no_finished_run,
+  no_grant,
+  no_contention,
+  no_command,
+  no_property,
+  runs_left,
+  runs_too_long,
+  no_evidence,
+  empty_plan,
+};
+std::optional<Gap> why_untested(const Coverage& coverage);    // The search has tested nothing.
+std::optional<Gap> why_incomplete(const Coverage& coverage);  // It has tested less than its plan.
+
+// Returns true if a row of the table fails the test. With --update, the new results are intended.
+inline bool fails_baseline(bool is_worse, bool updates_baseline) {
+  return is_worse && !updates_baseline;
+}
+bool passes_test(const Coverage& coverage, bool has_failing_finding, bool has_failing_row);
+
+// -- `holdfast sweep`
+
+// `meets_target` is nullopt without --target. Violations alone do not fail a sweep: it counts them.
+inline bool passes_sweep(bool has_grant, std::optional<bool> meets_target) {
+  return has_grant && meets_target.value_or(true);
+}
+
+}  // namespace holdfast::engine

@@ -1,0 +1,20 @@
+// Decides which findings of a search show the same mistake.
+#pragma once
+
+#include <vector>
+
+#include "scenarios/src/search/findings.h"
+
+namespace holdfast::search {
+
+// Returns true if merge_duplicates() is likely to drop the example, so that shrinking it is in
+// vain.
+bool is_symptom(const Subject& subject, const SearchResult& result, const Example& example);
+
+// Returns one finding for each mistake or design limit, bugs first. Drops a finding if another has
+// the same Finding::key(), or if it is only a symptom of a bug. Moves a finding that blames the
+// same line as an earlier one into the `same_line` of that.
+std::vector<ExplainedExample> merge_duplicates(const Subject& subject, const SearchResult& result,
+                                               std::vector<ExplainedExample> findings);
+
+}  // namespace holdfast::search
