@@ -335,3 +335,5 @@ holdfast_tests(lint unit)
 target_sources(holdfast_lint_test PRIVATE lint/include_cycles.cc lint/rules.cc lint/source_tree.cc)
 holdfast_command_test("run_ctest: retries are reported and hide no safety violation" unit
   bash tests/support/run_ctest_test.sh)
+holdfast_command_test("verdicts: no test of a verdict passes without a report" unit
+  ${python} tests/support/missing_report_test.py)

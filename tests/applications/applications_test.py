@@ -17,6 +17,9 @@ import time
 import unittest
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
+sys.path.insert(1, str(ROOT / "tests/support"))
+from require_report import require_report
+
 HOLDFAST = os.path.abspath(sys.argv.pop(1))
 # Shell scripts boot much faster than Python.
 COUNTER = "echo job; n=$(redis-cli GET n); sleep 0.1; redis-cli SET n $((n + 1)); redis-cli INCR done"
@@ -63,6 +66,7 @@ class Case(unittest.TestCase):
         result = subprocess.run([HOLDFAST, *arguments], cwd=self.folder, text=True, capture_output=True,
                                 env={"PATH": "/usr/bin:/bin", **variables})
         self.assertEqual(result.returncode, code, result.stdout + result.stderr)
+        require_report(result, self.folder)
         return " ".join((result.stdout + result.stderr).split())
 
     def write_file(self, clients, app, **keys):
@@ -341,7 +345,8 @@ class Requests(Case):
             (note := self.folder / "folder").write_text("")
             with subprocess.Popen([HOLDFAST, "test", "--jobs=1"], cwd=self.folder, stdout=subprocess.DEVNULL) as test:
                 self.addCleanup(test.kill)
-                self.wait_until(note.read_text)
+                self.wait_until(lambda: note.read_text() or test.poll() is not None)
+                self.assertIsNone(test.poll(), "the search ended before its program had started")
                 reused.touch()
                 test.send_signal(number)
             self.wait_until(lambda: not os.path.exists(note.read_text().strip()))

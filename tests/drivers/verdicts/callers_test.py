@@ -128,7 +128,8 @@ class Shapes(Case):
 
     def test_shape_that_would_be_ignored_is_an_error(self):
         shared = {"A": turn(), "B": {"process": "A", "steps": turn()}}
-        for result in (run({"owner": "process"}), run({"left_to_expire": True}), run(service(owner="process"), clients=shared)):
+        for lock, keys in (({"owner": "process"}, {}), ({"left_to_expire": True}, {}), (service(owner="process"), {"clients": shared})):
+            result = run(lock, may_fail=True, **keys)
             self.assertEqual(result.status, 2, result.text)
 
 

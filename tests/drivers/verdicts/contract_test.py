@@ -36,7 +36,6 @@ class Properties(unittest.TestCase):
         self.assertIn(bug, broken.bugs, broken.text)
         self.assertIn(harm, broken.text)
         self.assertEqual(correct.bugs, set(), correct.text)
-        self.assertIn(correct.status, (0, 1), correct.text)
 
     def test_mutual_exclusion(self):
         self.check("seconds-as-milliseconds", "short-ttl", "two clients held", A=works("3s"), B=turn("1s"))
@@ -106,7 +105,7 @@ class Search(unittest.TestCase):
 
     def test_call_that_throws_without_a_fault_stops_the_search(self):
         for mistake in ("acquire-throws", "extend-throws"):
-            result = search(lock(mistake=mistake))
+            result = search(lock(mistake=mistake), may_fail=True)
             self.assertEqual(result.status, 3, result.text)
             self.assertRegex(result.text, f"its {mistake.replace('-', ' ')}: .*Traceback.*one_mistake.py")
 

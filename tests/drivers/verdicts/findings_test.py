@@ -114,7 +114,8 @@ class Facts(Case):
 class Names(Case):
     def status(self, expect):
         """Runs a late release that deletes B's key. Nobody comes after that."""
-        return run({"protocol": "bare-del"}, expect=expect, clients={"A": works("3s"), "B": works("1500ms", "1s")}).status
+        return run({"protocol": "bare-del"}, expect=expect, may_fail=True,
+                   clients={"A": works("3s"), "B": works("1500ms", "1s")}).status
 
     def test_expect_takes_the_words_of_a_test(self):
         for expect in ("two holders", "mutual-exclusion violated", "two-holders", "long-work causes two holders"):

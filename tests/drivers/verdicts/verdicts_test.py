@@ -13,6 +13,9 @@ import tempfile
 import unittest
 
 HERE = pathlib.Path(__file__).resolve().parent
+sys.path.insert(1, str(HERE.parents[1] / "support"))
+from require_report import require_report
+
 HOLDFAST = str(pathlib.Path(sys.argv.pop(1)).resolve())
 os.environ["HOLDFAST_PYTHON"] = "/usr/bin/python3"  # Debian's redis module, whatever else is installed.
 THREE_MASTERS = {"n1": {}, "n2": {}, "n3": {}}
@@ -31,36 +34,42 @@ def protocol(**keys):
 
 def holdfast(*arguments, cwd=None):
     trust = [] if arguments[0] in ("new", "test") else ["--allow-exec"]
-    return subprocess.run([HOLDFAST, *arguments, *trust], cwd=cwd, stdout=subprocess.PIPE,
-                          stderr=subprocess.STDOUT, text=True)
+    result = subprocess.run([HOLDFAST, *arguments, *trust], cwd=cwd, stdout=subprocess.PIPE,
+                            stderr=subprocess.STDOUT, text=True)
+    require_report(result, cwd)
+    return result
 
 
 def read_labels(folder):
-    """Returns the label and the name of each finding in the reports of `run` or `test`."""
+    """Returns the label and the name of each finding in the reports of `run` or `test`. Raises without a report."""
     if (file := folder / "test/findings.json").exists():
         findings = json.loads(file.read_text())["searches"][0]["findings"]
         return [(one["label"], one["id"].split()[0]) for one in findings]
-    if (file := folder / "report.json").exists():
-        return [(one["label"], one["name"]) for scenario in json.loads(file.read_text())["scenarios"]
-                for run in scenario["violations"] for one in run.get("labels", [])]
-    return []
+    return [(one["label"], one["name"]) for scenario in json.loads((folder / "report.json").read_text())["scenarios"]
+            for run in scenario["violations"] for one in run.get("labels", [])]
 
 
 class Result:
-    """Runs `holdfast COMMAND` on a scenario with a TTL of 2 s."""
+    """Runs `holdfast COMMAND` on a scenario with a TTL of 2 s.
 
-    def __init__(self, command, lock, keep_going=True, **keys):
+    Fails the test if Holdfast exits with an error, unless `may_fail` is set. After an error, there are no `labels` or `bugs`.
+    """
+
+    def __init__(self, command, lock, keep_going=True, may_fail=False, **keys):
         with tempfile.TemporaryDirectory() as folder:
             file = pathlib.Path(folder, "case.json")
             file.write_text(json.dumps({"servers": {"n1": {}}, "lock": {"ttl": "2s", **lock}, **keys}))
             stop = ["--fail-fast"] if command.startswith("test") and not keep_going else []
             done = holdfast(*command.split(), *stop, file, "--out", folder)
-            found = read_labels(pathlib.Path(folder))
+            if done.returncode in (0, 1):
+                found = read_labels(pathlib.Path(folder))
+                self.labels = {name for _, name in found}
+                self.bugs = {name for label, name in found if label == "bug"}
+            elif not may_fail:
+                raise AssertionError(f"Holdfast exited with {done.returncode} instead of giving a verdict:\n{done.stdout}")
             report = "".join(file.read_text() for file in pathlib.Path(folder).glob("report.md"))
         self.status = done.returncode
         self.text = " ".join((done.stdout + report.replace("\\", "")).split())
-        self.labels = {name for _, name in found}
-        self.bugs = {name for label, name in found if label == "bug"}
 
 
 def run(lock, **keys):
@@ -80,7 +89,6 @@ class Case(unittest.TestCase):
         self.assertEqual((result.status, result.labels), (0, set()), result.text)
 
     def assert_no_bug(self, result):
-        self.assertIn(result.status, (0, 1), result.text)
         self.assertEqual(result.bugs, set(), result.text)
 
     def assert_label(self, result, label, *phrases):
@@ -272,7 +280,7 @@ class Guesses(Case):
                            "IFDEQ": {"send": ["DELEX", "$key", "IFDEQ", "72e2030f8c76163f"]}}.items():
             for command in ("run --seeds 1", "test --budget 30runs"):
                 result = Result(command, protocol(release=[step, DELETE]), clients=self.CLIENTS,
-                                servers={"n1": {"version": "8.4"}})
+                                servers={"n1": {"version": "8.4"}}, may_fail=True)
                 self.assertEqual(result.status, 3, result.text)
                 self.assertIn(name, result.text)
 
@@ -310,14 +318,14 @@ class Servers(Case):
         self.assertTrue(run(plain(breaks=True), servers=servers, clients={"A": turn()}).bugs)
 
     def test_tls_handshake_is_named(self):
-        result = Result("test", plain(url="rediss://"))
+        result = Result("test", plain(url="rediss://"), may_fail=True)
         self.assertEqual(result.status, 3, result.text)
         self.assertIn("began a TLS handshake", result.text)
 
     def test_newer_command_is_named_after_a_pass_and_after_an_error(self):
         for command, release, status in (("test --max-faults 0", "DELEX?", 0), ("run --seeds 1", "DELEX?", 0),
                                          ("test", "DELEX", 3)):
-            result = Result(command, plain(wait="once", release=release))
+            result = Result(command, plain(wait="once", release=release), may_fail=True)
             self.assertEqual(result.status, status, result.text)
             self.assertIn(self.ADVICE, result.text)
 
@@ -332,7 +340,7 @@ class Servers(Case):
 
     def test_version_must_be_a_known_release(self):
         for version, status in {"9.0.1": 0, "valkey-9.1": 0, "6.0": 2, "10.0": 2, "valkey-7": 2}.items():
-            self.assertEqual(run({}, servers={"n1": {"version": version}}).status, status, version)
+            self.assertEqual(run({}, servers={"n1": {"version": version}}, may_fail=True).status, status, version)
 
 
 class Live(Case):

@@ -8,6 +8,9 @@ import tempfile
 import unittest
 from pathlib import Path
 
+sys.path.insert(1, str(Path(__file__).resolve().parents[2] / "support"))
+from require_report import require_report
+
 PROGRAM = Path(sys.argv.pop(1)).resolve()
 ENVIRONMENT = {"HOLDFAST_PYTHON": "/usr/bin/python3"} | os.environ | {"PATH": f"{PROGRAM.parent}:{os.environ['PATH']}"}
 
@@ -32,4 +35,5 @@ class Project(unittest.TestCase):
         with self.start(*command.split(), *more) as process:
             output = process.communicate()[0]
         self.assertEqual(process.returncode, status, output)
+        require_report(subprocess.CompletedProcess(process.args, status, output), self.work)
         return output
