@@ -10,8 +10,9 @@ log=$build/ctest-${label//|/-}.log
 
 fatal_patterns=(
   'SAFETY FINDING'  # kFinding in finding.h
-  # mutual-exclusion is not listed, because a busy machine can make a client outlive its lease.
-  'unexpected violation: [^;]*(lease-exclusion|key-lost|non-owner-write|zombie-renewal|token-order)'
+  # `holdfast run` has already repeated each run whose violation a busy machine could explain.
+  'unexpected violation: [^;]*(mutual-exclusion|lease-exclusion|key-lost|non-owner-write|zombie-renewal|token-order)'
+  'unexpected violation: [^;]*\b(stale-write|lost-update|oversold|sum|runs-once|final-check)\b'
   '(Address|Leak|Thread|Memory)Sanitizer'
   'runtime error: '  # UBSan
   '\*\*\*Exception: (SegFault|Illegal|Numerical)|Subprocess aborted'
