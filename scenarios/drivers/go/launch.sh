@@ -26,7 +26,9 @@ if [ "$folder" != "$here" ] || [ ! -x "$program" ]; then
     "$1" "$here/host/host.go" "$here/host/describe.go" |
     CGO_ENABLED=${CGO_ENABLED:-0} GOPROXY=off flock "$program.lock" \
       go -C "$folder" build -overlay /dev/stdin -o "$program" $files >&2; then
-    echo "if Go or a module is missing, run $drivers/install.sh go, or go mod download in your module" >&2
+    advice="run $drivers/install.sh go"
+    [ "$folder" = "$here" ] || advice="$advice, or go mod download in your module"
+    echo "if Go or a module is missing, $advice" >&2
     exit 127
   fi
   announce compiled

@@ -19,10 +19,10 @@ HELLO = dict(
 
 
 class DriverProcess:
-    def __init__(self, path, environment):
+    def __init__(self, path, environment, drivers=DRIVERS):
         self._socket, theirs = socket.socketpair()
         self._socket.settimeout(120)
-        launcher = DRIVERS / LANGUAGES[path.suffix] / "launch.sh"
+        launcher = drivers / LANGUAGES[path.suffix] / "launch.sh"
         with theirs:
             self.process = subprocess.Popen(
                 ["sh", "-c", 'exec sh "$0" "$1" 3<&0 </dev/null >/dev/null 2>&1', launcher, path],

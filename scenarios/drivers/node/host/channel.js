@@ -2,10 +2,20 @@
 "use strict";
 
 const { Socket } = require("node:net");
+const path = require("node:path");
 
-const { dependencies: shipped } = require("../package.json");
-const { DriverError, printError } = require("./session");
-const installScript = require("node:path").resolve(__dirname, "../../install.sh");
+const { dependencies } = require("../package.json");
+const { DriverError, driverFile, printError } = require("./session");
+
+/** Returns the advice for a driver that cannot find the package `name`. */
+function howToInstall(name) {
+  const installScript = `${path.resolve(__dirname, "../../install.sh")} node`;
+  const isShippedDriver = path.dirname(driverFile) === path.resolve(__dirname, "../drivers");
+  // An alias such as redlock-5 would be a stranger's package in the registry.
+  const version = dependencies[/^(@[^/]*\/)?[^/]*/.exec(name)[0]];
+  if (isShippedDriver || version?.startsWith("npm:")) return `run ${installScript}`;
+  return `run npm install ${name} in your project${version ? `, or ${installScript}` : ""}`;
+}
 
 class Channel {
   #socket;
@@ -31,8 +41,7 @@ class Channel {
     let message = String(error?.message ?? error).split("\n")[0];
     if (error?.code === "MODULE_NOT_FOUND") {
       const name = /'([^./][^']*)'/.exec(message)?.[1];
-      if (name) message += `; run npm install ${name} in your project`;
-      if (name in shipped) message += `, or ${installScript} node`;
+      if (name) message += `; ${howToInstall(name)}`;
     }
     try {
       if (!(error instanceof DriverError)) printError(error);

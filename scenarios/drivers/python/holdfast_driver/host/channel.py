@@ -24,10 +24,14 @@ def error_text(error):
     return text
 
 
-def _how_to_install(module):
+def _how_to_install(module, driver_path):
     if os.path.realpath(os.path.dirname(sys.executable)) != "/usr/bin":
         return f"install it for {sys.executable}, or add its folder to PYTHONPATH"
-    with open(f"{os.path.dirname(INSTALL_SCRIPT)}/python/requirements.txt") as file:
+    folder = f"{os.path.dirname(INSTALL_SCRIPT)}/python"
+    if os.path.realpath(os.path.dirname(driver_path)) == os.path.realpath(f"{folder}/drivers"):
+        # launch.sh ignores a virtual environment for a shipped driver.
+        return f"run {INSTALL_SCRIPT} python"
+    with open(f"{folder}/requirements.txt") as file:
         is_shipped = module == "tooz" or any(line.startswith(f"{module}==") for line in file)
     other_way = f"run {INSTALL_SCRIPT} python" if is_shipped else "add its folder to PYTHONPATH"
     return f"activate your project's virtual environment, or {other_way}"
@@ -36,7 +40,8 @@ def _how_to_install(module):
 class Channel:
     """The socket to Holdfast. The process exits when the socket closes."""
 
-    def __init__(self):
+    def __init__(self, driver_path):
+        self._driver_path = driver_path
         self._input = open(DESCRIPTOR, "rb", closefd=False)
         self._sending = threading.RLock()
 
@@ -65,7 +70,7 @@ class Channel:
         """Reports a failure of the driver and exits, so that no library can catch it."""
         message = error_text(error)
         if isinstance(error, ModuleNotFoundError):
-            message += "; " + _how_to_install(error.name)
+            message += "; " + _how_to_install(error.name, self._driver_path)
         print_traceback(error)
         self.send("error", message=message)
         os._exit(1)
