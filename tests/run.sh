@@ -5,36 +5,50 @@ cd "$(dirname "$0")/.."
 source scenarios/package/packages.sh
 PATH=$PWD/tests/support/system_python:$PATH
 
+# Each stage has one or more parts. The function part_NAME runs a part.
+all_stages=(fast format long sanitizers lint servers drivers search package systems)
+declare -A parts_of=(
+  [fast]=fast
+  [format]=format
+  [long]='mutants long'
+  [sanitizers]='sanitizers fuzz'
+  [lint]='ci builds tidy'
+  [servers]='versions fidelity alternatives'
+  [drivers]=drivers
+  [search]='applications benchmark'
+  [package]='deb archive'
+  [systems]='slurm arm64 readme'
+)
+
 usage() {
   cat <<'TEXT'
-usage: tests/run.sh [STAGE...] [--filter REGEX]
+usage: tests/run.sh [STAGE...] [--filter REGEX|PART]
 
-  --fast        unit tests, simulated tests and short live tests (the default)
-  --format      clang-format
-  --long        mutants, the live catalogue, soak, third-party clients and other slow tests
-  --mutants     only the mutants of the lock library, which --long also runs
-  --sanitizers  ASan, UBSan and TSan; TLS; equal fingerprints with GCC and clang
-  --tidy        clang-tidy
-  --servers     the live catalogue and the command fuzzer on Redis 8 and Valkey 9 (needs micromamba)
-  --fidelity    generated failures, simulated and on real Redis; HOLDFAST_SCENARIOS="1 300" selects them
-  --drivers     the hosts of all languages, and real lock libraries (needs Go and micromamba)
-  --applications
-                the example applications, and public reports about job frameworks (needs Go)
-  --benchmark   the scenarios of real bugs in published libraries, and planted bugs (needs Go and Rust)
-  --alternatives
-                etcd, ZooKeeper and PostgreSQL locks; HOLDFAST_REPEAT=5 requires five equal tables
-  --arm64       the simulation runtime and one library per language on emulated arm64 (needs Go)
-  --slurm       sharded commands on a private Slurm cluster (needs root or sudo)
-  --fuzz        each libFuzzer target for ten seconds
-  --builds      the benchmarks compile, and so does each source file by itself, with fmt 12 (needs micromamba)
-  --ci          actionlint, and the shell steps of the GitHub workflows (needs micromamba)
-  --package     the Debian package, as an ordinary user in a clean Debian 12 root (needs root or sudo)
-  --archive     the archive, the wheel and the npm package, in clean Debian 12 roots (needs root or sudo)
-  --readme      the README's two commands in clean Debian 12 and 13 roots (needs root or sudo)
-  --all         all of the above
+  STAGE         PART          WHAT IT RUNS
+  --fast                      unit tests, simulated tests and short live tests (the default)
+  --format                    clang-format
+  --long        mutants       the mutants of the lock library
+                long          the live catalogue, soak, third-party clients and other slow tests
+  --sanitizers  sanitizers    ASan, UBSan and TSan; TLS; equal fingerprints with GCC and clang
+                fuzz          each libFuzzer target for ten seconds
+  --lint        ci            actionlint, and the shell steps of the GitHub workflows (needs micromamba)
+                builds        the benchmarks compile, and so does each source file by itself (needs micromamba)
+                tidy          clang-tidy
+  --servers     versions      the live catalogue and the command fuzzer on Redis 8 and Valkey 9 (needs micromamba)
+                fidelity      generated failures, simulated and on real Redis; HOLDFAST_SCENARIOS="1 300" selects them
+                alternatives  etcd, ZooKeeper and PostgreSQL locks; HOLDFAST_REPEAT=5 requires five equal tables
+  --drivers                   the hosts of all languages, and real lock libraries (needs Go and micromamba)
+  --search      applications  the example applications, and public reports about job frameworks (needs Go)
+                benchmark     the scenarios of real bugs in published libraries, and planted bugs (needs Go and Rust)
+  --package     deb           the Debian package, as an ordinary user in a clean Debian 12 root (needs root or sudo)
+                archive       the archive, the wheel and the npm package, in clean Debian 12 roots (needs root or sudo)
+  --systems     slurm         sharded commands on a private Slurm cluster (needs root or sudo)
+                arm64         the simulation runtime and one library per language on emulated arm64 (needs Go)
+                readme        the README's two commands in clean Debian 12 and 13 roots (needs root or sudo)
+  --all                       all of the above
 
-  --filter      runs only the tests whose name matches, as in --filter 'reports: Contract'
-
+--filter PART runs only that part of a stage, as in --lint --filter tidy.
+--filter REGEX runs only the tests whose name matches, as in --filter 'reports: Contract'.
 HOLDFAST_DEBIAN=12 or 13 selects the release of the clean roots.
 TEXT
 }
@@ -50,7 +64,7 @@ build() {  # preset, targets...
 
 install_from_conda_forge() {  # prefix, package
   if ! command -v micromamba >/dev/null; then
-    echo "this stage installs $2 with micromamba; install micromamba first" >&2
+    echo "this part installs $2 with micromamba; install micromamba first" >&2
     return 1
   fi
   quietly micromamba create -y -p "$1" --override-channels -c conda-forge "$2"
@@ -58,7 +72,7 @@ install_from_conda_forge() {  # prefix, package
 
 run_tests() { bash tests/support/run_ctest.sh "build/$1" "${@:2}" "${filter[@]}"; }  # preset, label, ctest options
 
-stage_fast() {
+part_fast() {
   build release holdfast_fast_tests
   [ "${#filter[@]}" -eq 0 ] || { run_tests release 'unit|live'; return; }
   quietly ctest --test-dir build/release --show-only  # Two ctests must not discover the tests at once.
@@ -68,31 +82,31 @@ stage_fast() {
   { nice -n 19 bash tests/support/run_ctest.sh build/release unit >&3 | run_tests release live; } 3>&1
 }
 
-stage_format() {
+part_format() {
   install_missing clang-format-19
   find lockcore sim scenarios/{src,drivers/cpp} reports tests -name node_modules -prune -o \( -name '*.h' -o -name '*.cc' \) \
     -exec clang-format-19 --dry-run --Werror {} +
 }
 
-stage_long() {
+part_long() {
   install_missing make chromium
   command -v node >/dev/null || install_missing nodejs
   command -v npm >/dev/null || install_missing npm
   build release all
   [ "${#filter[@]}" -eq 0 ] || { run_tests release 'long|long-live'; return; }
   local status=0
-  run_tests release long || status=1
+  run_tests release long --label-exclude mutants || status=1
   run_tests release long-live || status=1
   quietly bash scenarios/run.sh
   return "$status"
 }
 
-stage_mutants() {
+part_mutants() {
   build release holdfast_mutants
   run_tests release mutants
 }
 
-stage_sanitizers() {
+part_sanitizers() {
   install_missing clang-19 libclang-rt-19-dev llvm-19  # llvm-19 symbolizes the reports.
   build clang-asan holdfast_fingerprints holdfast_{lockcore,io,transports,cluster,sim,reports,model}_test
   run_tests clang-asan unit -R '^(lockcore|sim|reports|model): shard'
@@ -118,7 +132,7 @@ stage_sanitizers() {
   done
 }
 
-stage_servers() {
+part_versions() {
   build release holdfast holdfast_fuzz
   local package name prefix status=0
   local -A version=([redis-server]=8.4 [valkey-server]=valkey-9)
@@ -134,14 +148,14 @@ stage_servers() {
   return "$status"
 }
 
-stage_fidelity() {
+part_fidelity() {
   build release holdfast holdfast_fidelity_{events,client}
   python3 -B tests/system/fidelity/compare_test.py build/release
   # shellcheck disable=SC2046,SC2086
   python3 -B tests/system/fidelity/compare.py build/release $(seq ${HOLDFAST_SCENARIOS:-1 300})
 }
 
-stage_drivers() {
+part_drivers() {
   install_missing python3-pytest junit5  # For the tutorial.
   install_missing composer php-predis php-laravel-framework  # For the starters.
   bash scenarios/drivers/install.sh
@@ -151,7 +165,7 @@ stage_drivers() {
   run_tests release drivers
 }
 
-stage_applications() {
+part_applications() {
   install_missing python3-venv maven ruby-sidekiq ruby-sidekiq-cron mariadb-server-core mariadb-client-core
   command -v node >/dev/null || install_missing nodejs
   command -v npm >/dev/null || install_missing npm
@@ -160,13 +174,13 @@ stage_applications() {
 }
 
 # The searches of the real libraries are a measurement, which run.py --publish makes.
-stage_benchmark() {
+part_benchmark() {
   tests/bug_benchmark/run.py --only scenario
   tests/bug_benchmark/run.py --group planted
   tests/bug_benchmark/run.py --live --group current
 }
 
-stage_alternatives() {
+part_alternatives() {
   bash scenarios/drivers/servers/install.sh
   bash scenarios/drivers/install.sh node python java
   build release holdfast
@@ -174,20 +188,20 @@ stage_alternatives() {
   bash tests/scenarios/backends/alternatives_test.sh build/release/holdfast "${HOLDFAST_REPEAT:-1}"
 }
 
-stage_tidy() { bash tests/lint/clang_tidy.sh; }
-stage_fuzz() { bash tests/system/fuzz/run.sh 10; }
+part_tidy() { bash tests/lint/clang_tidy.sh; }
+part_fuzz() { bash tests/system/fuzz/run.sh 10; }
 
-stage_arm64() {
+part_arm64() {
   build release holdfast
   bash tests/runtime/arm64/run.sh build/release/holdfast
 }
 
-stage_slurm() {
+part_slurm() {
   build release holdfast
   bash tests/system/slurm/run.sh build/release/holdfast
 }
 
-stage_ci() {
+part_ci() {
   install_missing python3-yaml shellcheck
   local prefix=$PWD/build/actionlint
   [ -x "$prefix/bin/actionlint" ] || install_from_conda_forge "$prefix" actionlint
@@ -202,7 +216,7 @@ in_clean_roots() {  # default Debian releases, check...
   done
 }
 
-stage_package() {
+part_deb() {
   install_missing dpkg-dev file
   build release holdfast
   rm -f build/release/holdfast_*.deb
@@ -210,19 +224,19 @@ stage_package() {
   in_clean_roots 12 package build/release/holdfast_*.deb
 }
 
-stage_archive() {
+part_archive() {
   build release holdfast
   local files file
   files=$(bash scenarios/package/archive.sh build/release build/archive)
   for file in $files; do in_clean_roots 12 archive "$file"; done
 }
 
-stage_readme() {
+part_readme() {
   in_clean_roots '12 13' apt
   in_clean_roots '12 13' readme
 }
 
-stage_builds() {
+part_builds() {
   install_missing libbenchmark-dev libns3-dev
   build release holdfast_lockcore
   quietly cmake --preset release -DHOLDFAST_BENCH=ON
@@ -239,26 +253,46 @@ stage_builds() {
   quietly ninja -C build/separate --quiet -k 0 -j "$(nproc)" "${objects[@]}"
 }
 
-stages=() filter=()
+reject() {  # message
+  { echo "$1"; usage; } >&2
+  exit 2
+}
+
+stages=() pattern=
 while [ $# -gt 0 ]; do
   option=$1
   shift
   if [ "$option" = --filter ]; then
-    filter=(-R "${1:?--filter needs a regular expression}")
+    pattern=${1:?--filter needs a regular expression or a part}
     shift
   elif [ "$option" = --all ]; then
-    stages+=(fast format long sanitizers servers fidelity drivers applications benchmark alternatives arm64 slurm fuzz builds tidy ci package archive readme)
-  elif [[ $option == --* ]] && declare -F "stage_${option#--}" >/dev/null; then
+    stages+=("${all_stages[@]}")
+  elif [[ $option == --?* && ${parts_of[${option#--}]-} ]]; then
     stages+=("${option#--}")
   elif [ "$option" = --help ]; then
     usage
     exit 0
   else
-    { echo "unknown option: $option"; usage; } >&2
-    exit 2
+    for stage in "${all_stages[@]}"; do
+      [[ " ${parts_of[$stage]} " != *" ${option#--} "* ]] || reject "$option is no stage; use --$stage --filter ${option#--}"
+    done
+    reject "unknown option: $option"
   fi
 done
 [ "${#stages[@]}" -gt 0 ] || stages=(fast)
+
+parts=() filter=()
+for stage in "${stages[@]}"; do
+  read -ra parts <<<"${parts[*]} ${parts_of[$stage]}"
+done
+if [ "${#parts[@]}" -gt 1 ] && printf '%s\n' "${parts[@]}" | grep -xF -- "$pattern" >/dev/null; then
+  parts=("$pattern")
+elif [ -n "$pattern" ]; then
+  # The other parts cannot select tests by name. With a filter, the part `long` includes the mutants.
+  mapfile -t parts < <(printf '%s\n' "${parts[@]}" | grep -xE 'fast|format|long|sanitizers|drivers')
+  [ "${#parts[@]}" -gt 0 ] || reject "--filter $pattern selects nothing; name a part of the stage"
+  filter=(-R "$pattern")
+fi
 
 # shellcheck disable=SC2086
 install_missing $program_packages git iproute2 libgtest-dev libgmock-dev prometheus-cpp-dev \
@@ -266,15 +300,15 @@ install_missing $program_packages git iproute2 libgtest-dev libgmock-dev prometh
 install_without_service postgresql postgresql
 install_without_service nutcracker nutcracker
 failed=()
-set +e  # A failure ends only its own stage. Bash would ignore `set -e` on the left side of `||`.
-for stage in "${stages[@]}"; do
-  echo "== $stage"
-  (set -e; "stage_$stage")
+set +e  # A failure ends only its own part. Bash would ignore `set -e` on the left side of `||`.
+for part in "${parts[@]}"; do
+  echo "== $part"
+  (set -e; "part_$part")
   status=$?
-  [ "$status" -eq 0 ] || failed+=("$stage")
+  [ "$status" -eq 0 ] || failed+=("$part")
 done
 if [ "${#failed[@]}" -gt 0 ]; then
   echo "FAILED in $SECONDS s: ${failed[*]}"
   exit 1
 fi
-echo "passed in $SECONDS s: ${stages[*]}"
+echo "passed in $SECONDS s: ${parts[*]}"

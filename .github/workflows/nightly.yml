@@ -20,10 +20,9 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        stage: [fast, format, long, mutants, sanitizers, servers, fidelity, drivers, applications, benchmark,
-          alternatives, arm64, slurm, fuzz, builds, tidy, ci, package, archive, readme]
+        stage: [fast, format, long, sanitizers, lint, servers, drivers, search, package, systems]
     runs-on: ubuntu-latest
-    timeout-minutes: 180
+    timeout-minutes: 360 # GitHub's limit. A stage has up to three parts, which run one after another.
     container:
       image: buildpack-deps:bookworm-scm
       options: --init --privileged # Some stages create namespaces.

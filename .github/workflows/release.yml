@@ -23,7 +23,7 @@ jobs:
       options: --init --privileged # The test of the archive creates namespaces.
     steps:
       - uses: actions/checkout@v4
-      - run: bash tests/run.sh --archive
+      - run: bash tests/run.sh --package --filter archive
       - uses: actions/upload-artifact@v4
         with:
           name: archive-${{ matrix.runner }}

@@ -45,7 +45,7 @@ jobs:
       options: --init
     steps:
       - uses: actions/checkout@v4
-      - run: bash tests/run.sh --mutants
+      - run: bash tests/run.sh --long --filter mutants
       - if: failure()
         uses: actions/upload-artifact@v4
         with:

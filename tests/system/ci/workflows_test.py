@@ -23,6 +23,8 @@ import yaml
 ROOT = Path(__file__).resolve().parents[3]
 BUILD, ACTIONLINT = (Path(argument).resolve() for argument in sys.argv[1:3])
 ACTION = ROOT / ".github/actions/run"
+SCRIPT = (ROOT / "tests/run.sh").read_text()
+PARTS_OF = dict(re.findall(r"^  \[(\w+)\]='?([\w ]+)", SCRIPT, re.M))
 CMAKE = f"""#!/bin/sh
 [ "$1" = --install ] || exit 0
 shift 2
@@ -175,12 +177,17 @@ class Workflows(unittest.TestCase):
 
     def test_push_runs_the_mutants_of_the_lock_library(self):
         steps = load(ROOT / ".github/workflows/tests.yml")["jobs"]["mutants"]["steps"]
-        self.assertIn({"run": "bash tests/run.sh --mutants"}, steps)
+        self.assertIn({"run": "bash tests/run.sh --long --filter mutants"}, steps)
 
     def test_nightly_has_a_job_for_each_stage(self):
         job = load(ROOT / ".github/workflows/nightly.yml")["jobs"]["test"]
-        stages = re.findall(r"^stage_(\w+)\(\)", (ROOT / "tests/run.sh").read_text(), re.M)
+        stages = re.search(r"^all_stages=\((.*)\)", SCRIPT, re.M)[1].split()
         self.assertCountEqual(job["strategy"]["matrix"]["stage"], stages)
+        self.assertCountEqual(PARTS_OF, stages)
+
+    def test_each_part_belongs_to_one_stage(self):
+        parts = re.findall(r"^part_(\w+)\(\)", SCRIPT, re.M)
+        self.assertCountEqual(" ".join(PARTS_OF.values()).split(), parts)
 
     def test_nightly_merges_the_shards_into_findings(self):
         self.run_workflow("nightly.yml")
