@@ -60,6 +60,10 @@ jobs:
       options: --init --cap-add SYS_PTRACE
     steps:
       - uses: actions/checkout@v4
+      - uses: mamba-org/setup-micromamba@v2
+        with:
+          micromamba-binary-path: /usr/local/bin/micromamba
+          init-shell: none
       - uses: actions/setup-go@v5
         with:
           go-version: stable
