@@ -307,6 +307,8 @@ if(NOT HOLDFAST_SANITIZE)  # An unsanitized project cannot link sanitized librar
     bash tests/system/package/workflow_test.sh ${PROJECT_BINARY_DIR})
 endif()
 
+holdfast_python_tests(engine unit scenarios/cli/engine_test.py Gate)
+holdfast_python_tests(engine live scenarios/cli/engine_test.py Live)
 holdfast_python_tests(baseline unit scenarios/cli/baseline_test.py Cases Protections Rules Evidence)
 holdfast_python_tests(baseline long scenarios/cli/baseline_test.py Twins Stability)
 holdfast_python_tests(baseline long-live scenarios/cli/baseline_test.py Live)

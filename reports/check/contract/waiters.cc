@@ -113,8 +113,10 @@ class Waiter {
       return fault.node != 0 && hinders(fault, turn_) &&
              fault.touches({idle.begin - run_.reconnect, idle.end});
     };
-    if (std::ranges::none_of(run_.faults, is_outage)) return std::nullopt;
-    return Breach{Check::progress, &turn_, idle, Excuse::unreachable, nullptr, &turn_.acquire};
+    const bool had_outage = std::ranges::any_of(run_.faults, is_outage);
+    const Breach found =
+        breach(Check::progress, idle, had_outage ? Excuse::unreachable : Excuse::none);
+    return is_design_limit(found.excuse) ? std::optional(found) : std::nullopt;
   }
 
   // Returns a breach if an acquire of a free lock failed or was slow, although no other waiter can
@@ -306,7 +308,7 @@ void judge_waiters(const Run& run, const std::vector<Hold>& holds, std::vector<B
       std::optional<Breach> breach = waiter.find_stall(wait.begin, has_rivals);
       if (!breach && !has_rivals) breach = waiter.find_refusal(fastest);
       if (!breach) breach = waiter.find_slow_handover(wait.begin);
-      if (!breach) breach = waiter.find_outage();
+      if (!breach) breach = waiter.find_excused_stall();
       if (breach && !waits_for_own_process(run, replaced, *breach)) found.push_back(*breach);
     }
   }

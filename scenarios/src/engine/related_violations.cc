@@ -91,6 +91,7 @@ Outcome leading_harms(const check::CheckResult& run) {
 }
 
 bool follows_lost_lease(check::Check check) {
+  if (check == check::Check::undisturbed_hold) return false;  // It is about a valid lease.
   return is_stage_of_two_holders(check) || check::is_damage(check);
 }
 

@@ -58,7 +58,7 @@ TEST_P(Catalogue, MeetsItsExpectationsInTheSimulatedWorld) {
 TEST_P(Catalogue, NegativeControlsFail) {
   const Scenario scenario = parse(GetParam());
 
-  EXPECT_EQ(analysis::uncaught_control(scenario, 50, stop), "");
+  EXPECT_EQ(analysis::uncaught_control(scenario), "");
 }
 
 TEST_P(Catalogue, IsAPureFunctionOfScenarioAndSeed) {

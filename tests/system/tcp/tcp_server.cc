@@ -120,7 +120,7 @@ class TcpServer::Host final : sim::ServerHost {
     if (command.size() != 2 || command[0] != "ADVANCE") {
       return server_.receive(session, command, kernel_.now());
     }
-    skipped_ += std::chrono::seconds(std::stoi(command[1]));
+    skipped_ += std::chrono::seconds(std::stoi(std::string(command[1])));
     catch_up();
     send_reply(session, Reply::status("OK"));
   }
