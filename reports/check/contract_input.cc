@@ -284,8 +284,7 @@ void read_setup(const history::Setup& setup, contract::Run& run) {
   // If any request can time out, model that as a fault that never ends. If only a request that must
   // first connect can time out, model it as a connection that broke long ago: a single call may
   // fail, but nobody may stall.
-  if ((setup.replicas_lag && may_await_replicas) ||
-      setup.slowest_round_trip > timeout) {
+  if ((setup.replicas_lag && may_await_replicas) || setup.slowest_round_trip > timeout) {
     run.faults.push_back({Fault::Type::silence});
   } else if (slowest_request(setup) > timeout) {
     run.faults.push_back({Fault::Type::cut, -kLongestRecovery, -kLongestRecovery});

@@ -291,7 +291,6 @@ std::string describe_run(const History& h, const Event& e) {
 // Asks each group of kinds for a sentence, and appends the event's note. In an excerpt of an
 // external history, the note is the whole description.
 std::string describe(const History& history, const Event& event) {
-
   std::string text;
   for (const auto describer : {describe_from_table, describe_client, describe_access, describe_key,
                                describe_node, describe_run}) {

@@ -20,10 +20,11 @@ std::string short_verdict(const ScenarioResult& scenario) {
   if (scenario.interrupted) return "interrupted";
   if (!scenario.environment_failure.empty()) return "environment failure";
 
-  std::vector<check::Check> violated, unexpected;
+  std::vector<check::Check> violated, unexpected, unmet;
   for (const CheckCount& count : scenario.checks) {
     if (count.violated == 0) continue;
     violated.push_back(count.check);
+    if (!count.met) unmet.push_back(count.check);
     if (count.expected == "holds") unexpected.push_back(count.check);
   }
   if (violated.empty()) {
@@ -38,7 +39,7 @@ std::string short_verdict(const ScenarioResult& scenario) {
   if (!unexpected.empty()) return "unexpected: " + what_happened(unexpected, has_permits);
   if (!scenario.unnamed_bugs.empty()) {
     return fmt::format("unexpected: {} causes {}", listed(scenario.unnamed_bugs),
-                       what_happened(violated, has_permits));
+                       what_happened(unmet, has_permits));
   }
   return what_happened(violated, has_permits) +
          (scenario.met ? ", as expected" : ", but not as expected");

@@ -125,8 +125,9 @@ Findings bad_awaits(const SourceFile& file) {
 }
 
 Findings nondeterminism(const SourceFile& file) {
-  // The three files of analysis/ divide whole runs among threads, and time them for the report.
-  static constexpr std::array<std::string_view, 17> kExemptPaths{
+  // The files of engine/ and analysis/ divide whole runs among threads, and time them for the
+  // report.
+  static constexpr std::array kExemptPaths{
       "lockcore/src/blocking/",  // A simulation has one thread, so no mutex ever blocks.
       "sim/unit_testing/sim_executor.",
       "lockcore/src/io/",
@@ -137,8 +138,8 @@ Findings nondeterminism(const SourceFile& file) {
       "scenarios/src/util/",
       "scenarios/src/traffic/secrets.cc",  // Passed variables are an input of the run.
       "scenarios/src/analysis/live/",
-      "scenarios/src/analysis/batch.cc",
-      "scenarios/src/analysis/batch_runner.cc",
+      "scenarios/src/engine/runner.cc",
+      "scenarios/src/engine/scenario_runs.cc",
       "scenarios/src/analysis/scenario_result.cc",
       "scenarios/src/search/",
       "scenarios/src/cli/",

@@ -42,9 +42,12 @@ struct Calls {
     return changed;
   }
 
-  // Returns the property of the first breach, or its excuse if it has one, or "".
-  std::string verdict() const {
-    const std::vector<Breach> found = judge(run);
+  // Returns the property of the first breach, or its excuse if it has one, or "". Skips design
+  // limits, unless they are wanted.
+  std::string verdict(bool with_limits = false) const {
+    std::vector<Breach> found = judge(run);
+    std::erase_if(found,
+                  [&](const Breach& one) { return !with_limits && is_design_limit(one.excuse); });
     if (found.empty()) return "";
     const Breach& first = found[0];
     if (first.excuse != Excuse::none) return std::string(info(first.excuse).name);
@@ -90,6 +93,25 @@ TEST(Contract, OnlyAFaultThatCanEndTheLeaseExcusesTwoHolders) {
   const Calls evicted = calls.with(FaultType::eviction, 100, 100, 0, 1);
   EXPECT_EQ(evicted.verdict(), "");
   EXPECT_EQ(why_unprotected(evicted.run, evicted.run.turns[0], in_ms(5'000)), Excuse::eviction);
+}
+
+TEST(Contract, KeepsTheDesignLimitOfExcusedHarm) {
+  EXPECT_EQ(rival_at(9'500).verdict(/*with_limits=*/true), "long-work");
+  EXPECT_EQ(rival_at(5'000).with(FaultType::eviction, 100, 100, 0, 1).verdict(true), "eviction");
+
+  Calls stuck;
+  stuck.fails(kA, 0, 30'000);
+  EXPECT_EQ(stuck.verdict(true), "progress");
+  EXPECT_EQ(stuck.with(FaultType::cut, 0, 90'000, 0, 1).verdict(true), "unreachable");
+  EXPECT_EQ(stuck.with(FaultType::step, 9'000, 9'000, 0, 1, in_ms(-60'000)).verdict(true),
+            "server-clock");
+
+  // Nothing is stuck if the waiter gives up soon, or if the lock is in use.
+  Calls brief;
+  brief.fails(kA, 0, 20'000);
+  EXPECT_EQ(brief.with(FaultType::cut, 0, 90'000, 0, 1).verdict(true), "");
+  stuck.holds(kB, 0, 29'000);
+  EXPECT_EQ(stuck.with(FaultType::cut, 0, 90'000, kA, 1).verdict(true), "");
 }
 
 TEST(Contract, WatchdogKeepsTheLeaseUntilAFaultHindersItsHolder) {

@@ -111,8 +111,8 @@ TEST(WriteReports, WritesPageAndHistoryOrNeither) {
         << name;
   }
   const auto saved = nlohmann::json::parse(file_contents(folder / "report.json"));
-  EXPECT_FALSE(saved["scenarios"][0]["violations"][0].contains("page"));
-  EXPECT_TRUE(saved["scenarios"][1]["violations"][0].contains("page"));
+  EXPECT_EQ(saved["scenarios"][0]["violations"][0]["page"], "");
+  EXPECT_NE(saved["scenarios"][1]["violations"][0]["page"], "");
 }
 
 TEST(WriteReports, RemovesOnlyFilesOfPreviousReport) {

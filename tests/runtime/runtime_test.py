@@ -345,7 +345,7 @@ class ProgramCase(unittest.TestCase):
             "clients": {
                 name: [{"acquire": key}, {"work": "1s"}, {"release": key}] for name in "AB"
             },
-            "expect": {"mutual-exclusion": "violated"},
+            "expect": {"a bug": "violated", "mutual-exclusion": "violated"},
             **fields,
         }
         (self.folder / "probe.json").write_text(json.dumps(scenario))

@@ -28,8 +28,8 @@ TEST(Sessions, ExpireWhenTheServerClockJumps) {
 namespace {
 
 TEST(ReadmeExample, MatchesTheCompiledCode) {
-  holdfast::test::expect_documented(
-      "sim/README.md", "tests/sim/readme_example_test.cc", "sessions");
+  holdfast::test::expect_documented("sim/README.md", "tests/sim/readme_example_test.cc",
+                                    "sessions");
 }
 
 }  // namespace

@@ -103,8 +103,8 @@ class Waiter {
   }
 
   // Returns a design limit if the call waited in vain for all of `stall_` while the lock was
-  // unheld, but was hindered by a fault on a server or on the link to it.
-  std::optional<Breach> find_outage() const {
+  // unheld, but a wrong clock or a fault on a server or its link may be why.
+  std::optional<Breach> find_excused_stall() const {
     const Interval idle{std::max(turn_.acquire.begin, vacancy_.time.begin), end_};
     const bool was_stopped = turn_.was_cancelled || turn_.crashed < turn_.acquire.end;
     if (turn_.acquire.ok || was_stopped || idle.length() <= stall_) return std::nullopt;

@@ -11,7 +11,7 @@
 #include <utility>
 #include <vector>
 
-#include "reports/check/checker.h"
+#include "reports/check/check_result.h"
 #include "reports/check/contract/run.h"
 #include "reports/check/thresholds.h"
 #include "reports/check/timeline.h"

@@ -186,10 +186,13 @@ CheckCount count_of(const Scenario& scenario, Check check, const Tally& tally,
 // stale write". Returns "" if they fail for another reason as well.
 std::string fitting_expect(Scenario scenario, history::World world, Tally tally) {
   struct Words {
-    std::vector<std::string> bugs, harms;
+    std::vector<std::string> bugs, harms_of_bugs, other_harms;
     std::string text() const {
-      const char* const link = bugs.empty() || harms.empty() ? "" : " causes ";
-      return report::listed(bugs) + link + report::listed(harms);
+      std::string all = report::listed(bugs);
+      if (!harms_of_bugs.empty())
+        all += (all.empty() ? "" : " causes ") + report::listed(harms_of_bugs);
+      if (!other_harms.empty()) all += (all.empty() ? "" : ", and ") + report::listed(other_harms);
+      return all;
     }
   };
   std::map<Expectation, Words> words;
@@ -207,9 +210,9 @@ std::string fitting_expect(Scenario scenario, history::World world, Tally tally)
     count.first_unexpected_seed = count.first_unnamed_bug_seed = std::nullopt;
     if (!count.leads) continue;
     scenario.expect.emplace(name(check), frequency(count.violated));
-    if (!tally.bugs.contains(std::string(name(check)))) {
-      words[frequency(count.violated)].harms.emplace_back(info(check).harm);
-    }
+    Words& clause = words[frequency(count.violated)];
+    (count.first_bug_seed ? clause.harms_of_bugs : clause.other_harms)
+        .emplace_back(info(check).harm);
   }
   if (!engine::judge_scenario(scenario, world, tally).empty()) return "";
 

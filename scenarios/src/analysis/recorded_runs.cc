@@ -7,6 +7,7 @@
 
 #include <holdfast/version.h>
 
+#include "reports/check/checker.h"
 #include "reports/explain/commands.h"
 #include "reports/explain/explain.h"
 #include "reports/text/plain_text.h"

@@ -13,6 +13,7 @@
 #include "scenarios/src/analysis/replays.h"
 #include "scenarios/src/analysis/source_location.h"
 #include "scenarios/src/engine/gate.h"
+#include "scenarios/src/engine/runner.h"
 #include "scenarios/src/util/stop.h"
 
 namespace holdfast::analysis {

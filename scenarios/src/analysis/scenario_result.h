@@ -10,6 +10,7 @@
 
 #include "reports/report.h"
 #include "scenarios/src/engine/tally.h"
+#include "scenarios/src/model/model.h"
 
 namespace holdfast::analysis {
 

@@ -9,6 +9,7 @@
 
 #include "scenarios/src/cli/print.h"
 #include "scenarios/src/engine/gate.h"
+#include "scenarios/src/engine/runner.h"
 
 namespace holdfast::cli {
 

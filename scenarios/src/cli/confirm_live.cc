@@ -7,6 +7,7 @@
 #include <chrono>
 #include <map>
 
+#include "reports/check/checker.h"
 #include "scenarios/src/cli/command_line.h"
 #include "scenarios/src/cli/run_scenario.h"
 #include "scenarios/src/clients/external/description.h"

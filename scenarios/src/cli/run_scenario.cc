@@ -4,6 +4,7 @@
 
 #include "scenarios/src/analysis/live/live_result.h"
 #include "scenarios/src/cli/parse_arguments.h"
+#include "scenarios/src/engine/scenario_runs.h"
 #include "scenarios/src/model/json/overrides.h"
 
 namespace holdfast::cli {

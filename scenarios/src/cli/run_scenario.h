@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "reports/report.h"
+#include "scenarios/src/engine/runner.h"
 #include "scenarios/src/engine/tally.h"
 #include "scenarios/src/model/model.h"
 #include "scenarios/src/worlds/live/network/server_address.h"

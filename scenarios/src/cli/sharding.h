@@ -18,6 +18,7 @@
 
 #include "scenarios/src/cli/old_reports.h"
 #include "scenarios/src/cli/parse_arguments.h"
+#include "scenarios/src/engine/runner.h"
 #include "scenarios/src/engine/tally.h"
 #include "scenarios/src/model/model.h"
 

@@ -12,9 +12,11 @@
 #include <cstdint>
 #include <optional>
 #include <span>
+#include <string>
 #include <vector>
 
 #include "scenarios/src/engine/tally.h"
+#include "scenarios/src/model/model.h"
 
 namespace holdfast::engine {
 

@@ -11,8 +11,6 @@
 
 #include "reports/check/check_result.h"
 #include "reports/history/history.h"
-#include "scenarios/src/engine/runner.h"
-#include "scenarios/src/model/model.h"
 
 namespace holdfast::engine {
 
@@ -35,7 +33,7 @@ struct Tally {
     Seed first_violated_seed = {}, first_not_checked_seed = {}, first_bug_seed = {};
     Seed first_unexpected_seed = {};   // See is_unexpected() in gate.h.
     Seed first_unnamed_bug_seed = {};  // See is_unnamed_bug().
-    bool leads = false;                // In some run, it was one of the leading_harms().
+    bool leads = false;                // A fitting "expect" must name it. See leading_harms().
     std::string not_checked_reason = {};
     bool had_key_gap = false;  // The run with that reason lacked evidence about the servers' keys.
   };
@@ -79,15 +77,10 @@ struct Tally {
   std::string environment_failure = {};
   std::string uncaught_control = {};  // A negative control that violated too little.
 
-  static Tally of_run(const model::Scenario& scenario, const history::History& history,
-                      const check::CheckResult& result);
   void add(const Tally& other);
   const Count& operator[](check::Check check) const {
     return checks[static_cast<std::size_t>(check)];
   }
 };
-
-// Simulates the scenario's seeds. The result has fewer runs if options.should_stop() ends the work.
-Tally tally_seeds(const model::Scenario& scenario, Seeds seeds, const RunnerOptions& options = {});
 
 }  // namespace holdfast::engine

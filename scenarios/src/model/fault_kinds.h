@@ -40,7 +40,7 @@ struct FaultKind {
   Fault prototype;
   FaultTarget target;
   Symptom symptom;
-  ObjectKeys object;  // The first key names the kind, and its value is the target.
+  ObjectKeys object;                  // The first key names the kind, and its value is the target.
   bool needs_running_target = false;  // The fault has no effect while its target is down.
   std::string_view name() const { return object.keys.front(); }
 };

@@ -3,7 +3,7 @@
 
 #include <vector>
 
-#include "scenarios/src/search/findings.h"
+#include "scenarios/src/search/explained_example.h"
 
 namespace holdfast::search {
 

@@ -296,14 +296,6 @@ void complete_finding(const Subject& subject, const SearchOptions& options, bool
 
 }  // namespace
 
-std::vector<std::string> ExplainedExample::ids() const {
-  std::vector<std::string> all{id()};
-  for (const check::Finding& other : same_line) {
-    if (other.is_bug() && !check::FindingName(id()).covers(other)) all.push_back(other.id());
-  }
-  return all;
-}
-
 std::vector<ExplainedExample> make_findings(const Subject& subject, const SearchResult& result,
                                             const SearchOptions& options, Depth depth,
                                             AnalysedExamples* earlier) {

@@ -7,36 +7,10 @@
 #include <utility>
 #include <vector>
 
-#include "reports/report.h"
+#include "scenarios/src/search/explained_example.h"
 #include "scenarios/src/search/shrink.h"
 
 namespace holdfast::search {
-
-struct ExplainedExample : Example {
-  std::string name = {};  // Of the scenario and its file.
-  // If false, `run` is empty.
-  bool is_explained = false;
-  bool has_extra_copy = false;  // See model::Load.
-  std::vector<model::FaultSpec> faults = {};
-  std::string harm = {};         // What the cause did to the user, such as "two holders".
-  std::string if_intended = {};  // See fitting_shape().
-  std::vector<report::TestedFix> fixes = {};
-  std::vector<check::Finding> same_line = {};  // Other findings that blame the same line.
-  std::string text = {};                       // A scenario file with the violation.
-  report::ViolationRun run = {};               // The history and its check result.
-
-  // The caller of make_findings() sets the fields below.
-  std::string live = {};      // The result on real Redis.
-  std::string accepted = {};  // Why the lock file accepts the finding, if it does.
-  bool fails = false;         // The finding makes the command fail.
-
-  // Returns the entries that "accept" needs for this finding and the bugs in `same_line`.
-  std::vector<std::string> ids() const;
-
-  report::LabelledCause labelled() const {
-    return is_explained ? run.labels.at(0) : finding.labelled();
-  }
-};
 
 // How much work goes into the findings. Each level includes the ones before it.
 enum class Depth : std::uint8_t {

@@ -21,6 +21,7 @@
 
 #include "scenarios/src/engine/classify.h"
 #include "scenarios/src/engine/gate.h"
+#include "scenarios/src/engine/runner.h"
 #include "scenarios/src/search/random_faults.h"
 
 namespace holdfast::search {

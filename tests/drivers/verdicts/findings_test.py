@@ -118,11 +118,12 @@ class Names(Case):
                    clients={"A": works("3s"), "B": works("1500ms", "1s")}).status
 
     def test_expect_takes_the_words_of_a_test(self):
+        bug = " and deleted-by-non-owner causes a failed hold"
         for expect in ("two holders", "mutual-exclusion violated", "two-holders", "long-work causes two holders"):
-            self.assertEqual(self.status(expect), 0, expect)
-        self.assertEqual(self.status("pause causes two holders"), 1)
+            self.assertEqual(self.status(expect + bug), 0, expect)
+            self.assertEqual(self.status(expect), 1, expect)
+        self.assertEqual(self.status("pause causes two holders" + bug), 1)
         self.assertEqual(self.status("deleted-by-non-owner causes two holders"), 1)  # The overlap came first.
-        self.assertEqual(self.status("two holders (release DEL)"), 2)
 
     def test_expected_cause_allows_no_harm(self):
         self.assertEqual(self.status({"long-work": "violated", "deleted-by-non-owner": "violated"}), 1)

@@ -111,7 +111,8 @@ class Excuses(Case):
     def test_dead_majority_excuses_a_waiter(self):
         result = run(flawed(), servers=THREE_MASTERS, clients={"A": turn() + turn("15s", "10s")},
                      faults=[{"crash": name, "at": "2s"} for name in ("n2", "n3")])
-        self.assertEqual(result.labels, set(), result.text)
+        self.assertEqual(result.labels, {"unreachable"}, result.text)
+        self.assert_no_bug(result)
 
     def test_fault_elsewhere_does_not_excuse_a_leftover_key(self):  # Redisson 3.19.3
         self.assert_separates("no-cleanup", "key-left-behind-in-acquire", options={"replicas": 1},

@@ -11,6 +11,7 @@
 #include "scenarios/src/analysis/expectations.h"
 #include "scenarios/src/analysis/negative_controls.h"
 #include "scenarios/src/analysis/recorded_runs.h"
+#include "scenarios/src/engine/scenario_runs.h"
 #include "scenarios/src/model/read/parse.h"
 #include "scenarios/src/worlds/simulated/sim_run.h"
 
@@ -56,8 +57,8 @@ TEST_P(Catalogue, MeetsItsExpectationsInTheSimulatedWorld) {
 }
 
 TEST_P(Catalogue, NegativeControlsFail) {
-  const Scenario scenario = parse(GetParam());
-
+  Scenario scenario = parse(GetParam());
+  scenario.seeds = 50;
   EXPECT_EQ(analysis::uncaught_control(scenario), "");
 }
 

@@ -114,6 +114,7 @@ EXAMPLES = {
     "outage": scenario(RENEWS, faults=[{"partition": ["A", "n1"], "at": "100ms", "for": "5s"}]),
     "late-access": "read-before-lock",
     "failover": "failover-loses-lock",
+    "unreachable": scenario(work="100ms", ttl="1s", faults=[{"crash": "n1", "at": "50ms"}]),
     "restart": "redlock-amnesia",
     "eviction": "flushed-twice",
     "server-clock": "fast-server-clock",

@@ -6,6 +6,7 @@
 #include <map>
 
 #include "scenarios/src/engine/gate.h"
+#include "scenarios/src/engine/scenario_runs.h"
 
 namespace holdfast::analysis {
 namespace {
@@ -34,7 +35,7 @@ report::ScenarioResult concluded(const std::vector<RunOutcome>& runs, Expectatio
     check_result.vacuous_reason = run.vacuous_reason;
     const bool violated = run.verdict == RunVerdict::violated;
     check_result[Check::lease_exclusion].state = violated ? State::violated : State::held;
-    tally.add(Tally::of_run(scenario, history, check_result));
+    tally.add(engine::tally_run(scenario, history, check_result));
   }
   return conclude(scenario, history::World::sim, 1, tally);
 }
@@ -96,7 +97,7 @@ report::ScenarioResult injected_in(int runs, int of_all) {
     if (i < runs) check_result.random_faults = {1};
     check_result.verdict = RunVerdict::no_violation;
     check_result[Check::mutual_exclusion].state = State::held;
-    tally.add(Tally::of_run(scenario, history, check_result));
+    tally.add(engine::tally_run(scenario, history, check_result));
   }
   return conclude(scenario, history::World::sim, 1, tally);
 }
@@ -120,7 +121,7 @@ TEST(Expectations, TalliesMergeInAnyOrder) {
   for (std::uint64_t seed : {2U, 1U}) {
     history.setup.seed = seed;
     check_result.vacuous_reason = seed == 1 ? "first" : "second";
-    parts[seed - 1].add(Tally::of_run({}, history, check_result));
+    parts[seed - 1].add(engine::tally_run({}, history, check_result));
   }
   Tally forwards = parts[0], backwards = parts[1];
   forwards.add(parts[1]);
@@ -148,7 +149,7 @@ report::ScenarioResult run_checked(const std::vector<std::map<Check, State>>& ru
       check_result[check].state = state;
       if (state == State::violated) check_result.verdict = RunVerdict::violated;
     }
-    tally.add(Tally::of_run(scenario, history, check_result));
+    tally.add(engine::tally_run(scenario, history, check_result));
   }
   return conclude(scenario, history::World::sim, 1, tally);
 }
@@ -213,7 +214,7 @@ TEST(Expectations, VerdictMentionsAGapInTheKeysButNoOtherSharedReason) {
     check_result.verdict = RunVerdict::no_violation;
     for (check::Status& status : check_result.statuses) status.why = "REASON";
     Tally tally;
-    tally.add(Tally::of_run({}, history, check_result));
+    tally.add(engine::tally_run({}, history, check_result));
     EXPECT_EQ(conclude({}, history::World::sim, 1, tally).verdict_text.ends_with("REASON"),
               has_gap);
   }
@@ -228,7 +229,7 @@ TEST(Expectations, VerdictPointsToABugBehindDesignLimits) {
     check_result[Check::mutual_exclusion].state = State::violated;
     check::Finding& finding = check_result[Check::mutual_exclusion].findings.emplace_back();
     if (history.setup.seed == 3) finding.harmed = check::Property::mutual_exclusion;
-    tally.add(Tally::of_run({}, history, check_result));
+    tally.add(engine::tally_run({}, history, check_result));
   }
   const auto result = conclude({}, history::World::sim, 2, tally);
   EXPECT_EQ(result.verdict_text, "violated in 3 of 3; seed 3 shows a bug");
@@ -250,7 +251,7 @@ TEST(Expectations, LiveVerdictShowsTheExceptionOfAnUnservedDriver) {
   check_result.grants = 1;
   check_result.unserved.push_back({failed.actor, failed.resource});
   Tally tally;
-  tally.add(Tally::of_run({}, history, check_result));
+  tally.add(engine::tally_run({}, history, check_result));
   EXPECT_TRUE(
       conclude({}, history::World::live, 1, tally).verdict_text.ends_with("[connection closed]"));
 }
@@ -266,7 +267,7 @@ TEST(Expectations, VerdictListsUnservedClients) {
     CheckResult check_result;
     check_result.verdict = RunVerdict::no_violation;
     for (const auto actor : unserved) check_result.unserved.push_back({actor, lock});
-    tally.add(Tally::of_run({}, history, check_result));
+    tally.add(engine::tally_run({}, history, check_result));
     const std::string text = conclude({}, history::World::sim, 1, tally).verdict_text;
     return text.substr(text.find("grants") + 6);
   };

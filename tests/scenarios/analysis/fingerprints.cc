@@ -6,7 +6,7 @@
 #include <cstdlib>
 #include <string>
 
-#include "scenarios/src/engine/tally.h"
+#include "scenarios/src/engine/scenario_runs.h"
 #include "scenarios/src/model/files/catalogue_files.h"
 #include "scenarios/src/model/read/parse.h"
 

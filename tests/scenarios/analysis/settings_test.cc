@@ -10,6 +10,7 @@
 
 #include "scenarios/src/analysis/expectations.h"
 #include "scenarios/src/analysis/negative_controls.h"
+#include "scenarios/src/engine/scenario_runs.h"
 #include "scenarios/src/model/read/parse.h"
 #include "scenarios/src/worlds/simulated/sim_run.h"
 
@@ -73,7 +74,7 @@ std::string behaviour(const Json& document) {
   }
   const auto& scenario = std::get<model::Scenario>(parsed);
   simulated::SimRun run(scenario);
-  const auto tally = engine::Tally::of_run(scenario, run.history(), run.run(1));
+  const auto tally = engine::tally_run(scenario, run.history(), run.run(1));
   std::string text =
       analysis::conclude(scenario, history::World::sim, 1, tally).met ? "met" : "not met";
   model::Scenario once = scenario;

@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "scenarios/src/analysis/expectations.h"
+#include "scenarios/src/engine/scenario_runs.h"
 #include "scenarios/src/model/fault_kinds.h"
 #include "scenarios/src/model/keys.h"
 #include "scenarios/src/model/read/parse.h"
@@ -212,7 +213,7 @@ TEST(VacuousFaults, UnreachedFailpointReportsWhyTheAcquireFailed) {
     "until": "60s" })");
   simulated::SimRun run(scenario);
   const check::CheckResult& check_result = run.run(1);
-  const auto tally = engine::Tally::of_run(scenario, run.history(), check_result);
+  const auto tally = engine::tally_run(scenario, run.history(), check_result);
   EXPECT_TRUE(tally.vacuous_reason.ends_with(
       "first acquire) did not fire; A never got the lock k: no_replica_ack"))
       << tally.vacuous_reason;

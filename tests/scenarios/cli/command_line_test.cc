@@ -396,8 +396,8 @@ TEST(Report, LivePageNamesNoSeedToReplay) {
 TEST(Help, IncludesExampleForEveryCommand) {
   const Sandbox sandbox;
   EXPECT_EQ(run_program(sandbox, {}).code, 2);
-  for (const Args& arguments : {Args{"--help"}, Args{"run", "--help"}, Args{"list", "--help"},
-                                Args{"new", "--help"}}) {
+  for (const Args& arguments :
+       {Args{"--help"}, Args{"run", "--help"}, Args{"list", "--help"}, Args{"new", "--help"}}) {
     const Outcome outcome = run_program(sandbox, arguments);
     EXPECT_EQ(outcome.code, 0) << arguments[0];
     EXPECT_TRUE(has_text(outcome.out, "example: holdfast ")) << outcome.out;
@@ -406,8 +406,7 @@ TEST(Help, IncludesExampleForEveryCommand) {
 
 TEST(Help, HasAShortOption) {
   const Sandbox sandbox;
-  for (const char* command :
-       {"run", "list", "new", "test", "sweep", "merge"}) {
+  for (const char* command : {"run", "list", "new", "test", "sweep", "merge"}) {
     const Outcome outcome = run_program(sandbox, {command, "-h"});
     EXPECT_EQ(outcome.code, 0) << command;
     EXPECT_EQ(outcome.out, run_program(sandbox, {command, "--help"}).out) << command;

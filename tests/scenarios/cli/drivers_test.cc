@@ -53,7 +53,7 @@ class FakeDriver : public testing::Test {
       "A": { "steps": [{ "acquire": "k" }, { "work": "300ms" }, { "check_held": "k" },
                        { "release": "k" }] },
       "B": { "steps": [{ "acquire": "k" }, { "work": "300ms" }, { "release": "k" }] } },
-    "expect": { "mutual-exclusion": "violated" } })");
+    "expect": { "a bug": "violated", "mutual-exclusion": "violated" } })");
 };
 
 TEST_F(FakeDriver, DoesNotStartWithoutPermission) {

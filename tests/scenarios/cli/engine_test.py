@@ -106,6 +106,11 @@ class Gate(Scenarios):
                                  "clients": {"A": turn("0s", "1s"), "B": turn("500ms", "1s")}}
         self.run_file(scenario | {"expect": self.hint(scenario)}, 0)
 
+    def test_hint_names_a_bug_with_its_own_harm(self):
+        scenario = LATE_RELEASE | BARE_DEL | {"clients": {"A": turn("0s", "3s"), "B": turn("2500ms", "1s")}}
+        self.assertEqual(self.hint(scenario), "deleted-by-non-owner causes a failed hold, and two holders")
+        self.run_file(scenario | {"expect": self.hint(scenario)}, 0)
+
     def test_stuck_lock_allows_what_leads_to_it(self):
         output = self.run_file(GETSET | {"expect": "a stuck lock"}, 0, "--explain")
         self.assertRegex(output, r"reason +bug \(key-without-ttl\)")
@@ -159,10 +164,11 @@ class Gate(Scenarios):
 
 
 class Live(Scenarios):
-    def wait_until(self, condition):
+    def wait_until(self, condition, while_running=None):
         deadline = time.monotonic() + 60
         while not condition():
             self.assertLess(time.monotonic(), deadline)
+            self.assertIsNone(while_running and while_running.poll())
             time.sleep(0.02)
 
     def test_suggested_expect_also_holds_on_real_redis(self):
@@ -177,7 +183,7 @@ class Live(Scenarios):
                             ("run lock.json --seeds 1000000", "run lock.json --seeds 1")):
             with self.start(*slow.split()) as first:
                 try:
-                    self.wait_until(lambda: re.search(rf"FLOCK.* {first.pid} ", Path("/proc/locks").read_text()))
+                    self.wait_until(lambda: re.search(rf"FLOCK.* {first.pid} ", Path("/proc/locks").read_text()), first)
                     self.assertIn("pass another --out", self.holdfast(quick, status=3))
                 finally:
                     first.kill()
@@ -202,7 +208,7 @@ class Live(Scenarios):
         for number in (signal.SIGINT, signal.SIGTERM, signal.SIGHUP, signal.SIGKILL):
             with self.start("test", "lock.json") as test:
                 try:
-                    self.wait_until(pid.exists)
+                    self.wait_until(pid.exists, test)
                     self.assertTrue(os.listdir(temporary))
                 finally:
                     test.send_signal(number)

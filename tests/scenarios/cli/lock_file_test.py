@@ -42,7 +42,7 @@ class LockFiles(Project):
         self.write("lock.json", PLAIN | {"lock": {"protocol": steps, "ttl": "2s"}})
         log = self.holdfast("run suite --set requires=[]", status=1)
         self.assertIn("bug (short-ttl)", log)
-        self.assertNotIn("If this result is intended", log)
+        self.assertIn('"expect": "short-ttl causes two holders', log)
 
     def test_errors_name_their_fix(self):
         self.write("both.json", self.scenario | PLAIN | {"lock_file": "lock.json"})

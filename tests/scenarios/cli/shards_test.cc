@@ -168,8 +168,8 @@ TEST_F(Shards, ForgedViolationOfAHarmlessSeedDoesNotCrashTheMerge) {
   ASSERT_EQ(run({"run", "s.json", "--set=faults=[]", "--seeds=1", "--shard=1/1", "--out=a"}).code,
             0);
   forge([](nlohmann::json& file) {
-    file["result"][0]["statistics"]["checks"][0].update(
-        {{"violated", 1}, {"first_violated_seed", 1}, {"first_unrelated_seed", 1}});
+    file["result"][0]["checks"][0].update(
+        {{"violated", 1}, {"first_violated_seed", 1}, {"first_unexpected_seed", 1}});
   });
   EXPECT_EQ(run({"merge", "a"}).code, 1);
 }

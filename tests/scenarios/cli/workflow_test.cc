@@ -178,7 +178,8 @@ TEST_F(Workflow, ExpectedOutcomeHidesNoLaterDamageByOthers) {
 
 TEST_F(Workflow, TestsAtTheSameTimeSaveOneFinding) {
   write_lock("get-then-del");
-  StartedProgram first(sandbox, {"test"}), second(sandbox, {"test"}), third(sandbox, {"test"});
+  StartedProgram first(sandbox, {"test", "--out=1"}), second(sandbox, {"test", "--out=2"}),
+      third(sandbox, {"test", "--out=3"});
   for (StartedProgram* const one : {&first, &second, &third}) EXPECT_EQ(one->wait().code, 1);
   EXPECT_EQ(std::ranges::distance(fs::directory_iterator(sandbox.work() / "my-lock.findings")), 1);
 }

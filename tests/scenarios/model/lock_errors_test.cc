@@ -86,13 +86,16 @@ TEST(LockOptions, RepairNeedsSeveralNodes) {
 
 TEST(LockOptions, RequiresOneNodeWithoutQuorum) {
   EXPECT_EQ(with_lock(R"({ "nodes": ["n1", "n2"] })"),
-            at_lock("algorithm \"single\" needs exactly one node, but \"nodes\" has 2"));
+            at_lock("algorithm \"single\" needs exactly one node, but \"nodes\" has 2"
+                    "; set \"algorithm\": \"redlock\", or list one node"));
   EXPECT_EQ(with_lock("{}"), at_lock("algorithm \"single\" needs exactly one node, but \"nodes\" "
-                                     "defaults to all masters and has 2"));
+                                     "defaults to all masters and has 2"
+                                     "; set \"algorithm\": \"redlock\", or list one node"));
   EXPECT_EQ(with_lock(R"({ "nodes": [] })"),
             at_lock("the lock has no nodes; list at least one master in \"nodes\""));
   EXPECT_EQ(with_lock(R"({ "nodes": ["n1", "n2"], "protocol": )" + kInline + "}"),
-            at_lock("a protocol without \"quorum\" needs exactly one node, but \"nodes\" has 2"));
+            at_lock("a protocol without \"quorum\" needs exactly one node, but \"nodes\" has 2"
+                    "; add \"quorum\" to the protocol, or list one node"));
 }
 
 TEST(LockOptions, NodesMustBeDistinctMasters) {

@@ -285,8 +285,7 @@ TEST(Guarded, CheckedByNamesApplicationInvariants) {
 
 TEST(Expectations, RequireKnownInvariantsAndValues) {
   EXPECT_EQ(errors_of(changed("\"mutual-exclusion\": ", "\"mutual-exclusoin\": ")),
-            Texts{"10:13: unknown result \"mutual-exclusoin\" in \"expect\"; use a printed one, "
-                  "such as \"two holders\"; did you mean "
+            Texts{"10:13: unknown result \"mutual-exclusoin\" in \"expect\"; did you mean "
                   "\"mutual-exclusion\"?"});
   EXPECT_EQ(errors_of(changed("\"mutual-exclusion\": ", "\"lost-update\": ")),
             Texts{"10:13: property \"lost-update\" is not enabled; add it to a guarded resource's "

@@ -552,7 +552,10 @@ CheckResult with_lock_core_rules(const history::History& history, CheckResult re
   CheckContext context(history, builder.build(history), result, workspace, spare);
   CheckInfo progress = info(Check::progress);
   progress.find = [](CheckContext& one) { one.finish(check_retry_progress(one)); };
-  if (result[progress.id].state != State::violated) context.run(progress);
+
+  // A design limit of the contract says nothing about this stricter rule.
+  std::erase_if(result[progress.id].findings, std::mem_fn(&Finding::is_limit));
+  if (result[progress.id].findings.empty()) context.run(progress);
 
   // These rules can only add violations.
   for (const auto& [id, rule] : {std::pair(Check::key_left_behind, &check_prompt_cleanup),

@@ -8,11 +8,13 @@
 
 #include <holdfast/version.h>
 
+#include "reports/check/checker.h"
 #include "reports/text/plain_text.h"
 #include "scenarios/src/analysis/expected_milestones.h"
 #include "scenarios/src/analysis/fixes.h"
 #include "scenarios/src/analysis/labels.h"
 #include "scenarios/src/engine/gate.h"
+#include "scenarios/src/engine/scenario_runs.h"
 #include "scenarios/src/model/requires.h"
 #include "scenarios/src/model/scale.h"
 #include "scenarios/src/traffic/secrets.h"
@@ -145,7 +147,7 @@ report::ScenarioResult live_result(const model::Scenario& scenario, const RunPla
     // Ctrl-C also kills the servers and clients, so ignore the resulting failure.
     if (failed && stop) break;
 
-    tally.add(engine::Tally::of_run(scenario, run.history, run.check_result));
+    tally.add(engine::tally_run(scenario, run.history, run.check_result));
     if (failed) tally.environment_failure = run.environment_failure;
     if (tally.first_vacuous_seed == options.seed) {
       first_vacuous_reason = run.check_result.vacuous_reason;

@@ -4,6 +4,7 @@
 #include <set>
 
 #include "scenarios/src/analysis/expectations.h"
+#include "scenarios/src/engine/scenario_runs.h"
 #include "scenarios/src/model/distribution.h"
 #include "scenarios/src/model/json/overrides.h"
 #include "scenarios/src/model/scale.h"
