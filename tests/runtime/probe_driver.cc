@@ -173,6 +173,12 @@ string wait_on_condition() {
   return changed.wait_for(lock, 1h) == std::cv_status::timeout ? "timeout" : "notified";
 }
 
+string end_of_timeout() {
+  const auto deadline = std::chrono::steady_clock::now() + 20ms;
+  poll(nullptr, 0, 20);
+  return std::chrono::steady_clock::now() > deadline ? "late" : "exact";
+}
+
 string wait_on_descriptors() {
   const int timer = timerfd_create(CLOCK_MONOTONIC, 0);
   const itimerspec period{{1, 0}, {1, 0}};
@@ -462,6 +468,7 @@ string experiment(const string& name, const string& argument) {
   if (name == "compute") return compute();
   if (name == "condition") return wait_on_condition();
   if (name == "descriptors") return wait_on_descriptors();
+  if (name == "timeout") return end_of_timeout();
   if (name == "interrupt") return interrupt_read(argument);
   if (name == "entropy") return entropy();
   if (name == "random-device") return to_string(std::random_device()() ^ device_at_boot);

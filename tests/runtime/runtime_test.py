@@ -95,6 +95,9 @@ class SameAsLinux(unittest.TestCase):
                 simulated = [Supervisor(self, mode).token(key) for mode in ("", "snapshot")]
                 self.assertEqual([native[-1]["token"], *simulated], [expected] * 3)
 
+    def test_timeout_ends_after_its_deadline(self):  # redis-lock-py 1.3.0 waits a second time otherwise.
+        self.check({"timeout": "late"})
+
     def test_waits_and_signals(self):
         self.check({"condition": "notified", "descriptors": "1,2", "spin": "done", "clock-loop": "done",
                     "interrupt:restart": "read", "interrupt:blocked": "read", "interrupt:fail": "EINTR"})
