@@ -103,17 +103,18 @@ class Waiter {
   }
 
   // Returns a design limit if the call waited in vain for all of `stall_` while the lock was
-  // unheld, but a wrong clock or a fault on a server or its link may be why.
+  // unheld, but a wrong clock or an outage explains that. An outage is a fault on a server or its
+  // link, and must last for most of the wait.
   std::optional<Breach> find_excused_stall() const {
     const Interval idle{std::max(turn_.acquire.begin, vacancy_.time.begin), end_};
     const bool was_stopped = turn_.was_cancelled || turn_.crashed < turn_.acquire.end;
     if (turn_.acquire.ok || was_stopped || idle.length() <= stall_) return std::nullopt;
 
-    const auto is_outage = [&](const Fault& fault) {
-      return fault.node != 0 && hinders(fault, turn_) &&
-             fault.touches({idle.begin - run_.reconnect, idle.end});
-    };
-    const bool had_outage = std::ranges::any_of(run_.faults, is_outage);
+    const bool has_server_fault = std::ranges::any_of(run_.faults, [&](const Fault& fault) {
+      return fault.node != 0 && hinders(fault, turn_) && fault.touches(idle);
+    });
+    const bool had_outage =
+        has_server_fault && 2 * quorum_.of(turn_).lapsed_time(kServed, idle) > idle.length();
     const Breach found =
         breach(Check::progress, idle, had_outage ? Excuse::unreachable : Excuse::none);
     return is_design_limit(found.excuse) ? std::optional(found) : std::nullopt;

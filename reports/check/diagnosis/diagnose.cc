@@ -266,6 +266,14 @@ Diagnosis diagnose_deadline(const Record& record, const Grant& holder, const Fin
   return {is_short ? Cause::short_ttl : Cause::wrong_deadline, kNoEvent, holder.index};
 }
 
+// Diagnoses a waiter that did not get the lock. A fault that excuses the wait can leave a key
+// behind, but cannot cause another mistake, such as a key without a TTL.
+Diagnosis diagnose_wait(const Record& record, const Grant& waiter, const Finding& finding) {
+  Diagnosis found = diagnose_blocked_waiter(record, waiter, finding.overlap);
+  const bool is_excused = is_design_limit(finding.excuse) && found.is(Cause::key_left_behind);
+  return is_excused ? Diagnosis{.grant = waiter.index} : found;
+}
+
 Diagnosis diagnose_busy_loop(const Record& record, const Finding& finding) {
   const EventIndex last = last_event_of(record, finding, Kind::command_executed);
   if (last == kNoEvent) return {Cause::busy_loop};
@@ -316,9 +324,7 @@ Diagnosis find_cause(const Record& record, const Finding& finding) {
       return diagnose_leak(record, *first, finding);
     case Check::progress:
     case Check::slow_handover:
-      // A fault that excuses the wait can also leave a key behind, or keep it from expiring.
-      if (is_design_limit(finding.excuse)) return {.grant = first->index};
-      return diagnose_blocked_waiter(record, *first, finding.overlap);
+      return diagnose_wait(record, *first, finding);
     case Check::token_order:
     case Check::truthful_outcome:
       return misleading_fault(record, finding.overlap.end);

@@ -83,9 +83,10 @@ Sharding read_shards(const ParsedArguments& merge) try {
   if (merge.positional.empty()) throw;
   const std::string out =
       merge.values.contains("out") ? read_out(merge.values) : merge.positional[0];
+  remove_old_copies(out, merge.values);
   for (const char* command : {"run", "test", "sweep"}) {
     const FolderReservation folder(command, out, /*is_shard=*/true);
-    remove_old_reports(command, out, merge.values);
+    remove_old_reports(command, out);
   }
   throw;
 }

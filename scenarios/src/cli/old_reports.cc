@@ -64,8 +64,7 @@ FolderReservation::~FolderReservation() {
   for (const fs::path& folder : created_) rmdir(folder.c_str());
 }
 
-void remove_old_reports(std::string_view command, const std::string& out,
-                        const po::variables_map& values) {
+void remove_old_reports(std::string_view command, const std::string& out) {
   if (command == "test") {
     remove_files(out, "test",
                  {"index.html", "junit.xml", "report.md", "findings.json", "annotations.txt"});
@@ -74,7 +73,9 @@ void remove_old_reports(std::string_view command, const std::string& out,
   } else if (is_report(fs::path(out) / "report.json")) {
     report::remove_reports(out);
   }
+}
 
+void remove_old_copies(const std::string& out, const po::variables_map& values) {
   for (const char* option : {"junit", "json"}) {
     const std::string path = values.contains(option) ? values[option].as<std::string>() : "";
     if (!is_report(path) || check_copy_path(path, out)) continue;

@@ -26,10 +26,10 @@ class FolderReservation {
   os::Descriptor folder_;
 };
 
-// Deletes the summaries that `command` writes below `out`, and their copies at --junit
-// and --json. Call it before reading any input. Errors are ignored, because the command reports an
-// unwritable output itself.
-void remove_old_reports(std::string_view command, const std::string& out,
-                        const po::variables_map& values);
+// Delete the summaries that `command` writes below `out`, and their copies at --junit and --json.
+// Call both before reading any input. Errors are ignored, because the command reports an unwritable
+// output itself.
+void remove_old_reports(std::string_view command, const std::string& out);
+void remove_old_copies(const std::string& out, const po::variables_map& values);
 
 }  // namespace holdfast::cli

@@ -143,8 +143,9 @@ struct ShardSet {
 
 void Sharding::take_output_folder(const std::string& command, const po::variables_map& values) {
   const std::string out = read_out(values);
+  remove_old_copies(out, values);
   output_ = std::make_unique<FolderReservation>(command, out, values.contains("shard"));
-  remove_old_reports(command, out, values);
+  remove_old_reports(command, out);
 }
 
 ParsedArguments Sharding::parse(const std::string& command, Arguments arguments,

@@ -25,6 +25,24 @@ bool allows(const Scenario& scenario, std::string_view check) {
   return scenario.expected(check).value_or(Expectation::holds) != Expectation::holds;
 }
 
+// Returns true if the file may expect this harm for another reason than a bug. Then the harm alone
+// does not name a bug, which would otherwise hide behind it.
+bool may_mean_other_harm(const Scenario& scenario, Check harm) {
+  if (!scenario.expect_causes.empty()) return true;  // The file says what it means.
+  if (scenario.application) return false;            // An application has no design limits.
+
+  // Every lock can have two holders. Other harm needs a fault that no lock survives.
+  const auto is_of_client = [&](const model::FaultSpec& fault) {
+    return fault.is<model::Pause, model::Crash, model::Cancel>() &&
+           is_client(scenario, fault.target);
+  };
+  const auto has_wrong_clock = [](const model::ServerSpec& server) {
+    return server.clock_offset != Duration::zero() || server.clock_ppm != 0;
+  };
+  return follows_lost_lease(harm) || !std::ranges::all_of(scenario.faults, is_of_client) ||
+         std::ranges::any_of(scenario.servers, has_wrong_clock);
+}
+
 // Returns true if a violation in `runs` of the checked runs is too rare for the expectation.
 // "violated" needs one in every run, and each of them must have gone as the scenario intends.
 bool is_missing(Expectation expected, std::uint64_t runs, const Tally& tally) {
@@ -97,10 +115,7 @@ bool is_unnamed_bug(const Scenario& scenario, const check::Finding& finding) {
   // Some causes are also checks.
   if (finding.cause != check::Cause::none && allows(scenario, finding.entry().name)) return false;
 
-  // "Two holders" does not name a bug, because every correct lock has that harm when a lease ends
-  // too soon. Other harm, such as "a stuck lock", does name it. So does all harm to an application.
-  const bool has_design_limit = follows_lost_lease(finding.check) && !scenario.application;
-  return has_design_limit || !allows(scenario, name(finding.check));
+  return !allows(scenario, name(finding.check)) || may_mean_other_harm(scenario, finding.check);
 }
 
 bool is_unexpected(const Scenario& scenario, const check::CheckResult& run, Check check,
@@ -113,7 +128,8 @@ bool is_unexpected(const Scenario& scenario, const check::CheckResult& run, Chec
 
   // Naming a cause allows what that does to the keys. Harm to a caller must be named itself.
   const auto is_allowed = [&](const check::Finding& one) {
-    const bool is_harm = property_of(check) != check::Property::none && !one.is(check::Cause::none);
+    const bool is_title_of_harm = one.is(check::Cause::none) && !one.suffix.empty();  // A crash.
+    const bool is_harm = property_of(check) != check::Property::none && !is_title_of_harm;
     return one.check != check || (!is_harm && expects_cause(scenario, one));
   };
   return findings.empty() || !std::ranges::all_of(findings, is_allowed);

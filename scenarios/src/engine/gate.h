@@ -1,12 +1,17 @@
 // The gate decides every exit code that depends on results. It reads counts and labels, and no
-// text. reports/check has already labelled each finding as a bug, a weakness or a design limit.
+// text. reports/check has already labelled each finding: a *bug* is harm that a correct lock avoids
+// under the same faults, a *design limit* is harm that it does not, and the rest are *weaknesses*.
 //
-//   1. A bug fails, unless the file names it.
-//   2. Other harm fails a scenario, unless "expect" names it. It fails a test if a cell of the
-//      table is worse than the baseline, or with --strict.
+//   1. A bug fails, unless the file names it: by its cause, or in "accept". Its harm alone names
+//      it only if a correct lock cannot have that harm there, so "two holders" never does.
+//   2. Other harm fails a scenario, unless "expect" names it. It fails a test if a cell, and so a
+//      row, of the table is worse than the baseline, or with --strict.
 //   3. A scenario also fails if something that it expects did not occur.
-//   4. A file fails if its runs tested nothing, or too little.
-//   5. A sweep fails if no value is shown to meet its --target.
+//   4. A file fails if its runs tested nothing. So does a scenario with too few runs that went as
+//      it intends, and a test that did not finish its plan, as with a small --budget.
+//   5. A sweep counts violations, and they do not fail it. If the user has passed --target, it
+//   fails
+//      unless some value is shown to meet that.
 #pragma once
 
 #include <cstdint>
@@ -85,16 +90,16 @@ struct Coverage {
   bool lacks_application_check = false;  // No run had the evidence for a check of "app".
 };
 enum class Gap : std::uint8_t {
-  not_planned,
-  no_finished_run,
-  no_grant,
-  no_contention,
-  no_command,
-  no_property,
-  runs_left,
-  runs_too_long,
-  no_evidence,
-  empty_plan,
+  not_planned,      // The search was stopped before its first run.
+  no_finished_run,  // Each run exceeded the event budget.
+  no_grant,         // Nobody acquired the lock, and no job ran.
+  no_contention,    // No two clients wanted the lock at once.
+  no_command,       // See `lacks_sites`.
+  no_property,      // No run could check any property.
+  runs_left,        // The search was stopped before the end of its plan.
+  runs_too_long,    // Some planned runs exceeded the event budget.
+  no_evidence,      // See `lacks_application_check`.
+  empty_plan,       // No run can be planned for this lock.
 };
 std::optional<Gap> why_untested(const Coverage& coverage);    // The search has tested nothing.
 std::optional<Gap> why_incomplete(const Coverage& coverage);  // It has tested less than its plan.
@@ -107,7 +112,7 @@ bool passes_test(const Coverage& coverage, bool has_failing_finding, bool has_fa
 
 // -- `holdfast sweep`
 
-// `meets_target` is nullopt without --target. Violations alone do not fail a sweep: it counts them.
+// `meets_target` is nullopt without --target.
 inline bool passes_sweep(bool has_grant, std::optional<bool> meets_target) {
   return has_grant && meets_target.value_or(true);
 }

@@ -8,6 +8,8 @@
 #include <mutex>
 #include <vector>
 
+#include <holdfast/detail/assert.h>
+
 #include "scenarios/src/util/stop.h"
 
 namespace holdfast::engine {
@@ -23,8 +25,9 @@ class Runner {
     for_each_index(threads, options_.jobs, [&](std::size_t) { work(trial); });
 
     // An abandoned trial leaves a gap in the numbers. Add the finished trials behind that gap.
+    const bool has_gap = !has_ended_ && added_turns_ < turns_;
     while (!waiting_.empty() && !has_ended_) add_first_waiting();
-    return has_ended_ || added_turns_ == turns_;
+    return !has_gap;
   }
 
  private:
@@ -70,6 +73,7 @@ class Runner {
 }  // namespace
 
 bool run_in_order(std::uint64_t count, const RunnerOptions& options, const Trial& trial) {
+  HOLDFAST_CHECK(options.jobs > 0 && options.share.stride > 0);
   return Runner(count, options).run(trial);
 }
 

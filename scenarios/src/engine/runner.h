@@ -42,6 +42,7 @@ struct RunnerOptions {
   std::function<void()> on_progress = [] {};
 };
 
+// After `stop`, the runner starts no further trial of its share, and discards later results.
 enum class Next : bool { go_on, stop };
 
 // The untyped core of run_trials(). A Trial runs on any thread, and returns how to add its result.

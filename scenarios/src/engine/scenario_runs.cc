@@ -93,7 +93,9 @@ void count_findings(const model::Scenario& scenario, const std::vector<check::Fi
     const std::string name =
         finding.is(check::Cause::none) ? std::string(check::kAnyBug) : finding.title();
     count.first_bug_seed = seed;
-    run.bugs[name] = 1;
+    // In "expect", the name of a check stands for that check, and not for a cause.
+    const bool is_check = check::find_check(name) < check::kChecks;
+    run.bugs[is_check ? std::string(check::kAnyBug) : name] = 1;
     if (!is_unnamed_bug(scenario, finding)) continue;
     count.first_unnamed_bug_seed = seed;
     run.unnamed_bugs.insert(name);

@@ -54,7 +54,7 @@ struct Tally {
   std::map<std::string, std::uint64_t> named = {};
   // By the name that "expect" needs for a bug: the run had that bug.
   std::map<std::string, std::uint64_t> bugs = {};
-  std::set<std::string> unnamed_bugs = {};  // Those of `bugs` that the file does not name.
+  std::set<std::string> unnamed_bugs = {};  // The bugs that the file does not name.
   // By lock and client: the client requested the lock and never acquired it.
   std::map<std::pair<std::string, std::string>, std::uint64_t> unserved = {};
   // By client: see CheckResult::starved.

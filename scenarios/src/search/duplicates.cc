@@ -68,7 +68,7 @@ bool is_symptom(const Subject& subject, const SearchResult& result, const Exampl
   });
 }
 
-std::vector<ExplainedExample> merge_duplicates(const Subject& subject, const SearchResult& result,
+std::vector<ExplainedExample> merge_duplicates(const Subject& subject,
                                                std::vector<ExplainedExample> findings) {
   // Shrinking can change an example's key. Of equal keys, keep the most severe and the smallest.
   std::ranges::sort(findings, {}, [&](const Example& example) {
@@ -80,13 +80,7 @@ std::vector<ExplainedExample> merge_duplicates(const Subject& subject, const Sea
   std::vector<ExplainedExample> distinct;
   std::set<std::string> keys;
   for (const ExplainedExample& next : findings) {
-    const auto explains_it = [&](const Example& one) {
-      return supersedes(subject, result, one, next);
-    };
-    if (std::ranges::any_of(findings, explains_it) || !keys.insert(next.finding.key()).second) {
-      continue;
-    }
-
+    if (!keys.insert(next.finding.key()).second) continue;
     const auto first = std::ranges::find_if(distinct, [&](const ExplainedExample& earlier) {
       // Do not merge an unaccepted bug into an accepted finding. The test would pass, although the
       // search may have stopped at that bug.

@@ -302,14 +302,13 @@ std::vector<ExplainedExample> make_findings(const Subject& subject, const Search
   std::vector<ExplainedExample> findings;
   for (const auto& [key, one] : result.examples) {
     if (!subject.parse(one.trial) || one.rank.has_late_timers) throw NotReproducible();
-    findings.push_back({one});
+    if (!is_symptom(subject, result, one)) findings.push_back({one});
   }
 
   std::mutex mutex;  // Guards `earlier`.
   engine::for_each_index(findings.size(), options.jobs, [&](std::size_t i) {
     ExplainedExample& example = findings[i];
     if (example.finding.is_limit() && depth < Depth::design_limits) return;
-    if (is_symptom(subject, result, example)) return;
     const Example found = example;
     const std::pair id(found.finding.key(), found.trial);
 
@@ -324,7 +323,7 @@ std::vector<ExplainedExample> make_findings(const Subject& subject, const Search
     if (const std::lock_guard lock(mutex); earlier != nullptr) earlier->emplace(id, example);
   });
 
-  findings = merge_duplicates(subject, result, std::move(findings));
+  findings = merge_duplicates(subject, std::move(findings));
 
   // Bugs with different origins may share a slug, but each needs its own page.
   std::map<std::string, int> counts;

@@ -78,7 +78,7 @@ std::vector<std::set<std::string>> passed_values() {
 std::string masked(std::string text) {
   static const auto secrets = passed_values();
   static const RE2 in_url(R"((://[^\s:/@]*:)[^\s/@]+@)");
-  static const RE2 in_sql(R"((?i)((?:password|identified by)[ =(]*)'[^']*')");
+  static const RE2 in_sql(R"((?i)((?:password|identified by)[ =(]+)'[^']*')");
 
   // Each secret gets its own number, so that a reader can still tell two masked keys apart.
   for (std::size_t i = 0; i < secrets.size(); ++i) {

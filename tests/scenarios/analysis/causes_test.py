@@ -114,7 +114,11 @@ EXAMPLES = {
     "outage": scenario(RENEWS, faults=[{"partition": ["A", "n1"], "at": "100ms", "for": "5s"}]),
     "late-access": "read-before-lock",
     "failover": "failover-loses-lock",
-    "unreachable": scenario(work="100ms", ttl="1s", faults=[{"crash": "n1", "at": "50ms"}]),
+    "unreachable": scenario(
+        lock={"retry": "100ms"},
+        clients={"A": section("1s"), "B": section("1s", "3s", "20s")},
+        faults=[{"crash": "n1", "at": "2s"}],
+    ),
     "restart": "redlock-amnesia",
     "eviction": "flushed-twice",
     "server-clock": "fast-server-clock",

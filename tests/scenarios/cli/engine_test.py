@@ -125,6 +125,21 @@ class Gate(Scenarios):
             self.assertIn(f"design limit ({limit})", self.run_file(scenario | {"faults": crash + [fault]}, 1))
         self.run_file(scenario, 0)
 
+    def test_expected_design_limit_hides_no_stuck_lock_of_a_bug(self):
+        scenario = GETSET | {"faults": GETSET["faults"] + [{"partition": ["B", "n1"], "at": "300ms", "for": "6s"}],
+                             "clients": GETSET["clients"] | {"C": turn("7s", "1ms", "20s")}}
+        for words in ("a stuck lock", "unreachable causes a stuck lock"):
+            self.assertIn("key-without-ttl", self.run_file(scenario | {"expect": words}, 1))
+        self.run_file(scenario | {"expect": "unreachable causes a stuck lock", "lock": {"ttl": "1s"}}, 0)
+
+    def test_unrelated_fault_is_not_blamed_for_a_key_without_ttl(self):
+        for fault in ({"delay": ["B", "n1"], "by": "5ms", "at": "0s"}, {"clock": "n1", "step": "2s", "at": "100ms"},
+                      {"partition": ["B", "n1"], "at": "2s", "for": "500ms"}):
+            output = self.run_file(GETSET | {"lock": {"protocol": "setnx-only", "ttl": "1s"}, "min_checked": 0,
+                                             "faults": GETSET["faults"] + [fault]}, 1)
+            self.assertIn("(key-without-ttl)", output)
+            self.assertNotIn("design limit", output)
+
     def test_hint_says_sometimes_for_harm_that_some_runs_lack(self):
         scenario = ONE_SERVER | {"lock": {"ttl": "1s"}, "abort_on_loss": False, "seeds": 20,
                                  "clients": {"A": turn("0s", "500ms"), "B": turn("100ms", "100ms", "5s")},
@@ -154,7 +169,9 @@ class Gate(Scenarios):
         for fix, scenario in (('"algorithm": "redlock"', {"servers": {"n1": {}, "n2": {}, "n3": {}}}),
                               ("--world live --redis HOST:PORT", {"servers": {"n1": {"port": 6379}}}),
                               ('"replication_lag"', {"servers": replica}),
-                              ('write "no violation"', ONE_SERVER | {"expect": "safe"})):
+                              ('write "no violation"', ONE_SERVER | {"expect": "safe"}),
+                              ("remove the part in parentheses", ONE_SERVER | {"expect": "two holders (release)"}),
+                              ("use the id", ONE_SERVER | {"accept": {"a bug": "all of them"}})):
             output = self.run_file(scenario | {"lock": {}}, 2)
             self.assertIn(fix, output)
             self.assertLess(len(output), 200, output)

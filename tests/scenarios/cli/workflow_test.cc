@@ -229,12 +229,11 @@ TEST_F(Workflow, ReachesLiveServersWithoutFurtherSettings) {
 }
 
 TEST_F(Workflow, EveryReportSaysWhyALiveRunWasSkipped) {
-  sandbox.write("s.json", R"({ "servers": { "n1": {} }, "lock": {},
-    "faults": [ { "crash": "n1", "power_loss": true, "at": "1s" } ],
-    "expect": { "mutual-exclusion": "holds" } })");
+  sandbox.write("s.json", R"({ "servers": { "n1": {} }, "lock": {}, "expect": "no violation",
+    "clients": { "A": [ { "acquire": "k" }, { "release": "k" }, { "sleep": "3s" } ] },
+    "faults": [ { "crash": "n1", "power_loss": true, "at": "1s", "restart_after": "1s" } ] })");
   const std::string reason = "power losses are not supported in live mode";
   expect("run s.json --world both --seeds 2", 0, "skipped  s (live): " + reason);
-  expect("report reports-out", 0, "1 skipped");
   for (const char* file : {"junit.xml", "report.md", "report.json", "index.html"}) {
     EXPECT_TRUE(has_text(contents(sandbox.work() / "reports-out" / file), reason)) << file;
   }

@@ -179,8 +179,10 @@ void report_unknown_kind(const Value& value, std::string_view noun,
   }
   const bool empty = value.members.empty();
   const std::string nearest = nearest_name(empty ? "" : value.members.front().key, kinds);
+  std::string ending = nearest.empty() ? "" : "; did you mean \"" + nearest + "\"?";
+  if (nearest.empty() && !empty) ending = ", not \"" + value.members.front().key + "\"";
   errors.add(empty ? value.origin : value.members.front().origin, "{} must be one of {}{}", noun,
-             join(kinds), nearest.empty() ? "" : "; did you mean \"" + nearest + "\"?");
+             join(kinds), ending);
 }
 
 std::optional<std::string> string_of(const Value& value, std::string_view what, Errors& errors) {

@@ -89,9 +89,15 @@ void add_expected(const std::string& text, Expectation expectation, const Origin
   if (wanted.unknown) {
     const std::string nearest = nearest_name(*wanted.unknown, check::all_names());
     errors.add(origin, R"(unknown result "{}" in "expect"; {})", *wanted.unknown,
-               nearest.empty() ? R"(write "no violation", or a result such as "two holders")"
-                               : R"(did you mean ")" + nearest + R"("?)");
+               nearest.empty()
+                   ? R"(write "no violation", or a result such as "two holders" or "a stuck lock")"
+                   : R"(did you mean ")" + nearest + R"("?)");
     return;
+  }
+
+  if (wanted.titles.empty() && !wanted.origin.empty()) {
+    errors.add(origin,
+               R"(only a cause can have a call, as in "{}"; remove the part in parentheses)", text);
   }
 
   const auto add = [&](auto& expectations, const std::string& name) {
@@ -185,6 +191,10 @@ void read_accept(const Value& accept, Scenario& scenario, Errors& errors) {
     } else if (const auto& unknown = scenario.accepted.back().name.unknown) {
       errors.add(member.origin, R"(unknown finding "{}"{})", *unknown,
                  suggestion(*unknown, check::all_names()));
+    } else if (std::ranges::count(scenario.accepted.back().name.titles, check::kAnyBug) > 0) {
+      errors.add(member.origin,
+                 R"("{}" would accept every bug; use the id that holdfast test prints)",
+                 member.key);
     }
   }
 }

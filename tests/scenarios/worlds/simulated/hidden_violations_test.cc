@@ -143,7 +143,7 @@ TEST(HiddenViolations, PartitionSurvivesRoleSwap) {
                   { "restart": "n1", "replica_of": "n1r", "at": "3s" } ],
       "requires": ["A never acquired"])");
     EXPECT_EQ(found.vacuous_reason, "") << mode;
-    EXPECT_NE(found[Check::progress].state, State::violated) << mode;
+    EXPECT_EQ(found[Check::progress].findings.at(0).excuse, check::Excuse::unreachable) << mode;
   }
 }
 

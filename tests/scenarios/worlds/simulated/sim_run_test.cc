@@ -192,14 +192,16 @@ const std::string kNeedsItsReplica =
     "n1r": { "replica_of": "n1" })";
 
 // The only replica crashes while A holds the lock. The master then rejects all writes of A and B.
-TEST(SimRun, NoReplicasErrorsAreNotViolations) {
+TEST(SimRun, NoReplicasErrorsAreADesignLimit) {
   const OneRun run(kTwo + R"(, "faults": [ { "crash": "n1r", "at": "500ms" } ])", kLock,
                    kNeedsItsReplica);
   const auto impaired = run.all(Kind::node_impaired);
   ASSERT_EQ(impaired.size(), 1U);
   EXPECT_TRUE(impaired[0].impaired());
   EXPECT_EQ(run.count(Kind::key_deleted), 0U);
-  EXPECT_EQ(run.check_result.verdict, RunVerdict::no_violation);
+  EXPECT_EQ(run.check_result[Check::progress].findings.at(0).excuse, check::Excuse::unreachable);
+  EXPECT_EQ(std::ranges::count(run.check_result.statuses, State::violated, &check::Status::state),
+            1);
 }
 
 // The replica resumes at 6.5 s. The master notices within a second, even without client writes.
@@ -261,14 +263,13 @@ TEST(SimRun, FlushOfEmptyServerIsVacuous) {
 }
 
 // The server's clock jumps back an hour, which extends the crashed holder's key by an hour.
-TEST(SimRun, KeyThatOutlastsAClockStepBackIsNotChecked) {
+TEST(SimRun, KeyThatOutlastsAClockStepBackIsADesignLimit) {
   const OneRun run(R"("clients": { "A": [ { "acquire": "k" }, { "work": "5s" } ],
       "B": [ { "sleep": "500ms" }, { "acquire": "k", "wait": "40s" } ] },
       "faults": [ { "crash": "A", "at": "1100ms" },
                   { "clock": "n1", "step": "-60m", "at": "1s" } ])");
-  for (const Check check : {Check::progress, Check::key_left_behind}) {
-    EXPECT_EQ(run.check_result[check].state, State::not_checked) << name(check);
-  }
+  EXPECT_EQ(run.check_result[Check::progress].findings.at(0).excuse, check::Excuse::server_clock);
+  EXPECT_EQ(run.check_result[Check::key_left_behind].state, State::not_checked);
 }
 
 // The thread is paused when it calls release at 1 s, so the key stays until it expires.
