@@ -267,10 +267,13 @@ Diagnosis diagnose_deadline(const Record& record, const Grant& holder, const Fin
 }
 
 // Diagnoses a waiter that did not get the lock. A fault that excuses the wait can leave a key
-// behind, but cannot cause another mistake, such as a key without a TTL.
+// behind, and make the waiter's retries renew that key. It cannot cause another mistake, such as a
+// key without a TTL.
 Diagnosis diagnose_wait(const Record& record, const Grant& waiter, const Finding& finding) {
   Diagnosis found = diagnose_blocked_waiter(record, waiter, finding.overlap);
-  const bool is_excused = is_design_limit(finding.excuse) && found.is(Cause::key_left_behind);
+  const bool is_own_retry = found.is(Cause::zombie_renewal) && found.grant == waiter.index;
+  const bool is_excused =
+      is_design_limit(finding.excuse) && (found.is(Cause::key_left_behind) || is_own_retry);
   return is_excused ? Diagnosis{.grant = waiter.index} : found;
 }
 

@@ -188,7 +188,7 @@ TEST_F(Shards, InterruptedShardIsNotSaved) {
   ASSERT_TRUE(program.reaches([&] { return program.threads() > 1; }));
   program.send(SIGTERM);
   EXPECT_EQ(program.wait().code, 130);
-  EXPECT_TRUE(fs::is_empty(sandbox_.work() / "a"));
+  EXPECT_FALSE(fs::exists(sandbox_.work() / "a"));
 }
 
 TEST_F(Shards, RejectsInvalidOptions) {
