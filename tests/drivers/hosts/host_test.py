@@ -96,12 +96,36 @@ class Callbacks:
         self.assertEqual(self.driver.receive()["type"], "lost")
 
 
+class BackgroundErrors:
+    """The behaviour of the hosts that tell a bug in background work from a missing module."""
+
+    def report_of(self, key):
+        """Returns the message that is not the `return` of the acquire. Either may come first."""
+        reply = self.acquire(key)
+        if reply["type"] == "return":
+            return self.driver.receive()
+        if reply["type"] == "uncaught":
+            self.assertEqual(self.driver.receive()["type"], "return")
+        return reply
+
+    def test_bug_in_background_work_of_the_driver_file_is_a_finding(self):
+        self.start()
+        self.assert_message(self.report_of("background-bug"), *self.BACKGROUND_BUG)
+        if self.BACKGROUND_BUG[0] == "uncaught":
+            self.assertTrue(self.driver.request("release", id=2, lock=1)["ok"])
+
+    def test_missing_module_in_background_work_fails_the_driver(self):
+        self.start()
+        self.assert_message(self.report_of("background-import"), "error", "absent")
+
+
 class Interpreted:
     """The behaviour of the hosts without a compiler."""
 
     def test_typo_fails_the_driver(self):
-        self.start()
-        self.assert_message(self.acquire("typo"), "error", "misspelled")
+        for caller in (0, 1):
+            self.start()
+            self.assert_message(self.acquire("typo", caller=caller), "error", "misspelled")
 
     def test_binary_token_is_hexadecimal(self):
         self.start()
@@ -172,8 +196,9 @@ class Elections:
         self.assert_message(self.acquire("no-stop"), "error", "stop function")
 
 
-class PythonHost(HostContract, Callbacks, Interpreted, Elections, DriverTest):
+class PythonHost(HostContract, Callbacks, BackgroundErrors, Interpreted, Elections, DriverTest):
     NAME = "driver.py"
+    BACKGROUND_BUG = "uncaught", "NameError: name 'misspelled'"
     SOURCE = """
         import _thread, asyncio, contextlib, threading, time
         from holdfast_driver import Cancelled, Description, Lease
@@ -203,6 +228,22 @@ class PythonHost(HostContract, Callbacks, Interpreted, Elections, DriverTest):
                 if key == "task-waits": raise
             return lease(key)
 
+        def in_thread(work):
+            thread = threading.Thread(target=work)
+            thread.start()
+            thread.join()
+
+        def throw(error):
+            raise error
+
+        async def start_task(is_awaited):
+            async def renew(): misspelled()
+            task = asyncio.create_task(renew())
+            if is_awaited: await asyncio.gather(task, return_exceptions=True)
+            del task
+            await asyncio.sleep(0.01)
+            return lease("")
+
         def acquire(request):
             requests.append(request)
             match request.key:
@@ -216,6 +257,13 @@ class PythonHost(HostContract, Callbacks, Interpreted, Elections, DriverTest):
                 case "task-waits" | "task-outlasts-cancel": return wait_in_task(request.key)
                 case "lost": request.on_lost()
                 case "interrupt": threading.Timer(0.05, _thread.interrupt_main).start()
+                case "background-bug": in_thread(lambda: misspelled())
+                case "background-import": in_thread(lambda: __import__("absent"))
+                case "thread-exits": in_thread(lambda: throw(SystemExit(1)))
+                case "thread-is-cancelled": in_thread(lambda: throw(asyncio.CancelledError()))
+                case "task-fails": return start_task(False)
+                case "task-of-own-loop-fails": asyncio.run(start_task(False))
+                case "awaited-task-fails": return start_task(True)
             return lease(request.key)
 
         def connect(config):
@@ -260,17 +308,25 @@ class PythonHost(HostContract, Callbacks, Interpreted, Elections, DriverTest):
 
     def test_interrupt_is_a_crash(self):
         self.start()
-        reply = self.acquire("interrupt")
-        if reply["type"] == "return":
-            reply = self.driver.receive()
-        self.assert_message(reply, "crash", "KeyboardInterrupt")
+        self.assert_message(self.report_of("interrupt"), "crash", "KeyboardInterrupt")
+
+    def test_error_of_a_task_that_nobody_awaits_is_uncaught(self):
+        self.start()
+        for key in ("task-fails", "task-of-own-loop-fails"):
+            self.assert_message(self.report_of(key), *self.BACKGROUND_BUG)
+
+    def test_exit_cancellation_and_awaited_error_are_not_uncaught(self):
+        self.start()
+        for key in ("thread-exits", "thread-is-cancelled", "awaited-task-fails"):
+            self.assertEqual(self.acquire(key)["type"], "return", key)
 
     def test_missing_package_names_the_fix(self):
         self.assert_message(self.launch("import absent").hello(), "error", "PYTHONPATH")
 
 
-class NodeHost(HostContract, Callbacks, Interpreted, Elections, DriverTest):
+class NodeHost(HostContract, Callbacks, BackgroundErrors, Interpreted, Elections, DriverTest):
     NAME = "driver.js"
+    BACKGROUND_BUG = "crash", "TypeError: Cannot read"
     SOURCE = """
         const { once } = require("node:events");
         const requests = [];
@@ -284,6 +340,8 @@ class NodeHost(HostContract, Callbacks, Interpreted, Elections, DriverTest):
           if (key === "throws") fail("server is down");
           if (key === "typo") misspelled();
           if (key === "rejects-elsewhere") await new Promise(() => Promise.reject(new Error("x")));
+          if (key === "background-bug") setTimeout(() => null.x);
+          if (key === "background-import") setTimeout(() => require("absent"));
           if (key === "lost") request.onLost();
           if (key === "waits" || key === "outlasts-cancel") {
             requests[0].onLost();
@@ -338,9 +396,10 @@ class NodeHost(HostContract, Callbacks, Interpreted, Elections, DriverTest):
         self.start()
         self.assert_message(self.acquire("rejects-elsewhere"), "crash", "x")
 
-    def test_type_error_in_connect_fails_the_driver(self):
-        self.start(self.SOURCE + "exports.connect = async () => null.x;")
-        self.assert_message(self.driver.receive(), "error", "Cannot read properties of null")
+    def test_mistake_in_connect_fails_the_driver(self):
+        for mistake, text in [("null.x", "Cannot read properties of null"), ("typo()", "typo")]:
+            self.start(self.SOURCE + f"exports.connect = async () => {mistake};")
+            self.assert_message(self.driver.receive(), "error", text)
 
     def test_es_modules_and_typescript_can_be_imported(self):
         self.write("package.json", '{ "type": "module" }')
@@ -459,8 +518,9 @@ class GoHost(HostContract, Callbacks, DriverTest):
         """
 
 
-class JavaHost(HostContract, Callbacks, DriverTest):
+class JavaHost(HostContract, Callbacks, BackgroundErrors, DriverTest):
     NAME = "driver.java"
+    BACKGROUND_BUG = "uncaught", "IllegalStateException: no renewal"
     SOURCE = """
         import holdfast.*;
         import java.util.*;
@@ -490,6 +550,9 @@ class JavaHost(HostContract, Callbacks, DriverTest):
               case "taken" -> lease = null;
               case "throws" -> fail("server is down");
               case "fails-after-grant" -> lease.expiresAt = () -> fail("too late");
+              case "background-bug" -> new Thread(() -> fail("no renewal")).start();
+              case "background-import" ->
+                  new Thread(() -> { throw new NoClassDefFoundError("absent"); }).start();
               case "lost" -> request.onLost().run();
               case "waits", "outlasts-cancel" -> {
                 requests.get(0).onLost().run();

@@ -10,12 +10,17 @@ const driverFile = realpathSync(process.argv[2]);
 /** A mistake in the driver, as opposed to an error that its library reports. */
 class DriverError extends Error {}
 
+/** Returns true for an error that is not the lock's fault, even in its background work. */
+function isSetUpFailure(error) {
+  return error instanceof DriverError || /MODULE_NOT_FOUND|DYNAMIC_IMPORT/.test(error?.code);
+}
+
+/** Returns true for an error of a call that no fault can explain, such as a typo. */
 function isDriverFailure(error) {
   return (
-    error instanceof DriverError ||
+    isSetUpFailure(error) ||
     error instanceof ReferenceError ||
-    (error instanceof TypeError && framesOf(error.stack)[0]?.file === driverFile) ||
-    /MODULE_NOT_FOUND|DYNAMIC_IMPORT/.test(error?.code)
+    (error instanceof TypeError && framesOf(error.stack)[0]?.file === driverFile)
   );
 }
 
@@ -62,9 +67,9 @@ function electionDriver(driver) {
 }
 
 /** Reports an uncaught error as a crash, unless the driver is at fault. */
-function reportUncaughtErrors(channel) {
+function reportUncaughtErrors(channel, hasStarted) {
   process.on("uncaughtException", (error) => {
-    if (isDriverFailure(error)) channel.fail(error);
+    if (hasStarted() ? isSetUpFailure(error) : isDriverFailure(error)) channel.fail(error);
     if (process.listenerCount("uncaughtException") > 1) return; // The application handles it.
     printError(error);
     channel.send({ type: "crash", message: String(error) });
@@ -96,21 +101,21 @@ class Session {
   #acquiring = new Map(); // The AbortController of each acquire in progress.
 
   /** Connects the driver and sends `started`. */
-  constructor(driver, config, { client, nodes }, send) {
-    this.#send = send;
+  constructor(driver, config, { client, nodes }, channel) {
+    this.#send = (message) => channel.send(message);
     this.#connect = () => {
       this.#acquire = (async () => driver.connect({ ...config, client, nodes }))();
       this.#acquire.catch((error) => {
-        if (isDriverFailure(error)) throw error;
+        if (isDriverFailure(error)) channel.fail(error);
         if (error instanceof TypeError) {
           printError(error);
-          throw new DriverError(`connect() failed: ${error}`);
+          channel.fail(new DriverError(`connect() failed: ${error}`));
         }
         this.#acquire = null; // A server may be down, so the next acquire connects again.
       });
     };
     this.#connect();
-    send({ type: "started" });
+    this.#send({ type: "started" });
   }
 
   /** Runs a call and sends its `return`. Rejects only if the driver is at fault. */

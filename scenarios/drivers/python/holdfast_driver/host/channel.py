@@ -44,6 +44,7 @@ class Channel:
         self._driver_path = driver_path
         self._input = open(DESCRIPTOR, "rb", closefd=False)
         self._sending = threading.RLock()
+        self.has_started = False  # Whether `started` has been sent.
 
     def receive(self):
         """Blocks until the next message arrives."""
@@ -59,6 +60,7 @@ class Channel:
         """Sends a message. Thread-safe."""
         data = (json.dumps({"type": kind, **fields}) + "\n").encode()
         with self._sending:
+            self.has_started |= kind == "started"
             try:
                 while data:
                     written = write(DESCRIPTOR, data)

@@ -83,12 +83,14 @@ class Session:
     """One process. Each caller has its own thread, because libraries keep tokens in thread-locals.
 
     `crash(error)` ends the process after an exit or an unhandled interrupt.
+    `fail(error)` ends it after a failure of the driver.
     """
 
-    def __init__(self, driver, start, inbox, send, crash):
+    def __init__(self, driver, start, inbox, send, crash, fail):
         self._callers = start.get("callers", 1)
         self._inbox = inbox
         self._crash = crash
+        self._fail = fail
         self._description = driver.description
         self._config = driver.config(start["client"], start["nodes"])
         self._module = driver.module
@@ -101,7 +103,7 @@ class Session:
         self._notifying = threading.RLock()
 
     def serve(self):
-        """Connects, and answers the calls. Raises on a driver failure."""
+        """Connects, and answers the calls. Raises if connect() has a mistake."""
         # A Redis server may be down at first. Other backends are ready, and slow to set up.
         is_redis = self._description.backend == "redis"
         if is_redis:
@@ -123,6 +125,8 @@ class Session:
                 self._answer(caller, self._inbox.next_call(number))
         except (SystemExit, KeyboardInterrupt) as error:
             self._crash(error)
+        except Exception as error:
+            self._fail(error)
 
     def _answer(self, caller, call):
         handlers = {
@@ -240,15 +244,3 @@ class Session:
             if lock in self._leases and self._leases[lock].remaining:
                 # This is no call of the holder, which may be in one.
                 self._send("renewed", lock=lock, valid_ms=_valid_ms(Caller(), self._leases[lock]))
-
-
-def report_thread_failures(fail):
-    """Passes driver failures in background threads to `fail`. Other errors end only the thread."""
-    print_error = threading.excepthook
-
-    def excepthook(arguments):
-        if is_driver_failure(arguments.exc_value):
-            fail(arguments.exc_value)
-        print_error(arguments)
-
-    threading.excepthook = excepthook
