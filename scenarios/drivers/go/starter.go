@@ -42,7 +42,8 @@ func connect(config *Config, nodes []Node) (Acquire, error) {
 		lock := kept.(*MyLock)
 		for deadline := time.Now().Add(request.Wait); ; time.Sleep(config.Retry) {
 			if locked, err := lock.TryLock(ctx, request.TTL); locked {
-				return &Lease{Release: func() (bool, error) { return lock.Unlock(ctx) }}, nil
+				// The release must also work after the caller was cancelled.
+				return &Lease{Release: func() (bool, error) { return lock.Unlock(context.WithoutCancel(ctx)) }}, nil
 			} else if err != nil || time.Now().After(deadline) {
 				return nil, err
 			}

@@ -57,6 +57,7 @@ export interface Request {
   keys: string[];
   mode: "read" | "write";
   caller: number;
+  /** A `cancel` fault aborts it during the acquire, or just before the release. */
   signal: AbortSignal;
   ttlMs: number;
   waitMs: number;

@@ -96,6 +96,18 @@ class Callbacks:
         self.assertEqual(self.driver.receive()["type"], "lost")
 
 
+class CancelledHolders:
+    """The behaviour of the hosts in which a lock can tell that its holder was cancelled."""
+
+    def test_only_a_cancelled_holder_is_cancelled_before_its_release(self):
+        self.start()
+        for number in (1, 2):
+            self.acquire("minds-cancel", id=number)
+        self.assertTrue(self.driver.request("release", id=3, lock=2, throws=True)["ok"])
+        reply = self.driver.request("release", id=4, lock=1, throws=True, cancelled=True)
+        self.assertFalse(reply["ok"])
+
+
 class BackgroundErrors:
     """The behaviour of the hosts that tell a bug in background work from a missing module."""
 
@@ -244,6 +256,14 @@ class PythonHost(HostContract, Callbacks, BackgroundErrors, Interpreted, Electio
             await asyncio.sleep(0.01)
             return lease("")
 
+        async def enter_stack():
+            async def leave(kind, error, traceback):
+                if kind is asyncio.CancelledError: requests[0].on_lost()
+                raise error
+            stack = contextlib.AsyncExitStack()
+            stack.push_async_exit(leave)
+            return Lease(stack.aclose, remaining=lambda: 2)
+
         def acquire(request):
             requests.append(request)
             match request.key:
@@ -261,6 +281,7 @@ class PythonHost(HostContract, Callbacks, BackgroundErrors, Interpreted, Electio
                 case "background-import": in_thread(lambda: __import__("absent"))
                 case "thread-exits": in_thread(lambda: throw(SystemExit(1)))
                 case "thread-is-cancelled": in_thread(lambda: throw(asyncio.CancelledError()))
+                case "async-with": return enter_stack()
                 case "task-fails": return start_task(False)
                 case "task-of-own-loop-fails": asyncio.run(start_task(False))
                 case "awaited-task-fails": return start_task(True)
@@ -306,6 +327,17 @@ class PythonHost(HostContract, Callbacks, BackgroundErrors, Interpreted, Electio
             for key in ("outlasts-cancel", "task-outlasts-cancel"):
                 self.assertEqual(self.cancel(key, caller=caller)["token"], key)
 
+    def test_async_with_of_a_cancelled_holder_ends_with_cancelled_error(self):
+        """The driver shows that error by losing its first lease."""
+        self.start()
+        for number, key in enumerate(("free", "async-with", "async-with"), 1):
+            self.acquire(key, id=number)
+        self.assertTrue(self.driver.request("release", id=4, lock=2, throws=True)["ok"])
+        reply = self.driver.request("release", id=5, lock=3, throws=True, cancelled=True)
+        self.assertEqual(reply["type"], "lost")
+        self.assertTrue(self.driver.receive()["ok"])
+        self.assertTrue(self.acquire("async-with", id=6)["ok"])
+
     def test_interrupt_is_a_crash(self):
         self.start()
         self.assert_message(self.report_of("interrupt"), "crash", "KeyboardInterrupt")
@@ -324,7 +356,9 @@ class PythonHost(HostContract, Callbacks, BackgroundErrors, Interpreted, Electio
         self.assert_message(self.launch("import absent").hello(), "error", "PYTHONPATH")
 
 
-class NodeHost(HostContract, Callbacks, BackgroundErrors, Interpreted, Elections, DriverTest):
+class NodeHost(
+    HostContract, Callbacks, CancelledHolders, BackgroundErrors, Interpreted, Elections, DriverTest
+):
     NAME = "driver.js"
     BACKGROUND_BUG = "crash", "TypeError: Cannot read"
     SOURCE = """
@@ -349,7 +383,8 @@ class NodeHost(HostContract, Callbacks, BackgroundErrors, Interpreted, Elections
             if (key === "waits") return null;
           }
           return {
-            token: key === "binary" ? Buffer.of(255) : key, release() {}, extend: () => false,
+            token: key === "binary" ? Buffer.of(255) : key, extend: () => false,
+            release: () => !(key === "minds-cancel" && signal.aborted),
             expiresAt: () => (key === "fails-after-grant" ? fail("too late") : Date.now() + 2000),
           };
         }
@@ -478,7 +513,7 @@ class PhpHost(HostContract, Interpreted, DriverTest):
         self.assertEqual(driver.hello()["type"], "hello")
 
 
-class GoHost(HostContract, Callbacks, DriverTest):
+class GoHost(HostContract, Callbacks, CancelledHolders, DriverTest):
     NAME = "driver.go"
     SOURCE = """
         package main
@@ -504,6 +539,7 @@ class GoHost(HostContract, Callbacks, DriverTest):
             case "throws": return nil, errors.New("server is down")
             case "fails-after-grant": return lease, errors.New("too late")
             case "lost": request.OnLost()
+            case "minds-cancel": lease.Release = func() (bool, error) { return true, ctx.Err() }
             case "waits", "outlasts-cancel":
                 requests[0].OnLost()
                 if <-ctx.Done(); request.Key == "waits" { return nil, ctx.Err() }

@@ -260,7 +260,7 @@ class Caller {
     std::unique_lock lock(mutex_);
     posted_.wait(lock, [this] { return !next_.is_null(); });
     const Json call = std::exchange(next_, nullptr);
-    const std::stop_token stop = stop_.get_token();
+    const std::stop_source stop = stop_;
     lock.unlock();
 
     const int id = call.at("id");
@@ -277,7 +277,7 @@ class Caller {
     if (leases_.contains(id)) notifier->open();
   }
 
-  Json acquire(const Json& call, const std::stop_token& stop,
+  Json acquire(const Json& call, const std::stop_source& stop,
                const std::shared_ptr<Notifier>& notifier) {
     const std::string key = call.at("key");
     std::optional<Lease> lease =
@@ -287,10 +287,11 @@ class Caller {
                           .caller = call.at("caller"),
                           .ttl = duration_of(call.at("ttl_ms")),
                           .wait = duration_of(call.at("wait_ms")),
-                          .stop = stop,
+                          .stop = stop.get_token(),
                           .on_lost = std::bind_front(&Notifier::lost, notifier),
                           .on_renewed = std::bind_front(&Notifier::renewed, notifier)});
     if (!lease) return {{"ok", false}};
+    stops_.emplace(call.at("id").get<int>(), stop);
     return granted(leases_[call.at("id")] = std::move(*lease));
   }
 
@@ -298,7 +299,11 @@ class Caller {
   Json use(const Json& call) {
     const int id = call.at("lock");
     const Lease& lease = leases_.at(id);
-    if (call.at("type") == "release") return {{"ok", leases_.extract(id).mapped().release()}};
+    if (call.at("type") == "release") {
+      if (call.value("cancelled", false)) stops_.at(id).request_stop();
+      stops_.erase(id);
+      return {{"ok", leases_.extract(id).mapped().release()}};
+    }
     if (call.at("type") == "extend") return lease.extend() ? granted(lease) : Json{{"ok", false}};
     return {{"ok", lease.held ? Json(lease.held()) : Json()}};
   }
@@ -311,7 +316,8 @@ class Caller {
   }
 
   Library& library_;
-  std::map<int, Lease> leases_;  // By the id of the acquire.
+  std::map<int, Lease> leases_;            // By the id of the acquire.
+  std::map<int, std::stop_source> stops_;  // Of the acquire of each lease.
 
   std::mutex mutex_;  // Guards next_, and the assignment of stop_.
   std::condition_variable posted_;

@@ -105,8 +105,8 @@ type Lease struct {
 }
 
 // Acquire returns a nil Lease if it did not get the lock, and only then may return an error.
-// The callers of a process call it
-// concurrently. A "cancel" fault cancels the context, which otherwise never ends.
+// The callers of a process call it concurrently. A "cancel" fault cancels the context during the
+// acquire, or just before the release. Otherwise the context never ends.
 type Acquire func(context.Context, Request) (*Lease, error)
 
 // hostDescribe is replaced by the driver's describe, if it has one.
@@ -119,6 +119,7 @@ type hostMessage struct {
 	Config
 	Type, Key, Mode  string
 	ID, Lock, Caller int
+	Cancelled        bool
 	Keys             []string
 	Nodes            []Node
 	TTLMs            float64 `json:"ttl_ms"`
@@ -132,7 +133,7 @@ type hostSession struct {
 	connecting sync.Mutex // Guards acquire.
 	acquire    Acquire
 	leases     sync.Map // By the id of the acquire.
-	cancels    sync.Map // The context.CancelFunc of each call in progress, by id.
+	cancels    sync.Map // The context.CancelFunc of each acquire, until it fails or is released.
 }
 
 func main() {
@@ -156,13 +157,13 @@ func main() {
 		case "stacks":
 			session.send("stacks", hostFields{"stacks": hostStacks()})
 		case "cancel":
-			if cancel, ok := session.cancels.Load(message.ID); ok {
-				cancel.(context.CancelFunc)()
-			}
-		default:
+			session.cancel(message.ID)
+		case "acquire":
 			ctx, cancel := context.WithCancel(context.Background())
 			session.cancels.Store(message.ID, cancel)
-			go session.call(ctx, message)
+			go session.acquireLock(ctx, message)
+		default:
+			go session.useLease(message)
 		}
 	}
 }
@@ -230,23 +231,33 @@ func (session *hostSession) hello(config *Config) {
 	session.send("hello", reply)
 }
 
-// call runs a call and sends its "return". A panic in it is reported with its text. One in another
-// goroutine ends the process, which Holdfast also counts as a crash.
-func (session *hostSession) call(ctx context.Context, call hostMessage) {
-	defer session.cancels.Delete(call.ID)
-	defer func() {
-		if cause := recover(); cause != nil {
-			session.send("crash", hostFields{"message": fmt.Sprint("panic: ", cause)})
-			panic(cause)
-		}
-	}()
-	if call.Type == "acquire" {
-		session.acquireLock(ctx, call)
-		return
+// reportPanic reports a panic with its text, if it is deferred. A panic in any other goroutine
+// ends the process, which Holdfast also counts as a crash.
+func (session *hostSession) reportPanic() {
+	if cause := recover(); cause != nil {
+		session.send("crash", hostFields{"message": fmt.Sprint("panic: ", cause)})
+		panic(cause)
 	}
+}
 
+func (session *hostSession) cancel(acquireID int) {
+	if cancel, ok := session.cancels.Load(acquireID); ok {
+		cancel.(context.CancelFunc)()
+	}
+}
+
+// useLease runs a release, extend or held, and sends its "return".
+func (session *hostSession) useLease(call hostMessage) {
+	defer session.reportPanic()
 	stored, _ := session.leases.Load(call.Lock)
 	lease := stored.(*Lease)
+	if call.Type == "release" {
+		if call.Cancelled {
+			session.cancel(call.Lock)
+		}
+		session.cancels.Delete(call.Lock)
+	}
+
 	action := map[string]func() (bool, error){
 		"release": lease.Release, "extend": lease.Extend, "held": lease.Held}[call.Type]
 	switch {
@@ -273,7 +284,9 @@ func (session *hostSession) connected() (Acquire, error) {
 	return acquire, err
 }
 
+// acquireLock runs an acquire, and sends its "return".
 func (session *hostSession) acquireLock(ctx context.Context, call hostMessage) {
+	defer session.reportPanic()
 	acquire, err := session.connected()
 	if err != nil {
 		session.reply(call.ID, nil, false, err)
@@ -306,6 +319,9 @@ func (session *hostSession) acquireLock(ctx context.Context, call hostMessage) {
 }
 
 func (session *hostSession) reply(id int, lease *Lease, ok bool, err error) {
+	if lease == nil {
+		session.cancels.Delete(id) // The acquire has failed.
+	}
 	fields := hostFields{"id": id, "ok": ok && err == nil}
 	if err != nil {
 		fields["error"] = err.Error()

@@ -98,7 +98,7 @@ class Session {
   #connect;
   #acquire;
   #locks = new Map();
-  #acquiring = new Map(); // The AbortController of each acquire in progress.
+  #controllers = new Map(); // The AbortController of each acquire, until it fails or is released.
 
   /** Connects the driver and sends `started`. */
   constructor(driver, config, { client, nodes }, channel) {
@@ -120,7 +120,7 @@ class Session {
 
   /** Runs a call and sends its `return`. Rejects only if the driver is at fault. */
   async call(message) {
-    if (message.type === "cancel") return this.#acquiring.get(message.id)?.abort();
+    if (message.type === "cancel") return this.#controllers.get(message.id)?.abort();
 
     let result;
     try {
@@ -130,7 +130,7 @@ class Session {
       printError(error);
       result = { ok: false, error: String(error) };
     }
-    this.#acquiring.delete(message.id);
+    if (!result.ok) this.#controllers.delete(message.id);
     const { afterReturn, ...fields } = result;
     this.#send({ type: "return", id: message.id, ...fields });
     afterReturn?.();
@@ -151,6 +151,8 @@ class Session {
       }
       case "release":
         this.#locks.delete(message.lock);
+        if (message.cancelled) this.#controllers.get(message.lock).abort();
+        this.#controllers.delete(message.lock);
         protectedCodeThrows = Boolean(message.throws);
         return { ok: Boolean((await lock.release()) ?? true) };
       default:
@@ -162,7 +164,7 @@ class Session {
     const { id, caller = 0, key, keys = [key], mode, ttl_ms: ttlMs, wait_ms: waitMs } = call;
     const controller = new AbortController();
     const { signal } = controller;
-    this.#acquiring.set(id, controller);
+    this.#controllers.set(id, controller);
 
     if (!this.#acquire) this.#connect();
     const acquire = await this.#acquire;

@@ -64,7 +64,7 @@ struct Request {
   bool read = false;                        // Asks for a shared lock.
   int caller = 0;                           // Counted from 0 in each process.
   std::chrono::milliseconds ttl{}, wait{};  // A wait of zero asks for one attempt.
-  std::stop_token stop;                     // A "cancel" fault requests the stop.
+  std::stop_token stop;                     // A "cancel" fault stops it, also for a holder.
 
   // Report that the lock has noticed a loss, or has moved its deadline in the background. Any
   // thread may call copies of these at any time.

@@ -49,15 +49,19 @@ def _succeeded(result):
     return result is None or bool(result)
 
 
-def _throw_into(caller, stack):
+def _throw_into(caller, stack, is_cancelled):
     """Ends the `with` blocks of an exit stack by an exception. Returns False for other objects."""
     if not isinstance(stack, (contextlib.ExitStack, contextlib.AsyncExitStack)):
         return False
     leave = getattr(stack, "__exit__", None) or stack.__aexit__
     # Only a handler for all errors catches this. A lock need not release on an exit or interrupt.
     error = Exception("the protected code has failed")
+    if is_cancelled and isinstance(stack, contextlib.AsyncExitStack):
+        import asyncio
+
+        error = asyncio.CancelledError()
     with contextlib.suppress(Exception):  # The lock may wrap the exception.
-        _invoke(caller, "release", leave, Exception, error, None)
+        _invoke(caller, "release", leave, type(error), error, None)
     return True
 
 
@@ -229,7 +233,8 @@ class Session:
     def _release(self, caller, call):
         with self._notifying:
             lease = self._leases.pop(call["lock"])
-        if call.get("throws") and _throw_into(caller, getattr(lease.release, "__self__", None)):
+        stack = getattr(lease.release, "__self__", None)
+        if call.get("throws") and _throw_into(caller, stack, call.get("cancelled")):
             return {"ok": True}
         return {"ok": _succeeded(_invoke(caller, "release", lease.release))}
 
