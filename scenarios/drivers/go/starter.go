@@ -37,6 +37,8 @@ func connect(config *Config, nodes []Node) (Acquire, error) {
 	client := redis.NewClient(&redis.Options{Addr: nodes[0].Address()})
 	var locks sync.Map // One for each caller and key, so that state between acquires is tested.
 
+	// For a lock that is used as `WithLock(ctx, key, func(ctx) error { ... })`, the whole body is:
+	//   return request.Hold(func(body func(context.Context) error) error { return WithLock(ctx, request.Key, body) })
 	return func(ctx context.Context, request Request) (*Lease, error) {
 		kept, _ := locks.LoadOrStore([2]any{request.Caller, request.Key}, &MyLock{client: client, key: request.Key})
 		lock := kept.(*MyLock)

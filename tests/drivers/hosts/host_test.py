@@ -554,6 +554,64 @@ class GoHost(HostContract, Callbacks, CancelledHolders, DriverTest):
         """
 
 
+class GoCallbackLock(DriverTest):
+    """Each grant has the results of the earlier bodies as its token."""
+
+    NAME = "driver.go"
+    SOURCE = """
+        package main
+
+        import ("context"; "errors"; "fmt")
+
+        var results []error
+
+        func withLock(ctx context.Context, key string, body func(context.Context) error) error {
+            switch key {
+            case "taken": return nil
+            case "throws": return errors.New("server is down")
+            case "panics": panic("broken")
+            }
+            err := body(ctx)
+            results = append(results, err)
+            if key == "unlock-fails" { return errors.New("not the owner") }
+            return err
+        }
+
+        func connect(*Config, []Node) (Acquire, error) {
+            return func(ctx context.Context, request Request) (*Lease, error) {
+                lease, err := request.Hold(func(body func(context.Context) error) error {
+                    return withLock(ctx, request.Key, body)
+                })
+                if lease != nil { lease.Token = fmt.Sprint(results) }
+                return lease, err
+            }, nil
+        }
+        """
+    start, acquire = HostContract.start, HostContract.acquire
+    send_acquire = HostContract.send_acquire
+
+    def test_body_lasts_until_the_release_and_ends_as_that_says(self):
+        self.start()
+        for ending in ({}, dict(throws=True), dict(throws=True, cancelled=True)):
+            self.assertTrue(self.acquire("free")["ok"])
+            self.assertTrue(self.driver.request("release", id=2, lock=1, **ending)["ok"])
+        results = "[<nil> the protected code has failed context canceled]"
+        self.assertEqual(self.acquire("free")["token"], results)
+
+    def test_failures_of_the_lock_reach_their_calls(self):
+        self.start()
+        self.assertEqual(self.acquire("taken"), dict(type="return", id=1, ok=False))
+        self.assertEqual(self.acquire("throws")["error"], "server is down")
+        self.assertTrue(self.acquire("unlock-fails")["ok"])
+        self.assertEqual(self.driver.request("release", id=2, lock=1)["error"], "not the owner")
+        self.assert_message(self.acquire("panics"), "crash", "broken")
+
+    def test_body_that_waits_is_not_in_the_stacks(self):
+        self.start()
+        self.acquire("free")
+        self.assertNotIn("withLock", str(self.driver.request("stacks")))
+
+
 class JavaHost(HostContract, Callbacks, BackgroundErrors, DriverTest):
     NAME = "driver.java"
     BACKGROUND_BUG = "uncaught", "IllegalStateException: no renewal"

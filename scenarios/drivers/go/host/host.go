@@ -13,6 +13,7 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"net"
 	"os"
@@ -92,6 +93,7 @@ type Request struct {
 	Caller            int
 	TTL, Wait         time.Duration
 	OnLost, OnRenewed func()
+	session           *hostSession
 }
 
 // Lease is an acquired lock. Only Release is always required.
@@ -102,7 +104,45 @@ type Lease struct {
 	ExpiresAt    func() time.Time     // Required for the claim "deadline".
 	Token        string               // The owner's value on the server.
 	FencingToken int64
+	bodyFails    bool // Whether the release ends the body of Hold with an error.
 }
+
+// Hold adapts a lock that takes a callback. It calls withLock in a new goroutine, and returns a
+// Lease once that runs body. The body lasts until the release. If withLock returns without running
+// the body, Hold returns nil and its error.
+func (request Request) Hold(withLock func(body func(context.Context) error) error) (*Lease, error) {
+	lease := &Lease{}
+	entered, released, finished := make(chan bool, 1), make(chan bool), make(chan error, 1)
+	var decide sync.Once
+	body := func(ctx context.Context) error {
+		decide.Do(func() { entered <- true })
+		if hostAwait(released); lease.bodyFails {
+			return cmp.Or(ctx.Err(), errors.New("the protected code has failed"))
+		}
+		return nil
+	}
+	lease.Release = func() (bool, error) {
+		close(released)
+		// The lock may pass the body's error on, wrap it or swallow it.
+		if err := hostAwait(finished); err != nil && !lease.bodyFails {
+			return false, err
+		}
+		return true, nil
+	}
+
+	go func() {
+		defer request.session.reportPanic()
+		finished <- withLock(body)
+		decide.Do(func() { entered <- false })
+	}()
+	if !hostAwait(entered) {
+		return nil, <-finished
+	}
+	return lease, nil
+}
+
+// hostAwait receives a value. A goroutine that waits here is not in the lock's code.
+func hostAwait[T any](values chan T) T { return <-values }
 
 // Acquire returns a nil Lease if it did not get the lock, and only then may return an error.
 // The callers of a process call it concurrently. A "cancel" fault cancels the context during the
@@ -117,14 +157,14 @@ type hostFields = map[string]any
 // hostMessage has the fields of all messages from Holdfast.
 type hostMessage struct {
 	Config
-	Type, Key, Mode  string
-	ID, Lock, Caller int
-	Cancelled        bool
-	Keys             []string
-	Nodes            []Node
-	TTLMs            float64 `json:"ttl_ms"`
-	WaitMs           float64 `json:"wait_ms"`
-	RetryMs          float64 `json:"retry_ms"`
+	Type, Key, Mode   string
+	ID, Lock, Caller  int
+	Throws, Cancelled bool
+	Keys              []string
+	Nodes             []Node
+	TTLMs             float64 `json:"ttl_ms"`
+	WaitMs            float64 `json:"wait_ms"`
+	RetryMs           float64 `json:"retry_ms"`
 }
 
 type hostSession struct {
@@ -183,6 +223,9 @@ func hostStacks() (stacks []hostFields) {
 		for all, more := runtime.CallersFrames(record.Stack()), true; more; {
 			var frame runtime.Frame
 			frame, more = all.Next()
+			if strings.HasPrefix(frame.Function, "main.hostAwait") {
+				break
+			}
 			if path.Base(frame.File) == "holdfast_driver.go" {
 				frame.File = os.Args[1]
 			}
@@ -256,6 +299,7 @@ func (session *hostSession) useLease(call hostMessage) {
 			session.cancel(call.Lock)
 		}
 		session.cancels.Delete(call.Lock)
+		lease.bodyFails = call.Throws
 	}
 
 	action := map[string]func() (bool, error){
@@ -310,6 +354,7 @@ func (session *hostSession) acquireLock(ctx context.Context, call hostMessage) {
 		Key: call.Key, Keys: call.Keys, Read: call.Mode == "read", Caller: call.Caller,
 		TTL: hostDuration(call.TTLMs), Wait: hostDuration(call.WaitMs),
 		OnLost: func() { go notify("lost") }, OnRenewed: func() { go notify("renewed") },
+		session: session,
 	})
 	if lease != nil && err != nil {
 		session.send("error", hostFields{"message": "acquire returned both a Lease and an error: " + err.Error()})
