@@ -8,7 +8,43 @@ fi
 drivers=${here%/*}
 . "$drivers/state.sh"
 export NODE_PATH="${NODE_PATH:+$NODE_PATH:}$state/node/node_modules"
+
+# Prints a line for each input of the bundle that exists and passes the tests $1 of find. A folder
+# has no time, because it changes with every unrelated file.
+stamps() {
+  xargs -0 -a "$build/inputs" sh -c 'find -L "$@" -maxdepth 0 -type d -printf "%p %i\n" \
+    -o $0 -printf "%p %i %C@\n"' "$1" 2>/dev/null
+}
+
+is_current() { [ -e "$build/stamps" ] && stamps -true | cmp -s - "$build/stamps"; }
+
+# A file that changes during the compilation gets no stamp, so the next start compiles again.
+compile() {
+  rm -f "$build/stamps" "$build/inputs"
+  touch "$build/started"
+  node "$here/host/bundle.js" "$file" "$build/inputs" >"$build/new" 2>/dev/null 3>&- 9>&- &&
+    [ -e "$build/inputs" ] && mv "$build/new" "$build/bundle.json" || return
+  (cd "$build" && stamps "! -cnewer started") >"$build/new"
+  mv "$build/new" "$build/stamps"
+}
+
+# TypeScript and ES modules are compiled once, outside the simulation. Without a bundle, the host
+# compiles such a driver itself. That is how it reports an error, or copes with a read-only $state.
+bundle=
+if [ "${1%ts}" != "$1" ] || [ "${1%.mjs}" != "$1" ] || grep -Eqs '^\s*(import|export)[ {*]' "$1"; then
+  file=$(realpath "$1")
+  digest=$(printf '%s\n' "$file" "$here" "$NODE_PATH" "$(node --version)" | sha256sum)
+  build=$state/node/packages/${digest%% *}
+  if is_current; then
+    bundle=$build/bundle.json
+  elif mkdir -p "$build" 2>/dev/null && [ -w "$build" ]; then
+    announce compiling
+    (flock 9 && { is_current || compile; }) 9>"$build/lock" && bundle=$build/bundle.json
+    announce compiled
+  fi
+fi
+
 # A simulated run is too short to gain from compiling or from freeing memory, so each of its copies
 # of the snapshot would do that in vain.
 options="--no-memory-reducer --min-semi-space-size=16 --no-lazy --no-sparkplug --no-opt"
-exec ${HOLDFAST_RUNTIME:+"$HOLDFAST_RUNTIME"} node ${HOLDFAST_RUNTIME:+$options} "$here/host/main.js" "$1"
+exec ${HOLDFAST_RUNTIME:+"$HOLDFAST_RUNTIME"} node ${HOLDFAST_RUNTIME:+$options} "$here/host/main.js" "$1" ${bundle:+"$bundle"}

@@ -13,6 +13,7 @@ from pathlib import Path
 
 DRIVERS = Path(__file__).resolve().parents[3] / "scenarios/drivers"
 LANGUAGES = {".py": "python", ".php": "php", ".js": "node", ".go": "go", ".java": "java"}
+LANGUAGES[".ts"] = "node"
 HELLO = dict(
     options={}, protocol=1, ttl_ms=1000, retry_ms=10, watchdog=False, node_count=1, sentinel=False
 )
@@ -31,6 +32,7 @@ class DriverProcess:
                 start_new_session=True,
             )
         self._lines = self._socket.makefile()
+        self.has_compiled = False
 
     def send(self, kind, **fields):
         with contextlib.suppress(BrokenPipeError):  # The host may have sent an error and exited.
@@ -39,6 +41,7 @@ class DriverProcess:
     def receive(self):
         message = json.loads(self._lines.readline())
         if message["type"] in ("compiling", "compiled"):
+            self.has_compiled = True
             return self.receive()
         return {name: value for name, value in message.items() if value is not None}
 

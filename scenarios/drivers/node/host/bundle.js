@@ -1,12 +1,17 @@
 // Prints a driver and the ES and TypeScript modules that it imports as one CommonJS module.
 // That returns a promise, because a module may have a top-level await.
 // Node.js itself does not run TypeScript, and ignores NODE_PATH in an ES module.
+// After a success, writes the paths of all inputs to the file of the second argument, if given.
 "use strict";
 
+const fs = require("node:fs");
 const path = require("node:path");
 const { pathToFileURL } = require("node:url");
-const { readWithMetadata } = require("./decorators");
+const { readWithMetadata, typeSources } = require("./decorators");
+const { addImport, inputs } = require("./inputs");
 const { needsConversion } = require("./source");
+
+const [driverFile, inputsFile] = process.argv.slice(2);
 
 function setup(build) {
   // CommonJS files stay outside the bundle, because they may read files next to them. A function
@@ -17,6 +22,7 @@ function setup(build) {
       if (nested) return undefined;
       if (namespace === "required") return { path: name, external: true };
       const found = await build.resolve(name, { kind, resolveDir, pluginData: true });
+      if (inputsFile && !found.external) addImport(name, resolveDir, found.path);
       if (!found.path || (!found.external && needsConversion(found.path))) return undefined;
       if (kind !== "import-statement") return { path: found.path, external: true };
       return { path: found.path, namespace: "required" };
@@ -65,8 +71,17 @@ async function bundle(file) {
   return { source: textOf(".js"), map: textOf(".map") };
 }
 
-bundle(process.argv[2]).then(
-  (result) => process.stdout.write(JSON.stringify(result)),
+function writeInputs() {
+  addImport("esbuild", path.dirname(driverFile), "");
+  const compilers = Object.keys(require.cache);
+  fs.writeFileSync(inputsFile, [...inputs, ...typeSources, ...compilers].join("\0"));
+}
+
+bundle(driverFile).then(
+  (result) => {
+    process.stdout.write(JSON.stringify(result));
+    if (inputsFile) writeInputs();
+  },
   ({ message, code, errors }) => {
     const ofPlugin = errors?.[0].detail;
     const text = (ofPlugin?.message ?? message).replace(/^(Build|Transform) failed.*\n/, "");

@@ -22,6 +22,7 @@ const OUTPUT_OPTIONS = [
 ];
 
 const programs = new Map(); // The latest of each tsconfig.json. It has all imports of its root.
+const typeSources = new Set(); // The files that any program has read.
 
 function nearestConfig(folder) {
   const file = path.join(folder, "tsconfig.json");
@@ -41,6 +42,11 @@ function resolveAny(file, names) {
   return undefined;
 }
 
+/** Returns the path of the file that `configFile` extends as `name`, or undefined. */
+function resolveConfig(configFile, name) {
+  return resolveAny(configFile, [`${name}.json`, `${name}/tsconfig.json`, name]);
+}
+
 /** Returns the own or inherited `emitDecoratorMetadata`. TypeScript need not be installed. */
 function emitsMetadata(configFile) {
   if (!configFile) return undefined;
@@ -48,7 +54,7 @@ function emitsMetadata(configFile) {
   const [config = {}] = vm.runInNewContext(`[${fs.readFileSync(configFile, "utf8")}\n]`);
   const inherited = [config.extends ?? []]
     .flat()
-    .map((name) => resolveAny(configFile, [`${name}.json`, `${name}/tsconfig.json`, name]))
+    .map((name) => resolveConfig(configFile, name))
     .map(emitsMetadata);
   return (
     config.compilerOptions?.emitDecoratorMetadata ?? inherited.findLast((one) => one !== undefined)
@@ -107,8 +113,10 @@ async function readWithMetadata(esbuild, filename) {
   };
   const output = emit(programs.get(configFile));
   if (output) return output;
-  programs.set(configFile, createProgram(filename, configFile));
-  return emit(programs.get(configFile));
+  const program = createProgram(filename, configFile);
+  programs.set(configFile, program);
+  for (const { fileName } of program.getSourceFiles()) typeSources.add(fileName);
+  return emit(program);
 }
 
-module.exports = { readWithMetadata };
+module.exports = { readWithMetadata, resolveConfig, typeSources };

@@ -51,16 +51,16 @@ function mapStackTraces(filename, payload) {
 }
 
 /**
- * Like compileCommonJs(), but converts the file if necessary. That starts a subprocess. The caller
- * must await the evaluation.
+ * Like compileCommonJs(), but converts the file if necessary. That starts a subprocess, unless
+ * `bundleFile` has its output. The caller must await the evaluation.
  */
-function compileDriver(filename) {
+function compileDriver(filename, bundleFile) {
   if (!needsConversion(filename)) return compileCommonJs(filename);
-  const { source, map, error } = JSON.parse(
-    execFileSync(process.execPath, [require.resolve("./bundle"), filename], {
-      maxBuffer: Infinity,
-    }),
-  );
+  const command = [require.resolve("./bundle"), filename];
+  const output = bundleFile
+    ? fs.readFileSync(bundleFile)
+    : execFileSync(process.execPath, command, { maxBuffer: Infinity });
+  const { source, map, error } = JSON.parse(output);
   if (error) throw Object.assign(new Error(error.message), error);
   mapStackTraces(filename, JSON.parse(map));
   return compileCommonJs(filename, source);
