@@ -9,7 +9,7 @@ import re
 import subprocess
 import unittest
 
-from own_code_test import CRASH, DRIVERS, Project
+from own_code_test import CANCELLED_HOLD, CRASH, DRIVERS, Project
 from verdicts_test import DELETE, HOLDFAST, THREE_MASTERS, turn
 
 SENTINEL = {"n1": {"sentinels": 3, "down_after": "1s"}, "n1r": {"replica_of": "n1"}}
@@ -124,6 +124,12 @@ class Host(CppProject):
         for flaw, status, text in (("throw", 3, "not UTF-8"), ("extend", 3, "its Lease has none"),
                                    ("thread", 1, "library-crash.*uncaught"), ("null", 1, "library-crash.*Segmentation")):
             self.assertRegex(self.holdfast("test", status, {"options": {"flaw": flaw}}), "(?s)" + text)
+
+    def test_stop_is_requested_before_a_cancelled_holder_releases(self):
+        self.edit("#include <map>", "#include <cstdio>\n#include <map>")
+        self.edit('.wait = "limited"', '.wait = "limited", .cancel = true')
+        self.edit(".release = [&lock] {", '.release = [&lock, stop = request.stop] { if (stop.stop_requested()) puts("stopped");')
+        self.assertIn("A: stopped", self.holdfast("run --seeds 1 --trace", 0, **CANCELLED_HOLD))
 
     def test_failed_connect_is_repeated_and_an_early_loss_follows_the_grant(self):
         self.edit("  return [&config", "static int calls = 0;\nif (++calls == 1) throw 0;\nreturn [&config")

@@ -30,6 +30,9 @@ CRASH = {
                 "B": [{"sleep": "200ms"}, {"acquire": "job", "wait": "30s"}, {"release": "job"}]},
     "faults": [{"crash": "A", "at": "500ms"}]}
 
+ONE_HOLD = {"clients": {"A": PAUSE["clients"]["A"]}}
+CANCELLED_HOLD = {**ONE_HOLD, "faults": [{"cancel": "A", "at": "50ms"}], "requires": ["A released"]}
+
 
 class Project(unittest.TestCase):
     """A folder with the starter of a language."""
@@ -68,6 +71,9 @@ class Project(unittest.TestCase):
         self.assertRegex(text, rf"\n{heading} +{place}( in \S+)?\n +\| {re.escape(line.strip())}\n")
         return text
 
+    def assert_library_crash(self, error):
+        self.assertRegex(self.holdfast("run --seeds 1 --explain", 1, **ONE_HOLD), f"(?s)library-crash.*{error}")
+
 
 class Python(Project):
     HEARTBEAT = """
@@ -93,6 +99,10 @@ class Python(Project):
         # The starter's release is broken too.
         text = self.holdfast("test --faults pause --strict", 1, {"watchdog": True})
         self.assertRegex(text, r"line +mylock.py:\d+ in \w+\n +\| client.pexpire")
+
+    def test_error_that_ends_a_thread_is_a_library_crash(self):
+        self.edit("\n        return Lease(", "\n        threading.Timer(0.05, lambda: lock.renew()).start()\n        return Lease(")
+        self.assert_library_crash("AttributeError")
 
     def test_watchdog_that_is_not_seen_is_a_bug(self):
         self.assertIn("BUG: not-renewed", self.holdfast("test", 1, {"watchdog": True}))
@@ -260,6 +270,11 @@ class OtherLanguages(Project):
         self.edit("{ release: () => lock.unlock() }", '"token"')
         self.assertRegex(self.holdfast("test", 3), r"acquire must return .*\n\Z")
 
+    def test_type_error_in_a_timer_is_a_library_crash(self):
+        self.start("node")
+        self.edit("    return { release", "    setTimeout(() => lock.renew(), 50);\n    return { release")
+        self.assert_library_crash("TypeError")
+
     def test_es_module(self):
         self.start("node", package_json='{"type": "module"}')
         self.assertEqual(self.driver.suffix, ".mjs")
@@ -289,6 +304,28 @@ export async function withLock(redis: any, key: string, ttlMs: number, body: Bod
         self.assert_line("client.Del(")
         self.edit("time.Sleep(config.Retry)", "time.Sleep(request.Wait)")
         self.assert_line("time.Sleep(", CRASH, "blocked at")
+
+    def test_go_lock_with_a_callback(self):
+        self.start("go")
+        self.edit("\t\tfor deadline", """return request.Hold(func(body func(context.Context) error) error {
+            if locked, err := lock.TryLock(ctx, request.TTL); !locked { return err }
+            defer lock.Unlock(context.WithoutCancel(ctx))
+            return body(ctx)
+        })
+        for deadline""")
+        self.assert_line("client.Del(")
+
+    def test_go_starter_releases_for_a_cancelled_holder(self):
+        self.start("go")
+        self.edit('Wait: "limited"', 'Wait: "limited", Cancel: true')
+        self.edit("return lock.Unlock(", 'println("cancelled:", ctx.Err() != nil); return lock.Unlock(')
+        self.assertRegex(self.holdfast("run --seeds 1 --trace", 0, **CANCELLED_HOLD), "(?si)cancelled: true.*del job")
+
+    def test_error_that_ends_a_java_thread_is_a_library_crash(self):
+        self.start("java")
+        self.edit("return request.retry(", "new Thread(() -> { throw new IllegalStateException(); }).start();\n"
+                                           "return request.retry(")
+        self.assert_library_crash("IllegalStateException")
 
     def test_java(self):
         self.start("java")
