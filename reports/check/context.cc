@@ -58,7 +58,7 @@ void CheckContext::add_breach(const contract::Breach& breach) {
   for (const Nanos at : {call == nullptr ? breach.time.begin : call->begin, breach.time.end}) {
     for (const Event& one : std::ranges::equal_range(history.events, at, {}, &Event::at)) {
       using enum Kind;
-      const bool is_crash = one.is(process_crashed) && one.uncaught_error();
+      const bool is_crash = one.is_uncaught_error();
       const bool is_of_call = one.is(acquire_called, renewal_sent, renewed, renewal_failed,
                                      release_called, release_returned, loss_notified) ||
                               (one.is(held_returned) &&

@@ -6,6 +6,7 @@
 
 #include "reports/check/replication_roles.h"
 #include "reports/check/thresholds.h"
+#include "reports/check/traffic_evidence.h"
 
 namespace holdfast::check {
 namespace {
@@ -38,6 +39,7 @@ class FaultReader {
     if (event.is(process_crashed)) add(Type::crash, event);
     if (event.is(connection_lost, slot_moved)) add(Type::cut, event);
     if (event.is(node_started) && event.incarnation() > 1) add(Type::restart, event);
+    if (event.is(data_restored)) read_restored_data(event);
     if (event.is(fault_fired, hosts_separated)) read_server_fault(event);
     if (event.is(fault_ended)) end_server_fault(event);
     if (event.is(node_promoted, node_demoted, master_changed, node_crashed, node_started)) {
@@ -93,6 +95,14 @@ class FaultReader {
     if (event.delay() > 0 && event.delay() <= negligible_delay(setup_)) return;
     const Type failure = event.actor == 0 || event.sends_errors() ? Type::errors : Type::cut;
     begin(event.delay_only() ? Type::silence : failure, event, event.delay());
+  }
+
+  // A restart that has lost no data has only broken the server's connections.
+  void read_restored_data(const Event& event) {
+    const auto restart = std::find_if(faults_.rbegin(), faults_.rend(), [&](const Fault& fault) {
+      return fault.is(Type::restart) && fault.node == event.node;
+    });
+    if (restart != faults_.rend()) restart->type = Type::cut;
   }
 
   // Reads the faults that have no events of their own, such as a partition between Sentinels.
@@ -213,7 +223,7 @@ void read_held_call(const Event& event, const Grant& grant, Turn& turn) {
     return;
   }
 
-  if (!turn.checks.empty()) {
+  if (!turn.checks.empty() && turn.checks.back().end == kNever) {
     turn.checks.back().end = at;
     turn.checks.back().ok = event.held() && event.held_source() == history::HeldSource::library;
   }
@@ -304,13 +314,14 @@ void read_contract_input(const history::History& history, const Timeline& timeli
 
   for (const Grant& grant : timeline.grants) {
     if (grant.index != grant.outer || grant.lock == kNoLock || !grant.called.happened()) continue;
-    const Turn& turn = run.turns.emplace_back(turn_of_grant(history.setup, grant));
+    Turn& turn = run.turns.emplace_back(turn_of_grant(history.setup, grant));
     run.locks[turn.lock].ttl = std::max(run.locks[turn.lock].ttl, turn.ttl);
 
     // A driver may turn its wait into a timeout. That cancels the first attempt of a very short
     // wait, or a grant that comes just as the wait ends.
     const Nanos timeout = turn.acquire.begin + turn.wait;
     const bool has_fired = !grant.records_requests && turn.wait > 0 && timeout <= turn.acquire.end;
+    turn.has_timed_out = has_fired && may_await_reply(history, turn.process, timeout);
     if (has_fired && (grant.acquired || turn.wait <= run.transit)) {
       run.faults.push_back({Fault::Type::cancel, timeout, timeout, turn.process});
     }
@@ -324,15 +335,16 @@ void read_contract_input(const history::History& history, const Timeline& timeli
       const Grant& grant = timeline.grants[timeline.find(event.actor, event.grant)];
       if (Turn* const turn = find_turn(run, grant)) read_lease_event(event, grant, *turn);
     } else if (event.disrupts_process() || event.changes_topology() || event.changes_clock() ||
-               event.is(call_cancelled, fault_fired, fault_ended, hosts_separated)) {
+               event.is(call_cancelled, fault_fired, fault_ended, hosts_separated, data_restored)) {
       faults.read(event);
     }
-    if (event.is(process_crashed) && event.uncaught_error()) {
+    if (event.is_uncaught_error()) {
       run.library_crashes.emplace_back(event.actor, limited(event.at));
     }
   }
 
   remove_negligible(run.faults, negligible_delay(history.setup));
+  add_traffic_evidence(history, run);
   std::ranges::stable_sort(run.faults, {}, &Fault::begin);
 }
 

@@ -619,10 +619,14 @@ Summary summarize_bounded_calls(const Record& record, const Finding& finding) {
 
 // Describes the crash, with the library's error message if the history has it.
 Summary summarize_library_crash(const Record& record, const Finding& finding) {
-  const EventIndex crash = last_event_of(record, finding, Kind::process_crashed);
-  return {fmt::format("At {} {}'s lock library crashed the application{}",
-                      seconds(finding.overlap.begin), record.actor(finding.first_actor),
-                      error_clause(record, crash))};
+  const EventIndex crash =
+      last_event_of(record, finding, Kind::process_crashed, Kind::thread_failed);
+  const bool goes_on = crash != kNoEvent && record.event(crash).is(Kind::thread_failed);
+  return {
+      fmt::format("At {} {}'s lock library {}{}", seconds(finding.overlap.begin),
+                  record.actor(finding.first_actor),
+                  goes_on ? "had an uncaught error in the background" : "crashed the application",
+                  error_clause(record, crash))};
 }
 
 // Describes a renewal that reported success, although it had not extended the key.

@@ -33,7 +33,7 @@ enum class Kind : std::uint8_t {
   process_crashed,
   client_done,  // The client finished its last step.
   failpoint_hit,
-  call_cancelled,  // A fault made the application cancel or interrupt its call in progress.
+  call_cancelled,  // A fault made the application cancel its acquire, during or after that call.
 
   // Lock operations. These events set `actor`, `resource`, `grant` and, if known, `token`.
   acquire_called,
@@ -113,6 +113,9 @@ enum class Kind : std::uint8_t {
 
   // A lock operation: the client gave up a lock that it had lost, and does not release it.
   release_skipped,
+  // An uncaught error ended a thread or task of the process `actor`, which goes on. See `note`.
+  thread_failed,
+  data_restored,  // Follows a node_started: `node` has loaded all the data that it had before.
 };
 
 // These three mirror the enums in <holdfast/observer.h>, which the checker must not depend on.
@@ -240,6 +243,11 @@ struct Event {
   // Returns true if a client process is paused, resumes or crashes.
   bool disrupts_process() const {
     return is(Kind::process_paused, Kind::process_resumed, Kind::process_crashed);
+  }
+
+  // Returns true if the lock library raised an error that nothing handled.
+  bool is_uncaught_error() const {
+    return is(Kind::thread_failed) || (is(Kind::process_crashed) && uncaught_error());
   }
 
   // Incarnations, failpoint hits, attempts and faults are numbered from 1.

@@ -91,6 +91,7 @@ std::vector<std::string> key_patterns(std::string_view stored_at) {
 void History::clear_run() {
   events.clear();
   messages.clear();
+  exchanges.reset();
   notes.resize(1);
   fingerprint = 0;
   kernel_events = 0;

@@ -5,6 +5,7 @@
 #include <array>
 #include <cstdint>
 #include <functional>
+#include <optional>
 #include <set>
 #include <string>
 #include <string_view>
@@ -229,7 +230,8 @@ struct Setup {
 };
 
 // A command, a reply or a replicated write. Timelines and explanations show messages, but the
-// checker does not read them. A live run has only the commands that ran, without arrival or reply.
+// checker does not read their contents. A live run has only the commands that ran, without arrival
+// or reply.
 struct Message {
   Nanos sent = 0;
   Nanos arrived = -1;  // When it reached the host, or the replica applied it. -1 means never.
@@ -251,6 +253,24 @@ struct Message {
   friend bool operator==(const Message&, const Message&) = default;
 };
 
+// A period in which a process needed a server: it waited for a reply, a connection or a message.
+struct Exchange {
+  static constexpr Nanos kOpen = INT64_MAX;  // The `end` of an exchange that never ended.
+  enum class Outcome : std::uint8_t {
+    unanswered,  // The process closed the connection, or the run ended.
+    answered,
+    // The connection was reset or refused. An exchange without a `node` lasts from such a reset
+    // until the process has closed its socket.
+    broken,
+  };
+
+  ActorId process = 0;
+  NodeId node = 0;
+  Nanos begin = 0, end = kOpen;
+  Outcome outcome = Outcome::unanswered;
+  friend bool operator==(const Exchange&, const Exchange&) = default;
+};
+
 struct History {
   Setup setup;
   Names actors, nodes, resources, tokens;
@@ -259,6 +279,8 @@ struct History {
   std::vector<Event> events;  // In chronological order.
   // By send time. Runs with drivers, live runs and replays for a report have them.
   std::vector<Message> messages = {};
+  // By their beginning. They show whom a fault has touched, and only a simulation knows them.
+  std::optional<std::vector<Exchange>> exchanges = {};
   std::uint64_t fingerprint = 0;  // A hash of the simulated run. 0 for live runs.
   std::uint64_t kernel_events = 0;
   // A sentence for each command that a simulated server rejected only because of its version.

@@ -9,7 +9,7 @@
 
 namespace holdfast::history {
 
-inline constexpr auto kLastKind = Kind::release_skipped;
+inline constexpr auto kLastKind = Kind::data_restored;
 
 // Returns the enumerator's name. GCC and clang both end the signature with "Kind::name]".
 template <Kind kind>
@@ -22,7 +22,7 @@ constexpr auto enumerator_name() {
 inline constexpr auto kKindNames = []<std::size_t... kinds>(std::index_sequence<kinds...>) {
   return std::array{enumerator_name<static_cast<Kind>(kinds)>()...};
 }(std::make_index_sequence<static_cast<std::size_t>(kLastKind) + 1>());
-static_assert(kKindNames.back() == "release_skipped");
+static_assert(kKindNames.back() == "data_restored");
 
 inline std::string_view kind_name(Kind kind) {
   return kKindNames.at(static_cast<std::size_t>(kind));

@@ -3,6 +3,7 @@
 
 #include <cstdint>
 #include <memory>
+#include <vector>
 
 #include <holdfast/redis_client.h>
 
@@ -106,6 +107,8 @@ struct Connection {
   bool resetting = false;         // A reset is on its way to the client; replies are discarded.
   bool dropping_replies = false;  // A reply was dropped, so all later replies are dropped too.
   bool stalled = false;           // See PartitionMode::stall.
+  std::size_t awaited = 0;        // The responses that the client has yet to get.
+  std::vector<std::size_t> open_exchanges;  // Indices into Network::exchanges().
   Stream<Request> requests;
   Stream<Response> responses;
 };

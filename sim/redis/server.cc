@@ -98,6 +98,9 @@ void RedisServer::inject_error(history::ActorId actor, std::string text, bool wr
 void RedisServer::set_out_of_memory(bool exhausted) {
   instance_->memory().set_exhausted(exhausted);
 }
+bool RedisServer::has_data_from_before_crash() const {
+  return instance_->has_data_from_before_crash();
+}
 void RedisServer::evict(std::string_view key) { instance_->evict(key); }
 void RedisServer::flush() { instance_->flush(); }
 Reply RedisServer::administer(const Command& command) {

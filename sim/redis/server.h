@@ -60,6 +60,9 @@ class RedisServer final : public Node {
   // the AOF if `persistence` enables it, otherwise the RDB file if one exists. The server stays
   // down if the AOF is truncated and `load_truncated` is false.
   void restart(Persistence persistence);
+  // Returns true if the unexpired keys, with their values and expiry times, are exactly those that
+  // the server had at its latest crash. Call it directly after restart().
+  bool has_data_from_before_crash() const;
   // Acts like SIGTERM: waits up to shutdown-timeout for replicas, saves if configured, and exits.
   void terminate();
   void set_fsync_latency(Duration latency);  // Simulates a slow disk. Zero restores normal speed.

@@ -42,6 +42,13 @@ struct Calls {
     return changed;
   }
 
+  // Returns a copy whose last fault is known to have touched only `process`.
+  Calls touching(ActorId process, Nanos reconnected) const {
+    Calls changed = *this;
+    changed.run.faults.back().victims = {{{process, in_ms(reconnected)}}};
+    return changed;
+  }
+
   // Returns the property of the first breach, or its excuse if it has one, or "". Skips design
   // limits, unless they are wanted.
   std::string verdict(bool with_limits = false) const {
@@ -159,21 +166,137 @@ TEST(Contract, PausedHolderHasMoreTimeToLearnOfItsLoss) {
   EXPECT_EQ(calls.with(FaultType::pause, 100, 21'000, kA).verdict(), "");
 }
 
-TEST(Contract, LockIsFreeOnlyLongAfterAFailedRelease) {
-  for (const Nanos at : {30'000, 50'000}) {
+TEST(Contract, LockIsFreeLongAfterAFailedReleaseOrAtOnceWithoutAFault) {
+  for (const Nanos at : {30'000, 60'000}) {
     Calls calls;
     calls.holds(kA, 0, 20'000).release.ok = false;
     calls.fails(kB, at, at + 1);
-    EXPECT_EQ(calls.verdict(), at == 30'000 ? "" : "progress");
+    EXPECT_EQ(calls.verdict(), "progress");
+    EXPECT_EQ(calls.with(FaultType::pause, 100, 20'000, kA).verdict(),
+              at == 30'000 ? "" : "progress");
   }
 }
 
-TEST(Contract, FailedTryMayKeepItsPlaceInAQueue) {
+TEST(Contract, FailedTryMayLeaveSomethingBehindOnlyForAReason) {
   Calls calls;
   calls.holds(kA, 0, 1'000);
   calls.fails(kB, 500, 501);
   calls.fails(kC, 5'000, 5'001);
+  EXPECT_EQ(calls.verdict(), "progress");
+  EXPECT_EQ(calls.with(FaultType::cancel, 500, 500, kB).verdict(), "");
+
+  Calls timed_out = calls;
+  timed_out.run.turns[1].has_timed_out = true;
+  EXPECT_EQ(timed_out.verdict(), "");
+  calls.run.locks[0].min_hold = in_ms(12'500);
   EXPECT_EQ(calls.verdict(), "");
+}
+
+TEST(Contract, ServerFaultLetsOnlyItsVictimsBackOff) {
+  Calls calls;
+  calls.fails(kA, 60'000, 60'001);
+  const Calls outage = calls.with(FaultType::errors, 0, 1'000, 0, 1);
+  EXPECT_EQ(outage.verdict(), "");
+  EXPECT_EQ(outage.touching(kA, 1'000).verdict(), "");
+  EXPECT_EQ(outage.touching(kB, 1'000).verdict(), "progress");
+}
+
+TEST(Contract, ClientThatHasGotALockIsNoLongerBackingOff) {
+  for (const ActorId holder : {kA, kB}) {
+    Calls calls;
+    calls.holds(holder, 30'000, 31'000);
+    calls.fails(kA, 60'000, 60'001);
+    EXPECT_EQ(calls.with(FaultType::errors, 0, 1'000, kA, 1).verdict(),
+              holder == kA ? "progress" : "");
+  }
+}
+
+TEST(Contract, NetworkFaultExcusesOnlyTheCallThatItTouched) {
+  Calls calls;
+  calls.holds(kA, 200, 2'000).release.ok = false;
+  calls.run.turns[0].acquire.begin = 0;
+  const Calls slow_acquire = calls.with(FaultType::silence, 0, 300, kA, 1).touching(kA, 300);
+  EXPECT_EQ(slow_acquire.verdict(), "undisturbed-hold in release");
+  EXPECT_EQ(calls.with(FaultType::silence, 1'900, 2'100, kA, 1).touching(kA, 2'100).verdict(), "");
+
+  // The acquire may have won only a bare majority.
+  Calls redlock = slow_acquire;
+  redlock.run.locks[0].masters = 3;
+  EXPECT_EQ(redlock.verdict(), "");
+}
+
+TEST(Contract, BrokenConnectionExcusesAFailedCallUntilItIsReplaced) {
+  Calls calls;
+  calls.holds(kA, 20'000, 21'000).release.ok = false;
+  const Calls reset = calls.with(FaultType::cut, 100, 100, kA, 1);
+  EXPECT_EQ(reset.touching(kA, 21'000).verdict(), "");
+  EXPECT_EQ(reset.touching(kA, 20'001).verdict(), "undisturbed-hold in release");
+}
+
+TEST(Contract, CircuitBreakerMayRefuseAReleaseOnlyAfterAFailedRequest) {
+  Calls calls;
+  calls.holds(kA, 0, 6'000).release.ok = false;
+  const Calls slow = calls.with(FaultType::silence, 100, 200, kA, 1);
+  EXPECT_EQ(slow.touching(kA, 5'200).verdict(), "");
+  EXPECT_EQ(slow.touching(kA, 200).verdict(), "undisturbed-hold in release");
+}
+
+TEST(Contract, CancelledHoldersReleaseMayFailOnlyIfTheLockIsFree) {
+  Calls calls;
+  calls.holds(kA, 0, 1'000).release.ok = false;
+  Calls refused = calls.with(FaultType::cancel, 500, 500, kA), granted = refused;
+  refused.fails(kB, 2'000, 2'001);
+  EXPECT_EQ(refused.verdict(), "undisturbed-hold in release");
+  granted.holds(kB, 2'000, 2'100);
+  EXPECT_EQ(granted.verdict(), "");
+}
+
+// Returns a holder whose renewal at 3 s fails, and a rival that enters at 11 s. The holder also
+// sends commands at the given times.
+Calls watchdog_that_sends_at(std::vector<Nanos> times) {
+  Calls calls;
+  calls.run.end = in_ms(400'000);
+  calls.holds(kA, 0, 330'000).watchdog = true;
+  calls.holds(kB, 11'000, 11'100);
+  times.insert(times.begin(), {0, 3'000});
+  times.push_back(330'000);
+  calls.run.exchanges.emplace();
+  for (const Nanos at : times) calls.run.exchanges->push_back({kA, 1, in_ms(at), in_ms(at + 1)});
+  return calls;
+}
+
+TEST(Contract, WatchdogThatAShortFaultEndsSilentlyIsABug) {
+  const auto verdict = [](const Calls& calls, Nanos fault_end = 3'100) {
+    return calls.with(FaultType::errors, 3'000, fault_end, kA, 1).verdict();
+  };
+  EXPECT_EQ(verdict(watchdog_that_sends_at({})), "mutual-exclusion");
+  EXPECT_EQ(verdict(watchdog_that_sends_at({3'050})), "mutual-exclusion");
+  // This one has gone on, but too late, and has then found its key gone.
+  EXPECT_EQ(verdict(watchdog_that_sends_at({10'500})), "watchdog-gives-up");
+  EXPECT_EQ(verdict(watchdog_that_sends_at({60'000})), "watchdog-gives-up");
+  EXPECT_EQ(verdict(watchdog_that_sends_at({}), 12'000), "");
+
+  // At the end of the work, held() is false. If it had to ask the server, the lock did not know.
+  for (const bool asks_server : {false, true}) {
+    Calls asked =
+        watchdog_that_sends_at(asks_server ? std::vector<Nanos>{329'000} : std::vector<Nanos>{});
+    asked.run.turns[0].checks = {{in_ms(329'000), in_ms(329'001)}};
+    asked.run.turns[0].told = in_ms(329'001);
+    EXPECT_EQ(verdict(asked), asks_server ? "mutual-exclusion" : "watchdog-gives-up");
+  }
+
+  Calls told = watchdog_that_sends_at({});
+  told.run.turns[0].told = in_ms(3'001);
+  EXPECT_EQ(verdict(told), "");
+  Calls unknown = watchdog_that_sends_at({});
+  unknown.run.exchanges.reset();
+  EXPECT_EQ(verdict(unknown), "watchdog-gives-up");
+}
+
+TEST(Contract, FaultThatOutlastsTheLeaseIsNotShort) {
+  Calls calls = rival_at(10'500);
+  calls.run.turns[0].watchdog = true;
+  EXPECT_EQ(calls.with(FaultType::cut, 9'000, 40'000, kA, 1).verdict(true), "outage");
 }
 
 TEST(Contract, ReplacedHolderMayKeepOutOnlyItsOwnProcess) {

@@ -90,17 +90,38 @@ Conditions Conditions::without_pauses_below(Nanos length) const {
 
 bool Conditions::breaks(const Fault& fault, Needs needs) const {
   if (process_ != 0 && fault.process != 0 && fault.process != process_) return false;
+  if (process_ != 0 && fault.spares(process_)) needs &= kIntactKeys | kNoRollback;
   if (ignores_servers_ && fault.node != 0) return false;
   if (fault.is(Type::pause) && fault.end - fault.begin < shortest_pause_) return false;
   return (broken_by(fault) & needs) != 0;
 }
 
+// Returns from when the process has no connection left that the fault has broken.
+Nanos Conditions::reconnected_at(const Fault& fault) const {
+  if (!fault.victims) return kNever;
+  Nanos latest = -kNever;
+  for (const Fault::Victim& victim : *fault.victims) {
+    if (process_ == 0 || victim.process == process_) latest = std::max(latest, victim.reconnected);
+  }
+  return latest;
+}
+
 std::optional<Nanos> Conditions::first_lapse(Needs needs, Interval time) const {
   for (const Fault& fault : run_->faults) {
-    const Needs at_stake = fault.end >= time.begin ? needs : needs & kOpenConnections;
-    if (fault.begin <= time.end && breaks(fault, at_stake)) return fault.begin;
+    if (fault.begin > time.end) break;
+    const Needs lasting = reconnected_at(fault) >= time.begin ? kOpenConnections : 0;
+    if (breaks(fault, fault.end >= time.begin ? needs : needs & lasting)) return fault.begin;
   }
   return std::nullopt;
+}
+
+bool Conditions::may_fail_fast(Nanos at, Nanos worked) const {
+  return std::ranges::any_of(run_->faults, [&](const Fault& fault) {
+    const Nanos until = fault.victims ? reconnected_at(fault) : fault.end + run_->reconnect;
+    const bool has_failed_since = fault.begin > worked && until > fault.end;
+    const bool may_back_off = has_failed_since && at - fault.end <= check::kLongestRecovery;
+    return fault.begin <= at && (at <= until || may_back_off) && breaks(fault, kServed);
+  });
 }
 
 Nanos Conditions::lapsed_time(Needs needs, Interval time) const {

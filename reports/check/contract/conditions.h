@@ -24,9 +24,8 @@ inline constexpr Needs kNoCancellation = 1U << 2;
 inline constexpr Needs kServed = 1U << 3;    // The servers execute them in time.
 inline constexpr Needs kAnswered = 1U << 4;  // They get a reply in time, if only an error.
 inline constexpr Needs kNoHang = 1U << 5;    // They get a reply in time, or fail at once.
-// None of the process's connections has ever broken. A pool can keep a broken connection for any
-// length of time, so this condition is never restored. Its lapse excuses a failed call, but never a
-// stall.
+// The process has no broken connection. A pool can keep one for any length of time, so only
+// Fault::victims can restore this condition. Its lapse excuses a failed call, but never a stall.
 inline constexpr Needs kOpenConnections = 1U << 6;
 
 // Conditions on the servers' data, and on the clocks.
@@ -35,7 +34,7 @@ inline constexpr Needs kNoRollback = 1U << 8;  // No deleted or expired key come
 inline constexpr Needs kNoClockStep = 1U << 9;
 
 inline constexpr Needs kUnhindered = kRuns | kServed;
-inline constexpr Needs kUndisturbed = kUnhindered | kNoCancellation | kOpenConnections;
+inline constexpr Needs kUndisturbed = kUnhindered | kOpenConnections;
 // Every fault except a clock drift breaks one of these conditions. A drift is judged by the size of
 // the error that it causes.
 inline constexpr Needs kCalm = kUnhindered | kLives | kNoCancellation | kIntactKeys | kNoClockStep;
@@ -57,6 +56,9 @@ class Conditions {
   bool hold(Needs needs, Interval time) const { return !first_lapse(needs, time); }
   // Returns when the first lapse of `needs` during `time` began, which may be before `time`.
   std::optional<Nanos> first_lapse(Needs needs, Interval time) const;
+  // Returns true if a call at the time `at` may fail without a request, because of earlier failed
+  // requests. The process may be reconnecting, or a circuit breaker may have opened since `worked`.
+  bool may_fail_fast(Nanos at, Nanos worked) const;
   // Returns for how much of `time` any of `needs` lapses.
   Nanos lapsed_time(Needs needs, Interval time) const;
   // Returns when all lapses that begin by the time `at` have ended, or -kNever if there is none.
@@ -80,6 +82,7 @@ class Conditions {
  private:
   bool breaks(const Fault& fault, Needs needs) const;
   Nanos healed_at(const Fault& fault) const;
+  Nanos reconnected_at(const Fault& fault) const;
 
   const Run* run_;
   ActorId process_ = 0;  // 0 means all of them.

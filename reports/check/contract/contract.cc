@@ -33,15 +33,20 @@ class HolderRules {
     }
   }
 
-  // Reports that the lock library ended the process. If a holder had lost its lease by then, the
-  // crash is only a weakness, because many libraries react to a lost lock in that way.
+  // Reports an uncaught error of the lock library. If a holder had lost its lease by then, it is
+  // only a weakness, because many libraries react to a lost lock in that way. A watchdog may learn
+  // of the loss while the holder releases. An error that leaves the process alive may be reported
+  // even later, for example when Python collects a failed task.
   void judge_crash(ActorId process, Nanos at) {
     Breach crash{Check::library_crash, nullptr, {at, at}};
     for (const Turn& turn : run_.turns) {
       if (turn.process != process || turn.acquire.begin > at) continue;
       crash.turn = &turn;
-      const bool was_holding = turn.acquire.ok && turn.left == at;
-      if (was_holding && why_unprotected(run_, turn, at) != Excuse::none) {
+      const bool is_over = at > std::min(run_.end_of(turn, turn.release), turn.skipped_release);
+      const bool may_be_late = all_.of(turn).hold(kLives, {at, at});
+      const bool was_holding =
+          turn.acquire.ok && turn.acquire.end <= at && (!is_over || may_be_late);
+      if (was_holding && why_unprotected(run_, turn, std::min(at, turn.left)) != Excuse::none) {
         crash.excuse = Excuse::throws_on_loss;
       }
     }
@@ -192,11 +197,9 @@ class HolderRules {
     const Nanos lag = first.call == &holder.release ? run_.slack : 0;
     if (first.time.begin > std::min(holder.left + lag, run_.end) || holder.was_cancelled) return;
 
-    // Also consider faults from before the acquire: a broken connection may still be in a pool, and
-    // a cancelled call may have closed a shared connection.
     const Interval hold{holder.acquire.begin - run_.reconnect, first.time.end};
     const bool may_fail = first.call != nullptr && !has_failed(run_, holder, *first.call);
-    if (may_fail || !all_.of(holder).hold(kUndisturbed, hold)) return;
+    if (may_fail || is_disturbed(holder, first.call, hold)) return;
 
     // Look for an excuse as if the loss had not been reported. The report itself ends the lease, so
     // it would otherwise always be excused.
@@ -214,6 +217,44 @@ class HolderRules {
 
     // A design limit means that the lease was over or a fault had ended it. Failing is then right.
     if (!is_design_limit(first.excuse)) found_.push_back(first);
+  }
+
+  // Returns true if a fault during `hold` can explain that `call` failed or, if that is null, that
+  // the lock reported a loss.
+  bool is_disturbed(const Turn& holder, const Call* call, Interval hold) const {
+    const Conditions own = all_.of(holder);
+    if (!own.hold(kRuns, hold)) return true;
+
+    // A lock may end with the request that acquired it. It then reports a loss, or its release
+    // finds nothing to do, but the lock is free.
+    if (!own.hold(kNoCancellation, hold) && !(call == &holder.release && stays_taken(holder))) {
+      return true;
+    }
+    if (call == nullptr) return !own.hold(kUndisturbed, hold);
+
+    // A fault during the acquire may have left only a bare majority of several masters. On a single
+    // master, the grant shows that the client had recovered, and only later messages count: those
+    // of the watchdog, and those of the call.
+    if (run_.locks[holder.lock].masters == 1) {
+      hold.begin = holder.watchdog ? holder.acquire.end : call->begin;
+    }
+    return !own.hold(kUndisturbed, hold) || own.may_fail_fast(call->begin, holder.acquire.end);
+  }
+
+  // Returns true if a caller was refused after the holder's release, before anyone got the lock.
+  bool stays_taken(const Turn& holder) const {
+    Nanos refused = kNever, granted = kNever;
+    for (const Turn& other : run_.turns) {
+      const Call& call = other.acquire;
+      if (other.lock != holder.lock || call.end < holder.release.begin || &other == &holder)
+        continue;
+      const bool is_refusal = has_failed(run_, other, call) &&
+                              call.begin >= holder.release.end + check::kBackgroundGrace &&
+                              all_.of(other).hold(kUndisturbed, {call.begin, call.end});
+      if (is_refusal) refused = std::min(refused, call.end);
+      if (call.ok) granted = std::min(granted, call.end);
+    }
+    return refused < granted && run_.locks[holder.lock].min_hold == 0;
   }
 
   const Run& run_;

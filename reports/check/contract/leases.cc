@@ -32,6 +32,49 @@ bool was_offered_all_masters(const Run& run, const Turn& holder) {
          std::ranges::none_of(run.turns, competes);
 }
 
+// Returns true if the library's held() has told the holder of its loss without asking a server. A
+// holder that had asked earlier might then have been told in time.
+bool knows_of_loss(const Run& run, const Turn& holder) {
+  return std::ranges::any_of(holder.checks, [&](const Call& check) {
+    const auto is_its_request = [&](const history::Exchange& one) {
+      return one.process == holder.process && check.begin <= one.begin && one.begin <= check.end;
+    };
+    return check.begin <= holder.told && holder.told <= check.end &&
+           std::ranges::none_of(*run.exchanges, is_its_request);
+  });
+}
+
+// Returns true if a short fault during `hold` has ended the holder's watchdog, and the holder was
+// not told. The evidence is that the process then sends nothing for longer than any client backs
+// off. That silence must begin within the lease, because a watchdog may stop once it has found its
+// key gone.
+bool has_watchdog_ended(const Run& run, const Turn& holder, Interval hold) {
+  const Conditions own = Conditions(run).of(holder);
+  const std::optional<Nanos> fault = own.first_lapse(kUndisturbed, hold);
+  if (!run.exchanges || run.exchanges->empty() || !fault || knows_of_loss(run, holder))
+    return false;
+  const Nanos longest_silence = holder.ttl + check::kLongestRecovery;
+
+  // A live run's list may be cut short.
+  const Nanos until = std::min({holder.left, holder.told, run.exchanges->back().begin});
+  Nanos renewed = hold.begin;  // The last undisturbed renewal was no later.
+  Interval silence{hold.begin, until};
+  for (const history::Exchange& exchange : *run.exchanges) {
+    const bool is_traffic = exchange.process == holder.process && exchange.node != 0;
+    if (!is_traffic || exchange.begin > until) continue;
+    if (exchange.begin - silence.begin > longest_silence) {
+      silence.end = exchange.begin;
+      break;
+    }
+    if (exchange.end < *fault) renewed = std::max(renewed, exchange.begin);
+    silence.begin = std::max(silence.begin, exchange.end <= until ? exchange.end : exchange.begin);
+  }
+
+  return silence.begin < renewed + holder.ttl - check::lease_margin(holder.ttl) &&
+         silence.length() - own.missed_time(silence) > longest_silence &&
+         own.lapsed_time(kUnhindered, {hold.begin, silence.end}) < check::short_outage(holder.ttl);
+}
+
 // Returns what kept a watchdog from renewing during `time`, or Excuse::none if nothing did.
 Excuse why_unrenewed(const Run& run, const Turn& holder, Interval time) {
   Conditions own = Conditions(run).of(holder);
@@ -43,14 +86,17 @@ Excuse why_unrenewed(const Run& run, const Turn& holder, Interval time) {
     const Conditions quorum = own.at_quorum(run.locks[holder.lock], time.end);
     if (quorum.ignores_minority() && was_offered_all_masters(run, holder)) own = quorum;
   }
-  if (own.lapsed_time(kUnhindered, time) >= check::short_outage(holder.ttl)) {
+  // A fault that is still in progress counts with its whole length.
+  const Interval whole{time.begin, std::max(time.end, own.restored_at(kUnhindered, time.end))};
+  if (own.lapsed_time(kUnhindered, whole) >= check::short_outage(holder.ttl)) {
     return own.hold(kRuns, time) ? Excuse::outage : Excuse::pause;
   }
 
   const Excuse clock = own.clock_of_lease(time, check::lease_margin(holder.ttl));
   if (clock != Excuse::none) return clock;
-  const bool may_have_failed = may_hang || !own.hold(kUnhindered | kOpenConnections, hold);
-  return may_have_failed ? Excuse::watchdog_gives_up : Excuse::none;
+  const bool may_have_failed = may_hang || !own.hold(kUndisturbed, hold);
+  const bool is_only_late = may_have_failed && !has_watchdog_ended(run, holder, hold);
+  return is_only_late ? Excuse::watchdog_gives_up : Excuse::none;
 }
 
 // Returns why a critical section has outlasted the lease that `call` gave. A fault is to blame only

@@ -1,9 +1,11 @@
 // All that the contract knows about a run: the declared locks, the calls with their results, and
-// the faults. It has no keys and no commands. Times are true times in nanoseconds.
+// the faults. It has no keys, and not the contents of commands. Times are true times in
+// nanoseconds.
 #pragma once
 
 #include <algorithm>
 #include <cstdint>
+#include <optional>
 #include <vector>
 
 #include "reports/check/interval.h"
@@ -61,6 +63,8 @@ struct Turn {
   Call failed_reentry = {};              // The first nested acquire that failed.
   std::vector<Interval> reentries = {};  // All nested acquires, in order.
   bool was_cancelled = false;  // The caller itself ended the acquire, or limited the hold.
+  // The wait may have ended during a request, which a driver's timeout would then have cancelled.
+  bool has_timed_out = false;
   std::int64_t fencing_token = 0;
   Nanos first_deadline = kNever, deadline = kNever;  // The first and the last that the lock stated.
   Nanos told = kNever;  // When the lock reported its loss, or its deadline passed.
@@ -96,7 +100,7 @@ struct Fault {
 
     // Faults in which a server may lose keys.
     eviction,
-    restart,
+    restart,   // A restart that keeps all data is only a `cut`.
     failover,  // It lasts until the servers and the clients agree on one master.
 
     // Faults on the clock of a process or server.
@@ -110,8 +114,21 @@ struct Fault {
   history::NodeId node = 0;  // 0 means no server in particular.
   std::int64_t size = 0;     // A step in nanoseconds, or a drift in ppm. Positive means ahead.
 
+  // A process whose messages or connections the fault has touched.
+  struct Victim {
+    ActorId process = 0;
+    Nanos reconnected = 0;  // From then on, it has no connection left that the fault has broken.
+  };
+  // If this is not known, every process in the fault's reach counts, and none has reconnected.
+  std::optional<std::vector<Victim>> victims = {};
+
   bool is(auto... types) const { return ((type == types) || ...); }
-  bool hits(const Turn& turn) const { return process == 0 || process == turn.process; }
+  bool hits(const Turn& turn) const {
+    return (process == 0 || process == turn.process) && !spares(turn.process);
+  }
+  bool spares(ActorId other) const {
+    return victims && std::ranges::count(*victims, other, &Victim::process) == 0;
+  }
   bool touches(Interval time) const { return begin <= time.end && end >= time.begin; }
   Nanos length_in(Interval time) const {
     return std::max<Nanos>(0, std::min(end, time.end) - std::max(begin, time.begin));
@@ -122,7 +139,10 @@ struct Run {
   std::vector<Lock> locks;
   std::vector<Turn> turns;    // In the order of their calls, which is also that of their ids.
   std::vector<Fault> faults;  // In the order of their beginnings, without the negligible ones.
-  std::vector<std::pair<ActorId, Nanos>> library_crashes;  // The process and the time.
+  // The process and the time of each uncaught error.
+  std::vector<std::pair<ActorId, Nanos>> library_crashes;
+  // When each process was talking to the locks' servers, by the beginning. It may be unknown.
+  std::optional<std::vector<history::Exchange>> exchanges = {};
   Nanos end = 0;
 
   Nanos transit = 0;    // From the servers' decision to the return of an undisturbed call.

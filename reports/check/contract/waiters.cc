@@ -16,8 +16,37 @@ namespace {
 
 using check::kBackgroundGrace;
 
-// Extends `time` back to the faults from which a client may still be recovering.
-Interval with_recovery(Interval time) { return {time.begin - check::kLongestRecovery, time.end}; }
+// Returns how long a lock may stay unheld while a caller waits for it.
+Nanos stall_of(const Run& run, const Lock& lock) {
+  return check::longest_stall(lock.ttl, lock.retry) + lock.min_hold + lock.restart_delay +
+         run.slack;
+}
+
+// Extends `time` back to the faults from which a client may still be recovering. It is known to
+// have recovered from those that ended before `recovered`.
+Interval with_recovery(Interval time, Nanos recovered = -kNever) {
+  return {std::clamp(recovered, time.begin - check::kLongestRecovery, time.begin), time.end};
+}
+
+// Returns true if no fault can have kept the turn's process from cleaning up during `time`.
+bool can_clean_up(const Run& run, const Turn& turn, Interval time) {
+  const Interval around{time.begin - run.reconnect, time.end + kBackgroundGrace};
+  return Conditions(run).of(turn).hold(kCalm | kOpenConnections, around);
+}
+
+// Returns until when a hold that ended at `end` without a successful release may keep others out.
+// Without a fault, all that can remain of an exclusive hold is the key of its last grant.
+Nanos leftovers_until(const Run& run, const Turn& holder, Nanos end) {
+  const Lock& lock = run.locks[holder.lock];
+  const bool is_plain = lock.permits == 1 && !holder.reads && !holder.watchdog &&
+                        holder.reentries.empty() && holder.release.end == end;
+  if (!is_plain || !can_clean_up(run, holder, {holder.acquire.begin, end})) {
+    return end + stall_of(run, lock);
+  }
+  const Nanos granted = holder.extends.empty() ? holder.acquire.end : holder.extends.back().end;
+  return std::max(granted + check::longest_lease(holder.ttl), end + kBackgroundGrace) +
+         lock.min_hold + run.slack;
+}
 
 // A period in which a group of locks is unheld, and no hold begins or ends.
 struct Vacancy {
@@ -25,6 +54,7 @@ struct Vacancy {
   Interval time;
   const Turn* last = nullptr;  // The hold whose end began the vacancy, if any.
   Nanos abandoned = -kNever;   // When a hold last ended without a successful release.
+  Nanos cleared = -kNever;     // When the keys of all such holds must be gone.
 };
 
 // Returns the vacancies by group and time.
@@ -57,20 +87,25 @@ std::vector<Vacancy> find_vacancies(const Run& run, const std::vector<Hold>& hol
 
   std::vector<Vacancy> all;
   std::int64_t holders = 0;
-  Nanos abandoned = -kNever;
+  Nanos abandoned = -kNever, cleared = -kNever;
   for (std::size_t i = 0; i + 1 < changes.size(); ++i) {
     const auto [group, at, ends, turn] = changes[i];
     if (turn == nullptr) {
-      abandoned = -kNever;
+      abandoned = cleared = -kNever;
     } else {
       holders += ends ? -1 : 1;
       const bool was_released = turn->release.ok && turn->release.end == at && turn->told > at;
-      if (ends && !was_released) abandoned = at;
+      if (ends && !was_released) {
+        abandoned = at;
+        cleared = std::max(cleared, leftovers_until(run, *turn, at));
+      }
     }
 
     const Interval time{at, std::get<Nanos>(changes[i + 1])};
     const bool is_unheld = turn == nullptr || holders < run.locks[turn->lock].permits;
-    if (is_unheld && !time.empty()) all.push_back({group, time, ends ? turn : nullptr, abandoned});
+    if (is_unheld && !time.empty()) {
+      all.push_back({group, time, ends ? turn : nullptr, abandoned, cleared});
+    }
   }
   return all;
 }
@@ -78,8 +113,9 @@ std::vector<Vacancy> find_vacancies(const Run& run, const std::vector<Hold>& hol
 // Judges one acquire call against one vacancy that it overlaps.
 class Waiter {
  public:
-  Waiter(const Run& run, const Turn& turn, const Vacancy& vacancy)
-      : run_(run), turn_(turn), vacancy_(vacancy) {}
+  // The caller's process has recovered from the faults that ended before `recovered`.
+  Waiter(const Run& run, const Turn& turn, const Vacancy& vacancy, Nanos recovered)
+      : run_(run), turn_(turn), vacancy_(vacancy), recovered_(recovered) {}
 
   // Returns a breach if the caller, which began to try at `since`, waited for all of `stall_` while
   // the lock was unheld and all faults had healed.
@@ -89,8 +125,8 @@ class Waiter {
     if (!first) return std::nullopt;
 
     // After a fault of its own, a client may back off for minutes.
-    const Nanos recovered =
-        quorum_.of(turn_).restored_at(kUnhindered, first->end) + check::kLongestRecovery;
+    const Nanos restored = quorum_.of(turn_).restored_at(kUnhindered, first->end);
+    const Nanos recovered = restored < recovered_ ? restored : restored + check::kLongestRecovery;
     const auto lasting =
         quorum_.find_calm({std::max(idle.begin, recovered - stall_), idle.end}, stall_);
 
@@ -128,7 +164,7 @@ class Waiter {
     const Interval time{call.begin, std::min(end_, call.begin + usual + handover_)};
     const bool is_slow = time.end < end_;
     if (!(failed || is_slow) || call.begin < free_from(time.end)) return std::nullopt;
-    if (!quorum_.of(turn_).hold(kUnhindered | kOpenConnections, with_recovery(time))) {
+    if (!quorum_.of(turn_).hold(kUndisturbed, with_recovery(time, recovered_))) {
       return std::nullopt;
     }
 
@@ -172,9 +208,10 @@ class Waiter {
     Nanos from = vacancy_.time.begin;
     if (last != nullptr) {
       const bool had_lease = why_unprotected(run_, *last, last->left) == Excuse::none;
-      from += had_lease ? lock_.min_hold + kBackgroundGrace + run_.slack : stall_;
+      from = had_lease ? from + lock_.min_hold + kBackgroundGrace + run_.slack
+                       : leftovers_until(run_, *last, from);
     }
-    from = std::max({from, vacancy_.abandoned + stall_, lock_.restart_delay > 0 ? stall_ : 0});
+    from = std::max({from, vacancy_.cleared, lock_.restart_delay > 0 ? stall_ : 0});
 
     const bool was_sole_holder = last != nullptr && !last->reads && lock_.permits == 1;
     return std::max(from, quorum_.healed_at(at, was_sole_holder ? last : nullptr) + stall_);
@@ -183,17 +220,18 @@ class Waiter {
   const Run& run_;
   const Turn& turn_;
   const Vacancy& vacancy_;
+  const Nanos recovered_;
   const Lock& lock_ = run_.locks[turn_.lock];
   const Nanos end_ = std::min(run_.end_of(turn_, turn_.acquire), vacancy_.time.end);
   const Conditions quorum_ = Conditions(run_).at_quorum(lock_, end_);
-  const Nanos stall_ = check::longest_stall(lock_.ttl, lock_.retry) + lock_.min_hold +
-                       lock_.restart_delay + run_.slack;
+  const Nanos stall_ = stall_of(run_, lock_);
   const Nanos handover_ =
       check::slowest_handover(lock_.ttl, lock_.retry) + lock_.min_hold + run_.slack;
 };
 
 // Checks that a call returns within its bound, by its process's own time.
-void check_bound(const Run& run, const Turn& turn, const Call& call, std::vector<Breach>& found) {
+void check_bound(const Run& run, const Turn& turn, const Call& call, Nanos recovered,
+                 std::vector<Breach>& found) {
   const Interval time{call.begin, run.end_of(turn, call)};
   Nanos due =
       call.begin + check::with_timer_drift(call.bound) + check::kSchedulingDelay + run.slack;
@@ -203,7 +241,7 @@ void check_bound(const Run& run, const Turn& turn, const Call& call, std::vector
 
   // A fault that slowed the call is an excuse: a library may count its attempts instead of the
   // time, and a request may have no timeout.
-  const bool was_slowed = is_hindered(run, turn, with_recovery({call.begin, due}));
+  const bool was_slowed = is_hindered(run, turn, with_recovery({call.begin, due}, recovered));
   found.push_back({Check::bounded_calls,
                    &turn,
                    {due, time.end},
@@ -213,12 +251,14 @@ void check_bound(const Run& run, const Turn& turn, const Call& call, std::vector
 }
 
 // Checks that no call takes too long, and that the acquire uses its wait.
-void check_durations(const Run& run, const Turn& turn, std::vector<Breach>& found) {
+void check_durations(const Run& run, const Turn& turn, Nanos recovered,
+                     std::vector<Breach>& found) {
   using history::Waiting;
-  if (turn.waiting == Waiting::limited) check_bound(run, turn, turn.acquire, found);
-  for (const Call& extend : turn.extends) check_bound(run, turn, extend, found);
-  for (const Call& check : turn.checks) check_bound(run, turn, check, found);
-  check_bound(run, turn, turn.release, found);
+  const auto check_call = [&](const Call& call) { check_bound(run, turn, call, recovered, found); };
+  if (turn.waiting == Waiting::limited) check_call(turn.acquire);
+  std::ranges::for_each(turn.extends, check_call);
+  std::ranges::for_each(turn.checks, check_call);
+  check_call(turn.release);
 
   // If a driver does not say how it waits, a short call counts as a single try. A try that took
   // half of the TTL would leave too little of it, so a longer call has been waiting.
@@ -229,9 +269,8 @@ void check_durations(const Run& run, const Turn& turn, std::vector<Breach>& foun
   if (turn.acquire.ok || turn.was_cancelled || tries_once) return;
   if (!check::left_wait_unused(turn.wait, took, run.locks[turn.lock].retry)) return;
 
-  if (!Conditions(run).of(turn).hold(kUndisturbed | kLives | kIntactKeys, with_recovery(call))) {
-    return;
-  }
+  const Needs needs = kUndisturbed | kLives | kIntactKeys;
+  if (!Conditions(run).of(turn).hold(needs, with_recovery(call, recovered))) return;
   found.push_back({Check::progress, &turn, call,
                    wrong_clock(run, call.end, check::lease_margin(turn.ttl)), nullptr,
                    &turn.acquire, Cause::gives_up_early});
@@ -254,18 +293,32 @@ std::uint64_t call_id(const Turn& turn) {
 }
 
 // Indexes when each turn may be in the way of other waiters. A failed acquire may leave a key, or a
-// place in a queue.
+// place in a queue, but only if something kept it from cleaning up.
 check::OverlapIndex index_waits(const Run& run) {
   check::OverlapIndex waits;
   for (const Turn& turn : run.turns) {
     const Lock& lock = run.locks[turn.lock];
-    const Nanos after =
-        turn.acquire.ok ? kBackgroundGrace : check::longest_stall(lock.ttl, lock.retry);
+    Nanos after = kBackgroundGrace;
+    if (!turn.acquire.ok) {
+      const Interval call{turn.acquire.begin, run.end_of(turn, turn.acquire)};
+      const bool is_clean = !turn.has_timed_out && can_clean_up(run, turn, call);
+      after += is_clean ? run.transit + lock.min_hold : check::longest_stall(lock.ttl, lock.retry);
+    }
     const Interval time{turn.acquire.begin, run.end_of(turn, turn.acquire) + after + run.slack};
     waits.add(lock.group, time, call_id(turn));
   }
   waits.build();
   return waits;
+}
+
+// Returns when the last acquire of the turn's process began that succeeded before the turn's own
+// began. A client that gets a lock is no longer backing off from an earlier fault. `holds` has the
+// process's successful turns that precede `turn`.
+Nanos last_recovery(const std::vector<const Turn*>& holds, const Turn& turn) {
+  const auto last = std::find_if(holds.rbegin(), holds.rend(), [&](const Turn* hold) {
+    return hold->acquire.end <= turn.acquire.begin;
+  });
+  return last == holds.rend() ? -kNever : (*last)->acquire.begin;
 }
 
 }  // namespace
@@ -283,8 +336,11 @@ void judge_waiters(const Run& run, const std::vector<Hold>& holds, std::vector<B
   // A caller that retries at once is still waiting. For each client and group of locks, this has
   // the period of its consecutive failed calls.
   std::map<std::pair<ActorId, std::uint32_t>, Interval> tries;
+  std::map<ActorId, std::vector<const Turn*>> holds_of_process;
   for (const Turn& turn : run.turns) {
-    check_durations(run, turn, found);
+    const Nanos recovered = last_recovery(holds_of_process[turn.process], turn);
+    if (turn.acquire.ok) holds_of_process[turn.process].push_back(&turn);
+    check_durations(run, turn, recovered, found);
     const Lock& lock = run.locks[turn.lock];
     const Interval call{turn.acquire.begin, run.end_of(turn, turn.acquire)};
     if (lock.ttl == 0 || lock.masters == 0) continue;
@@ -305,7 +361,7 @@ void judge_waiters(const Run& run, const std::vector<Hold>& holds, std::vector<B
       const Interval idle{std::max(call.begin, next->time.begin),
                           std::min(call.end, next->time.end) + 1};
       const bool has_rivals = waits.overlaps(lock.group, idle, call_id(turn));
-      const Waiter waiter(run, turn, *next);
+      const Waiter waiter(run, turn, *next, recovered);
       std::optional<Breach> breach = waiter.find_stall(wait.begin, has_rivals);
       if (!breach && !has_rivals) breach = waiter.find_refusal(fastest);
       if (!breach) breach = waiter.find_slow_handover(wait.begin);

@@ -57,7 +57,7 @@ export interface Request {
   keys: string[];
   mode: "read" | "write";
   caller: number;
-  /** A `cancel` fault aborts it during the acquire, or just before the release. */
+  /** A `cancel` fault aborts it during the acquire or the hold. */
   signal: AbortSignal;
   ttlMs: number;
   waitMs: number;

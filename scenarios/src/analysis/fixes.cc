@@ -115,16 +115,21 @@ std::string use_wait(Scenario& scenario) {
   return fmt::format("replicas: {}", lock.options.replicas);
 }
 
-// Combines WAIT with abort_on_loss. WAIT makes the renewals on a deposed master fail, but that
-// helps only if the holder then stops, or if the resource rejects the holder's writes.
-std::string use_wait_and_stop(Scenario& scenario) {
+std::string use_stop_on_loss(Scenario& scenario) {
   if (!worlds::all_claim(scenario, &history::LockClaims::signals_loss) ||
       std::ranges::all_of(scenario.clients, &model::ClientSpec::abort_on_loss)) {
     return "";
   }
   for (auto& client : scenario.clients) client.abort_on_loss = true;
-  const std::string wait = use_wait(scenario);
-  return wait.empty() ? "" : wait + ", abort_on_loss: true";
+  return "abort_on_loss: true";
+}
+
+// Combines WAIT with abort_on_loss. WAIT makes the renewals on a deposed master fail, but that
+// helps only if the holder then stops, or if the resource rejects the holder's writes.
+std::string use_wait_and_stop(Scenario& scenario) {
+  const std::string stop = use_stop_on_loss(scenario);
+  const std::string wait = stop.empty() ? "" : use_wait(scenario);
+  return wait.empty() ? "" : wait + ", " + stop;
 }
 
 std::string use_wait_and_fencing(Scenario& scenario) {
@@ -231,6 +236,10 @@ constexpr auto kRemedies = std::to_array<Remedy>({
      report::FixScope::option, is_clock_error},
     {"Redlock", "Use Redlock on independent masters", use_redlock, report::FixScope::deployment},
 });
+
+// Helps only a holder that keeps running while it cannot renew.
+constexpr Remedy kStopOnLoss{"stop on loss", "Stop working once the lease is lost",
+                             use_stop_on_loss};
 
 // Fixes that combine WAIT with a change to the application, beyond the lock's options.
 constexpr auto kFailoverPairs = std::to_array<Remedy>({
@@ -414,7 +423,7 @@ class FixTrial {
     return {fix.name, fix.change, outcome, detail, fix.scope, warns, fix.advice};
   }
 
-  bool follows_failover() const { return diagnosis_.is(report::Excuse::failover); }
+  bool follows(report::Excuse limit) const { return diagnosis_.is(limit); }
 
  private:
   // kMinViolations means five failing seeds besides the first. A useless change then hides all five
@@ -682,6 +691,7 @@ std::vector<report::TestedFix> test_fixes(const Scenario& scenario, std::uint64_
   FixTrial trial(scenario, seed, check);
   std::vector<report::TestedFix> results;
   std::vector<Fix> fixes = applicable_fixes(scenario);
+  if (trial.follows(report::Excuse::outage)) add_fix(scenario, kStopOnLoss, fixes);
   while (results.size() < fixes.size()) {
     const auto test = [&] { results.push_back(trial.test(std::move(fixes[results.size()]))); };
     if (!util::run_unless(should_stop, test)) break;
@@ -689,8 +699,8 @@ std::vector<report::TestedFix> test_fixes(const Scenario& scenario, std::uint64_
     const report::TestedFix& last = results.back();
     const bool is_not_enough =
         last.outcome == FixOutcome::still_violated || last.outcome == FixOutcome::moves_window;
-    if (trial.follows_failover() && last.name == usual_fix(report::Excuse::failover) &&
-        is_not_enough) {
+    if (trial.follows(report::Excuse::failover) &&
+        last.name == usual_fix(report::Excuse::failover) && is_not_enough) {
       for (const Remedy& pair : kFailoverPairs) add_fix(scenario, pair, fixes);
     }
   }

@@ -62,10 +62,17 @@ class ClientProgram::Interpreter {
 
   const ClientSetup& setup() const { return setup_; }
 
+  // Cancels the acquire in progress or, if there is none, the requests that hold locks. A holder
+  // finishes its steps, like code that notices a cancellation only when it next waits.
   bool cancel(history::ActorId client) {
-    if (client != setup_.actor || !acquiring_ || std::exchange(cancelled_, true)) return false;
+    if (client != setup_.actor || (acquiring_ ? cancelled_ : held_.empty())) return false;
     record({.kind = Kind::call_cancelled});
-    driver_->cancel();
+    if (acquiring_) {
+      cancelled_ = true;
+      driver_->cancel();
+    } else {
+      for (const HeldLock& held : held_) driver_->cancel_hold(*held.lease);
+    }
     return true;
   }
 
@@ -256,7 +263,7 @@ class ClientProgram::Interpreter {
   }
 
   // Repeats an acquire step until it succeeds, is cancelled or has used up its wait. Each attempt
-  // may wait for the time that remains.
+  // may wait for the time that remains, or for Step::wait_per_call.
   Task<Flow> acquire_repeatedly(const Step& step) {
     const LockOptions& options = setup_.scenario.lock.options;
     const Step pause{.kind = Step::Kind::sleep, .duration = step.retry.value_or(options.retry)};
@@ -264,7 +271,8 @@ class ClientProgram::Interpreter {
     Step attempt = step;
     attempt.on_failure = Step::OnFailure::skip;
     for (;;) {
-      attempt.wait = std::max(Duration::zero(), end - env_.now());
+      attempt.wait = std::clamp(end - env_.now(), Duration::zero(),
+                                step.wait_per_call.value_or(Duration::max()));
       const Flow flow = co_await run_step(attempt);
       if (flow != Flow::skip_release || cancelled_ || env_.now() + pause.duration > end) {
         co_return flow;

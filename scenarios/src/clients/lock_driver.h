@@ -78,6 +78,8 @@ class LockDriver {
   virtual Task<ReleaseOutcome> release_all(LeaseSet& set) { return set.release(); }
   // Asks the acquire in progress to return early. The acquire may still succeed.
   virtual void cancel() { HOLDFAST_UNREACHABLE(); }
+  // Cancels the request that has acquired the lease. A lock without contexts has nothing to do.
+  virtual void cancel_hold(Lease& /*lease*/) {}
 };
 
 // One instance of a lock implementation, which all callers of a process share.

@@ -68,7 +68,9 @@ std::string fault_words(const model::Scenario& scenario, const report::Record& r
 Finding with_suffix(const model::Scenario& scenario, const report::Record& record, Finding finding,
                     const report::RedundantFaults& redundant) {
   if (finding.check == Check::library_crash && !finding.is(report::Excuse::wall_clock)) {
-    finding.suffix = error_words(scenario, record.history, finding);
+    // A thread without a handler ends with whichever error comes first, which is all one mistake.
+    const bool is_of_thread = record.event(finding.events.back()).is(history::Kind::thread_failed);
+    finding.suffix = is_of_thread ? "-in-thread" : error_words(scenario, record.history, finding);
   }
   if (finding.is(Cause::breaks_after)) {
     finding.suffix = fault_words(scenario, record, finding, redundant);

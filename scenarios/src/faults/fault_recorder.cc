@@ -113,6 +113,10 @@ void FaultRecorder::demoted(NodeId node, std::string_view master, Observation se
   record(Event{.kind = Kind::node_demoted, .node = node}.set_master(id), seen);
 }
 
+void FaultRecorder::restored(NodeId node) {
+  record({.kind = Kind::data_restored, .node = node}, {});
+}
+
 void FaultRecorder::slot_moved(std::string_view key, std::string_view address, NodeId node) {
   // The slot follows from a lock's name only if that name is its key. For other locks, see
   // worlds::follow_cluster_routing().

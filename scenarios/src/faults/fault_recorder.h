@@ -32,6 +32,8 @@ class FaultRecorder {
   // change. For added latency, the scheduler calls ended() once the delayed messages have arrived.
   void began(const ResolvedFault& fault, Observation seen = {}) { symptom(fault, true, seen); }
   void ended(const ResolvedFault& fault, Observation seen = {}) { symptom(fault, false, seen); }
+  // Records that the node has lost no data in the restart that was just recorded.
+  void restored(history::NodeId node);
   // Records that the node became a replica of `master`.
   void demoted(history::NodeId node, std::string_view master, Observation seen = {});
   // Records that clients who connect to the server named `address` now reach `node`.

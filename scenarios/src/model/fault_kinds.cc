@@ -157,7 +157,7 @@ struct FaultDescriber {
   std::string operator()(const Evict& evict) const {
     return "evict " + evict.key + " from " + target;
   }
-  std::string operator()(const Cancel&) const { return "cancel the acquire of " + target; }
+  std::string operator()(const Cancel&) const { return "cancel the request of " + target; }
   std::string operator()(const Flush&) const { return "flush " + target; }
   std::string operator()(const ErrorReply& error) const {
     return fmt::format("let {} reject {}{}{} with \"{}\"", target,

@@ -228,9 +228,10 @@ struct Step {
   std::optional<std::int64_t> add = {};
   std::optional<std::int64_t> if_above = {};  // Writes only if the value last read exceeds this.
   OnFailure on_failure = OnFailure::stop;
-  std::optional<Duration> retry = {};   // Overrides LockOptions::retry for OnFailure::retry.
-  int times = 1;                        // Used by repeat steps.
-  std::vector<Step> steps = {};         // Used by repeat steps.
+  std::optional<Duration> retry = {};          // Overrides LockOptions::retry for OnFailure::retry.
+  std::optional<Duration> wait_per_call = {};  // Limits the wait of each call of OnFailure::retry.
+  int times = 1;                               // Used by repeat steps.
+  std::vector<Step> steps = {};                // Used by repeat steps.
   RandomDuration random_duration = {};  // If set, replaces `duration`, which holds its median.
   bool reads = false;                   // An acquire asks for a read lock, which readers can share.
   bool throws = false;       // The protected code before this release ends with an exception.

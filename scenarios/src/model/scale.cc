@@ -48,6 +48,7 @@ void scale_steps(std::vector<Step>& steps, double scale) {
     scale_in_place(step.wait, scale);
     scale_in_place(step.ttl, scale);
     scale_in_place(step.retry, scale);
+    scale_in_place(step.wait_per_call, scale);
     scale_steps(step.steps, scale);
   }
 }

@@ -101,7 +101,12 @@ std::string Admission::check_command(const Session& session, const CommandSpec& 
   }
   if (session.is(kInMulti) && is(kNoMulti)) return "ERR Command not allowed inside a transaction";
 
-  if (const std::string* text = injected_errors_.find(session.client, is(kWrites))) return *text;
+  if (const std::string* text = injected_errors_.find(session.client, is(kWrites))) {
+    // A server that is really loading or busy would still accept these commands.
+    const bool is_exempt = (text->starts_with("LOADING ") && is(kLoading)) ||
+                           (text->starts_with("BUSY ") && is(kAllowBusy));
+    if (!is_exempt) return *text;
+  }
   if (Cluster* const cluster = server_.cluster()) {
     std::string redirection = cluster->redirection(session, spec, command);
     if (!redirection.empty()) return redirection;

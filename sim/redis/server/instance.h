@@ -75,6 +75,7 @@ class Instance {
   void resume();
   void crash(CrashKind kind);
   void restart(Persistence mode);
+  bool has_data_from_before_crash() const;
   void shut_down();  // Exits after the current command.
   // Replies LOADING for `time`, to model the cost of a load. Does nothing if `time` is under 1 ms.
   void begin_loading(Duration time);
@@ -126,6 +127,8 @@ class Instance {
   Admission admission_{*this};
   Dispatcher dispatcher_{*this, process_, sessions_};
   std::unique_ptr<Cluster> cluster_;
+
+  Databases data_at_crash_;
 };
 
 }  // namespace holdfast::sim::redis

@@ -179,6 +179,7 @@ void Instance::crash(CrashKind kind) {
 
   data_.propagation().reset();
   data_.stop_expiry_cycles();
+  data_at_crash_.copy_from(data_.databases());
   data_.lose_all(history::DropCause::restart);
   ack_waiters_.reset();
   replication_.crash();
@@ -188,6 +189,21 @@ void Instance::crash(CrashKind kind) {
   reset_client_state();
   if (cluster_) cluster_->crash();
   if (sentinel_) sentinel_->crash();
+}
+
+bool Instance::has_data_from_before_crash() const {
+  bool is_same = true;
+  const auto compare = [&](const Databases& one, const Databases& other) {
+    one.each([&](const Entry& entry) {
+      if (data_.is_expired_now(entry)) return;
+      const Entry* const copy = other[entry.database].find(entry.name);
+      is_same = is_same && copy != nullptr && copy->present() && copy->value.equals(entry.value) &&
+                copy->deadline_ms == entry.deadline_ms;
+    });
+  };
+  compare(data_at_crash_, data_.databases());
+  compare(data_.databases(), data_at_crash_);
+  return is_same;
 }
 
 void Instance::reset_statistics() {

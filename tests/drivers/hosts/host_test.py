@@ -99,10 +99,11 @@ class Callbacks:
 class CancelledHolders:
     """The behaviour of the hosts in which a lock can tell that its holder was cancelled."""
 
-    def test_only_a_cancelled_holder_is_cancelled_before_its_release(self):
+    def test_cancel_reaches_only_the_holder_that_it_names(self):
         self.start()
         for number in (1, 2):
             self.acquire("minds-cancel", id=number)
+        self.driver.send("cancel", id=1)
         self.assertTrue(self.driver.request("release", id=3, lock=2, throws=True)["ok"])
         reply = self.driver.request("release", id=4, lock=1, throws=True, cancelled=True)
         self.assertFalse(reply["ok"])

@@ -106,8 +106,8 @@ EXAMPLES = {
     "wall-clock": "pxat-client-clock",
     "unchecked-validity": scenario({}, "1s", [LATE_REPLY]),
     "watchdog-gives-up": scenario(
-        {**RENEWS, "renew_after_error": False},
-        faults=[{"error": "n1", "text": "OOM", "client": "A", "at": "500ms", "for": "200ms"}],
+        {**RENEWS, "every": "1200ms", "renew_after_error": True},
+        faults=[{"error": "n1", "text": "OOM", "client": "A", "at": "1100ms", "for": "200ms"}],
     ),
     "pause": "gc-pause",
     "long-work": "expiry-during-outage",

@@ -121,8 +121,9 @@ const std::vector<Pair>& pairs() {
        {R"({ "migrate_to": "n1", "key": "b", "at": "1s" })",
         R"({ "migrate_to": "n1r", "key": "b", "at": "1s" })"}},
       {"cancel",
-       {R"({ "cancel": "A", "on": { "client": "A", "point": "acquire_sent" } })"},
-       {R"({ "cancel": "A", "at": "1s" })"}},
+       {R"({ "cancel": "A", "on": { "client": "A", "point": "acquire_sent" } })",
+        R"({ "cancel": "A", "at": "1s" })"},
+       {R"({ "cancel": "A", "on": { "client": "A", "point": "released", "nth": 2 } })"}},
   };
   return all;
 }

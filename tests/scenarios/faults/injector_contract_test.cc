@@ -57,7 +57,8 @@ class InjectorContract : public testing::TestWithParam<history::World>, public F
   void fault_completed() override { --pending_; }
   void record(const history::Event& event, Instant, std::string_view) override {
     last_[event.kind] = event;
-    if (event.node == 0 || event.is(Kind::fault_fired, Kind::fault_ended)) return;
+    if (event.node == 0 || event.is(Kind::fault_fired, Kind::fault_ended, Kind::data_restored))
+      return;
     if (!events_.empty()) events_ += ", ";
     events_ += std::string(history::kind_name(event.kind)) + " " + names_.nodes[event.node];
   }

@@ -28,7 +28,7 @@ TEST(Keys, UnknownKeySuggestsNearest) {
             Texts{"4:51: unknown key \"ttll\" in the lock; did you mean \"ttl\"?"});
   EXPECT_EQ(errors_of(changed("\"wait\"", "\"endurance\"")),
             Texts{"7:46: unknown key \"endurance\" in an acquire step; expected one of: acquire, "
-                  "wait, ttl, on_failure, retry, mode"});
+                  "wait, ttl, on_failure, retry, wait_per_call, mode"});
 }
 
 TEST(Keys, RejectsDuplicate) {

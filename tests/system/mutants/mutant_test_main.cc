@@ -74,8 +74,7 @@ bool check_control(const NegativeControl& control, Scenario scenario, bool mutat
     const auto& count = tally.checks[check::find_check(check)];
     std::printf("  %s: violated in %llu, held in %llu; %s\n", check.c_str(),
                 static_cast<unsigned long long>(count.violated),
-                static_cast<unsigned long long>(count.held),
-                tally.not_checked_reasons[check::find_check(check)].c_str());
+                static_cast<unsigned long long>(count.held), count.not_checked_reason.c_str());
     const bool expected = expects(scenario, check);
     distinguishes = distinguishes || (!expected && (mutated || count.held > 0));
     if (mutated && count.violated == 0) good = fail("the bug does not violate " + check);

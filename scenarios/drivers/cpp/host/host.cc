@@ -243,14 +243,15 @@ class Caller {
     }).detach();
   }
 
-  // Passes on a call, or the "cancel" of the latest one.
+  // Passes on a call, or the "cancel" of an acquire, which may have returned.
   void post(Json message) {
+    std::stop_source stop = stops_[message.at("id").get<int>()];
     if (message.at("type") == "cancel") {
-      stop_.request_stop();
+      stop.request_stop();
       return;
     }
     const std::lock_guard lock(mutex_);
-    stop_ = {};
+    stop_ = std::move(stop);
     next_ = std::move(message);
     posted_.notify_one();
   }
@@ -291,7 +292,6 @@ class Caller {
                           .on_lost = std::bind_front(&Notifier::lost, notifier),
                           .on_renewed = std::bind_front(&Notifier::renewed, notifier)});
     if (!lease) return {{"ok", false}};
-    stops_.emplace(call.at("id").get<int>(), stop);
     return granted(leases_[call.at("id")] = std::move(*lease));
   }
 
@@ -300,8 +300,6 @@ class Caller {
     const int id = call.at("lock");
     const Lease& lease = leases_.at(id);
     if (call.at("type") == "release") {
-      if (call.value("cancelled", false)) stops_.at(id).request_stop();
-      stops_.erase(id);
       return {{"ok", leases_.extract(id).mapped().release()}};
     }
     if (call.at("type") == "extend") return lease.extend() ? granted(lease) : Json{{"ok", false}};
@@ -317,7 +315,7 @@ class Caller {
 
   Library& library_;
   std::map<int, Lease> leases_;            // By the id of the acquire.
-  std::map<int, std::stop_source> stops_;  // Of the acquire of each lease.
+  std::map<int, std::stop_source> stops_;  // By the id of the call. Only post() uses it.
 
   std::mutex mutex_;  // Guards next_, and the assignment of stop_.
   std::condition_variable posted_;

@@ -108,14 +108,16 @@ type Lease struct {
 }
 
 // Hold adapts a lock that takes a callback. It calls withLock in a new goroutine, and returns a
-// Lease once that runs body. The body lasts until the release. If withLock returns without running
-// the body, Hold returns nil and its error.
+// Lease once that runs body. The body lasts until the release. If its context ends before that, the
+// holder is told of a loss. If withLock returns without running the body, Hold returns nil and its
+// error.
 func (request Request) Hold(withLock func(body func(context.Context) error) error) (*Lease, error) {
 	lease := &Lease{}
 	entered, released, finished := make(chan bool, 1), make(chan bool), make(chan error, 1)
 	var decide sync.Once
 	body := func(ctx context.Context) error {
 		decide.Do(func() { entered <- true })
+		defer context.AfterFunc(ctx, request.OnLost)()
 		if hostAwait(released); lease.bodyFails {
 			return cmp.Or(ctx.Err(), errors.New("the protected code has failed"))
 		}
@@ -146,7 +148,7 @@ func hostAwait[T any](values chan T) T { return <-values }
 
 // Acquire returns a nil Lease if it did not get the lock, and only then may return an error.
 // The callers of a process call it concurrently. A "cancel" fault cancels the context during the
-// acquire, or just before the release. Otherwise the context never ends.
+// acquire or the hold. Otherwise the context never ends.
 type Acquire func(context.Context, Request) (*Lease, error)
 
 // hostDescribe is replaced by the driver's describe, if it has one.
@@ -157,14 +159,14 @@ type hostFields = map[string]any
 // hostMessage has the fields of all messages from Holdfast.
 type hostMessage struct {
 	Config
-	Type, Key, Mode   string
-	ID, Lock, Caller  int
-	Throws, Cancelled bool
-	Keys              []string
-	Nodes             []Node
-	TTLMs             float64 `json:"ttl_ms"`
-	WaitMs            float64 `json:"wait_ms"`
-	RetryMs           float64 `json:"retry_ms"`
+	Type, Key, Mode  string
+	ID, Lock, Caller int
+	Throws           bool
+	Keys             []string
+	Nodes            []Node
+	TTLMs            float64 `json:"ttl_ms"`
+	WaitMs           float64 `json:"wait_ms"`
+	RetryMs          float64 `json:"retry_ms"`
 }
 
 type hostSession struct {
@@ -197,7 +199,9 @@ func main() {
 		case "stacks":
 			session.send("stacks", hostFields{"stacks": hostStacks()})
 		case "cancel":
-			session.cancel(message.ID)
+			if cancel, ok := session.cancels.Load(message.ID); ok {
+				cancel.(context.CancelFunc)()
+			}
 		case "acquire":
 			ctx, cancel := context.WithCancel(context.Background())
 			session.cancels.Store(message.ID, cancel)
@@ -283,21 +287,12 @@ func (session *hostSession) reportPanic() {
 	}
 }
 
-func (session *hostSession) cancel(acquireID int) {
-	if cancel, ok := session.cancels.Load(acquireID); ok {
-		cancel.(context.CancelFunc)()
-	}
-}
-
 // useLease runs a release, extend or held, and sends its "return".
 func (session *hostSession) useLease(call hostMessage) {
 	defer session.reportPanic()
 	stored, _ := session.leases.Load(call.Lock)
 	lease := stored.(*Lease)
 	if call.Type == "release" {
-		if call.Cancelled {
-			session.cancel(call.Lock)
-		}
 		session.cancels.Delete(call.Lock)
 		lease.bodyFails = call.Throws
 	}

@@ -151,7 +151,6 @@ class Session {
       }
       case "release":
         this.#locks.delete(message.lock);
-        if (message.cancelled) this.#controllers.get(message.lock).abort();
         this.#controllers.delete(message.lock);
         protectedCodeThrows = Boolean(message.throws);
         return { ok: Boolean((await lock.release()) ?? true) };

@@ -20,8 +20,11 @@ namespace {
 void read_on_failure(Step& step, Fields& fields) {
   fields.read("on_failure", step.on_failure, kOnFailureNames);
   fields.read("retry", step.retry, LowerBound::above_zero);
-  fields.reject_if(step.on_failure != Step::OnFailure::retry, "retry",
-                   R"(requires "on_failure": "retry")");
+  fields.read("wait_per_call", step.wait_per_call, LowerBound::zero);
+  for (const char* key : {"retry", "wait_per_call"}) {
+    fields.reject_if(step.on_failure != Step::OnFailure::retry, key,
+                     R"(requires "on_failure": "retry")");
+  }
 }
 
 constexpr std::int64_t kMaxRepeats = 1'000'000;

@@ -149,7 +149,8 @@ struct StepWriter {
           {"wait", written_time(step.wait)},
           {"ttl", written_time(step.ttl)},
           {"on_failure", written_name(kOnFailureNames, step.on_failure, usual_on_failure)},
-          {"retry", written_time(step.retry)}};
+          {"retry", written_time(step.retry)},
+          {"wait_per_call", written_time(step.wait_per_call)}};
       if (step.reads) one["mode"] = "read";
       if (step.throws) one["throws"] = true;
       if (step.unless_lost) one["unless_lost"] = true;

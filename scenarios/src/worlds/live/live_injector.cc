@@ -121,6 +121,12 @@ struct LiveInjector::Mechanism {
       recorder.demoted(fault.target_node, restart.replica_of, {.at = evidence.verified});
     }
 
+    // Only this setting guarantees that a real server has every write that it has acknowledged.
+    constexpr auto kAlways = model::Persistence::aof_always;
+    if (spec->persistence == kAlways && restart.persistence.value_or(kAlways) == kAlways) {
+      recorder.restored(fault.target_node);
+    }
+
     cluster.start_monitor(fault.target);
     cluster.snapshot_keys(fault.target, history::DropCause::restart);
     injector.hooks_.server_restarted(fault.target);
