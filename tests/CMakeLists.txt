@@ -223,6 +223,8 @@ holdfast_python_tests(contract unit drivers/verdicts/contract_test.py Properties
 holdfast_python_tests(findings unit drivers/verdicts/findings_test.py Identity Facts Names)
 holdfast_python_tests(callers unit drivers/verdicts/callers_test.py Callers Shapes SavedFindings)
 holdfast_python_tests(callers long-live drivers/verdicts/callers_test.py Live)
+holdfast_python_tests(search unit drivers/verdicts/search_test.py Evidence SharedState Watchdogs)
+holdfast_python_tests(search live drivers/verdicts/search_test.py Waiting)
 holdfast_python_tests(shapes unit drivers/verdicts/shapes_test.py Elections WithBlocks)
 holdfast_python_tests(shapes drivers drivers/verdicts/shapes_test.py NodeElections PhpCallbacks)
 holdfast_python_tests(fixes unit drivers/verdicts/fixes_test.py Protocols)

@@ -167,6 +167,19 @@ void note_compiling(const std::string& driver) {
   });
 }
 
+// Prints a note when a driver's first slow start is under way, and another when it is over.
+// Thread-safe.
+void note_slow_start(const std::string& driver, std::optional<Duration> took) {
+  static util::Memo<std::string, bool> noted;
+  noted.get((took ? "started " : "starting ") + driver, [&] {
+    print_note(took ? fmt::format("{} took {:.1f} s to start. Each client's process needs one such "
+                                  "start for each job; a test has about 5 processes.",
+                                  driver, std::chrono::duration<double>(*took).count())
+                    : "Starting " + driver + "...");
+    return true;
+  });
+}
+
 // Rejects a command line that only version 0.4.0 accepted: prints its new form, and throws Exit.
 void reject_old_search(const std::string& command, const Arguments& rest) {
   if (command != "explore" && command != "test") return;
@@ -277,6 +290,7 @@ int main(int argc, char** argv) {
   std::signal(SIGPIPE, SIG_IGN);
   if (argc > 0) program_name = argv[0];
   holdfast::external::on_compiling = note_compiling;
+  holdfast::external::on_slow_start = note_slow_start;
 
   const int code = run(Arguments(argv + 1, argv + argc));
   const bool output_lost = print_error(output_error());

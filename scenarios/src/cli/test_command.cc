@@ -5,6 +5,7 @@
 
 #include <algorithm>
 #include <chrono>
+#include <cmath>
 #include <filesystem>
 #include <map>
 #include <ranges>
@@ -37,7 +38,7 @@ HOLDFAST_SHARD_MEMBERS(Rank, has_late_timers, is_accepted, lacks_keys, has_secon
                        unusualness, severity, faults, events, trial_number)
 HOLDFAST_SHARD_MEMBERS(Example, trial, finding, rank, first_run, seed, complete, worst_harm,
                        needs_no_fault)
-HOLDFAST_SHARD_MEMBERS(PlannedRun, site, command, fault, is_generated, row, needs_failover,
+HOLDFAST_SHARD_MEMBERS(PlannedRun, site, command, fault, is_large, row, needs_failover,
                        is_row_filtered, state, worst, has_bug, measured, trial, seed)
 HOLDFAST_SHARD_MEMBERS(SearchResult, totals, unfinished, faults, checked, examples, planned,
                        key_gap, was_planned, lacks_sites, stopped_at_bug, is_replay)
@@ -56,6 +57,17 @@ void print_steps(const search::ExplainedExample& example) {
   steps.violations.emplace_back(example.run).fixes = example.fixes;
   print_violations(steps);
   if (!example.live.empty()) print("On real Redis: " + example.live + "\n");
+}
+
+// Returns a text such as "run 40 of 400, about 20 s left". The first runs say too little for an
+// estimate, because planning has already put them into the step cache.
+std::string progress_text(std::uint64_t runs, std::uint64_t planned, double seconds) {
+  constexpr std::uint64_t kCachedRuns = 10;
+  if (runs > planned) return fmt::format("run {}, beyond the plan", report::grouped(runs));
+  if (runs <= kCachedRuns) return fmt::format("run {} of {}", runs, report::grouped(planned));
+  const double left = seconds / static_cast<double>(runs) * static_cast<double>(planned - runs);
+  return fmt::format("run {} of {}, about {:.0f} s left", report::grouped(runs),
+                     report::grouped(planned), std::ceil(left));
 }
 
 // Returns a line for each entry of "accept" that is too narrow, or no longer needed. Only a search
@@ -211,7 +223,11 @@ class LockTest {
       return options_.fails_fast && one.is_bug() && fails(one);
     };
     search.is_accepted = [this](const auto& one) { return subject_.accepts(one); };
-    search.on_plan = [&](std::size_t count) { planned = count; };
+    steady_clock::time_point first_run;
+    search.on_plan = [&](std::size_t count) {
+      planned = count;
+      first_run = steady_clock::now();
+    };
     search.on_run = [&](const std::vector<check::Finding>& found) {
       // Announce only the run's first bug. Its others may be the same mistake.
       const auto bug = std::ranges::find_if(
@@ -221,10 +237,7 @@ class LockTest {
         print_note(fmt::format("Found {}: {}", bug->title(), bug->reason()));
       }
       ++runs;
-      status_.show([&] {
-        return "run " + report::grouped(runs) +
-               (runs <= planned ? " of " + report::grouped(planned) : ", at random");
-      });
+      status_.show([&] { return progress_text(runs, planned, engine::seconds_since(first_run)); });
     };
     search::SearchResult result = search::search(subject_, search);
     show_status("");

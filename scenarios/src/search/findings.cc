@@ -133,6 +133,7 @@ void add_tested_fixes(const Subject& subject, const Scenario& found, const Searc
     const Subject fixed{.scenario = std::move(fix.scenario),
                         .workload = subject.workload,
                         .has_fixed_key = subject.has_fixed_key,
+                        .wait_per_call = subject.wait_per_call,
                         .aborts_on_loss = subject.aborts_on_loss};
     search_again(fixed, found, example.finding, options, *tested);
     if (tested->outcome != report::FixOutcome::moves_window) {
@@ -164,7 +165,7 @@ std::uint64_t shrinking_runs(const Subject& subject, const SearchResult& result,
 
   // A random trial is larger, and may have any number of faults that it does not need.
   const std::uint64_t number = example.rank.trial_number;
-  const bool is_random = number >= result.planned.size() || result.planned[number].is_generated;
+  const bool is_random = number >= result.planned.size() || result.planned[number].is_large;
   if (finding.is_limit()) return is_random ? kFewRuns : 0;
 
   // In a planned trial of an application, only the faults can be removed. One run confirms the bug,

@@ -48,6 +48,23 @@ std::optional<model::Scenario> with_patient_waiter(const model::Scenario& scenar
   return ending_at(scenario, clients, faults, std::chrono::ceil<Ms>(end));
 }
 
+void lengthen_work(std::vector<model::Step>& steps, Duration more) {
+  for (model::Step& step : steps) {
+    if (step.kind == model::Step::Kind::work) step.duration += more;
+    lengthen_work(step.steps, more);
+  }
+}
+
+// Lets a holder that has lost its lock work for long enough to show whether its watchdog has ended.
+std::optional<model::Scenario> with_longer_hold(const model::Scenario& scenario,
+                                                const check::Finding& loss) {
+  const Duration more = 2 * scenario.lock.options.ttl + Duration(check::kLongestRecovery);
+  Clients clients = scenario.clients;
+  lengthen_work(clients[loss.first_actor - 1U].steps, more);
+  return ending_at(scenario, clients, scenario.faults,
+                   std::chrono::ceil<Ms>(Duration(loss.overlap.end) + 2 * more));
+}
+
 // Adds rivals for all permits of the owner's lock. They wait for longer than any stall may last.
 std::optional<model::Scenario> with_rivals(const model::Scenario& scenario,
                                            const report::Record& record, const report::Grant& owner,
@@ -95,6 +112,8 @@ std::optional<model::Scenario> follow_lead(const model::Scenario& scenario,
                                            const check::Finding& lead, const FaultFilter& filter) {
   using enum report::Cause;
   if (lead.is(report::Excuse::slow_recovery)) return with_patient_waiter(scenario, lead, filter);
+  if (lead.is(report::Excuse::watchdog_gives_up) && lead.first_actor != 0)
+    return with_longer_hold(scenario, lead);
 
   // No rival can harm a holder whose lease is over.
   const bool is_lead = lead.cause != none && !lead.is(unchecked_validity, wait_ignored, busy_loop);

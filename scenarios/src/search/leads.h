@@ -13,6 +13,7 @@ namespace holdfast::search {
 // - If a key got too long a TTL or none: such a rival, and a crash of the key's owner.
 // - If a waiter stalled: more time to recover and, if `filter` allows, crashes of the other
 // clients.
+// - If a short fault made a watchdog miss its lease: a longer hold.
 // Returns nullopt if no addition applies.
 std::optional<model::Scenario> follow_lead(const model::Scenario& scenario,
                                            const history::History& history,

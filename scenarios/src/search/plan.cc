@@ -6,6 +6,10 @@
 
 #include "scenarios/src/model/guarding_keys.h"
 #include "scenarios/src/search/application_trials.h"
+#include "scenarios/src/search/call_sequences.h"
+#include "scenarios/src/search/fault_pairs.h"
+#include "scenarios/src/search/many_keys.h"
+#include "scenarios/src/search/random_faults.h"
 #include "scenarios/src/search/site_trials.h"
 #include "scenarios/src/search/situations.h"
 
@@ -50,8 +54,9 @@ std::vector<PlannedTrial> lock_trials(const Subject& subject, const FaultFilter&
         std::ranges::find_if(plan, [](const PlannedTrial& one) { return !one.site.empty(); });
     plan.insert(first_site, workloads.begin(), workloads.end());
     plan.insert(plan.end(), situations.begin(), situations.end());
-    const auto generated = generated_trials(subject, parts, filter);
-    plan.insert(plan.end(), generated.begin(), generated.end());
+    std::ranges::move(sequence_trials(subject, parts), std::back_inserter(plan));
+    std::ranges::move(many_keys_trials(subject, parts), std::back_inserter(plan));
+    std::ranges::move(pair_trials(subject, parts, filter), std::back_inserter(plan));
   }
 
   // Long work does harm by itself, for which the table must not blame the trial's fault.
@@ -79,6 +84,25 @@ std::vector<PlannedTrial> plan_trials(const Subject& subject, const FaultFilter&
     if (subject.scenario.application) one.row = Row::none;  // An application has no table.
   }
   return plan;
+}
+
+FurtherTrials further_trials(const Subject& subject, const FaultFilter& filter,
+                             std::uint64_t seed) {
+  const auto draw = subject.scenario.application ? random_application_trial : random_trial;
+  const auto random = [&subject, filter, seed, draw](std::uint64_t number) {
+    return draw(subject, filter, seed, number);
+  };
+  if (subject.scenario.application || !can_generate_clients(subject.scenario)) return random;
+
+  const TrialParts parts(subject);
+  const std::array lists{all_pairs(subject, parts, filter, seed), longer_sequences(subject, parts)};
+  return [random, lists, filter](std::uint64_t number) {
+    // Every other trial is random, and the two lists share the rest. Where a list has nothing to
+    // offer, a random trial from far beyond any budget takes its place.
+    if (number % 2 == 0) return random(number / 2);
+    const std::optional<Trial> listed = lists[number / 2 % 2](number / 4);
+    return listed && filter.allows_all(listed->faults) ? *listed : random(UINT64_MAX - number);
+  };
 }
 
 }  // namespace holdfast::search

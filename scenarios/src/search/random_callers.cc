@@ -23,6 +23,7 @@ bool may_shorten_ttl(const model::LockSpec& lock) {
   // A restart delay is safe with mixed TTLs only if every client knows the longest.
   const bool durable = halved.durable_nodes.value_or(lock.nodes.size() == 1);
   return lock.is_built_in() && (durable || halved.longest_ttl) &&
+         halved.min_hold == Duration::zero() &&
          validate_options("job", halved, lock.nodes.size()).empty();
 }
 
@@ -226,16 +227,14 @@ void vary_durations(Steps& steps, std::int64_t ttl_ms, Draw& draw) {
 
 }  // namespace
 
-Workload random_workload(const Subject& subject, Length length, Draw& draw) {
+Workload random_workload(const Subject& subject, Draw& draw) {
   const model::Scenario& scenario = subject.scenario;
   const model::LockSpec& lock = scenario.lock;
-  const bool is_short = length == Length::short_run;
 
   // The clients run for a few TTLs and failovers. The time limit leaves room for long faults.
   Workload workload{.keys = {kFirstKey}};
-  workload.active_ms =
-      to_ms(lock.options.ttl) * (is_short ? 2 : draw.pick({2, 2, 3, 3, 4, 4, 8, 24}));
-  if (!is_short) workload.active_ms += failover_ms(scenario) * draw.between(2, 5);
+  workload.active_ms = to_ms(lock.options.ttl) * draw.pick({2, 2, 3, 3, 4, 4, 8, 24});
+  workload.active_ms += failover_ms(scenario) * draw.between(2, 5);
   workload.until_ms = 20 * workload.active_ms;
 
   // Half of the workloads have two keys. If one script can lock them all, a few have many.
@@ -255,7 +254,7 @@ Workload random_workload(const Subject& subject, Length length, Draw& draw) {
   const bool has_callers = worlds::can_share_process(scenario) && !locks_sets && draw.one_in(3);
 
   CallerGenerator generator(scenario, workload, locks_sets, draw);
-  std::int64_t count = lock.permits + draw.between(1, is_short ? 2 : 3);
+  std::int64_t count = lock.permits + draw.between(1, 3);
   if (lock.driver()) count = std::min(count, std::int64_t{model::kMaxDriverClients});
   for (std::int64_t i = 0; i < count; ++i) {
     model::ClientSpec client{.name = client_name(i), .abort_on_loss = abort_on_loss, .steps = {}};

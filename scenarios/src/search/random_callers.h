@@ -9,13 +9,8 @@
 
 namespace holdfast::search {
 
-enum class Length : std::uint8_t {
-  short_run,  // About as expensive as a planned trial.
-  any,        // Up to 24 TTLs and several failovers, with one more caller.
-};
-
 // Returns contending callers that use the calls which the lock supports. It has no epilogue.
-Workload random_workload(const Subject& subject, Length length, Draw& draw);
+Workload random_workload(const Subject& subject, Draw& draw);
 
 // Returns `workload` with the same steps, but random start times and durations.
 Workload with_random_timing(Workload workload, std::int64_t ttl_ms, Draw& draw);

@@ -6,6 +6,7 @@
 
 #include "scenarios/src/search/fault_list.h"
 #include "scenarios/src/search/random_callers.h"
+#include "scenarios/src/search/trial_parts.h"
 #include "scenarios/src/worlds/common/lock_claims.h"
 
 namespace holdfast::search {
@@ -41,7 +42,7 @@ void crash_client(FaultList& faults) {
   faults.add({crash, target}, when);
 }
 
-void cancel_acquire(FaultList& faults) {
+void cancel_caller(FaultList& faults) {
   const std::string target = faults.client();
   const model::Scenario& scenario = faults.scenario;
   const auto client = std::ranges::find(faults.workload.clients, target, &model::ClientSpec::name);
@@ -83,20 +84,17 @@ void disturb_other_node(FaultList& faults) {
 
 // -- Servers
 
-// Lets a server reject the commands of one client or of all, with an error that real Redis sends.
+// Lets a server reject the commands of one client or of all, with an error that real Redis can give
+// to those commands.
 void error_reply(FaultList& faults) {
   const std::string target = faults.server();
-  const std::string text = faults.draw.pick(
-      {"LOADING Redis is loading the dataset in memory",
-       "READONLY You can't write against a read only replica.",
-       "OOM command not allowed when used memory > 'maxmemory'.",
-       "MISCONF Errors writing to the AOF file: No space left on device",
-       "BUSY Redis is busy running a script. You can only call SCRIPT KILL or SHUTDOWN NOSAVE.",
-       "NOREPLICAS Not enough good replicas to write.",
-       "MASTERDOWN Link with MASTER is down and replica-serve-stale-data is set to 'no'.",
-       "NOAUTH Authentication required."});
+  const auto error = faults.draw.pick<model::ErrorReply>(
+      {{"LOADING Redis is loading the dataset in memory"},
+       {"BUSY Redis is busy running a script. You can only call SCRIPT KILL or SHUTDOWN NOSAVE."},
+       {"READONLY You can't write against a read only replica.", /*writes_only=*/true},
+       {"NOREPLICAS Not enough good replicas to write.", /*writes_only=*/true},
+       rejected_writes()});
   const std::string client = faults.draw.coin() ? faults.client() : "";
-  const model::ErrorReply error{.text = text, .writes_only = faults.draw.coin()};
   faults.add_lasting({error, target, client});
 }
 
@@ -371,7 +369,7 @@ struct Generator {
 constexpr auto kGenerators = std::to_array<Generator>({
     {pause_client},
     {crash_client},
-    {cancel_acquire},
+    {cancel_caller},
     {pause_server},
     {crash_server, 3, true},
     {restart_server, 3, true},
@@ -404,7 +402,7 @@ Trial random_trial(const Subject& subject, const FaultFilter& filter, std::uint6
   Draw draw(seed, index);
   const std::int64_t ttl = to_ms(subject.scenario.lock.options.ttl);
   Workload workload = subject.workload ? with_random_timing(*subject.workload, ttl, draw)
-                                       : random_workload(subject, Length::any, draw);
+                                       : random_workload(subject, draw);
   FaultList faults{draw, subject.scenario, workload, filter};
   faults.burst = faults.random_trigger();
 
@@ -444,7 +442,7 @@ Trial random_trial(const Subject& subject, const FaultFilter& filter, std::uint6
 
 bool has_random_faults(const Subject& subject, const FaultFilter& filter) {
   Draw draw(1, 0);
-  const Workload workload = random_workload(subject, Length::any, draw);
+  const Workload workload = random_workload(subject, draw);
   FaultList faults{draw, subject.scenario, workload, filter};
   for (int attempt = 0; attempt < 100 && faults.added.empty(); ++attempt) {
     for (const Generator& generator : kGenerators) generator.add(faults);

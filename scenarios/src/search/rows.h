@@ -45,7 +45,7 @@ inline constexpr auto kRows = std::to_array<RowInfo>({
     {"short pause", "A client stops for up to half a TTL."},
     {"GC pause", "A client stops for longer than the TTL."},
     {"client crash", "A holder or a waiter dies."},
-    {"cancelled call", "A caller cancels its acquire."},
+    {"cancelled call", "A request is cancelled while it waits for the lock or holds it."},
     {"slow network", "A request or its reply is delayed, even beyond the TTL."},
     {"lost reply", "A server executes a command, but the connection is reset before the reply."},
     {"server errors", "The masters reject writes for a fifth of the TTL, at most 2 s."},

@@ -6,7 +6,6 @@
 #include <ranges>
 
 #include "scenarios/src/model/fault_kinds.h"
-#include "scenarios/src/search/application_trials.h"
 #include "scenarios/src/search/leads.h"
 #include "scenarios/src/search/plan.h"
 #include "scenarios/src/util/stop.h"
@@ -73,7 +72,7 @@ struct TrialResult {
   }
 };
 
-// How to simulate a trial. PlannedTrial explains `has_sites` and `exact_timers_until`.
+// How to simulate a trial. PlannedTrial and Trial explain `has_sites` and `exact_timers_until`.
 struct TrialSettings {
   std::uint64_t index = 0;
   std::uint64_t seed = kTrialSeed;
@@ -156,7 +155,7 @@ TrialResult run_planned(const Subject& subject, const SearchOptions& options,
                                  {.index = index,
                                   .seed = planned.trial.seed,
                                   .has_sites = planned.has_sites,
-                                  .exact_timers_until = planned.exact_timers_until,
+                                  .exact_timers_until = planned.trial.exact_timers_until,
                                   .needs_failover = planned.needs_failover});
   if (scenario && planned.row != Row::none) result.trial = trial_text(*scenario);
 
@@ -168,15 +167,16 @@ TrialResult run_planned(const Subject& subject, const SearchOptions& options,
   return result;
 }
 
-// Simulates the planned or random trial with this number.
+// Simulates the trial with this number. Those that follow the plan come from `further`.
 TrialResult run_numbered(const Subject& subject, const SearchOptions& options,
-                         const std::vector<PlannedTrial>& plan, std::uint64_t index) {
+                         const std::vector<PlannedTrial>& plan, const FurtherTrials& further,
+                         std::uint64_t index) {
   if (index < plan.size()) return run_planned(subject, options, plan[index].completed(), index);
 
-  const auto draw = subject.scenario.application ? random_application_trial : random_trial;
-  const Trial trial = draw(subject, options.filter, options.seed, index - plan.size());
-  return run_trial(subject.scenario_of(trial), options,
-                   {.index = index, .seed = trial.seed, .exact_timers_until = Duration()});
+  const Trial trial = further(index - plan.size());
+  return run_trial(
+      subject.scenario_of(trial), options,
+      {.index = index, .seed = trial.seed, .exact_timers_until = trial.exact_timers_until});
 }
 
 // Adds the trial with the number `index` to `result`.
@@ -252,7 +252,8 @@ std::string SearchResult::gap_text(engine::Gap gap) const {
     case not_planned:
       return "the search ended before its first run";
     case no_finished_run:
-      return "no run finished; end any busy loop, or lower lock.ttl (a run lasts about 40 TTLs, "
+      return "no run finished; end any busy loop, or lower lock.ttl together with the client's "
+             "timeouts (a run lasts about 40 TTLs, "
              "and at most a year)";
     case no_grant:
       return "no client acquired the lock or ran a job; `run --trace` shows why";
@@ -267,8 +268,8 @@ std::string SearchResult::gap_text(engine::Gap gap) const {
                          all - count(PlannedRun::State::not_run), all);
     case runs_too_long:
       return fmt::format(
-          "{} of its {} planned runs were too long; end any busy loop, lower lock.ttl or raise "
-          "lock.retry",
+          "{} of its {} planned runs were too long; end any busy loop, raise lock.retry, or lower "
+          "lock.ttl together with the client's timeouts",
           count(PlannedRun::State::unfinished), all);
     case no_evidence: {
       const auto unchecked = std::ranges::find(checked | std::views::values, 0U).base();
@@ -308,16 +309,23 @@ std::uint64_t unusualness(const std::vector<model::FaultSpec>& faults) {
 
 SearchResult search(const Subject& subject, const SearchOptions& options) {
   std::vector<PlannedTrial> plan;
-  const auto make_plan = [&] { plan = plan_trials(subject, options.filter); };
+  FurtherTrials further;
+  const auto make_plan = [&] {
+    plan = plan_trials(subject, options.filter);
+    const bool goes_on = options.has_random_runs && options.runs > plan.size();
+    if (goes_on) further = further_trials(subject, options.filter, options.seed);
+  };
   if (!util::run_unless(options.should_stop, make_plan)) return {.was_planned = false};
   options.on_plan(plan.size());
 
   SearchResult result;
   for (const PlannedTrial& one : plan) {
-    result.planned.push_back({one.site, one.command, one.fault, one.is_generated, one.row,
+    result.planned.push_back({one.site, one.command, one.fault, one.is_large, one.row,
                               one.needs_failover, one.is_row_filtered});
   }
-  const auto run = [&](std::uint64_t index) { return run_numbered(subject, options, plan, index); };
+  const auto run = [&](std::uint64_t index) {
+    return run_numbered(subject, options, plan, further, index);
+  };
   const auto add = [&](std::uint64_t index, TrialResult trial) {
     add_trial(options, index, std::move(trial), result);
     return result.stopped_at_bug ? engine::Next::stop : engine::Next::go_on;

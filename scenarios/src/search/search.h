@@ -97,7 +97,7 @@ struct Example {
 struct PlannedRun {
   enum class State : std::uint8_t { not_run, unfinished, no_effect, tested };
   std::string site, command, fault;  // These, down to `is_row_filtered`, are as in PlannedTrial.
-  bool is_generated = false;
+  bool is_large = false;
   Row row = Row::none;
   bool needs_failover = false, is_row_filtered = false;
 

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <cstdlib>
 #include <nlohmann/json.hpp>
+#include <span>
 #include <utility>
 #include <vector>
 
@@ -56,10 +57,21 @@ void use_single_keys(Json& value) {
   for (Json& child : value) use_single_keys(child);
 }
 
+Json& steps_of(Json& client) { return client.is_object() ? client["steps"] : client; }
+
+// Removes the acquires and releases of `keys`, except in loops.
+void remove_calls(Json& clients, std::span<const Json> keys) {
+  for (Json& client : clients) {
+    std::erase_if(steps_of(client).get_ref<Json::array_t&>(), [&](const Json& step) {
+      return std::ranges::count(keys, step.value("acquire", step.value("release", Json()))) > 0;
+    });
+  }
+}
+
 // Removes each client's last sleep and what follows it, which is the epilogue of a generated one.
 void remove_last_turns(Json& clients) {
   for (Json& client : clients) {
-    Json& steps = client.is_object() ? client["steps"] : client;
+    Json& steps = steps_of(client);
     for (std::size_t i = steps.size(); i-- > 1;) {
       if (!steps[i].contains("sleep")) continue;
       steps.erase(steps.begin() + static_cast<std::ptrdiff_t>(i), steps.end());
@@ -117,6 +129,7 @@ class Shrinker {
       if (!subject_.scenario.application) {
         replace_unusual_faults();
         if (finding_.is_bug()) replace_racing_pauses();
+        remove_keys();
         attempt(Path("/clients"), remove_last_turns);
         for (const auto& client : before["clients"].items()) remove_client(client.key());
         attempt(Path("/clients"), use_single_keys);
@@ -170,6 +183,11 @@ class Shrinker {
     const auto scenario = subject_.parse(candidate.dump());
     if (!scenario) return false;
 
+    // Without the accesses, independent keys would count as guarding one resource together.
+    const bool joins_keys = std::ranges::any_of(
+        scenario->guarded, [](const auto& resource) { return resource.guarded_by.size() > 1; });
+    if (joins_keys && !best_joins_keys_) return false;
+
     simulated::SimRun run(*scenario);
     std::uint64_t seed = seed_;
     auto found = reproduce(*scenario, run, seed);
@@ -198,6 +216,7 @@ class Shrinker {
 
     robust_ = robust;
     best_is_instant_ = is_instant;
+    best_joins_keys_ = joins_keys;
     size_ = size;
     seed_ = seed;
     finding_ = *found;
@@ -241,6 +260,32 @@ class Shrinker {
     for (std::size_t chunk = best_["faults"].size(); chunk > 0; chunk /= 2) {
       for (std::size_t i = 0; i < best_["faults"].size();) {
         if (!remove_range(Path("/faults"), i, i + chunk)) i += chunk;
+      }
+    }
+  }
+
+  // Tries to remove the calls for each half of the keys, each quarter, and so on. Two keys are left
+  // to the removal of steps.
+  void remove_keys() {
+    std::vector<Json> keys;
+    for (Json& client : best_["clients"]) {
+      for (const Json& step : steps_of(client)) {
+        const bool is_new =
+            step.contains("acquire") && std::ranges::count(keys, step["acquire"]) == 0;
+        if (is_new) keys.push_back(step["acquire"]);
+      }
+    }
+
+    for (std::size_t chunk = keys.size() / 2; chunk > 0; chunk /= 2) {
+      for (std::size_t i = 0; i < keys.size() && keys.size() > 2;) {
+        const auto begin = keys.begin() + static_cast<std::ptrdiff_t>(i);
+        const auto end = begin + static_cast<std::ptrdiff_t>(std::min(chunk, keys.size() - i));
+        const auto remove = [&](Json& clients) { remove_calls(clients, {begin, end}); };
+        if (attempt(Path("/clients"), remove)) {
+          keys.erase(begin, end);
+        } else {
+          i += chunk;
+        }
       }
     }
   }
@@ -443,7 +488,7 @@ class Shrinker {
         continue;
       }
 
-      if (key == "retry") continue;  // It belongs to "on_failure".
+      if (is_one_of(key, {"retry", "wait_per_call"})) continue;  // They belong to "on_failure".
 
       const bool optional =
           is_one_of(key, {"abort_on_loss", "until", "on_failure", "ttl", "after", "nth", "count",
@@ -452,7 +497,9 @@ class Shrinker {
       const bool is_lock_mode = key == "mode" && parent.contains("acquire");
       const auto erase = [&](Json& object) {
         object.erase(key);
-        if (key == "on_failure") object.erase("retry");
+        if (key != "on_failure") return;
+        object.erase("retry");
+        object.erase("wait_per_call");
       };
       if (optional && !is_lock_mode && attempt(path, erase)) continue;
       for (const Json& simpler : simpler_values(key, item.value())) {
@@ -471,6 +518,7 @@ class Shrinker {
   bool robust_ = false;  // `best_` also has the violation with the two seeds after `seed_`.
   // Whether the violation lasted for no time in `best_`.
   bool best_is_instant_ = true;
+  bool best_joins_keys_ = true;
   bool stopped_ = false;
 };
 

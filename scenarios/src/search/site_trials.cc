@@ -3,9 +3,8 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <array>
 
-#include "scenarios/src/search/random_callers.h"
+#include "scenarios/src/search/fault_menu.h"
 #include "scenarios/src/worlds/common/lock_claims.h"
 
 namespace holdfast::search {
@@ -13,47 +12,6 @@ namespace {
 
 using model::ClientSpec;
 using model::Step;
-
-// The menu: the faults to try at each site. The first six expose most mistakes.
-enum class Entry : std::uint8_t {
-  slow_reply,
-  long_pause,
-  late_reply,
-  short_pause,
-  late_request,
-  restart,
-  release_now,
-  crash,
-  error,
-  one_error,
-  lost_reply,
-  lost_key,
-  cancel,
-};
-struct EntryInfo {
-  const char* name;
-  Row row;
-};
-constexpr auto kEntries = std::to_array<EntryInfo>({
-    {"slow reply", Row::slow_network},
-    {"long pause", Row::gc_pause},
-    {"late reply", Row::slow_network},
-    {"short pause", Row::short_pause},
-    {"late request", Row::slow_network},
-    {"restart", Row::restart},
-    {"release now", Row::no_fault},
-    {"crash", Row::client_crash},
-    {"error", Row::server_errors},
-    {"one error", Row::server_errors},
-    {"lost reply", Row::lost_reply},
-    {"lost key", Row::lost_key},
-    {"cancel", Row::cancel},
-});
-
-// Lengths in percent of the TTL. A long fault outlasts the key by 30 %, during which a waiter takes
-// the lock. That waiter works for at least 90 %, so it still holds the lock when the fault ends. A
-// short fault ends before the key expires.
-constexpr int kLongFault = 130, kShortFault = 50, kContendersWork = 90;
 
 // The table measures errors of at most this length. Clients retry for a fixed time, usually a few
 // seconds, so longer errors would make a lock look worse only because its TTL was raised.
@@ -74,9 +32,10 @@ struct Base {
 // the TTL to show whether the watchdog renews the key.
 int long_hold(const TrialParts& parts) { return parts.has_watchdog ? 150 : kContendersWork; }
 
-// Returns A's long turn, in which it uses every operation that the lock has.
-ClientSpec long_turn(const TrialParts& parts) {
-  ClientSpec turn = parts.extending(parts.holder(parts.has_watchdog ? 120 : 50), 1);
+// Returns A's long turn, in which it uses every operation that the lock has. With a watchdog, A
+// works for `renewed` percent of the TTL.
+ClientSpec long_turn(const TrialParts& parts, int renewed = 120) {
+  ClientSpec turn = parts.extending(parts.holder(parts.has_watchdog ? renewed : 50), 1);
   if (parts.scenario.lock.reentrant) {
     turn.steps.insert(
         turn.steps.begin() + 1,
@@ -149,9 +108,9 @@ std::vector<Base> generated_bases(const TrialParts& parts) {
                    {one_error}});
 
   // Two clients alone show other bugs: a third could wake a stalled waiter, or hold the lock when A
-  // comes back.
+  // comes back. A outlasts its first renewal by a TTL, in case a lost reply ends its watchdog.
   bases.push_back({"two clients",
-                   parts.workload({long_turn(parts), quitter(parts, "B", {}, 10)}),
+                   parts.workload({long_turn(parts, 200), quitter(parts, "B", {}, 10)}),
                    {long_pause, crash, lost_reply, lost_key},
                    /*has_error_paths=*/true});
   if (!worlds::can_share_process(parts.scenario)) return bases;
@@ -165,54 +124,6 @@ std::vector<Base> generated_bases(const TrialParts& parts) {
   bases.push_back(
       {"holder and quitter in one process", parts.workload({all[0], all[2]}), {cancel}});
   return bases;
-}
-
-// Returns the faults of a menu entry at a site, or none if the entry does not apply there.
-Faults faults_at(TrialParts parts, const Site& site, Entry entry) {
-  using model::Direction;
-  using model::Partition;
-  const Ms long_fault = parts.percent(kLongFault), short_fault = parts.percent(kShortFault);
-  const std::string& process = site.process;
-  if (site.hosts) parts.masters = *site.hosts;
-
-  switch (entry) {
-    case Entry::slow_reply:  // The delay lasts only until this one reply is on its way.
-      if (!site.is_dependency) return {};
-      return parts.on_masters(model::Delay{long_fault, Direction::to_client}, process, site.sent,
-                              site.answered.after);
-    case Entry::long_pause:
-    case Entry::short_pause:
-      return {on_process(model::Pause{}, process, site.between,
-                         entry == Entry::long_pause ? long_fault : short_fault)};
-    case Entry::late_reply:
-      return parts.on_masters(Partition{.direction = Direction::to_client}, process, site.sent,
-                              long_fault);
-    case Entry::late_request:  // A retry on a new connection overtakes the stalled request.
-      return parts.on_masters(Partition{model::PartitionMode::stall}, process, site.sent,
-                              long_fault);
-    case Entry::restart:
-      return parts.on_masters(model::Restart{}, "", site.sent);
-    case Entry::crash:
-      return {on_process(model::Crash{.restart_after = site.restart_after}, process, site.between)};
-    case Entry::error:
-      // A waiter gets many errors in a row. A watchdog that renews every third of the TTL gets one,
-      // and then has time to try again.
-      return parts.on_masters(rejected_writes(), process, site.sent,
-                              site.call == history::Call::acquire ? long_fault : parts.percent(20));
-    case Entry::one_error:  // The fault ends before the client can react to the error.
-      if (site.round_trip == Duration::zero()) return {};
-      return parts.on_masters(rejected_writes(), process, site.sent, site.round_trip);
-    case Entry::lost_reply:
-      return parts.on_masters(model::DropReply{.then_reset = true}, process, site.sent);
-    case Entry::lost_key:
-      return parts.on_masters(model::Flush{}, "", site.answered);
-    case Entry::cancel:
-      if (site.call != history::Call::acquire || !worlds::can_cancel(parts.scenario)) return {};
-      return {on_process(model::Cancel{}, site.client, site.sent)};
-    case Entry::release_now:
-      return {};
-  }
-  HOLDFAST_UNREACHABLE();
 }
 
 Row row_of(Entry entry, const Site& site) {
@@ -274,7 +185,9 @@ void add_menu_trials(const Subject& subject, const TrialParts& parts,
       if (!base.menu.empty() && std::ranges::count(base.menu, entry) == 0) continue;
       for (std::size_t i = 0; i < base.sites.all.size(); ++i) {
         const Site& site = base.sites.all[i];
-        Trial trial{base.workload, faults_at(parts, site, entry)};
+        Trial trial{.workload = base.workload,
+                    .faults = faults_at(parts, site, entry),
+                    .exact_timers_until = site.at};
         const bool releases = entry == Entry::release_now && generates && &base == &bases.front() &&
                               site.client == "A" && site.renews_after;
         if (releases) trial.workload = releasing_at(parts, site);
@@ -283,7 +196,7 @@ void add_menu_trials(const Subject& subject, const TrialParts& parts,
           add_punctual_contender(parts, site, entry, trial.workload);
         }
         trials.push_back({fmt::format("{} {}. {}", base.name, i + 1, site.name), site.command,
-                          kEntries[index].name, trial, /*has_sites=*/false, site.at});
+                          kEntries[index].name, trial});
         trials.back().row = row_of(entry, site);
         if (base.has_error_paths && entry != Entry::crash) {
           trials.back().error_path = [&subject, parts, trial, known = base.sites.all] {
@@ -320,61 +233,7 @@ void add_shorter_errors(std::vector<PlannedTrial>& trials) {
   }
 }
 
-// Simulates the trial up to its epilogue, and adds a fault of the menu at one of its commands.
-void add_drawn_fault(const Subject& subject, const TrialParts& parts, const FaultFilter& filter,
-                     Draw draw, PlannedTrial& planned) {
-  Workload active = planned.trial.workload;
-  active.until_ms = 2 * active.active_ms;
-  const auto scenario = subject.scenario_of({active});
-  if (!scenario) return;
-  const Ms from(draw.between(0, active.active_ms));
-  const std::vector<Site> sites = find_sites(*scenario, SiteDetail::command, from).all;
-
-  std::vector<std::pair<Duration, Faults>> choices;
-  for (const Site& site : sites) {
-    for (std::size_t entry = 0; entry < kEntries.size(); ++entry) {
-      const Faults faults = faults_at(parts, site, static_cast<Entry>(entry));
-      if (!faults.empty() && filter.allows_all(faults)) choices.emplace_back(site.at, faults);
-    }
-  }
-  if (choices.empty()) return;
-  std::tie(planned.exact_timers_until, planned.trial.faults) = choices[draw.below(choices.size())];
-
-  // Extend half of the long faults to three TTLs, by when a holder must have noticed its loss.
-  if (draw.coin()) return;
-  for (model::FaultSpec& fault : planned.trial.faults) {
-    if (fault.duration > parts.ttl) fault.duration = parts.percent(300);
-  }
-}
-
 }  // namespace
-
-std::vector<PlannedTrial> generated_trials(const Subject& subject, const TrialParts& parts,
-                                           const FaultFilter& filter) {
-  // These trials add about a quarter to the cost of a test. They use seed 0, so that the random
-  // trials of --budget, whose seeds are above 0, do not repeat them.
-  constexpr std::uint64_t kWorkloads = 10, kFaultsPerWorkload = 1, kSeed = 0;
-
-  std::vector<PlannedTrial> trials;
-  for (std::uint64_t number = 0; number < kWorkloads; ++number) {
-    Draw draw(kSeed, number);
-    PlannedTrial calm{.site = "",
-                      .command = "",
-                      .fault = "generated callers",
-                      .trial = {random_workload(subject, Length::short_run, draw)},
-                      .is_generated = true};
-    add_epilogue(calm.trial.workload, subject.scenario);
-    trials.push_back(calm);
-
-    for (std::uint64_t i = 1; i <= kFaultsPerWorkload && filter.max_faults > 0; ++i) {
-      const Draw own(kSeed, number + i * kWorkloads);
-      trials.emplace_back(calm).complete = [&subject, parts, filter, own](PlannedTrial& one) {
-        add_drawn_fault(subject, parts, filter, own, one);
-      };
-    }
-  }
-  return trials;
-}
 
 std::vector<PlannedTrial> site_trials(const Subject& subject, const TrialParts& parts,
                                       bool generates) {
@@ -386,7 +245,11 @@ std::vector<PlannedTrial> site_trials(const Subject& subject, const TrialParts& 
 
   std::vector<PlannedTrial> trials;
   for (Base& base : bases) {
-    trials.push_back({"", "", base.name, {base.workload}, /*has_sites=*/true, Duration::max()});
+    trials.push_back({"",
+                      "",
+                      base.name,
+                      {.workload = base.workload, .exact_timers_until = Duration::max()},
+                      /*has_sites=*/true});
     trials.back().row = Row::no_fault;
     const auto scenario = subject.scenario_of({base.workload});
     const bool has_warm_up = generates && (base.menu.empty() || base.is_warmed_up);

@@ -3,7 +3,6 @@
 
 #include <vector>
 
-#include "scenarios/src/search/fault_filter.h"
 #include "scenarios/src/search/sites.h"
 #include "scenarios/src/search/trial_parts.h"
 
@@ -13,11 +12,6 @@ namespace holdfast::search {
 // ordered by fault. Uses the file's own clients, if it has any, and generated ones if `generates`.
 std::vector<PlannedTrial> site_trials(const Subject& subject, const TrialParts& parts,
                                       bool generates);
-
-// Returns a fixed number of trials with generated callers. Each workload runs without a fault, and
-// then with faults of the menu at sites that are drawn from its commands.
-std::vector<PlannedTrial> generated_trials(const Subject& subject, const TrialParts& parts,
-                                           const FaultFilter& filter);
 
 // Returns the trials for the sites of an application, with the faults that a program must expect.
 // If `only_for_bugs`, keeps the only two that can show a bug: a slow reply from a service other

@@ -50,7 +50,7 @@ class Situations : TrialParts {
 
   std::vector<PlannedTrial> workloads() {
     add_long_work();
-    add_exception();
+    add_abandoned_work();
     add_lasting_conditions();
     return std::exchange(trials_, {});
   }
@@ -118,19 +118,28 @@ class Situations : TrialParts {
   }
 
   // Adds a trial in which A works beyond the TTL. B gets the lock after a long wait, and holds it
-  // when A releases. This exposes the bugs that need no fault.
+  // when A releases. This exposes the bugs that need no fault, also those of a long call.
   void add_long_work() {
     add(Row::long_work, "work beyond the TTL",
-        workload({holder(has_watchdog ? 350 : 150), waiter(has_watchdog ? 150 : 90)}));
+        workload({holder(has_watchdog ? 350 : 150), waiter(has_watchdog ? 150 : 90)}))
+        .trial.workload.keeps_long_waits = true;
   }
 
-  // Adds a trial in which A's protected code throws. A newcomer then tries once to get the lock, as
-  // soon as A's release must have taken effect.
-  void add_exception() {
+  // Adds trials in which A's protected code throws, or its request is cancelled. A newcomer then
+  // tries once to get the lock, as soon as A's release must have taken effect. A waiter shows
+  // whether a cancellation ends the lock before that release.
+  void add_abandoned_work() {
     if (!scenario.lock.driver()) return;
     const Ms later =
         percent(10) + std::chrono::ceil<Ms>(Duration(check::kBackgroundGrace + check::kTransit));
     Clients turns{holder(10), poller("N", later, percent(10), 1)};
+    if (worlds::can_cancel(scenario)) {
+      const Faults cancel{
+          on_process(model::Cancel{}, "A", at_hit("A", Failpoint::acquired, 1, percent(5)))};
+      add(Row::cancel, "holder is cancelled", workload(turns), cancel);
+      add(Row::cancel, "holder is cancelled",
+          contended({holder_for(percent(150), long_wait), waiter(25)}), cancel);
+    }
     turns.front().steps.back().throws = true;
     add(Row::no_fault, "protected code throws", workload(turns));
   }

@@ -122,7 +122,8 @@ Workload measure_workload(const model::Scenario& scenario) {
 
   Workload workload{.clients = scenario.clients,
                     .active_ms = 1 + to_ms(Duration(end.at)),
-                    .until_ms = to_ms(scenario.until)};
+                    .until_ms = to_ms(scenario.until),
+                    .keeps_long_waits = true};
   for (const auto& lock : history.setup.locks) {
     workload.keys.push_back(history.resources[lock.resource]);
   }
@@ -182,6 +183,49 @@ void probe_lock(Subject& subject) {
       });
 }
 
+// Measures how often a driver's waiter polls, and sets Subject::wait_per_call if that is too often.
+void probe_polling(Subject& subject) {
+  using enum model::Step::Kind;
+  const model::Scenario& scenario = subject.scenario;
+  const history::Waiting waiting = worlds::claims_of(scenario).waiting;
+  const bool ignores_wait =
+      waiting == history::Waiting::once || waiting == history::Waiting::unlimited;
+  if (ignores_wait || is_election(scenario)) return;
+
+  // The holders take all permits for half a TTL, and B waits for one.
+  const std::int64_t ttl = to_ms(scenario.lock.options.ttl);
+  const model::Step take{.kind = acquire, .target = kFirstKey, .wait = Ms(ttl)};
+  const check::Interval measured{Duration(Ms(ttl / 5)).count(), Duration(Ms(ttl / 2)).count()};
+  Workload probe{.until_ms = ttl / 2};
+  for (int permit = 0; permit < scenario.lock.permits; ++permit) {
+    probe.clients.push_back({.name = unused_name(scenario, probe.clients, "A"),
+                             .steps = {take, timed_step(work, ttl), {release, kFirstKey}}});
+  }
+  probe.clients.push_back({.name = unused_name(scenario, probe.clients, "B"),
+                           .steps = {timed_step(sleep, ttl / 10), take, {release, kFirstKey}}});
+  const auto trial = subject.scenario_of({probe});
+  if (!trial || measured.empty()) return;
+
+  // An attempt may have several commands, so count only those that follow a sleep.
+  simulated::SimRun run(*trial);
+  run.run(kTrialSeed);
+  std::int64_t polls = 0;
+  history::Nanos previous = 0;
+  for (const history::Exchange& one : run.history().exchanges.value()) {
+    if (one.process != probe.clients.size()) continue;
+    const bool follows_sleep = one.begin - std::exchange(previous, one.begin) > check::kBusyGap;
+    if (follows_sleep && one.begin >= measured.begin) ++polls;
+  }
+  if (polls == 0) return;
+
+  // A call that waits for one and a half intervals makes up to three attempts, and so still runs
+  // the lock's own retry loop. That saves work only if more attempts fit between two calls.
+  constexpr int kPollsPerPause = 4;
+  const Duration interval(measured.length() / polls);
+  if (kPollsPerPause * interval >= pause_between_calls(scenario)) return;
+  subject.wait_per_call = std::chrono::ceil<Ms>(interval * 3 / 2);
+}
+
 }  // namespace
 
 std::string trial_text(const model::Scenario& scenario) { return write_workload(scenario).dump(); }
@@ -190,7 +234,12 @@ std::optional<model::Scenario> Subject::scenario_of(const Trial& trial) const {
   const Workload& load = trial.workload;
   if (load.until_ms > to_ms(model::kMaxDuration)) return std::nullopt;
   if (!scenario.application) {
-    return with_workload(scenario, load.clients, trial.faults, Ms(load.until_ms));
+    std::vector<model::ClientSpec> clients = load.clients;
+    for (model::ClientSpec& client : clients) {
+      if (wait_per_call && !load.keeps_long_waits)
+        divide_waits(client.steps, *wait_per_call, scenario);
+    }
+    return with_workload(scenario, std::move(clients), trial.faults, Ms(load.until_ms));
   }
   model::Scenario loaded = scenario;
   set_load(loaded, trial.load);
@@ -267,6 +316,7 @@ std::variant<Subject, std::vector<model::ParseError>> parse_subject(
   }
 
   if (!scenario.application && !scenario.lock.is_built_in()) probe_lock(subject);
+  if (!scenario.application && scenario.lock.driver()) probe_polling(subject);
 
   // A finding lists these keys first.
   Json document = {{"holdfast", 1}, {"name", subject.scenario.name}, {"description", "Explored"}};

@@ -25,7 +25,13 @@ struct Trial {
   std::vector<model::FaultSpec> faults = {};
   std::uint64_t seed = kTrialSeed;
   model::Load load = {};  // For an application.
+  // Idle drivers must wake exactly on time up to here, so that the run reaches its site unchanged.
+  Duration exact_timers_until = {};
 };
+
+// Returns the trial with this number, or nullopt if the list has none. Thread-safe. It may
+// simulate, and then throws like SimRun::run().
+using TrialList = std::function<std::optional<Trial>(std::uint64_t number)>;
 
 // A trial with its place in the report of what was covered.
 struct PlannedTrial {
@@ -34,15 +40,12 @@ struct PlannedTrial {
   std::string fault;    // The fault tried at the site, or a name for the whole trial.
   Trial trial;
   bool has_sites = false;  // Further trials are derived from the commands of this one.
-  // Idle drivers must wake exactly on time up to here, so that the run reaches its site unchanged.
-  Duration exact_timers_until = {};
   // If set, simulates the trial, and returns trials for the commands that only its fault provokes.
   std::function<std::vector<Trial>()> error_path = {};
   // If set, fills in the parts of the trial that need a simulation. It is called only when the
   // trial is due, so a search that stops early saves that work.
   std::function<void(PlannedTrial&)> complete = {};
-  // Its callers were drawn, so it may have many steps that it does not need.
-  bool is_generated = false;
+  bool is_large = false;  // Shrinking it may take as many runs as for a random trial.
   Row row = Row::none;
   bool needs_failover = false;   // Its faults have done their work only if a replica is promoted.
   bool is_row_filtered = false;  // The filter has removed other trials of its row.
@@ -64,8 +67,11 @@ struct Subject {
   std::string setup = {};                 // A JSON object with the keys that all trials share.
   std::optional<Workload> workload = {};  // The file's own clients, if it has any.
   std::vector<std::string> ignored = {};  // The keys of the file that the search replaces.
-  bool has_fixed_key = false;   // The lock cannot hold a second key independently of the first.
-  bool answers_held = true;     // False for a driver whose library has no held().
+  bool has_fixed_key = false;  // The lock cannot hold a second key independently of the first.
+  bool answers_held = true;    // False for a driver whose library has no held().
+  // Set if a waiter of this driver polls so often that long waits would dominate a test. Generated
+  // callers then wait only this long in one call, and sleep between their calls.
+  std::optional<Duration> wait_per_call = {};
   bool aborts_on_loss = false;  // The file's "abort_on_loss", which the planned callers follow.
 
   bool accepts(const check::Finding& finding) const { return scenario.accepts(finding); }

@@ -86,8 +86,9 @@ inline Faults on_minority(Faults faults) {
 // How long a crashed program or server of an application stays down.
 inline constexpr Ms kDowntime(1'000);
 
+// Returns an error that Redis can give to every write. OOM is none: it spares DEL and PEXPIRE.
 inline model::ErrorReply rejected_writes() {
-  return {"OOM command not allowed when used memory > 'maxmemory'.", /*writes_only=*/true};
+  return {"MISCONF Errors writing to the AOF file: No space left on device", /*writes_only=*/true};
 }
 
 // Returns `first`, followed by the steps of `second`.

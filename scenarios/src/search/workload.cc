@@ -74,6 +74,23 @@ Step acquire_step(const Scenario& scenario, const std::string& key, Ms wait) {
   return with_wait({StepKind::acquire, key}, wait, scenario);
 }
 
+void divide_waits(std::vector<Step>& steps, Duration per_call, const Scenario& scenario) {
+  for (Step& step : steps) {
+    divide_waits(step.steps, per_call, scenario);
+    if (step.wait <= pause_between_calls(scenario)) continue;
+    step = with_retries(std::move(step), scenario);
+    step.wait_per_call = per_call;
+  }
+}
+
+std::vector<Step> reads_of_all(const Scenario& scenario) {
+  std::vector<Step> reads;
+  reads.reserve(scenario.guarded.size());
+  for (const model::GuardedSpec& one : scenario.guarded)
+    reads.push_back({StepKind::read, one.name});
+  return reads;
+}
+
 std::string unused_name(const Scenario& scenario, const std::vector<model::ClientSpec>& clients,
                         std::string name) {
   while (std::ranges::count(clients, name, &model::ClientSpec::name) > 0 ||

@@ -54,7 +54,8 @@ class Callers(Case):
             self.assertIn("second key It could not be locked", result.text)
 
     def test_error_hits_only_the_release(self):
-        self.assert_red(search(service("renews-until-gone", watchdog=True), "--faults error"), "zombie-renewal")
+        result = Result("test --faults error --max-faults 1", service("renews-until-gone", watchdog=True))
+        self.assertIn("zombie-renewal", result.bugs, result.text)
 
     def test_stall_is_confirmed_within_the_fault_filter(self):
         self.assert_red(search(service("busy-after-loss"), "--faults pause"), "a stuck lock")

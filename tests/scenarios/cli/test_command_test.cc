@@ -88,7 +88,7 @@ TEST_F(TestCommand, DesignLimitIsExplainedOnlyOnRequest) {
 }
 
 TEST_F(TestCommand, DesignLimitsFailOnlyOnRequest) {
-  const std::string correct = "--set lock.protocol=set-nx-px --budget 20runs --max-faults 0 ";
+  const std::string correct = "--set lock.protocol=set-nx-px --max-faults 0 ";
   EXPECT_EQ(test(correct).code, 0);
   const Outcome strict = test(correct + "--strict");
   EXPECT_EQ(strict.code, 1);

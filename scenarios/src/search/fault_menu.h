@@ -1,0 +1,56 @@
+// The menu: the faults to try at each site.
+#pragma once
+
+#include <array>
+#include <cstdint>
+
+#include "scenarios/src/search/sites.h"
+#include "scenarios/src/search/trial_parts.h"
+
+namespace holdfast::search {
+
+// The first six expose most mistakes.
+enum class Entry : std::uint8_t {
+  slow_reply,
+  long_pause,
+  late_reply,
+  short_pause,
+  late_request,
+  restart,
+  release_now,
+  crash,
+  error,
+  one_error,
+  lost_reply,
+  lost_key,
+  cancel,
+};
+struct EntryInfo {
+  const char* name;
+  Row row;
+};
+inline constexpr auto kEntries = std::to_array<EntryInfo>({
+    {"slow reply", Row::slow_network},
+    {"long pause", Row::gc_pause},
+    {"late reply", Row::slow_network},
+    {"short pause", Row::short_pause},
+    {"late request", Row::slow_network},
+    {"restart", Row::restart},
+    {"release now", Row::no_fault},
+    {"crash", Row::client_crash},
+    {"error", Row::server_errors},
+    {"one error", Row::server_errors},
+    {"lost reply", Row::lost_reply},
+    {"lost key", Row::lost_key},
+    {"cancel", Row::cancel},
+});
+
+// Lengths in percent of the TTL. A long fault outlasts the key by 30 %, during which a waiter takes
+// the lock. That waiter works for at least 90 %, so it still holds the lock when the fault ends. A
+// short fault ends before the key expires.
+inline constexpr int kLongFault = 130, kShortFault = 50, kContendersWork = 90;
+
+// Returns the faults of a menu entry at a site, or none if the entry does not apply there.
+Faults faults_at(TrialParts parts, const Site& site, Entry entry);
+
+}  // namespace holdfast::search
