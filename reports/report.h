@@ -36,34 +36,39 @@ struct Summary {
   std::string sentence() const;
 };
 
-// The Redis command that did the harm, or else the last one of the harmed client. All of it is
-// empty if no command is to blame, as after a pause, or if the history has no messages. The text is
-// untrusted.
+// The Redis command that made the mistake, or the call that stayed blocked. All of it is empty for
+// a design limit, if the cause is not known, or if the history has no messages.
 struct FaultyCommand {
   // The call and the command, as in "release DEL" or "renewal script". The calls are acquire,
   // renewal, release and background. It does not depend on clients, keys, tokens or times.
-  std::string id;
-  std::string text;    // When it was sent and by which call, and what the server did.
-  std::string script;  // Its shortened source, if it is a script.
-  std::vector<std::string> before, after;  // Related commands, in the same form as `text`.
+  std::string id = {};
+  std::string script = {};  // Its shortened source, if it is a script. It is untrusted.
   // An index into History::messages, if there is a command.
   std::optional<std::size_t> message = {};
   bool is_in_call = false;  // An acquire, extend or release sent it, and no watchdog.
   // If the mistake is that the caller stayed blocked: the last time at which it was still blocked.
   std::optional<history::Nanos> blocked_at = {};
-  history::ActorId process = 0;      // The sender, or the process that was blocked.
-  std::string background_text = {};  // Replaces `text` if SourceLocation::is_background.
+  history::ActorId process = 0;  // The sender, or the process that was blocked.
+};
 
-  // Something else that the reader needs to know, such as a failed call.
-  struct Fact {
-    std::string_view label;
-    std::string text;
-    std::optional<std::size_t> message = {};  // If set, its source line is appended to the text.
+// The calls, commands and faults of a run, in order. All text is untrusted.
+struct Transcript {
+  struct Row {
+    enum class Kind : std::uint8_t {
+      call,     // A call with its result, or other work of a process. Its commands follow.
+      command,  // Or a silence.
+      event,    // Such as a fault, or the expiry of a key.
+    };
+    history::Nanos at = 0;
+    Kind kind = Kind::event;
+    std::string text = {};
+    std::optional<std::size_t> message = {};  // These two are as in FaultyCommand.
+    bool is_in_call = false;
+    bool is_faulty = false;
+    std::string line = {};  // The code that sent the command, such as "lock.py:21". May be empty.
   };
-  std::vector<Fact> facts = {};
-
-  // Returns the texts that are not empty, in order, each after a label such as "command".
-  std::vector<std::pair<std::string_view, std::string>> rows() const;
+  std::string note = {};  // Such as which callers share a process. May be empty.
+  std::vector<Row> rows = {};
 };
 
 // Describes one violation and how it came about.
@@ -83,6 +88,7 @@ struct Explanation {
   std::vector<Also> also = {};
   Summary summary = {};
   FaultyCommand command = {};
+  Transcript transcript = {};  // Empty if the run shows only design limits, or is an application's.
 };
 
 // What is not needed to reproduce a violation. Both lists are sorted.
@@ -177,7 +183,8 @@ struct ScenarioResult {
   // come first.
   std::vector<ViolationRun> violations;
   std::string text = {};  // The scenario's source text. If empty, it is read from `file`.
-  std::vector<ViolationRun> traces = {};  // The first run, if a trace was requested.
+  std::vector<ViolationRun> traces =
+      {};  // The first run, if it was asked for or nothing was violated.
 };
 
 // A scenario that did not run in a requested world. It counts as neither passed nor failed.

@@ -38,6 +38,7 @@ struct TestedFix {
   FixScope scope = FixScope::option;
   bool violates_another = false;  // The fix breaks a check that held. `detail` names it.
   std::string advice = {};        // The change as an instruction, without a full stop.
+  std::string price = {};         // What the change costs, as a clause. May be empty.
 
   // Returns all of the above in one line.
   std::string text() const {

@@ -225,6 +225,7 @@ holdfast_python_tests(callers unit drivers/verdicts/callers_test.py Callers Shap
 holdfast_python_tests(callers long-live drivers/verdicts/callers_test.py Live)
 holdfast_python_tests(search unit drivers/verdicts/search_test.py Evidence SharedState Watchdogs)
 holdfast_python_tests(search live drivers/verdicts/search_test.py Waiting)
+holdfast_python_tests(explain unit drivers/verdicts/explain_test.py Runs Causes Advice)
 holdfast_python_tests(shapes unit drivers/verdicts/shapes_test.py Elections WithBlocks)
 holdfast_python_tests(shapes drivers drivers/verdicts/shapes_test.py NodeElections PhpCallbacks)
 holdfast_python_tests(fixes unit drivers/verdicts/fixes_test.py Protocols)

@@ -34,11 +34,7 @@ struct Suspect {
   history::Nanos until = 0;
   history::NodeId node = 0;  // If set, commands to other servers do not count.
   EventIndex write = kNoEvent;
-  EventIndex related = kNoEvent;  // The event of another command that the reader needs to see.
 };
-
-// Points to the last command of the grant's acquire call, which must have returned.
-inline Suspect suspect_acquire(const Grant& grant) { return {&grant, grant.returned.at - 1}; }
 
 // Tracers offer every step that may matter, in any order, and build() selects from them. Each step
 // belongs to one event of the history. add() and add_effect() ignore kNoEvent.

@@ -1,26 +1,16 @@
 #include "reports/explain/commands.h"
 
 #include <fmt/format.h>
-#include <fmt/ranges.h>
 
 #include <algorithm>
 #include <array>
-#include <map>
 #include <ranges>
-#include <set>
-#include <tuple>
-#include <utility>
 
 namespace holdfast::report {
 namespace {
 
 using history::Call;
 using history::Message;
-
-// A shorter delay is ordinary latency, which an explanation does not mention.
-constexpr Nanos kNoticeableDelay = 20'000'000;
-// Four earlier commands cover the other nodes of a Redlock with five.
-constexpr std::size_t kMaxBefore = 4, kMaxAfter = 2;
 
 // Returns which call of the grant was in progress at the time `at`, which must not precede its
 // acquire call.
@@ -33,207 +23,72 @@ Call call_at(const Record& record, const Grant& grant, Nanos at) {
   return is_nested ? call_at(record, record.grants[grant.outer], at) : Call::background;
 }
 
-// Returns a value that is equal for repetitions of a command with the same outcome.
-auto kind_of(const SentCommand& sent) {
-  const Message& message = *sent.message;
-  return std::tuple(message.node, sent.call, sent.name(), message.script, sent.changed_key,
-                    message.ran < 0, message.answered < 0);
-}
-
-std::string sender_text(const Record& record, const SentCommand& sent) {
-  const std::string client = record.actor(sent.actor);
-  // If several callers share the process, the sender is known only if the command changed a key.
-  const bool is_shared = std::ranges::count(record.history.setup.callers, sent.message->client,
-                                            &history::Caller::process) > 0;
-  if (is_shared && !sent.changed_key) return client + "'s process";
-  if (sent.call == Call::background) return client + ", outside any call,";
-  if (sent.call == Call::nested) return client + ", while holding the lock,";
-  const bool is_extend = sent.in_extend && !sent.grant->records_requests;
-  return fmt::format("{}'s {}", client, is_extend ? "extend" : sent.call_name());
-}
-
-// Says what the command did to an existing key, preferably to another client's. May return "".
-std::string effect_text(const Record& record, const SentCommand& sent) {
-  std::string text;
-  for (const EventIndex i : sent.events) {
-    const Event& e = record.event(i);
-    const StoredKey* key = e.changes_key() ? record.changed_by(i) : nullptr;
-    if (key == nullptr || command_behind(record, i) != sent.message) continue;
-
-    const std::string whose = record.key_of(record.grants[key->grant], key->setter);
-    const bool is_foreign = key->setter != e.actor;
-    if (e.is(Kind::key_deleted)) {
-      text = "deleted " + whose;
-    } else if (is_foreign && e.is(Kind::key_set)) {
-      text = "overwrote " + whose + (e.token == key->token ? " with the same token" : "");
-    } else if (e.deadline() >= 0) {
-      text = fmt::format("made {} expire at {}", whose, seconds(e.deadline()));
-    }
-    if (is_foreign) break;
-  }
-  return text;
-}
-
-// Describes a command from its sending to the arrival of its reply.
-std::string command_text(const Record& record, const SentCommand& sent,
-                         const std::string& sender = {}) {
-  const Message& command = *sent.message;
-  const std::string node = record.node(command.node);
-  std::string text = fmt::format("At {} {} sent {}; ", seconds(command.sent),
-                                 sender.empty() ? sender_text(record, sent) : sender, command.text);
-  if (command.ran < 0 && command.reply.empty()) {
-    return text + (command.arrived < 0 ? "it never reached " + node : node + " never ran it");
-  }
-
-  std::vector<std::string> did;
-  if (command.ran > command.sent + kNoticeableDelay) {
-    did.push_back("got to it at " + seconds(command.ran));
-  }
-  if (!command.calls.empty()) {
-    did.push_back(fmt::format("ran [{}]", fmt::join(command.calls, ", ")));
-  }
-  if (std::string effect = effect_text(record, sent); !effect.empty()) did.push_back(effect);
-  if (!command.reply.empty()) did.push_back("replied " + command.reply);
-  text += fmt::format("{} {}", node, did.empty() ? "ran it" : listed(did));
-
-  if (command.reply.empty()) return text;
-  if (command.answered < 0) return text + "; the reply never arrived";
-  const bool is_late = command.answered - kNoticeableDelay > std::max(command.sent, command.ran);
-  return is_late ? text + "; the reply arrived at " + seconds(command.answered) : text;
-}
-
-// Returns the commands that were sent for the suspect's grant, oldest first. Leaves out those that
-// the client then sent again in full, and those that an EXEC ran.
-std::vector<SentCommand> commands_of(const Record& record, const Suspect& suspect) {
-  std::vector<SentCommand> all;
+// Returns the last command that was sent for the suspect's grant, or null. Skips those that an EXEC
+// ran.
+const Message* last_command(const Record& record, const Suspect& suspect) {
   const Grant& grant = *suspect.grant;
-  for (const Message& command : record.history.messages) {
+  for (const Message& command : record.history.messages | std::views::reverse) {
     if (command.sent < grant.called.at || command.sent > suspect.until) continue;
     if (command.client != record.history.setup.process_of(grant.actor)) continue;
     if (suspect.node != 0 && command.node != suspect.node) continue;
     if (command.reply == "QUEUED" || !is_lock_command(record, command)) continue;
 
-    SentCommand sent(record, command, grant.actor, grant.lock);
-    const bool is_nested =
-        sent.grant != nullptr && grant.outer != 0 && sent.grant->outer == grant.outer;
-    if (sent.grant != &grant && !is_nested) continue;
-
-    std::erase_if(all, [&](const SentCommand& earlier) {
-      return earlier.message->node == command.node &&
-             earlier.message->reply.starts_with("NOSCRIPT");
-    });
-    all.push_back(std::move(sent));
+    const Grant* const sender = SentCommand(record, command, grant.actor, grant.lock).grant;
+    const bool is_nested = sender != nullptr && grant.outer != 0 && sender->outer == grant.outer;
+    if (sender == &grant || is_nested) return &command;
   }
-  return all;
+  return nullptr;
 }
 
-// Says what the client did from its last command until `until`, if that was a considerable time.
-// Returns "" unless the messages show it.
-std::string silence_text(const Record& record, const SentCommand& last, Nanos until) {
-  const history::History& history = record.history;
-  const auto is_unlogged = [&](const Event& e) {
-    return e.is_command() && e.actor != 0 && e.at <= until &&
-           e.sent_at() > history.messages.back().sent;
+// Finds the suspect's command. The result is empty if it has none.
+FaultyCommand command_of(const Record& record, const Suspect& suspect) {
+  if (suspect.grant == nullptr) return {};
+  const Message* const command = suspect.write == kNoEvent ? last_command(record, suspect)
+                                                           : command_behind(record, suspect.write);
+  if (command == nullptr) return {};
+
+  const SentCommand sent(record, *command, suspect.grant->actor, suspect.grant->lock);
+  return {.id = fmt::format("{} {}", sent.call_name(), name_of(*command)),
+          .script = command->script,
+          .message = static_cast<std::size_t>(command - record.history.messages.data()),
+          .is_in_call = sent.call == Call::acquire || sent.call == Call::release || sent.in_extend,
+          .process = command->client};
+}
+
+// Returns the command that the diagnosis implies.
+Suspect suspect_of(const Record& record, const Chain& chain) {
+  const auto is_command = [&](EventIndex index) {
+    return index != kNoEvent && record.event(index).is_command() && record.event(index).actor != 0;
   };
-  if (history.setup.world != history::World::sim || last.grant == nullptr ||
-      until - last.message->sent <= last.grant->lease / 4 ||
-      std::ranges::any_of(history.events, is_unlogged)) {
-    return "";
-  }
-
-  const bool was_answered = last.message->answered >= 0 && last.message->answered <= until;
-  return fmt::format("; by {} {} had {}sent no further command for the lock", seconds(until),
-                     record.actor(last.actor), was_answered ? "" : "got no reply and ");
-}
-
-// Returns the command that the diagnosis implies, if any.
-std::optional<Suspect> suspect_of_diagnosis(const Record& record, const check::Finding& finding,
-                                            const Chain& chain) {
-  const Event step = chain.decisive() == kNoEvent ? Event() : record.event(chain.decisive());
-  if (step.is_command() && step.actor != 0) {
-    return suspect_write(record, chain.decisive(), finding.overlap.begin);
-  }
+  if (is_command(chain.diagnosis.event)) return suspect_write(record, chain.diagnosis.event);
+  if (chain.culprit) return *chain.culprit;
+  if (is_command(chain.decisive())) return suspect_write(record, chain.decisive());
 
   const Grant* const holder = record.grant_at(chain.diagnosis.grant);
-  if (holder == nullptr || !holder->acquired) return std::nullopt;
+  if (holder == nullptr || !holder->acquired) return {};
 
   // Of several keys on one node, only the one that expired matters.
+  const Event step = chain.decisive() == kNoEvent ? Event() : record.event(chain.decisive());
   const StoredKey* const key =
       step.is(Kind::key_expired) ? record.changed_by(chain.decisive()) : nullptr;
   if (key != nullptr && holder->setup->keys.size() > 1) {
-    return suspect_write(record, record.key_spans[key->last_span].opened, step.at);
+    return suspect_write(record, record.key_spans[key->last_span].opened);
+  }
+
+  // If the acquire sent a WAIT, that was its last command.
+  using enum Cause;
+  if (chain.blames(granted_without_quorum, granted_without_reply, shared_token, wait_ignored,
+                   reused_old_key) ||
+      (chain.blames(unchecked_validity) && chain.diagnosis.call == LockCall::acquire)) {
+    return {holder, holder->returned.at - 1};
   }
   const NodeId node = holder->setup->nodes.size() > 1 ? step.node : NodeId{0};
-  const Suspect last_command{holder, std::max(step.at, holder->returned.at - 1), node};
-
-  using enum Cause;
-  if (chain.blames(unchecked_validity)) {
-    return chain.diagnosis.call == LockCall::acquire ? suspect_acquire(*holder) : last_command;
-  }
-  // If the acquire sent a WAIT, that was its last command.
-  const bool is_unexplained = chain.blames(none) && finding.harmed == Property::mutual_exclusion;
-  if (is_unexplained || chain.blames(granted_without_quorum, granted_without_reply, shared_token,
-                                     Excuse::failover, wait_ignored)) {
-    return suspect_acquire(*holder);
-  }
-  const bool shows_last_command =
-      chain.blames(short_ttl, wrong_deadline, false_renewal, not_renewed, Excuse::wall_clock,
-                   Excuse::client_clock, Excuse::outage, Excuse::watchdog_gives_up);
-  return shows_last_command ? std::optional(last_command) : std::nullopt;
+  const bool is_last = chain.blames(unchecked_validity, short_ttl, wrong_deadline, false_renewal,
+                                    not_renewed, Excuse::wall_clock, Excuse::watchdog_gives_up);
+  return is_last ? Suspect{holder, std::max(step.at, holder->returned.at - 1), node} : Suspect();
 }
 
 }  // namespace
-
-// Besides the faulty command, lists Suspect::related, and the same grant's commands that belong to
-// the same call, changed the key or were its release. A repeated command is listed only the last
-// time.
-FaultyCommand describe_suspect(const Record& record, const Suspect& suspect) {
-  if (suspect.grant == nullptr) return {};
-  const std::vector<SentCommand> all = commands_of(record, suspect);
-  const Message* command = command_behind(record, suspect.write);
-  if (suspect.write == kNoEvent && !all.empty()) command = all.back().message;
-  if (command == nullptr) return {};
-
-  const SentCommand faulty(record, *command, suspect.grant->actor, suspect.grant->lock);
-  FaultyCommand result{
-      fmt::format("{} {}", faulty.call_name(), name_of(*command)),
-      command_text(record, faulty),
-      command->script,
-      {},
-      {},
-      static_cast<std::size_t>(command - record.history.messages.data()),
-      faulty.call == Call::acquire || faulty.call == Call::release || faulty.in_extend};
-  result.process = command->client;
-  result.background_text =
-      command_text(record, faulty, "a background thread or task of " + record.actor(faulty.actor));
-  if (faulty.call == Call::acquire) result.background_text += "; the acquire had not got the lock";
-  if (suspect.write == kNoEvent) result.text += silence_text(record, faulty, suspect.until);
-
-  // Order the commands by when they ran. Their addresses are in the order of sending.
-  const auto place = [](const Message* one) {
-    return std::pair(std::max(one->ran, one->sent), one);
-  };
-  std::map<decltype(place(command)), std::string> before, after;
-  const auto show = [&](const SentCommand& one) {
-    const bool is_before = place(one.message) < place(command);
-    auto& side = is_before ? before : after;
-    if (one.message == command || side.size() == (is_before ? kMaxBefore : kMaxAfter)) return;
-    side.emplace(place(one.message), command_text(record, one));
-  };
-  if (const Message* related = command_behind(record, suspect.related)) {
-    show({record, *related, related->client, suspect.grant->lock});
-  }
-  std::set<decltype(kind_of(faulty))> kinds;
-  if (!faulty.changed_key || faulty.call == Call::background) kinds.insert(kind_of(faulty));
-  for (const SentCommand& one : all | std::views::reverse) {
-    const bool matters = one.call == faulty.call || one.changed_key || one.call == Call::release;
-    if (matters && one.message != command && kinds.insert(kind_of(one)).second) show(one);
-  }
-
-  for (const auto& [when, text] : before) result.before.push_back(text);
-  for (const auto& [when, text] : after) result.after.push_back(text);
-  return result;
-}
 
 SentCommand::SentCommand(const Record& record, const Message& command, history::ActorId client,
                          check::LockIndex lock)
@@ -282,38 +137,24 @@ std::vector<SentCommand> lock_commands(const Record& record) {
   return all;
 }
 
-Suspect suspect_write(const Record& record, EventIndex write, Nanos until) {
-  const Event& e = record.event(write);
-  const StoredKey* key = e.changes_key() ? record.changed_by(write) : nullptr;
-  return {record.grant(e.grant), std::max(until, e.sent_at()), e.node, write,
-          key == nullptr ? kNoEvent : key->set.event};
+Suspect suspect_write(const Record& record, EventIndex write) {
+  return {.grant = record.grant(record.event(write).grant), .write = write};
 }
 
 FaultyCommand faulty_command(const Record& record, const check::Finding& finding,
                              const Chain& chain) {
-  const auto culprit = chain.culprit ? chain.culprit : suspect_of_diagnosis(record, finding, chain);
-  FaultyCommand harmful = describe_suspect(record, culprit.value_or(Suspect()));
-  FaultyCommand stuck = describe_suspect(record, chain.waiter.value_or(Suspect()));
-  if (stuck.message) stuck.blocked_at = chain.waiter->until;
-  if (harmful.text.empty()) return stuck;
+  if (finding.is_limit()) return {};
+  const bool has_cause = !finding.is(Cause::none);
+  FaultyCommand found = has_cause ? command_of(record, suspect_of(record, chain)) : FaultyCommand();
 
-  // The mistake is a renewal that was never sent, so no source line is to blame. Show the last
-  // command only as a note.
-  if (chain.blames(Cause::not_renewed, Excuse::watchdog_gives_up) && harmful.is_in_call) {
-    harmful.facts.push_back(
-        {"note", "No renewal followed this command", std::exchange(harmful.message, {})});
-  }
-  if (chain.diagnosis.cause == Cause::none && finding.is_avoidable_harm() &&
-      finding.second_grant != 0) {
-    const bool is_first = culprit->grant->id == finding.first_grant;
-    const Grant* const other = record.grant(is_first ? finding.second_grant : finding.first_grant);
-    const FaultyCommand last = describe_suspect(record, {other, finding.overlap.begin - 1});
-    if (last.message) harmful.facts.push_back({"other", last.text, last.message});
-  }
+  // If the mistake is a renewal that was never sent, the last call is not to blame.
+  if (chain.blames(Cause::not_renewed, Excuse::watchdog_gives_up) && found.is_in_call) return {};
+  if (found.message || !chain.waiter) return found;
 
-  const bool is_other_client = !stuck.text.empty() && chain.waiter->grant != culprit->grant;
-  if (is_other_client) harmful.after.push_back(std::move(stuck.text));
-  return harmful;
+  if (has_cause) found = command_of(record, *chain.waiter);
+  found.blocked_at = chain.waiter->until;
+  found.process = record.history.setup.process_of(chain.waiter->grant->actor);
+  return found;
 }
 
 std::string triggering_command(const Record& record, const Event& hit, bool after_reply) {
@@ -339,17 +180,6 @@ std::string triggering_command(const Record& record, const Event& hit, bool afte
                      name_of(*found) == "script"
                          ? "a script"
                          : text.substr(0, text.find(' ', text.find(' ') + 1)));
-}
-
-std::vector<std::pair<std::string_view, std::string>> FaultyCommand::rows() const {
-  std::vector<std::pair<std::string_view, std::string>> all;
-  all.reserve(before.size() + after.size() + 2);
-  for (const std::string& line : before) all.emplace_back("before", line);
-  if (!text.empty()) all.emplace_back("command", text);
-  if (!script.empty()) all.emplace_back("script", script);
-  for (const std::string& line : after) all.emplace_back("after", line);
-  for (const Fact& fact : facts) all.emplace_back(fact.label, fact.text);
-  return all;
 }
 
 }  // namespace holdfast::report

@@ -1,4 +1,4 @@
-// Finds the Redis commands behind a violation among the history's messages, and describes them.
+// Finds the Redis commands behind a violation among the history's messages.
 #pragma once
 
 #include <string>
@@ -31,14 +31,10 @@ struct SentCommand {
 // only set up a connection or a transaction.
 std::vector<SentCommand> lock_commands(const Record& record);
 
-// Describes the suspect's command. The result is empty if it has none.
-FaultyCommand describe_suspect(const Record& record, const Suspect& suspect);
+// Points to the command behind `write`, which must be a command event.
+Suspect suspect_write(const Record& record, EventIndex write);
 
-// Points to the command behind `write`, which must be a command event. Later commands of the same
-// grant are shown up to the time `until`.
-Suspect suspect_write(const Record& record, EventIndex write, history::Nanos until = 0);
-
-// Describes the command that `chain`, the trace of `finding`, blames.
+// Returns the command that `chain`, the trace of `finding`, blames.
 FaultyCommand faulty_command(const Record& record, const check::Finding& finding,
                              const Chain& chain);
 

@@ -3,7 +3,6 @@
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
-#include <set>
 #include <utility>
 
 #include "reports/check/diagnosis/diagnose.h"
@@ -11,9 +10,9 @@
 #include "reports/explain/commands.h"
 #include "reports/explain/effect_steps.h"
 #include "reports/explain/explainers.h"
-#include "reports/explain/facts.h"
 #include "reports/explain/text.h"
 #include "reports/explain/tracing.h"
+#include "reports/explain/transcript.h"
 
 namespace holdfast::report {
 namespace {
@@ -59,12 +58,35 @@ Chain trace_violation(const Record& record, const Finding& finding,
   return chain;
 }
 
+bool has_transcript(const Record& record, const Finding& finding) {
+  return !finding.is_limit() && !record.history.setup.is_application();
+}
+
+// Describes a run without a violation. Its steps are the faults, and what kept them from doing
+// harm.
+Explanation explain_safe_run(const Record& record) {
+  Chain chain(record);
+  for (EventIndex i = 0; i < record.history.events.size(); ++i) {
+    const Event& e = record.event(i);
+    const bool is_refusal = (e.is(Kind::access_executed) && !e.is_accepted()) ||
+                            (e.is(Kind::acquire_returned) && !e.acquired());
+    if (is_refusal || e.is(Kind::loss_notified)) chain.add(i, weight::kViolation);
+    if (e.is(Kind::fault_fired, Kind::node_promoted)) chain.add(i, weight::kFault);
+    if (e.is(Kind::acquire_returned, Kind::release_returned)) chain.add(i, weight::kContext);
+  }
+
+  Explanation explanation{.sentence = "Nothing was violated.", .causes = chain.build().causes};
+  explanation.summary.headline = explanation.sentence;
+  if (!record.history.setup.is_application())
+    explanation.transcript = transcribe(record, nullptr, {});
+  return explanation;
+}
+
 // Adds each other violated check to `explanation.also`, with its summary and its decisive step.
 // `chain` belongs to the main violation.
 void add_also(const Record& record, const check::CheckResult& check_result, Chain& chain,
               Explanation& explanation) {
   const CausalStep main_cause = chain.build().decisive;
-  std::set<std::string> shown_commands{"", explanation.command.id};
   for (const Check check : check::kBySeverity) {
     if (check == explanation.finding.check || check_result[check].findings.empty()) continue;
 
@@ -78,10 +100,9 @@ void add_also(const Record& record, const check::CheckResult& check_result, Chai
     explanation.also.push_back({check, explainer(check).summarize(record, finding).sentence(),
                                 same_cause ? main_cause : steps.decisive});
 
-    // Another violation may reveal another faulty command.
-    const FaultyCommand command = faulty_command(record, finding, other);
-    if (shown_commands.insert(command.id).second) {
-      explanation.also.back().cause.text += ". " + command.text;
+    // A design limit must not hide the commands of a mistake in the same run.
+    if (explanation.transcript.rows.empty() && has_transcript(record, finding)) {
+      explanation.transcript = transcribe(record, &finding, faulty_command(record, finding, other));
     }
 
     // Keep the main chain from calling the faults of this violation unnecessary.
@@ -135,10 +156,7 @@ Explanation explain(const history::History& history, const check::CheckResult& c
   const bool use_focus = focus && check_result[*focus].state == check::State::violated;
   const std::size_t chosen =
       use_focus ? static_cast<std::size_t>(*focus) : most_severe(check_result);
-  if (chosen == check::kChecks) {
-    explanation.sentence = explanation.summary.headline = "Nothing was violated.";
-    return explanation;
-  }
+  if (chosen == check::kChecks) return explain_safe_run(Record(history));
 
   // Without a finding from this history, only the check is known.
   const Check check = explanation.finding.check = static_cast<Check>(chosen);
@@ -166,9 +184,8 @@ Explanation explain(const history::History& history, const check::CheckResult& c
   chain.add_remaining_faults(index_after(record, finding.overlap.begin),
                              violation_index(record, finding));
   explanation.command = faulty_command(record, finding, chain);
-  if (finding.is_limit()) explanation.command.script.clear();  // It has no mistake to show.
-  if (finding.is_bug() && !history.setup.is_application()) {
-    add_facts(record, finding, explanation.command);
+  if (has_transcript(record, finding)) {
+    explanation.transcript = transcribe(record, &finding, explanation.command);
   }
   add_also(record, check_result, chain, explanation);
   Chain::Result result = chain.build();

@@ -4,7 +4,6 @@
 
 #include <algorithm>
 #include <map>
-#include <set>
 
 #include "reports/explain/commands.h"
 #include "reports/explain/effect_steps.h"
@@ -199,80 +198,31 @@ void trace_lost_quorum(Chain& chain, const Record& record, const Finding& findin
 // Blames the last command that the finding's first grant sent before the violation.
 void trace_last_command(Chain& chain, const Record& record, const Finding& finding) {
   // Stop 1 ns before the harmed call returns, because the next call may begin in that instant.
-  const bool follows_call = finding.harmed_call != LockCall::hold;
-  chain.culprit = {record.grant(finding.first_grant),
-                   finding.overlap.begin - (follows_call ? 1 : 0)};
+  chain.culprit = {record.grant(finding.first_grant), finding.overlap.begin - 1};
 }
 
 // Blames the write that renewed a lease too late, or else the last command.
 void trace_late_renewal(Chain& chain, const Record& record, const Finding& finding) {
   const EventIndex write = last_event_of(record, finding, Kind::key_ttl_changed, Kind::key_set);
   trace_last_command(chain, record, finding);
-  if (write != kNoEvent) chain.culprit = suspect_write(record, write, finding.overlap.begin);
+  if (write != kNoEvent) chain.culprit = suspect_write(record, write);
 }
 
-// Returns the first other holder that acquired the lock after `change`, while the owner of the
-// changed key was still in its critical section, or null.
-const Grant* next_holder(const Record& record, const Finding& finding, EventIndex change) {
-  const Grant* owner = record.grant(finding.second_grant);
-  if (owner == nullptr || !owner->acquired) return nullptr;
-  for (EventIndex i = change; i < owner->section_end && i < record.history.events.size(); ++i) {
-    const Event& e = record.event(i);
-    if (!e.is(Kind::acquire_returned) || e.resource != owner->resource) continue;
-    if (e.acquired() && e.actor != owner->actor) return record.grant(e.grant);
-  }
-  return nullptr;
-}
-
-// Describes what a client did to another grant's key, and who could then acquire the lock.
+// Describes what a client did to another grant's key.
 Summary summarize_non_owner_write(const Record& record, const Finding& finding) {
   const EventIndex change =
       last_event_of(record, finding, Kind::key_deleted, Kind::key_ttl_changed, Kind::key_set);
   const std::string writer = record.actor(finding.first_actor);
-  std::string owner = record.actor(finding.second_actor);
+  const std::string owner = record.actor(finding.second_actor);
   const Event& e = record.event(change);
   std::string_view did = "changed the TTL of";
   if (e.is(Kind::key_deleted)) did = "deleted";
   if (e.is(Kind::key_set)) did = "overwrote";
   const StoredKey* key = record.changed_by(change);
-  if (key != nullptr && finding.second_actor == 0) owner = record.actor(key->setter);
   Summary summary{fmt::format("At {} {} {} the key {} on {}, owned by {}", seconds(e.at), writer,
                               did, lock_name(record, finding), record.node(e.node), owner)};
   if (key != nullptr) summary.headline += " since " + seconds(key->set.at);
-
-  if (const Grant* next = next_holder(record, finding, change)) {
-    summary.details = {
-        fmt::format("{} then acquired the lock while {} was still in its critical section",
-                    record.actor(next->actor), owner)};
-  }
   return summary;
-}
-
-// Explains how one grant, the writer, came to change the key of another, the victim.
-void trace_non_owner_write(Chain& chain, const Record& record, const Finding& finding) {
-  const Grant* writer = record.grant(finding.first_grant);
-  const Grant* victim = record.grant(finding.second_grant);
-  const EventIndex change =
-      last_event_of(record, finding, Kind::key_deleted, Kind::key_ttl_changed, Kind::key_set);
-  if (victim != nullptr) add_acquired(chain, record, *victim, weight::kAcquire);
-  const Event& e = record.event(change);
-  chain.culprit = suspect_write(record, change);
-
-  // If the change removed the victim's key, add it, and any client that then acquired the lock.
-  if (victim != nullptr) add_key_loss(chain, record, *victim, {e.node}, change + 1);
-  if (const Grant* next = next_holder(record, finding, change)) {
-    chain.add(next->returned.event, weight::kAcquire);
-  }
-  if (writer == nullptr) return;
-  add_acquired(chain, record, *writer, weight::kIndirect);
-
-  // A change of the TTL removes no key, so it has no step yet. It is a renewal by a client that had
-  // lost its own key, so explain that loss, too.
-  if (!e.is(Kind::key_ttl_changed)) return;
-  if (writer->acquired) add_key_loss(chain, record, *writer, {e.node}, change);
-  chain.add(change, weight::kViolation,
-            fmt::format("{} changed the TTL of {}'s key on {}", record.actor(e.actor),
-                        record.actor(finding.second_actor), record.node(e.node)));
 }
 
 // Lists when the grant's key was due to expire on each current or former master, as of the event
@@ -327,34 +277,6 @@ Summary summarize_validity(const Record& record, const Finding& finding) {
   return summary;
 }
 
-// Adds a step for each expiry time that a master had given the first grant's key by the time of the
-// violation, so that the reader can compare them with the lease.
-void trace_key_deadlines(Chain& chain, const Record& record, const Finding& finding) {
-  const Grant* grant = record.grant(finding.first_grant);
-  if (grant == nullptr) return;
-
-  const EventIndex violation = violation_index(record, finding);
-  for (const StoredKey& key : record.keys) {
-    if (key.grant != grant->index || !record.was_master(*grant->setup, key.node, violation)) {
-      continue;
-    }
-    const std::string node = record.node(key.node);
-    const std::string client = record.actor(key.setter);
-
-    // The first deadline comes from the acquire, and the others from renewals.
-    for (const KeySpan& set : record.deadlines(key)) {
-      if (set.from > finding.overlap.begin || set.deadline < 0) continue;
-      const std::string action =
-          set.opened == key.set.event
-              ? fmt::format("{} stored {}'s key, due to expire", node, client)
-              : fmt::format("{} changed {}'s key to expire", node, client);
-      if (chain.diagnosis.event == kNoEvent) chain.mark_decisive(set.opened);
-      chain.add(set.opened, weight::kKeyLoss,
-                fmt::format("{} at {}", action, seconds(set.deadline)));
-    }
-  }
-}
-
 // Describes a client that was not told that its lease had ended: held() returned true, or the
 // notification did not come.
 Summary summarize_loss_notification(const Record& record, const Finding& finding) {
@@ -395,27 +317,6 @@ Summary summarize_loss_notification(const Record& record, const Finding& finding
       seconds(finding.overlap.begin), client, lock, ended)};
 }
 
-// Blames the write that hid the loss from the holder, if there is one.
-void trace_recreated_key(Chain& chain, const Record& record, const Finding&) {
-  const EventIndex write = chain.diagnosis.event;
-  if (write == kNoEvent || !record.event(write).is_command()) return;
-  const Event& e = record.event(write);
-  chain.culprit = suspect_write(record, write);
-  if (!chain.blames(Cause::renewal_recreates_key)) return;
-  chain.add(write, weight::kViolation,
-            fmt::format("{} stored a new key from a renewal that {} sent at {}",
-                        record.node(e.node), record.actor(e.actor), seconds(e.sent_at())));
-}
-
-// Explains the loss of the holder's key, which may be long before the lock had to report it.
-void trace_unreported_loss(Chain& chain, const Record& record, const Finding& finding) {
-  Finding loss = finding;
-  if (last_event_of(record, finding, Kind::held_returned, Kind::valid_until_reached) == kNoEvent) {
-    loss.overlap.begin = finding.second_grant == 0 ? finding.first.end : finding.second.begin;
-  }
-  trace_lost_quorum(chain, record, loss);
-}
-
 // Describes a renewal that came after the grant was over, and what had ended the grant.
 Summary summarize_zombie_renewal(const Record& record, const Finding& finding) {
   const Grant* grant = record.grant(finding.first_grant);
@@ -429,31 +330,6 @@ Summary summarize_zombie_renewal(const Record& record, const Finding& finding) {
                       record.actor(finding.first_actor),
                       renewal.changes_key() ? "still changed the key" : "sent a renewal of",
                       lock_name(record, finding), ending)};
-}
-
-// Returns the names of the clients whose keys came and went during a wait in which no client
-// acquired the lock. These keys are the votes of failed attempts.
-std::vector<std::string> failed_contenders(const Record& record, check::LockIndex lock,
-                                           check::Interval wait) {
-  std::set<std::string> clients;
-  for (const StoredKey& key : record.keys) {
-    const bool within_wait = key.set.at >= wait.begin && key.removed.at < wait.end;
-    if (key.lock == lock && within_wait) clients.insert(record.actor(key.setter));
-  }
-  return {clients.begin(), clients.end()};
-}
-
-// Returns a clause that names the lock's masters that had a fault, other than clock drift, during
-// `time`. Returns "" if none had one, or if the lock has only one master.
-std::string missing_servers(const Record& record, const Grant& waiter, check::Interval time) {
-  std::vector<NodeId> missing = waiter.setup->nodes;
-  std::erase_if(missing, [&](NodeId node) {
-    return std::ranges::none_of(record.contract_input.faults, [&](const contract::Fault& fault) {
-      return fault.node == node && fault.touches(time) && !fault.is(contract::Fault::Type::drift);
-    });
-  });
-  if (missing.empty() || waiter.setup->nodes.size() == 1) return "";
-  return fmt::format("a fault affected only {}", listed_nodes(record.history, missing));
 }
 
 // Describes an acquire that failed without a reason: long before its wait was over, or on a lock
@@ -481,15 +357,7 @@ Summary summarize_undisturbed_hold(const Record& record, const Finding& finding)
                    last_event_of(record, finding, Kind::renewal_failed, Kind::release_returned)))};
 }
 
-// Explains a holder's call that failed without a fault. If the cause is known, adds how the holder
-// lost its key. Otherwise blames the last command of the failed call.
-void trace_failed_hold(Chain& chain, const Record& record, const Finding& finding) {
-  if (chain.diagnosis.cause != Cause::none) return trace_lost_quorum(chain, record, finding);
-  chain.culprit = {record.grant(finding.first_grant), finding.overlap.end - 1};
-}
-
-// Records which grant was stuck and until when, so that the report can show its last command. For
-// an acquire that kept waiting, also adds the event that had freed the lock.
+// Records which grant was stuck and until when, so that the report can show where.
 void trace_stall(Chain& chain, const Record& record, const Finding& finding) {
   const Grant* grant = record.grant(finding.first_grant);
   if (grant == nullptr) return;
@@ -499,35 +367,9 @@ void trace_stall(Chain& chain, const Record& record, const Finding& finding) {
 
   // The command that ends a stall may be sent in its last instant.
   chain.waiter = {grant, end - 1};
-  if (!is_acquire || finding.seen == Cause::gives_up_early) return;
-
-  const StoredKey* last = nullptr;
-  for (const StoredKey& key : record.keys) {
-    if (key.lock != grant->lock || key.set.at > end) continue;
-    if (last == nullptr || key.removed.at >= last->removed.at) last = &key;
-  }
-  const bool knows_all_keys = record.history.setup.evidence.server_keys;
-  if (knows_all_keys && last != nullptr && last->removed.happened() && last->removed.at < end) {
-    const Event& removal = record.event(last->removed.event);
-    std::string how = removal.is(Kind::key_expired) ? "expired" : "was lost";
-    if (removal.is(Kind::key_deleted)) how = "was deleted";
-    chain.add(last->removed.event, weight::kKeyLoss,
-              fmt::format("{} {} on {}, so {} was free",
-                          record.key_of(record.grants[last->grant], last->setter), how,
-                          record.node(last->node), record.resource(grant->resource)));
-    chain.waiter->related = last->removed.event;
-  }
 }
 
-// Returns a clause with the error that ended the acquire, or "" if there was none.
-std::string acquire_error_text(const Record& record, const Grant& grant) {
-  if (grant.acquired || !grant.returned.happened()) return "";
-  const std::string& error = record.history.notes[record.event(grant.returned.event).note];
-  return error.empty() ? "" : "; its acquire failed with: " + error.substr(0, error.find('\n'));
-}
-
-// Describes a wait that was too long, and what was in the way at its end: a leftover key, split
-// votes, or masters in their restart delay.
+// Describes a wait that was too long, and the masters that were in their restart delay at its end.
 Summary summarize_progress(const Record& record, const Finding& finding) {
   const check::Interval wait = finding.overlap;
   const Grant* grant = record.grant(finding.first_grant);
@@ -541,59 +383,16 @@ Summary summarize_progress(const Record& record, const Finding& finding) {
   const bool has_failed =
       grant->called.at == wait.begin && !grant->acquired && grant->returned.at == wait.end;
   if (has_failed) summary.headline = failed_acquire_text(record, *grant, finding.seen);
-  if (!has_failed) summary.headline += acquire_error_text(record, *grant);
-  if (!record.history.setup.evidence.server_keys || finding.seen == Cause::gives_up_early) {
-    return summary;
-  }
+  if (grant->acquired) summary.details = {"it got the lock at " + seconds(grant->returned.at)};
 
-  // Find the masters that a key blocked, and those that were free but had just restarted.
-  const history::LockSetup& lock = *grant->setup;
-  const std::vector<std::string> contenders = failed_contenders(record, grant->lock, wait);
-  const bool votes_split = contenders.size() > 1;
-  const EventIndex end = index_after(record, wait.end - 1);
-  std::vector<std::string> blocked, restarted;
-  const StoredKey* blocker = nullptr;
-  for (const NodeId node : record.masters(lock, end)) {
-    const StoredKey* key = record.held_at(node, grant->resource, end);
-    // If the clients split the votes, their failed attempts keep setting and deleting keys. In that
-    // case, only a key that was set before the wait began counts as blocking it.
-    const bool is_full = record.keys_at(node, grant->resource, end).size() >= lock.permits;
-    const bool is_own_attempt = key != nullptr && key->grant == grant->index &&
-                                key->removed.at - key->set.at <= check::kBackgroundGrace;
-    if (key != nullptr && is_full && !is_own_attempt &&
-        (!votes_split || key->set.at <= wait.begin)) {
-      blocked.push_back(record.node(node));
-      blocker = key;
-    } else if (recent_restart(record, lock, node, wait.end) != kNoEvent) {
-      restarted.push_back(record.node(node));
-    }
-  }
-
-  const auto is_in_wait = [&](const StoredKey& key) {
-    return key.lock == grant->lock && key.set.at < wait.end && key.removed.at > wait.begin;
-  };
-  if (blocker != nullptr) {
-    summary.details = {
-        fmt::format("blocked by the key {}{} on {}, which {} wrote at {}",
-                    lock.keys.empty() ? record.resource(lock.resource) : listed(lock.keys),
-                    record.has_ttl(*blocker) ? "" : " without TTL", listed(blocked),
-                    record.actor(blocker->setter), seconds(blocker->set.at))};
-  } else if (votes_split && lock.quorum != 1) {
-    summary.details = {listed(contenders) +
-                       " split the votes, so that no attempt reached a quorum"};
-  } else if (!record.keys.empty() && std::ranges::none_of(record.keys, is_in_wait)) {
-    summary.details = {"no key was blocking it"};
-  }
-  if (const std::string missing = missing_servers(record, *grant, wait); !missing.empty()) {
-    summary.details.push_back(missing);
-  }
-  if (grant->acquired) {
-    summary.details.push_back("it got the lock at " + seconds(grant->returned.at));
-  }
+  std::vector<NodeId> restarted = record.masters(*grant->setup, index_after(record, wait.end - 1));
+  std::erase_if(restarted, [&](NodeId node) {
+    return recent_restart(record, *grant->setup, node, wait.end) == kNoEvent;
+  });
   if (!restarted.empty()) {
-    summary.details.push_back(
-        fmt::format("free, but excluded from the quorum for {} after a restart: {}",
-                    span(lock.restart_delay), listed(restarted)));
+    summary.details.push_back(fmt::format("excluded from the quorum for {} after a restart: {}",
+                                          span(grant->setup->restart_delay),
+                                          listed_nodes(record.history, restarted)));
   }
   return summary;
 }
@@ -640,15 +439,6 @@ Summary summarize_false_renewal(const Record& record, const Finding& finding) {
     summary.headline += key_deadlines(record, *grant, index_after(record, finding.overlap.begin));
   }
   return summary;
-}
-
-// Adds how the key was lost, if it was, and the last command of the renewal.
-void trace_ineffective_renewal(Chain& chain, const Record& record, const Finding& finding) {
-  trace_lost_quorum(chain, record, finding);
-  // The next call may send its first command in the instant in which the renewal returns.
-  if (chain.blames(Cause::false_renewal)) {
-    chain.culprit = {record.grant(finding.first_grant), finding.overlap.begin - 1};
-  }
 }
 
 Summary summarize_busy_loop(const Record& record, const Finding& finding) {
@@ -850,7 +640,7 @@ Explainer explainer(Check check) {
               .is_overlap = true,
               .last_event_weight = weight::kContext};
     case Check::non_owner_write:
-      return {summarize_non_owner_write, {trace_non_owner_write}, {.node = true}};
+      return {summarize_non_owner_write, {trace_client}, {.node = true}};
     case Check::zombie_renewal:
       return {summarize_zombie_renewal, {trace_client, trace_late_renewal}};
     case Check::key_left_behind:
@@ -859,18 +649,17 @@ Explainer explainer(Check check) {
     case Check::slow_handover:
       return {summarize_progress, {trace_client, trace_leftover_keys, trace_stall}};
     case Check::loss_notification:
-      return {summarize_loss_notification,
-              {trace_unreported_loss, trace_last_command, trace_recreated_key, trace_client}};
+      return {summarize_loss_notification, {trace_last_command, trace_client}};
     case Check::validity:
-      return {summarize_validity, {trace_key_deadlines, trace_client}};
+      return {summarize_validity, {trace_client, trace_last_command}};
     case Check::bounded_calls:
       return {summarize_bounded_calls, {trace_client, trace_stall}};
     case Check::library_crash:
       return {summarize_library_crash, {trace_client, trace_last_command}};
     case Check::false_renewal:
-      return {summarize_false_renewal, {trace_ineffective_renewal, trace_client}};
+      return {summarize_false_renewal, {trace_client, trace_last_command}};
     case Check::undisturbed_hold:
-      return {summarize_undisturbed_hold, {trace_failed_hold, trace_client}};
+      return {summarize_undisturbed_hold, {trace_lost_quorum, trace_client}};
     case Check::busy_loop:
       return {summarize_busy_loop, {trace_client}};
     case Check::token_order:

@@ -204,10 +204,6 @@ std::string unrenewed_clause(const Record& record, const Grant& grant, const Key
   if (grant.acquired && loss.event < grant.returned.event) {
     return ", before the acquire had returned";
   }
-  if (why.cause == Cause::unchecked_validity) {
-    return ", before the renewal had returned success";
-  }
-  if (why.cause == Cause::false_renewal) return "; its successful renewal had not extended it";
 
   // The renewals had stopped for good.
   if (grant.lost.event < loss.event &&
@@ -276,85 +272,41 @@ void add_expiry(Chain& chain, const Record& record, const Grant& grant, const Ke
   chain.add(loss.event, weight::kKeyLoss, text + unrenewed_clause(record, grant, loss, why));
 }
 
-const char* removal_verb(const KeyLoss& loss) {
-  return loss.kind == Kind::key_set ? "overwrote" : "deleted";
+// Returns the server of another shard to which MIGRATE had copied the key before it deleted it, or
+// 0.
+NodeId migrated_to(const Record& record, const Grant& grant, const KeyLoss& loss) {
+  const auto copy = std::ranges::find_if(record.keys, [&](const StoredKey& key) {
+    return key.token == grant.token && key.set.event > grant.returned.event &&
+           key.set.event < loss.event && key.removed.event > loss.event &&
+           record.event(key.set.event).actor == 0 && !contains(loss.nodes, key.node) &&
+           !record.was_master(*grant.setup, key.node, grant.returned.event) &&
+           record.address_of(key.node) == key.node;
+  });
+  return copy == record.keys.end() ? NodeId{0} : copy->node;
 }
 
-// Explains a key that its owner, or an unknown client, deleted or overwrote.
-void add_own_removal(Chain& chain, const Record& record, const Grant& grant, const KeyLoss& loss) {
-  const std::string owner = record.actor(grant.actor);
+// Says who deleted or overwrote the key. For a mistake, the transcript shows how that came about.
+void add_removal(Chain& chain, const Record& record, const Grant& grant, const KeyLoss& loss) {
+  const history::ActorId remover = record.event(loss.event).actor;
   const std::string where = listed_nodes(record.history, loss.nodes);
-  if (record.event(loss.event).actor == 0) {
-    // MIGRATE deletes a key once another shard has it.
-    const auto copy = std::ranges::find_if(record.keys, [&](const StoredKey& key) {
-      return key.token == grant.token && key.set.event > grant.returned.event &&
-             key.set.event < loss.event && key.removed.event > loss.event &&
-             record.event(key.set.event).actor == 0 && !contains(loss.nodes, key.node) &&
-             !record.was_master(*grant.setup, key.node, grant.returned.event) &&
-             std::ranges::any_of(record.history.setup.nodes, [&](const auto& one) {
-               return one.node == key.node && one.replica_of == 0;
-             });
-    });
-    const std::string moved =
-        copy == record.keys.end() ? "" : "moved to " + record.node(copy->node) + ", and so ";
-    chain.add(loss.event, weight::kKeyLoss,
-              fmt::format("{} was {}deleted on {}", record.key_of(grant), moved, where));
-  } else {
-    const bool is_early = grant.returned.happened() && loss.event < grant.returned.event;
-    chain.add(loss.event, weight::kKeyLoss,
-              fmt::format("{} {} its own key on {}{}", owner, removal_verb(loss), where,
-                          is_early ? " before its acquire returned" : ""));
+  if (remover == 0) {
+    const NodeId copy = migrated_to(record, grant, loss);
+    const std::string moved = copy == 0 ? "" : "moved to " + record.node(copy) + ", and so ";
+    return chain.add(loss.event, weight::kKeyLoss,
+                     fmt::format("{} was {}deleted on {}", record.key_of(grant), moved, where));
   }
 
-  // If the owner had called release, show that call, because it explains the removal. If the
-  // removal is the mistake, show the earlier faults, to which a renewal may have reacted.
-  if (grant.release_called.event < loss.event) {
-    chain.add(grant.release_called.event, weight::kIndirect);
+  const std::string by = record.actor(remover);
+  std::string text =
+      fmt::format("{} {} {} on {}", by, loss.kind == Kind::key_set ? "overwrote" : "deleted",
+                  remover == grant.actor ? "its own key" : record.key_of(grant), where);
+  if (includes(loss, chain.diagnosis.event) &&
+      chain.blames(Excuse::wall_clock, Excuse::client_clock)) {
+    text += fmt::format("; {}'s clock was ahead of {}'s", by, record.actor(grant.actor));
   }
-  if (chain.blames(Cause::deleted_by_owner)) {
-    add_effects(chain, record,
-                {.actors = {grant.actor}, .nodes = grant.setup->nodes, .to = loss.event},
-                weight::kFault);
-  }
-}
-
-// Explains a key that another client, the intruder, deleted or overwrote, and why it did so.
-void add_foreign_removal(Chain& chain, const Record& record, const Grant& grant,
-                         const KeyLoss& loss) {
-  const Event& removal = record.event(loss.event);
-  const Grant* intruder =
-      record.grant_at(record.latest_before(removal.actor, grant.lock, loss.event));
-  const std::string owner = record.actor(grant.actor);
-  const std::string by = record.actor(removal.actor);
-  std::string text = fmt::format("{} {} {} on {}", by, removal_verb(loss), record.key_of(grant),
-                                 listed_nodes(record.history, loss.nodes));
-
-  const bool compared_clocks = includes(loss, chain.diagnosis.event) &&
-                               chain.blames(Excuse::wall_clock, Excuse::client_clock);
-  if (compared_clocks) text += fmt::format("; {}'s clock was ahead of {}'s", by, owner);
   chain.add(loss.event, weight::kViolation, text);
-  if (intruder == nullptr) return;
-
-  // If the removal was the intruder's release, add that call and the faults that delayed it.
-  const EventIndex release = intruder->release_called.event;
-  if (release < loss.event) {
-    chain.add(release, weight::kIndirect);
-    add_effects(chain, record,
-                {.actors = {removal.actor},
-                 .nodes = {removal.node},
-                 .from = intruder->called.event,
-                 .to = loss.event,
-                 .active_at = release},
-                weight::kFault);
-  }
-
-  // If the intruder had held the lock before, explain how its own key had expired.
-  if (intruder->acquired && intruder->returned.event < loss.event) {
-    chain.add(intruder->returned.event, weight::kContext);
-    for (const KeyLoss& own : key_losses(record, *intruder, loss.nodes, loss.event)) {
-      if (own.kind == Kind::key_expired) add_expiry(chain, record, *intruder, own);
-    }
-  }
+  add_effects(chain, record, {.actors = {remover}, .nodes = loss.nodes, .to = loss.event},
+              weight::kFault);
 }
 
 // Returns the event at which the crashed server started again without the key, or kNoEvent if it
@@ -530,11 +482,8 @@ void add_key_loss(Chain& chain, const Record& record, const Grant& grant,
       add_expiry(chain, record, grant, loss);
     } else if (loss.kind == Kind::key_dropped) {
       add_drop(chain, record, grant, loss);
-    } else if (const auto remover = record.event(loss.event).actor;
-               remover == 0 || remover == grant.actor) {
-      add_own_removal(chain, record, grant, loss);
     } else {
-      add_foreign_removal(chain, record, grant, loss);
+      add_removal(chain, record, grant, loss);
     }
   }
 }

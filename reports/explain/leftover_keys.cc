@@ -14,42 +14,8 @@ std::string excess_text(const Record& record, const KeySpan& set) {
                      span(record.grants[set.grant].lease));
 }
 
-// Adds the owner's commands on the key's server from its release until `end`. None removed the key.
-void add_failed_release(Chain& chain, const Record& record, const StoredKey& key,
-                        const Grant& owner, EventIndex end) {
-  for (EventIndex i = std::max(owner.release_called.event, key.set.event); i < end; ++i) {
-    const Event& e = record.event(i);
-    if (e.actor != owner.actor || e.resource != owner.resource) continue;
-    if (e.is(Kind::acquire_called)) return;
-    if (e.node != key.node || !e.is(Kind::command_executed)) continue;
-
-    const char* request = e.call() == history::Call::release ? "release" : "command";
-    if (e.call() == history::Call::lease) request = "delayed renewal";
-    const char* result =
-        e.changed_key() ? "changed the key but did not delete it" : "deleted nothing";
-    if (chain.blames(Cause::key_left_behind)) chain.mark_decisive(i);
-    chain.add(i, weight::kKeyLoss,
-              fmt::format("{} ran {}'s {}, which {}", record.node(key.node),
-                          record.actor(owner.actor), request, result));
-  }
-}
-
-// Adds the key's last change of TTL before `end`, if it was an extension by a client other than the
-// key's owner.
-void add_foreign_extension(Chain& chain, const Record& record, const StoredKey& key,
-                           EventIndex end) {
-  const KeySpan& last = record.deadline_before(key, end);
-  const bool extended =
-      last.previous != 0 && last.deadline > record.key_spans[last.previous].deadline;
-  const history::ActorId writer = record.event(last.opened).actor;
-  if (!extended || writer == 0 || writer == key.setter) return;
-
-  chain.add(last.opened, weight::kViolation,
-            fmt::format("{} extended {}'s key on {} until {}", record.actor(writer),
-                        record.actor(key.setter), record.node(key.node), seconds(last.deadline)));
-}
-
-// Points to the faulty command, unless that is the one behind the chain's decisive step.
+// Points to the command that stored a key without a TTL, or else to its owner's last command, which
+// should have removed it.
 void blame_command(Chain& chain, const Record& record, const StoredKey& key, Nanos until) {
   // A key that was loaded or replicated goes back to an earlier one with the same token.
   EventIndex origin = key.set.event;
@@ -58,33 +24,19 @@ void blame_command(Chain& chain, const Record& record, const StoredKey& key, Nan
     if (is_source && record.event(one.set.event).actor != 0) origin = one.set.event;
   }
 
-  if (key.grant != chain.diagnosis.grant) return;
-
-  // A later write may have removed the TTL.
-  const EventIndex blamed = chain.diagnosis.event;
-  if (blamed != kNoEvent && record.event(blamed).actor != 0) origin = blamed;
   if (chain.blames(Cause::key_without_ttl) && record.event(origin).is_command()) {
-    chain.culprit = suspect_write(record, origin, until);
+    chain.culprit = suspect_write(record, origin);
   } else if (chain.diagnosis.event == kNoEvent) {
-    // The owner's last command should have removed the key.
-    chain.culprit = {record.grant_at(key.grant), until, record.event(origin).node, kNoEvent,
-                     origin};
+    chain.culprit = {record.grant_at(key.grant), until, record.event(origin).node};
   }
 }
 
-// Explains a key that still existed at the time `until`: how it was set, and why nothing had
-// removed it.
+// Explains a key that still existed at the time `until`: how it was set, and the faults on
+// its owner and its server.
 void add_leftover_key(Chain& chain, const Record& record, const StoredKey& key, Nanos until) {
   const EventIndex end = index_after(record, until);
   const std::string node = record.node(key.node);
   const std::string client = record.actor(key.setter);
-
-  // Add the command that gave the key a longer TTL than the lease, if there was one.
-  const KeySpan& current = record.deadline_before(key, end);
-  if (current.exceeds_lease) {
-    chain.add(current.opened, weight::kViolation,
-              fmt::format("{} gave its key on {} {}", client, node, excess_text(record, current)));
-  }
 
   // Add the creation of the key. If only a later command added the TTL, mention no expiry.
   const bool expires = record.has_ttl(key);
@@ -94,29 +46,13 @@ void add_leftover_key(Chain& chain, const Record& record, const StoredKey& key, 
   const char* verb = record.event(key.set.event).actor != 0 ? "stored" : "loaded or replicated";
   chain.add(key.set.event, weight::kViolation,
             fmt::format("{} {} {}'s key{}", node, verb, client, expiry));
-  if (chain.decisive() == kNoEvent && key.grant == chain.diagnosis.grant) {
-    chain.mark_decisive(key.set.event);
-  }
-  if (chain.blames(Cause::acquire_ran_twice) && key.grant == chain.diagnosis.grant) {
-    chain.add(
-        chain.diagnosis.event, weight::kKeyLoss,
-        fmt::format("{}'s acquire ran twice on {}: {} retried an attempt that also took effect",
-                    client, node, client));
-  }
-
-  // Add the commands that prolonged the key or failed to delete it, and the faults on its owner and
-  // its server.
-  add_foreign_extension(chain, record, key, end);
-  if (const Grant* owner = record.grant_at(key.grant)) {
-    add_failed_release(chain, record, key, *owner, end);
-  }
-
+  if (chain.decisive() == kNoEvent) chain.mark_decisive(key.set.event);
   blame_command(chain, record, key, until);
   add_effects(chain, record, {.actors = {key.setter}, .nodes = {key.node}, .to = end},
               weight::kFault);
 
   // If only the owner would have removed the key in time, even its crash after `end` is a cause.
-  const bool needs_owner = !expires || current.exceeds_lease;
+  const bool needs_owner = !expires || record.deadline_before(key, end).exceeds_lease;
   const EventIndex crash = record.next({Kind::process_crashed, key.setter}, key.set.event);
   if (needs_owner && crash < key.removed.event) chain.add_effect(crash, weight::kFault);
 }
@@ -157,7 +93,7 @@ Summary summarize_key_left_behind(const Record& record, const check::Finding& fi
   return summary;
 }
 
-// Explains each key of the finding's lock that should no longer have existed.
+// Explains each key that the diagnosis blames for still being there.
 void trace_leftover_keys(Chain& chain, const Record& record, const check::Finding& finding) {
   const Grant* grant = record.grant(finding.first_grant);
   const history::ResourceId lock = grant != nullptr ? grant->resource : finding.resource;
@@ -170,18 +106,8 @@ void trace_leftover_keys(Chain& chain, const Record& record, const check::Findin
   for (const history::NodeSetup& node : record.history.setup.nodes) {
     if (is_leak && node.node != finding.node) continue;
     for (const StoredKey* key : record.keys_at(node.node, lock, index_after(record, until))) {
-      // A key that its holder still relies on is in a waiter's way, but not left over.
-      const Grant& owner = record.grants[key->grant];
-      const bool is_in_use = owner.acquired && owner.section.begin <= until &&
-                             until < owner.section.end &&
-                             (!owner.window_known || until < owner.window.end);
-      // An attempt's key that its owner is about to undo blocks nobody.
-      const bool is_undone = key->removed.happened() && key->set.at >= finding.overlap.begin &&
-                             key->setter == finding.first_actor &&
-                             key->removed.at - key->set.at <= check::kBackgroundGrace;
-      if (is_leak ? key->setter == finding.first_actor : !is_in_use && !is_undone) {
+      if (key->grant == chain.diagnosis.grant && !chain.blames(Cause::none))
         add_leftover_key(chain, record, *key, until);
-      }
     }
   }
 }

@@ -197,25 +197,6 @@ void add_early_votes(Chain& chain, const Record& record, const Grant& grant) {
   }
 }
 
-// Adds the acquires of a shared lock's other holders, and the write that admitted one too many.
-void add_shared_holders(Chain& chain, const Record& record, const Finding& finding,
-                        const Grant& second) {
-  for (const Grant* holder : holders_of(record, finding)) {
-    if (holder != &second) add_acquired(chain, record, *holder, weight::kAccess);
-  }
-  if (!chain.blames(Cause::none) || finding.harmed != Property::mutual_exclusion ||
-      chain.diagnosis.grant != second.index || voters(record, second).empty()) {
-    return;
-  }
-
-  const NodeId node = voters(record, second).front();
-  const EventIndex stored = record.last_own_key(node, second, second.returned.event)->set.event;
-  chain.mark_decisive(stored);
-  chain.add(stored, weight::kKeyLoss,
-            fmt::format("{} stored {}, though no other holder lost its own", record.node(node),
-                        record.key_of(second)));
-}
-
 }  // namespace
 
 EventIndex recent_restart(const Record& record, const history::LockSetup& lock, NodeId node,
@@ -292,7 +273,10 @@ void trace_two_holders(Chain& chain, const Record& record, const Finding& findin
   add_delayed_acquire(chain, record, *second);
   add_early_votes(chain, record, *first);
   add_early_votes(chain, record, *second);
-  if (second->setup->is_shared()) add_shared_holders(chain, record, finding, *second);
+  for (const Grant* holder : holders_of(record, finding)) {
+    if (holder != second && second->setup->is_shared())
+      add_acquired(chain, record, *holder, weight::kAccess);
+  }
   if (first->resource != second->resource) chain.mark_decisive(entered);
 
   // 4. What happened to the first client in the meantime: faults, the end of its lease, and an

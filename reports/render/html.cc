@@ -94,9 +94,22 @@ Html mistake_items(const ViolationRun& run) {
   Html out = html("<dt>{}</dt><dd><b>{}</b>: {}</dd>\n", capitalized(name(cause.label)), cause.name,
                   cause.reason);
   out += location_items(run.location);
-  if (const std::string& command = run.explanation.command.text; !command.empty()) {
-    out += html("<dt>Command</dt><dd>{}</dd>\n", prose(command));
+  return out;
+}
+
+Html transcript_items(const Explanation& why) {
+  if (why.transcript.rows.empty()) return {};
+  Html rows = why.transcript.note.empty() ? Html() : html("<p>{}</p>\n", why.transcript.note);
+  for (const Transcript::Row& row : why.transcript.rows) {
+    constexpr std::array kKinds{"call", "command", "event"};
+    rows += html(R"(<p class="of-{}{}"><time>{}</time><span>{} <small>{}</small></span></p>)"
+                 "\n",
+                 kKinds[static_cast<std::size_t>(row.kind)], row.is_faulty ? " is-faulty" : "",
+                 seconds(row.at), row.text, row.line);
   }
+  Html out = html("<dt>Run</dt><dd class=\"transcript\">{}</dd>\n", rows);
+  if (!why.command.script.empty())
+    out += html("<dt>Script</dt><dd><code>{}</code></dd>\n", why.command.script);
   return out;
 }
 
@@ -106,6 +119,7 @@ std::string render_html(const ScenarioResult& scenario, const ViolationRun& run,
   const Excerpt rows = excerpt(run);
   const Explanation& why = run.explanation;
   const bool is_simulated = scenario.world == history::World::sim;
+  const bool is_violated = !why.finding.events.empty();
   Html also;
   for (const Explanation::Also& other : why.also) {
     also += html("<p><b>{}</b>: {}</p>\n", check::name(other.check), also_text(why, other));
@@ -119,13 +133,6 @@ std::string render_html(const ScenarioResult& scenario, const ViolationRun& run,
     labels += html("      <p>{}</p>\n",
                    capitalized(LabelledCause{cause.label, cause.name, cause.reason, ""}.text()));
   }
-  Html commands;
-  for (const auto& [part, text] : why.command.rows()) {
-    const Html shown = part == "script"
-                           ? html("<details><summary>Lua source</summary>{}</details>", text)
-                           : prose(text);
-    commands += html("<dt>{}</dt><dd class=\"{}-row\">{}</dd>\n", capitalized(part), part, shown);
-  }
   const auto [rerun_label, rerun_note] = rerun_hint(scenario, run);
   const std::string_view subject = run.is_trace ? "trace" : check::name(why.finding.check);
   return html_page(
@@ -136,12 +143,11 @@ std::string render_html(const ScenarioResult& scenario, const ViolationRun& run,
        {"harm", prose(story.harm)},
        {"trigger", prose(story.trigger)},
        {"action", prose(story.action)},
-       {"result", prose(why.causes.empty() ? "" : why.sentence)},
+       {"result", prose(is_violated ? why.sentence : "")},
        {"unused", prose(unused_sentence(run.history, run.check_result.measured))},
        {"provenance", provenance(scenario, run)},
-       {"markdown", why.causes.empty() ? "" : render_markdown(scenario, run)},
-       {"diagnosis",
-        capitalized(why.causes.empty() ? run.check_result.vacuous_reason : std::string())},
+       {"markdown", is_violated ? render_markdown(scenario, run) : ""},
+       {"diagnosis", capitalized(is_violated ? std::string() : run.check_result.vacuous_reason)},
        {"mistake", mistake},
        {"output", output},
        {"timeline", html_timeline(make_picture(record, run), rows)},
@@ -149,8 +155,10 @@ std::string render_html(const ScenarioResult& scenario, const ViolationRun& run,
        {"other_faults", prose(why.other_faults)},
        {"fixes", fix_items(run.fixes)},
        {"untested",
-        is_simulated && run.fixes.empty() && !run.history.setup.is_application() ? "yes" : ""},
-       {"commands", commands},
+        is_simulated && is_violated && run.fixes.empty() && !run.history.setup.is_application()
+            ? "yes"
+            : ""},
+       {"transcript", transcript_items(why)},
        {"labels", labels},
        {"also", also},
        {"rerun", run.reproduce},

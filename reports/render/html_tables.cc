@@ -21,7 +21,7 @@ Html check_rows(const check::CheckResult& result) {
     for (const check::CheckInfo& check : check::all_checks()) {
       const check::Status& status = result[check.id];
       if (status.state != state || !status.applies) continue;
-      Html text = html_badge("good", "held");
+      Html text = html_badge("good", "ok");
       if (state == check::State::violated) text = html_badge("bad", "violated");
       if (status.violations > 1) text += html(" {} times", grouped(status.violations));
       if (state == check::State::not_checked) text = "not checked: " + status.why;

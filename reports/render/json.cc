@@ -104,8 +104,16 @@ OrderedJson explanation_json(const Explanation& why) {
   for (const CausalStep& cause : why.causes) json["causes"].push_back(cause_json(cause));
   if (!why.other_faults.empty()) json["other_faults"] = why.other_faults;
   if (!why.command.id.empty()) json["command"]["id"] = why.command.id;
-  for (const auto& [part, text] : why.command.rows()) {
-    json["command"]["rows"].push_back({{"part", part}, {"text", text}});
+  if (!why.command.script.empty()) json["command"]["script"] = why.command.script;
+  if (!why.transcript.note.empty()) json["run"]["note"] = why.transcript.note;
+  for (const Transcript::Row& row : why.transcript.rows) {
+    constexpr std::array kKinds{"call", "command", "event"};
+    OrderedJson one = {{"at_ns", row.at},
+                       {"kind", kKinds[static_cast<std::size_t>(row.kind)]},
+                       {"text", row.text}};
+    if (!row.line.empty()) one["line"] = row.line;
+    if (row.is_faulty) one["is_faulty"] = true;
+    json["run"]["rows"].push_back(std::move(one));
   }
   json["also"] = OrderedJson::array();
   for (const Explanation::Also& also : why.also) {

@@ -9,6 +9,8 @@
 namespace holdfast::report {
 namespace {
 
+constexpr std::size_t kCodeColumns = 100;
+
 std::string md(std::string_view text) { return escape_markdown(without_local_paths(text)); }
 
 // Returns a code span whose delimiter is longer than any run of backticks in the text.
@@ -57,9 +59,7 @@ std::string render_markdown(const ScenarioResult& scenario, const ViolationRun& 
   for (const auto& [part, text] : location_rows(run.location)) {
     out += fmt::format("- {}: {}\n", part.empty() ? "Source" : capitalized(part), code(text));
   }
-  for (const auto& [part, text] : why.command.rows()) {
-    out += fmt::format("- {}: {}\n", capitalized(part), md(text));
-  }
+  if (!why.command.script.empty()) out += "- Script: " + code(why.command.script) + "\n";
   for (const LabelledCause& cause : run.labels) out += "- Label: " + md(cause.text()) + "\n";
   for (const Explanation::Also& also : why.also) {
     out += fmt::format("- Also {}: {}\n", code(check::name(also.check)), md(also.sentence));
@@ -78,6 +78,12 @@ std::string render_markdown(const ScenarioResult& scenario, const ViolationRun& 
     out += fmt::format("{}. {}: {}\n", i + 1, seconds(why.causes[i].at), md(why.causes[i].text));
   }
   if (!why.other_faults.empty()) out += fmt::format("\n{}\n", md(why.other_faults));
+
+  // No text can end an indented code block.
+  if (!why.transcript.rows.empty()) out += "\nThe run:\n\n";
+  for (const std::string& line : transcript_lines(why.transcript, kCodeColumns)) {
+    out += "    " + without_local_paths(line) + "\n";
+  }
   return out + "\n";
 }
 

@@ -203,6 +203,26 @@ std::vector<std::pair<std::string_view, std::string>> location_rows(
   return rows;
 }
 
+std::vector<std::string> transcript_lines(const Transcript& transcript, std::size_t columns) {
+  std::vector<std::string> lines;
+  if (!transcript.note.empty()) lines = wrap(transcript.note, columns);
+  const std::size_t time_width =
+      transcript.rows.empty() ? 0 : seconds(transcript.rows.back().at).size();
+
+  for (const Transcript::Row& row : transcript.rows) {
+    const std::size_t depth = row.kind == Transcript::Row::Kind::command ? 2 : 0;
+    std::string start = fmt::format("{} {:>{}}  {:{}}", row.is_faulty ? '>' : ' ', seconds(row.at),
+                                    time_width, "", depth);
+    const std::size_t indent = start.size() + 2;  // Of the further lines.
+    const std::string text =
+        row.line.empty() ? row.text : fmt::format("{} ({})", row.text, row.line);
+    for (const std::string& part : wrap(text, columns - indent)) {
+      lines.push_back(std::exchange(start, padded(row.is_faulty ? ">" : "", indent)) + part);
+    }
+  }
+  return lines;
+}
+
 std::string output_text(const OutputLine& line) {
   return fmt::format("{} {}: {}", seconds(line.at), line.client, line.text);
 }

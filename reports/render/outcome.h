@@ -71,6 +71,10 @@ std::string trace_file(const ViolationRun& run);
 // Returns the chosen frame, its source line and the stack, each after a label that may be empty.
 std::vector<std::pair<std::string_view, std::string>> location_rows(const SourceLocation& location);
 
+// Returns the transcript as escaped lines of at most `columns` characters, after its note. The
+// lines of the faulty command start with ">".
+std::vector<std::string> transcript_lines(const Transcript& transcript, std::size_t columns);
+
 // Returns, for example, "2.004 s A: renewing".
 std::string output_text(const OutputLine& line);
 

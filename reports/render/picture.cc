@@ -157,7 +157,9 @@ void mark_output(Picture& picture, const Record& record, const ViolationRun& run
 
 // Builds all lanes, without the shapes outside `shown`.
 Picture picture_of_lanes(const Record& record, const ViolationRun& run, check::Interval shown) {
-  Picture picture{.shown = shown, .lanes = {cause_lane(run.explanation), fault_lane(record)}};
+  Picture picture{.shown = shown, .lanes = {cause_lane(run.explanation)}};
+  std::ranges::move(fault_lanes(record), std::back_inserter(picture.lanes));
+  const auto violation_lane = std::ssize(picture.lanes);
   for (const auto build : {client_lanes, resource_lanes, server_lanes}) {
     std::ranges::move(build(record, shown), std::back_inserter(picture.lanes));
   }
@@ -170,7 +172,7 @@ Picture picture_of_lanes(const Record& record, const ViolationRun& run, check::I
   mark_output(picture, record, run);
   if (const check::Finding* finding = explained_finding(run)) {
     Lane lane = mark_violation(picture, record, *finding, run.explanation.finding.check);
-    picture.lanes.insert(picture.lanes.begin() + 2, std::move(lane));
+    picture.lanes.insert(picture.lanes.begin() + violation_lane, std::move(lane));
   }
   for (Lane& lane : picture.lanes) {
     std::erase_if(lane.shapes, [&](const Shape& shape) {
@@ -215,7 +217,7 @@ void limit_lanes(Picture& picture, const ViolationRun& run) {
   const int max_others = all > 12 ? 2 : 4;
   for (auto lane = picture.lanes.end(); lane != picture.lanes.begin();) {
     --lane;
-    const int first_screen = lane->kind == "server" ? 10 : max_others;
+    const int first_screen = lane->kind == "server" || lane->kind == "faults" ? 10 : max_others;
     if (count[lane->kind] <= (run.is_trace ? 50 : first_screen)) continue;
     if (is_involved(*lane, run.explanation)) continue;
     --count[lane->kind];
@@ -230,8 +232,10 @@ void limit_lanes(Picture& picture, const ViolationRun& run) {
 void assign_colours(Picture& picture) {
   std::map<history::ActorId, int> colours;
   int last = 0;
-  for (Lane& lane : picture.lanes) {  // Client lanes precede resources and servers.
+  for (Lane& lane : picture.lanes) {
     if (lane.client != 0) lane.colour = colours[lane.client] = ++last;
+  }
+  for (Lane& lane : picture.lanes) {
     for (Shape& shape : lane.shapes) shape.colour = colours[shape.client];
   }
   for (Arrow& arrow : picture.arrows) arrow.shape.colour = colours[arrow.shape.client];
@@ -277,6 +281,7 @@ Picture make_picture(const Record& record, const ViolationRun& run) {
   }
   remove_empty_lanes(picture, record, run);
   limit_lanes(picture, run);
+  separate_sides(picture, record);
   picture.arrows = message_arrows(record, picture, run);
   limit_arrows(picture);
   assign_colours(picture);

@@ -69,7 +69,10 @@ std::vector<Lane> resource_lanes(const Record& record, check::Interval shown);
 std::vector<Lane> server_lanes(const Record& record, check::Interval shown);
 std::vector<Lane> sentinel_lanes(const Record& record, check::Interval shown);
 Lane sentinel_decisions(const Record& record);
-Lane fault_lane(const Record& record);
+std::vector<Lane> fault_lanes(const Record& record);  // One for each fault.
+// Orders the lanes by their sides in the last network split that is shown, and puts a lane between
+// each two sides. Does nothing without a split.
+void separate_sides(Picture& picture, const Record& record);
 std::vector<Arrow> message_arrows(const Record& record, const Picture& picture,
                                   const ViolationRun& run);
 

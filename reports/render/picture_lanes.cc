@@ -3,6 +3,8 @@
 
 #include <algorithm>
 #include <map>
+#include <ranges>
+#include <set>
 #include <span>
 #include <utility>
 
@@ -45,10 +47,6 @@ MarkStyle mark_style(const Record& record, EventIndex index) {
       return {"mark", "clock", "clock " + rate(e.drift_ppm())};
     case Kind::loss_notified:
       return {"mark", "notified", "loss notified"};
-    case Kind::node_promoted:
-      return {"mark", "role", "master"};
-    case Kind::node_demoted:
-      return {"mark", "role", "replica"};
     case Kind::job_started:
       return {"access", "", record.history.tokens[e.token]};
     case Kind::check_returned:
@@ -118,8 +116,10 @@ void add_states(Lane& lane, const Record& record) {
   };
   for (EventIndex i = 0; i < record.history.events.size(); ++i) {
     const Event& e = record.event(i);
-    // A split is one band in the lane of the faults.
-    if (!belongs_to(lane, e) || split_behind(record, i) != 0) continue;
+    // A link has a bar at both ends. separate_sides() draws a split.
+    const bool is_own_link = e.is(Kind::link_down) && lane.client != 0 && e.actor == lane.client &&
+                             record.stores_locks(e.node);
+    if ((!belongs_to(lane, e) && !is_own_link) || split_behind(record, i) != 0) continue;
     for (State& state : states) {
       if (e.is(state.begins) && state.since == kNoEvent) state.since = i;
       if (e.is(state.ends, state.also_ends)) close(state, i);
@@ -128,10 +128,28 @@ void add_states(Lane& lane, const Record& record) {
     const EventIndex end =
         std::min(end_of_effect(record, i), record.next({e.kind, e.actor, e.node}, i));
     const std::string client = e.actor == 0 ? "all clients" : record.actor(e.actor);
-    add_bar(lane, "partition", time_between(record, i, end), client + " partitioned", i).floats =
-        true;
+    const std::string label = "cut off from " + (is_own_link ? record.node(e.node) : client);
+    add_bar(lane, "partition", time_between(record, i, end), label, i).floats = true;
   }
   for (State& state : states) close(state, kNoEvent);
+}
+
+// Adds a bar for each period in which the server was a master, or a replica of one master.
+void add_roles(Lane& lane, const Record& record, NodeId master) {
+  EventIndex since = kNoEvent;
+  const auto close = [&](Nanos at) {
+    const Nanos begin = since == kNoEvent ? 0 : record.event(since).at;
+    const std::string label = master == 0 ? "master" : "replica of " + record.node(master);
+    add_bar(lane, "role-bar", {begin, at}, label, since).variant = master == 0 ? "master" : "";
+  };
+  for (EventIndex i = 0; i < record.history.events.size(); ++i) {
+    const Event& e = record.event(i);
+    if (e.node != lane.node || !e.is(Kind::node_promoted, Kind::node_demoted)) continue;
+    close(e.at);
+    since = i;
+    master = e.is(Kind::node_demoted) ? e.master() : NodeId{0};
+  }
+  close(record.end);
 }
 
 // Adds a bar for each period in which a quorum of masters held the grant's token. As in the
@@ -209,10 +227,8 @@ void add_key(Lane& lane, const Record& record, const StoredKey& key) {
 
 // Returns the fault's number and a word or two, such as "F1: pause".
 std::string fault_label(const Record& record, const Event& fired) {
-  constexpr std::size_t kSplitColumns = 76;  // Enough for the groups of ten hosts.
-  if (record.is_split(fired.fault_number())) {
-    return shortened(fault_name(record.history, fired.fault_number()), kSplitColumns);
-  }
+  if (record.is_split(fired.fault_number()))
+    return fmt::format("F{}: network split", fired.fault_number());
 
   using enum history::Symptom;
   static const std::map<history::Symptom, std::string_view> words{
@@ -259,12 +275,13 @@ std::vector<Lane> resource_lanes(const Record& record, check::Interval shown) {
 
 std::vector<Lane> server_lanes(const Record& record, check::Interval shown) {
   std::vector<Lane> lanes;
+  const bool has_replicas =
+      std::ranges::any_of(record.history.setup.nodes,
+                          [](const history::NodeSetup& one) { return one.replica_of != 0; });
   for (const history::NodeSetup& setup : record.history.setup.nodes) {
     if (setup.guarded) continue;
     Lane server{.kind = "server", .title = record.node(setup.node), .node = setup.node};
-    if (setup.replica_of != 0) {
-      server.subtitle = "replica of " + record.node(setup.replica_of);
-    }
+    if (has_replicas) add_roles(server, record, setup.replica_of);
     add_states(server, record);
     std::map<std::pair<history::ResourceId, int>, Lane> locks;  // By lock and entry.
     for (const StoredKey& key : record.keys) {
@@ -333,8 +350,8 @@ Lane sentinel_decisions(const Record& record) {
   return lane;
 }
 
-Lane fault_lane(const Record& record) {
-  Lane lane{.kind = "faults", .title = "faults"};
+std::vector<Lane> fault_lanes(const Record& record) {
+  std::map<std::int64_t, Lane> lanes;
   for (EventIndex i = 0; i < record.history.events.size(); ++i) {
     const Event& e = record.event(i);
     if (e.kind != Kind::fault_fired) continue;
@@ -344,9 +361,66 @@ Lane fault_lane(const Record& record) {
                 fault_name(record.history, e.fault_number()) + "\n" + seconds(e.at), i};
     if (end != kNoEvent) fault.tooltip += " to " + seconds(fault.time.end);
     fault.floats = true;
-    lane.shapes.push_back(std::move(fault));
+    lanes.try_emplace(e.fault_number(), Lane{"faults", "fault"})
+        .first->second.shapes.push_back(std::move(fault));
   }
-  return lane;
+  const auto in_order = std::views::values(lanes);
+  return {in_order.begin(), in_order.end()};
+}
+
+void separate_sides(Picture& picture, const Record& record) {
+  EventIndex split = kNoEvent;
+  for (EventIndex i = 0; i < index_after(record, picture.shown.end); ++i) {
+    const Event& e = record.event(i);
+    if (e.is(Kind::fault_fired) && record.is_split(e.fault_number()) &&
+        time_between(record, i, end_of_effect(record, i)).end >= picture.shown.begin) {
+      split = i;
+    }
+  }
+  if (split == kNoEvent) return;
+
+  std::set<std::set<std::string>> cut_links;
+  std::set<std::string> hosts;
+  for (const Event& e : record.history.events) {
+    if (!e.is(Kind::hosts_separated) || e.fault_number() != record.event(split).fault_number())
+      continue;
+    const std::set<std::string> ends{record.node(e.node),
+                                     e.actor != 0 ? record.actor(e.actor) : record.node(e.peer())};
+    cut_links.insert(ends);
+    hosts.insert(ends.begin(), ends.end());
+  }
+
+  // A side begins with a server, and gets each host that still reaches it. Other lanes stay on top.
+  std::vector<std::vector<Lane>> sides(1);
+  std::vector<Lane> lanes = std::exchange(picture.lanes, {});
+  const auto host_of = [&](const Lane& lane) {
+    return lane.client != 0 ? record.actor(record.history.setup.process_of(lane.client))
+                            : record.node(lane.node);
+  };
+  std::ranges::stable_partition(lanes, [](const Lane& lane) { return lane.client == 0; });
+  for (Lane& lane : lanes) {
+    if (!hosts.contains(host_of(lane))) {
+      sides.front().push_back(std::move(lane));
+      continue;
+    }
+    auto side = std::find_if(sides.begin() + 1, sides.end(), [&](const std::vector<Lane>& one) {
+      return !cut_links.contains({host_of(one.front()), host_of(lane)});
+    });
+    if (side == sides.end()) side = sides.emplace(side);
+    side->push_back(std::move(lane));
+  }
+
+  const check::Interval time = time_between(record, split, end_of_effect(record, split));
+  picture.lanes = std::move(sides.front());
+  for (std::size_t i = 1; i < sides.size(); ++i) {
+    Lane& border = picture.lanes.emplace_back(Lane{"side", fmt::format("side {}", i)});
+    add_bar(border, "split", time, "cut off from the other side", split).floats = true;
+    std::ranges::stable_partition(sides[i], [](const Lane& lane) { return lane.client != 0; });
+    for (Lane& lane : sides[i]) {
+      add_bar(lane, "in-side", time, "", kNoEvent).tooltip.clear();
+      picture.lanes.push_back(std::move(lane));
+    }
+  }
 }
 
 }  // namespace holdfast::report

@@ -229,7 +229,7 @@ std::string provenance(const ScenarioResult& scenario, const ViolationRun& run) 
   for (const history::DriverSetup& driver : run.history.setup.drivers) {
     if (!contains(parts, driver.description)) parts.push_back(driver.description);
   }
-  if (scenario.world == history::World::sim && !run.explanation.causes.empty()) {
+  if (scenario.world == history::World::sim && !run.explanation.finding.events.empty()) {
     parts.push_back("On real Redis: " +
                     (run.on_real_redis.empty() ? "not tried" : run.on_real_redis));
   }

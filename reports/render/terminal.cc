@@ -41,7 +41,13 @@ std::string short_verdict(const ScenarioResult& scenario) {
     return fmt::format("unexpected: {} causes {}", listed(scenario.unnamed_bugs),
                        what_happened(unmet, has_permits));
   }
-  return what_happened(violated, has_permits) +
+
+  // Lead with the good news if a fix has worked.
+  const Safety safety = safety_of(scenario);
+  std::string lead;
+  if (safety == Safety::data_protected) lead = "data protected despite ";
+  if (safety == Safety::safe) lead = "no harm from ";
+  return lead + what_happened(violated, has_permits) +
          (scenario.met ? ", as expected" : ", but not as expected");
 }
 

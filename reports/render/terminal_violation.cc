@@ -116,19 +116,26 @@ std::string render_violation(const ScenarioResult& scenario, const ViolationRun&
   for (const auto& [part, text] : location_rows(run.location)) {
     append_labelled(lines, part, text, columns);
   }
-  if (!why.causes.empty()) {
+  const bool shows_steps =
+      !why.causes.empty() && (why.finding.is_limit() || why.transcript.rows.empty());
+  if (shows_steps) {
     lines.emplace_back("steps");
     const std::size_t max_lines = kViolationLines - head.size() - tail.size() - fixed;
     const Lines causes = cause_lines(why.causes, columns, max_lines);
     lines.insert(lines.end(), causes.begin(),
                  causes.begin() + static_cast<std::ptrdiff_t>(std::min(max_lines, causes.size())));
-    if (!why.other_faults.empty()) lines.push_back("     " + escape_terminal(why.other_faults));
   }
 
-  for (const auto& [part, text] : why.command.rows()) append_labelled(lines, part, text, columns);
+  if (!why.transcript.rows.empty()) lines.emplace_back("run");
+  for (const std::string& line : transcript_lines(why.transcript, columns - 2))
+    lines.push_back("  " + line);
+  if (!why.other_faults.empty()) lines.push_back("     " + escape_terminal(why.other_faults));
+  if (!why.command.script.empty()) append_labelled(lines, "script", why.command.script, columns);
   lines.insert(lines.end(), violates.begin(), violates.end());
   for (const Explanation::Also& also : why.also) {
-    append_labelled(lines, "", fmt::format("{}: {}", check::name(also.check), also_text(why, also)),
+    append_labelled(lines, "",
+                    fmt::format("{}: {}", check::name(also.check),
+                                shows_steps ? also_text(why, also) : also.sentence),
                     columns);
   }
   append_output(lines, run);

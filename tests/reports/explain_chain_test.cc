@@ -289,7 +289,6 @@ TEST(Chain, BlamesDelayForDeletionOfOtherClientsKey) {
   acquires(h.at(13'100).calls("C"), "C", "c1", 13'100);
   const Explanation why = explained(h.ends(15'000));
   EXPECT_EQ(why.finding.cause, Cause::deleted_by_non_owner);
-  EXPECT_EQ(fault_at(h, why, Kind::release_called, "A"), 0);
   EXPECT_EQ(fault_at(h, why, Kind::node_impaired, "n1"), 1);
   EXPECT_EQ(why.other_faults, "");
 }

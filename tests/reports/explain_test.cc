@@ -109,7 +109,6 @@ TEST(Explain, TracesNonOwnerDeleteToPause) {
   const Explanation why = explained(h);
   EXPECT_EQ(why.finding.cause, Cause::deleted_by_non_owner);
   EXPECT_EQ(fault_at(h, why, Kind::process_paused, "A"), 1);
-  EXPECT_EQ(fault_at(h, why, Kind::key_expired, "n1"), 0);
   EXPECT_EQ(fault_at(h, why, Kind::acquire_returned, "C"), 0);
   EXPECT_NE(text_of(why.causes).find("A deleted B's key on n1"), std::string::npos);
 }
@@ -199,12 +198,13 @@ TEST(Explain, DoesNotBlameUnrelatedFault) {
   for (const CausalStep& cause : why.causes) EXPECT_NE(cause.fault, 2U) << cause.text;
 }
 
-TEST(Explain, ARunThatViolatesNothingHasNoCauses) {
+TEST(Explain, ARunThatViolatesNothingShowsWhatHappened) {
   HistoryBuilder h = sample_history({"n1"}, "quiet");
   h.at(0).acquires("A", "a1", 10'000).ends(1'000);
   const Explanation why = explained(std::move(h));
   EXPECT_EQ(why.sentence, "Nothing was violated.");
-  EXPECT_TRUE(why.causes.empty());
+  ASSERT_EQ(why.transcript.rows.size(), 1U);
+  EXPECT_EQ(why.transcript.rows[0].text, "A: acquire jobs/42 -> ok");
 }
 
 TEST(Explain, ExplainsFocusInvariantAndListsOthers) {
@@ -358,9 +358,7 @@ TEST(ExplainSentence, NonOwnerWriteNamesWriterAndOwner) {
   Finding finding = of(h, "A", "B", 15'000, 15'000);
   finding.events = {first_event(h, Kind::key_deleted)};
   const Explanation why = explained_as(h, Check::non_owner_write, finding);
-  EXPECT_EQ(why.sentence,
-            "At 15.000 s A deleted the key jobs/42 on n1, owned by B since 10.150 s; C then "
-            "acquired the lock while B was still in its critical section");
+  EXPECT_EQ(why.sentence, "At 15.000 s A deleted the key jobs/42 on n1, owned by B since 10.150 s");
   EXPECT_EQ(fault_at(h, why, Kind::process_paused, "A"), 1);
 }
 
@@ -388,18 +386,14 @@ TEST(ExplainSentence, LeakDistinguishesMissingTtlFromLeftoverKey) {
             "At 0.351 s n1 still held jobs/42 with A's token");
 }
 
-TEST(ExplainSentence, ProgressNamesWaiterAndBlockingKey) {
+TEST(ExplainSentence, ProgressNamesTheWaiter) {
   HistoryBuilder h = sample_history({"n1"}, "stuck");
   h.at(100).calls("A").sends("A", "a1").sets("A", "a1", -1).does(Kind::process_crashed, "A");
   h.at(1'000).calls("B", 60'000).ends(61'000);
   Finding finding = of(h, "B", "", 1'000, 31'000);
   EXPECT_EQ(explained_as(h, Check::progress, finding).sentence,
             "From 1.000 s to 31.000 s B waited 30 s for jobs/42 and no client acquired it, "
-            "although no lease was valid; blocked by the key jobs/42 without TTL on n1, which A "
-            "wrote at 0.100 s");
-  std::erase_if(h.history.events, [](const history::Event& e) { return e.kind == Kind::key_set; });
-  // That no key was recognized does not mean that there was none.
-  EXPECT_EQ(explained_as(h, Check::progress, finding).sentence.find("key"), std::string::npos);
+            "although no lease was valid");
 }
 
 // n2 and n3 lose A's key in a restart and are then excluded from the quorum for `delay`.
@@ -415,11 +409,9 @@ TEST(ExplainSentence, ProgressNamesServersThatHaveNoVoteYet) {
     }
     h.at(3'000).calls("B", 60'000).ends(61'000).sorted();
     const Summary summary = explained_as(h, Check::progress, of(h, "B", "", 3'000, 10'500)).summary;
-    std::vector<std::string> details = {
-        "blocked by the key jobs/42 on n1, which A wrote at 0.100 s"};
+    std::vector<std::string> details;
     if (delay == 30'000)
-      details.emplace_back(
-          "free, but excluded from the quorum for 30 s after a restart: n2 and n3");
+      details.emplace_back("excluded from the quorum for 30 s after a restart: n2 and n3");
     EXPECT_EQ(summary.details, details);
   }
 }

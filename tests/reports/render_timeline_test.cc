@@ -88,8 +88,9 @@ TEST(Picture, SimultaneousLabelsDoNotOverlap) {
   h.link(Kind::link_down, "A", "n1", 1);
   h.history.events.insert(h.history.events.end(), late.begin(), late.end());
   const std::string lanes = lanes_of(run_of(h.sorted()));
-  EXPECT_GT(property(lanes, "n1: B partitioned", "--shift"), 70);
-  EXPECT_GT(property(lanes, "F3: cut", "--shift"), property(lanes, "F2: cut", "--shift") + 14);
+  EXPECT_GT(property(lanes, "n1: cut off from B", "--shift"), 70);
+  EXPECT_NE(lanes.find("B: cut off from n1"), std::string::npos);
+  EXPECT_EQ(property(lanes, "F3: cut", "--shift"), -1) << "each fault has its own row";
 }
 
 TEST(Picture, DrawsValidityWindowAndQuorumSeparately) {

@@ -76,8 +76,14 @@ Diagnosis leftover_key(const Record& record, const KeySpan& key, Nanos at) {
   }
   if (const auto counted = extra_count(record, owner, key)) return *counted;
 
-  // A watchdog kept the key alive after its owner was done, or for an acquire that never returned.
+  // Without a watchdog, a write during a later acquire belongs to that call.
   const Nanos done = owner.finished().happened() ? owner.finished().at : record.end;
+  if (is_command && !owner.watchdog && write.call() == Call::acquire && key.previous != 0 &&
+      write.sent_at() >= done) {
+    return {Cause::extended_by_non_owner, key.opened, key.grant, LockCall::acquire};
+  }
+
+  // A watchdog kept the key alive after its owner was done, or for an acquire that never returned.
   const bool is_renewal = is_command && (key.previous != 0 || owner.acquired);
   const bool is_never_granted = owner.watchdog && owner.time_of(owner.returned, record.end) >= at &&
                                 write.at > owner.called.at + owner.lease;

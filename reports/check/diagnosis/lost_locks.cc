@@ -263,7 +263,7 @@ Diagnosis LostLock::own_removal(EventIndex index) const {
   return unless_excused(deleted, removal.at);
 }
 
-// Diagnoses a key that expired at the time `at`. The first of five cases that applies decides.
+// Diagnoses a key that expired at the time `at`. The first of six cases that applies decides.
 Diagnosis LostLock::expiry(const KeySpan& key, Nanos at) const {
   // 1. Another process had set the TTL.
   const Event& write = last_write(key, at);
@@ -286,7 +286,13 @@ Diagnosis LostLock::expiry(const KeySpan& key, Nanos at) const {
                           is_gross ? holder_.returned.at : at);
   }
 
-  // 3. The key expired before the call that wrote it returned success. The lock could have noticed
+  // 3. The acquire took over an earlier key, whose TTL went on running.
+  if (has_sender && holder_.acquired && holder_.returned.at < at &&
+      sent_at(write) < holder_.called.at) {
+    return unless_excused({Cause::reused_old_key, holder_.returned.event}, at);
+  }
+
+  // 4. The key expired before the call that wrote it returned success. The lock could have noticed
   // that, unless its process was paused or its clock was slow.
   const std::optional<check::Renewal> renewal = record_.renewal_at(holder_, at);
   const bool was_renewed = renewal && renewal->succeeded;
@@ -304,12 +310,12 @@ Diagnosis LostLock::expiry(const KeySpan& key, Nanos at) const {
             .call = wrote_in_renewal ? LockCall::renewal : LockCall::acquire};
   }
 
-  // 4. A renewal reported success without writing the key.
+  // 5. A renewal reported success without writing the key.
   if (was_renewed && !wrote_in_renewal && renewal->returned.at < at) {
     return unless_excused({Cause::false_renewal, renewal->returned.event}, at);
   }
 
-  // 5. The whole TTL ran out. That is a mistake if the lock had promised more time, or a watchdog.
+  // 6. The whole TTL ran out. That is a mistake if the lock had promised more time, or a watchdog.
   const bool has_deadline = holder_.window_known && holder_.claim != history::Claim::until_lost;
   if (has_deadline && at < holder_.window.end) return unless_excused({Cause::wrong_deadline}, at);
   return unless_excused({holder_.watchdog ? Cause::not_renewed : Cause::none}, at);
@@ -377,7 +383,11 @@ Diagnosis diagnose_foreign_write(const Record& record, EventIndex index) {
   Cause cause = Cause::extended_by_non_owner;
   if (write.is(Kind::key_set)) cause = Cause::overwritten_by_non_owner;
   if (write.is(Kind::key_deleted)) cause = Cause::deleted_by_non_owner;
-  return {cause, index, owner, call_behind(record, write)};
+  Diagnosis found{cause, index, owner, call_behind(record, write)};
+  if (write.is(Kind::key_deleted) && owner != 0 && record.grants[owner].setup->is_shared()) {
+    found.remedy = "Remove only the caller's own entry, or one whose lease has really ended.";
+  }
+  return found;
 }
 
 LockCall call_behind(const Record& record, const Event& command) {

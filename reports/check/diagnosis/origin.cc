@@ -3,7 +3,33 @@
 #include "reports/check/diagnosis/messages.h"
 
 namespace holdfast::report {
+namespace {
 
+// The call in which a bug showed. For two holders, it is the later one's acquire.
+struct HarmedCall {
+  HarmedCall(const Record& of, const check::Finding& bug);
+
+  // Returns true if the call certainly sent no command. The recorded messages may be incomplete, so
+  // this also requires that no server executed a command from the caller's process.
+  bool sent_nothing() const;
+  // Returns true if another caller in the same process may have sent the commands.
+  bool shares_commands() const;
+  // Returns the first failed call of the caller's last hold or, if there was none, of the last hold
+  // in its process. May return null.
+  const Event* earlier_failure() const;
+  // Returns the part of Finding::origin that follows the call's name, such as " DEL", or "" if it
+  // is unknown.
+  std::string origin() const;
+
+  const Record& record;
+  const Grant* grant;  // Null if the bug is about no acquire, like a crash before the first.
+  LockCall kind;
+  check::Interval time;
+  std::vector<const history::Message*> sent;  // By the caller's process.
+};
+
+// Returns true if the event ends a call with a failure. An acquire that merely finds the lock taken
+// does not count as a failure.
 bool is_failed_call(const Event& event) {
   if (event.is(Kind::acquire_returned)) return !event.acquired() && event.note != 0;
   if (event.is(Kind::release_returned)) {
@@ -72,6 +98,8 @@ std::string HarmedCall::origin() const {
   if (failure == nullptr) return " without a command";
   return failure->is(Kind::release_returned) ? " after failed release" : " after failed renewal";
 }
+
+}  // namespace
 
 void identify(const Record& record, check::Finding& bug) {
   bug.needs_no_fault = std::ranges::none_of(record.history.events, [&](const Event& event) {

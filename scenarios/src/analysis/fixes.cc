@@ -8,6 +8,7 @@
 #include <map>
 #include <nlohmann/json.hpp>
 #include <optional>
+#include <ranges>
 #include <set>
 #include <utility>
 
@@ -124,6 +125,12 @@ std::string use_stop_on_loss(Scenario& scenario) {
   return "abort_on_loss: true";
 }
 
+std::string use_renewal_after_error(Scenario& scenario) {
+  model::Protocol* const protocol = scenario.lock.protocol();
+  if (protocol == nullptr || protocol->renew.empty()) return "";
+  return std::exchange(protocol->renew_after_error, true) ? "" : "renew_after_error: true";
+}
+
 // Combines WAIT with abort_on_loss. WAIT makes the renewals on a deposed master fail, but that
 // helps only if the holder then stops, or if the resource rejects the holder's writes.
 std::string use_wait_and_stop(Scenario& scenario) {
@@ -171,7 +178,7 @@ std::string use_drift_allowance(Scenario& scenario) {
   return fmt::format("drift_ppm: {}", ppm);
 }
 
-// Spreads a lock on one master over three masters.
+// Spreads a lock on one master over three masters, which all get the faults of the first.
 std::string use_redlock(Scenario& scenario) {
   model::LockSpec& lock = scenario.lock;
   // Majorities do not limit a semaphore: two permits on each of three nodes admit three holders.
@@ -185,21 +192,33 @@ std::string use_redlock(Scenario& scenario) {
         is_sentinel(scenario, name)) {
       continue;
     }
-    scenario.servers.push_back({name, first.version, first.persistence});
+    scenario.servers.emplace_back(first).name = name;
     lock.nodes.push_back(name);
   }
 
-  // A network split must also cover the added masters. Assume the worst: they are on the other side
-  // from the first master.
-  bool is_split = false;
+  // In a split, the added masters are on the other side from the first. They have no replicas, so
+  // faults between servers do not apply to them.
+  std::vector<model::FaultSpec> copies;
   for (model::FaultSpec& fault : scenario.faults) {
-    if (!fault.is_split() || !fault.involves(first.name)) continue;
-    auto& groups = std::get<model::Partition>(fault.effect).groups;
-    auto& other =
-        std::ranges::count(groups.front(), first.name) > 0 ? groups.back() : groups.front();
-    other.insert(other.end(), lock.nodes.begin() + 1, lock.nodes.end());
-    is_split = true;
+    if (!fault.involves(first.name)) continue;
+    if (fault.is_split()) {
+      auto& groups = std::get<model::Partition>(fault.effect).groups;
+      auto& other =
+          std::ranges::count(groups.front(), first.name) > 0 ? groups.back() : groups.front();
+      other.insert(other.end(), lock.nodes.begin() + 1, lock.nodes.end());
+      continue;
+    }
+    const std::string& peer = fault.target == first.name ? fault.peer : fault.target;
+    if (fault.group || fault.is<model::Promote>() || !(peer.empty() || is_client(scenario, peer)))
+      continue;
+    for (const std::string& added : lock.nodes | std::views::drop(1)) {
+      model::FaultSpec& copy = copies.emplace_back(fault);
+      (copy.target == first.name ? copy.target : copy.peer) = added;
+      if (auto* const restart = std::get_if<model::Restart>(&copy.effect))
+        restart->replica_of.clear();
+    }
   }
+  scenario.faults.insert(scenario.faults.end(), copies.begin(), copies.end());
 
   lock.options.replicas = 0;
   if (lock.protocol()) {
@@ -208,7 +227,7 @@ std::string use_redlock(Scenario& scenario) {
   } else {
     lock.algorithm = model::LockSpec::Algorithm::redlock;
   }
-  return is_split ? "two more masters beyond the split" : "two more masters without faults";
+  return "two more masters";
 }
 
 bool is_promotion(const history::Event& e) { return e.is(Kind::node_promoted); }
@@ -218,43 +237,56 @@ bool is_clock_error(const history::Event& e) { return e.changes_clock(); }
 struct Remedy {
   const char* name;
   const char* advice;
+  const char* price;
   std::string (*apply)(Scenario&);
   report::FixScope scope = report::FixScope::option;
   bool (*acts_on)(const history::Event&) = nullptr;
+  bool may_refuse = false;
 };
+
+constexpr const char* kPriceOfWait = "no lock is granted while too few replicas are reachable";
+
+// The smallest change comes first.
 constexpr auto kRemedies = std::to_array<Remedy>({
-    {"fencing", "Make the resource check fencing tokens", use_fencing},
-    {"watchdog", "Renew the lease with a watchdog", use_watchdog},
-    {"longer TTL", "Use a longer TTL", use_longer_ttl, report::FixScope::ttl},
-    {"WAIT", "WAIT until replicas have confirmed the key", use_wait, report::FixScope::option,
-     is_promotion},
-    {"AOF always", "Make every server sync each write to disk", use_aof_always,
-     report::FixScope::option, is_server_crash},
-    {"restart delay", "Keep a restarted server out of service for one TTL", use_restart_delay,
-     report::FixScope::option, is_server_crash},
-    {"drift allowance", "Allow for more clock drift in the lease", use_drift_allowance,
-     report::FixScope::option, is_clock_error},
-    {"Redlock", "Use Redlock on independent masters", use_redlock, report::FixScope::deployment},
+    {"renew after errors", "Keep renewing after an error", "", use_renewal_after_error},
+    {"watchdog", "Renew the lease with a watchdog", "a holder that hangs keeps the lock",
+     use_watchdog},
+    {"WAIT", "WAIT until replicas have confirmed the key", kPriceOfWait, use_wait,
+     report::FixScope::option, is_promotion, /*may_refuse=*/true},
+    {"AOF always", "Make every server sync each write to disk", "every write waits for the disk",
+     use_aof_always, report::FixScope::option, is_server_crash},
+    {"restart delay", "Keep a restarted server out of service for one TTL",
+     "it grants no lock during that time", use_restart_delay, report::FixScope::option,
+     is_server_crash},
+    {"drift allowance", "Allow for more clock drift in the lease", "each lease is shorter",
+     use_drift_allowance, report::FixScope::option, is_clock_error},
+    {"fencing", "Make the resource check fencing tokens",
+     "the resource must store the highest token that it has seen", use_fencing},
+    {"longer TTL", "Use a longer TTL", "a crashed holder blocks the lock for longer",
+     use_longer_ttl, report::FixScope::ttl},
+    {"Redlock", "Use Redlock on independent masters", "two more servers to run", use_redlock,
+     report::FixScope::deployment},
 });
 
 // Helps only a holder that keeps running while it cannot renew.
 constexpr Remedy kStopOnLoss{"stop on loss", "Stop working once the lease is lost",
-                             use_stop_on_loss};
+                             "the work must be safe to interrupt", use_stop_on_loss};
 
 // Fixes that combine WAIT with a change to the application, beyond the lock's options.
 constexpr auto kFailoverPairs = std::to_array<Remedy>({
     {"WAIT with a stop on loss",
      "WAIT until replicas have confirmed each acquire and renewal, and stop working once the lease "
      "is lost",
-     use_wait_and_stop, report::FixScope::deployment},
+     kPriceOfWait, use_wait_and_stop, report::FixScope::option, nullptr, /*may_refuse=*/true},
     {"WAIT with fencing",
      "WAIT until replicas have confirmed the key, and make the resource check fencing tokens",
-     use_wait_and_fencing, report::FixScope::deployment},
+     kPriceOfWait, use_wait_and_fencing, report::FixScope::option, nullptr, /*may_refuse=*/true},
 });
 
 // Adds the remedy, unless the scenario has it already or cannot use it.
 void add_fix(const Scenario& scenario, const Remedy& remedy, std::vector<Fix>& fixes) {
-  Fix fix{remedy.name, "", scenario, remedy.scope, remedy.acts_on, remedy.advice};
+  Fix fix{remedy.name,   "",           scenario,         remedy.scope, remedy.acts_on,
+          remedy.advice, remedy.price, remedy.may_refuse};
   fix.change = remedy.apply(fix.scenario);
   if (fix.change.empty()) return;
   const model::LockSpec& lock = fix.scenario.lock;
@@ -402,6 +434,9 @@ class FixTrial {
 
   // Tests the fix, and adds a warning if it breaks a check that held in all runs without it.
   report::TestedFix test(Fix fix) {
+    // A fix that works by refusing the lock during the fault must still grant it without the fault.
+    fix.may_refuse =
+        fix.may_refuse && grants_without_faults(fix.scenario) >= grants_without_faults(scenario_);
     Checks violated;
     Verdict verdict = judge(fix, violated);
 
@@ -410,17 +445,18 @@ class FixTrial {
         has_damage(before_) && !check::is_damage(check_)) {
       verdict.first = FixOutcome::protects_data;
     }
-    if (verdict.first <= FixOutcome::protects_data) verdict = challenge(fix.scenario, verdict);
+    if (verdict.first <= FixOutcome::protects_data) verdict = challenge(fix, verdict);
     auto& [outcome, detail] = verdict;
     const bool is_useful = outcome < FixOutcome::inconclusive;
     if (is_useful && (violated & ~violated_).any()) run_seeds_without_fix();
     violated &= ~violated_;
+    if (fix.may_refuse) violated.reset(static_cast<std::size_t>(check::Check::progress));
     const bool warns = is_useful && violated.any();
     if (warns) {
       detail += fmt::format("{}but it violates {}", detail.empty() ? "" : "; ",
                             report::listed(check_names(violated)));
     }
-    return {fix.name, fix.change, outcome, detail, fix.scope, warns, fix.advice};
+    return {fix.name, fix.change, outcome, detail, fix.scope, warns, fix.advice, fix.price};
   }
 
   bool follows(report::Excuse limit) const { return diagnosis_.is(limit); }
@@ -431,6 +467,11 @@ class FixTrial {
   static constexpr std::uint64_t kMinViolations = 6, kEnoughViolations = 12, kMaxSeeds = 500;
   static constexpr std::uint64_t kEventsPerFix = 2'000'000;  // Limits the seeds of long runs.
   using Verdict = std::pair<FixOutcome, std::string>;        // The outcome and its detail.
+
+  std::uint64_t grants_without_faults(Scenario scenario) const {
+    scenario.faults.clear();
+    return simulated::SimRun(scenario).run(seed_).grants;
+  }
 
   // Runs further seeds without a fix, to learn how often the violation occurs. Any change shifts
   // the timing and can hide a race by chance, so a fix must pass all these seeds. Only the first
@@ -465,10 +506,9 @@ class FixTrial {
         after.grants < before_.grants
             ? fmt::format("acquisitions drop from {} to {}", before_.grants, after.grants)
             : "";
-    if (!fewer.empty() && became_unavailable(run.history())) {
-      return {FixOutcome::blocks_lock, fewer};
-    }
-    if (!gap.empty()) return {FixOutcome::inconclusive, gap};
+    const bool refuses = !fewer.empty() && became_unavailable(run.history());
+    if (refuses && !fix.may_refuse) return {FixOutcome::blocks_lock, fewer};
+    if (!gap.empty() && !refuses) return {FixOutcome::inconclusive, gap};
 
     // With a library's lock, the fix may remove the delay that made the clients contend, so that
     // the check is no longer checked. Then accept that key-lost now holds, which needs no
@@ -477,7 +517,7 @@ class FixTrial {
     const bool now_backed =
         !run.history().setup.all_claim(&history::LockClaims::records_requests) && fewer.empty() &&
         before_[kBacked].state == State::violated && after[kBacked].state == State::held;
-    if (after[check_].state == State::not_checked && !now_backed) {
+    if (after[check_].state == State::not_checked && !now_backed && !refuses) {
       return {FixOutcome::inconclusive, "the property is not checked: " + after[check_].why};
     }
 
@@ -504,7 +544,8 @@ class FixTrial {
     // Mention a drop in acquisitions, but do not count those that overlapped with another holder.
     const std::size_t overlaps = std::max(before_[check::Check::mutual_exclusion].findings.size(),
                                           before_[check::Check::lease_exclusion].findings.size());
-    return {FixOutcome::prevents, after.grants + overlaps < before_.grants ? fewer : ""};
+    return {FixOutcome::prevents,
+            !refuses && after.grants + overlaps < before_.grants ? fewer : ""};
   }
 
   bool adds_fencing(const Scenario& fixed) const {
@@ -513,7 +554,8 @@ class FixTrial {
 
   // Tries to defeat a fix that has passed so far, with other seeds and shifted faults. Returns
   // `passed` if the fix survives.
-  Verdict challenge(const Scenario& fixed, Verdict passed) const {
+  Verdict challenge(const Fix& fix, Verdict passed) const {
+    const Scenario& fixed = fix.scenario;
     // A fault that loses the lock's key can also lose the counter of the fencing tokens. Replays
     // may not show that, because they start with a fresh counter.
     using enum report::Excuse;
@@ -541,7 +583,7 @@ class FixTrial {
                                                   ? fmt::format("it returns with seed {}", seed)
                                                   : "it returns if " + shift};
           if (is_original && seed == seed_) defeat = {FixOutcome::still_violated, ""};
-        } else if (is_original && result.grants == 0 && before_.grants > 0) {
+        } else if (is_original && !fix.may_refuse && result.grants == 0 && before_.grants > 0) {
           defeat = {FixOutcome::blocks_lock, "with another seed, nobody gets the lock"};
         }
 
@@ -691,7 +733,10 @@ std::vector<report::TestedFix> test_fixes(const Scenario& scenario, std::uint64_
   FixTrial trial(scenario, seed, check);
   std::vector<report::TestedFix> results;
   std::vector<Fix> fixes = applicable_fixes(scenario);
-  if (trial.follows(report::Excuse::outage)) add_fix(scenario, kStopOnLoss, fixes);
+  const bool may_notice_loss = trial.follows(report::Excuse::outage) ||
+                               trial.follows(report::Excuse::long_work) ||
+                               trial.follows(report::Excuse::watchdog_gives_up);
+  if (may_notice_loss) add_fix(scenario, kStopOnLoss, fixes);
   while (results.size() < fixes.size()) {
     const auto test = [&] { results.push_back(trial.test(std::move(fixes[results.size()]))); };
     if (!util::run_unless(should_stop, test)) break;
@@ -720,12 +765,11 @@ void advise(const Scenario& scenario, const std::vector<report::TestedFix>& fixe
   const auto usual = std::ranges::find(fixes, usual_name, &report::TestedFix::name);
   const bool is_tested = usual != fixes.end();
   const bool asks_for_fencing = usual_name == usual_fix(report::Excuse::pause);
-  if (usual_name.empty() || (asks_for_fencing && is_tested && works(*usual))) return;
 
-  // Prefer a fix without side effects, then the usual one, and then one on the same servers.
+  // Prefer a fix without side effects, then one that leaves no harm, and then the smallest.
   const auto best = std::ranges::min_element(fixes, {}, [&](const report::TestedFix& fix) {
-    return std::tuple(!works(fix), fix.violates_another, !fix.name.starts_with(usual_name),
-                      fix.scope, fix.outcome);
+    return std::tuple(!works(fix), fix.violates_another, fix.scope == report::FixScope::deployment,
+                      fix.outcome, fix.scope);
   });
   const bool is_fenced = !scenario.guarded.empty() &&
                          std::ranges::all_of(scenario.guarded, &model::GuardedSpec::fencing);
@@ -740,9 +784,7 @@ void advise(const Scenario& scenario, const std::vector<report::TestedFix>& fixe
                                            : best->detail;
     remedy =
         fmt::format("{} ({}){}{}.", best->advice, best->change, rest.empty() ? "" : "; ", rest);
-    if (best->scope == report::FixScope::deployment && !finding.is(report::Excuse::failover)) {
-      remedy += " That does not help if the fault hits a majority of them.";
-    }
+    if (!best->price.empty()) remedy += " The price: " + best->price + ".";
   } else if (asks_for_fencing && is_fenced && is_intact) {
     remedy =
         "Fencing already protects this data. Make sure that all other work under the lock checks "

@@ -21,12 +21,14 @@ struct Fix {
   // If set, the fix can help only in a run with an event for which this returns true. In other
   // runs, the fix merely shifts the timing.
   bool (*acts_on)(const history::Event&) = nullptr;
-  std::string advice = {};  // As in report::TestedFix.
+  std::string advice = {}, price = {};  // As in report::TestedFix.
+  bool may_refuse = false;              // Its price is that acquires fail during some faults.
 };
 
-// Returns the fixes that the scenario supports and does not use yet, out of: fencing, watchdog,
-// longer TTL, WAIT, AOF always, restart delay, drift allowance and Redlock. The selection depends
-// on the servers, the lock and the guarded resources, but not on the faults.
+// Returns the fixes that the scenario supports and does not use yet, out of: renewing after an
+// error, stopping on a loss, fencing, watchdog, longer TTL, WAIT, AOF always, restart delay, drift
+// allowance and Redlock. The selection depends on the servers, the lock and the guarded resources,
+// but not on the faults.
 std::vector<Fix> applicable_fixes(const model::Scenario& scenario);
 
 // Tests each of applicable_fixes(scenario), in that order, against the violation of `check` that
@@ -40,8 +42,9 @@ std::vector<report::TestedFix> test_fixes(
     const model::Scenario& scenario, std::uint64_t seed, check::Check check,
     const std::function<bool()>& should_stop = [] { return false; });
 
-// Replaces the usual remedy of the run's design limit, so that it agrees with the tested `fixes`
-// and with the protection that the scenario already has. The run must have its labels.
+// Replaces the usual remedy of the run's design limit by the smallest of the tested `fixes` that
+// works, with its price, or adapts it to the protection that the scenario already has. The run must
+// have its labels.
 void advise(const model::Scenario& scenario, const std::vector<report::TestedFix>& fixes,
             report::ViolationRun& run);
 

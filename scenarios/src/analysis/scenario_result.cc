@@ -122,7 +122,11 @@ report::ScenarioResult simulated_result(const model::Scenario& scenario, const R
     }
   }
 
-  if (plan.trace && !stop) {
+  // A safe scenario gets a page too, unless its runs are too long to draw.
+  constexpr std::uint64_t kMostEvents = 100'000;
+  const bool is_safe = result.met && result.violations.empty() && result.checked > 0 &&
+                       result.kernel_events / result.runs <= kMostEvents;
+  if ((plan.trace || is_safe) && !stop) {
     const auto known =
         std::ranges::find(result.violations, plan.first_seed, &report::ViolationRun::seed);
     result.traces = {as_trace(known == result.violations.end() ? record(plan.first_seed) : *known)};

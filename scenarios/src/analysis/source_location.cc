@@ -1,10 +1,12 @@
 #include "scenarios/src/analysis/source_location.h"
 
+#include <fmt/format.h>
 #include <re2/re2.h>
 
 #include <algorithm>
 #include <array>
 #include <boost/algorithm/string/predicate.hpp>
+#include <filesystem>
 #include <iterator>
 #include <ranges>
 
@@ -163,25 +165,30 @@ report::SourceLocation locate_command(const model::Scenario& scenario,
 }  // namespace
 
 void locate_source(const model::Scenario& scenario, report::ViolationRun& run) {
-  report::FaultyCommand& command = run.explanation.command;
-  if (run.labels.empty() || run.labels.front().label == report::Label::design_limit) return;
-  if (scenario.application) return show_collision(scenario, run);
-  run.location = locate_command(scenario, run, command);
-
-  if (run.location.is_background) {
-    command.text = command.background_text;
-    const check::Finding& finding = run.explanation.finding;
-    if (finding.is(check::Cause::extended_by_non_owner) &&
-        finding.call == check::LockCall::acquire && scenario.lock.options.watchdog) {
-      run.labels.front().remedy += " Start the watchdog only after the acquire has succeeded.";
-    }
+  if (run.labels.empty()) return;
+  if (scenario.application) {
+    if (run.labels.front().label != report::Label::design_limit) show_collision(scenario, run);
+    return;
   }
 
-  for (report::FaultyCommand::Fact& fact : command.facts) {
-    report::FaultyCommand other;
-    other.message = fact.message;
-    const report::SourceLocation place = locate_command(scenario, run, other);
-    if (!place.stack.empty()) fact.text += " (" + place.stack[place.chosen].text() + ")";
+  run.location = locate_command(scenario, run, run.explanation.command);
+  const check::Finding& finding = run.explanation.finding;
+  if (run.location.is_background && finding.is(check::Cause::extended_by_non_owner) &&
+      finding.call == check::LockCall::acquire && scenario.lock.options.watchdog) {
+    run.labels.front().remedy += " Start the watchdog only after the acquire has succeeded.";
+  }
+
+  // Each line costs a replay, which only a bug is worth.
+  if (std::ranges::count(run.labels, report::Label::bug, &report::LabelledCause::label) == 0)
+    return;
+  for (report::Transcript::Row& row : run.explanation.transcript.rows) {
+    const report::SourceLocation place =
+        locate_command(scenario, run, {.message = row.message, .is_in_call = row.is_in_call});
+    if (place.stack.empty()) continue;
+    const Frame& frame = place.stack[place.chosen];
+    row.line =
+        fmt::format("{}:{}", std::filesystem::path(frame.file).filename().string(), frame.line);
+    if (row.is_faulty && place.is_background) row.line += ", in another thread or task";
   }
 }
 

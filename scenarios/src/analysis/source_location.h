@@ -12,7 +12,8 @@
 namespace holdfast::analysis {
 
 // Sets run.location if the run's first label is a bug or weakness of a driver that reports stacks.
-// The run must be a simulation of `scenario`. Costs up to three partial replays.
+// The run must be a simulation of `scenario`. For a bug, also sets the lines of the transcript.
+// Each line costs one partial replay.
 // For an application, run.location lists the steps of the requests that collided. Each step's
 // source line costs two partial replays.
 void locate_source(const model::Scenario& scenario, report::ViolationRun& run);

@@ -1,5 +1,7 @@
 #include "scenarios/src/analysis/stack_frames.h"
 
+#include <re2/re2.h>
+
 #include <algorithm>
 #include <array>
 #include <boost/algorithm/string/replace.hpp>
@@ -56,6 +58,21 @@ void add_excerpt(const Frame& frame, report::SourceLocation& location) {
   }
 }
 
+// Returns the index of the user's innermost frame. If that is in the driver, which may only call an
+// installed lock, prefers a frame of that lock. Other packages, such as a cache, only pass commands
+// on.
+std::size_t choose_frame(const Frames& frames, const model::DriverSpec& driver) {
+  static const RE2 names_a_lock("(?i)(^|[^bc])lock|mutex|semaphore|lease|elect|leader");
+  auto chosen = std::ranges::find_if(frames, is_users);
+  if (chosen == frames.end()) return 0;
+  if (chosen->file == driver.file) {
+    chosen = std::find_if(frames.begin(), chosen, [](const Frame& frame) {
+      return RE2::PartialMatch(short_path(frame.file) + " " + frame.function, names_a_lock);
+    });
+  }
+  return static_cast<std::size_t>(chosen - frames.begin());
+}
+
 }  // namespace
 
 std::string short_path(const std::string& file) {
@@ -97,10 +114,9 @@ report::SourceLocation describe_location(Frames frames, const model::DriverSpec&
       3;  // These, the chosen frame and its caller make a short stack.
   if (frames.empty()) return {};
   for (Frame& frame : frames) frame.file = with_source_root(frame.file, driver);
-  const auto users = std::ranges::find_if(frames, is_users);
-  const auto chosen = users == frames.end() ? 0 : static_cast<std::size_t>(users - frames.begin());
+  const std::size_t chosen = choose_frame(frames, driver);
 
-  report::SourceLocation location{.is_users = users != frames.end()};
+  report::SourceLocation location{.is_users = is_users(frames[chosen])};
   add_excerpt(frames[chosen], location);
   for (std::size_t i = 0; i < frames.size(); ++i) {
     if (i == chosen) location.chosen = location.stack.size();

@@ -23,8 +23,8 @@ std::string with_source_root(const std::string& file, const model::DriverSpec& d
 // Returns the text of the frame's line, or "" if its file cannot be read.
 std::string source_line(const report::Frame& frame);
 
-// Builds the location to report. It shows the user's innermost frame or, if there is none, the
-// innermost frame of the lock library.
+// Builds the location to report. It shows the innermost frame of the lock's own code, which may be
+// the user's or an installed package.
 report::SourceLocation describe_location(Frames frames, const model::DriverSpec& driver);
 
 }  // namespace holdfast::analysis

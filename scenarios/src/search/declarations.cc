@@ -46,11 +46,7 @@ std::vector<Unchecked> list_unchecked(const Subject& subject) {
 }
 
 std::string fitting_shape(const model::Scenario& found, const Example& bug) {
-  // Behaviour that the author intended would also show without a fault or an exception.
-  if (found.lock.is_built_in() || found.application || !bug.finding.needs_no_fault ||
-      std::ranges::any_of(all_steps(found), &model::Step::throws)) {
-    return "";
-  }
+  if (found.lock.is_built_in() || found.application) return "";
 
   model::Scenario separate = found;
   bool shares_process = false;
@@ -64,10 +60,15 @@ std::string fitting_shape(const model::Scenario& found, const Example& bug) {
   const check::Finding& finding = bug.finding;
   const bool crosses_processes =
       finding.second_actor != 0 && process(finding.first_actor) != process(finding.second_actor);
-  if (shares_process && !crosses_processes && !has_any_bug(separate, bug.seed)) {
-    return R"(If the lock need only exclude other processes, set "owner": "process" in "lock".)";
+  if (shares_process && !has_any_bug(separate, bug.seed)) {
+    return std::string(crosses_processes ? "If each of your processes has only one caller"
+                                         : "If the lock need only exclude other processes") +
+           R"(, set "owner": "process" in "lock".)";
   }
 
+  // A key that the author meant to leave would also stay without a fault or an exception.
+  if (!finding.needs_no_fault || std::ranges::any_of(all_steps(found), &model::Step::throws))
+    return "";
   model::Scenario expiring = found;
   expiring.lock.is_left_to_expire = true;
   if (bug.finding.is(report::Cause::key_left_behind) && !has_any_bug(expiring, bug.seed)) {

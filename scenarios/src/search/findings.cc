@@ -83,37 +83,6 @@ void search_for_side_effects(const Subject& subject, const Subject& fixed,
   fix.detail += fmt::format("; but it brings the bug {}", *added.begin());
 }
 
-// Tests a fix that adds masters: replays the finding with its key-destroying faults copied to each
-// added master. A short random search would rarely hit a quorum of them during one lease. Updates
-// `fix` if the violation returns.
-void repeat_on_added_masters(const Scenario& found, const ExplainedExample& example,
-                             report::TestedFix& fix) {
-  // Independent masters have no failover to repeat.
-  if (example.finding.is(report::Excuse::failover)) return;
-
-  for (analysis::Fix& changed : analysis::applicable_fixes(found)) {
-    const std::vector<std::string>& nodes = changed.scenario.lock.nodes;
-    if (changed.name != fix.name || nodes == found.lock.nodes) continue;
-
-    for (const model::FaultSpec& fault : found.faults) {
-      const bool loses_keys =
-          fault.is<model::Evict, model::Flush, model::ClockChange, model::Crash, model::Restart>();
-      if (!loses_keys || fault.target != nodes.front()) continue;
-      for (std::size_t i = 1; i < nodes.size(); ++i) {
-        changed.scenario.faults.emplace_back(fault).target = nodes[i];
-      }
-    }
-
-    const auto recurs = [&](const history::History&, const check::CheckResult& result) {
-      return result[example.finding.check].state == check::State::violated;
-    };
-    if (!engine::find_seed(changed.scenario, {example.seed, kSeedsPerFinding}, recurs)) continue;
-    fix.outcome = report::FixOutcome::moves_window;
-    fix.detail = "it returns if the same faults also hit the added masters";
-    return;
-  }
-}
-
 // Tests each fix on the finding itself, and then tries to defeat those that prevent it.
 void add_tested_fixes(const Subject& subject, const Scenario& found, const SearchOptions& options,
                       ExplainedExample& example) {
@@ -122,11 +91,7 @@ void add_tested_fixes(const Subject& subject, const Scenario& found, const Searc
 
   for (analysis::Fix& fix : analysis::applicable_fixes(subject.scenario)) {
     const auto tested = std::ranges::find(example.fixes, fix.name, &report::TestedFix::name);
-    if (tested == example.fixes.end()) continue;
-    if (tested->outcome == report::FixOutcome::inconclusive) {
-      repeat_on_added_masters(found, example, *tested);
-    }
-    if (tested->outcome != report::FixOutcome::prevents) continue;
+    if (tested == example.fixes.end() || tested->outcome != report::FixOutcome::prevents) continue;
 
     // The searches below overwrite `detail`, so save any warning in it.
     const std::string warning = tested->violates_another ? "; " + tested->detail : "";
@@ -136,9 +101,6 @@ void add_tested_fixes(const Subject& subject, const Scenario& found, const Searc
                         .wait_per_call = subject.wait_per_call,
                         .aborts_on_loss = subject.aborts_on_loss};
     search_again(fixed, found, example.finding, options, *tested);
-    if (tested->outcome != report::FixOutcome::moves_window) {
-      repeat_on_added_masters(found, example, *tested);
-    }
     tested->detail += warning;
     if (tested->outcome == report::FixOutcome::prevents && !tested->violates_another) {
       search_for_side_effects(subject, fixed, options, *tested);

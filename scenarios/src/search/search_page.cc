@@ -26,6 +26,7 @@ report::Html finding_card(const ExplainedExample& example, const std::string& fi
                        {"reason", mistake.markup.empty() ? cause.reason + " " + cause.remedy : ""},
                        {"remedy", mistake.markup.empty() ? "" : cause.remedy},
                        {"needs", needs_text(example)},
+                       {"transcript", report::transcript_items(example.run.explanation)},
                        {"fixes", fixes_text(example)},
                        {"live", example.live},
                        {"accepted", example.accepted},

@@ -104,6 +104,12 @@ std::string render_live_results(const Table& table, const std::string& of_file) 
   return text.empty() ? "" : "\n" + paragraph("The evidence" + of_file + " on real Redis:") + text;
 }
 
+// Returns true for a weakness that most correct locks have. Of 17 published libraries, 14 had the
+// first, and 9 the second. No other weakness was in more than 5.
+bool is_common(const check::Finding& weakness) {
+  return weakness.is(report::Excuse::no_timeout, report::Cause::unchecked_validity);
+}
+
 // States in one sentence what the search covered, and adds the caveats.
 std::string brief_coverage(const SearchResult& result) {
   const std::size_t sites = Tried(result).sites.size();
@@ -179,9 +185,13 @@ std::string render_overview(const Exploration& search, bool is_verbose) {
     } else if (finding.cause >= report::Cause::breaks_after && example.is_explained) {
       text += paragraph(fmt::format("Weakness {}: {}. It needs: {}.", finding.title(),
                                     example.run.explanation.summary.headline, needs_text(example)));
-    } else {
+    } else if (!is_common(finding)) {
       text += paragraph(fmt::format("{} {}: {}", report::capitalized(name(finding.label())),
                                     finding.title(), finding.reason()));
+      for (const auto& [part, line] : report::location_rows(example.run.location)) {
+        if (part != "stack" && !part.empty()) text += row(part, line);
+      }
+      text += row("remedy", example.labelled().remedy);
     }
   }
   limits.erase(std::ranges::unique(limits).begin(), limits.end());
@@ -207,21 +217,20 @@ std::string render_finding(const ExplainedExample& example) {
   if (!others.empty()) {
     text += row("", "The same command also shows " + report::listed(others) + ".");
   }
-  if (example.finding.cause == report::Cause::none && example.finding.is_bug() &&
-      !example.run.explanation.command.text.empty()) {
-    text += row("", "The cause is not known. These commands came last before the harm.");
+  if (example.finding.is(report::Cause::none) && example.is_explained && example.finding.is_bug()) {
+    text += row("", "No cause is proven. Compare the run with the lock's code.");
   }
 
   for (const auto& [part, line] : report::location_rows(example.run.location)) {
     text += row(part, line, part.empty() ? SIZE_MAX : kWidth);  // Source code is not wrapped.
   }
-  if (!example.finding.is_limit()) {
-    text += row("command", example.run.explanation.command.text) +
-            row("script", example.run.explanation.command.script);
-    for (const auto& fact : example.run.explanation.command.facts) {
-      text += row(fact.label, fact.text);
-    }
+  const report::Explanation& why = example.run.explanation;
+  if (!example.finding.is_limit() && !why.transcript.rows.empty()) {
+    text += "  run\n";
+    for (const std::string& line : report::transcript_lines(why.transcript, kWidth - 4))
+      text += "    " + line + "\n";
   }
+  text += row("script", why.command.script);
 
   return text + replay_rows(example) + row("remedy", cause.remedy) + row("", fixes_text(example)) +
          row("setting", example.if_intended);

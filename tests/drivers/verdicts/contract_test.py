@@ -180,7 +180,7 @@ class Search(unittest.TestCase):
         self.assert_bug(search(saved("no-ttl-short-timeout"), ""), "key-without-ttl")
 
     def test_write_that_removed_the_ttl_is_blamed(self):
-        self.assert_bug(search(saved("renewal-drops-ttl"), ""), "key-without-ttl-in-renewal", "renewal sent EVAL")
+        self.assert_bug(search(saved("renewal-drops-ttl"), ""), "key-without-ttl-in-renewal", "A: renew job > 3.001 s script")
 
     def test_contender_may_remove_an_expired_entry(self):
         result = run(lock("two_sorted_sets"), clients={"A": works("3s"), "B": turn("1s")})
@@ -200,7 +200,7 @@ class Search(unittest.TestCase):
 
     def test_extend_does_not_restart_a_watchdog_that_gave_up(self):  # python-redis-lock 4.0.0
         result = run(lock("lock_service", watchdog=True, variant="renews-until-gone"),
-                     clients={"A": works("1500ms", EXTEND, {"work": "4s"}), "B": turn("3s")},
+                     clients={"A": works("1500ms", EXTEND, {"work": "310s"}), "B": turn("3s")},
                      faults=[{"error": "n1", "client": "A", "text": "OOM", "at": "400ms", "for": "200ms"}])
         self.assertEqual(result.bugs, {"not-renewed"}, result.text)
 

@@ -76,8 +76,8 @@ class Identity(Case):
 class Facts(Case):
     def test_call_that_sent_nothing_shows_the_earlier_failure(self):
         scenario = {"clients": {"A": works("3s") + turn("6s", "0s"), "B": turn("1s", "0s")}}
-        self.assert_label(run(lock("busy-after-failed-release"), **scenario), "progress", r"At 3\.\d+ s A's release",
-                          "sent no command for the lock, so state in its process", r"home_made.py:\d+ in delete", "Last changed at 2")
+        self.assert_label(run(lock("busy-after-failed-release"), **scenario), "progress",
+                          r"A: release job -> failed 3.001 s script [^(]*\(home_made.py:\d+\) 9.001 s A: acquire job -> failed Page")
         self.assert_no_bug(run(lock(""), **scenario))
 
     def test_error_that_is_taken_for_success_has_its_own_cause(self):
@@ -90,7 +90,7 @@ class Facts(Case):
 
     def test_command_of_a_background_thread_is_not_blamed_on_the_call(self):
         result = search(lock("early-watchdog", watchdog=True), "crash")
-        self.assertRegex(result.text, "a background thread or task of . sent PEXPIRE.* Start the watchdog only after")
+        self.assertRegex(result.text, r"> [\d.]+ s PEXPIRE .* in another thread.* Start the watchdog only after")
 
     def test_command_after_the_harm_is_not_its_cause(self):
         result = run(lock("ignores-failed-renewals", watchdog=True), clients={"A": works("9s"), "B": turn("1s")},

@@ -104,7 +104,7 @@ class Case(unittest.TestCase):
 
 class Excuses(Case):
     def test_lock_must_work_without_a_minority(self):  # redlock-rb 2.0.1
-        self.assert_separates("error-fails-attempt", "progress", "a fault affected only n3",
+        self.assert_separates("error-fails-attempt", "progress", "crash n3.* A: acquire job -> failed .* n1 and n2: SET",
                               servers=THREE_MASTERS, clients={"A": turn() + turn("15s", "0s")},
                               faults=[{"crash": "n3", "at": "2s"}])
 
@@ -176,7 +176,7 @@ class Renewals(Case):
         self.assertEqual(run(flawed(), clients=clients).labels, {"long-work"})
 
     def test_delete_is_put_down_to_the_extend(self):  # redsync 4.12.0
-        self.assert_separates("extend-deletes-after-error", "deleted-by-owner-in-renewal", "A's extend sent",
+        self.assert_separates("extend-deletes-after-error", "deleted-by-owner-in-renewal", "A: extend job.* > 1.00. s n2: script",
                               "Never delete the key in a renewal", servers=THREE_MASTERS,
                               clients={"A": turn("0s", "0s", self.EXTENDS), "B": turn("500ms")},
                               faults=[{"crash": "n3", "at": "700ms"}])
@@ -215,7 +215,7 @@ class Findings(Case):
         self.assert_label(run(flawed(cool_down=60.0), **scenario), "slow-recovery", "it got the lock at 61")
 
     def test_stall_quotes_the_error(self):  # aioredlock 0.7.0
-        self.assert_separates("loads-script-once", "progress", "sent EVALSHA.*replied NOSCRIPT",
+        self.assert_separates("loads-script-once", "progress", "script job -> NOSCRIPT",
                               clients={"A": turn() + turn("300s")}, until="320s",
                               faults=[{"restart": "n1", "at": "1s"}])
 
@@ -303,7 +303,7 @@ class Timings(Case):
         result = run(plain(wait="once", breaks=True) | {"ttl": "1h"}, until="5h",
                      clients={"A": self.waiter(wait="4h", retry="144s"), "B": self.waiter(wait="4h", retry="144s")})
         self.assertIn("progress", result.bugs, result.text)
-        self.assertIn("its acquire failed with: ValueError: the pool is closed", result.text)
+        self.assertIn("-> failed: ValueError: the pool is closed", result.text)
 
 
 class Servers(Case):

@@ -168,7 +168,7 @@ describe("HTML reports", () => {
   it("Sentinels have lanes only if they are among the causes", async () => {
     await visit("topologies/sentinel-zombie-master-sim-seed-1.html", async (page) => {
       assert.equal((await texts(page, ".name small")).filter((text) => text === "Sentinel").length, 3);
-      assert.deepEqual(await texts(page, ".partition b"), Array(3).fill("A partitioned"));
+      assert.deepEqual(await texts(page, ".partition b"), Array(3).fill("cut off from A"));
     });
     await visit(FAILOVER, async (page) => assert.ok(!(await texts(page, ".name small")).includes("Sentinel")));
   });
@@ -179,7 +179,7 @@ describe("HTML reports", () => {
 
     it(`a search leads with its bug, and folds the rest (${width} pixels)`, () => visit(SEARCH, async (page) => {
       assert.deepEqual(await texts(page, "details[open] > summary b"), ["deleted-by-non-owner causes two holders"]);
-      assert.match((await texts(page, "details"))[0], /release sent DEL/);
+      assert.match((await texts(page, "details"))[0], /A: release job.*DEL job -> 1; deleted/s);
       await page.click("#limits > summary");
       assert.ok((await texts(page, "#limits .finding")).length > 3);
       await page.click("#coverage > summary");
@@ -200,7 +200,7 @@ describe("HTML reports", () => {
     it(`a failover shows Sentinel's decision and a brief holder (${width} pixels)`, () => visit("brief/brief-sim-seed-1.html", async (page) => {
       assert.deepEqual(await texts(page, ".name[title^=Sentinels] + .lane b"), ["announce n1r as master"]);
       assert.ok((await box(page, ".c2 .section")).width >= 10);
-      assert.doesNotMatch(await page.innerText("#commands"), /redis\.call/);
+      assert.equal(await page.locator("#run").count(), 0);
       await assertFits(page);
     }, options));
   }
@@ -212,6 +212,9 @@ describe("HTML reports", () => {
 
   it("a split brain is told in words, and hides its heartbeats", () => visit(SPLIT, async (page) => {
     assert.match(await page.innerText(".story"), /same time.*split cut A off from n3.*What to do.*Holdfast \d.*not tried/s);
+    assert.deepEqual((await texts(page, ".name:is(.side, .client, .server) b")).slice(1),
+      ["side 1", "A", "n1", "n2", "side 2", "B", "n3", "n4", "n5"]);
+    assert.equal(await page.locator(".role-bar.master").count(), 2);
     assert.doesNotMatch((await texts(page, ".arrows > a")).join(), /PING|ROLE|SUBSCRIBE/);
   }));
 
@@ -301,6 +304,7 @@ describe("HTML reports", () => {
   });
 
   it("events can be filtered, and an anchor reveals a hidden event", () => visit(PAUSE, async (page) => {
+    await page.click("#events > summary");
     await page.selectOption("#filter select", { label: "B" });
     await page.fill("[type=search]", "ACQUIRE_returned");
     assert.deepEqual(await texts(page, "#events td:nth-child(3)"), ["B"]);
@@ -326,7 +330,7 @@ describe("HTML reports", () => {
 
   it("a later run removes a trace", () => {
     fs.cpSync("run", "again", { recursive: true });
-    holdfast("run slow-reply --seeds 1 --out again");
+    holdfast("run gc-pause --seeds 1 --out again");
     assert.deepEqual(fs.readdirSync("again").filter((file) => file.includes("trace")), []);
   });
 });

@@ -8,11 +8,12 @@ verdict: violated in 1,000 of 1,000
 sim, seed 7: At 1.000 s two clients held jobs/42: A (since 0.000 s) and B (since 1.000 s); overlap 1 s
 also lease-exclusion: At 1.000 s two clients had a valid lease on jobs/42: A (since 0.000 s) and B (since 1.000 s); overlap 1 s
 also key-lost: From 1.000 s until 2.000 s A believed that it held jobs/42, but n1, the current master, did not hold its key
-also non-owner-write: At 1.000 s B overwrote the key jobs/42 on n1, owned by A since 0.000 s; B then acquired the lock while A was still in its critical section
+also non-owner-write: At 1.000 s B overwrote the key jobs/42 on n1, owned by A since 0.000 s
   1. 0.000 s: A acquired jobs/42
   2. 1.000 s: B overwrote A&#39;s key on n1
   3. 1.000 s: B acquired jobs/42 while A was still in its critical section
-key: Last changed at 1.000 s on n1: jobs/42 = b1 until 11.000 s by B
+  0.000 s  A: acquire jobs/42 -&gt; ok
+  1.000 s  B: acquire jobs/42 -&gt; ok
 replay: holdfast run scenarios/catalogue/two-holders.json --seed 7
 </system-out>
     </testcase>

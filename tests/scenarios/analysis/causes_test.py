@@ -79,6 +79,11 @@ EXAMPLES = {
     "deleted-by-non-owner": "bare-del",
     "extended-by-non-owner": "get-then-expire-race",
     "key-without-ttl": "setnx-expire-crash",
+    "reused-old-key": scenario(
+        lock=driver("verdicts/locks/hard_to_explain.py", design="reuses_old_key"),
+        clients={"A": section("1s", wait="0s") + section("1500ms", "200ms", "0s"), "B": section("1s", "2200ms", "0s")},
+        faults=[{"error": "n1", "text": "MISCONF", "writes_only": True, "at": "900ms", "for": "200ms"}],
+    ),
     "short-ttl": scenario(
         {"acquire": [{"send": SET[:-1] + ["$lease_s"], "expect": "OK"}]}, "1s", [OTHER_CLOCK]
     ),

@@ -78,22 +78,22 @@ TEST_F(Explanations, ClockStepInflatesUptime) {
 
 TEST_F(Explanations, EachViolatedInvariantHasDecisiveStep) {
   explain("explanations/late-bare-delete", {});
-  EXPECT_TRUE(says("A deleted B's key on n1"));
-  EXPECT_TRUE(says("C then acquired the lock while B was still in its critical section"));
+  EXPECT_TRUE(says("> 2.504 s    DEL job -> 1; deleted B's key"));
   EXPECT_EQ(run_.explanation.also.size(), 4U);
   for (const auto& also : run_.explanation.also) EXPECT_NE(also.cause.text, "");
 }
 
 TEST_F(Explanations, ReleaseThatDeletesNothingIsNotAnExpiry) {
   explain("explanations/serialized-owner", {});
-  EXPECT_TRUE(says("n1 ran A's release, which deleted nothing"));
+  EXPECT_TRUE(says("A: release job -> failed"));
+  EXPECT_FALSE(says("deleted"));
   EXPECT_FALSE(says("already_expired"));
   EXPECT_FALSE(says("twice"));
 }
 
 TEST_F(Explanations, DelayedRenewalIsNotReportedAsTheRelease) {
   explain("explanations/renewal-after-release-call", {});
-  EXPECT_TRUE(says("n1 ran A's delayed renewal"));
+  EXPECT_TRUE(says("n1 runs the PEXPIRE that A sent at 1.001 s"));
   EXPECT_FALSE(says("release, which changed"));
 }
 
@@ -109,21 +109,45 @@ TEST_F(Explanations, ClockOffsetIsNotBlamedForSetWithoutNx) {
   explain(
       "explanations/timestamp-clock-ahead",
       {{"/lock/protocol/acquire", R"([{"send": ["SET", "$key", "$token", "PX", "$lease_ms"]}])"}});
-  EXPECT_TRUE(says("B overwrote A's key"));
-  EXPECT_FALSE(says("offset"));
+  EXPECT_TRUE(says("-> OK; overwrote A's key"));
+  EXPECT_EQ(run_.explanation.finding.cause, Cause::overwritten_by_non_owner);
   EXPECT_FALSE(says("clock was ahead"));
 }
 
 TEST_F(Explanations, NamesAcquireThatRanTwice) {
   for (const char* name : {"verdicts/acquire-runs-twice", "verdicts/acquire-twice-after-reset"}) {
     explain(name, {});
-    EXPECT_TRUE(says("A's acquire ran twice on n1"));
+    EXPECT_EQ(run_.explanation.finding.cause, Cause::acquire_ran_twice);
   }
 }
 
 TEST_F(Explanations, NamesWaiterThatExtendsTheBlockingKey) {
   explain("explanations/waiter-extends-key", {});
-  EXPECT_TRUE(says("B changed the TTL of A's key on n1"));
+  EXPECT_TRUE(says("PEXPIRE job 2000 -> 1]; A's key expires at 6.819 s (24 times"));
+}
+
+TEST_F(Explanations, BugWithoutACauseMarksNoCommand) {
+  explain("explanations/serialized-owner", {});
+  ASSERT_TRUE(run_.explanation.finding.is(Cause::none));
+  EXPECT_TRUE(
+      std::ranges::none_of(run_.explanation.transcript.rows, &report::Transcript::Row::is_faulty));
+}
+
+TEST_F(Explanations, LongRunFitsOnOneScreenAndKeepsItsFaultyCommand) {
+  explain(model::parse_text(
+      R"({ "servers": { "n1": {} },
+    "lock": { "protocol": "bare-del", "ttl": "1s", "retry": "100ms" },
+    "clients": {
+      "A": [ { "repeat": 100, "steps": [ { "acquire": "k" }, { "release": "k" } ] },
+             { "acquire": "k" }, { "work": "2s" }, { "release": "k" } ],
+      "B": [ { "sleep": "1s" }, { "acquire": "k", "wait": "5s" }, { "work": "2s" },
+             { "release": "k" } ] } })",
+      "long.json"));
+  const auto rows = report::explain(run_.history, run_.check_result, check::Check::non_owner_write)
+                        .transcript.rows;
+  EXPECT_LE(rows.size(), 45U);
+  EXPECT_EQ(std::ranges::count(rows, "... (rows are left out)", &report::Transcript::Row::text), 1);
+  EXPECT_EQ(std::ranges::count(rows, true, &report::Transcript::Row::is_faulty), 1);
 }
 
 TEST_F(Explanations, NamesTtlAboveLease) {
@@ -143,15 +167,15 @@ TEST_F(Explanations, ShowsErrorReplyToRenewal) {
           {{"/lock/protocol/renew", R"([{"send": ["PEXPIRE", "$key", "$key"]}])"},
            {"/lock/protocol/every", R"("100ms")"}});
   EXPECT_TRUE(says("ERR value is not an integer"));
-  EXPECT_TRUE(says("A's key expired"));
+  EXPECT_TRUE(says("n1: A's key for job expires"));
 }
 
 TEST_F(Explanations, ShowsTheDeleteAfterTheCheckAndNamesTheTrigger) {
   explain_catalogue("basics/get-then-del-race");
   EXPECT_EQ(run_.explanation.command.id, "release DEL");
-  EXPECT_TRUE(says("A's release sent GET jobs/42; n1 replied "));
-  EXPECT_TRUE(says("A's release sent DEL jobs/42; n1 deleted B's key and replied 1"));
-  EXPECT_TRUE(says(" after its release sends GET jobs/42)"));
+  EXPECT_TRUE(says("A: release jobs/42\n     5.004 s    GET jobs/42 -> "));
+  EXPECT_TRUE(says("> 15.005 s    DEL jobs/42 -> 1; deleted B's key"));
+  EXPECT_TRUE(says(" after its release sends GET jobs/42"));
 }
 
 TEST_F(Explanations, ShowsBothIncrementsOfACountedRetry) {
@@ -168,34 +192,35 @@ TEST_F(Explanations, KeyWithoutTtlIsTracedToItsWriterAcrossARestart) {
   EXPECT_EQ(run_.explanation.command.id, "acquire SETNX");
 }
 
-TEST_F(Explanations, FailoverShowsTheWaitAndItsReply) {
+TEST_F(Explanations, DesignLimitShowsNoCommand) {
   explain_catalogue("replication/failover-wait-other-replica");
-  EXPECT_TRUE(says("A's acquire sent WAIT 1 125; n1 replied 1"));
+  EXPECT_FALSE(run_.explanation.command.message.has_value());
+  EXPECT_TRUE(run_.explanation.transcript.rows.empty());
 }
 
 TEST_F(Explanations, OtherViolationShowsItsOwnCommand) {
   explain_catalogue("basics/get-then-expire-race");
   EXPECT_EQ(run_.explanation.command.id, "") << "no command causes an expiry during a pause";
-  EXPECT_TRUE(says("A's renewal sent EXPIRE jobs/42 30"));
+  EXPECT_TRUE(says("> 35.001 s    EXPIRE jobs/42 30 -> 1; B's key expires"));
 }
 
 TEST_F(Explanations, StoppedWatchdogShowsItsLastRenewal) {
   explain("explanations/late-bare-delete",
           {{"/lock/protocol/renew", R"([{"send": ["PEXPIRE", "$key", "$key"]}])"},
            {"/lock/protocol/every", R"("100ms")"}});
-  EXPECT_TRUE(says("A's renewal sent PEXPIRE job job; n1 replied ERR value is not an integer"));
+  EXPECT_TRUE(says("PEXPIRE job job -> ERR value is not an integer or out of... (20 times"));
 }
 
 TEST_F(Explanations, CommandIsEscapedAndBoundedInEveryFormat) {
   explain("explanations/serialized-owner",
           {{"/lock/protocol/release",
             R"([{"send": ["HDEL", "$key", "\u001b<b>)" + std::string(5'000, 'x') + R"("]}])"}});
-  EXPECT_LT(run_.explanation.command.text.size(), 300U);
+  for (const auto& row : run_.explanation.transcript.rows) EXPECT_LT(row.text.size(), 300U);
   EXPECT_TRUE(says(R"(HDEL job \x1b<b>xxxx...)"));
 
   report::Report all;
   all.scenarios.emplace_back().violations.push_back(run_);
-  EXPECT_NE(report::render_json(all).find("release HDEL"), std::string::npos);
+  EXPECT_NE(report::render_json(all).find("HDEL job"), std::string::npos);
   EXPECT_NE(report::render_html({}, run_, "").find(R"(HDEL job \x1b&lt;b&gt;)"), std::string::npos);
 }
 

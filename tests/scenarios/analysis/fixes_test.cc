@@ -71,10 +71,10 @@ TEST_F(TestedFixes, WatchdogCoversLongWorkEvenIfWaiterGivesUp) {
   EXPECT_EQ(fixes_["watchdog"].detail, "") << "only the overlapping acquisition is gone";
 }
 
-TEST_F(TestedFixes, LeaderThatKeepsItsLockDoesNotBlockIt) {
+TEST_F(TestedFixes, AddedMastersCrashLikeTheFirst) {
   test_file("leader-failover", 1);
-  EXPECT_TRUE(is("Redlock", Outcome::prevents));
-  EXPECT_TRUE(is("WAIT", Outcome::blocks_lock));
+  EXPECT_TRUE(is("WAIT", Outcome::prevents));
+  EXPECT_TRUE(is("Redlock", Outcome::blocks_lock));
 }
 
 // WAIT shifts the schedule of this seed so that the overlap disappears.
@@ -87,8 +87,12 @@ TEST_F(TestedFixes, DurabilityCoversRestart) {
   test({{"/faults", R"([{ "restart": "n1", "at": "100ms" }])"}});
   EXPECT_TRUE(is("AOF always", Outcome::prevents));
   EXPECT_TRUE(is("restart delay", Outcome::prevents));
-  EXPECT_TRUE(is("Redlock", Outcome::prevents));
   EXPECT_TRUE(is("longer TTL", Outcome::still_violated));
+}
+
+TEST_F(TestedFixes, RedlockMustSurviveTheSameFaultOnEachMaster) {
+  test({{"/faults", R"([{ "flush": "n1", "at": "100ms" }])"}});
+  EXPECT_TRUE(is("Redlock", Outcome::still_violated));
 }
 
 TEST_F(TestedFixes, DriftAllowanceCoversFastServerClock) {
@@ -98,17 +102,17 @@ TEST_F(TestedFixes, DriftAllowanceCoversFastServerClock) {
   EXPECT_TRUE(is("drift allowance", Outcome::prevents));
 }
 
-TEST_F(TestedFixes, WaitWithoutReachableReplicaOnlyBlocksLock) {
+TEST_F(TestedFixes, WaitPreventsAFailoverAtThePriceOfRefusingTheLock) {
   std::map<std::string, std::string> set = {
       {"/servers/r", R"({ "replica_of": "n1" })"},
       {"/faults", R"([{ "partition": ["n1", "r"], "at": "0s" }, { "crash": "n1", "at": "200ms" },
                       { "promote": "r", "at": "300ms" }])"}};
   test(set);
-  EXPECT_TRUE(is("WAIT", Outcome::blocks_lock, "to 0"));
+  EXPECT_TRUE(is("WAIT", Outcome::prevents));
+  EXPECT_EQ(fixes_["WAIT"].price, "no lock is granted while too few replicas are reachable");
   set["/lock/protocol"] = R"("set-nx-px")";
   test(set);
-  EXPECT_TRUE(is("WAIT", Outcome::blocks_lock, "to 0"));
-  EXPECT_TRUE(is("Redlock", Outcome::prevents));
+  EXPECT_TRUE(is("WAIT", Outcome::prevents));
   EXPECT_FALSE(fixes_.contains("fencing"));
 }
 
@@ -135,7 +139,8 @@ TEST_F(TestedFixes, UncheckedInvariantProvesNothing) {
 TEST_F(TestedFixes, ShiftedTimingDoesNotCountAsFix) {
   test({{"/clients/A/1/work", R"("2020ms")"}});
   for (const auto& [name, fix] : fixes_)
-    EXPECT_EQ(fix.outcome == Outcome::prevents, name == "watchdog") << fix.text();
+    EXPECT_EQ(fix.outcome == Outcome::prevents, name == "watchdog" || name == "stop on loss")
+        << fix.text();
 }
 
 }  // namespace

@@ -48,12 +48,30 @@ TEST(Splits, AreOneCauseAndOneBand) {
               testing::ElementsAre(testing::HasSubstr("into [A, n1] [B, r1, r2]")));
 
   const report::Record record(run.history);
-  const std::vector<report::Shape> faults = report::fault_lane(record).shapes;
+  const std::vector<report::Lane> faults = report::fault_lanes(record);
   ASSERT_EQ(faults.size(), 2U);
-  EXPECT_EQ(faults[0].time.end, record.end);
+  EXPECT_EQ(faults[0].shapes.at(0).time.end, record.end);
   for (const report::Lane& lane : report::server_lanes(record, {0, record.end})) {
     for (const report::Shape& shape : lane.shapes) EXPECT_NE(shape.kind, "partition");
   }
+}
+
+TEST(Splits, PictureShowsWhoIsOnWhichSideAndWhoIsMaster) {
+  report::ViolationRun run =
+      run_with_two_replicas(R"({ "partition": [["A", "n1"], ["B", "r1", "r2"]], "at": "500ms" },
+    { "promote": "r1", "at": "3s" })");
+  run.explanation = report::explain(run.history, run.check_result);
+
+  std::vector<std::string> lanes;
+  for (const report::Lane& lane : report::make_picture(report::Record(run.history), run).lanes) {
+    std::string& text = lanes.emplace_back(lane.title);
+    for (const report::Shape& shape : lane.shapes) {
+      if (shape.kind == "role-bar") text += ", " + shape.label;
+    }
+  }
+  EXPECT_THAT(lanes, testing::ElementsAre("steps", "fault", "fault", "violation", "side 1", "A",
+                                          "n1, master", "side 2", "B", "r1, replica of n1, master",
+                                          testing::StartsWith("r2, replica of n1")));
 }
 
 TEST(Splits, ExcuseEachLinkUntilTheyEnd) {

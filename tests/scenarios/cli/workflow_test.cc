@@ -66,7 +66,7 @@ TEST_F(Workflow, TestIsRedUntilTheBugIsGone) {
   write_lock("get-then-del");
   const Outcome found =
       expect("test --fail-fast", 1, "BUG: deleted-by-non-owner causes two holders");
-  EXPECT_LE(std::ranges::count(found.out + found.err, '\n'), 30) << found.out;
+  EXPECT_LE(std::ranges::count(found.out + found.err, '\n'), 40) << found.out;
   EXPECT_TRUE(found.out.ends_with("\nfailed: my-lock.json: deleted-by-non-owner\n")) << found.out;
   EXPECT_TRUE(has_text(contents(sandbox.work() / "reports-out/test/annotations.txt"),
                        "::error file=my-lock.json,line=1,title=deleted-by-non-owner"));

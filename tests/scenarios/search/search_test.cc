@@ -444,7 +444,7 @@ std::vector<ExplainedExample> findings_of(const Subject& subject, const SearchOp
   return make_findings(subject, search(subject, options), options);
 }
 
-TEST(Findings, ANewSearchExposesAFixThatOnlyPreventsOneRun) {
+TEST(Findings, AofPreventsTheHarmOfARestartButRedlockDoesNot) {
   const auto findings =
       findings_of(with_protocol("set-nx-px"),
                   {.filter = {{"restart"}}, .check = check::Check::lease_exclusion, .runs = 200});
@@ -452,8 +452,9 @@ TEST(Findings, ANewSearchExposesAFixThatOnlyPreventsOneRun) {
   std::map<std::string, report::TestedFix> fixes;
   for (const auto& fix : findings[0].fixes) fixes[fix.name] = fix;
   EXPECT_EQ(fixes["AOF always"].outcome, report::FixOutcome::prevents);
-  EXPECT_EQ(fixes["Redlock"].outcome, report::FixOutcome::moves_window);
-  EXPECT_TRUE(fixes["Redlock"].detail.starts_with("a new search")) << fixes["Redlock"].detail;
+  EXPECT_EQ(fixes["Redlock"].outcome, report::FixOutcome::still_violated);
+  EXPECT_TRUE(fixes["AOF always"].detail.starts_with("not found again"))
+      << fixes["AOF always"].detail;
 }
 
 TEST(Findings, ExampleOfARestartNeedsTheRestart) {
@@ -474,7 +475,7 @@ TEST(Findings, RedlockDoesNotPreventEvictionEvenIfTheNewSearchMissesIt) {
   ASSERT_EQ(findings.size(), 1U);
   const report::TestedFix& fix = findings[0].fixes.back();
   EXPECT_EQ(fix.name, "Redlock");
-  EXPECT_EQ(fix.outcome, report::FixOutcome::moves_window) << fix.detail;
+  EXPECT_EQ(fix.outcome, report::FixOutcome::still_violated) << fix.detail;
 }
 
 TEST(Findings, ReproduceEvenWithoutTimeToShrink) {

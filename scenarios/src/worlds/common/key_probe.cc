@@ -11,6 +11,34 @@
 #include "scenarios/src/worlds/common/key_resolver.h"
 
 namespace holdfast::worlds {
+namespace {
+
+// Returns true if the last client of the probe, which is alone, has stored an earlier holder's
+// token, and cannot have made it up itself. Either the holders had different tokens, or the server
+// has sent it this one. A lock whose clients all store one constant is no pool.
+bool has_token_pool(const history::History& history, const check::Timeline& timeline) {
+  if (timeline.acquired.size() < 3) return false;
+  const auto token_of = [&](check::GrantIndex index) {
+    return timeline.key_spans[timeline.grants[index].last_key].token;
+  };
+  const history::TokenId token = token_of(timeline.acquired.back());
+  const auto users = std::ranges::count(timeline.acquired, token, token_of);
+  if (users < std::ssize(timeline.acquired)) return users > 1;
+
+  // A token such as 1 cannot be told from the reply to a write.
+  const std::string& text = history.tokens[token];
+  const check::Grant& last = timeline.grants[timeline.acquired.back()];
+  const auto returns_token = [&](std::string_view call) { return call.ends_with(" -> " + text); };
+  return text.size() > 1 &&
+         std::ranges::any_of(history.messages, [&](const history::Message& command) {
+           const bool is_of_acquire =
+               command.writes && command.sent >= last.called.at && command.sent < last.returned.at;
+           return is_of_acquire && (command.reply.find(text) != std::string::npos ||
+                                    std::ranges::any_of(command.calls, returns_token));
+         });
+}
+
+}  // namespace
 
 std::string key_probe_id(const model::Scenario& scenario) {
   const model::LockSpec& lock = scenario.lock;
@@ -60,8 +88,12 @@ std::string key_misfit(const history::History& history, const check::CheckResult
   const auto has_own_key = [&](check::GrantIndex index) {
     return timeline.grants[index].last_key != 0;
   };
-  if (std::ranges::all_of(timeline.acquired, has_own_key)) return "";
-  return fmt::format("the inferred key does not change hands with the lock; {}", kDeclareKey);
+  if (!std::ranges::all_of(timeline.acquired, has_own_key)) {
+    return fmt::format("the inferred key does not change hands with the lock; {}", kDeclareKey);
+  }
+  return has_token_pool(history, timeline)
+             ? "the holders take their tokens from a pool, so a token names no owner"
+             : "";
 }
 
 }  // namespace holdfast::worlds

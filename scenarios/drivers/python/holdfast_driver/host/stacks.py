@@ -1,8 +1,10 @@
 """Answers `stacks`, and prints the tracebacks and breakpoints of a driver."""
 
+import gc
 import os
 import sys
 import traceback
+import types
 
 from .. import DriverError
 from . import greenlets
@@ -22,12 +24,23 @@ def _is_pythons(frame):
     return file.startswith(("<", _STANDARD_LIBRARY)) and "-packages/" not in file
 
 
+def _awaited_by(waiter):
+    for name in ("cr_await", "gi_yieldfrom", "ag_await"):
+        if hasattr(waiter, name):
+            return getattr(waiter, name)
+
+    # The objects that `async with`, `async for` and __await__ wait for hide their generator.
+    resumable = (types.CoroutineType, types.GeneratorType, types.AsyncGeneratorType)
+    hidden = [] if hasattr(waiter, "_asyncio_future_blocking") else gc.get_referents(waiter)
+    return next((one for one in hidden if isinstance(one, resumable)), None)
+
+
 def _frames_of_task(task):
     """Follows the awaits, innermost first. Task.get_stack() has only the outermost coroutine."""
     frames, awaited = [], task.get_coro()
-    while frame := getattr(awaited, "cr_frame", None) or getattr(awaited, "gi_frame", None):
-        frames.insert(0, frame)
-        awaited = getattr(awaited, "cr_await", None) or getattr(awaited, "gi_yieldfrom", None)
+    while awaited is not None:
+        frames[:0] = filter(None, (getattr(awaited, name, None) for name in ("cr_frame", "gi_frame", "ag_frame")))
+        awaited = _awaited_by(awaited)
     return frames
 
 

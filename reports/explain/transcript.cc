@@ -1,0 +1,581 @@
+#include "reports/explain/transcript.h"
+
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+
+#include <algorithm>
+#include <cctype>
+#include <deque>
+#include <map>
+#include <set>
+
+#include "reports/check/contract/conditions.h"
+#include "reports/check/contract_input.h"
+#include "reports/check/diagnosis/effects.h"
+#include "reports/explain/commands.h"
+#include "reports/explain/text.h"
+
+namespace holdfast::report {
+namespace {
+
+using history::ActorId;
+using history::Message;
+using Row = Transcript::Row;
+
+// A shorter delay is ordinary latency, which is not worth mentioning.
+constexpr Nanos kNoticeableDelay = 20'000'000;
+
+// Returns the first line of an error, cut at a space so that it leaves room for the rest of its
+// row.
+std::string brief(const std::string& error, std::size_t most = 60) {
+  const std::string line = error.substr(0, error.find('\n'));
+  return line.size() <= most ? line : line.substr(0, std::min(line.rfind(' ', most), most)) + "...";
+}
+
+// -- Calls
+
+// A call of the lock, or a process's background work.
+struct Call {
+  ActorId actor = 0;
+  std::string name = {};    // Such as "A: acquire job".
+  std::string result = {};  // Empty if it did not return.
+  EventIndex begin = kNoEvent, end = kNoEvent;
+  Call* first = this;  // The first of several equal calls in a row, which are shown as one.
+  Call* last = this;   // These two are valid only in `first`.
+  std::size_t count = 1;
+  bool has_sent = false;
+  std::map<std::string, std::size_t> loop = {};  // The recent entries, by their shape.
+};
+
+// Returns the result of the call that `e` ends, or "" if it ends none.
+std::string result_text(const Record& record, const Event& e) {
+  const std::string& note = record.history.notes[e.note < record.history.notes.size() ? e.note : 0];
+  const std::string failed = note.empty() ? "failed" : "failed: " + brief(note);
+  switch (e.kind) {
+    case Kind::acquire_returned:
+      if (!e.acquired()) return failed;
+      return e.fencing_token() == 0 ? "ok" : fmt::format("ok, fencing token {}", e.fencing_token());
+    case Kind::release_returned:
+      return e.release_outcome() == history::ReleaseOutcome::released ? "ok" : failed;
+    case Kind::renewed:
+      return "ok";
+    case Kind::renewal_failed:
+      return failed;
+    case Kind::held_returned:
+      if (e.held_source() == history::HeldSource::reentry)
+        return e.reentry_failed() ? failed : "ok";
+      return e.held() ? "true" : "false";
+    default:
+      return "";
+  }
+}
+
+// Returns the name of the call that `e` begins or ends, or "".
+std::string_view verb_of(const Record& record, const Event& e) {
+  if (e.is(Kind::acquire_called, Kind::acquire_returned)) return "acquire";
+  if (e.is(Kind::release_called, Kind::release_returned)) return "release";
+  if (e.is(Kind::renewal_sent, Kind::renewed, Kind::renewal_failed)) {
+    return record.history.setup.claims_of(e.actor).records_requests ? "renew" : "extend";
+  }
+  if (!e.is(Kind::held_called, Kind::held_returned)) return "";
+  return e.held_source() == history::HeldSource::reentry ? "re-enter" : "held()";
+}
+
+// Returns the calls that began before the event `end`, in order.
+std::deque<Call> read_calls(const Record& record, EventIndex end) {
+  std::deque<Call> calls;
+  std::map<std::pair<history::GrantId, std::string_view>, Call*> open;
+  for (EventIndex i = 0; i < end; ++i) {
+    const Event& e = record.event(i);
+    const std::string_view verb = verb_of(record, e);
+    if (verb.empty()) continue;
+
+    if (const std::string result = result_text(record, e); !result.empty()) {
+      const auto call = open.extract({e.grant, verb});
+      if (!call) continue;
+      call.mapped()->result = result;
+      call.mapped()->end = i;
+      // Unless the library answers, held() is only Holdfast's own look at the lease.
+      if (e.is(Kind::held_returned) && e.held_source() == history::HeldSource::lease) {
+        call.mapped()->name.clear();
+      }
+      continue;
+    }
+
+    // A call for several keys has an event for each.
+    Call* const last = calls.empty() ? nullptr : &calls.back();
+    if (last != nullptr && last->actor == e.actor && last->end == kNoEvent &&
+        record.event(last->begin).kind == e.kind && record.event(last->begin).at == e.at) {
+      last->name += ", " + record.resource(e.resource);
+      continue;
+    }
+    std::string name =
+        fmt::format("{}: {} {}", record.actor(e.actor), verb, record.resource(e.resource));
+    if (e.is(Kind::acquire_called) && e.reads()) name += " to read";
+    open[{e.grant, verb}] = &calls.emplace_back(e.actor, name, "", i);
+  }
+
+  std::map<ActorId, Call*> previous;
+  for (Call& call : calls) {
+    if (call.name.empty()) continue;
+    Call* const before = std::exchange(previous[call.actor], &call);
+    if (before == nullptr || before->name != call.name || before->result != call.result) continue;
+    call.first = before->first;
+    call.first->last = &call;
+    ++call.first->count;
+  }
+  return calls;
+}
+
+// -- Commands
+
+// Writes each way to run a script as "script", followed by its keys and arguments.
+std::string command_text(const Message& command) {
+  constexpr std::string_view kScript = "<script> ";
+  const std::size_t at = command.text.find(kScript);
+  if (name_of(command) != "script" || at == std::string::npos) return command.text;
+  return "script" + command.text.substr(
+                        std::min(command.text.find(' ', at + kScript.size()), command.text.size()));
+}
+
+// Says what the command did to the lock's keys. May return "".
+std::string effect_text(const Record& record, const SentCommand& sent) {
+  if (!record.history.setup.evidence.server_keys) return "";
+  std::string text;
+  for (const EventIndex i : sent.events) {
+    const Event& e = record.event(i);
+    if (!e.changes_key() || command_behind(record, i) != sent.message) continue;
+    const StoredKey* const key = record.changed_by(i);
+    const bool is_foreign = key != nullptr && key->setter != e.actor;
+    const std::string whose =
+        key == nullptr ? "the key" : record.key_of(record.grants[key->grant], key->setter);
+
+    if (e.is(Kind::key_deleted)) {
+      text = "deleted " + whose;
+    } else if (is_foreign && e.is(Kind::key_set)) {
+      text = "overwrote " + whose;
+    } else if (e.deadline() >= 0) {
+      text = fmt::format("{} expires at {}", whose, seconds(e.deadline()));
+    } else if (e.deadline() == history::kNoTtl) {
+      text = whose + " has no TTL";
+    }
+    if (is_foreign) break;
+  }
+  return text.empty() ? "" : "; " + text;
+}
+
+// Says what the server did with the command, and what became of the reply.
+std::string outcome_text(const Record& record, const SentCommand& sent) {
+  const Message& command = *sent.message;
+  std::string text = command.reply.empty()
+                         ? ""
+                         : " -> " + (command.failed ? brief(command.reply, 40) : command.reply);
+  if (!command.calls.empty()) text += fmt::format(" [{}]", fmt::join(command.calls, ", "));
+  text += effect_text(record, sent);
+
+  if (command.reply.empty()) return text;
+  if (command.answered < 0) return text + "; the reply never arrives";
+  const bool is_late = command.answered - kNoticeableDelay > std::max(command.sent, command.ran);
+  return is_late ? text + "; the reply arrives at " + seconds(command.answered) : text;
+}
+
+// Returns the text without what differs between two rounds of a loop: tokens, times and counts.
+std::string shape_of(std::string_view text) {
+  std::string shape;
+  while (!text.empty()) {
+    const std::string_view word =
+        text.substr(0, std::max<std::size_t>(1, text.find_first_of(" ,;]")));
+    const bool varies = word.size() > 2 && std::ranges::any_of(word, [](unsigned char c) {
+                          return std::isdigit(c) != 0;
+                        });
+    shape += varies ? "#" : word;
+    text.remove_prefix(word.size());
+  }
+  return shape;
+}
+
+// Returns true if the client sent the script again in full, which is routine.
+bool is_reloaded(const Record& record, const Message& command) {
+  if (!command.reply.starts_with("NOSCRIPT")) return false;
+  const auto later = commands_during(record, command.client,
+                                     {command.answered, command.answered + kNoticeableDelay});
+  return std::ranges::any_of(later, [&](const Message* one) {
+    return one->node == command.node && !one->script.empty() && !one->reply.starts_with("NOSCRIPT");
+  });
+}
+
+// -- The rows
+
+class Transcriber {
+ public:
+  Transcriber(const Record& record, const check::Finding* finding, const FaultyCommand& faulty)
+      : record_(record), finding_(finding), faulty_(faulty) {
+    if (finding != nullptr) end_ = finding->harmed_at();
+    if (faulty.message) end_ = std::max(end_, record.history.messages[*faulty.message].sent);
+    calls_ = read_calls(record, index_after(record, end_));
+  }
+
+  Transcript transcript() {
+    add_calls();
+    add_commands();
+    add_events();
+    std::ranges::stable_sort(entries_, {},
+                             [](const Entry& one) { return std::pair(one.row.at, one.order); });
+    return {notes(), shortened(rows())};
+  }
+
+ private:
+  // A row before loops are folded, or the beginning or the end of a call.
+  struct Entry {
+    Row row;
+    EventIndex order = 0;  // Orders the entries of one instant.
+    Call* call = nullptr;
+    // An event has a subject, and a command has servers if there are several.
+    std::vector<std::string> servers = {};
+    std::size_t count = 1;
+    Nanos last = 0;
+  };
+
+  ActorId process_of(ActorId actor) const { return record_.history.setup.process_of(actor); }
+  Nanos time_of(EventIndex event) const {
+    return event == kNoEvent ? end_ : record_.event(event).at;
+  }
+
+  // In a large run, only the processes that the finding names are shown.
+  bool is_shown(ActorId actor) const {
+    constexpr std::size_t kMostClients = 5;
+    if (finding_ == nullptr || record_.history.setup.clients.size() <= kMostClients) return true;
+    return contains({process_of(finding_->first_actor), process_of(finding_->second_actor),
+                     process_of(record_.grants[finding_->grant].actor), faulty_.process},
+                    process_of(actor));
+  }
+
+  void add_calls() {
+    for (Call& call : calls_) {
+      if (call.name.empty() || !is_shown(call.actor)) continue;
+      if (call.first == &call)
+        entries_.push_back({{time_of(call.begin), Row::Kind::call}, call.begin, &call});
+      if (call.first->last == &call && call.end != kNoEvent) {
+        entries_.push_back(
+            {{time_of(call.end), Row::Kind::call, call.result}, call.end, call.first});
+      }
+      if (const Grant* const grant = record_.grant(record_.event(call.begin).grant)) {
+        add_silences(*call.first, *grant, {time_of(call.begin), time_of(call.end)},
+                     grant->lease / 2);
+      }
+    }
+
+    // A watchdog may rest for most of a TTL.
+    for (const Grant& grant : record_.all_grants()) {
+      if (!grant.acquired || !grant.watchdog || grant.records_requests || !is_shown(grant.actor))
+        continue;
+      add_silences(background_of(grant.actor), grant,
+                   {grant.returned.at, std::min(grant.section.end, end_)}, grant.lease);
+    }
+  }
+
+  // Adds each period of more than `limit` in which the process ran, but neither sent a command nor
+  // waited for a reply.
+  void add_silences(Call& call, const Grant& grant, check::Interval time, Nanos limit) {
+    if (!record_.history.exchanges || time.length() <= limit) return;
+    const contract::Turn* const turn = check::find_turn(record_.contract_input, grant);
+    if (turn == nullptr) return;
+    const contract::Conditions own = contract::Conditions(record_.contract_input).of(*turn);
+    time.end = std::min(time.end, turn->crashed);
+
+    Nanos since = time.begin;
+    const auto add_until = [&](Nanos until) {
+      if (until <= since || until - since - own.missed_time({since, until}) <= limit) return;
+      entries_.push_back({{since, Row::Kind::command, "sends nothing for " + span(until - since)},
+                          kNoEvent,
+                          &call});
+    };
+    for (const history::Exchange& one : *record_.history.exchanges) {
+      if (one.begin >= time.end) break;
+      if (one.process != process_of(call.actor) || one.node == 0 || one.end < time.begin) continue;
+      add_until(one.begin);
+      since = std::max(since, std::min(one.end, time.end));
+    }
+    add_until(time.end);
+  }
+
+  Call& background_of(ActorId actor) {
+    const std::string name = record_.actor(actor) + ", in the background";
+    return others_.try_emplace(name, actor, name).first->second;
+  }
+
+  // Returns the call that sent the command. A process with several callers or a watchdog has
+  // several possible senders. If nothing tells them apart, the command belongs to the process.
+  Call& sender_of(const SentCommand& sent, const std::vector<Call*>& open) {
+    const Message& command = *sent.message;
+    std::vector<Call*> own, begun;
+    for (Call* const call : open) {
+      if (process_of(call->actor) == command.client)
+        (time_of(call->begin) == command.sent ? begun : own).push_back(call);
+    }
+    if (!begun.empty()) {
+      // A call that returns at once has usually sent nothing.
+      Call* const call = std::ranges::min(begun, {}, [&](const Call* one) {
+        return std::pair(one->end != kNoEvent && time_of(one->end) == command.sent, one->has_sent);
+      });
+      call->has_sent = true;
+      return *call->first;
+    }
+
+    // A command that follows a reply at once goes on with the same work.
+    if (Call* const last = replies_[{command.client, command.sent}]) {
+      if (last->begin == kNoEvent || time_of(last->last->end) >= command.sent) return *last;
+    }
+
+    const bool has_watchdog = std::ranges::any_of(record_.all_grants(), [&](const Grant& grant) {
+      return grant.watchdog && !grant.records_requests &&
+             process_of(grant.actor) == command.client && grant.section.begin <= command.sent &&
+             command.sent < grant.section.end;
+    });
+    if (own.size() == 1 && !has_watchdog) return *own.front()->first;
+    for (Call* const call : own) {
+      if (sent_before_.contains({call->first, shape_of(command.text) + command.script}))
+        return *call->first;
+    }
+    // A call may first have to open a connection.
+    std::erase_if(own, [&](const Call* call) {
+      return time_of(call->begin) + check::kTransit < command.sent;
+    });
+    if (own.size() == 1) return *own.front()->first;
+
+    const auto& callers = record_.history.setup.callers;
+    const bool has_callers =
+        std::ranges::count(callers, command.client, &history::Caller::process) > 0;
+    const bool is_renewal = sent.changed_key && sent.call == history::Call::lease;
+    if (is_renewal || (own.empty() && !has_callers)) return background_of(sent.actor);
+    const std::string name = "the process of " + record_.actor(command.client);
+    return others_.try_emplace(name, command.client, name).first->second;
+  }
+
+  void add_commands() {
+    std::vector<Call*> open;
+    auto next = calls_.begin();
+    for (const SentCommand& sent : lock_commands(record_)) {
+      const Message& command = *sent.message;
+      if (command.sent > end_) break;
+      for (; next != calls_.end() && time_of(next->begin) <= command.sent; ++next) {
+        if (!next->name.empty()) open.push_back(&*next);
+      }
+      std::erase_if(open, [&](const Call* call) {
+        return call->end != kNoEvent && time_of(call->end) <= command.sent &&
+               time_of(call->begin) < command.sent;
+      });
+      if (!is_shown(command.client)) continue;
+
+      Call& call = sender_of(sent, open);
+      replies_[{command.client, command.answered}] = &call;
+      sent_before_.emplace(&call, shape_of(command.text) + command.script);
+      if (command.reply != "QUEUED" && !is_reloaded(record_, command)) add_command(sent, call);
+    }
+  }
+
+  void add_command(const SentCommand& sent, Call& call) {
+    const Message& command = *sent.message;
+    const auto index = static_cast<std::size_t>(&command - record_.history.messages.data());
+    const std::string node = record_.node(command.node);
+    Entry entry{{command.sent, Row::Kind::command, command_text(command), index,
+                 call.begin != kNoEvent, index == faulty_.message},
+                0,
+                &call};
+    if (call.begin != kNoEvent && time_of(call.begin) == command.sent) entry.order = call.begin;
+    if (std::ranges::count(record_.history.setup.nodes, false, &history::NodeSetup::guarded) > 1) {
+      entry.servers = {node};
+    }
+
+    // A late write gets a second row, at the time of its effect.
+    const bool is_late = command.ran > command.sent + kNoticeableDelay;
+    if (command.ran < 0 && command.reply.empty()) {
+      entry.row.text += command.arrived < 0 ? "; it never arrives" : "; no reply";
+    } else if (is_late && (sent.changed_key || command.ran > end_)) {
+      entry.row.text += "; no reply yet";
+      Row late{command.ran, Row::Kind::event,
+               fmt::format("{} runs the {} that {} sent at {}{}", node, name_of(command),
+                           record_.actor(call.actor), seconds(command.sent),
+                           outcome_text(record_, sent))};
+      late.is_faulty = entry.row.is_faulty;
+      if (command.ran <= end_) entries_.push_back({late});
+    } else {
+      entry.row.text +=
+          outcome_text(record_, sent) + (is_late ? "; it runs at " + seconds(command.ran) : "");
+    }
+    entries_.push_back(std::move(entry));
+  }
+
+  // Returns the text of an event that is no call, or "" if the event is left out.
+  std::string event_text(EventIndex index) const {
+    const Event& e = record_.event(index);
+    if (e.is(Kind::key_expired, Kind::key_dropped) && record_.history.setup.evidence.server_keys) {
+      const StoredKey* const key = record_.changed_by(index);
+      const history::LockSetup* const lock = record_.lock(e.resource);
+      if (key == nullptr || lock == nullptr || !contains(record_.masters(*lock, index), e.node))
+        return "";
+      return fmt::format("{} for {} {}", record_.key_of(record_.grants[key->grant], key->setter),
+                         record_.resource(e.resource),
+                         e.is(Kind::key_expired) ? "expires" : "is lost");
+    }
+    const bool shows_data = finding_ == nullptr || check::is_damage(finding_->check);
+    const bool is_listed =
+        e.is_uncaught_error() || contains(wrong_clocks_, index) ||
+        (e.is(Kind::access_executed) && shows_data) ||
+        e.is(Kind::fault_fired, Kind::node_promoted, Kind::loss_notified, Kind::release_skipped);
+    return is_listed ? brief(describe(record_.history, e), 170) : "";
+  }
+
+  void add_events() {
+    for (EventIndex i = 0, end = index_after(record_, end_); i < end; ++i) {
+      const Event& e = record_.event(i);
+      const std::string text = event_text(i);
+      if (text.empty()) continue;
+      entries_.push_back({{e.at, Row::Kind::event, text}, i});
+      if (e.changes_key()) entries_.back().servers = {record_.node(e.node)};
+    }
+  }
+
+  // Merges the same command or event on several servers, and then the rounds of a loop.
+  std::vector<Entry> folded() {
+    std::vector<Entry> merged, all;
+    for (Entry& entry : entries_) {
+      const auto twin = std::find_if(merged.rbegin(), merged.rend(), [&](const Entry& one) {
+        return one.row.at + check::kTransit < entry.row.at ||
+               (one.call == entry.call && !one.servers.empty() && !entry.servers.empty() &&
+                !contains(one.servers, entry.servers[0]) &&
+                one.row.is_faulty == entry.row.is_faulty &&
+                shape_of(one.row.text) == shape_of(entry.row.text));
+      });
+      const bool is_twin = twin != merged.rend() && twin->row.at + check::kTransit >= entry.row.at;
+      if (is_twin) twin->servers.push_back(entry.servers[0]);
+      if (!is_twin) merged.push_back(std::move(entry));
+    }
+
+    for (Entry& entry : merged) {
+      std::ranges::sort(entry.servers);
+      if (!entry.servers.empty()) entry.row.text = listed(entry.servers) + ": " + entry.row.text;
+      if (entry.row.kind == Row::Kind::command) {
+        auto& loop = entry.call->loop;
+        const std::string shape = shape_of(entry.row.text);
+        if (const auto known = loop.find(shape); known != loop.end() && !entry.row.is_faulty) {
+          Entry& first = all[known->second];
+          if (!first.row.is_faulty) first.row.text = entry.row.text;
+          first.last = entry.row.at;
+          ++first.count;
+          continue;
+        }
+        // Something new ends a loop.
+        if (std::ranges::any_of(loop, [&](const auto& one) { return all[one.second].count > 1; }))
+          loop.clear();
+        loop[shape] = all.size();
+      }
+      all.push_back(std::move(entry));
+    }
+    return all;
+  }
+
+  // Returns the call's first heading. The wait of an acquire matters only if it got no lock.
+  std::string heading_of(const Call& call) const {
+    if (call.begin == kNoEvent || !record_.event(call.begin).is(Kind::acquire_called))
+      return call.name;
+    const Grant* const grant = record_.grant(record_.event(call.begin).grant);
+    const bool shows_wait = grant != nullptr && grant->wait > 0 && !grant->acquired &&
+                            grant->waiting == history::Waiting::limited;
+    return shows_wait ? call.name + ", wait up to " + span(grant->wait) : call.name;
+  }
+
+  // Puts a heading above each group of commands. The last heading of a call gets its result.
+  std::vector<Row> rows() {
+    std::vector<Row> all;
+    const Call* current = nullptr;
+    std::size_t heading = 0;
+    std::set<const Call*> begun;
+    for (Entry& entry : folded()) {
+      Row& row = entry.row;
+      const Call* const call = entry.call;
+      if (call != nullptr && call != current) {
+        const bool goes_on = call->begin != kNoEvent && !begun.insert(call).second;
+        heading = all.size();
+        all.push_back(
+            {row.at, Row::Kind::call, goes_on ? call->name + " (continued)" : heading_of(*call)});
+      }
+      current = call;
+
+      if (entry.count > 1)
+        row.text +=
+            fmt::format(" ({} times, the last at {})", grouped(entry.count), seconds(entry.last));
+      if (row.kind != Row::Kind::call) all.push_back(std::move(row));
+      if (row.kind != Row::Kind::call || row.text.empty()) continue;
+      all[heading].text += " -> " + row.text;
+      if (call->count > 1) {
+        all[heading].text +=
+            fmt::format(" ({} calls, until {})", grouped(call->count), seconds(row.at));
+      } else if (row.at > all[heading].at + kNoticeableDelay) {
+        all[heading].text += " at " + seconds(row.at);
+      }
+    }
+    return all;
+  }
+
+  // Keeps the beginning, the end, and the surroundings of the faulty command.
+  static std::vector<Row> shortened(const std::vector<Row>& all) {
+    constexpr std::ptrdiff_t kFirst = 8, kAround = 5, kLast = 22;
+    if (std::ssize(all) <= kFirst + 2 * kAround + kLast) return all;
+    const auto faulty = std::ranges::find_if(all, &Row::is_faulty);
+
+    std::vector<Row> kept;
+    bool is_skipping = false;
+    for (auto row = all.begin(); row != all.end(); ++row) {
+      const bool is_wanted = row - all.begin() < kFirst || all.end() - row <= kLast ||
+                             std::abs(row - faulty) <= kAround;
+      // A command is useless without its heading.
+      if (is_wanted && is_skipping && row->kind == Row::Kind::command) {
+        kept.push_back(*std::find_if(std::reverse_iterator(row), all.rend(),
+                                     [](const Row& one) { return one.kind == Row::Kind::call; }));
+      }
+      if (is_wanted) kept.push_back(*row);
+      if (!is_wanted && !is_skipping)
+        kept.push_back({row->at, Row::Kind::event, "... (rows are left out)"});
+      is_skipping = !is_wanted;
+    }
+    return kept;
+  }
+
+  // Says which callers share a process, and whether clients are left out.
+  std::string notes() const {
+    std::map<ActorId, std::set<std::string>> processes;
+    for (const Call& call : calls_)
+      processes[process_of(call.actor)].insert(record_.actor(call.actor));
+
+    std::vector<std::string> all;
+    for (const auto& [process, callers] : processes) {
+      if (callers.size() < 2 || !is_shown(process)) continue;
+      all.push_back(listed({callers.begin(), callers.end()}) + " are callers in the same process.");
+    }
+    if (!std::ranges::all_of(processes, [&](const auto& one) { return is_shown(one.first); })) {
+      all.emplace_back("The other clients are left out.");
+    }
+    return fmt::to_string(fmt::join(all, " "));
+  }
+
+  const Record& record_;
+  const check::Finding* finding_;
+  const FaultyCommand& faulty_;
+  const std::vector<EventIndex> wrong_clocks_ = initial_clocks(record_);
+  Nanos end_ = record_.end;
+  std::deque<Call> calls_;
+  std::map<std::string, Call> others_;                  // The senders that are no calls, by name.
+  std::map<std::pair<ActorId, Nanos>, Call*> replies_;  // Who got a reply, by process and time.
+  std::set<std::pair<const Call*, std::string>> sent_before_;
+  std::vector<Entry> entries_;
+};
+
+}  // namespace
+
+Transcript transcribe(const Record& record, const check::Finding* finding,
+                      const FaultyCommand& faulty) {
+  return Transcriber(record, finding, faulty).transcript();
+}
+
+}  // namespace holdfast::report
