@@ -34,9 +34,9 @@ class Case:
 
 CASES = [
     Case("python-red", "python", 1.1, is_complete=False),  # No later, but for the noise of one measurement.
-    Case("python", "python", 1.25,
+    Case("python", "python", 1.3,
          (r"return self\.client\.get.*", f"return self.client.eval({RELEASE}, 1, self.key, self.token) == 1")),
-    Case("node", "node", None,
+    Case("node", "node", 1.3,
          (r"if \(\(await this\.redis\.get.*\n.*", f"return (await this.redis.eval({RELEASE}, 1, this.key, this.token)) === 1;")),
     Case("go", "go", None,
          (r"if owner, err(.*\n){3}.*", f"return lock.client.Eval(ctx, {RELEASE}, []string{{lock.key}}, lock.token).Bool()")),

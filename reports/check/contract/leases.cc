@@ -25,8 +25,8 @@ bool was_offered_all_masters(const Run& run, const Turn& holder) {
                       holder.acquire.end + run.transit};
   const auto competes = [&](const Turn& other) {
     const Call& last = other.acquire.ok ? other.release : other.acquire;
-    return other.id != holder.id && other.lock == holder.lock && other.acquire.begin <= time.end &&
-           run.end_of(other, last) >= time.begin;
+    return other.id != holder.id && run.locks[other.lock].group == run.locks[holder.lock].group &&
+           other.acquire.begin <= time.end && run.end_of(other, last) >= time.begin;
   };
   return Conditions(run).hold(kCalm, {-kNever, time.end}) &&
          std::ranges::none_of(run.turns, competes);

@@ -3,7 +3,7 @@
 #include <nlohmann/json.hpp>
 #include <utility>
 
-#include "reports/check/diagnosis/record.h"
+#include "reports/check/diagnosis/messages.h"
 #include "reports/check/thresholds.h"
 #include "scenarios/src/clients/external/capabilities.h"
 #include "scenarios/src/engine/classify.h"
@@ -135,6 +135,22 @@ Workload measure_workload(const model::Scenario& scenario) {
   return workload;
 }
 
+// Returns true if a holder of the first key got the second, with a write that names it. Whatever
+// then goes wrong in the probe is a mistake of the lock, which the search must go on to find.
+bool has_nested_second_key(const report::Record& record) {
+  return std::ranges::any_of(record.all_grants(), [&](const report::Grant& second) {
+    const report::Grant& first = record.grants[second.previous_of_actor];
+    const bool is_nested =
+        second.acquired && first.acquired && second.returned.before(first.release_called);
+    return is_nested && std::ranges::any_of(
+                            report::commands_during(record, second.actor,
+                                                    {second.called.at, second.returned.at}),
+                            [](const history::Message* one) {
+                              return one->writes && one->text.find(kSecondKey) != std::string::npos;
+                            });
+  });
+}
+
 // Finds out whether the lock tells two keys apart, and whether it has a held(). A driver may ignore
 // the key, keep the first that it gets, or allow each caller only one at a time.
 void probe_lock(Subject& subject) {
@@ -168,9 +184,11 @@ void probe_lock(Subject& subject) {
   trial->guarded.clear();
 
   simulated::SimRun run(*trial);
-  run.run(kTrialSeed);
+  run.record_messages(kTrialSeed, 0);
   const report::Record record(run.history());
-  if (std::ssize(record.acquired) == 3 * scenario.lock.permits + 1) {
+  if (has_nested_second_key(record)) {
+    subject.has_fixed_key = false;
+  } else if (std::ssize(record.acquired) == 3 * scenario.lock.permits + 1) {
     // B must not have had to wait for a holder.
     const report::Grant& last = record.grants[record.acquired.back()];
     subject.has_fixed_key = last.actor != probe.clients.size() ||

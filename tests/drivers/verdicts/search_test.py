@@ -78,6 +78,9 @@ class SharedState(Case):
     def test_release_may_overlap_the_next_acquire(self):
         self.assert_red(search("forgets-after-reply", "--faults delay"))
 
+    def test_lock_that_forgets_its_first_key_is_not_taken_for_one_with_a_fixed_key(self):
+        self.assert_red(search("remembers-last-key", watchdog=True), "needs no fault")
+
     def test_keys_may_contain_a_colon(self):
         self.assert_red(search("cuts-key-at-colon"), "jobs:4")
 

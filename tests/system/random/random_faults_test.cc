@@ -94,7 +94,7 @@ TEST(RandomFaults, AreTheSameOnEveryCompiler) {
   for (std::uint64_t seed = 1; seed <= 1'000; ++seed) {
     sum = text_hash(random_scenario(seed, std::nullopt), sum);
   }
-  EXPECT_EQ(sum, 11'187'604'688'806'953'473U);
+  EXPECT_EQ(sum, 1'921'713'251'767'633'407U);
 }
 
 }  // namespace

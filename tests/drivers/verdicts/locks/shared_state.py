@@ -54,6 +54,8 @@ class Locks:
             return True
 
         def release():
+            if self.mistake == "remembers-last-key" and key != list(self.tokens)[-1]:
+                return False
             released.set()
             self.holders.pop(stripe, None)
             if self.mistake == "refusal-leaks":
