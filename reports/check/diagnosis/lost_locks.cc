@@ -289,7 +289,9 @@ Diagnosis LostLock::expiry(const KeySpan& key, Nanos at) const {
   // 3. The acquire took over an earlier key, whose TTL went on running.
   if (has_sender && holder_.acquired && holder_.returned.at < at &&
       sent_at(write) < holder_.called.at) {
-    return unless_excused({Cause::reused_old_key, holder_.returned.event}, at);
+    return unless_excused({got_no_reply() ? Cause::granted_without_reply : Cause::reused_old_key,
+                           holder_.returned.event},
+                          at);
   }
 
   // 4. The key expired before the call that wrote it returned success. The lock could have noticed
@@ -318,7 +320,12 @@ Diagnosis LostLock::expiry(const KeySpan& key, Nanos at) const {
   // 6. The whole TTL ran out. That is a mistake if the lock had promised more time, or a watchdog.
   const bool has_deadline = holder_.window_known && holder_.claim != history::Claim::until_lost;
   if (has_deadline && at < holder_.window.end) return unless_excused({Cause::wrong_deadline}, at);
-  return unless_excused({holder_.watchdog ? Cause::not_renewed : Cause::none}, at);
+  Diagnosis unrenewed{holder_.watchdog ? Cause::not_renewed : Cause::none};
+  if (holder_.watchdog && calls.faults.empty()) {
+    unrenewed.remedy =
+        "Renew each held key well before it expires, such as after a third of the TTL.";
+  }
+  return unless_excused(unrenewed, at);
 }
 
 }  // namespace
@@ -384,7 +391,12 @@ Diagnosis diagnose_foreign_write(const Record& record, EventIndex index) {
   if (write.is(Kind::key_set)) cause = Cause::overwritten_by_non_owner;
   if (write.is(Kind::key_deleted)) cause = Cause::deleted_by_non_owner;
   Diagnosis found{cause, index, owner, call_behind(record, write)};
-  if (write.is(Kind::key_deleted) && owner != 0 && record.grants[owner].setup->is_shared()) {
+  if (owner == 0 || !record.grants[owner].setup->is_shared()) return found;
+
+  // A shared lock may hand out numbered slots. The mistake is then whatever made a slot look free.
+  if (write.is(Kind::key_set) && found.call == LockCall::acquire)
+    return {.event = index, .grant = owner};
+  if (write.is(Kind::key_deleted)) {
     found.remedy = "Remove only the caller's own entry, or one whose lease has really ended.";
   }
   return found;

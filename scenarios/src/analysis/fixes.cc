@@ -517,7 +517,8 @@ class FixTrial {
     const bool now_backed =
         !run.history().setup.all_claim(&history::LockClaims::records_requests) && fewer.empty() &&
         before_[kBacked].state == State::violated && after[kBacked].state == State::held;
-    if (after[check_].state == State::not_checked && !now_backed && !refuses) {
+    const bool refuses_one = fix.may_refuse && !fewer.empty();
+    if (after[check_].state == State::not_checked && !now_backed && !refuses_one) {
       return {FixOutcome::inconclusive, "the property is not checked: " + after[check_].why};
     }
 
@@ -545,7 +546,7 @@ class FixTrial {
     const std::size_t overlaps = std::max(before_[check::Check::mutual_exclusion].findings.size(),
                                           before_[check::Check::lease_exclusion].findings.size());
     return {FixOutcome::prevents,
-            !refuses && after.grants + overlaps < before_.grants ? fewer : ""};
+            !refuses_one && after.grants + overlaps < before_.grants ? fewer : ""};
   }
 
   bool adds_fencing(const Scenario& fixed) const {

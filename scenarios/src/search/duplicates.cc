@@ -4,6 +4,8 @@
 #include <set>
 #include <tuple>
 
+#include "reports/check/thresholds.h"
+
 namespace holdfast::search {
 namespace {
 
@@ -26,6 +28,16 @@ bool has_same_line(const ExplainedExample& one, const ExplainedExample& other) {
                      gives_up_early);
   };
   return blames_command(one) && blames_command(other) && line_of(one) == line_of(other);
+}
+
+// Returns true if two bugs without a cause do the same harm to the same client at the same time.
+bool has_same_harm(const check::Finding& one, const check::Finding& other) {
+  const auto harm_of = [](const check::Finding& bug) {
+    return std::tuple(bug.check, bug.first_actor, bug.overlap.begin / check::kTransit,
+                      bug.needs_no_fault);
+  };
+  return one.is(report::Cause::none) && other.is(report::Cause::none) && one.needs_no_fault &&
+         harm_of(one) == harm_of(other);
 }
 
 // Returns true if `worse` is probably only another symptom of the bug of `better`.
@@ -86,7 +98,8 @@ std::vector<ExplainedExample> merge_duplicates(const Subject& subject,
       // search may have stopped at that bug.
       const bool would_hide = next.finding.is_bug() && subject.accepts(earlier.finding) &&
                               !subject.accepts(next.finding);
-      return !would_hide && has_same_line(next, earlier);
+      return !would_hide &&
+             (has_same_line(next, earlier) || has_same_harm(next.finding, earlier.finding));
     });
     if (first == distinct.end()) {
       distinct.push_back(next);

@@ -82,6 +82,14 @@ struct TrialSettings {
   bool needs_failover = false;
 };
 
+// Returns true if two callers of one process got the lock at once, which hides who wrote its key.
+bool has_unknown_writer(const history::History& history, const check::Finding& finding) {
+  return finding.harmed == check::Property::mutual_exclusion && finding.is(check::Cause::none) &&
+         history.setup.process_of(finding.first_actor) ==
+             history.setup.process_of(finding.second_actor) &&
+         std::abs(finding.second.begin - finding.first.begin) <= check::kTransit;
+}
+
 Example example_of(const check::Finding& finding, const model::Scenario& scenario,
                    const simulated::SimRun& run, const TrialSettings& trial,
                    const SearchOptions& options) {
@@ -92,15 +100,16 @@ Example example_of(const check::Finding& finding, const model::Scenario& scenari
                   .seed = trial.seed};
   const bool is_bug = finding.is_bug();
   const std::uint64_t rarity = is_bug ? !finding.needs_no_fault : unusualness(scenario.faults);
-  example.rank = {.has_late_timers = run.has_late_timers(),
-                  .is_accepted = options.is_accepted(finding),
-                  .lacks_keys = !history.setup.evidence.server_keys,
-                  .has_second_cause = !is_bug && finding.is_overdetermined,
-                  .unusualness = finding.is_limit() ? 0 : rarity,
-                  .severity = finding.severity_rank(),
-                  .faults = is_bug ? 0 : scenario.faults.size(),
-                  .events = is_bug ? 0 : history.events.size(),
-                  .trial_number = trial.index};
+  example.rank = {
+      .has_late_timers = run.has_late_timers(),
+      .is_accepted = options.is_accepted(finding),
+      .lacks_keys = !history.setup.evidence.server_keys || has_unknown_writer(history, finding),
+      .has_second_cause = !is_bug && finding.is_overdetermined,
+      .unusualness = finding.is_limit() ? 0 : rarity,
+      .severity = finding.severity_rank(),
+      .faults = is_bug ? 0 : scenario.faults.size(),
+      .events = is_bug ? 0 : history.events.size(),
+      .trial_number = trial.index};
   return example;
 }
 

@@ -214,6 +214,7 @@ std::string render_finding(const ExplainedExample& example) {
   text += row("result", example.run.explanation.summary.headline) + row("reason", cause.reason);
   std::vector<std::string> others(example.same_line.size());
   std::ranges::transform(example.same_line, others.begin(), &check::Finding::title);
+  std::erase(others, example.finding.title());
   if (!others.empty()) {
     text += row("", "The same command also shows " + report::listed(others) + ".");
   }
