@@ -4,7 +4,6 @@
 #include <fmt/ranges.h>
 
 #include <algorithm>
-#include <cctype>
 #include <deque>
 #include <map>
 #include <set>
@@ -180,13 +179,14 @@ std::string outcome_text(const Record& record, const SentCommand& sent) {
 }
 
 // Returns the text without what differs between two rounds of a loop: tokens, times and counts.
-std::string shape_of(std::string_view text) {
+std::string shape_of(const Record& record, std::string_view text) {
   std::string shape;
   while (!text.empty()) {
     const std::string_view word =
         text.substr(0, std::max<std::size_t>(1, text.find_first_of(" ,;]")));
-    const bool varies = word.size() > 2 && std::ranges::any_of(word, [](unsigned char c) {
-                          return std::isdigit(c) != 0;
+    const bool varies = word.size() > 2 && word.find_first_of("0123456789") != word.npos &&
+                        std::ranges::none_of(record.history.setup.locks, [&](const auto& lock) {
+                          return word.ends_with(record.history.resources[lock.resource]);
                         });
     shape += varies ? "#" : word;
     text.remove_prefix(word.size());
@@ -232,6 +232,7 @@ class Transcriber {
     Call* call = nullptr;
     // An event has a subject, and a command has servers if there are several.
     std::vector<std::string> servers = {};
+    bool may_repeat = true;  // False if it creates or deletes a key, which must stay in its place.
     std::size_t count = 1;
     Nanos last = 0;
   };
@@ -334,7 +335,7 @@ class Transcriber {
     });
     if (own.size() == 1 && !has_watchdog) return *own.front()->first;
     for (Call* const call : own) {
-      if (sent_before_.contains({call->first, shape_of(command.text) + command.script}))
+      if (sent_before_.contains({call->first, shape_of(record_, command.text) + command.script}))
         return *call->first;
     }
     // A call may first have to open a connection.
@@ -369,7 +370,7 @@ class Transcriber {
 
       Call& call = sender_of(sent, open);
       replies_[{command.client, command.answered}] = &call;
-      sent_before_.emplace(&call, shape_of(command.text) + command.script);
+      sent_before_.emplace(&call, shape_of(record_, command.text) + command.script);
       if (command.reply != "QUEUED" && !is_reloaded(record_, command)) add_command(sent, call);
     }
   }
@@ -387,8 +388,14 @@ class Transcriber {
       entry.servers = {node};
     }
 
-    // A late write gets a second row, at the time of its effect.
+    entry.may_repeat = std::ranges::none_of(sent.events, [&](EventIndex i) {
+      return record_.event(i).is(Kind::key_deleted) ||
+             (record_.event(i).is(Kind::key_set) && record_.changed_by(i) == nullptr);
+    });
+
+    // A row stands where the server ran the command. A late write gets one for its sending too.
     const bool is_late = command.ran > command.sent + kNoticeableDelay;
+    if (command.ran >= 0 && !is_late) entry.row.at = ran_at_[command.sent] = command.ran;
     if (command.ran < 0 && command.reply.empty()) {
       entry.row.text += command.arrived < 0 ? "; it never arrives" : "; no reply";
     } else if (is_late && (sent.changed_key || command.ran > end_)) {
@@ -414,6 +421,12 @@ class Transcriber {
       const history::LockSetup* const lock = record_.lock(e.resource);
       if (key == nullptr || lock == nullptr || !contains(record_.masters(*lock, index), e.node))
         return "";
+      // The simulator drops a key at a crash, also if the server loads it again.
+      const auto is_copy = [&](const StoredKey& one) {
+        return one.node == e.node && one.token == key->token && one.set.event > index &&
+               record_.event(one.set.event).actor == 0;
+      };
+      if (e.is(Kind::key_dropped) && std::ranges::any_of(record_.keys, is_copy)) return "";
       return fmt::format("{} for {} {}", record_.key_of(record_.grants[key->grant], key->setter),
                          record_.resource(e.resource),
                          e.is(Kind::key_expired) ? "expires" : "is lost");
@@ -431,7 +444,9 @@ class Transcriber {
       const Event& e = record_.event(i);
       const std::string text = event_text(i);
       if (text.empty()) continue;
-      entries_.push_back({{e.at, Row::Kind::event, text}, i});
+      // A fault that a command triggers belongs below that command.
+      const bool is_triggered = e.is(Kind::fault_fired) && ran_at_.contains(e.at);
+      entries_.push_back({{is_triggered ? ran_at_[e.at] : e.at, Row::Kind::event, text}, i});
       if (e.changes_key()) entries_.back().servers = {record_.node(e.node)};
     }
   }
@@ -445,7 +460,7 @@ class Transcriber {
                (one.call == entry.call && !one.servers.empty() && !entry.servers.empty() &&
                 !contains(one.servers, entry.servers[0]) &&
                 one.row.is_faulty == entry.row.is_faulty &&
-                shape_of(one.row.text) == shape_of(entry.row.text));
+                shape_of(record_, one.row.text) == shape_of(record_, entry.row.text));
       });
       const bool is_twin = twin != merged.rend() && twin->row.at + check::kTransit >= entry.row.at;
       if (is_twin) twin->servers.push_back(entry.servers[0]);
@@ -454,13 +469,13 @@ class Transcriber {
 
     for (Entry& entry : merged) {
       std::ranges::sort(entry.servers);
+      const std::string shape = listed(entry.servers) + shape_of(record_, entry.row.text);
       if (!entry.servers.empty()) entry.row.text = listed(entry.servers) + ": " + entry.row.text;
       if (entry.row.kind == Row::Kind::command) {
         auto& loop = entry.call->loop;
-        const std::string shape = shape_of(entry.row.text);
-        if (const auto known = loop.find(shape); known != loop.end() && !entry.row.is_faulty) {
+        if (const auto known = loop.find(shape);
+            known != loop.end() && entry.may_repeat && !entry.row.is_faulty) {
           Entry& first = all[known->second];
-          if (!first.row.is_faulty) first.row.text = entry.row.text;
           first.last = entry.row.at;
           ++first.count;
           continue;
@@ -556,6 +571,12 @@ class Transcriber {
     if (!std::ranges::all_of(processes, [&](const auto& one) { return is_shown(one.first); })) {
       all.emplace_back("The other clients are left out.");
     }
+    const auto& messages = record_.history.messages;
+    if (!messages.empty() && !record_.keys.empty() &&
+        record_.keys.front().set.at < messages.front().sent) {
+      all.push_back("The commands before " + seconds(messages.front().sent) +
+                    " were not recorded.");
+    }
     return fmt::to_string(fmt::join(all, " "));
   }
 
@@ -568,6 +589,7 @@ class Transcriber {
   std::map<std::string, Call> others_;                  // The senders that are no calls, by name.
   std::map<std::pair<ActorId, Nanos>, Call*> replies_;  // Who got a reply, by process and time.
   std::set<std::pair<const Call*, std::string>> sent_before_;
+  std::map<Nanos, Nanos> ran_at_;  // When a command ran, by when it was sent.
   std::vector<Entry> entries_;
 };
 

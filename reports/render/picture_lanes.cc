@@ -414,7 +414,7 @@ void separate_sides(Picture& picture, const Record& record) {
   picture.lanes = std::move(sides.front());
   for (std::size_t i = 1; i < sides.size(); ++i) {
     Lane& border = picture.lanes.emplace_back(Lane{"side", fmt::format("side {}", i)});
-    add_bar(border, "split", time, "cut off from the other side", split).floats = true;
+    add_bar(border, "split", time, "cut off from the rest", split).floats = true;
     std::ranges::stable_partition(sides[i], [](const Lane& lane) { return lane.client != 0; });
     for (Lane& lane : sides[i]) {
       add_bar(lane, "in-side", time, "", kNoEvent).tooltip.clear();

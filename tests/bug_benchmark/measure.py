@@ -8,8 +8,8 @@ from program import Result
 from score import Outcome, Score, score_scenario, score_search
 
 # The planted locks also get random runs. The real libraries get none. A budget must exceed the
-# planned runs, of which a driver on three servers has about 440.
-DRIVER_RUNS, OTHER_RUNS = 500, 1000
+# planned runs, of which a driver on three servers has about 900.
+DRIVER_RUNS, OTHER_RUNS = 1200, 2000
 
 
 @dataclasses.dataclass

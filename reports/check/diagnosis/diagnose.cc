@@ -1,6 +1,7 @@
 #include "reports/check/diagnosis/diagnose.h"
 
 #include <algorithm>
+#include <set>
 #include <utility>
 
 #include "reports/check/context.h"
@@ -8,6 +9,7 @@
 #include "reports/check/diagnosis/applications.h"
 #include "reports/check/diagnosis/blocking_keys.h"
 #include "reports/check/diagnosis/lost_locks.h"
+#include "reports/check/diagnosis/messages.h"
 #include "reports/check/diagnosis/origin.h"
 
 namespace holdfast::report {
@@ -71,6 +73,27 @@ Diagnosis diagnose_holder(const Record& record, const Grant& holder, Nanos at) {
   return found;
 }
 
+// Returns true if two callers of a driver's process got the lock at once. It is then only a guess
+// which of them wrote a key.
+bool acquired_at_once(const Record& record, const Grant& earlier, const Grant& last) {
+  return record.same_process(earlier.actor, last.actor) && !last.records_requests &&
+         last.called.at < earlier.returned.at &&
+         last.returned.at - earlier.returned.at <= check::kTransit;
+}
+
+// Returns the second of two equal commands with which these callers wrote the key, or kNoEvent.
+EventIndex find_repeated_write(const Record& record, const Grant& earlier, const Grant& last) {
+  std::set<std::pair<NodeId, std::string>> written;
+  for (EventIndex i = std::min(earlier.called.event, last.called.event); i < last.returned.event;
+       ++i) {
+    const Event& e = record.event(i);
+    if (!e.is(Kind::key_set) || !record.same_process(e.actor, last.actor)) continue;
+    const history::Message* const command = command_behind(record, i);
+    if (command != nullptr && !written.emplace(e.node, command->text).second) return i;
+  }
+  return kNoEvent;
+}
+
 // Returns the earliest mistake, or else the best excuse, of the holders that overlapped at `at`.
 Diagnosis diagnose_overlap(const Record& record, const std::vector<const Grant*>& holders,
                            Nanos at) {
@@ -78,11 +101,10 @@ Diagnosis diagnose_overlap(const Record& record, const std::vector<const Grant*>
     return {.excuse = Excuse::late_access};
   }
 
-  // If two callers of one process acquire at once, it is only a guess which of them wrote a key.
   const Grant &earlier = *holders.end()[-2], &last = *holders.back();
-  if (record.same_process(earlier.actor, last.actor) && !last.records_requests &&
-      last.called.at < earlier.returned.at && excuse_of(record, earlier, at) == Excuse::none &&
-      last.returned.at - earlier.returned.at <= check::kTransit) {
+  if (acquired_at_once(record, earlier, last) && excuse_of(record, earlier, at) == Excuse::none) {
+    const EventIndex repeated = find_repeated_write(record, earlier, last);
+    if (repeated != kNoEvent) return {Cause::shared_token, repeated, last.index};
     return {Cause::none, last.returned.event, last.index};
   }
 

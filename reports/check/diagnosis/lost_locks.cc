@@ -159,6 +159,14 @@ Diagnosis LostLock::cause_of(const Loss& loss) const {
   if (loss.event == 0 || loss.event < holder_.called.event) {
     Cause cause = got_no_reply() ? Cause::granted_without_reply : Cause::granted_without_quorum;
     if (reentered_foreign_key()) cause = Cause::shared_token;
+
+    // In a shared lock, the acquire may have written the entry of another caller in its process.
+    const bool has_neighbour = std::ranges::any_of(record_.all_grants(), [&](const Grant& other) {
+      return other.actor != holder_.actor && record_.same_process(other.actor, holder_.actor) &&
+             other.section.begin <= holder_.returned.at && holder_.called.at < other.section.end;
+    });
+    if (cause == Cause::granted_without_quorum && holder_.setup->is_shared() && has_neighbour)
+      cause = Cause::none;
     return unless_excused({cause, holder_.returned.event}, holder_.returned.at);
   }
 

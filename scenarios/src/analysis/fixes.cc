@@ -185,6 +185,8 @@ std::string use_redlock(Scenario& scenario) {
   if (scenario.cluster || lock.nodes.size() > 1 || lock.permits > 1) return "";
   // The added masters have no replicas that could acknowledge a WAIT step.
   if (lock.protocol() && acquire_mentions(*lock.protocol(), "WAIT")) return "";
+  // With several masters, the default would add a restart delay, which is a fix of its own.
+  if (lock.is_built_in()) lock.options.durable_nodes = lock.options.durable_nodes.value_or(true);
   const ServerSpec first = *find_server(scenario, lock.nodes.front());
   for (int number = 2; lock.nodes.size() < 3; ++number) {
     const std::string name = fmt::format("n{}", number);
@@ -767,7 +769,8 @@ void advise(const Scenario& scenario, const std::vector<report::TestedFix>& fixe
   const bool is_tested = usual != fixes.end();
   const bool asks_for_fencing = usual_name == usual_fix(report::Excuse::pause);
 
-  // Prefer a fix without side effects, then one that leaves no harm, and then the smallest.
+  // Prefer a fix without side effects, then one on the same servers, then one that leaves no harm,
+  // and then the smallest.
   const auto best = std::ranges::min_element(fixes, {}, [&](const report::TestedFix& fix) {
     return std::tuple(!works(fix), fix.violates_another, fix.scope == report::FixScope::deployment,
                       fix.outcome, fix.scope);

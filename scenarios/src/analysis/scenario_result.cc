@@ -123,9 +123,10 @@ report::ScenarioResult simulated_result(const model::Scenario& scenario, const R
   }
 
   // A safe scenario gets a page too, unless its runs are too long to draw.
-  constexpr std::uint64_t kMostEvents = 100'000;
+  constexpr std::uint64_t kMostEvents = 100'000, kMostGrants = 50;
   const bool is_safe = result.met && result.violations.empty() && result.checked > 0 &&
-                       result.kernel_events / result.runs <= kMostEvents;
+                       result.kernel_events / result.runs <= kMostEvents &&
+                       result.grants / result.runs <= kMostGrants;
   if ((plan.trace || is_safe) && !stop) {
     const auto known =
         std::ranges::find(result.violations, plan.first_seed, &report::ViolationRun::seed);

@@ -255,6 +255,7 @@ class Schedule {
   void add(std::size_t caller, const std::vector<Step>& steps) {
     Client& client = clients_[caller];
     client.spec.name = kNames[caller];
+    client.spec.abort_on_loss = parts_.aborts_on_loss;
     if (caller == 1 && shares_process_) client.spec.process = kNames[0];
 
     std::vector<Step>& own = client.spec.steps;

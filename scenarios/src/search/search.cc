@@ -82,12 +82,11 @@ struct TrialSettings {
   bool needs_failover = false;
 };
 
-// Returns true if two callers of one process got the lock at once, which hides who wrote its key.
+// Returns true if two callers of one process held the lock, which may hide who wrote its key.
 bool has_unknown_writer(const history::History& history, const check::Finding& finding) {
   return finding.harmed == check::Property::mutual_exclusion && finding.is(check::Cause::none) &&
          history.setup.process_of(finding.first_actor) ==
-             history.setup.process_of(finding.second_actor) &&
-         std::abs(finding.second.begin - finding.first.begin) <= check::kTransit;
+             history.setup.process_of(finding.second_actor);
 }
 
 Example example_of(const check::Finding& finding, const model::Scenario& scenario,

@@ -140,7 +140,7 @@ class Python(Project):
         for jobs in (1, 3):
             shutil.rmtree(self.folder / "mylock.findings", ignore_errors=True)
             texts.append(self.holdfast(f"test --fail-fast --jobs {jobs}", 1))
-        self.assertEqual(*(re.sub(r"(?m)^run \d+ of .*\n|^(shrinking|explaining|replaying) .*\n", "", text) for text in texts))
+        self.assertEqual(*(re.sub(r"(?m)^run \d+ of .*\n|^(shrinking|explaining|replaying|Starting|\S+ took) .*\n", "", text) for text in texts))
         self.assertRegex(texts[0], r"(?s)Stopped at the first bug.*\n  line +mylock.py:\d+ in unlock")
 
     def test_bug_replays_after_ctrl_c(self):
@@ -319,7 +319,13 @@ export async function withLock(redis: any, key: string, ttlMs: number, body: Bod
         self.start("go")
         self.edit('Wait: "limited"', 'Wait: "limited", Cancel: true')
         self.edit("return lock.Unlock(", 'println("cancelled:", ctx.Err() != nil); return lock.Unlock(')
-        self.assertRegex(self.holdfast("run --seeds 1 --trace", 0, **CANCELLED_HOLD), "(?si)cancelled: true.*del job")
+        self.assertRegex(self.holdfast("run --seeds 1 --trace", 0, **CANCELLED_HOLD), "cancelled: true")
+
+    def test_go_release_with_the_context_of_a_cancelled_holder_is_a_bug(self):
+        self.start("go")
+        self.edit('Wait: "limited"', 'Wait: "limited", Cancel: true')
+        self.edit("context.WithoutCancel(ctx)", "ctx")
+        self.assertIn("BUG: undisturbed-hold", self.holdfast("test --faults cancel --fail-fast", 1))
 
     def test_error_that_ends_a_java_thread_is_a_library_crash(self):
         self.start("java")

@@ -123,7 +123,7 @@ TEST_F(Explanations, NamesAcquireThatRanTwice) {
 
 TEST_F(Explanations, NamesWaiterThatExtendsTheBlockingKey) {
   explain("explanations/waiter-extends-key", {});
-  EXPECT_TRUE(says("PEXPIRE job 2000 -> 1]; A's key expires at 6.819 s (24 times"));
+  EXPECT_TRUE(says("PEXPIRE job 2000 -> 1]; A's key expires at 2.401 s (24 times"));
 }
 
 TEST_F(Explanations, BugWithoutACauseMarksNoCommand) {
@@ -148,6 +148,17 @@ TEST_F(Explanations, LongRunFitsOnOneScreenAndKeepsItsFaultyCommand) {
   EXPECT_LE(rows.size(), 45U);
   EXPECT_EQ(std::ranges::count(rows, "... (rows are left out)", &report::Transcript::Row::text), 1);
   EXPECT_EQ(std::ranges::count(rows, true, &report::Transcript::Row::is_faulty), 1);
+}
+
+TEST_F(Explanations, LoopDoesNotHideTheKeyThatALateDeleteRemoves) {
+  explain_catalogue("network/release-races-retry-one-token");
+  EXPECT_TRUE(says("the key expires at 11.455 s"));
+  EXPECT_TRUE(says("the key expires at 11.005 s"));
+}
+
+TEST_F(Explanations, KeyThatSurvivesARestartIsNotLost) {
+  explain_catalogue("basics/setnx-expire-server-restart");
+  EXPECT_FALSE(says("is lost"));
 }
 
 TEST_F(Explanations, NamesTtlAboveLease) {

@@ -87,6 +87,7 @@ TEST_F(TestedFixes, DurabilityCoversRestart) {
   test({{"/faults", R"([{ "restart": "n1", "at": "100ms" }])"}});
   EXPECT_TRUE(is("AOF always", Outcome::prevents));
   EXPECT_TRUE(is("restart delay", Outcome::prevents));
+  EXPECT_TRUE(is("Redlock", Outcome::still_violated));
   EXPECT_TRUE(is("longer TTL", Outcome::still_violated));
 }
 
