@@ -119,19 +119,6 @@ std::string Summary::sentence() const {
   return details.empty() ? headline : headline + "; " + details_text();
 }
 
-// Appends the cause to the sentence: by its number if the main explanation lists it, or else in
-// full.
-std::string also_text(const Explanation& explanation, const Explanation::Also& also) {
-  if (also.cause.text.empty()) return also.sentence;
-  const auto& causes = explanation.causes;
-  const auto step = std::ranges::find(causes, also.cause.event, &CausalStep::event);
-  if (step != causes.end() && step->text == also.cause.text) {
-    return fmt::format("{} (step {})", also.sentence, step - causes.begin() + 1);
-  }
-  return fmt::format("{} (cause: at {} {})", also.sentence, seconds(also.cause.at),
-                     also.cause.text);
-}
-
 const Finding& worst_finding(const check::CheckResult& check_result, Check check) {
   const auto& findings = check_result[check].findings;
   HOLDFAST_CHECK(!findings.empty());

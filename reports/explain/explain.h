@@ -14,7 +14,4 @@ std::size_t most_severe(const check::CheckResult& check_result);
 // overlap, or else the first. The check must have a finding.
 const check::Finding& worst_finding(const check::CheckResult& check_result, check::Check check);
 
-// Describes another violation of the run, and its decisive step.
-std::string also_text(const Explanation& explanation, const Explanation::Also& also);
-
 }  // namespace holdfast::report

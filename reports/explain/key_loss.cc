@@ -125,9 +125,7 @@ bool includes(const KeyLoss& loss, EventIndex index) {
 // Returns why the keys of `loss` expired. Reuses the chain's diagnosis if it concerns these keys.
 Diagnosis why_expired(const Chain& chain, const Record& record, const Grant& grant,
                       const KeyLoss& loss) {
-  const Diagnosis& main = chain.diagnosis;
-  const bool is_about_renewal = chain.blames(Cause::false_renewal) && main.grant == grant.index;
-  if (includes(loss, main.event) || is_about_renewal) return main;
+  if (includes(loss, chain.diagnosis.event)) return chain.diagnosis;
 
   const KeySpan& last = record.key_spans[loss.keys.front()->last_span];
   const bool was_down = record.event(loss.event).is(Kind::node_started);

@@ -9,11 +9,6 @@
 namespace holdfast::report {
 namespace {
 
-std::string excess_text(const Record& record, const KeySpan& set) {
-  return fmt::format("a TTL of {}, although the lease is {}", span(set.deadline - set.from),
-                     span(record.grants[set.grant].lease));
-}
-
 // Points to the command that stored a key without a TTL, or else to its owner's last command, which
 // should have removed it.
 void blame_command(Chain& chain, const Record& record, const StoredKey& key, Nanos until) {
@@ -82,7 +77,8 @@ Summary summarize_key_left_behind(const Record& record, const check::Finding& fi
         fmt::format("{} {} and no TTL, so Redis itself would not free the lock", head, held);
   } else if (const KeySpan& last = record.deadline_before(*key, index);
              finding.seen == Cause::long_ttl) {
-    summary.headline = fmt::format("{} {} and {}", head, held, excess_text(record, last));
+    summary.headline = fmt::format("{} {} and a TTL of {}, although the lease is {}", head, held,
+                                   span(last.deadline - last.from), span(owner->lease));
   }
 
   if (key->removed.happened()) {

@@ -122,7 +122,7 @@ std::string render_html(const ScenarioResult& scenario, const ViolationRun& run,
   const bool is_violated = !why.finding.events.empty();
   Html also;
   for (const Explanation::Also& other : why.also) {
-    also += html("<p><b>{}</b>: {}</p>\n", check::name(other.check), also_text(why, other));
+    also += html("<p><b>{}</b>: {}</p>\n", check::name(other.check), other.sentence);
   }
   const Story story = story_of(run);
   const Html mistake = mistake_items(run);

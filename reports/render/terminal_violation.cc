@@ -133,9 +133,7 @@ std::string render_violation(const ScenarioResult& scenario, const ViolationRun&
   if (!why.command.script.empty()) append_labelled(lines, "script", why.command.script, columns);
   lines.insert(lines.end(), violates.begin(), violates.end());
   for (const Explanation::Also& also : why.also) {
-    append_labelled(lines, "",
-                    fmt::format("{}: {}", check::name(also.check),
-                                shows_steps ? also_text(why, also) : also.sentence),
+    append_labelled(lines, "", fmt::format("{}: {}", check::name(also.check), also.sentence),
                     columns);
   }
   append_output(lines, run);

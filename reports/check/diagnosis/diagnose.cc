@@ -46,6 +46,25 @@ EventIndex find_takeover(const Record& record, const Grant& holder, Nanos at) {
   return kNoEvent;
 }
 
+// Returns the write that probably created the holder's key, but is credited to another caller. If
+// two callers of one process acquire at once with the same token, the first to succeed gets the
+// credit for both keys. Returns kNoEvent unless the holder has no key, and such a caller has two.
+EventIndex find_miscredited_key(const Record& record, const Grant& holder) {
+  if (std::ranges::count(record.keys, holder.index, &StoredKey::grant) > 0) return kNoEvent;
+
+  std::set<std::pair<check::GrantIndex, history::NodeId>> credited;
+  for (const StoredKey& key : record.keys) {
+    if (key.lock != holder.lock || key.token == 0 || key.token != holder.token) continue;
+    const Event& write = record.event(key.set.event);
+    const bool may_be_holders = write.is_command() && write.call() == history::Call::acquire &&
+                                record.same_process(write.actor, holder.actor) &&
+                                write.sent_at() >= holder.called.at &&
+                                write.at <= holder.returned.at;
+    if (may_be_holders && !credited.emplace(key.grant, key.node).second) return key.set.event;
+  }
+  return kNoEvent;
+}
+
 // Returns why the holder was not backed at `at`, or else why it had no lease then.
 Diagnosis diagnose_holder(const Record& record, const Grant& holder, Nanos at) {
   Diagnosis found =
@@ -53,7 +72,10 @@ Diagnosis diagnose_holder(const Record& record, const Grant& holder, Nanos at) {
   const Excuse excuse = excuse_of(record, holder, at);
   const EventIndex takeover = excuse == Excuse::none ? find_takeover(record, holder, at) : kNoEvent;
   if (takeover != kNoEvent) return {Cause::shared_token, takeover, holder.index};
-  if (found.cause != Cause::none) return found;
+  if (found.cause != Cause::none) {
+    const EventIndex key = find_miscredited_key(record, holder);
+    return key == kNoEvent ? found : Diagnosis{Cause::shared_token, key, holder.index};
+  }
   if (found.excuse == Excuse::none) found.excuse = excuse;
   if (excuse != Excuse::none || !record.history.setup.evidence.server_keys) return found;
 

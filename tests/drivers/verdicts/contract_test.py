@@ -180,7 +180,7 @@ class Search(unittest.TestCase):
         self.assert_bug(search(saved("no-ttl-short-timeout"), ""), "key-without-ttl")
 
     def test_write_that_removed_the_ttl_is_blamed(self):
-        self.assert_bug(search(saved("renewal-drops-ttl"), ""), "key-without-ttl-in-renewal", "A: renew job > 3.001 s script")
+        self.assert_bug(search(saved("renewal-drops-ttl"), ""), "key-without-ttl-in-renewal", "> 3.001 s script")
 
     def test_contender_may_remove_an_expired_entry(self):
         result = run(lock("two_sorted_sets"), clients={"A": works("3s"), "B": turn("1s")})

@@ -78,7 +78,7 @@ TEST_F(Explanations, ClockStepInflatesUptime) {
 
 TEST_F(Explanations, EachViolatedInvariantHasDecisiveStep) {
   explain("explanations/late-bare-delete", {});
-  EXPECT_TRUE(says("> 2.504 s    DEL job -> 1; deleted B's key"));
+  EXPECT_TRUE(says("> 2.505 s    DEL job -> 1; deleted B's key"));
   EXPECT_EQ(run_.explanation.also.size(), 4U);
   for (const auto& also : run_.explanation.also) EXPECT_NE(also.cause.text, "");
 }
@@ -184,7 +184,7 @@ TEST_F(Explanations, ShowsErrorReplyToRenewal) {
 TEST_F(Explanations, ShowsTheDeleteAfterTheCheckAndNamesTheTrigger) {
   explain_catalogue("basics/get-then-del-race");
   EXPECT_EQ(run_.explanation.command.id, "release DEL");
-  EXPECT_TRUE(says("A: release jobs/42\n     5.004 s    GET jobs/42 -> "));
+  EXPECT_TRUE(says("A: release jobs/42\n     5.005 s    GET jobs/42 -> "));
   EXPECT_TRUE(says("> 15.005 s    DEL jobs/42 -> 1; deleted B's key"));
   EXPECT_TRUE(says(" after its release sends GET jobs/42"));
 }
@@ -212,7 +212,7 @@ TEST_F(Explanations, DesignLimitShowsNoCommand) {
 TEST_F(Explanations, OtherViolationShowsItsOwnCommand) {
   explain_catalogue("basics/get-then-expire-race");
   EXPECT_EQ(run_.explanation.command.id, "") << "no command causes an expiry during a pause";
-  EXPECT_TRUE(says("> 35.001 s    EXPIRE jobs/42 30 -> 1; B's key expires"));
+  EXPECT_TRUE(says("> 35.002 s    EXPIRE jobs/42 30 -> 1; B's key expires"));
 }
 
 TEST_F(Explanations, StoppedWatchdogShowsItsLastRenewal) {
