@@ -179,6 +179,7 @@ struct ScenarioResult {
   std::string missed_because = {}, replay = {};
   std::string environment_failure = {};
   std::string retry_reason = {};  // Why a live run was retried, or empty.
+  history::Nanos lateness = 0;    // How late a live run was, if that may have changed its timing.
   // One example for each violated check and, if it has any, for its bugs. Unexpected violations
   // come first.
   std::vector<ViolationRun> violations;

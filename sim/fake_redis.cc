@@ -50,7 +50,7 @@ void FakeRedis::pause(const Client& client, Duration length) {
 
 void FakeRedis::partition(const Client& client) {
   world_->world().partition(SimExecutor::of(client, *world_).actor(), TestWorld::kNode,
-                            Direction::both, PartitionMode::hold);
+                            Direction::both, PartitionMode::buffer);
 }
 
 void FakeRedis::heal(const Client& client) {

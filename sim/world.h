@@ -58,9 +58,9 @@ class World {
   RedisServer& server(history::NodeId node);
   Process& process(history::ActorId actor);
 
-  // Points the address of node `address` at `node`, like a DNS change, and resets the existing
+  // Points the address of node `address` at `node`, as a proxy does, and resets the existing
   // connections to that address. This affects only clients. resolve() returns the node that an
-  // address points at.
+  // address points at. For a change in the DNS, see Network::move_name().
   void redirect(history::NodeId address, history::NodeId node);
   history::NodeId resolve(history::NodeId address) const;
 

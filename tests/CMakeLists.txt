@@ -192,7 +192,7 @@ holdfast_command_test("catalogue: a sample meets its expectations on real Redis"
     tests/scenarios/regressions/verdicts/write-arrives-after-clients-finish.json
     --world live --out ${CMAKE_CURRENT_BINARY_DIR}/live-sample)
 holdfast_command_test("regressions: every scenario meets its expectations in simulation" unit
-  holdfast run tests/scenarios/regressions --seeds 20 --out ${CMAKE_CURRENT_BINARY_DIR}/regressions)
+  holdfast run tests/scenarios/regressions tests/scenarios/servers --seeds 20 --out ${CMAKE_CURRENT_BINARY_DIR}/regressions)
 holdfast_command_test("regressions: every scenario meets its expectations on real Redis" long-live
   holdfast run tests/scenarios/regressions --world live --out ${CMAKE_CURRENT_BINARY_DIR}/live-regressions)
 holdfast_command_test("live: connections may use the same source port" long-live
@@ -295,6 +295,7 @@ target_link_libraries(holdfast_random PRIVATE holdfast_warnings holdfast_random_
 
 # Other system tests.
 add_subdirectory(system/fidelity)
+holdfast_tests(system/kernel long-live holdfast_sim)
 add_subdirectory(system/mutants)
 add_subdirectory(system/suites)
 add_subdirectory(system/soak)
@@ -312,6 +313,8 @@ endif()
 
 holdfast_python_tests(engine unit scenarios/cli/engine_test.py Gate)
 holdfast_python_tests(engine live scenarios/cli/engine_test.py Live)
+holdfast_python_tests(deployments unit scenarios/cli/deployments_test.py Simulated)
+holdfast_python_tests(deployments live scenarios/cli/deployments_test.py Live)
 holdfast_python_tests(baseline unit scenarios/cli/baseline_test.py Cases Protections Rules Evidence)
 holdfast_python_tests(baseline long scenarios/cli/baseline_test.py Twins Stability)
 holdfast_python_tests(baseline long-live scenarios/cli/baseline_test.py Live)

@@ -12,8 +12,16 @@ void ReplicationRoles::read(const history::Event& event) {
 
   if (event.is(node_promoted)) master_of_[event.node] = 0;
   if (event.is(node_demoted)) master_of_[event.node] = event.master();
-  if (event.is(master_changed)) directed_to_[event.address()] = event.node;
-  if (event.is(node_crashed)) crashed_.insert(event.node);
+  if (event.is(master_changed)) {
+    NodeId& master = directed_to_.try_emplace(event.address(), event.address()).first->second;
+    if (event.keeps_connections() && !crashed_.contains(master)) former_masters_.insert(master);
+    master = event.node;
+    former_masters_.erase(master);
+  }
+  if (event.is(node_crashed)) {
+    crashed_.insert(event.node);
+    former_masters_.erase(event.node);
+  }
   if (event.is(node_started)) crashed_.erase(event.node);
 }
 
@@ -29,7 +37,7 @@ history::NodeId ReplicationRoles::first_master(NodeId node) const {
 
 bool ReplicationRoles::are_settled() const {
   if (!have_changed()) return true;
-  if (moves_slots_) return false;
+  if (moves_slots_ || !former_masters_.empty()) return false;
   return std::ranges::all_of(setup_.nodes, [this](const history::NodeSetup& server) {
     const NodeId group = first_master(server.node);
     const NodeId master = directed_to_.contains(group) ? directed_to_.at(group) : group;

@@ -18,6 +18,7 @@ class ReplicationRoles {
   // Returns true if no role has changed, or if in each replication group the clients are directed
   // to a master that all other running servers replicate. Roles never settle in a run
   // that moves a cluster slot: a promoted replica may not know of that, and claim the slot too.
+  // Nor do they while a client may still be connected to a server that has lost its host name.
   bool are_settled() const;
 
  private:
@@ -32,6 +33,7 @@ class ReplicationRoles {
   std::map<NodeId, NodeId> master_of_;    // 0 for a node that is a master.
   std::map<NodeId, NodeId> directed_to_;  // By the group's first master.
   std::set<NodeId> crashed_;
+  std::set<NodeId> former_masters_;  // They have lost their host name, but not their connections.
 };
 
 }  // namespace holdfast::check

@@ -19,6 +19,22 @@ std::string pause_end_text(const Record& record, EventIndex index) {
   return end == kNoEvent ? " and never resumed" : " until " + seconds(record.event(end).at);
 }
 
+// Says that the effect of a partition outlasted the partition itself, if that ended before the
+// event `before`. Returns "" for any other effect.
+std::string retransmission_text(const Record& record, EventIndex effect, EventIndex before) {
+  if (!record.event(effect).is(Kind::link_down, Kind::replication_held)) return "";
+  const std::uint32_t fault = fault_behind(record, effect);
+  const auto end = std::min<std::size_t>(before, record.history.events.size());
+  for (EventIndex i = effect; i < end; ++i) {
+    const Event& e = record.event(i);
+    if (!e.is(Kind::fault_ended) || e.fault_number() != fault) continue;
+    if (e.drain_time() <= 0) break;
+    return fmt::format("; the link healed at {}, but TCP's next retransmission was due only at {}",
+                       seconds(e.at), seconds(e.at + e.drain_time()));
+  }
+  return "";
+}
+
 // Returns when a pause ended, rounded to the milliseconds that reports show, or -1 if it never did.
 Nanos pause_end_ms(const Record& record, EventIndex pause) {
   const EventIndex end = end_of_effect(record, pause);
@@ -165,6 +181,7 @@ void Chain::add_effect(EventIndex effect, int weight) {
             describe(record_.history, record_.event(effect)) + pause_end_text(record_, effect)};
   if (fault != 0) step.faults.insert(fault);
   if (record_.is_split(fault)) step.text = "the network was partitioned";
+  step.text += retransmission_text(record_, effect, diagnosis.event);
   step.names_faults = true;
   step.targets.push_back(target_of(record_, effect));
   add(std::move(step));

@@ -36,7 +36,6 @@ constexpr Sentence kSentences[] = {
     {Kind::section_left, "{client} left its critical section for {lock}"},
     {Kind::node_paused, "{node} was paused"},
     {Kind::node_resumed, "{node} resumed"},
-    {Kind::node_crashed, "{node} crashed"},
     {Kind::data_restored, "{node} loaded all of its data"},
     {Kind::node_promoted, "{node} was promoted to master"},
     {Kind::slot_moved, "the slot of {lock} moved to {node}"},
@@ -242,9 +241,15 @@ std::string describe_node(const History& h, const Event& e) {
   switch (e.kind) {
     case Kind::node_started:
       return node + (e.incarnation() > 1 ? " restarted" : " started");
+    case Kind::node_crashed:
+      return node + (e.orderly() ? " saved its data and shut down" : " crashed");
     case Kind::node_demoted:
       return fmt::format("{} became a replica of {}", node, node_name(h, e.master()));
     case Kind::master_changed:
+      if (e.keeps_connections()) {
+        return fmt::format("the host name {} moved to {}, but open connections stayed",
+                           node_name(h, e.address()), node);
+      }
       return fmt::format("clients of {} were redirected to {}", node_name(h, e.address()), node);
     case Kind::node_impaired:
       return impaired(h, e);

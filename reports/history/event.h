@@ -353,6 +353,9 @@ struct Event {
   HOLDFAST_EVENT_FIELD(NodeId, master, raw_a, node_demoted, replication_held, replication_resumed)
   // The replication group of `node`, identified by its initial master.
   HOLDFAST_EVENT_FIELD(NodeId, address, raw_a, master_changed, slot_moved)
+  // Only a host name has moved, so clients may stay connected to the previous master.
+  HOLDFAST_EVENT_FIELD(bool, keeps_connections, raw_flag, master_changed)
+  HOLDFAST_EVENT_FIELD(bool, orderly, raw_flag, node_crashed)  // The server has saved its data.
   HOLDFAST_EVENT_FIELD(LinkFailure, link_failure, raw_b, link_down)
   HOLDFAST_EVENT_FIELD(Nanos, clock_step, raw_a, clock_stepped)
   HOLDFAST_EVENT_FIELD(std::int64_t, drift_ppm, raw_a, clock_rate)  // -1,000,000 is a frozen clock.
@@ -370,7 +373,8 @@ struct Event {
   HOLDFAST_EVENT_FIELD(Symptom, symptom, raw_flag, fault_fired, hosts_separated)
   // The other end of a link between two nodes, or the master that a restarted node replicates.
   HOLDFAST_EVENT_FIELD(NodeId, peer, raw_b, fault_fired, hosts_separated)
-  // For how much longer delayed messages between two nodes can be under way.
+  // For how much longer messages can be under way that the fault has lost, or has delayed between
+  // two nodes.
   HOLDFAST_EVENT_FIELD(Nanos, drain_time, raw_b, fault_ended)
   HOLDFAST_EVENT_FIELD(RunEnd, run_end, raw_a, run_ended)
 

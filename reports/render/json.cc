@@ -233,6 +233,7 @@ OrderedJson scenario_json(const ScenarioResult& s) {
   json["vacuous_reason"] = s.vacuous_reason;
   json["environment_failure"] = s.environment_failure;
   json["retry_reason"] = s.retry_reason;
+  if (s.lateness > 0) json["late_ms"] = s.lateness / 1'000'000;
 
   json["first_seed"] = s.first_seed;
   json["runs"] = s.runs;

@@ -110,6 +110,10 @@ std::string full_verdict(const ScenarioResult& scenario) {
   } else if (!scenario.met && !scenario.not_met_reason.empty()) {
     text += (text.empty() ? "" : "; ") + scenario.not_met_reason;
   }
+  if (scenario.lateness > 0) {
+    text += "; the machine was too busy: faults or clients were up to " + span(scenario.lateness) +
+            " late, so the timing was not that of the scenario";
+  }
   if (!scenario.retry_reason.empty()) {
     text += "; retried after an inconclusive attempt: " + scenario.retry_reason;
   }

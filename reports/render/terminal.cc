@@ -92,11 +92,12 @@ std::string failure_rows(const ScenarioResult& scenario, bool is_alone) {
 
 std::string render_line(const ScenarioResult& scenario, std::size_t name_width, bool colour) {
   const char* const met_colour = scenario.starved ? "33" : "32";
-  return fmt::format("{}  {}  {:<4} {:>10} {:>5.1f} s  {}{}{}\n",
+  return fmt::format("{}  {}  {:<4} {:>10} {:>5.1f} s  {}{}{}{}\n",
                      painted(padded(mark(scenario), 7), scenario.met ? met_colour : "1;31", colour),
                      padded(escape_terminal(scenario.name), name_width), world_name(scenario.world),
                      counted(scenario.runs, "run"), scenario.seconds, short_verdict(scenario),
                      scenario.retry_reason.empty() ? "" : " (retried)",
+                     scenario.lateness > 0 ? " (machine too busy)" : "",
                      scenario.server.empty() ? "" : " [" + escape_terminal(scenario.server) + "]");
 }
 

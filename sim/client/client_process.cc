@@ -355,9 +355,15 @@ std::shared_ptr<RedisClient> ClientProcess::connect(const Endpoint& endpoint, Ro
 
 std::shared_ptr<Transport> ClientProcess::open_transport(const Endpoint& endpoint,
                                                          TransportListener& listener) {
-  const history::NodeId address = directory_.address(endpoint.name);
-  if (address == 0) return std::make_shared<UnroutableTransport>();
-  return detail::make_pooled<SimTransport>(*this, network_, address, endpoint.port, listener);
+  const history::NodeId name = directory_.address(endpoint.name);
+  if (name == 0) return std::make_shared<UnroutableTransport>();
+  return open_transport(network_.look_up(name), endpoint.port, listener);
+}
+
+std::shared_ptr<Transport> ClientProcess::open_transport(history::NodeId address,
+                                                         std::uint16_t port,
+                                                         TransportListener& listener) {
+  return detail::make_pooled<SimTransport>(*this, network_, address, port, listener);
 }
 
 void ClientProcess::arm_next(Timer& timer) {

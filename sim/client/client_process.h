@@ -88,6 +88,11 @@ class ClientProcess final : public Process, public Env, public TransportHost {
                                             TransportListener& listener) override;
   void arm_next(Timer& timer) override;
 
+  // -- For a program that looks up host names itself
+  history::NodeId look_up(history::NodeId name) const { return network_.look_up(name); }
+  std::shared_ptr<Transport> open_transport(history::NodeId address, std::uint16_t port,
+                                            TransportListener& listener);
+
   // -- Used by SimTransport
   void message_arrived(SimTransport& transport) { deliver({.transport = &transport}); }
   void discard_messages(const SimTransport& transport) noexcept;

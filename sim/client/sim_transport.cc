@@ -20,8 +20,6 @@ void SimTransport::close() noexcept {
 
 void SimTransport::on_message() { process_.message_arrived(*this); }
 
-void SimTransport::on_unread_discarded() { process_.discard_messages(*this); }
-
 void SimTransport::read_message() {
   Response response = network_.read(*connection_);
   switch (response.kind) {

@@ -25,7 +25,6 @@ class SimTransport final : public Transport, private ConnectionListener {
 
  private:
   void on_message() override;
-  void on_unread_discarded() override;
 
   ClientProcess& process_;
   Network& network_;

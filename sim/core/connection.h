@@ -3,6 +3,7 @@
 
 #include <cstdint>
 #include <memory>
+#include <optional>
 #include <vector>
 
 #include <holdfast/redis_client.h>
@@ -20,8 +21,7 @@ struct Link;
 // The client end of a connection.
 class ConnectionListener {
  public:
-  virtual void on_message() = 0;           // One more message is ready for Network::read().
-  virtual void on_unread_discarded() = 0;  // A connection reset discarded all unread messages.
+  virtual void on_message() = 0;  // One more message is ready for Network::read().
 
  protected:
   ~ConnectionListener() = default;
@@ -63,7 +63,10 @@ class Stream {
  public:
   bool in_flight() const { return arrived_ < messages_.size(); }
   Message& next_in_flight() { return messages_[arrived_]; }
-  void arrive() { ++arrived_; }
+  void arrive() {
+    ++arrived_;
+    lost_at.reset();
+  }
   bool empty() const { return messages_.empty(); }
   std::size_t size() const { return messages_.size(); }
   Message& operator[](std::size_t index) { return messages_[index]; }
@@ -81,14 +84,21 @@ class Stream {
   void truncate(std::size_t size) {
     messages_.truncate(size);
     if (arrived_ > size) arrived_ = size;
-    if (size == 0) last_due_ = SimTime{};
+    if (arrived_ < size) return;
+    last_due_ = SimTime{};
+    lost_at.reset();
+  }
+  void drop_in_flight(Kernel& kernel) {  // Keeps the messages that have arrived.
+    kernel.cancel(event);
+    truncate(arrived_);
   }
   void discard(Kernel& kernel) {  // Drops all messages and cancels their delivery.
     kernel.cancel(event);
     truncate(0);
   }
 
-  EventId event = {};  // The event that delivers next_in_flight().
+  EventId event = {};                   // The event that delivers next_in_flight().
+  std::optional<SimTime> lost_at = {};  // When a partition first swallowed next_in_flight().
 
  private:
   Ring<Message> messages_;

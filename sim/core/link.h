@@ -15,9 +15,10 @@ struct Latency {
 };
 
 enum class PartitionMode : std::uint8_t {
-  hold,    // Messages are buffered, and delivered when the partition heals.
+  hold,    // Packets are lost. The sender holds its data until a retransmission gets through.
   refuse,  // Open connections are reset and new ones are refused.
-  stall,   // Like `hold` in both directions, but only for the connections that are open.
+  stall,   // Like `buffer` in both directions, but only for the connections that are open.
+  buffer,  // Messages wait on the way, and are delivered as soon as the partition heals.
 };
 enum class Direction : std::uint8_t { both, to_server, to_client };
 
@@ -33,6 +34,7 @@ struct LinkPartition {
   bool holds_to_client = false;
   bool refuses = false;
   bool stalls = false;
+  bool loses_packets = false;  // What is held needs a retransmission.
   bool holds() const { return holds_to_server || holds_to_client; }
   bool any() const { return holds() || refuses || stalls; }
 };

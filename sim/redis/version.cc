@@ -8,7 +8,8 @@ namespace holdfast::sim::redis {
 
 namespace {
 
-constexpr std::uint32_t kNewerThan72 = kSince84 | kValkey9 | kSince84OrValkey9;
+constexpr std::uint32_t kNewerThan80 = kSince84 | kValkey9 | kSince84OrValkey9;
+constexpr std::uint32_t kNewerThan72 = kNewerThan80 | kSince80OrValkey9;
 constexpr std::uint32_t kNewerThan70 = kNewerThan72 | kSince72;
 
 // The messages of Redis 6.2 and Valkey are taken from their source code.
@@ -38,8 +39,9 @@ constexpr ScriptErrorTexts kTextsValkey = {
 
 // Indexed by RedisVersion. Redis 7.0.15 and Valkey 8.1 and 9.1 were checked against real servers,
 // and 7.2 and 8.4 against Redis 8.0.2. Redis 6.2 and 8.4's conditional SET follow the
-// documentation.
-constexpr std::array<VersionTraits, 6> kTraits = {{
+// documentation. Replication and failover were measured on Redis 7.0.15 and 8.8 and on Valkey 9.1.
+// For the versions between those, they follow the source code and the release notes.
+constexpr std::array<VersionTraits, 7> kTraits = {{
     {.redis_version = "6.2.14",
      .missing_commands = kNewerThan70 | kSince70,
      .conditional_expire = false,
@@ -53,6 +55,17 @@ constexpr std::array<VersionTraits, 6> kTraits = {{
      .frozen_time = true,
      .wait_in_scripts = true,
      .shortest_floats = true,
+     .waits_for_own_writes = true,
+     .script_texts = &kTexts70},
+    {.redis_version = "8.0.2",
+     .missing_commands = kNewerThan80,
+     .frozen_time = true,
+     .wait_in_scripts = true,
+     .eval_cache_limit = 500,
+     .shortest_floats = true,
+     .waits_for_own_writes = true,
+     .full_sync = FullSync::stream_at_once,
+     .cluster = ClusterRules::redis_8,
      .script_texts = &kTexts70},
     {.redis_version = "8.4.0",
      .missing_commands = kValkey9,
@@ -62,6 +75,9 @@ constexpr std::array<VersionTraits, 6> kTraits = {{
      .shortest_floats = true,
      .set_ifeq = true,
      .set_ifne = true,
+     .waits_for_own_writes = true,
+     .full_sync = FullSync::stream_at_once,
+     .cluster = ClusterRules::redis_8,
      .script_texts = &kTexts70},
     {.redis_version = "7.2.4",
      .valkey_version = "8.1.1",
@@ -72,6 +88,8 @@ constexpr std::array<VersionTraits, 6> kTraits = {{
      .eval_cache_limit = 500,
      .shortest_floats = true,
      .set_ifeq = true,
+     .waits_for_own_writes = true,
+     .cluster = ClusterRules::valkey_8,
      .script_texts = &kTextsValkey},
     {.redis_version = "7.2.4",
      .valkey_version = "9.1.2",
@@ -82,6 +100,9 @@ constexpr std::array<VersionTraits, 6> kTraits = {{
      .eval_cache_limit = 500,
      .shortest_floats = true,
      .set_ifeq = true,
+     .waits_for_own_writes = true,
+     .full_sync = FullSync::load_in_cron,
+     .cluster = ClusterRules::valkey_9,
      .script_texts = &kTextsValkey},
 }};
 

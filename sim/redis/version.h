@@ -11,6 +11,7 @@ enum class RedisVersion : std::uint8_t {
   redis_6_2,
   redis_7_0,
   redis_7_2,
+  redis_8_0,
   redis_8_4,
   valkey_8,
   valkey_9,
@@ -31,6 +32,26 @@ struct ScriptErrorTexts {
   bool prefix_location = false;
 };
 
+// How a replica gets from a diskless full sync to the stream of writes.
+enum class FullSync : std::uint8_t {
+  stream_after_ack,  // The master starts the stream at an ACK of the replica.
+  stream_at_once,    // The stream starts with the snapshot (repl-rdb-channel).
+  load_in_cron,      // The replica loads the snapshot in replicationCron(), up to a second later.
+};
+
+// The rules of Redis Cluster. Each has those of the previous one, and the changes in its comment.
+enum class ClusterRules : std::uint8_t {
+  redis_7,
+  // The slots of a master that becomes a replica in its shard go to its new master at once. Gossip
+  // omits its receiver.
+  redis_8,
+  // CLUSTER SETSLOT is replicated. Replicas of equal offset, and of different failed masters, take
+  // turns. A master may vote again for the same shard, and a lost election restarts at once.
+  valkey_8,
+  // The delay before an election shrinks with the node timeout, and the best replica has none.
+  valkey_9,
+};
+
 struct VersionTraits {
   std::string_view redis_version;        // Shown by INFO, HELLO and redis.REDIS_VERSION.
   std::string_view valkey_version = {};  // Empty for Redis.
@@ -46,6 +67,11 @@ struct VersionTraits {
   bool set_ifne = false;             // Supports SET IFNE. IFDEQ and IFDNE are not simulated.
   bool legacy_error_texts = false;   // Uses the 6.2 errors for unknown commands and subcommands.
   bool replicates_relative_ttl = false;  // A replica starts a relative TTL when it receives it.
+  // WAIT and WAITAOF wait for the connection's last command that changed the replication stream,
+  // not for all writes before its last command.
+  bool waits_for_own_writes = false;
+  FullSync full_sync = FullSync::stream_after_ack;
+  ClusterRules cluster = ClusterRules::redis_7;
   const ScriptErrorTexts* script_texts = nullptr;
 
   bool is_valkey() const { return !valkey_version.empty(); }

@@ -312,7 +312,7 @@ TEST(AcquireAll, TimedOutAttemptDoesNotBlockRetry) {
   Outcome outcome;
   start_keys(fixture, kA, plan, outcome);
   fixture.at(900ms, [&fixture] {
-    fixture.world.partition(kA, 1, Direction::to_client, PartitionMode::hold);
+    fixture.world.partition(kA, 1, Direction::to_client, PartitionMode::buffer);
   });
   fixture.at(2s, [&fixture] { fixture.world.heal(kA, 1); });
   fixture.run();
@@ -415,7 +415,7 @@ TEST(ReentrantLock, RepeatedReleaseReturnsSameOutcome) {
         [&](Env& env) { return retry_release(env, fixture, outcomes); });
     if (!answered) {
       fixture.at(1s, [&fixture] {
-        fixture.world.partition(kA, 1, Direction::to_client, PartitionMode::hold);
+        fixture.world.partition(kA, 1, Direction::to_client, PartitionMode::buffer);
       });
     }
     fixture.run();

@@ -96,7 +96,7 @@ TEST(Extend, NeedsQuorumWithinRequestTimeout) {
   Extender plan({2s, 4s, 6s});
   start(fixture, plan);
   const auto partition = [&](history::NodeId node) {
-    fixture.world.partition(kA, node, Direction::both, PartitionMode::hold);
+    fixture.world.partition(kA, node, Direction::both, PartitionMode::buffer);
   };
   fixture.at(1s, [&] { partition(kN1), partition(kN2); });  // Three of five nodes remain.
   fixture.at(3s, [&] { partition(kN3); });                  // The quorum is lost.
@@ -112,7 +112,7 @@ TEST(Extend, ReturnsWhenLeaseExpiresBeforeReply) {
   LockFixture fixture(1);
   Extender plan({8800ms});
   start(fixture, plan);
-  fixture.at(8s, [&] { fixture.world.partition(kA, kN1, Direction::both, PartitionMode::hold); });
+  fixture.at(8s, [&] { fixture.world.partition(kA, kN1, Direction::both, PartitionMode::buffer); });
   fixture.run();
   EXPECT_EQ(plan.extended, (std::vector<bool>{false}));
   EXPECT_LT(plan.returned_at.at(0), 8950ms);
@@ -139,8 +139,9 @@ TEST(Extend, DoesNotReuseRenewalInFlight) {
   plan.options.watchdog = true;
   start(fixture, plan);
   // Delay the reply to the watchdog's renewal at 3 s. extend() must send its own.
-  fixture.at(2900ms,
-             [&] { fixture.world.partition(kA, kN1, Direction::to_client, PartitionMode::hold); });
+  fixture.at(2900ms, [&] {
+    fixture.world.partition(kA, kN1, Direction::to_client, PartitionMode::buffer);
+  });
   fixture.at(3150ms, [&] { fixture.world.heal(kA, kN1); });
   fixture.run(3500ms);
   EXPECT_EQ(plan.extended, (std::vector<bool>{true}));

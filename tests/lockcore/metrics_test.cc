@@ -146,7 +146,7 @@ TEST(Metrics, CountsLossesFailedRenewalsAndTimeouts) {
   plan.work = 20s;
   fixture.start_client(fixture.a, plan);
   fixture.at(1s, [&] {
-    fixture.world.partition(kA, kN2, Direction::both, PartitionMode::hold);
+    fixture.world.partition(kA, kN2, Direction::both, PartitionMode::buffer);
     fixture.world.partition(kA, kN3, Direction::both, PartitionMode::refuse);
   });
   fixture.run();

@@ -181,7 +181,7 @@ TEST(Redlock, MissingKeyRevokesEarlierConfirmation) {
   LockFixture fixture(5);
   // n4 and n5 never reply. When n1 loses the key, only two confirmations remain.
   for (history::NodeId node : {kN4, kN5})
-    fixture.world.partition(kA, node, Direction::both, PartitionMode::hold);
+    fixture.world.partition(kA, node, Direction::both, PartitionMode::buffer);
   fixture.start_client(fixture.a, plan_of(true, 30s));
   fixture.at(2s, [&] { fixture.world.server(1).flush(); });
   fixture.run(20s);

@@ -49,8 +49,9 @@ TEST(Release, CleanupBehindWaitSurvivesLongPartition) {
   plan.times = 2;
   plan.pause = 1s;  // The second acquire reuses the connection.
   fixture.start_client(fixture.a, plan);
-  fixture.at(500ms,
-             [&fixture] { fixture.world.partition(kA, 1, Direction::both, PartitionMode::hold); });
+  fixture.at(500ms, [&fixture] {
+    fixture.world.partition(kA, 1, Direction::both, PartitionMode::buffer);
+  });
   fixture.at(10s, [&fixture] { fixture.world.heal(kA, 1); });
   fixture.run(10500ms);
   EXPECT_EQ(fixture.a.use(1).outcome(), AcquireOutcome::unreachable);
@@ -88,7 +89,7 @@ TEST(Release, PauseBeforeSendingReturnsNotOwner) {
 TEST(Release, TimeoutReturnsUnknown) {
   LockFixture fixture(1);
   fixture.start_client(fixture.a, plan_of(2s));
-  fixture.at(1s, [&] { fixture.world.partition(kA, kN1, Direction::both, PartitionMode::hold); });
+  fixture.at(1s, [&] { fixture.world.partition(kA, kN1, Direction::both, PartitionMode::buffer); });
   fixture.run();
   EXPECT_EQ(fixture.a.use().released, ReleaseOutcome::unknown);
   EXPECT_EQ(fixture.a.use().released_at - fixture.a.use().release_called_at, 250ms);
@@ -109,7 +110,7 @@ TEST(Release, AcquireIsNotResentAfterRelease) {
   fixture.at(1s, [&] {
     fixture.world.server(kN2).flush();
     fixture.world.server(kN3).flush();
-    fixture.world.partition(kA, kN1, Direction::to_client, PartitionMode::hold);
+    fixture.world.partition(kA, kN1, Direction::to_client, PartitionMode::buffer);
   });
   fixture.at(1600ms, [&] { fixture.world.heal(kA, kN1); });
   fixture.run(3s);
@@ -122,7 +123,7 @@ TEST(Release, AcquireIsNotResentAfterRelease) {
 TEST(Release, IsExecutedLaterWhenItsConnectionComesBack) {
   LockFixture fixture(1);
   fixture.start_client(fixture.a, plan_of(2s));
-  fixture.at(1s, [&] { fixture.world.partition(kA, kN1, Direction::both, PartitionMode::hold); });
+  fixture.at(1s, [&] { fixture.world.partition(kA, kN1, Direction::both, PartitionMode::buffer); });
   fixture.at(4s, [&] { fixture.world.heal(kA, kN1); });
   fixture.run(5s);
   EXPECT_EQ(fixture.executed_count("release", kA), 1u);

@@ -103,8 +103,9 @@ TEST(Replicas, ValidityIsCheckedAfterWait) {
 TEST(Replicas, AReleaseThatIsLateBehindAWaitIsStillExecuted) {
   LockFixture fixture(1, 1);
   fixture.start_client(fixture.a, plan_of(6200ms, 1));
-  fixture.at(5900ms,
-             [&] { fixture.world.partition(kA, kN1, Direction::to_server, PartitionMode::hold); });
+  fixture.at(5900ms, [&] {
+    fixture.world.partition(kA, kN1, Direction::to_server, PartitionMode::buffer);
+  });
   fixture.at(9s, [&] { fixture.world.heal(kA, kN1); });
   fixture.run(11s);
   EXPECT_EQ(fixture.a.use().released, ReleaseOutcome::unknown);

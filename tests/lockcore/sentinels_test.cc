@@ -56,7 +56,7 @@ class SentinelDiscovery : public testing::Test {
   }
   void partition_sentinels(history::ActorId client) {
     for (const history::NodeId sentinel : {kS1, kS2, kS3}) {
-      fixture_.world.partition(client, sentinel, Direction::both, PartitionMode::hold);
+      fixture_.world.partition(client, sentinel, Direction::both, PartitionMode::buffer);
     }
   }
 
@@ -158,7 +158,7 @@ TEST_F(SentinelDiscovery, AvoidsResumedFormerMaster) {
     if (misses_messages) {  // A misses +switch-master, but can query the Sentinels afterwards.
       fixture.at(2s, [&fixture] {
         for (const history::NodeId sentinel : {kS1, kS2, kS3}) {
-          fixture.world.partition(kA, sentinel, Direction::both, PartitionMode::hold);
+          fixture.world.partition(kA, sentinel, Direction::both, PartitionMode::buffer);
         }
       });
       fixture.at(7500ms, [&fixture] {
@@ -201,7 +201,7 @@ TEST_F(SentinelDiscovery, SwitchMasterMovesIdleConnection) {
     if (misses_messages) {
       fixture.at(2s, [&fixture] {
         for (const history::NodeId sentinel : {kS1, kS2, kS3}) {
-          fixture.world.partition(kA, sentinel, Direction::both, PartitionMode::hold);
+          fixture.world.partition(kA, sentinel, Direction::both, PartitionMode::buffer);
         }
       });
     }
@@ -291,7 +291,7 @@ TEST_F(SuspectedFailover, AReleaseDoesNotOvertakeItsAcquire) {
   fixture.start_client(fixture.a, plan);
   fixture.at(8s, [&fixture] {
     for (history::NodeId sentinel = 6; sentinel <= 8; ++sentinel) {
-      fixture.world.partition(kA, sentinel, Direction::both, PartitionMode::hold);
+      fixture.world.partition(kA, sentinel, Direction::both, PartitionMode::buffer);
     }
   });
   fixture.at(8300ms, [&fixture] { fixture.world.server(kN1).pause(); });

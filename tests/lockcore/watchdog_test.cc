@@ -113,7 +113,7 @@ TEST(Watchdog, ReportsShortenedValidityOnTime) {
   plan.options.request_timeout = 4s;  // The renewal at 6 s waits until 10 s.
   fixture.start_client(fixture.a, plan);
   const auto silence = [&](history::NodeId node) {
-    fixture.world.partition(kA, node, Direction::both, PartitionMode::hold);
+    fixture.world.partition(kA, node, Direction::both, PartitionMode::buffer);
   };
   fixture.at(2s, [&] { silence(kN3); });  // n3 stays confirmed until 9 s, and n1 and n2 until 12 s.
   fixture.at(5s, [&] {
@@ -207,7 +207,7 @@ TEST(Watchdog, ReportsExpiryWhileRenewalHangs) {
   plan.abort_on_loss = true;
   plan.options.request_timeout = 4s;  // The last renewal is still pending at the expiry.
   fixture.start_client(fixture.a, plan);
-  fixture.at(2s, [&] { fixture.world.partition(kA, kN1, Direction::both, PartitionMode::hold); });
+  fixture.at(2s, [&] { fixture.world.partition(kA, kN1, Direction::both, PartitionMode::buffer); });
   fixture.run(20s);
   const auto acquired = fixture.a.all(Kind::acquired).at(0);
   ASSERT_EQ(fixture.a.count(Kind::lost), 1u);
@@ -221,8 +221,9 @@ TEST(Watchdog, LateConfirmationExtendsValidLease) {
   plan.check_held = true;
   fixture.start_client(fixture.a, plan);
   // Hold back the replies to all renewals between 6 s and 10 s.
-  fixture.at(5500ms,
-             [&] { fixture.world.partition(kA, kN1, Direction::to_client, PartitionMode::hold); });
+  fixture.at(5500ms, [&] {
+    fixture.world.partition(kA, kN1, Direction::to_client, PartitionMode::buffer);
+  });
   fixture.at(10s, [&] { fixture.world.heal(kA, kN1); });
   fixture.run();
   EXPECT_EQ(fixture.a.count(Kind::lost), 0u);
@@ -235,8 +236,9 @@ TEST(Watchdog, ConfirmationAfterExpiryTriggersRelease) {
   UsePlan plan = plan_for(true, 100s);
   plan.check_held = true;
   fixture.start_client(fixture.a, plan);
-  fixture.at(5500ms,
-             [&] { fixture.world.partition(kA, kN1, Direction::to_client, PartitionMode::hold); });
+  fixture.at(5500ms, [&] {
+    fixture.world.partition(kA, kN1, Direction::to_client, PartitionMode::buffer);
+  });
   fixture.at(13s, [&] { fixture.world.heal(kA, kN1); });
   fixture.run(14s);
   EXPECT_EQ(fixture.a.all(Kind::lost).at(0).loss, LossReason::expired);

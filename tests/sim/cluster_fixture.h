@@ -123,7 +123,7 @@ class ClusterFixture {
     for (const auto& [from, to] : {std::pair(one, other), std::pair(other, one)}) {
       const history::ActorId caller = node_actor(static_cast<history::NodeId>(from));
       const auto node = static_cast<history::NodeId>(to);
-      partitioned ? network.partition(caller, node, Direction::both, PartitionMode::hold)
+      partitioned ? network.partition(caller, node, Direction::both, PartitionMode::buffer)
                   : network.heal(caller, node);
     }
   }

@@ -108,7 +108,7 @@ TEST(Network, PartitionHoldsRequestsUntilHealed) {
   fixture.start_both();
   fixture.call_at(500ms, kA, "warm", "n1", {"PING"}, 250ms);
   fixture.at_time(
-      1s, [&] { fixture.world.partition(kA, kN1, Direction::to_server, PartitionMode::hold); });
+      1s, [&] { fixture.world.partition(kA, kN1, Direction::to_server, PartitionMode::buffer); });
   fixture.call_at(1s + 1ms, kA, "set", "n1", kSetA, 250ms);
   fixture.at_time(4s, [&] {
     EXPECT_FALSE(fixture.holds(kN1, "k", "a"));
@@ -119,12 +119,31 @@ TEST(Network, PartitionHoldsRequestsUntilHealed) {
   EXPECT_TRUE(fixture.holds(kN1, "k", "a"));  // The timed-out SET was still executed.
 }
 
+TEST(Network, SeedDelaysLostDataByUpToTheLengthOfThePartition) {
+  std::set<Duration> arrivals;
+  for (std::uint64_t seed = 0; seed < 40; ++seed) {
+    WorldFixture fixture(seed);
+    fixture.start_both();
+    fixture.call_at(500ms, kA, "warm", "n1", {"PING"}, 250ms);
+    fixture.at_time(
+        1s, [&] { fixture.world.partition(kA, kN1, Direction::both, PartitionMode::hold); });
+    fixture.call_at(1s + 1ms, kA, "set", "n1", kSetA, 20s);
+    fixture.at_time(5s, [&] { fixture.world.heal(kA, kN1); });
+    fixture.run(30s);
+    ASSERT_EQ(fixture.log.back(), "set: OK");
+    arrivals.insert(fixture.times.back());
+  }
+  EXPECT_LT(*arrivals.begin(), 6s);
+  EXPECT_GT(*arrivals.rbegin(), 7500ms);
+  EXPECT_LT(*arrivals.rbegin(), 9100ms);
+}
+
 TEST(Network, PartitionTowardClientStillDeliversRequests) {
   WorldFixture fixture;
   fixture.start_both();
   fixture.call_at(500ms, kA, "warm", "n1", {"PING"}, 250ms);
   fixture.at_time(
-      1s, [&] { fixture.world.partition(kA, kN1, Direction::to_client, PartitionMode::hold); });
+      1s, [&] { fixture.world.partition(kA, kN1, Direction::to_client, PartitionMode::buffer); });
   fixture.call_at(1s + 1ms, kA, "set", "n1", kSetA, 250ms);
   fixture.at_time(1500ms, [&] { EXPECT_TRUE(fixture.holds(kN1, "k", "a")); });
   fixture.at_time(2s, [&] { fixture.world.heal(kA, kN1); });
@@ -138,7 +157,7 @@ TEST(Network, PartitionTowardClientStillDeliversRequests) {
 TEST(Network, ConnectsDuringPartitionButHoldsRequests) {
   WorldFixture fixture;
   fixture.start_both();
-  fixture.world.partition(kA, kN1, Direction::both, PartitionMode::hold);
+  fixture.world.partition(kA, kN1, Direction::both, PartitionMode::buffer);
   fixture.call_at(1s, kA, "first", "n1", kSetA, 250ms);
   fixture.at_time(2s, [&] { fixture.world.heal(kA, kN1); });
   fixture.call_at(3s, kA, "second", "n1", kGet, 250ms);
@@ -190,7 +209,7 @@ TEST(Network, ResetDiscardsHeldRequests) {
     fixture.start_both();
     fixture.call_at(500ms, kA, "warm", "n1", {"PING"}, 250ms);
     fixture.at_time(900ms, [&] {
-      fixture.world.partition(kA, kN1, Direction::to_server, PartitionMode::hold);
+      fixture.world.partition(kA, kN1, Direction::to_server, PartitionMode::buffer);
     });
     fixture.call_at(1s, kA, "set", "n1", kSetA, 250ms);
     fixture.at_time(1100ms, [&] { fixture.world.reset_connections(kA, kN1); });

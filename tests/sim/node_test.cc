@@ -48,7 +48,6 @@ class NonRedisNode : public testing::Test, public ConnectionListener {
     const Response response = network.read(*connection);
     if (response.kind != Response::Kind::accepted) received.push_back(response.reply.text);
   }
-  void on_unread_discarded() override {}
   void send(Command command) { network.send(*connection, {&command, 1}); }
   void run() { kernel.advance(kernel.now() + std::chrono::seconds(1)); }
 
@@ -71,7 +70,7 @@ TEST_F(NonRedisNode, ReceivesRequestsInOrderAndSeesTheClose) {
 }
 
 TEST_F(NonRedisNode, PartitionHoldsRequestsUntilHealed) {
-  network.partition(kTicketClient, kTicketNode, Direction::to_server, PartitionMode::hold);
+  network.partition(kTicketClient, kTicketNode, Direction::to_server, PartitionMode::buffer);
   send({"ada"});
   run();
   EXPECT_EQ(server.tickets, 0);

@@ -170,7 +170,7 @@ class SentinelFixture {
   }
 
   void partition(const std::string& caller, const std::string& from,
-                 PartitionMode mode = PartitionMode::hold) {
+                 PartitionMode mode = PartitionMode::buffer) {
     network.partition(node_actor(node(caller).number), node(from).number, Direction::both, mode);
   }
   void heal(const std::string& caller, const std::string& from) {

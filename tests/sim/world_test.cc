@@ -279,8 +279,8 @@ std::pair<std::uint64_t, Log> busy_run(WorldFixture& fixture) {
     fixture.call_at(1s + i * 100ms, kA, "A" + name, "n1", kSetA, 150ms);
     fixture.call_at(1s + i * 100ms, kB, "B" + name, i % 2 == 0 ? "n1" : "n2", kSetB, 150ms);
   }
-  fixture.at_time(1150ms,
-                  [&] { fixture.world.partition(kB, kN1, Direction::both, PartitionMode::hold); });
+  fixture.at_time(
+      1150ms, [&] { fixture.world.partition(kB, kN1, Direction::both, PartitionMode::buffer); });
   fixture.at_time(1200ms + 30us, [&] { fixture.world.reset_connections(kA, kN1); });
   fixture.at_time(1350ms, [&] { fixture.world.heal(kB, kN1); });
   fixture.run(10s);

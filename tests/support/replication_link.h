@@ -11,9 +11,9 @@ struct ReplicationLink {
   history::NodeId replica;
   history::NodeId master;
 
-  void hold_stream(bool on) const { set(on, Direction::to_client, PartitionMode::hold); }
-  void hold_acks(bool on) const { set(on, Direction::to_server, PartitionMode::hold); }
-  void hold(bool on) const { set(on, Direction::both, PartitionMode::hold); }
+  void hold_stream(bool on) const { set(on, Direction::to_client, PartitionMode::buffer); }
+  void hold_acks(bool on) const { set(on, Direction::to_server, PartitionMode::buffer); }
+  void hold(bool on) const { set(on, Direction::both, PartitionMode::buffer); }
   void refuse(bool on) const { set(on, Direction::both, PartitionMode::refuse); }
 
   void set(bool on, Direction direction, PartitionMode mode) const {

@@ -71,7 +71,7 @@ report::ViolationRun empty_record(const model::Scenario& scenario, std::uint64_t
 std::string simulated_versions(const model::Scenario& scenario) {
   std::set<std::string> servers;
   for (const model::ServerSpec& server : scenario.servers) {
-    const auto version = server.version.value_or(model::RedisVersion::redis_7_0);
+    const auto version = server.version.value_or(model::kDefaultVersion);
     servers.insert((version < model::RedisVersion::valkey_8 ? "Redis " : "") +
                    model::kVersionNames.word(version));
   }

@@ -21,12 +21,15 @@
 #include "scenarios/src/cli/sharding.h"
 #include "scenarios/src/clients/external/capabilities.h"
 #include "scenarios/src/clients/external/description.h"
+#include "scenarios/src/model/enum_names.h"
+#include "scenarios/src/model/json/overrides.h"
 #include "scenarios/src/model/read/parse.h"
 #include "scenarios/src/model/scale.h"
 #include "scenarios/src/util/stop.h"
 #include "scenarios/src/worlds/live/backends/redis/existing_servers.h"
 #include "scenarios/src/worlds/live/backends/redis/server_binary.h"
 #include "scenarios/src/worlds/simulated/sim_run.h"
+#include "sim/os/environment_failure.h"
 
 namespace holdfast::engine {
 
@@ -166,15 +169,45 @@ RunOptions parse_run_options(const Arguments& arguments, Sharding& sharding) {
   return options;
 }
 
-// Parses all files and prints their errors and warnings. Throws Exit if any file is invalid.
-std::vector<Scenario> parse_all(const RunOptions& options) {
+// Returns the version of the server that live runs use, or nothing if there is none that responds.
+// The live run reports that.
+std::optional<model::RedisVersion> installed_version(const RunOptions& options) try {
+  if (options.redis.empty()) return live::find_server_binary(options.redis_server).family;
+  const auto info = live::CommandConnection(options.redis.front())
+                        .try_call({"INFO", "server"}, std::chrono::seconds(2));
+  if (!info || info->is_error()) return std::nullopt;
+  return live::parse_server_version(info->text).family;
+} catch (const os::EnvironmentFailure&) {
+  return std::nullopt;
+}
+
+// Parses a file. If it names no version, it gets `installed`, as an override that the commands to
+// replay its runs then show.
+model::ParseResult parse_one(const std::string& file, const RunOptions& options,
+                             std::optional<model::RedisVersion> installed) {
   const bool as_written = options.live || options.overrides.empty();
   const auto worlds = as_written ? model::Worlds::as_written : model::Worlds::sim_only;
+  auto result = model::parse_file(file, options.overrides, worlds);
+  const Scenario* const parsed = std::get_if<Scenario>(&result);
+  if (!installed || !parsed || !parsed->sim || !parsed->live || parsed->servers.front().version) {
+    return result;
+  }
+
+  auto overrides = options.overrides;
+  overrides.insert(
+      *model::parse_override(fmt::format("/servers/{}/version={}", parsed->servers.front().name,
+                                         model::kVersionNames.word(*installed))));
+  return model::parse_file(file, overrides, worlds);
+}
+
+// Parses all files and prints their errors and warnings. Throws Exit if any file is invalid.
+std::vector<Scenario> parse_all(const RunOptions& options) {
+  const auto installed = options.sim && options.live ? installed_version(options) : std::nullopt;
 
   std::vector<Scenario> scenarios;
   bool failed = false;
   for (const auto& file : options.files) {
-    auto result = model::parse_file(file, options.overrides, worlds);
+    auto result = parse_one(file, options, installed);
     if (auto* errors = std::get_if<std::vector<model::ParseError>>(&result)) {
       failed |= print_all(*errors);
     } else {
@@ -229,9 +262,7 @@ std::string version_mismatch(const Scenario& scenario, std::string program) {
       program = "valkey-server";
     }
     const live::ServerBinary binary = live::find_server_binary(program);
-    const bool is_valkey =
-        std::filesystem::canonical(binary.path).filename().string().starts_with("valkey");
-    if (server.version == model::version_family(is_valkey, binary.major, binary.minor)) continue;
+    if (server.version == binary.family) continue;
     return fmt::format(R"(the "version" of {} differs from the installed {}; use --redis-server)",
                        server.name, binary.version);
   }

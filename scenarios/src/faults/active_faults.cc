@@ -30,6 +30,12 @@ void ActiveFaults::remove_pauses(const std::string& target) {
   });
 }
 
+bool ActiveFaults::is_paused(const std::string& target) const {
+  return std::ranges::any_of(faults_, [&](const ResolvedFault* fault) {
+    return fault->is<Pause>() && fault->target == target;
+  });
+}
+
 bool ActiveFaults::has_other_pause(const FaultSpec& fault) const {
   const auto* const pause = fault.as<Pause>();
   if (pause == nullptr) return false;
@@ -59,7 +65,8 @@ Duration ActiveFaults::fsync_latency(const FaultSpec& fault) const {
 sim::LinkPartition ActiveFaults::partition(const FaultSpec& fault) const {
   sim::LinkPartition combined;
   for_each<model::Partition>(fault, [&](const auto& other, Direction way) {
-    const bool holds = other.mode == model::PartitionMode::hold;
+    const bool holds = other.holds();
+    if (other.mode == model::PartitionMode::hold) combined.loses_packets = true;
     if (other.mode == model::PartitionMode::refuse) combined.refuses = true;
     if (other.mode == model::PartitionMode::stall) combined.stalls = true;
     if (holds && way != Direction::to_client) combined.holds_to_server = true;

@@ -41,7 +41,7 @@ class ActiveFaults {
   // Returns false if the fault was not active.
   bool remove(const ResolvedFault& fault) { return std::erase(faults_, &fault) > 0; }
   void remove_pauses(const std::string& target);
-  const std::vector<const ResolvedFault*>& all() const { return faults_; }  // Oldest first.
+  bool is_paused(const std::string& target) const;
 
   // The queries below consider the active faults on the same process or link as `fault`.
   // Directions refer to the order of its ends.

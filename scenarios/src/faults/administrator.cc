@@ -26,6 +26,20 @@ std::string find_slot_owner(const Administrator& admin, const std::string& key) 
   return owners.size() == 1 ? owners[0] : std::string();
 }
 
+// Returns true if `node` is a Valkey server with a replica that a fault keeps from answering at
+// once. Valkey applies CLUSTER SETSLOT only after all its replicas have acknowledged it.
+bool awaits_replica(const Administrator& admin, const std::string& node) {
+  if (!info_field(admin.call(node, {"INFO", "server"}).text, "valkey_version")) return false;
+  return std::ranges::any_of(admin.scenario.servers, [&](const model::ServerSpec& other) {
+    const model::FaultSpec link{.target = node, .peer = other.name};
+    const bool is_delayed = admin.active.delay(link, model::Direction::to_server) > Duration() ||
+                            admin.active.delay(link, model::Direction::to_client) > Duration();
+    return first_master(admin.scenario, other.name) == first_master(admin.scenario, node) &&
+           (admin.active.is_paused(other.name) || admin.active.partition(link).holds() ||
+            is_delayed);
+  });
+}
+
 // Returns the command that recreates a collection, without its key. Returns nil for other types.
 constexpr std::string_view kReadCollection = R"(
 local kind = redis.call('TYPE', KEYS[1]).ok
@@ -90,6 +104,9 @@ Injection Administrator::inject(const model::MigrateSlot& migration) const {
   if (active.partition({.target = source, .peer = target}).any()) {
     return {Outcome::no_effect, source + " cannot reach " + target};
   }
+  if (awaits_replica(*this, source) || awaits_replica(*this, target)) {
+    return {Outcome::no_effect, "Valkey opens no migration while a replica does not answer"};
+  }
 
   // A target with a stale epoch would later lose the slot again, and delete its keys.
   const auto epoch = [this](const std::string& node) {
@@ -130,8 +147,10 @@ Injection Administrator::inject(const model::MigrateSlot& migration) const {
 void Administrator::heal(const model::MigrateSlot& migration) const {
   const Command assign = {"CLUSTER", "SETSLOT", std::to_string(slot_of(migration.key)), "NODE",
                           call(fault.target, {"CLUSTER", "MYID"}).text};
-  if (call(fault.target, assign).is_error()) return;
-  for (const model::ServerSpec& server : scenario.servers) call(server.name, assign);
+  if (awaits_replica(*this, fault.target) || call(fault.target, assign).is_error()) return;
+  for (const model::ServerSpec& server : scenario.servers) {
+    if (!awaits_replica(*this, server.name)) call(server.name, assign);
+  }
   if (fault.duration) recorder.ended(fault);
 }
 

@@ -63,6 +63,14 @@ class FaultInjector {
   virtual Injection inject(const ResolvedFault& fault) = 0;
   // Reverts a fault, which active() no longer includes. Overlapping faults must stay in effect.
   virtual void heal(const ResolvedFault& fault) = 0;
+  // Returns for how much longer the data that a healed partition has lost waits for TCP to send it
+  // again. The injector records the end of the symptom after that.
+  virtual Duration time_to_retransmit(const ResolvedFault& /*partition*/) { return {}; }
+  // Sends the clients of a promoted replica's first master to that replica. inject() does so
+  // itself, unless the promotion moves a host name.
+  virtual void redirect(const ResolvedFault& /*promotion*/) {}
+  // Makes a server that is not paused a replica of the promoted one. Does nothing if it is down.
+  virtual void demote(const std::string& /*server*/, const ResolvedFault& /*promotion*/) {}
   // Returns true if the target process is running or paused.
   virtual bool is_running(const ResolvedFault& fault) = 0;
 

@@ -47,7 +47,8 @@ void FaultRecorder::symptom(const ResolvedFault& fault, bool begins, Observation
       if (begins) return record(event(on_client ? Kind::process_paused : Kind::node_paused), seen);
       return record(event(on_client ? Kind::process_resumed : Kind::node_resumed), seen);
     case Symptom::crashed:
-      return record(event(on_client ? Kind::process_crashed : Kind::node_crashed), seen);
+      if (on_client) return record(event(Kind::process_crashed), seen);
+      return record(event(Kind::node_crashed).set_orderly(fault.is_orderly()), seen);
     case Symptom::started:
       return record(event(Kind::node_started).set_incarnation(++incarnations_[fault.target_node]),
                     seen);
@@ -108,9 +109,9 @@ void FaultRecorder::replication(const ResolvedFault& fault, bool begins, Observa
   }
 }
 
-void FaultRecorder::demoted(NodeId node, std::string_view master, Observation seen) {
-  const auto id = static_cast<NodeId>(names_.nodes.find(master));
-  record(Event{.kind = Kind::node_demoted, .node = node}.set_master(id), seen);
+void FaultRecorder::demoted(std::string_view node, std::string_view master, Observation seen) {
+  Event event{.kind = Kind::node_demoted, .node = static_cast<NodeId>(names_.nodes.find(node))};
+  record(event.set_master(static_cast<NodeId>(names_.nodes.find(master))), seen);
 }
 
 void FaultRecorder::restored(NodeId node) {
@@ -130,9 +131,10 @@ void FaultRecorder::slot_moved(std::string_view key, std::string_view address, N
   }
 }
 
-void FaultRecorder::redirected(std::string_view address, NodeId node) {
-  const auto id = static_cast<NodeId>(names_.nodes.find(address));
-  record(Event{.kind = Kind::master_changed, .node = node}.set_address(id), {});
+void FaultRecorder::redirected(std::string_view address, const ResolvedFault& promotion) {
+  Event event{.kind = Kind::master_changed, .node = promotion.target_node};
+  event.set_address(static_cast<NodeId>(names_.nodes.find(address)));
+  record(event.set_keeps_connections(promotion.moves_name()), {});
 }
 
 void FaultRecorder::fired(const ResolvedFault& fault, Observation seen) {
@@ -155,8 +157,8 @@ void FaultRecorder::verified(std::size_t number, std::string_view note) {
   record(event.set_fault_number(static_cast<std::int64_t>(number)), {}, note);
 }
 
-void FaultRecorder::expired(const ResolvedFault& fault) {
-  Event event = event_for(fault, Kind::fault_ended);
+void FaultRecorder::expired(const ResolvedFault& fault, Duration time_to_retransmit) {
+  Event event = event_for(fault, Kind::fault_ended).set_drain_time(time_to_retransmit.count());
   if (fault.is<model::Delay>() && fault.is_between_nodes()) {
     event.set_drain_time(round_trip_delay(fault));
   }

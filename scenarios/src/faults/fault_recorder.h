@@ -35,15 +35,15 @@ class FaultRecorder {
   // Records that the node has lost no data in the restart that was just recorded.
   void restored(history::NodeId node);
   // Records that the node became a replica of `master`.
-  void demoted(history::NodeId node, std::string_view master, Observation seen = {});
-  // Records that clients who connect to the server named `address` now reach `node`.
-  void redirected(std::string_view address, history::NodeId node);
+  void demoted(std::string_view node, std::string_view master, Observation seen = {});
+  // Records that clients who connect to the server named `address` now reach the promoted one.
+  void redirected(std::string_view address, const ResolvedFault& promotion);
   // Records that the locks in the slot of `key` moved to `node`, the master at `address`.
   void slot_moved(std::string_view key, std::string_view address, history::NodeId node);
   // Record fault_fired (for a split, with hosts_separated), fault_verified and fault_ended.
   void fired(const ResolvedFault& fault, Observation seen);
   void verified(std::size_t number, std::string_view note = {});
-  void expired(const ResolvedFault& fault);
+  void expired(const ResolvedFault& fault, Duration time_to_retransmit);
 
  private:
   void symptom(const ResolvedFault& fault, bool begins, Observation seen);

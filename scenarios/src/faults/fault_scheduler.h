@@ -5,6 +5,7 @@
 
 #include <cstdint>
 #include <deque>
+#include <map>
 #include <string>
 #include <vector>
 
@@ -49,13 +50,23 @@ class FaultScheduler {
   void schedule_recovery(const ResolvedFault& fault, Instant fired_at);
   void inject(const ResolvedFault& fault);
   void inject_split(const ResolvedFault& split);
-  void heal(const ResolvedFault& fault);
+  // Returns the longest FaultInjector::time_to_retransmit() of the fault's links.
+  Duration heal(const ResolvedFault& fault);
+  void schedule_rest_of_promotion(const ResolvedFault& promotion);
+
+  using Step = void (FaultScheduler::*)(const ResolvedFault&);
+  // Returns true if `server` is paused. The step then runs when it resumes, as an operator's
+  // command would that waits in its socket.
+  bool postpone(const std::string& server, const ResolvedFault& fault, Step step);
+  void run_postponed_steps();
 
   // Timer callbacks.
   void fire(const ResolvedFault& fault);
   void recur(const ResolvedFault& fault);
   void expire(const ResolvedFault& fault);
   void restart_after_crash(const ResolvedFault& fault);
+  void move_name(const ResolvedFault& promotion);
+  void demote_old_master(const ResolvedFault& promotion);
   void drained(const ResolvedFault& fault) { recorder_.ended(fault); }
 
   const model::Scenario& scenario_;
@@ -69,9 +80,17 @@ class FaultScheduler {
   struct Timing {
     sim::Random random = {};
     bool awaits_recovery = false;  // The latest occurrence has not ended yet.
+    std::string old_master = {};   // The server that a promotion has replaced.
   };
   std::vector<Timing> timings_;  // Parallel to faults_.
   std::vector<std::size_t> omitted_;
+  std::map<std::string, std::string> promoted_;  // The latest promoted server, by its first master.
+  struct Postponed {
+    std::string server;
+    const ResolvedFault* fault;
+    Step step;
+  };
+  std::vector<Postponed> postponed_;
 };
 
 }  // namespace holdfast::faults

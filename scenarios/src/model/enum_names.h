@@ -40,7 +40,7 @@ class EnumNames {
 
 inline constexpr EnumNames<Persistence> kPersistenceNames{"none", "rdb", "aof_no", "aof_everysec",
                                                           "aof_always"};
-inline constexpr EnumNames<RedisVersion> kVersionNames{"6.2", "7.0",      "7.2",
+inline constexpr EnumNames<RedisVersion> kVersionNames{"6.2", "7.0",      "7.2",     "8.0",
                                                        "8.4", "valkey-8", "valkey-9"};
 inline constexpr EnumNames<Failpoint> kFailpointNames{
     "acquire_sent", "quorum_counted", "acquired", "before_write",  "before_read",  "before_renew",
@@ -53,7 +53,7 @@ inline constexpr EnumNames<history::Claim> kClaimNames{"none", "deadline", "unti
 inline constexpr EnumNames<TokenKind> kTokenKindNames{"random", "per_call", "constant", "process"};
 inline constexpr EnumNames<ProtocolClock> kProtocolClockNames{"monotonic", "wall"};
 inline constexpr EnumNames<Step::OnFailure> kOnFailureNames{"stop", "skip", "retry"};
-inline constexpr EnumNames<PartitionMode> kPartitionModeNames{"hold", "refuse", "stall"};
+inline constexpr EnumNames<PartitionMode> kPartitionModeNames{"hold", "refuse", "stall", "buffer"};
 inline constexpr EnumNames<Direction> kDirectionNames{"both", "to_server", "to_client"};
 inline constexpr EnumNames<Expectation> kExpectationNames{"holds", "violated", "can-be-violated"};
 inline constexpr EnumNames<AcquireOutcome> kAcquireOutcomeNames{

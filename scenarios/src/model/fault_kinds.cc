@@ -36,10 +36,11 @@ const std::array<FaultKind, std::variant_size_v<Fault>> kFaultKinds = std::to_ar
      kNeedsRunningTarget},
     {Crash{}, FaultTarget::process, Symptom::crashed,
      fault_keys("fault_crash", "a crash fault",
-                {"crash", "power_loss", "restart_after", "persistence"}),
+                {"crash", "power_loss", "restart_after", "persistence", "orderly"}),
      kNeedsRunningTarget},
     {Restart{}, FaultTarget::node, Symptom::started,
-     fault_keys("fault_restart", "a restart fault", {"restart", "persistence", "replica_of"})},
+     fault_keys("fault_restart", "a restart fault",
+                {"restart", "persistence", "replica_of", "orderly"})},
     {ClockChange{}, FaultTarget::process, Symptom::clock_changed,
      fault_keys("fault_clock", "a clock fault",
                 {"clock", "step", "slew", "rate_ppm", "freeze", "for"})},
@@ -52,7 +53,9 @@ const std::array<FaultKind, std::variant_size_v<Fault>> kFaultKinds = std::to_ar
     {DropReply{}, FaultTarget::link, Symptom::failed_replies,
      fault_keys("fault_drop_reply", "a drop_reply fault", {"drop_reply", "count", "reset"})},
     {Promote{}, FaultTarget::server, Symptom::promoted,
-     fault_keys("fault_promote", "a promote fault", {"promote", "old_master_returns_after"}),
+     fault_keys("fault_promote", "a promote fault",
+                {"promote", "name_moves_after", "old_master_demoted_after",
+                 "old_master_returns_after"}),
      kNeedsRunningTarget},
     {Evict{}, FaultTarget::server, Symptom::none,
      fault_keys("fault_evict", "an evict fault", {"evict", "key"}),
@@ -98,13 +101,15 @@ struct FaultDescriber {
   }
   std::string operator()(const Crash& crash) const {
     std::string text = (crash.power_loss ? "cut the power of " : "crash ") + target;
+    if (crash.orderly) text = "shut down " + target;
     if (!crash.restart_after) return text;
     return fmt::format(
         "{} and restart it{} {} later", text, with(crash.persistence),
         random_duration ? random_duration->describe() : display_duration(*crash.restart_after));
   }
   std::string operator()(const Restart& restart) const {
-    return fmt::format("restart {}{}{}{}", target, with(restart.persistence),
+    return fmt::format("{}restart {}{}{}{}", restart.orderly ? "shut down and " : "", target,
+                       with(restart.persistence),
                        restart.replica_of.empty() ? "" : " as a replica of ", restart.replica_of);
   }
   std::string operator()(const ClockChange& clock) const {
@@ -123,14 +128,16 @@ struct FaultDescriber {
     if (!partition.groups.empty()) {
       std::string text = "split the network into";
       for (const auto& group : partition.groups) text += " [" + join(group) + "]";
-      return partition.mode == PartitionMode::hold ? text : text + " and refuse connections";
+      if (partition.mode == PartitionMode::refuse) return text + " and refuse connections";
+      return partition.mode == PartitionMode::hold ? text : text + " and buffer their traffic";
     }
 
     if (partition.mode == PartitionMode::stall) {
       return "stall the open connections " + link(Direction::both);
     }
-    const bool holds = partition.mode == PartitionMode::hold;
-    return (holds ? "hold back traffic " : "refuse connections ") + link(partition.direction);
+    if (partition.mode == PartitionMode::hold) return "drop packets " + link(partition.direction);
+    const bool buffers = partition.mode == PartitionMode::buffer;
+    return (buffers ? "hold back traffic " : "refuse connections ") + link(partition.direction);
   }
   std::string operator()(const Reset&) const {
     return "reset the connections " + link(Direction::both);
@@ -144,7 +151,17 @@ struct FaultDescriber {
                        link(Direction::to_client),
                        drop.then_reset ? "reset" : "all later replies on");
   }
-  std::string operator()(const Promote&) const { return "promote " + target + " to master"; }
+  std::string operator()(const Promote& promote) const {
+    std::vector<std::string> steps;
+    const auto add = [&steps](const std::string& step, std::optional<Duration> delay) {
+      if (!delay) return;
+      const bool is_delayed = *delay > Duration::zero();
+      steps.push_back(step + (is_delayed ? display_duration(*delay) + " later" : "at once"));
+    };
+    add("the host name moves ", promote.name_moves_after);
+    add("the old master is demoted ", promote.old_master_demoted_after);
+    return "promote " + target + " to master" + (steps.empty() ? "" : " (" + join(steps) + ")");
+  }
   std::string operator()(const Failover& failover) const {
     if (!failover.master.empty()) {
       return fmt::format("fail over {} through {}", failover.master, target);
@@ -230,6 +247,12 @@ std::optional<Duration> FaultSpec::restart_after() const {
 
 bool FaultSpec::freezes_clock() const {
   return is<ClockChange>() && std::get<ClockChange>(effect).mode == ClockChange::Mode::freeze;
+}
+
+bool FaultSpec::moves_name() const { return is<Promote>() && as<Promote>()->name_moves_after; }
+
+bool FaultSpec::is_orderly() const {
+  return (is<Crash>() && as<Crash>()->orderly) || (is<Restart>() && as<Restart>()->orderly);
 }
 
 bool FaultSpec::is_self_injected() const {

@@ -65,6 +65,7 @@ RedisVersion version_family(bool is_valkey, int major, int minor) {
   using enum RedisVersion;
   if (is_valkey && major >= 8) return major == 8 ? valkey_8 : valkey_9;
   if (std::pair(major, minor) >= std::pair(8, 4)) return redis_8_4;
+  if (major >= 8) return redis_8_0;
   if (std::pair(major, minor) >= std::pair(7, 2)) return redis_7_2;
   return major >= 7 ? redis_7_0 : redis_6_2;
 }

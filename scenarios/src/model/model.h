@@ -44,15 +44,17 @@ using RandomDuration = std::shared_ptr<const Distribution>;
 
 enum class Persistence : std::uint8_t { none, rdb, aof_no, aof_everysec, aof_always };
 
-// The simulator defaults to Redis 7.0.
 enum class RedisVersion : std::uint8_t {
   redis_6_2,
   redis_7_0,
   redis_7_2,
+  redis_8_0,
   redis_8_4,
   valkey_8,
   valkey_9,
 };
+
+inline constexpr RedisVersion kDefaultVersion = RedisVersion::redis_8_0;
 
 // Returns the latest simulated version that is not newer than a release, or else the oldest.
 RedisVersion version_family(bool is_valkey, int major, int minor);
@@ -68,6 +70,7 @@ struct MonitorSpec {
 
 struct ServerSpec {
   std::string name;
+  // The server's own "version", or else the first in the file. Empty if the file has none.
   std::optional<RedisVersion> version = {};
   Persistence persistence = Persistence::none;
   std::string replica_of = {};  // Empty for a master.
@@ -333,7 +336,7 @@ inline Trigger delayed(Trigger when, Duration by) {
   return when;
 }
 
-enum class PartitionMode : std::uint8_t { hold, refuse, stall };
+enum class PartitionMode : std::uint8_t { hold, refuse, stall, buffer };  // As in sim/core/link.h.
 // `to_server` is from FaultSpec::target to FaultSpec::peer, whichever opened the connection.
 enum class Direction : std::uint8_t { both, to_server, to_client };
 
@@ -352,10 +355,12 @@ struct Crash {
   bool power_loss = false;  // Also loses the writes that were not fsynced.
   std::optional<Duration> restart_after = {};
   std::optional<Persistence> persistence = {};  // Overrides the server's setting at the restart.
+  bool orderly = false;  // The server gets SHUTDOWN NOW instead of SIGKILL, and so saves its data.
 };
 struct Restart {
   std::optional<Persistence> persistence = {};  // Overrides the server's setting.
   std::string replica_of = {};
+  bool orderly = false;  // As in Crash.
 };
 struct ClockChange {
   // A drift replaces the clock's rate error, whereas a slew adds to it.
@@ -370,6 +375,9 @@ struct Partition {
   // If not empty, the fault is a split: it cuts every link between two groups, and has no target or
   // peer. The names are as written, such as "n1" or "each worker". See links.h.
   std::vector<std::vector<std::string>> groups = {};
+
+  // Returns true if all messages in `direction` wait for the end of the fault.
+  bool holds() const { return mode == PartitionMode::hold || mode == PartitionMode::buffer; }
 };
 struct Reset {};
 struct Delay {
@@ -382,6 +390,10 @@ struct DropReply {
 };
 struct Promote {
   std::optional<Duration> old_master_returns_after = {};  // The parser adds a Restart for this.
+  // If set, the master's host name resolves to the replica after this time, and open connections
+  // stay. Otherwise its address leads there at once, and they are reset.
+  std::optional<Duration> name_moves_after = {};
+  std::optional<Duration> old_master_demoted_after = {};  // When it gets REPLICAOF.
 };
 struct Evict {
   std::string key = {};
@@ -452,6 +464,8 @@ struct FaultSpec {
   }
   std::optional<Duration> restart_after() const;  // Is empty unless this is a crash.
   bool freezes_clock() const;
+  bool moves_name() const;
+  bool is_orderly() const;  // Is false unless this is a crash or a restart.
   // Returns true if the client pauses or kills its own process at the failpoint, so that none of
   // its code runs between the failpoint and the fault.
   bool is_self_injected() const;

@@ -16,7 +16,6 @@ namespace holdfast::model {
 namespace {
 
 constexpr Duration kShortestLiveLease = std::chrono::seconds(1);
-constexpr Duration kShortestWindow = std::chrono::milliseconds(100);
 
 // Multiplies and rounds to microseconds, which hides floating-point error.
 Duration times(Duration duration, double scale) {
@@ -78,6 +77,10 @@ void scale_fault(FaultSpec& fault, double scale) {
   scale_in_place(fault.duration, scale);
   scale_in_place(fault.random_duration, scale);
   if (fault.restart_after()) scale_if_long(*std::get<Crash>(fault.effect).restart_after, scale);
+  if (auto* const promote = std::get_if<Promote>(&fault.effect)) {
+    scale_in_place(promote->name_moves_after, scale);
+    scale_in_place(promote->old_master_demoted_after, scale);
+  }
   if (Duration* amount = magnitude(fault.effect)) scale_in_place(*amount, scale);
 }
 

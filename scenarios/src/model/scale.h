@@ -7,6 +7,9 @@
 
 namespace holdfast::model {
 
+// The shortest step or fault whose timing a live run keeps. An idle machine is some 10 ms late.
+inline constexpr Duration kShortestWindow = std::chrono::milliseconds(100);
+
 // Multiplies TTLs, waits, steps, fault times and clock offsets by `scale`. Does not scale rates or
 // machine-dependent values: request_timeout, min_validity, drift_fixed and latencies. An "after" or
 // "restart_after" of at most 100 ms is also unchanged.

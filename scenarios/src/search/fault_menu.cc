@@ -19,8 +19,8 @@ Faults faults_at(TrialParts parts, const Site& site, Entry entry) {
       return {on_process(model::Pause{}, process, site.between,
                          entry == Entry::long_pause ? long_fault : short_fault)};
     case Entry::late_reply:
-      return parts.on_masters(Partition{.direction = Direction::to_client}, process, site.sent,
-                              long_fault);
+      return parts.on_masters(Partition{model::PartitionMode::buffer, Direction::to_client},
+                              process, site.sent, long_fault);
     case Entry::late_request:  // A retry on a new connection overtakes the stalled request.
       return parts.on_masters(Partition{model::PartitionMode::stall}, process, site.sent,
                               long_fault);

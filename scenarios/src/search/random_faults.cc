@@ -58,7 +58,12 @@ void crash_server(FaultList& faults) {
   faults.add({Crash{.power_loss = faults.draw.coin(), .restart_after = outage}, target});
 }
 
-void restart_server(FaultList& faults) { faults.add({model::Restart{}, faults.server()}); }
+void restart_server(FaultList& faults) {
+  const std::string target = faults.server();
+  const bool can_save =
+      find_server(faults.scenario, target)->persistence != model::Persistence::none;
+  faults.add({model::Restart{.orderly = can_save && faults.draw.one_in(3)}, target});
+}
 
 // Cuts the power of all servers at once and restarts them shortly afterwards.
 void fail_power(FaultList& faults) {
@@ -126,6 +131,8 @@ Partition random_partition(Draw& draw) {
   return draw.pick<Partition>({{.direction = Direction::both},
                                {.direction = Direction::to_server},
                                {.direction = Direction::to_client},
+                               {PartitionMode::buffer, Direction::to_server},
+                               {PartitionMode::buffer, Direction::to_client},
                                {PartitionMode::refuse},
                                {PartitionMode::stall}});
 }
@@ -221,6 +228,8 @@ void promote_replica(FaultList& faults) {
   if (faults.filter.allows({model::Restart{}}) && faults.draw.coin()) {
     promote.old_master_returns_after = faults.span();
   }
+  if (faults.draw.coin()) promote.name_moves_after = faults.span();
+  if (faults.draw.one_in(3)) promote.old_master_demoted_after = faults.span();
   faults.add({promote, replica->name});
 }
 

@@ -490,10 +490,10 @@ class Shrinker {
 
       if (is_one_of(key, {"retry", "wait_per_call"})) continue;  // They belong to "on_failure".
 
-      const bool optional =
-          is_one_of(key, {"abort_on_loss", "until", "on_failure", "ttl", "after", "nth", "count",
-                          "thread", "power_loss", "restart_after", "direction", "mode", "reset",
-                          "throws", "unless_lost", "old_master_returns_after"});
+      const bool optional = is_one_of(
+          key, {"abort_on_loss", "until", "on_failure", "ttl", "after", "nth", "count", "thread",
+                "power_loss", "restart_after", "direction", "mode", "reset", "throws",
+                "unless_lost", "old_master_returns_after", "old_master_demoted_after"});
       const bool is_lock_mode = key == "mode" && parent.contains("acquire");
       const auto erase = [&](Json& object) {
         object.erase(key);

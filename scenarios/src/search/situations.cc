@@ -228,6 +228,7 @@ class Situations : TrialParts {
 
     if (failover_ms(scenario) == 0) {
       add_manual_failovers(replicas);
+      add_moving_name(replicas.front());
     } else {
       add_automatic_failovers(replicas);
     }
@@ -275,6 +276,31 @@ class Situations : TrialParts {
                  {cut_off(replicas.front(), kAfterWarmUp + length), promote(unreplicated_)});
     add_failover(Row::split_brain, "split during a hold", holder_for(takeover_, long_wait),
                  {split_off({"A", master}, held_, length), promote(delayed(held_, Ms(1)))});
+  }
+
+  // Adds trials in which a replica with all writes is promoted, and gets the master's host name.
+  void add_moving_name(const std::string& replica) {
+    const Ms delay = std::min(percent(5), Ms(100));  // Long enough for a write to be replicated.
+    const auto add_trials = [&](const std::string& phase, const ClientSpec& holder,
+                                const Trigger& when) {
+      model::Promote promote{.name_moves_after = delay};
+      add_failover(
+          Row::name_moves, "name leaves a dead master " + phase, holder,
+          {on_process(model::Crash{}, masters.front(), when), on_process(promote, replica, when)});
+
+      // B starts anew before its first call, so that only A stays connected to the old master.
+      add_failover(Row::name_moves, "name leaves a writable master " + phase, holder,
+                   {on_process(promote, replica, when),
+                    on_process(model::Crash{.restart_after = 2 * delay}, "B", when)});
+
+      promote.old_master_demoted_after = Duration();
+      add_failover(Row::name_moves, "name leaves a demoted master " + phase, holder,
+                   {on_process(promote, replica, when)});
+    };
+
+    add_trials("during a hold", holder_for(takeover_, long_wait), held_);
+    add_trials("between holds", warmed_up(holder_for(takeover_, percent(25))),
+               at_hit("A", Failpoint::released, 1, delay));
   }
 
   // Adds trials in which Sentinel or Redis Cluster replaces the master.
@@ -325,7 +351,8 @@ class Situations : TrialParts {
 
   // Returns a fault that holds back the replication to `replica`, from after the warm-up.
   FaultSpec cut_off(const std::string& replica, Duration duration) const {
-    return {model::Partition{}, masters.front(), replica, after_warm_up_, duration};
+    return {model::Partition{PartitionMode::buffer}, masters.front(), replica, after_warm_up_,
+            duration};
   }
   Faults cut_off(const std::vector<std::string>& replicas, Duration duration) const {
     Faults faults;
@@ -366,10 +393,10 @@ class Situations : TrialParts {
     const auto on_link = [&](const model::Partition& partition) {
       return on_masters(partition, "A", held_, percent(300));
     };
-    add(Row::outage, "long partition of a holder", load, on_link({}));
+    add(Row::outage, "long partition of a holder", load, on_link({PartitionMode::buffer}));
     if (!has_watchdog) return;
     add(Row::slow_network, "late replies to a holder", load,
-        on_link({.direction = Direction::to_client}));
+        on_link({PartitionMode::buffer, Direction::to_client}));
     add(Row::slow_network, "late requests of a holder", load, on_link({PartitionMode::stall}));
   }
 

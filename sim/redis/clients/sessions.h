@@ -97,8 +97,10 @@ struct Session {
   bool resp3 = false;    // HELLO 3
   int database = 0;
   std::uint32_t modes = 0;            // A combination of SessionModes.
-  std::int64_t replicated_up_to = 0;  // The replication offset after the last command, for WAIT.
-  std::int64_t appended_up_to = 0;    // The AOF position after the last command, for WAITAOF.
+  std::int64_t replicated_up_to = 0;  // The replication offset that WAIT waits for.
+  std::int64_t appended_up_to = 0;    // The AOF position that WAITAOF waits for.
+  // The server's offset and position before the latest command.
+  std::int64_t offset_before = 0, position_before = 0;
   const CommandSpec* last_command = nullptr;
   SimTime opened{};
   SimTime active{};       // The time of the last command.

@@ -43,6 +43,7 @@ struct BusHeader {
   MemberId master = kNoMember;     // Set if the sender is a replica.
   bool is_paused = false;          // The sender has paused writes for a manual failover.
   bool is_forced = false;          // Requests a vote even though the master has not failed.
+  bool has_failed_master = false;  // The sender has marked its master as FAIL.
   MemberId about = kNoMember;
 };
 

@@ -137,7 +137,7 @@ void assign_to_node(Execution& run, Cluster& cluster, Slot slot) {
   run.ok();
 }
 
-void setslot(Execution& run, Cluster& cluster) {
+void apply_setslot(Execution& run, Cluster& cluster) {
   ClusterMap& map = cluster.map();
   if (!map.own().is_master()) return run.error("ERR You can use SETSLOT only with masters.");
   const Slot slot = read_slot(run, 2, kBadSlot);
@@ -156,6 +156,11 @@ void setslot(Execution& run, Cluster& cluster) {
   map.migrate(slot, kNoMember);
   map.import(slot, kNoMember);
   run.ok();
+}
+
+void setslot(Execution& run, Cluster& cluster) {
+  apply_setslot(run, cluster);
+  if (!run.reply.is_error()) cluster.replicate_setslot(run.command);
 }
 
 void replicas(Execution& run, Cluster& cluster) {

@@ -1,6 +1,7 @@
 #include "sim/redis/cluster/cluster_map.h"
 
 #include <algorithm>
+#include <utility>
 
 #include "sim/redis/server/random_id.h"
 
@@ -27,6 +28,7 @@ void ClusterMap::reset(const ClusterLayout& layout, history::NodeId own_node, st
     member.host = config.host;
     member.port = config.port;
     member.master = config.master;
+    member.shard = config.master == kNoMember ? id : config.master;
     if (config.node == own_node) self_ = id;
     if (config.master != kNoMember) continue;
     member.config_epoch = ++epoch;
@@ -51,6 +53,15 @@ void ClusterMap::assign(Slot slot, MemberId to) {
   invalidate_ranges(owners_[slot]);
   invalidate_ranges(to);
   owners_[slot] = to;
+}
+
+void ClusterMap::move_slots(MemberId from, MemberId to) {
+  if (members_[from].slots == 0) return;
+  std::ranges::replace(owners_, from, to);
+  const std::size_t moved = std::exchange(members_[from].slots, 0);
+  if (to != kNoMember) members_[to].slots += moved;
+  invalidate_ranges(from);
+  invalidate_ranges(to);
 }
 
 const std::vector<SlotRange>& ClusterMap::ranges(MemberId of) const {
@@ -83,11 +94,8 @@ void ClusterMap::clear_migrations() {
 }
 
 void ClusterMap::make_replica(MemberId id, MemberId of) {
-  if (members_[id].slots > 0) {
-    std::ranges::replace(owners_, id, kNoMember);
-    members_[id].slots = 0;
-    invalidate_ranges(id);
-  }
+  move_slots(id, kNoMember);
+  members_[id].shard = members_[of].shard;
   members_[id].master = of;
 }
 

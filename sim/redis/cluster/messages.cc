@@ -19,6 +19,7 @@ BusMessage Cluster::message(BusKind kind) const {
   message.offset = server_.replication().offset();
   message.master = map_.own().master;
   message.is_paused = map_.own().is_master() && manual_.end_ms != 0;
+  message.has_failed_master = map_[master].down;
   message.slots = map_.ranges(master);
   return message;
 }
@@ -47,12 +48,12 @@ void Cluster::publish(std::string_view channel, std::string_view text, bool to_s
 void Cluster::ping(MemberId to) {
   map_[to].ping_sent_ms = now_ms();
   BusMessage message = this->message(BusKind::ping);
-  add_gossip(message);
+  add_gossip(message, to);
   send(to, message);
 }
 
 // Adds gossip about a random tenth of the members (at least three) and about every PFAIL member.
-void Cluster::add_gossip(BusMessage& message) {
+void Cluster::add_gossip(BusMessage& message, MemberId receiver) {
   constexpr std::size_t kMinEntries = 3;
   const std::size_t others = map_.size() < 2 ? 0 : map_.size() - 2;
   const std::size_t wanted = std::min(std::max(map_.size() / 10, kMinEntries), others);
@@ -67,6 +68,7 @@ void Cluster::add_gossip(BusMessage& message) {
     const auto id = static_cast<MemberId>(random_.below(map_.size()));
     const ClusterMember& member = map_[id];
     if (id == map_.self() || !member.known || member.pfail || included[id]) continue;
+    if (id == receiver && has_rules_of(ClusterRules::redis_8)) continue;
     if (!links_[id]->is_open() && member.slots == 0) continue;
     add(id);
   }
@@ -83,7 +85,7 @@ bool Cluster::handle_bus_request(SessionId session, const Command& command) {
   const BusMessage message = BusMessage::deserialize(command[1]);
   if (message.kind == BusKind::ping) {
     BusMessage pong = this->message(BusKind::pong);
-    add_gossip(pong);
+    add_gossip(pong, message.sender);
     ++sent_;
     server_.replies().send(session, Reply::bulk(pong.serialize()));
   }
@@ -105,8 +107,12 @@ void Cluster::process_message(const BusMessage& message, bool is_reply) {
   if (message.kind != BusKind::update) {
     if (message.master == kNoMember && message.config_epoch > sender.config_epoch) {
       sender.config_epoch = message.config_epoch;
+      // Another node has won this epoch, so this node's election cannot succeed.
+      const bool has_lost = election_.votes_requested && message.config_epoch >= election_.epoch;
+      if (has_lost && !map_.own().is_master()) restart_election();
     }
     sender.offset = message.offset;
+    sender.has_failed_master = message.has_failed_master;
     const bool is_waited_for = manual_.end_ms != 0 && manual_.master_offset < 0 &&
                                map_.own().master == message.sender && message.is_paused;
     if (is_waited_for) {
@@ -152,9 +158,22 @@ void Cluster::process_role(const BusMessage& message) {
   if (message.master == sender.master) return;
   if (message.master == kNoMember) {
     map_.make_master(message.sender);
-  } else {
-    map_.make_replica(message.sender, message.master);
+    to_do_ |= kUpdateState;
+    return;
   }
+
+  const bool is_failover = has_rules_of(ClusterRules::redis_8) && sender.is_master() &&
+                           message.master != map_.self() &&
+                           map_.share_shard(message.sender, message.master) &&
+                           sender.config_epoch <= message.config_epoch;
+  if (is_failover) {
+    map_.make_master(message.master);
+    map_[message.master].config_epoch = message.config_epoch;
+    map_.move_slots(message.sender, message.master);
+    follow_unclaimed(message.master, map_.ranges(message.master));
+  }
+  map_.make_replica(message.sender, message.master);
+  if (is_failover && map_.own().master == message.sender) follow_master(message.master);
   to_do_ |= kUpdateState;
 }
 
@@ -178,15 +197,16 @@ void Cluster::claim_slots(MemberId owner, std::uint64_t config_epoch,
     for (unsigned number = range.first; number <= range.last; ++number) {
       const auto slot = static_cast<Slot>(number);
       const MemberId before = map_.owner(slot);
-      if (before == owner || map_.imported_from(slot) != kNoMember) continue;
+      if (before == owner) continue;
       if (before != kNoMember && map_[before].config_epoch >= config_epoch) continue;
+      if (!follow_claim(slot, owner)) continue;
       if (before == map_.self()) lost.push_back(slot);
       took_ours = took_ours || before == our_master;
       map_.assign(slot, owner);
-      map_.migrate(slot, kNoMember);
       to_do_ |= kUpdateState;
     }
   }
+  follow_unclaimed(owner, slots);
 
   const MemberId above = map_[our_master].master;
   if (took_ours && map_[our_master].slots == 0) {
@@ -241,14 +261,16 @@ void Cluster::resolve_epoch_collision(const BusMessage& message) {
 }
 
 void Cluster::process_gossip(const BusMessage& message) {
-  const bool from_master = map_[message.sender].is_master();
+  const ClusterMember& sender = map_[message.sender];
+  const bool may_report =
+      has_rules_of(ClusterRules::valkey_8) ? sender.slots > 0 : sender.is_master();
   const std::int64_t now = now_ms();
   for (const Gossip& entry : message.gossip) {
     if (!map_[entry.about].known && !entry.pfail && !entry.down) meet(entry.about);
     if (!map_[entry.about].known) continue;
     ClusterMember& member = map_[entry.about];
     const bool failing = entry.pfail || entry.down;
-    if (from_master && entry.about != map_.self()) {
+    if (may_report && entry.about != map_.self()) {
       update_failure_report(member, message.sender, failing);
       if (failing) mark_down_if_agreed(entry.about);
     }

@@ -96,7 +96,8 @@ Cluster::Route Cluster::route(const RouteRequest& request, MemberId& where, Slot
     where = target;
     return Route::ask;
   }
-  if (map_.imported_from(slot) != kNoMember && request.session.is(kAsking)) {
+  const bool imports = map_.own().is_master() && map_.imported_from(slot) != kNoMember;
+  if (imports && request.session.is(kAsking)) {
     return keys.several && keys.missing > 0 ? Route::try_again : Route::here;
   }
   const bool reads_here = (request.session.is(kReadOnlyClient) && !keys.writes) || keys.channels;

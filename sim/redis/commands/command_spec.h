@@ -40,6 +40,7 @@ enum CommandFlags : std::uint32_t {
   kNumPairs = 1 << 27,    // Argument 1 is the number of key-value pairs that follow it.
   kMovableKeys = kNumKeys | kStreamKeys | kNumPairs,
   kSince84OrValkey9 = 1 << 28,
+  kSince80OrValkey9 = 1 << 29,
 };
 
 struct CommandSpec {

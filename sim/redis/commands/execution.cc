@@ -36,7 +36,7 @@ void Execution::reject_if_digest_comparison(std::size_t index) const {
 void note_needed_version(std::string_view feature, const ServerProcess& process,
                          const std::function<bool(const VersionTraits&)>& has_feature) {
   using enum RedisVersion;
-  std::array versions{redis_7_0, redis_7_2, redis_8_4, valkey_8, valkey_9};
+  std::array versions{redis_7_0, redis_7_2, redis_8_0, redis_8_4, valkey_8, valkey_9};
   if (process.version().is_valkey()) {
     std::ranges::rotate(versions, std::ranges::find(versions, valkey_8));
   }

@@ -243,8 +243,8 @@ void hsetex(Execution& run) {
   changes.finish();
 }
 
-constexpr std::uint32_t kFieldRead = kReads | kFast | kSince84OrValkey9;
-constexpr std::uint32_t kFieldWrite = kWrites | kFast | kSince84OrValkey9;
+constexpr std::uint32_t kFieldRead = kReads | kFast | kSince80OrValkey9;
+constexpr std::uint32_t kFieldWrite = kWrites | kFast | kSince80OrValkey9;
 constexpr CommandSpec kFieldTtlCommands[] = {
     {"hexpire", -6, kFieldWrite, 1, 1, 1, hexpire<SetOptions::kEx>},
     {"hpexpire", -6, kFieldWrite, 1, 1, 1, hexpire<SetOptions::kPx>},

@@ -31,6 +31,7 @@ void Replication::clear_volatile_state() {
   link_ = LinkState::down;
   down_since_.reset();
   input_.clear();
+  downloaded_.reset();
 }
 
 void Replication::reset() {
@@ -76,6 +77,7 @@ void Replication::loaded() {
   if (master_ && link_ == LinkState::down) connect();
   if (link_ != LinkState::loading) return;
   link_is_up();
+  if (!connection_.is_open()) return reconnect();
   send_ack();
   apply_input();
 }
@@ -92,8 +94,16 @@ void Replication::pause() {
 
 // Redis counts the runs of serverCron() instead of reading a clock, so a pause shifts the phase.
 void Replication::resume() {
-  cron_origin_ += process_.kernel().now() - paused_at_;
+  const SimTime now = process_.kernel().now();
+  cron_origin_ += now - paused_at_;
   arm_cron();
+
+  // The overdue serverCron() runs before any socket is read. If it is the run that sends an ACK,
+  // that write fails on a link that was reset, and the replica closes the link without reading the
+  // rest.
+  const Duration tick = Duration(std::chrono::seconds(1)) / process_.options().hz;
+  const bool acks_first = next_tick(cron_origin_, std::chrono::seconds(1), now) - now <= tick;
+  if (connected() && connection_.is_reset() && acks_first) reconnect();
 }
 
 void Replication::catch_up() {

@@ -30,7 +30,7 @@ struct ReplicationMessage : Payload {
   explicit ReplicationMessage(Kind what) : kind(what) {}
 
   Kind kind;
-  std::vector<Command> commands;
+  std::vector<Command> commands;   // For `snapshot`: those that open a cluster's migrations.
   std::string replid;              // Set for `resume`.
   std::unique_ptr<Snapshot> data;  // Set for `snapshot`.
 };
@@ -172,7 +172,7 @@ class Replication : public EffectListener {
   void apply_input();
   bool is_postponed(const ReplicationMessage& message);
   void apply(const Message& message);
-  void load(const Snapshot& snapshot);
+  void load(const ReplicationMessage& message);
   void link_is_up();
   void send_ack();
   void replica_cron();
@@ -206,6 +206,7 @@ class Replication : public EffectListener {
   std::int64_t master_second_ = 0;  // When the master last sent data, or connecting began.
   std::optional<std::int64_t> down_since_;
   Ring<Message> input_;  // The messages that wait for the end of CLIENT PAUSE or of a load.
+  Message downloaded_;   // A snapshot that waits for cron(). See FullSync::load_in_cron.
   Timer input_timer_{process_.kernel(), kStreamResumes, [this] { read_stream(); }};
 };
 

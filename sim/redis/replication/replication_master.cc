@@ -6,6 +6,7 @@
 #include "sim/core/message_log.h"
 #include "sim/redis/cluster/cluster.h"
 #include "sim/redis/replication/replication.h"
+#include "sim/redis/server/event_kinds.h"
 #include "sim/redis/server/instance.h"
 #include "sim/redis/text/integer_text.h"
 
@@ -92,7 +93,18 @@ void Replication::handle_ack(SessionId session, const Command& command) {
     state->phase = Phase::streaming;
     write_output();
   }
-  if (!process_.busy()) server_.ack_waiters().check();
+
+  // Redis first reads all sockets that are ready, so WAIT can count more replicas than it asked
+  // for. That happens on a busy machine, where a turn of the event loop takes up to a millisecond.
+  const auto end_waits = [](void* instance, std::uint64_t generation) {
+    Instance& server = *static_cast<Instance*>(instance);
+    const ServerProcess& process = server.process();
+    if (generation == process.generation() && !process.busy()) server.ack_waiters().check();
+  };
+  const bool reads_more = replicas_.size() > 1 && process_.toss_coin() && process_.toss_coin();
+  if (!reads_more) return end_waits(&server_, process_.generation());
+  process_.kernel().after(std::chrono::milliseconds(1),
+                          {end_waits, &server_, process_.generation(), kWaitEnds});
 }
 
 // -- Full syncs
@@ -128,18 +140,23 @@ void Replication::start_due_syncs() {
   const auto message = std::make_shared<ReplicationMessage>(ReplicationMessage::Kind::snapshot);
   message->data = std::make_unique<Snapshot>();
   server_.disk().copy_dataset(*message->data);
+  if (server_.cluster() != nullptr) message->commands = server_.cluster()->replicated_migrations();
   needs_select_ = true;
+
+  const FullSync style = process_.version().full_sync;
+  const bool streams_at_once = !diskless || style == FullSync::stream_at_once;
   for (ReplicaState& state : replicas_) {
     if (state.phase != Phase::waiting) continue;
-    state.phase = diskless ? Phase::transferring : Phase::streaming;
+    state.phase = streams_at_once ? Phase::streaming : Phase::transferring;
+    if (streams_at_once) state.last_second = second();
     send_now(state, message);
   }
-  if (!diskless) return recount();
+  if (streams_at_once) return recount();
 
   // The master checks for the exit of the snapshot's child process at each ACK and in serverCron().
   // If the first ACK arrives before that exit, the stream starts only at the second ACK. That
   // happened in 6 of 12 syncs with Redis 7.0.15, hence the coin toss.
-  child_is_slow_ = process_.toss_coin();
+  child_is_slow_ = style == FullSync::stream_after_ack && process_.toss_coin();
   transfer_timer_.arm(process_.next_cron_tick(process_.kernel().now()));
 }
 

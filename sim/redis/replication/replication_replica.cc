@@ -1,6 +1,8 @@
 // The replica side of replication: connecting, syncing, applying the stream and sending ACKs.
 #include <algorithm>
+#include <utility>
 
+#include "sim/redis/cluster/cluster.h"
 #include "sim/redis/commands/command.h"
 #include "sim/redis/replication/replication.h"
 #include "sim/redis/server/instance.h"
@@ -72,6 +74,7 @@ void Replication::close_link() {
   link_ = LinkState::down;
   connection_.close();
   input_.clear();
+  downloaded_.reset();
 }
 
 void Replication::reconnect() {
@@ -87,6 +90,8 @@ void Replication::link_is_up() {
 }
 
 void Replication::replica_cron() {
+  if (downloaded_) return load(*std::exchange(downloaded_, nullptr));
+
   const bool timed_out = silent_seconds() > server_.config().number(Setting::repl_timeout);
   if (link_ == LinkState::down || timed_out) reconnect();
   if (connected()) send_ack();
@@ -98,6 +103,7 @@ void Replication::send_ack() {
 }
 
 void Replication::handle_response(const Response& response) {
+  if (!connection_.is_open() && downloaded_) return;  // A complete snapshot outlives its link.
   // A replica replaces a working link at once. After a failed attempt, it waits for its cron.
   if (!connection_.is_open()) return connected() ? reconnect() : close_link();
 
@@ -143,7 +149,7 @@ void Replication::read_stream() {
 }
 
 void Replication::apply_input() {
-  while (!input_.empty() && !process_.busy() && !process_.loading()) {
+  while (!input_.empty() && !process_.busy() && !process_.loading() && !downloaded_) {
     if (is_postponed(*input_.front())) return;
     apply(input_.pop_front());
     server_.dispatcher().wait_for_disk();
@@ -165,7 +171,13 @@ void Replication::apply(const Message& message) {
   using Kind = ReplicationMessage::Kind;
   if (message->kind == Kind::keepalive) return;
   if (message->kind == Kind::snapshot) {
-    load(*message->data);
+    link_ = LinkState::loading;
+    const bool is_in_run = !process_.host().network()->is_instant();
+    if (is_in_run && process_.version().full_sync == FullSync::load_in_cron) {
+      downloaded_ = message;
+    } else {
+      load(*message);
+    }
   } else {
     // A connected replica can get `resume` too, if its master passes that on from further up.
     if (!connected()) {
@@ -175,7 +187,8 @@ void Replication::apply(const Message& message) {
     }
     for (const Command& command : message->commands) {
       if (command[0] == "REPLCONF") send_ack();
-      server_.replay(command, backlog_.database);
+      command[0] == "CLUSTER" ? server_.cluster()->replay_setslot(command)
+                              : server_.replay(command, backlog_.database);
       backlog_.append(command);
     }
     // Do not forward an empty message, which would circulate forever in a cycle of replicas.
@@ -185,7 +198,9 @@ void Replication::apply(const Message& message) {
 }
 
 // Applies a full resync, which discards any data that the master does not have.
-void Replication::load(const Snapshot& snapshot) {
+void Replication::load(const ReplicationMessage& message) {
+  const Snapshot& snapshot = *message.data;
+  for (const Command& command : message.commands) server_.cluster()->replay_setslot(command);
   disconnect_replicas();
   server_.data().replace(snapshot.keys, history::DropCause::resync);
   server_.scripts().clear_libraries();
@@ -199,7 +214,6 @@ void Replication::load(const Snapshot& snapshot) {
   second_offset_ = -1;
   server_.disk().rebase();
 
-  link_ = LinkState::loading;
   server_.begin_loading(loading_time(server_.data().databases()));
   if (!process_.loading()) loaded();
 }

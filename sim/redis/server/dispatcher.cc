@@ -170,6 +170,8 @@ void Dispatcher::dispatch(SessionId id, const Command& command, SimTime sent) {
     if (outcome == Admission::Outcome::replied) return finish(id, std::move(result));
   }
 
+  session.offset_before = server_.replication().offset();
+  session.position_before = server_.disk().position();
   if ((spec->flags & (kScript | kExec)) != 0 && may_run_long(id, *spec, command)) {
     return start_slow_command(id, *spec, command);
   }
@@ -200,8 +202,12 @@ void Dispatcher::reject_invalid(SessionId id, const CommandSpec* spec, const Com
 // Records what a later WAIT or WAITAOF of this client must wait for.
 void Dispatcher::record_offsets(SessionId id) {
   Session& session = sessions_[id];
-  session.replicated_up_to = server_.replication().offset();
-  session.appended_up_to = server_.disk().position();
+  const std::int64_t offset = server_.replication().offset(), position = server_.disk().position();
+  const bool has_written = offset != session.offset_before || position != session.position_before;
+  if (!has_written && process_.version().waits_for_own_writes) return;
+
+  session.replicated_up_to = offset;
+  session.appended_up_to = position;
 }
 
 // Stalls for any fsync or sleep of the command, and replies unless `deferred`.
@@ -344,7 +350,8 @@ void Dispatcher::serve_key(const KeyName& key) {
     const bool replied =
         server_.execute(retried->session, *retried->spec, retried->command, result);
     if (replied) {  // Otherwise the client has blocked again.
-      record_offsets(retried->session);
+      // Newer servers propagate the write only after they have noted the client's offset.
+      if (!process_.version().waits_for_own_writes) record_offsets(retried->session);
       wait_for_disk();
       unblock(retried->session, std::move(result));
       server_.tracking().send_deferred();

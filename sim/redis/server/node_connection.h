@@ -20,6 +20,7 @@ class NodeConnection final : private ConnectionListener {
 
   bool is_open() const { return connection_ != nullptr; }  // Also true while connecting.
   bool is_up() const { return is_open() && accepted_; }
+  bool is_reset() const { return is_open() && connection_->resetting; }  // A write would fail.
 
   // Starts connecting. The server's host must have a network.
   void open(history::NodeId to) {
@@ -52,7 +53,6 @@ class NodeConnection final : private ConnectionListener {
     ++unread_;
     read();
   }
-  void on_unread_discarded() override { unread_ = 0; }
 
   const ServerProcess& process_;
   std::function<void(const Response&)> handler_;

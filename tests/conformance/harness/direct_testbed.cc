@@ -179,7 +179,7 @@ void DirectTestbed::isolate(std::string_view name, bool isolated) {
       const history::ActorId caller = sim::node_actor(from->options.node);
       if (isolated) {
         network_.partition(caller, to->options.node, sim::Direction::both,
-                           sim::PartitionMode::hold);
+                           sim::PartitionMode::buffer);
       } else {
         network_.heal(caller, to->options.node);
       }

@@ -122,7 +122,7 @@ void NetworkTestbed::hold_link(const Connection& connection, LinkDirection way, 
     world_.partition(
         actor, node,
         way == LinkDirection::to_server ? sim::Direction::to_server : sim::Direction::to_client,
-        sim::PartitionMode::hold);
+        sim::PartitionMode::buffer);
   } else {
     world_.heal(actor, node);
   }

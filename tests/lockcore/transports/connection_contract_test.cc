@@ -59,7 +59,7 @@ struct HiredisTestbed final : Testbed {
   void run_for(Duration time) override { loop.run(sleep(time)); }
   Task<void> sleep(Duration time) { co_await Sleep(loop, loop.now() + time); }
   void partition(PartitionMode mode) override {
-    if (mode == PartitionMode::hold) link.hold(live::Direction::both);
+    if (mode == PartitionMode::buffer) link.hold(live::Direction::both);
     if (mode == PartitionMode::refuse) link.refuse();
     if (mode == PartitionMode::stall) link.stall(true);
   }
@@ -129,7 +129,7 @@ class ConnectionContract : public testing::TestWithParam<std::string> {
 };
 
 TEST_P(ConnectionContract, SilentServerKeepsTheConnectionAndDeliversLateReplies) {
-  bed_->partition(PartitionMode::hold);
+  bed_->partition(PartitionMode::buffer);
   EXPECT_EQ(call({"INCR", "n"}, 400ms), kTimedOut);
   EXPECT_TRUE(client_->is_unresponsive());
   bed_->heal(false);
@@ -146,7 +146,7 @@ TEST_P(ConnectionContract, OverdueRequestIsSentOnlyIfItIsARelease) {
 }
 
 TEST_P(ConnectionContract, LostConnectionFailsSentRequestsAndReconnectsInTheBackground) {
-  bed_->partition(PartitionMode::hold);
+  bed_->partition(PartitionMode::buffer);
   begin({{"INCR", "n"}}, kLong);
   bed_->partition(PartitionMode::refuse);
   EXPECT_THAT(result(), StartsWith("maybe executed: connection lost"));
@@ -157,7 +157,7 @@ TEST_P(ConnectionContract, LostConnectionFailsSentRequestsAndReconnectsInTheBack
 }
 
 TEST_P(ConnectionContract, HungServerThrottlesAcquiresButNotReleases) {
-  bed_->partition(PartitionMode::hold);
+  bed_->partition(PartitionMode::buffer);
   begin(std::vector(4096, Command{"PING"}), 200ms);
   EXPECT_EQ(result(), kTimedOut);
   EXPECT_EQ(call({"INCR", "n"}, kShort),
@@ -200,7 +200,7 @@ TEST_P(ConnectionContract, RejectedHandshakeFailsRequestsWithoutSendingThem) {
 }
 
 TEST_P(ConnectionContract, StalledHandshakeTimesOutAndIsRetried) {
-  bed_->partition(PartitionMode::hold);
+  bed_->partition(PartitionMode::buffer);
   endpoint_.database = 1;
   open();
   EXPECT_THAT(call({"PING"}, 200ms), testing::EndsWith("no reply to AUTH or SELECT"));
@@ -249,7 +249,7 @@ TEST_P(ConnectionContract, RedirectIsReturnedToTheCaller) {
 }
 
 TEST_P(ConnectionContract, CloseFailsPendingAndLaterRequests) {
-  bed_->partition(PartitionMode::hold);
+  bed_->partition(PartitionMode::buffer);
   begin({Command{"PING"}}, kLong);
   client_->close();
   EXPECT_EQ(result(), "maybe executed: connection lost: closed");

@@ -50,6 +50,19 @@ TEST(FaultErrors, ExplainHowToCauseAFailover) {
             Texts{"\"migrate_to\" applies only to Redis Cluster; add \"cluster\""});
 }
 
+TEST(FaultErrors, OrderlyShutdownNeedsAServer) {
+  EXPECT_THAT(with_fault(R"({ "crash": "A", "orderly": true, "at": "1s" })"),
+              testing::ElementsAre(testing::HasSubstr("applies only to nodes listed in")));
+}
+
+TEST(FaultErrors, OnlyADemotedMasterCanBePromoted) {
+  const std::string back = R"({ "promote": "n1", "at": "2s" })";
+  EXPECT_THAT(with_fault(back), testing::ElementsAre(testing::HasSubstr("is a master")));
+  EXPECT_EQ(
+      with_fault(R"({ "promote": "n1r", "old_master_demoted_after": "0s", "at": "1s" },)" + back),
+      Texts{});
+}
+
 TEST(FaultTriggers, RejectInconsistentKeys) {
   EXPECT_EQ(
       with_fault(R"({ "pause": "A", "at": "1s", "on": { "client": "A", "point": "acquired" } })"),

@@ -140,6 +140,7 @@ report::ScenarioResult live_result(const model::Scenario& scenario, const RunPla
   std::map<std::uint64_t, report::ViolationRun> examples;  // A live run cannot be replayed later.
   std::vector<report::ViolationRun> traces;
   std::string server, retry_reason, first_vacuous_reason;
+  Duration lateness{};
   for (std::uint64_t i = 0; i < plan.seeds && !stop; ++i) {
     options.seed = plan.first_seed + i;
     CheckedRun run = run_with_retries(scenario, options, stop, retry_reason);
@@ -152,6 +153,7 @@ report::ScenarioResult live_result(const model::Scenario& scenario, const RunPla
     if (tally.first_vacuous_seed == options.seed) {
       first_vacuous_reason = run.check_result.vacuous_reason;
     }
+    lateness = std::max(lateness, run.lateness);
     if (server.empty()) server = run.history.setup.server;
 
     if (last != nullptr) *last = run.history;
@@ -163,6 +165,7 @@ report::ScenarioResult live_result(const model::Scenario& scenario, const RunPla
 
   auto result = conclude_with_controls(scenario, history::World::live, plan, tally, stop);
   result.server = server;
+  if (lateness > model::kShortestWindow) result.lateness = lateness.count();
   result.traces = std::move(traces);
   result.violations = witness_runs(result, [&](std::uint64_t seed) { return examples.at(seed); });
   for (report::ViolationRun& run : result.violations) {

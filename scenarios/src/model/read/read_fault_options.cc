@@ -42,6 +42,30 @@ struct FaultOptionReader {
     }
   }
 
+  // Reads "orderly". `restarts_with` is the fault's own "persistence".
+  void read_orderly(bool& orderly, std::optional<Persistence> restarts_with) {
+    fields.read("orderly", orderly);
+    if (!orderly) return;
+    reject_if(on_other_process || on_guarded, "orderly",
+              "applies only to nodes listed in \"servers\"");
+    reject_if(
+        server != nullptr && !on_guarded && server->persistence == Persistence::none, "orderly",
+        "needs a server that saves its data; set its \"persistence\", for example to \"rdb\"");
+    reject_if(restarts_with.has_value(), "orderly",
+              "cannot be combined with \"persistence\"; remove one of them");
+  }
+
+  // Returns true if a fault that the file lists earlier can make the target a replica.
+  bool may_be_demoted() const {
+    return std::ranges::any_of(scenario.faults, [this](const FaultSpec& other) {
+      if (const auto* const restart = other.as<Restart>()) {
+        return other.target == fault.target && !restart->replica_of.empty();
+      }
+      return other.is<Promote>() && other.as<Promote>()->old_master_demoted_after &&
+             first_master(scenario, other.target) == fault.target;
+    });
+  }
+
   void operator()(OneOf<Reset, Flush> auto&) {}
 
   void operator()(Pause& pause) {
@@ -58,10 +82,14 @@ struct FaultOptionReader {
     read_persistence(crash.persistence, crash.power_loss);
     reject_if(on_other_process, "power_loss", "applies only to Redis servers");
     reject_if(!crash.restart_after, "persistence", "applies to the restart; add \"restart_after\"");
+    read_orderly(crash.orderly, crash.persistence);
+    reject_if(crash.orderly && crash.power_loss, "orderly",
+              "cannot be combined with \"power_loss\"; remove one of them");
   }
 
   void operator()(Restart& restart) {
     read_persistence(restart.persistence, false);
+    read_orderly(restart.orderly, restart.persistence);
     fields.read("replica_of", restart.replica_of);
     if (restart.replica_of.empty()) return;
 
@@ -114,10 +142,10 @@ struct FaultOptionReader {
     fields.read("mode", partition.mode, kPartitionModeNames);
     fields.read("direction", partition.direction, kDirectionNames);
 
-    reject_if(partition.mode != PartitionMode::hold && partition.direction != Direction::both,
-              "direction",
-              fmt::format("requires \"mode\": \"hold\"; \"{}\" blocks both directions",
-                          kPartitionModeNames.word(partition.mode)));
+    reject_if(
+        !partition.holds() && partition.direction != Direction::both, "direction",
+        fmt::format("requires \"mode\": \"hold\" or \"buffer\"; \"{}\" blocks both directions",
+                    kPartitionModeNames.word(partition.mode)));
     reject_if(partition.mode == PartitionMode::stall && !is_client(scenario, fault.target), "mode",
               "can be \"stall\" only on the link of a scenario's client; use \"hold\"");
     reject_if(fault.is_split(), "direction",
@@ -138,7 +166,8 @@ struct FaultOptionReader {
   // Rejects a promotion that cannot work in the scenario.
   void operator()(Promote& promote) {
     fields.reject("every", "cannot repeat a promotion; use \"sentinels\" and a recurring crash");
-    reject_if(server != nullptr && server->replica_of.empty(), "promote",
+    const bool starts_as_master = server != nullptr && server->replica_of.empty();
+    reject_if(starts_as_master && !may_be_demoted(), "promote",
               fmt::format("must name a replica, but \"{}\" is a master", fault.target));
     reject_if(scenario.cluster.has_value(), "promote",
               "is not supported in Redis Cluster, which elects its masters; use \"failover\", or "
@@ -147,6 +176,13 @@ struct FaultOptionReader {
     fields.read("old_master_returns_after", promote.old_master_returns_after, LowerBound::zero);
     reject_if(fields.has("probability"), "old_master_returns_after",
               "cannot be combined with \"probability\"; add a separate restart fault");
+    reject_if(starts_as_master, "old_master_returns_after",
+              "needs a server that starts as a replica; add a separate restart fault");
+
+    fields.read("name_moves_after", promote.name_moves_after, LowerBound::zero);
+    fields.read("old_master_demoted_after", promote.old_master_demoted_after, LowerBound::zero);
+    reject_if(!scenario.sentinels.empty(), "name_moves_after",
+              "does not apply with Sentinels, from which clients learn the master; remove it");
   }
 
   // Reads a failover, which is sent to either a Cluster replica or a Sentinel.

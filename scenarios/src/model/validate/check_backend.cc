@@ -23,6 +23,8 @@ std::string redis_only_part(const Scenario& scenario, const FaultSpec& fault) {
   const auto* const crash = fault.as<Crash>();
   const auto* const restart = fault.as<Restart>();
   if ((crash && crash->persistence) || (restart && restart->persistence)) return "\"persistence\"";
+  if (fault.is_orderly()) return "\"orderly\"";
+  if (fault.is<Promote>() && fault.as<Promote>()->old_master_demoted_after) return "a demotion";
   if (restart && !restart->replica_of.empty()) return "a restart as a replica";
 
   const bool pauses_server = fault.is<Pause>() && !is_client(scenario, fault.target);

@@ -57,11 +57,13 @@ struct FaultOptionWriter {
   Written operator()(const Crash& crash) const {
     return {{"power_loss", unless_default(crash.power_loss)},
             {"restart_after", written_time(crash.restart_after, fault.random_duration)},
-            {"persistence", written_name(kPersistenceNames, crash.persistence)}};
+            {"persistence", written_name(kPersistenceNames, crash.persistence)},
+            {"orderly", unless_default(crash.orderly)}};
   }
   Written operator()(const Restart& restart) const {
     return {{"persistence", written_name(kPersistenceNames, restart.persistence)},
-            {"replica_of", unless_default(restart.replica_of)}};
+            {"replica_of", unless_default(restart.replica_of)},
+            {"orderly", unless_default(restart.orderly)}};
   }
   Written operator()(const ClockChange& clock) const {
     if (clock.mode == ClockChange::Mode::step) return {{"step", written_time(clock.step)}};
@@ -87,7 +89,9 @@ struct FaultOptionWriter {
     return {{"count", unless_default(drop.count, 1)}, {"reset", unless_default(drop.then_reset)}};
   }
   Written operator()(const Promote& promote) const {
-    return {{"old_master_returns_after", written_time(promote.old_master_returns_after)}};
+    return {{"name_moves_after", written_time(promote.name_moves_after)},
+            {"old_master_demoted_after", written_time(promote.old_master_demoted_after)},
+            {"old_master_returns_after", written_time(promote.old_master_returns_after)}};
   }
   Written operator()(const ErrorReply& error) const {
     return {{"text", error.text},

@@ -62,6 +62,7 @@ sim::ServerOptions node_options(const Scenario& scenario, const std::string& nam
   options.name = name;
   options.node = node;
   options.accepts_any_credentials = true;
+  std::optional<model::RedisVersion> version = scenario.servers.front().version;
   if (is_sentinel(scenario, name)) {
     options.sentinel = sentinel_options(scenario, name, address);
   } else if (const ServerSpec* const spec = find_server(scenario, name)) {
@@ -69,8 +70,9 @@ sim::ServerOptions node_options(const Scenario& scenario, const std::string& nam
     options.min_replicas_to_write = spec->min_replicas_to_write;
     options.min_replicas_max_lag = spec->min_replicas_max_lag;
     options.diskless_sync_delay = spec->repl_diskless_sync_delay;
-    if (spec->version) options.version = static_cast<sim::RedisVersion>(*spec->version);
+    version = spec->version;
   }
+  options.version = static_cast<sim::RedisVersion>(version.value_or(model::kDefaultVersion));
   return options;
 }
 

@@ -17,17 +17,6 @@ using faults::Outcome;
 using faults::ResolvedFault;
 using namespace std::chrono_literals;
 
-namespace {
-
-// Returns true if some fault makes the runner send a command to the server, even during a pause.
-bool gets_commands(const model::Scenario& scenario, const std::string& server) {
-  return std::ranges::any_of(scenario.faults, [&](const model::FaultSpec& fault) {
-    return fault.is<model::Promote, model::Evict, model::Flush>() && fault.involves(server);
-  });
-}
-
-}  // namespace
-
 // Has an inject() and a heal() overload for every fault kind.
 struct LiveInjector::Mechanism {
   LiveInjector& injector;
@@ -52,18 +41,6 @@ struct LiveInjector::Mechanism {
 
   os::FaultEvidence update_link() { return injector.update_link(fault.target, fault.peer); }
 
-  // Calls `act`, and resumes a paused server for the duration. See LiveInjector::is_sealed().
-  auto while_awake(auto act) {
-    const bool is_paused = injector.is_sealed(fault.target);
-    if (is_paused) server().cont();
-    auto result = act();
-    if (is_paused) server().stop();
-    return result;
-  }
-  void update_seal() {
-    if (gets_commands(injector.scenario_, fault.target)) injector.update_links_of(fault.target);
-  }
-
   Injection inject(const model::OneOf<model::ErrorReply, model::SlowFsync, model::Cancel> auto&) {
     HOLDFAST_UNREACHABLE();  // supports() rejects the first two, and the FaultHost cancels.
   }
@@ -74,27 +51,27 @@ struct LiveInjector::Mechanism {
   Injection inject(const model::Pause&) {
     if (on_client) return began(client().process().stop());
     const Instant begun = os::host_now();
-    update_seal();
     return began(server().stop(), begun);
   }
   void heal(const model::Pause&) {
     if (!injector.is_running(fault)) return;
     recorder.ended(fault);  // Record first, so that the process's next event comes later.
     on_client ? client().process().cont() : server().cont();
-    update_seal();
   }
 
-  Injection inject(const model::Crash&) {
-    if (on_client) client().expect_kill();
-    const os::FaultEvidence evidence =
-        on_client ? client().process().kill_hard() : server().kill_hard();
+  os::FaultEvidence end_process(const model::Crash& crash) {
+    if (!on_client) return crash.orderly ? redis().shut_down() : server().kill_hard();
+    client().expect_kill();
+    return client().process().kill_hard();
+  }
+  Injection inject(const model::Crash& crash) {
+    const os::FaultEvidence evidence = end_process(crash);
     if (!on_client && on_redis && !cluster.is_sentinel(fault.target)) {
       cluster.stop_monitor(fault.target);
     }
 
     // A dead server refuses connections, but an idle proxy would accept one more and then reset it.
     if (!on_client) backend.close_to_clients(fault.target);
-    update_seal();
     return began(evidence, evidence.begun);
   }
 
@@ -118,12 +95,13 @@ struct LiveInjector::Mechanism {
         fault.target, restart.persistence.value_or(spec->persistence), restart.replica_of);
     Injection result = began(evidence);
     if (!restart.replica_of.empty()) {
-      recorder.demoted(fault.target_node, restart.replica_of, {.at = evidence.verified});
+      recorder.demoted(fault.target, restart.replica_of, {.at = evidence.verified});
     }
 
-    // Only this setting guarantees that a real server has every write that it has acknowledged.
-    constexpr auto kAlways = model::Persistence::aof_always;
-    if (spec->persistence == kAlways && restart.persistence.value_or(kAlways) == kAlways) {
+    // Only then is a real server known to have every write that it has acknowledged.
+    const bool has_saved =
+        spec->persistence == model::Persistence::aof_always || redis().was_shut_down();
+    if (has_saved && restart.persistence.value_or(spec->persistence) == spec->persistence) {
       recorder.restored(fault.target_node);
     }
 
@@ -168,8 +146,12 @@ struct LiveInjector::Mechanism {
     return {Outcome::verified, evidence.observation};
   }
   void heal(const model::Partition&) {
-    recorder.ended(fault);
+    const Instant healed = os::host_now();
     update_link();
+    if (injector.time_to_retransmit(fault) > Duration::zero()) {
+      return injector.recovering_.push_back(&fault);
+    }
+    recorder.ended(fault, {.at = healed});
   }
 
   // Resets the link's connections. The fault is unverified if none was open.
@@ -188,22 +170,24 @@ struct LiveInjector::Mechanism {
   void heal(const model::Delay&) { update_link(); }
 
   // Tells the proxies to drop replies. LiveInjector::poll() verifies the fault once one is dropped.
-  Injection inject(const model::DropReply&) {
+  Injection inject(const model::DropReply& drop) {
     recorder.began(fault);
-    injector.start_dropping(injector.pending_drops_.emplace_back(PendingDrop{&fault}));
+    const std::vector<ProxyLink*> links = injector.proxies(fault);
+    if (links.empty()) return {Outcome::unverified};
+
+    injector.pending_drops_.push_back({&fault, links.front(), links.front()->counters().dropped});
+    for (ProxyLink* link : links) link->drop_replies(drop.count, drop.then_reset);
     return {Outcome::unverified};
   }
 
   Injection inject(const model::Promote&) {
-    const std::string& address = first_master(injector.scenario_, fault.target);
-    Injection result = while_awake([this] {
-      if (!on_redis || redis().replica_of()) return began(server().promote());
-      return Injection{Outcome::no_effect, fault.target + " is already a master"};
-    });
-    if (result.outcome == Outcome::no_effect) return result;
-
-    recorder.redirected(address, fault.target_node);  // Before any grant by the new master.
-    injector.redirect(address, fault.target);
+    if (on_redis && !redis().replica_of()) {
+      return {Outcome::no_effect, fault.target + " is already a master"};
+    }
+    Injection result = began(server().promote());
+    // A full sync may have ended since RoleWatcher last looked.
+    if (on_redis) cluster.snapshot_keys(fault.target, history::DropCause::resync);
+    if (!fault.moves_name()) injector.redirect(fault);
     return result;
   }
 
@@ -245,15 +229,11 @@ struct LiveInjector::Mechanism {
     if (reply.is_error() || reply.is_integer(0)) return {Outcome::no_effect, "no key was deleted"};
     return {Outcome::verified, "the server executed " + std::string(command[0])};
   }
-  Injection inject(const model::Evict& evict) {
-    return while_awake([&] { return delete_keys({"DEL", evict.key}); });
-  }
+  Injection inject(const model::Evict& evict) { return delete_keys({"DEL", evict.key}); }
   Injection inject(const model::Flush&) {
-    return while_awake([this]() -> Injection {
-      const std::string databases = redis().call({"INFO", "keyspace"}).text;
-      if (databases.find("keys=") == std::string::npos) return {Outcome::unverified};
-      return delete_keys({"FLUSHALL"});
-    });
+    const std::string databases = redis().call({"INFO", "keyspace"}).text;
+    if (databases.find("keys=") == std::string::npos) return {Outcome::unverified};
+    return delete_keys({"FLUSHALL"});
   }
 };
 
@@ -268,16 +248,6 @@ std::vector<ProxyLink*> LiveInjector::proxies(const model::FaultSpec& fault) con
   return links;
 }
 
-// Returns true if the host is paused, but may have to be resumed briefly for a command of the
-// runner. Its other input then waits in the proxies instead of its sockets, so that it executes
-// nothing else meanwhile.
-bool LiveInjector::is_sealed(const std::string& host) const {
-  const auto pauses = [&](const ResolvedFault* fault) {
-    return fault->is<model::Pause>() && fault->target == host;
-  };
-  return std::ranges::any_of(active().all(), pauses) && gets_commands(scenario_, host);
-}
-
 // Returns what the active faults do to the connections that `from` opens to `to`. As in the
 // simulator, a partition that holds traffic also holds TCP handshakes, except those of clients.
 LinkRules LiveInjector::rules(const std::string& from, const std::string& to) const {
@@ -285,8 +255,6 @@ LinkRules LiveInjector::rules(const std::string& from, const std::string& to) co
   LinkRules result{active().partition(ends), active().delay(ends, Direction::to_server),
                    active().delay(ends, Direction::to_client)};
   result.holds_handshakes = result.partition.holds() && !is_client(from);
-  result.partition.holds_to_server |= is_sealed(to);
-  result.partition.holds_to_client |= is_sealed(from);
   return result;
 }
 
@@ -303,52 +271,25 @@ os::FaultEvidence LiveInjector::update_link(const std::string& one, const std::s
   return {begun, os::host_now(), observation};
 }
 
-void LiveInjector::update_links_of(const std::string& server) {
-  for (const auto& hosts :
-       {client_names(scenario_), server_names(scenario_), scenario_.sentinels}) {
-    for (const std::string& host : hosts) update_link(host, server);
+Duration LiveInjector::time_to_retransmit(const ResolvedFault& partition) {
+  const Instant now = os::host_now();
+  Instant last = now;
+  for (const ProxyLink* link : proxies(partition)) {
+    last = std::max(last, link->counters().recovers_at);
   }
+  return last - now;
 }
 
-void LiveInjector::start_dropping(PendingDrop& drop) {
-  const std::vector<ProxyLink*> links = proxies(*drop.fault);
-  if (links.empty()) return;
-  drop.link = links.front();
-  drop.dropped_before = drop.link->counters().dropped;
-  const auto& options = std::get<model::DropReply>(drop.fault->effect);
-  for (ProxyLink* link : links) link->drop_replies(options.count, options.then_reset);
+void LiveInjector::redirect(const ResolvedFault& promotion) {
+  const std::string& address = first_master(scenario_, promotion.target);
+  recorder().redirected(address, promotion);  // Before any grant by the new master.
+  locks_.redirect(address, promotion.target, /*resets=*/!promotion.moves_name());
 }
 
-// Moves the clients' proxies to `replica`. Faults and counts stay with the hosts that they name.
-void LiveInjector::redirect(const std::string& address, const std::string& replica) {
-  const auto for_each_count = [this](auto visit) {
-    for (const std::string& client : client_names(scenario_)) {
-      for (const std::string& server : server_names(scenario_)) {
-        for (const ProxyLink* link : locks_.routes(client, server)) {
-          visit(impeded_offsets_[{client, server}], link);
-        }
-      }
-    }
-  };
-  std::map<const ProxyLink*, std::uint64_t> counts;
-  for_each_count([&](std::uint64_t& offset, const ProxyLink* link) {
-    counts[link] = link->counters().impeded;
-    offset += counts[link];
-  });
-
-  poll();
-  for (PendingDrop& drop : pending_drops_) {
-    const std::string& server = drop.fault->peer;
-    const bool moves = server != replica && first_master(scenario_, server) == address;
-    if (moves && drop.link != nullptr) std::exchange(drop.link, nullptr)->drop_replies(0, false);
-  }
-
-  locks_.redirect(address, replica,
-                  [&](const std::string& client) { return rules(client, replica); });
-  for (PendingDrop& drop : pending_drops_) {
-    if (drop.link == nullptr) start_dropping(drop);
-  }
-  for_each_count([&](std::uint64_t& offset, const ProxyLink* link) { offset -= counts[link]; });
+void LiveInjector::demote(const std::string& name, const ResolvedFault& promotion) {
+  if (!cluster_.server(name).running()) return;
+  recorder().demoted(name, promotion.target);
+  cluster_.demote(name, promotion.target);
 }
 
 std::string LiveInjector::replica_on(const model::FaultSpec& link) const {
@@ -405,8 +346,7 @@ std::uint64_t LiveInjector::activity(const model::FaultSpec& fault) const {
   std::uint64_t count = 0;
   if (!is_refused) {
     for (const ProxyLink* link : proxies(fault)) count += link->counters().impeded;
-    const auto offset = impeded_offsets_.find({fault.target, fault.peer});
-    return count + (offset == impeded_offsets_.end() ? 0 : offset->second);
+    return count;
   }
 
   for (const ProxyLink* link : proxies(fault)) count += link->counters().resets;
@@ -442,8 +382,13 @@ void LiveInjector::await_self_injection(const ResolvedFault& fault, Instant at) 
 }
 
 void LiveInjector::poll() {
+  for (const ResolvedFault* partition : std::exchange(recovering_, {})) {
+    const bool has_recovered = time_to_retransmit(*partition) == Duration::zero();
+    has_recovered ? recorder().ended(*partition) : recovering_.push_back(partition);
+  }
+
   for (auto drop = pending_drops_.begin(); drop != pending_drops_.end();) {
-    const LinkCounters link = drop->link != nullptr ? drop->link->counters() : LinkCounters();
+    const LinkCounters link = drop->link->counters();
     if (link.dropped > drop->dropped_before && !std::exchange(drop->verified, true)) {
       recorder().verified(drop->fault->number, "the proxy dropped a reply");
     }

@@ -34,12 +34,16 @@ class LiveInjector final : public faults::FaultInjector, faults::FaultCoverage::
   faults::Support supports(const model::FaultSpec& fault) const override;
   faults::Injection inject(const faults::ResolvedFault& fault) override;
   void heal(const faults::ResolvedFault& fault) override;
+  Duration time_to_retransmit(const faults::ResolvedFault& partition) override;
+  void redirect(const faults::ResolvedFault& promotion) override;
+  void demote(const std::string& name, const faults::ResolvedFault& promotion) override;
   bool is_running(const faults::ResolvedFault& fault) override;
   void await_self_injection(const faults::ResolvedFault& fault, Instant at) override;
   void verify(const faults::ResolvedFault& fault) override;
 
   // Verifies each drop_reply fault at its first dropped reply, and ends it when the last affected
-  // connection has closed. Must be called periodically.
+  // connection has closed. Ends each healed partition when its lost data has arrived. Must be
+  // called periodically.
   void poll();
   // Notes that a process has reported progress in its steps.
   void client_acted(const std::string& client) { ++actions_[client]; }
@@ -48,7 +52,7 @@ class LiveInjector final : public faults::FaultInjector, faults::FaultCoverage::
   struct Mechanism;
   struct PendingDrop {
     const faults::ResolvedFault* fault;
-    ProxyLink* link = nullptr;  // Null while no address of the client points at the server.
+    ProxyLink* link;
     std::uint64_t dropped_before = 0;
     bool verified = false;
   };
@@ -56,12 +60,8 @@ class LiveInjector final : public faults::FaultInjector, faults::FaultCoverage::
   Backend& backend_of(const model::FaultSpec& fault) const;
   // Returns the proxies between the fault's ends. Those that its target connects to come first.
   std::vector<ProxyLink*> proxies(const model::FaultSpec& fault) const;
-  bool is_sealed(const std::string& host) const;
   LinkRules rules(const std::string& from, const std::string& to) const;
   os::FaultEvidence update_link(const std::string& one, const std::string& other);
-  void update_links_of(const std::string& server);
-  void start_dropping(PendingDrop& drop);
-  void redirect(const std::string& address, const std::string& replica);
   // Asks both ends of a link between Redis servers. Returns the one that replicates the other, or
   // "".
   std::string replica_on(const model::FaultSpec& link) const;
@@ -75,10 +75,8 @@ class LiveInjector final : public faults::FaultInjector, faults::FaultCoverage::
   TestCluster& cluster_;
   Hooks hooks_;
   std::vector<PendingDrop> pending_drops_;
-  std::map<std::string, std::uint64_t> actions_;  // By client.
-  // Corrections to the count of impeded messages between a client and a server, modulo 2^64. They
-  // are needed because a proxy keeps its counter when it is redirected to another server.
-  std::map<std::pair<std::string, std::string>, std::uint64_t> impeded_offsets_;
+  std::map<std::string, std::uint64_t> actions_;          // By client.
+  std::vector<const faults::ResolvedFault*> recovering_;  // The healed partitions.
   faults::FaultCoverage coverage_{scenario_, *this};
 };
 

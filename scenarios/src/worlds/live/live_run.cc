@@ -40,10 +40,8 @@ using namespace std::chrono_literals;
 
 namespace {
 
-// Time allowed for the client processes to start before the scenario begins.
+// Time allowed for the drivers to connect before the scenario begins.
 constexpr Duration kWarmUp = 400ms;
-// Clients start this much later if a fault is scheduled at time zero, so that it is already active.
-constexpr Duration kAfterFirstFaults = 25ms;
 // Tolerance that the checker adds to its time bounds, to allow for scheduling delays on the host.
 constexpr Duration kSlack = 250ms;
 // The runner checks its child processes at least this often.
@@ -65,7 +63,7 @@ class LiveRun final : faults::FaultHost {
                       : start_scripted_backend(scenario, history.setup, interrupted)),
         cluster_(existing == nullptr ? TestCluster(scenario, history, options.redis_server)
                                      : TestCluster(scenario, history, *existing)),
-        start_(load_drivers() + kWarmUp + required_uptime(scenario)),
+        start_(load_clients() + kWarmUp + required_uptime(scenario)),
         record_(history, start_),
         roles_(scenario, cluster_, record_, history),
         injector_(scenario, locks_, cluster_,
@@ -83,16 +81,12 @@ class LiveRun final : faults::FaultHost {
       record_.add(start_, skew);  // Initial clock skew is recorded at time zero.
     }
 
-    // Start the faults and the clients. Clients with drivers are already waiting for their start
-    // time.
+    // As in a simulation, the faults at time zero are in place before a client's first step.
     scheduler_.start(start_, options_.seed);
-    const bool fault_at_start = timers_.contains(start_);
-    const Instant first = fault_at_start ? start_ + kAfterFirstFaults : start_;
-    for (const auto& client : scenario_.clients) {
-      if (!client.process.empty()) continue;
-      has_driver(scenario_, client.name) ? latest_incarnation(client.name).start_at(first)
-                                         : start_client(client.name, first);
-    }
+    while (now() < start_ && !interrupted_) wait_for_events(start_);
+    run_timers(start_);
+    for (const auto& client : clients_) client->start_at(now());
+    have_clients_started_ = true;
 
     history::RunEnd how = loop();
     if (await_delayed_requests()) how = history::RunEnd::clients_done;
@@ -117,6 +111,8 @@ class LiveRun final : faults::FaultHost {
 
   // Returns the longest host stall that occurred while the clients were running.
   Duration stall() const { return stall_; }
+  // Returns the longest time by which a fault began or ended late.
+  Duration fault_lateness() const { return fault_lateness_; }
 
  private:
   // -- faults::FaultHost
@@ -131,6 +127,7 @@ class LiveRun final : faults::FaultHost {
   }
   bool has_finished(history::ActorId client) override { return process_of(client).over(); }
   faults::Injection cancel_call(const faults::ResolvedFault& fault) override {
+    if (!have_clients_started_) return {faults::Outcome::no_effect};  // No call yet.
     process_of(fault.target_client).cancel(fault.target_client, fault.number);
     return {faults::Outcome::unverified};
   }
@@ -141,6 +138,7 @@ class LiveRun final : faults::FaultHost {
 
   void run_timers(Instant until) {
     while (!timers_.empty() && timers_.begin()->first <= until) {
+      fault_lateness_ = std::max(fault_lateness_, now() - timers_.begin()->first);
       const sim::Action action = timers_.extract(timers_.begin()).mapped();
       action.run(action.self, action.argument);
     }
@@ -186,11 +184,11 @@ class LiveRun final : faults::FaultHost {
         std::make_unique<ClientProcess>(config, cluster_.folder() / (name + ".log")));
   }
 
-  // Starts the clients with drivers, which can take seconds. Returns the time when all are ready.
-  Instant load_drivers() {
+  // Starts the clients' processes, which can take seconds. Returns the time when all are ready.
+  Instant load_clients() {
     for (const auto& client : scenario_.clients) {
-      if (!has_driver(scenario_, client.name) || !client.process.empty()) continue;
-      watch_commands(client.name);
+      if (!client.process.empty()) continue;
+      if (has_driver(scenario_, client.name)) watch_commands(client.name);
       start_client(client.name, Instant());
     }
 
@@ -198,7 +196,7 @@ class LiveRun final : faults::FaultHost {
     for (const auto& client : clients_) {
       while (client->lines().empty() && !interrupted_) {
         if (const auto how = client->unexpected_exit()) throw os::ProcessDied(*how);
-        std::this_thread::sleep_for(kProcessPollInterval);
+        std::this_thread::sleep_for(2ms);
       }
     }
     return os::host_now();
@@ -395,7 +393,8 @@ class LiveRun final : faults::FaultHost {
   TestCluster cluster_;
   Backend& locks_ = scripted_ ? *scripted_ : cluster_;
   StallDetector host_;
-  Duration stall_{};
+  bool have_clients_started_ = false;
+  Duration stall_{}, fault_lateness_{};
   std::vector<std::unique_ptr<ClientProcess>> clients_;
   std::map<history::ActorId, FailpointHits> failpoint_hits_;
   std::map<std::string, std::shared_ptr<RequestGate>> gates_;  // By client.
@@ -439,6 +438,7 @@ LiveRecording run_live(const Scenario& scenario, const LiveOptions& options,
     LiveRun run(scenario, scaled, options, history, existing ? &*existing : nullptr, interrupted);
     run.run();
     recording.stall = run.stall();
+    recording.lateness = std::max(run.stall(), run.fault_lateness());
   } catch (const os::EnvironmentFailure& failure) {
     recording.fail(failure.what());
     recording.process_died = dynamic_cast<const os::ProcessDied*>(&failure) != nullptr;

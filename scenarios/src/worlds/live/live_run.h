@@ -25,7 +25,8 @@ struct LiveOptions {
 
 struct LiveRecording {
   history::History history;
-  Duration stall{};  // The longest stall of the whole host while the clients were running.
+  Duration stall{};     // The longest stall of the whole host while the clients were running.
+  Duration lateness{};  // That stall, or the longest delay of a fault if that is longer.
   std::string environment_failure = {};  // Why the run could not be completed, or empty.
   bool process_died = false;  // The failure was the unexpected exit of a server or client.
 

@@ -1,7 +1,7 @@
 // Injects faults into the simulator.
 #pragma once
 
-#include <string_view>
+#include <string>
 #include <vector>
 
 #include "reports/history/history.h"
@@ -22,6 +22,9 @@ class SimInjector final : public faults::FaultInjector, faults::FaultCoverage::P
   faults::Support supports(const model::FaultSpec&) const override { return {}; }
   faults::Injection inject(const faults::ResolvedFault& fault) override;
   void heal(const faults::ResolvedFault& fault) override;
+  Duration time_to_retransmit(const faults::ResolvedFault& partition) override;
+  void redirect(const faults::ResolvedFault& promotion) override;
+  void demote(const std::string& name, const faults::ResolvedFault& promotion) override;
   bool is_running(const faults::ResolvedFault& fault) override;
   void await_self_injection(const faults::ResolvedFault& fault, Instant at) override;
   void verify(const faults::ResolvedFault& fault) override;
@@ -32,8 +35,6 @@ class SimInjector final : public faults::FaultInjector, faults::FaultCoverage::P
   sim::Kernel& kernel() { return world_.kernel(); }
   sim::Network& network() { return world_.network(); }
   sim::RedisServer& server(history::NodeId node) { return world_.server(node); }
-  // Makes the node a replica of `master`, like REPLICAOF.
-  void replicate(history::NodeId node, std::string_view master);
   faults::Injection change_client(const faults::ResolvedFault& fault, bool begins);
 
   bool is_client(const std::string& name) const override { return names_.actors.find(name) != 0; }

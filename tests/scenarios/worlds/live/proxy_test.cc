@@ -7,8 +7,10 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <thread>
 
 #include "scenarios/src/worlds/live/backends/redis/command_connection.h"
+#include "sim/core/retransmission.h"
 #include "tests/scenarios/worlds/live/one_redis.h"
 
 namespace holdfast::live {
@@ -50,7 +52,7 @@ TEST(Proxy, ForwardsAndCountsMessages) {
   EXPECT_EQ(counters.to_client.messages, 2u);
   EXPECT_EQ(counters.connections, 1u);
   EXPECT_EQ(counters.open, 1u);
-  EXPECT_EQ(fixture.link.requests(SocketAddress::loopback(fixture.redis->port())).size(), 1u);
+  EXPECT_EQ(fixture.link.requests().size(), 1u);
 }
 
 TEST(Proxy, AliasReplacesTheHostOnlyInRepliesThatNameAServer) {
@@ -173,17 +175,38 @@ TEST(Proxy, HeldHandshakeLetsNoRequestThrough) {
   EXPECT_TRUE(fixture.call({"PING"}));
 }
 
-TEST(Proxy, RetargetForwardsToTheNewServer) {
+TEST(Proxy, PortCanLeadToAnotherLinkWhileOpenConnectionsStay) {
   LinkedServer fixture;
   const auto other = fixture.servers.start("n2");
+  ProxyLink& second = fixture.proxy.open("second", other->port(), Traffic::commands);
   ASSERT_TRUE(fixture.call({"SET", "k", "first"}));
   ASSERT_TRUE(other->call({"SET", "k", "second"}).is_ok());
-  fixture.link.retarget(other->port(), {});
-  EXPECT_EQ(fixture.call({"GET", "k"}), std::nullopt) << "the old connection is reset";
+  fixture.link.lead_to(second);
+  EXPECT_EQ(fixture.call({"GET", "k"}), Reply::bulk("first"));
+
+  // A fault on the first link no longer keeps new connections out.
+  fixture.link.set_rules({.partition = {.refuses = true}});
+  EXPECT_EQ(fixture.call({"GET", "k"}), std::nullopt);
   EXPECT_EQ(fixture.call({"GET", "k"}), Reply::bulk("second"));
-  for (const auto port : {fixture.redis->port(), other->port()}) {
-    EXPECT_EQ(fixture.link.requests(SocketAddress::loopback(port)).size(), 1u);
-  }
+  EXPECT_EQ(fixture.link.requests().size(), 1u);
+  EXPECT_EQ(second.requests().size(), 1u);
+
+  second.set_rules({.partition = {.refuses = true}});
+  EXPECT_TRUE(refuses(SocketAddress::loopback(fixture.link.port())));
+}
+
+TEST(Proxy, LostDataWaitsForItsRetransmission) {
+  LinkedServer fixture;
+  ASSERT_TRUE(fixture.call({"PING"}));
+  fixture.link.set_rules({.partition = {.holds_to_server = true, .loses_packets = true}});
+  const Instant sent = os::host_now();
+  std::jthread healer([&] {
+    while (fixture.link.counters().to_server.queued == 0) std::this_thread::sleep_for(1ms);
+    std::this_thread::sleep_for(450ms);
+    fixture.link.set_rules({});
+  });
+  ASSERT_TRUE(fixture.call({"PING"}));
+  EXPECT_GE(os::host_now() - sent, 4 * sim::kDataBackoff.timeout);
 }
 
 TEST(Proxy, RefusesConnectionsWhileTargetIsDown) {

@@ -2,8 +2,6 @@
 
 #include <algorithm>
 
-#include <holdfast/detail/assert.h>
-
 #include "sim/os/environment_failure.h"
 
 namespace holdfast::live {
@@ -17,19 +15,28 @@ void ServerProcess::fail(const std::string& problem) const {
   throw os::EnvironmentFailure(describe(problem));
 }
 
+std::vector<std::string> reachable_servers(const model::Scenario& scenario) {
+  std::vector<std::string> servers = scenario.lock.nodes;
+  for (const model::FaultSpec& fault : scenario.faults) {
+    const bool is_new = std::ranges::count(servers, fault.target) == 0;
+    if (fault.is<model::Promote>() && is_new) servers.push_back(fault.target);
+  }
+  return servers;
+}
+
 std::vector<ClientConfig::Address> Backend::addresses(const std::string& client) {
   std::vector<ClientConfig::Address> all;
   for (const auto& one : links_) {
-    if (one.client == client) all.push_back({one.address, one.link->host(), one.link->port()});
+    if (one.client == client) all.push_back({one.server, one.link->host(), one.link->port()});
   }
   return all;
 }
 
-ProxyLink& Backend::link(const std::string& client, const std::string& address) {
+ProxyLink& Backend::link(const std::string& client, const std::string& server) {
   for (auto& one : links_) {
-    if (one.client == client && one.address == address) return *one.link;
+    if (one.client == client && one.server == server) return *one.link;
   }
-  throw os::EnvironmentFailure("client " + client + " has no link to " + address);
+  throw os::EnvironmentFailure("client " + client + " has no link to " + server);
 }
 
 ProxyLink& Backend::replication_link(const std::string& replica, const std::string& master) {
@@ -45,7 +52,7 @@ std::vector<ProxyLink*> Backend::routes(const std::string& from, const std::stri
 
   std::vector<ProxyLink*> found;
   for (const Link& one : links_) {
-    if (one.client == from && one.target == to) found.push_back(one.link);
+    if (one.client == from && one.server == to) found.push_back(one.link);
   }
   return found;
 }
@@ -59,24 +66,23 @@ Instant Backend::last_request_due() const {
 void Backend::close_to_clients(const std::string& server) {
   if (!closed_.insert(server).second) return;
   for (auto& one : links_) {
-    if (one.target == server) one.link->refuse();
+    if (one.server == server) one.link->refuse();
   }
 }
 
 void Backend::open_to_clients(const std::string& server) {
   closed_.erase(server);
   for (auto& one : links_) {
-    if (one.target == server) one.link->accept();
+    if (one.server == server) one.link->accept();
   }
 }
 
-void Backend::redirect(const std::string& address, const std::string& replica,
-                       const std::function<LinkRules(const std::string& client)>& rules) {
-  HOLDFAST_CHECK(!closed_.contains(replica));
+void Backend::redirect(const std::string& address, const std::string& replica, bool resets) {
   for (auto& one : links_) {
-    if (one.address != address || one.target == replica) continue;
-    one.link->retarget(server(replica).port(), rules(one.client));
-    if (closed_.contains(std::exchange(one.target, replica))) one.link->accept();
+    if (one.server != address || one.leads_to == replica) continue;
+    one.link->lead_to(link(one.client, replica));
+    const std::string before = std::exchange(one.leads_to, replica);
+    if (resets) link(one.client, before).reset();
   }
 }
 

@@ -2,7 +2,6 @@
 // Construction starts the servers, and destruction stops them. Failures throw EnvironmentFailure.
 #pragma once
 
-#include <functional>
 #include <map>
 #include <memory>
 #include <optional>
@@ -46,17 +45,19 @@ class ServerProcess {
   bool killed_ = false;  // kill_hard() was called.
 };
 
+// Returns the lock's nodes, followed by the servers that a fault may promote in their place.
+std::vector<std::string> reachable_servers(const model::Scenario& scenario);
+
 class Backend {
  public:
   virtual ~Backend() = default;
 
   virtual ServerProcess& server(const std::string& name) = 0;
-  // Returns the server that accepts writes. By default, that is the target of the first link.
-  virtual std::string leader() { return links_.front().target; }
+  // Returns the server that accepts writes. By default, the first address leads to it.
+  virtual std::string leader() { return links_.front().leads_to; }
   // Returns the endpoints that `client` uses. An address is named after its initial server.
   std::vector<ClientConfig::Address> addresses(const std::string& client);
-  // Returns the proxies that now carry the connections which the host `from` opens to the host
-  // `to`. For a client, there are none if none of its addresses currently leads to `to`.
+  // Returns the proxies that carry the connections which the host `from` opens to the host `to`.
   virtual std::vector<ProxyLink*> routes(const std::string& from, const std::string& to);
   // Returns an error message if a server exited although no fault killed it.
   virtual std::optional<std::string> unexpected_exit() = 0;
@@ -64,22 +65,22 @@ class Backend {
   const std::filesystem::path& folder() const { return folder_.path(); }
   // Returns when the last delayed request of a client is due, or a past time if none is queued.
   Instant last_request_due() const;
-  ProxyLink& link(const std::string& client, const std::string& address);
+  ProxyLink& link(const std::string& client, const std::string& server);
   // Refuse and allow all client connections to `server`. A restarting Redis server stays closed
   // until MONITOR is attached again, so that no command goes unobserved.
   void close_to_clients(const std::string& server);
   void open_to_clients(const std::string& server);
-  // Points `address` at the promoted `replica`, as a DNS or proxy update does after a failover.
-  // `rules` returns the faults between a client and that replica.
-  void redirect(const std::string& address, const std::string& replica,
-                const std::function<LinkRules(const std::string& client)>& rules);
+  // Sends the clients' new connections to `address` to the promoted `replica`. If `resets`, also
+  // resets their connections to the server to which the address has led so far.
+  void redirect(const std::string& address, const std::string& replica, bool resets);
 
  protected:
+  // The proxy between a client and a server. Its port is the server's address for that client.
   struct Link {
     std::string client;
-    std::string address;
+    std::string server;
     ProxyLink* link;
-    std::string target;  // The server that currently serves `address`.
+    std::string leads_to = server;  // The server that gets new connections to that address.
   };
   // Returns the link through which `replica` reaches `master`, and opens it at the first call.
   ProxyLink& replication_link(const std::string& replica, const std::string& master);

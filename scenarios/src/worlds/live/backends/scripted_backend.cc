@@ -143,8 +143,8 @@ class ScriptedBackend final : public Backend {
     }
 
     for (const auto& client : scenario.clients) {
-      for (const auto& name : scenario.lock.nodes) {
-        links_.push_back({client.name, name, &open_link(client.name, name), name});
+      for (const auto& name : reachable_servers(scenario)) {
+        links_.push_back({client.name, name, &open_link(client.name, name)});
       }
     }
   }

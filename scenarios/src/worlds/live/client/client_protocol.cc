@@ -42,7 +42,7 @@ std::optional<ClientLine> parse_client_line(std::string_view line) {
                        read_number(line, event.grant) && read_number(line, event.raw_a) &&
                        read_number(line, event.raw_b) && read_number(line, event.raw_flag) &&
                        read_number(line, event.raw_c) && read_number(line, event.actor);
-  if (!numbers || kind > static_cast<unsigned>(history::Kind::run_ended)) return std::nullopt;
+  if (!numbers || kind > static_cast<unsigned>(history::Kind::thread_failed)) return std::nullopt;
 
   event.kind = static_cast<history::Kind>(kind);
   parsed.resource = next_field(line);

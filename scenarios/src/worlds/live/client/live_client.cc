@@ -197,8 +197,10 @@ class FailpointHandler {
 
 // Runs the client's steps from the host time `start`. As in a simulation, the process then stays
 // until the run ends: its connections remain open, and its clean-ups and watchdogs go on.
-Task<void> start_on_time(EventLoop& loop, clients::ClientProgram& program, Instant start) {
+Task<void> start_on_time(EventLoop& loop, clients::ClientProgram& program, Instant start,
+                         const LoadedDriver& driver) {
   co_await Sleep(loop, start);
+  driver.at_start();
   co_await program.run();
   co_await Sleep(loop, loop.now() + std::chrono::hours(24));
 }
@@ -242,9 +244,10 @@ int run_live_client(int events) {
   clients::ClientSetup setup{
       scenario, *spec, recorder, config->actor, config->incarnation, worlds::addresses(scenario)};
   setup.callers = config->callers;
-  if (driver_of(scenario, *spec) != nullptr) {
-    setup.external_lock = start_live_driver(*env, setup, *config);
-  }
+  const LoadedDriver driver = driver_of(scenario, *spec) != nullptr
+                                  ? load_live_driver(*env, setup, *config)
+                                  : LoadedDriver();
+  setup.external_lock = driver.library;
 
   // A client without a start time reports that it is ready, and then waits for the time.
   if (config->start_at == 0) recorder.record({}, {}, {});
@@ -258,7 +261,7 @@ int run_live_client(int events) {
     loop.spawn(poll_cancellations(loop, program, recorder), ThreadRole::caller);
   }
 
-  loop.run(start_on_time(loop, program, start));
+  loop.run(start_on_time(loop, program, start, driver));
   return 0;
 }
 

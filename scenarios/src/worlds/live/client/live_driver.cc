@@ -49,6 +49,7 @@ struct LiveDriver {
   void read_messages() {
     const Instant written = std::exchange(last_read, env.now());
     while (const auto message = process.poll()) {
+      if (message->at("type") == "started") continue;
       if (message->at("type") == "crash") {
         history::Event crash{.kind = history::Kind::process_crashed};
         recorder.record_with_note(crash.set_uncaught_error(true), {}, {},
@@ -79,22 +80,40 @@ struct LiveDriver {
   Instant last_read = env.now();
 };
 
+// Returns true if a fault at time zero can change what a driver sees while it connects. Messages
+// that are late between two servers show only later.
+bool has_fault_before_connect(const model::Scenario& scenario) {
+  return std::ranges::any_of(scenario.faults, [&](const model::FaultSpec& fault) {
+    const auto* const partition = fault.as<model::Partition>();
+    const bool only_delays = fault.is<model::Delay>() || (partition && partition->holds());
+    const bool is_between_servers = !fault.is_split() && !is_client(scenario, fault.target);
+    return fault.when.at == Duration::zero() && !fault.when.every &&
+           !(only_delays && is_between_servers);
+  });
+}
+
 }  // namespace
 
-std::shared_ptr<clients::LockLibrary> start_live_driver(Env& env, const clients::ClientSetup& setup,
-                                                        const ClientConfig& config) {
-  const auto started = std::make_shared<LiveDriver>(env, setup);
-  started->process.send(external::start_message(
+LoadedDriver load_live_driver(Env& env, const clients::ClientSetup& setup,
+                              const ClientConfig& config) {
+  const auto driver = std::make_shared<LiveDriver>(env, setup);
+  const Json start = external::start_message(
       setup, static_cast<std::uint32_t>(getpid()), [&](const std::string& name) {
         const auto address =
             std::ranges::find(config.addresses, name, &ClientConfig::Address::name);
         HOLDFAST_CHECK(address != config.addresses.end());
         return Json{{"host", address->host}, {"port", address->port}};
-      }));
-  started->process.expect("started");
+      });
+  env.spawn(LiveDriver::run(driver.get()), ThreadRole::caller);
 
-  env.spawn(LiveDriver::run(started.get()), ThreadRole::caller);
-  return {started, &started->lock};
+  LoadedDriver loaded{{driver, &driver->lock}};
+  if (has_fault_before_connect(setup.scenario)) {
+    loaded.at_start = [driver, start] { driver->send(start); };
+  } else {
+    driver->process.send(start);
+    driver->process.expect("started");
+  }
+  return loaded;
 }
 
 }  // namespace holdfast::live

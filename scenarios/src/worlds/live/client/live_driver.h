@@ -2,6 +2,7 @@
 // or crash affects both.
 #pragma once
 
+#include <functional>
 #include <memory>
 
 #include "scenarios/src/clients/client_program.h"
@@ -9,9 +10,15 @@
 
 namespace holdfast::live {
 
-// Starts the driver, waits until it is ready and returns its lock. Throws external::Failure. A
-// later failure ends the process with exit code 3.
-std::shared_ptr<clients::LockLibrary> start_live_driver(Env& env, const clients::ClientSetup& setup,
-                                                        const ClientConfig& config);
+struct LoadedDriver {
+  std::shared_ptr<clients::LockLibrary> library = {};
+  std::function<void()> at_start = [] {};  // Must be called just before the client's first step.
+};
+
+// Starts the driver and waits until it is ready. It connects at once, because that can take
+// seconds. If it must meet the faults at time zero, as in a simulation, it connects in at_start()
+// instead. Throws external::Failure. A later failure ends the process with exit code 3.
+LoadedDriver load_live_driver(Env& env, const clients::ClientSetup& setup,
+                              const ClientConfig& config);
 
 }  // namespace holdfast::live

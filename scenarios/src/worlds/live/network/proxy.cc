@@ -6,6 +6,7 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
+#include <algorithm>
 #include <cerrno>
 #include <chrono>
 #include <functional>
@@ -65,7 +66,7 @@ class Link final : public ProxyLink {
   os::FaultEvidence refuse() override {
     os::FaultEvidence evidence = change("refuses", [this] {
       refusing_ = true;
-      update_listener();
+      update_listeners();
       for (ProxyPipe* pipe : std::set(state_.pipes)) {
         if (!pipe->has_server_closed()) pipe->close(true);
       }
@@ -99,17 +100,17 @@ class Link final : public ProxyLink {
       state_.then_reset = then_reset;
     });
   }
-  os::FaultEvidence retarget(std::uint16_t port, const LinkRules& rules) override {
-    return change("forwards to port " + std::to_string(port), [&] {
-      state_.target = SocketAddress::loopback(port);
-      reset_all();
-      apply(rules);
-      probe_target();
+  void lead_to(ProxyLink& other) override {
+    on_thread([&] {
+      std::erase(leads_to_->entrances_, this);
+      leads_to_ = &static_cast<Link&>(other);
+      leads_to_->entrances_.push_back(this);
+      leads_to_->probe_target();
     });
   }
-  RequestLog requests(const SocketAddress& server) override {
+  RequestLog requests() override {
     RequestLog result;
-    on_thread([&] { result = state_.requests[server.bytes()]; });
+    on_thread([&] { result = state_.requests; });
     return result;
   }
   LinkCounters counters() const override {
@@ -144,6 +145,7 @@ class Link final : public ProxyLink {
   void close() {
     probe_.cancel();
     close_listener();
+    std::erase(leads_to_->entrances_, this);
     state_.on_target_error = [] {};
     for (ProxyPipe* pipe : std::set(state_.pipes)) pipe->close(false);
   }
@@ -161,10 +163,11 @@ class Link final : public ProxyLink {
     state_.to_server = {rules.partition.holds_to_server, rules.delay_to_server};
     state_.to_client = {rules.partition.holds_to_client, rules.delay_to_client};
     state_.holds_handshakes = rules.holds_handshakes;
+    state_.loses_packets = rules.partition.loses_packets;
 
     const bool was_cut = std::exchange(cut_, rules.partition.refuses);
     if (cut_) {
-      update_listener();
+      update_listeners();
       return reset_all();
     }
 
@@ -176,8 +179,10 @@ class Link final : public ProxyLink {
 
   // Makes a test connection from the caller's thread. On a busy host that may time out, so retries.
   void verify_refusal(os::FaultEvidence& evidence) const {
+    if (entrances_.empty()) return;
+    const Link& entrance = *entrances_.front();
     const Instant timeout = os::host_now() + 2s;
-    while (!refuses(own_address(port_), 200ms)) {
+    while (!refuses(entrance.own_address(entrance.port_), 200ms)) {
       if (os::host_now() > timeout) {
         throw os::EnvironmentFailure("link " + name_ +
                                      " still accepts connections after being partitioned");
@@ -237,10 +242,14 @@ class Link final : public ProxyLink {
              [](uv_handle_t* handle) { delete reinterpret_cast<uv_tcp_t*>(handle); });
   }
 
+  bool is_open() const { return !refusing_ && !cut_ && !target_gone_; }
+  void update_listeners() {
+    for (Link* entrance : entrances_) entrance->set_listening(is_open());
+  }
+
   // Starts or stops listening. A bound socket that does not listen refuses connections but keeps
   // its port.
-  void update_listener() {
-    const bool listen = !refusing_ && !cut_ && !target_gone_;
+  void set_listening(bool listen) {
     if (listen == listening_) return;
 
     if (!listen) {
@@ -252,7 +261,8 @@ class Link final : public ProxyLink {
 
     constexpr int kBacklog = 511;  // Redis's default tcp-backlog.
     const auto arrived = [](uv_stream_t* listener, int status) {
-      if (status == 0) ProxyPipe::accept(static_cast<Link*>(listener->data)->state_, listener);
+      Link& link = *static_cast<Link*>(listener->data)->leads_to_;
+      if (status == 0) ProxyPipe::accept(link.state_, listener);
     };
     listening_ = uv_listen(reinterpret_cast<uv_stream_t*>(listener_), kBacklog, arrived) == 0;
     if (listening_) return;
@@ -265,8 +275,8 @@ class Link final : public ProxyLink {
   void probe_target() {
     probe_.cancel();
     target_gone_ = refuses(state_.target);
-    update_listener();
-    if (target_gone_ || (!refusing_ && !cut_ && !listening_)) {
+    update_listeners();
+    if (target_gone_ || (is_open() && !std::ranges::all_of(entrances_, &Link::listening_))) {
       probe_.set(core_, os::host_now() + 2ms, [this] { probe_target(); });
     }
   }
@@ -275,6 +285,8 @@ class Link final : public ProxyLink {
   std::string name_;
   std::uint16_t port_ = 0;
   LinkState state_;
+  Link* leads_to_ = this;                  // The link that gets the connections to port_.
+  std::vector<Link*> entrances_ = {this};  // The links whose ports lead to this one.
   uv_tcp_t* listener_ = nullptr;
   bool listening_ = false;
   bool refusing_ = false;  // Connections are refused because of refuse().

@@ -45,6 +45,7 @@ struct LinkCounters {
   std::uint64_t resets = 0;       // Total connections reset by the link.
   std::uint64_t dropped = 0;      // Total replies dropped.
   std::uint64_t to_drop = 0;      // Replies that are still to be dropped.
+  Instant recovers_at{};          // When the last retransmission that is under way is due.
   std::uint64_t muted = 0;        // Open connections that have lost a reply.
 };
 
@@ -125,7 +126,7 @@ class ProxyLink {
   virtual os::FaultEvidence set_rules(const LinkRules& rules) = 0;
 
   // Buffers all data and connection closes until release(), then delivers them in order. New
-  // connections are still accepted. This models a partition that silently drops packets.
+  // connections are still accepted.
   virtual os::FaultEvidence hold(Direction direction) = 0;
   virtual os::FaultEvidence release(Direction direction) = 0;
   // Holds or releases both directions of the connections that are open. New ones are not affected.
@@ -143,8 +144,9 @@ class ProxyLink {
   // skip bytes, so without a reset all later replies on that connection are dropped too. Its
   // requests still reach the server.
   virtual void drop_replies(std::uint32_t count, bool then_reset) = 0;
-  // Resets open connections and forwards new ones to `port`, under `rules`.
-  virtual os::FaultEvidence retarget(std::uint16_t port, const LinkRules& rules) = 0;
+  // Lets new connections to this link's port become connections of `other`, which must belong to
+  // the same proxy. The open ones stay with their link.
+  virtual void lead_to(ProxyLink& other) = 0;
 
   virtual void set_gate(std::shared_ptr<RequestGate> gate) = 0;
   // Turns every login into one of the user "default", for which a server without a password accepts
@@ -152,8 +154,8 @@ class ProxyLink {
   virtual void accept_any_credentials() = 0;
 
   virtual LinkCounters counters() const = 0;
-  // Returns every connection to `server` so far. MONITOR shows their source ports as client ports.
-  virtual RequestLog requests(const SocketAddress& server) = 0;
+  // Returns every connection so far. MONITOR shows their source ports as client ports.
+  virtual RequestLog requests() = 0;
 };
 
 }  // namespace holdfast::live

@@ -6,6 +6,7 @@
 #include <memory>
 #include <utility>
 
+#include "sim/core/retransmission.h"
 #include "sim/redis/text/letter_case.h"
 #include "sim/redis/text/request_parser.h"
 
@@ -44,6 +45,11 @@ void log_in_as_default_user(std::string& request) {
   for (const std::string_view word : words) {
     request += fmt::format("${}\r\n{}\r\n", word.size(), word);
   }
+}
+
+// Returns when the kernel would next send a packet again that it first sent at `lost_at`.
+Instant next_retransmission(const sim::Backoff& backoff, Instant lost_at) {
+  return lost_at + backoff.first_attempt_after(os::host_now() - lost_at);
 }
 
 }  // namespace
@@ -115,7 +121,7 @@ void ProxyPipe::note_source_port() {
   uv_os_fd_t fd = -1;
   uv_fileno(reinterpret_cast<uv_handle_t*>(&server_), &fd);
   if (const auto port = local_port(fd)) {
-    log_ = &link_.requests[link_.target.bytes()][{*port, os::host_now()}];
+    log_ = &link_.requests[{*port, os::host_now()}];
   }
 }
 
@@ -200,14 +206,30 @@ void ProxyPipe::enqueue(Stream& stream, Message message) {
   stream.queue.push_back(std::move(message));
 }
 
-void ProxyPipe::pump() {
-  if (awaits_handshake_ && link_.holds_handshakes &&
-      (link_.to_server.held || link_.to_client.held)) {
+bool ProxyPipe::complete_handshake() {
+  handshake_timer_.cancel();
+  if (link_.holds_handshakes && (link_.to_server.held || link_.to_client.held)) {
     ++link_.counters.impeded;
-    return;
+    if (link_.loses_packets && !handshake_lost_at_) handshake_lost_at_ = os::host_now();
+    handshake_due_ = {};
+    return false;
   }
 
-  if (std::exchange(awaits_handshake_, false)) connect();
+  if (handshake_lost_at_ && handshake_due_ == Instant()) {
+    handshake_due_ = next_retransmission(sim::kHandshakeBackoff, *handshake_lost_at_);
+  }
+  if (handshake_due_ > os::host_now()) {
+    handshake_timer_.set(*link_.core, handshake_due_, [this] { pump(); });
+    return false;
+  }
+
+  awaits_handshake_ = false;
+  connect();
+  return true;
+}
+
+void ProxyPipe::pump() {
+  if (awaits_handshake_ && !complete_handshake()) return;
   pump(to_server_);
   if (!closing_) pump(to_client_);
 }
@@ -216,6 +238,14 @@ void ProxyPipe::pump() {
 // is delayed, or if a closed gate has to be polled.
 void ProxyPipe::pump(Stream& stream) {
   stream.timer.cancel();
+  if (stream.rules->held && stream.ready && !stream.queue.empty()) {
+    stream.was_held = true;
+    if (link_.loses_packets && !stream.lost_at) stream.lost_at = os::host_now();
+  } else if (std::exchange(stream.was_held, false) && stream.lost_at) {
+    Instant& due = stream.queue.front().due;
+    due = std::max(due, next_retransmission(sim::kDataBackoff, *stream.lost_at));
+  }
+
   while (!closing_ && !stalled_ && !stream.rules->held && stream.ready && !stream.queue.empty()) {
     const bool gated = &stream == &to_server_ && link_.gate && link_.gate->next_stop();
     const Instant due =
@@ -227,6 +257,7 @@ void ProxyPipe::pump(Stream& stream) {
 
     Message message = std::move(stream.queue.front());
     stream.queue.pop_front();
+    stream.lost_at.reset();
     deliver(stream, std::move(message));
   }
 }
@@ -268,6 +299,7 @@ void ProxyPipe::close(bool reset) {
   link_.pipes.erase(this);
   to_server_.timer.cancel();
   to_client_.timer.cancel();
+  handshake_timer_.cancel();
   if (reset) ++link_.counters.resets;
 
   const auto closed = [](uv_handle_t* handle) {
@@ -285,8 +317,12 @@ void ProxyPipe::close(bool reset) {
 // Adds this connection to the link's counts of muted connections and queued messages.
 void ProxyPipe::count(LinkCounters& counters) const {
   if (muted_) ++counters.muted;
+  counters.recovers_at = std::max(counters.recovers_at, handshake_due_);
   for (const auto& [stream, flow] :
        {std::pair(&to_server_, &counters.to_server), std::pair(&to_client_, &counters.to_client)}) {
+    if (stream->lost_at) {
+      counters.recovers_at = std::max(counters.recovers_at, stream->queue.front().due);
+    }
     for (const Message& message : stream->queue) {
       if (message.end) continue;
       ++flow->queued;

@@ -7,6 +7,7 @@
 #include <cstdint>
 #include <deque>
 #include <functional>
+#include <optional>
 #include <set>
 #include <string>
 #include <string_view>
@@ -32,13 +33,14 @@ struct LinkState {
   HostAlias alias;
   Flow to_server, to_client;
   bool holds_handshakes = false;  // See LinkRules.
+  bool loses_packets = false;     // What is held waits for a retransmission afterwards.
   std::uint32_t drop = 0;         // Replies that are still to be dropped.
   bool then_reset = false;
   bool accepts_any_credentials = false;
   LinkCounters counters;
   std::shared_ptr<RequestGate> gate;  // May be null.
   std::set<ProxyPipe*> pipes;
-  std::map<std::string, RequestLog> requests;  // By the target's SocketAddress::bytes().
+  RequestLog requests;
   // Called when a connection to the target fails or closes, since the target may be down.
   std::function<void()> on_target_error;
 };
@@ -78,10 +80,14 @@ class ProxyPipe {
     RespScanner scanner = {};
     std::deque<Message> queue = {};
     holdfast::detail::Alarm timer = {};
+    std::optional<Instant> lost_at = {};  // When a partition first swallowed the next message.
+    bool was_held = false;                // The latest attempt to deliver that message was held.
   };
 
   explicit ProxyPipe(LinkState& link);
 
+  // Returns false if the connection's handshake is still lost, or waits for a retransmission.
+  bool complete_handshake();
   void connect();
   void note_source_port();
   void start_reading(Stream& stream);
@@ -101,6 +107,9 @@ class ProxyPipe {
   bool muted_ = false;  // A reply was dropped, so all later replies must be dropped too.
   bool stalled_ = false;
   bool awaits_handshake_ = true;  // connect() has not been called yet.
+  std::optional<Instant> handshake_lost_at_;
+  Instant handshake_due_{};
+  holdfast::detail::Alarm handshake_timer_;
   bool server_closed_ = false;
   bool closing_ = false;
   int open_handles_ = 2;

@@ -196,7 +196,7 @@ std::string RedisProcess::describe(const std::string& problem) const {
          problem + last_log_errors();
 }
 
-os::FaultEvidence RedisProcess::kill_hard() {
+void RedisProcess::prepare_to_exit() {
   if (const auto why = unexpected_exit()) throw os::EnvironmentFailure(*why);
 
   // Redis may reply to a client before it writes to MONITOR, so a kill could hide an acknowledged
@@ -208,8 +208,26 @@ os::FaultEvidence RedisProcess::kill_hard() {
   }
 
   killed_ = true;
+}
+
+os::FaultEvidence RedisProcess::kill_hard() {
+  prepare_to_exit();
+  was_shut_down_ = false;
   commands_->disconnect();
   return child_->kill_hard();
+}
+
+os::FaultEvidence RedisProcess::shut_down() {
+  const Instant begun = os::host_now();
+  prepare_to_exit();
+  was_shut_down_ = true;
+
+  // Before Redis 7, a server never waits for its replicas.
+  Command command = {"SHUTDOWN"};
+  if (binary_.major >= 7) command.add("NOW");
+  std::ignore = commands_->try_call(command, kStartTimeout);
+  if (!child_->wait_for_exit(kStartTimeout)) fail("did not exit after SHUTDOWN");
+  return {begun, os::host_now(), child_->exit_description()};
 }
 
 os::FaultEvidence RedisProcess::restart(Persistence persistence,
@@ -250,6 +268,12 @@ os::FaultEvidence RedisProcess::promote() {
   }
   return {begun, os::host_now(),
           "ROLE reports master, offset " + std::to_string(replication_offset())};
+}
+
+void RedisProcess::follow(const MasterAddress& master) {
+  const Reply reply = call({"REPLICAOF", master.host, std::to_string(master.port)});
+  if (reply.is_error()) fail("rejected REPLICAOF: " + reply.text);
+  options_.replica_of = master;
 }
 
 void RedisProcess::wait_for_replicas(int count, Duration timeout) {

@@ -55,13 +55,16 @@ class RedisProcess final : public ServerProcess {
   const std::string& name() const noexcept { return options_.name; }
   std::uint16_t port() const override { return options_.port; }
   pid_t pid() const noexcept { return child_->pid(); }
-  // Returns the master on the command line, unless promote() has been called since.
+  // Returns the master on the command line, or the latest that promote() or follow() has set.
   const std::optional<MasterAddress>& replica_of() const { return options_.replica_of; }
   Endpoint endpoint() const;  // Includes the administrator's credentials.
   // Returns the connection that call() uses. The same object reconnects after a restart.
   CommandConnection& commands() { return *commands_; }
 
   os::FaultEvidence kill_hard() override;
+  // Sends SHUTDOWN, without waiting for replicas, and waits until the server has saved and exited.
+  os::FaultEvidence shut_down();
+  bool was_shut_down() const { return was_shut_down_; }  // Is false after kill_hard().
   os::FaultEvidence restart() override {
     return restart(options_.persistence, options_.replica_of);
   }
@@ -73,6 +76,7 @@ class RedisProcess final : public ServerProcess {
   void set_sync_delay(std::chrono::seconds delay);
   // Sends REPLICAOF NO ONE and verifies the result with ROLE.
   os::FaultEvidence promote() override;
+  void follow(const MasterAddress& master);  // Sends REPLICAOF. The role survives a restart.
 
   // Uses WAIT until `count` replicas have acknowledged all writes so far. master_link_status is not
   // enough: it is "up" as much as a second before the command stream starts. `timeout` applies
@@ -92,6 +96,7 @@ class RedisProcess final : public ServerProcess {
  private:
   void write_acl_file() const;
   void launch();
+  void prepare_to_exit();
   bool wait_until_ready();
   std::vector<std::string> arguments() const;
   std::string last_log_errors() const;  // Each error is preceded by "; ".
@@ -101,6 +106,7 @@ class RedisProcess final : public ServerProcess {
   RedisOptions options_;
   std::unique_ptr<CommandConnection> commands_;
   std::string denied_access_;
+  bool was_shut_down_ = false;
 };
 
 }  // namespace holdfast::live

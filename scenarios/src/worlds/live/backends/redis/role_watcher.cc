@@ -41,6 +41,13 @@ bool has_paused_writes(RedisProcess& server) {
 RoleWatcher::RoleWatcher(const model::Scenario& scenario, TestCluster& cluster,
                          LiveHistory& history, const history::History& names)
     : scenario_(scenario), cluster_(cluster), history_(history), names_(names) {
+  for (const auto& server : scenario.servers) {
+    if (scenario.is_redis() && !server.replica_of.empty()) {
+      syncs_[server.name] = read_sync_state(server.name).value_or(SyncState());
+      syncs_.try_emplace(server.replica_of);
+    }
+  }
+
   // Watch each master that can fail over, together with its replicas and Sentinels.
   for (const auto& master : scenario.servers) {
     const auto& sentinels = master.monitor.sentinels;
@@ -72,7 +79,7 @@ void RoleWatcher::poll() {
   for (Watched& server : servers_) {
     if (cluster_.server(server.name).is_responsive()) poll_server(server);
   }
-  std::erase_if(syncing_, [this](const std::string& server) { return poll_sync(server); });
+  for (auto& [server, state] : syncs_) poll_sync(server, state);
   if (cluster_.sentinels() == nullptr) return;
   for (SentinelView& view : views_) {
     if (cluster_.server(view.sentinel).is_responsive()) poll_sentinel(view);
@@ -111,18 +118,31 @@ void RoleWatcher::poll_server(Watched& server) {
   }
 }
 
-// Reads a replica's keys once its link is up, because MONITOR does not show those of a full sync.
-// Returns false while the sync is pending.
-bool RoleWatcher::poll_sync(const std::string& server) {
+// Returns nothing if the server does not respond, is a master, or is in the middle of a full sync.
+std::optional<RoleWatcher::SyncState> RoleWatcher::read_sync_state(const std::string& server) {
   RedisProcess& process = cluster_.server(server);
-  if (!process.is_responsive()) return false;
-  const std::string link = process.info("replication", "master_link_status");
-  if (link == "up") cluster_.snapshot_keys(server, DropCause::resync);
-  if (!link.empty()) return link == "up";
+  if (!process.is_responsive()) return std::nullopt;
+  const std::string info =
+      process.commands().try_call({"INFO", "replication"}, 1s).value_or(Reply()).text;
+  if (info_field(info, "master_sync_in_progress") != "0") return std::nullopt;
+  return SyncState{info_field(info, "master_replid"),
+                   info_field(info, "master_link_status") == "up"};
+}
 
-  // A restarted cluster replica reports the master role until its first cron run.
-  const Watched* const watched = find(server);
-  return watched == nullptr || watched->master.empty();
+// Reads a replica's keys if it may have had a full sync, because MONITOR does not show those keys.
+// The signs are a new replication id, and a link that has come up.
+void RoleWatcher::poll_sync(const std::string& server, SyncState& known) {
+  const std::optional<SyncState> now = read_sync_state(server);
+  if (!now) {
+    if (cluster_.server(server).is_responsive()) known.is_link_up = false;
+    return;
+  }
+
+  const bool has_new_id = !known.replid.empty() && now->replid != known.replid;
+  if (has_new_id || (now->is_link_up && !known.is_link_up)) {
+    cluster_.snapshot_keys(server, DropCause::resync);
+  }
+  known = *now;
 }
 
 // Records that a server under Sentinel has replicated `master` from `since` on, or is a master if
@@ -130,7 +150,6 @@ bool RoleWatcher::poll_sync(const std::string& server) {
 void RoleWatcher::update_role(Watched& server, const std::string& master, Instant since) {
   const bool changed = server.master != master;
   server.master = master;
-  if (!master.empty()) syncing_.insert(server.name);
 
   if (!master.empty()) {
     cluster_.close_to_clients(server.name);
@@ -157,7 +176,6 @@ void RoleWatcher::update_cluster_role(Watched& server) {
   }
 
   if (std::exchange(server.master, master) == master) return;
-  if (!master.empty()) syncing_.insert(server.name);
   const Instant now = os::host_now();
   if (!master.empty()) return node_event(Kind::node_demoted, now, server.name, master);
   node_event(Kind::node_promoted, now, server.name, {});
@@ -166,7 +184,7 @@ void RoleWatcher::update_cluster_role(Watched& server) {
 
 void RoleWatcher::restarted(const std::string& server) {
   Watched* const watched = find(server);
-  syncing_.insert(server);
+  if (syncs_.contains(server) || cluster_.server(server).replica_of()) syncs_[server] = {};
   if (watched == nullptr || scenario_.cluster) return cluster_.open_to_clients(server);
   update_role(*watched, cluster_.master_of(server), os::host_now());
 }

@@ -5,10 +5,11 @@
 // recorded. A grant therefore never appears in the history before the failover that explains it.
 //
 // Redis Cluster nodes keep their connections when they change roles, so the watcher polls ROLE.
+// In every deployment, it polls the replicas to notice a full sync.
 #pragma once
 
 #include <map>
-#include <set>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -48,9 +49,14 @@ class RoleWatcher {
     std::string address;
     std::string reported_master;
   };
+  struct SyncState {
+    std::string replid;  // Empty if the server has not been seen as a replica since it started.
+    bool is_link_up = false;
+  };
   Watched* find(const std::string& server);  // Null if no Sentinel monitors the server.
   void poll_server(Watched& server);
-  bool poll_sync(const std::string& server);
+  std::optional<SyncState> read_sync_state(const std::string& server);
+  void poll_sync(const std::string& server, SyncState& known);
   void update_role(Watched& server, const std::string& master, Instant since);
   void update_cluster_role(Watched& server);
   void poll_sentinel(SentinelView& view);
@@ -63,7 +69,7 @@ class RoleWatcher {
   const history::History& names_;
   std::vector<Watched> servers_;
   std::vector<SentinelView> views_;
-  std::set<std::string> syncing_;  // The servers whose keys a full sync may be about to replace.
+  std::map<std::string, SyncState> syncs_;  // For each server that may be a replica.
   // The current master of each lock address.
   std::map<std::string, std::string> masters_;
   std::map<std::string, bool> rejects_writes_;  // By server.

@@ -34,7 +34,9 @@ void read_version(ServerBinary& binary) {
   child.wait_for_exit(std::chrono::seconds(30));
 
   std::ifstream in(output);
+  bool is_valkey = false;
   for (std::string word; in >> word;) {
+    is_valkey |= word == "Valkey";
     if (word.rfind("v=", 0) == 0) binary.version = word.substr(2);
   }
 
@@ -46,6 +48,9 @@ void read_version(ServerBinary& binary) {
   if (std::sscanf(binary.version.c_str(), "%d.%d", &binary.major, &binary.minor) != 2) {
     throw os::EnvironmentFailure(binary.path + " --version did not print a Redis version");
   }
+
+  is_valkey |= fs::canonical(binary.path).filename().string().starts_with("valkey");
+  binary.family = model::version_family(is_valkey, binary.major, binary.minor);
 }
 
 }  // namespace

@@ -12,7 +12,8 @@ struct ServerBinary {
   std::string path;
   int major = 0;
   int minor = 0;
-  std::string version = {};  // From --version, for example "7.0.15".
+  std::string version = {};         // From --version, for example "7.0.15".
+  model::RedisVersion family = {};  // The latest scenario `version` that is not newer.
 };
 
 // Returns the path of an executable file, or "". A `name` without a slash is searched on the PATH.

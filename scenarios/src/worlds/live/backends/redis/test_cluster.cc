@@ -128,13 +128,7 @@ TestCluster::TestCluster(const model::Scenario& scenario, history::History& name
   }
   start_server(scenario.guarded_server);
 
-  // Open the links to masters that a later restart will replicate, because a fault can hit such a
-  // link before the restart.
-  for (const model::FaultSpec& fault : scenario.faults) {
-    const auto* const again = fault.as<model::Restart>();
-    if (again == nullptr || again->replica_of.empty() || mesh_ != nullptr) continue;
-    replication_link(fault.target, again->replica_of);
-  }
+  if (mesh_ == nullptr && scenario.is_redis()) open_later_replication_links();
 
   // Wait until the cluster is up and the replicas have synchronized.
   for (const ServerSpec& spec : lock_servers) {
@@ -157,6 +151,25 @@ TestCluster::TestCluster(const model::Scenario& scenario, history::History& name
 
 TestCluster::~TestCluster() {
   proxy_.reset();  // Close the proxied connections before the servers are killed.
+}
+
+// Opens the links that a restart or a demotion will need, because a fault can hit them before that.
+void TestCluster::open_later_replication_links() {
+  for (const model::FaultSpec& fault : scenario_.faults) {
+    const auto* const restart = fault.as<model::Restart>();
+    if (restart && !restart->replica_of.empty())
+      replication_link(fault.target, restart->replica_of);
+
+    const auto* const promotion = fault.as<model::Promote>();
+    if (promotion == nullptr || !promotion->old_master_demoted_after) continue;
+    for (const std::string& server : reachable_servers(scenario_)) {
+      if (server != fault.target) replication_link(server, fault.target);
+    }
+  }
+}
+
+void TestCluster::demote(const std::string& name, const std::string& master) {
+  server(name).follow({.port = replication_link(name, master).port()});
 }
 
 void TestCluster::make_mesh() {
@@ -236,16 +249,16 @@ void TestCluster::open_links(const std::string& client) {
   std::vector<std::string> reached;  // The servers outside the mesh.
   if (mesh_ != nullptr) {
     for (const auto& [name, link] : mesh_->add_client(client)) {
-      links_.push_back({client, name, link, name});
+      links_.push_back({client, name, link});
     }
   } else if (scenario_.is_redis()) {
-    reached = scenario_.lock.nodes;
+    reached = reachable_servers(scenario_);
   }
 
   reached.emplace_back(clients::kGuardedServer);
   for (const auto& name : reached) {
     ProxyLink& link = proxy_->open(client + "->" + name, find(name).address, Traffic::commands);
-    links_.push_back({client, name, &link, name});
+    links_.push_back({client, name, &link});
   }
 
   // Accept any credentials, so that a driver need not change its own, as in a simulation. This does
@@ -456,8 +469,9 @@ void TestCluster::record_server_events(LiveHistory& history, worlds::LockKeys& i
     // The server sees the proxy's source port, which identifies the link and so its client.
     ClientConnections connections;
     for (const Link& link : links_) {
+      if (link.server != one->name) continue;
       const auto client = static_cast<history::ActorId>(names_.actors.find(link.client));
-      for (auto& [id, requests] : link.link->requests(one->address)) {
+      for (auto& [id, requests] : link.link->requests()) {
         connections[id] = {client, std::move(requests)};
       }
     }
@@ -466,7 +480,7 @@ void TestCluster::record_server_events(LiveHistory& history, worlds::LockKeys& i
     for (const ConnectionId& id : one->commands->opened()) connections[id] = {};
     for (const std::string& sentinel : scenario_.sentinels) {
       ProxyLink& link = mesh_->link(sentinel, one->name);
-      for (const auto& [id, requests] : link.requests(one->address)) connections[id] = {};
+      for (const auto& [id, requests] : link.requests()) connections[id] = {};
     }
 
     const auto node = static_cast<history::NodeId>(names_.nodes.find(one->name));

@@ -43,6 +43,8 @@ class TestCluster final : public Backend {
   // Starts a killed server as a replica of `master` or, if that is empty, in its last role.
   os::FaultEvidence restart(const std::string& name, model::Persistence persistence,
                             const std::string& master);
+  // Makes a running server a replica of `master`. Not for a run with Sentinels or a cluster.
+  void demote(const std::string& name, const std::string& master);
   // Returns the name of the server's master according to ROLE, or an empty string for a master.
   std::string master_of(const std::string& server);
   // Detach and attach MONITOR around a restart. The commands recorded so far are kept.
@@ -72,6 +74,7 @@ class TestCluster final : public Backend {
  private:
   struct Server;
   void make_mesh();
+  void open_later_replication_links();
   Server& find(const std::string& name);
   // Records the version in the reply to INFO server. Throws if the scenario requires another one.
   void identify(Server& server);
