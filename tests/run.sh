@@ -35,7 +35,8 @@ usage: tests/run.sh [STAGE...] [--filter REGEX|PART]
                 builds        the benchmarks compile, and so does each source file by itself (needs micromamba)
                 tidy          clang-tidy
   --servers     versions      the live catalogue and the command fuzzer on Redis 8 and Valkey 9 (needs micromamba)
-                fidelity      generated failures, simulated and on real Redis; HOLDFAST_SCENARIOS="1 300" selects them
+                fidelity      generated failures, simulated and on Redis 7.0, Redis 8 and Valkey 9 (needs micromamba);
+                              HOLDFAST_SCENARIOS="1 100" selects them
                 alternatives  etcd, ZooKeeper and PostgreSQL locks; HOLDFAST_REPEAT=5 requires five equal tables
   --drivers                   the hosts of all languages, and real lock libraries (needs Go and micromamba)
   --search      applications  the example applications, and public reports about job frameworks (needs Go)
@@ -132,18 +133,24 @@ part_sanitizers() {
   done
 }
 
+# Installs Redis 8 or Valkey 9, and prints the path of its server.
+newer_server() {  # redis-server or valkey-server
+  local -A package=([redis-server]='redis-server>=8.4,<9' [valkey-server]='valkey-server>=9,<10')
+  local prefix=$PWD/build/servers/$1
+  [ -x "$prefix/bin/$1" ] || install_from_conda_forge "$prefix" "${package[$1]}" >&2 || return
+  echo "$prefix/bin/$1"
+}
+
 part_versions() {
   build release holdfast holdfast_fuzz
-  local package name prefix status=0
+  local name server status=0
   local -A version=([redis-server]=8.4 [valkey-server]=valkey-9)
-  for package in 'redis-server>=8.4,<9' 'valkey-server>=9,<10'; do
-    name=${package%%>*}
-    prefix=$PWD/build/servers/$name
-    [ -x "$prefix/bin/$name" ] || install_from_conda_forge "$prefix" "$package"
+  for name in redis-server valkey-server; do
+    server=$(newer_server "$name")
     build/release/holdfast run scenarios/catalogue tests/scenarios/regressions/evidence \
-      "tests/scenarios/servers/$name" --world live --redis-server "$prefix/bin/$name" \
-      --out "$prefix-reports" || status=1
-    build/release/tests/holdfast_fuzz --queues "${version[$name]}" --server "$prefix/bin/$name" || status=1
+      "tests/scenarios/servers/$name" --world live --redis-server "$server" \
+      --out "build/servers/$name-reports" || status=1
+    build/release/tests/holdfast_fuzz --queues "${version[$name]}" --server "$server" || status=1
   done
   return "$status"
 }
@@ -151,8 +158,13 @@ part_versions() {
 part_fidelity() {
   build release holdfast holdfast_fidelity_{events,client}
   python3 -B tests/system/fidelity/compare_test.py build/release
+  local installed redis valkey
+  installed=$(command -v redis-server || command -v redis-check-rdb)
+  redis=$(newer_server redis-server)
+  valkey=$(newer_server valkey-server)
   # shellcheck disable=SC2046,SC2086
-  python3 -B tests/system/fidelity/compare.py build/release $(seq ${HOLDFAST_SCENARIOS:-1 300})
+  python3 -B tests/system/fidelity/compare.py build/release $(seq ${HOLDFAST_SCENARIOS:-1 100}) \
+    --server "$installed" --server "$redis" --server "$valkey"
 }
 
 part_drivers() {

@@ -1,8 +1,8 @@
 """Reduces the events of a run to what the simulator and real Redis must agree on."""
 
+import dataclasses
 import math
 import re
-from typing import NamedTuple
 
 from generate import PROBES
 
@@ -10,13 +10,16 @@ from generate import PROBES
 SHORTEST_OVERLAP_NS = 50_000_000
 
 
-class Outcome(NamedTuple):
+@dataclasses.dataclass(frozen=True)
+class Outcome:
     acquired: tuple  # The clients whose acquire succeeded.
     overlaps: tuple  # Those that entered while another was inside.
     masters: tuple  # The running masters, when the last client's acquire returned.
+    # When Sentinel or Cluster first promoted a replica, in seconds. No two runs have the same, so it is not part of equality.
+    failover: float | None = dataclasses.field(default=None, compare=False)
 
     def __str__(self):
-        return "; ".join(f"{name} {' '.join(value) or 'none'}" for name, value in self._asdict().items())
+        return "; ".join(f"{name} {' '.join(getattr(self, name)) or 'none'}" for name in ("acquired", "overlaps", "masters"))
 
 
 def from_program(event):
@@ -36,7 +39,8 @@ def from_program(event):
 
 def outcome_of(scenario, events):
     masters = {name for name, server in scenario["servers"].items() if "replica_of" not in server}
-    final_masters, crashed, entered, left = set(), set(), {}, {}
+    is_automatic = "cluster" in scenario or "sentinels" in scenario["servers"]["n1"]
+    final_masters, crashed, entered, left, failover = set(), set(), {}, {}, None
     for event in sorted(events, key=lambda one: one.get("at", 0)):
         client, node = event.get("actor"), event.get("node")
         match event.get("kind"):
@@ -48,6 +52,8 @@ def outcome_of(scenario, events):
             case "section_left":
                 left[client] = event["at"]
             case "node_promoted":
+                if is_automatic and failover is None and node not in masters:
+                    failover = event["at"] / 1e9
                 masters.add(node)
             case "node_demoted":
                 masters.discard(node)
@@ -58,4 +64,4 @@ def outcome_of(scenario, events):
 
     overlaps = {second for first in entered for second in entered
                 if entered[first] < entered[second] < left.get(first, math.inf) - SHORTEST_OVERLAP_NS}
-    return Outcome(*(tuple(sorted(names)) for names in (entered, overlaps, final_masters)))
+    return Outcome(*(tuple(sorted(names)) for names in (entered, overlaps, final_masters)), failover)

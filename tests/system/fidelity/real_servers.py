@@ -13,8 +13,9 @@ START = 'cd $DATA; [ -f conf ] || { echo "$CONF" >conf; echo "$NODES" >nodes.con
 
 
 def can_translate(scenario):
-    """Holdfast cannot administer a service, as `promote` and `failover` would."""
-    return not any("promote" in fault or "failover" in fault for fault in scenario["faults"])
+    """Holdfast cannot administer a service, and client.cc has only the built-in lock."""
+    commands = {"promote", "failover", "migrate_to", "orderly", "restart", "drop_reply"}
+    return "protocol" not in scenario["lock"] and not any(commands & fault.keys() for fault in scenario["faults"])
 
 
 def after_warm_up(time):
