@@ -2,6 +2,9 @@
 file(GLOB history_sources CONFIGURE_DEPENDS history/*.cc)
 holdfast_library(holdfast_history ${history_sources})
 target_link_libraries(holdfast_history PUBLIC holdfast_assert)
+if(holdfast_is_embedded)  # The simulator needs nothing else.
+  return()
+endif()
 file(GLOB check_sources CONFIGURE_DEPENDS check/*.cc check/*/*.cc)
 holdfast_library(holdfast_check ${check_sources})
 target_link_libraries(holdfast_check PUBLIC holdfast_history)

@@ -1,6 +1,14 @@
 # The simulator.
 list(APPEND CMAKE_MODULE_PATH ${CMAKE_CURRENT_SOURCE_DIR}/package)
-find_package(HoldfastSimDependencies REQUIRED)
+if(holdfast_is_embedded)
+  find_package(HoldfastSimDependencies)  # It says what is missing.
+  if(NOT HoldfastSimDependencies_FOUND)
+    message(STATUS "holdfast::sim is not available")
+    return()
+  endif()
+else()
+  find_package(HoldfastSimDependencies REQUIRED)
+endif()
 include(package/check_lua.cmake)
 file(GLOB_RECURSE sim_sources CONFIGURE_DEPENDS *.cc)
 list(FILTER sim_sources EXCLUDE REGEX "/sim/(os|runtime)/[^/]+$")
@@ -9,6 +17,9 @@ add_library(holdfast::sim ALIAS holdfast_sim)
 target_link_libraries(holdfast_sim PUBLIC holdfast_lockcore holdfast_history holdfast::md
   PRIVATE holdfast::lua holdfast::context)
 add_subdirectory(package)
+if(holdfast_is_embedded)
+  return()
+endif()
 
 holdfast_library(holdfast_os os/child_process.cc os/pinned.cc)
 target_link_libraries(holdfast_os PUBLIC holdfast_lockcore)

@@ -79,8 +79,8 @@ class FakeRedis {
   void advance(Duration by);
   // Schedules `action`, for something that must happen while the test is blocked. It runs on the
   // test's thread, inside the call that advances the time. It may block too, but that outer call
-  // cannot return before it does. Its exception leaves through the outer call. If that is an unlock
-  // in a destructor, the process ends.
+  // cannot return before it does. Its exception leaves through the outer call. If that is an
+  // unlock, which may run in a destructor, the next call that advances the time throws it instead.
   void after(Duration delay, std::function<void()> action);
   // Returns the simulated time since the construction.
   Duration elapsed() const;

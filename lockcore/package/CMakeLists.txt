@@ -10,7 +10,6 @@ foreach(component lockcore hiredis prometheus)
     continue()
   endif()
   set_target_properties(holdfast_${component} PROPERTIES EXPORT_NAME ${component})
-  holdfast_make_embeddable(holdfast_${component})
   install(TARGETS holdfast_${component} EXPORT holdfast-${component}
     ARCHIVE DESTINATION ${CMAKE_INSTALL_LIBDIR}
     FILE_SET HEADERS DESTINATION ${CMAKE_INSTALL_INCLUDEDIR})

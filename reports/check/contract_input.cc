@@ -144,6 +144,15 @@ class FaultReader {
     if (failover_ && is_over) {
       faults_[*std::exchange(failover_, std::nullopt)].end = limited(event.at);
     }
+
+    // A demoted master can lose no lock, but it answers its remaining clients with READONLY.
+    const NodeId group = roles_.group_with_former_master();
+    if (group != 0 && !read_only_) {
+      read_only_ = faults_.size();
+      add(Type::errors, {.at = event.at, .node = group}).end = kNever;
+    }
+    if (group == 0 && read_only_)
+      faults_[*std::exchange(read_only_, std::nullopt)].end = limited(event.at);
   }
 
   void read_clock(const Event& event) {
@@ -162,7 +171,8 @@ class FaultReader {
   std::vector<Fault>& faults_;
   std::multimap<State, std::size_t> open_;  // Maps each open fault to its index in `faults_`.
   ReplicationRoles roles_;
-  std::optional<std::size_t> failover_;  // The index of the failover in progress.
+  std::optional<std::size_t> failover_;   // The index of the failover in progress.
+  std::optional<std::size_t> read_only_;  // The index of the errors from a former master.
 };
 
 // Removes the client pauses that are so short that every lock must cope with them. Many short

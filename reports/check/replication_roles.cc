@@ -37,7 +37,7 @@ history::NodeId ReplicationRoles::first_master(NodeId node) const {
 
 bool ReplicationRoles::are_settled() const {
   if (!have_changed()) return true;
-  if (moves_slots_ || !former_masters_.empty()) return false;
+  if (moves_slots_) return false;
   return std::ranges::all_of(setup_.nodes, [this](const history::NodeSetup& server) {
     const NodeId group = first_master(server.node);
     const NodeId master = directed_to_.contains(group) ? directed_to_.at(group) : group;

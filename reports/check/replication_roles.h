@@ -18,8 +18,12 @@ class ReplicationRoles {
   // Returns true if no role has changed, or if in each replication group the clients are directed
   // to a master that all other running servers replicate. Roles never settle in a run
   // that moves a cluster slot: a promoted replica may not know of that, and claim the slot too.
-  // Nor do they while a client may still be connected to a server that has lost its host name.
   bool are_settled() const;
+  // Returns the first master of a group in which clients may still be connected to a server that
+  // has lost its host name, or 0. Once the roles have settled, that server is a replica.
+  history::NodeId group_with_former_master() const {
+    return former_masters_.empty() ? 0 : first_master(*former_masters_.begin());
+  }
 
  private:
   using NodeId = history::NodeId;

@@ -62,7 +62,7 @@ std::string describe_from_table(const History& h, const Event& e) {
 }
 
 std::string fencing(std::int64_t token) {
-  return token == 0 ? std::string() : fmt::format(", fencing token {}", token);
+  return token == 0 ? std::string() : fmt::format(", fencing token {}", token_number(token));
 }
 
 std::string scope_suffix(history::PauseScope scope) {
@@ -172,7 +172,7 @@ std::string describe_access(const History& h, const Event& e) {
       if (!e.is_accepted()) {
         if (e.fencing_token() == 0) return what + " refused " + client + "'s " + access;
         return fmt::format("{} refused {}'s {} with stale fencing token {}", what, client, access,
-                           e.fencing_token());
+                           token_number(e.fencing_token()));
       }
       return fmt::format("{} {} {}'s {}{}", what, write ? "accepted" : "served", client, access,
                          fencing(e.fencing_token()));

@@ -43,7 +43,8 @@ std::string holder_text(const Record& record, history::ActorId actor, history::G
                        seconds(since));
   }
   if (grant != nullptr && grant->fencing_token != 0) {
-    return fmt::format("{} (token {}, since {})", client, grant->fencing_token, seconds(since));
+    return fmt::format("{} (token {}, since {})", client, token_number(grant->fencing_token),
+                       seconds(since));
   }
   return fmt::format("{} (since {})", client, seconds(since));
 }
@@ -55,8 +56,8 @@ std::string late_clause(const Record& record, const LateWrite& write) {
   const std::string who = fmt::format("at {} {}", seconds(late.at), record.actor(late.actor));
   if (!write.accepted) {
     return fmt::format("{}'s late {} was refused: its fencing token {} is older than {}", who,
-                       late.is_write() ? "write" : "read", late.fencing_token(),
-                       other.fencing_token());
+                       late.is_write() ? "write" : "read", token_number(late.fencing_token()),
+                       token_number(other.fencing_token()));
   }
 
   const std::string wrote = fmt::format("{} wrote value {}", who, late.value());
@@ -66,10 +67,10 @@ std::string late_clause(const Record& record, const LateWrite& write) {
   }
   if (late.fencing_token() == other.fencing_token()) {
     return fmt::format("{} after {}'s write with the same token {}", wrote,
-                       record.actor(other.actor), late.fencing_token());
+                       record.actor(other.actor), token_number(late.fencing_token()));
   }
   return fmt::format("{} with token {} after token {} had been accepted", wrote,
-                     late.fencing_token(), other.fencing_token());
+                     token_number(late.fencing_token()), token_number(other.fencing_token()));
 }
 
 // Returns the name of the lock, or of the guarded resource if the two clients used different locks.
@@ -96,7 +97,7 @@ Summary summarize_stale_write(const Record& record, const Finding& finding) {
   const Event& newer = record.event(write.later_owner);
   const auto write_text = [&](const Event& e) {
     const std::string token =
-        e.fencing_token() == 0 ? "" : fmt::format(" (token {})", e.fencing_token());
+        e.fencing_token() == 0 ? "" : fmt::format(" (token {})", token_number(e.fencing_token()));
     return fmt::format("{}'s write of value {}{}", record.actor(e.actor), e.value(), token);
   };
   Summary summary{fmt::format("At {} {} accepted {}, although it had accepted {} at {}",
@@ -450,8 +451,8 @@ Summary summarize_busy_loop(const Record& record, const Finding& finding) {
 
 // Describes two grants with the same fencing token, or whose tokens are in the wrong order.
 Summary summarize_token_order(const Record& record, const Finding& finding) {
-  const std::int64_t first = record.grant(finding.first_grant)->fencing_token;
-  const std::int64_t second = record.grant(finding.second_grant)->fencing_token;
+  const std::string first = token_number(record.grant(finding.first_grant)->fencing_token);
+  const std::string second = token_number(record.grant(finding.second_grant)->fencing_token);
   const std::string earlier = record.actor(finding.first_actor);
   const std::string later = record.actor(finding.second_actor);
   const std::string lock = lock_name(record, finding);

@@ -35,7 +35,8 @@ std::string acquired_text(const Record& record, const Grant& grant) {
     const std::vector<NodeId> nodes = voters(record, grant);
     if (!nodes.empty()) text += " on " + listed_nodes(record.history, nodes);
   }
-  if (grant.fencing_token != 0) text += fmt::format(" with token {}", grant.fencing_token);
+  if (grant.fencing_token != 0)
+    text += fmt::format(" with token {}", token_number(grant.fencing_token));
   return text;
 }
 

@@ -53,7 +53,9 @@ std::string result_text(const Record& record, const Event& e) {
   switch (e.kind) {
     case Kind::acquire_returned:
       if (!e.acquired()) return failed;
-      return e.fencing_token() == 0 ? "ok" : fmt::format("ok, fencing token {}", e.fencing_token());
+      return e.fencing_token() == 0
+                 ? "ok"
+                 : fmt::format("ok, fencing token {}", token_number(e.fencing_token()));
     case Kind::release_returned:
       return e.release_outcome() == history::ReleaseOutcome::released ? "ok" : failed;
     case Kind::renewed:

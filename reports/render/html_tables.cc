@@ -94,7 +94,7 @@ Html key_rows(const Record& record, const Excerpt& rows) {
       acquired = grant->acquired
                      ? seconds(result.at)
                      : fmt::format("no: {}", acquire_outcome_name(result.acquire_outcome()));
-      if (grant->fencing_token != 0) fencing = std::to_string(grant->fencing_token);
+      if (grant->fencing_token != 0) fencing = token_number(grant->fencing_token);
     }
     out += html_row(resource_name(history, history.setup.locks[key.lock].resource),
                     key.token < history.tokens.size() ? history.tokens[key.token] : "?",

@@ -195,8 +195,9 @@ void add_grant(Lane& lane, const Record& record, const Grant& grant, check::Inte
   }
   if (!grant.acquired || grant.outer != grant.index) return;
   add_bar(lane, "section", grant.section,
-          grant.fencing_token == 0 ? fmt::format("holding {}", lock)
-                                   : fmt::format("holding {}, token {}", lock, grant.fencing_token),
+          grant.fencing_token == 0
+              ? fmt::format("holding {}", lock)
+              : fmt::format("holding {}, token {}", lock, token_number(grant.fencing_token)),
           grant.returned.event);
   if (grant.claim != history::Claim::none && !grant.window.empty()) {
     add_bar(lane, "window", grant.window, "valid lease on " + lock, grant.returned.event);

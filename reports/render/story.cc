@@ -101,11 +101,10 @@ std::string promotion_clause(const Record& record, EventIndex index) {
   const auto& servers = record.history.setup.nodes;
   const auto setup = std::ranges::find(servers, node, &history::NodeSetup::node);
   const NodeId old = setup == servers.end() ? NodeId{0} : setup->replica_of;
-  const bool has_left =
-      old == 0 ||
-      std::ranges::any_of(std::span(record.history.events).first(index), [&](const Event& e) {
-        return e.node == old && e.is(Kind::node_crashed, Kind::node_demoted);
-      });
+  const bool has_left = old == 0 || std::ranges::any_of(record.history.events, [&](const Event& e) {
+                          return e.at <= record.event(index).at && e.node == old &&
+                                 e.is(Kind::node_crashed, Kind::node_demoted);
+                        });
   return record.node(node) + (has_left ? " became the new master"
                                        : " became a second master beside " + record.node(old));
 }

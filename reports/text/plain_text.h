@@ -18,6 +18,10 @@ std::string exact_seconds(history::Nanos at);
 std::string span(history::Nanos length);
 // Formats a count with thousands separators: "1,000".
 std::string grouped(std::uint64_t count);
+// Formats a fencing token. One that is a time in microseconds has 16 digits, so they are grouped.
+inline std::string token_number(std::int64_t token) {
+  return token < 0 ? std::to_string(token) : grouped(static_cast<std::uint64_t>(token));
+}
 // Formats a count with its noun: "1 key", "2,000 keys".
 std::string counted(std::uint64_t count, std::string_view noun);
 // Formats a clock drift: "+25 %", "-500 ppm".

@@ -357,7 +357,11 @@ std::shared_ptr<Transport> ClientProcess::open_transport(const Endpoint& endpoin
                                                          TransportListener& listener) {
   const history::NodeId name = directory_.address(endpoint.name);
   if (name == 0) return std::make_shared<UnroutableTransport>();
-  return open_transport(network_.look_up(name), endpoint.port, listener);
+  const history::NodeId address = network_.look_up(name);
+  const auto transport =
+      detail::make_pooled<SimTransport>(*this, network_, address, endpoint.port, listener);
+  if (network_.names_can_move()) transport->set_host_name(name);
+  return transport;
 }
 
 std::shared_ptr<Transport> ClientProcess::open_transport(history::NodeId address,

@@ -11,11 +11,17 @@ SimTransport::SimTransport(ClientProcess& process, Network& network, history::No
     : process_(process),
       network_(network),
       listener_(listener),
+      address_(address),
       connection_(&network.open(*this, process.actor(), address, port)) {}
 
 void SimTransport::close() noexcept {
   if (connection_ != nullptr) network_.close(*std::exchange(connection_, nullptr));
   process_.discard_messages(*this);
+}
+
+void SimTransport::look_up_again() {
+  const std::string address = std::to_string(network_.look_up(name_));
+  listener_.looked_up({&address, 1});
 }
 
 void SimTransport::on_message() { process_.message_arrived(*this); }

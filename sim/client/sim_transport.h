@@ -2,6 +2,7 @@
 #pragma once
 
 #include <span>
+#include <string>
 
 #include <holdfast/detail/assert.h>
 
@@ -20,6 +21,12 @@ class SimTransport final : public Transport, private ConnectionListener {
 
   void send(std::span<Command> commands) override { network_.send(*connection_, commands); }
   void close() noexcept override;
+  // Records that the address came from a lookup of the host name of node `name`.
+  void set_host_name(history::NodeId name) { name_ = name; }
+  std::string resolved_address() const override {
+    return name_ == 0 ? "" : std::to_string(address_);
+  }
+  void look_up_again() override;
   // Passes the oldest unread message to the listener, which may destroy this transport.
   void read_message();
 
@@ -29,6 +36,8 @@ class SimTransport final : public Transport, private ConnectionListener {
   ClientProcess& process_;
   Network& network_;
   TransportListener& listener_;
+  const history::NodeId address_;
+  history::NodeId name_ = 0;
   Connection* connection_;  // Null once either end has closed it.
 };
 

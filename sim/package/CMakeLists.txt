@@ -1,4 +1,5 @@
-# Install rules for find_package(holdfast COMPONENTS sim).
+# Install rules for find_package(holdfast COMPONENTS sim). An embedding project gets a copy of the
+# same headers instead.
 include(GNUInstallDirs)
 set(package_dir ${CMAKE_INSTALL_LIBDIR}/cmake/holdfast)
 # The headers include each other as "sim/...", so they get their own include directory.
@@ -14,7 +15,11 @@ while(pending)
   endif()
   list(APPEND installed ${header})
   cmake_path(GET header PARENT_PATH folder)
-  install(FILES ${PROJECT_SOURCE_DIR}/${header} DESTINATION ${include_dir}/${folder})
+  if(holdfast_is_embedded)
+    configure_file(${PROJECT_SOURCE_DIR}/${header} include/${header} COPYONLY)
+  else()
+    install(FILES ${PROJECT_SOURCE_DIR}/${header} DESTINATION ${include_dir}/${folder})
+  endif()
   set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/${header})
   file(STRINGS ${PROJECT_SOURCE_DIR}/${header} includes REGEX "^#include \"")
   list(TRANSFORM includes REPLACE "^#include \"([^\"]+)\".*" "\\1")
@@ -23,6 +28,10 @@ endwhile()
 
 holdfast_make_embeddable(holdfast_sim)
 holdfast_make_embeddable(holdfast_history)
+if(holdfast_is_embedded)
+  target_include_directories(holdfast_sim INTERFACE ${CMAKE_CURRENT_BINARY_DIR}/include)
+  return()
+endif()
 foreach(name sim history assert)
   set_target_properties(holdfast_${name} PROPERTIES EXPORT_NAME ${name})
   install(TARGETS holdfast_${name} EXPORT holdfast-sim INCLUDES DESTINATION ${include_dir})

@@ -77,6 +77,13 @@ bool SimExecutor::run_unlimited(std::function<Task<void>()> begin) {
   return run_until(std::move(begin), SimTime::max());
 }
 
+bool SimExecutor::run_nothrow(std::function<Task<void>()> begin) try {
+  return run(std::move(begin));
+} catch (...) {
+  world_->postpone_exception();
+  return false;
+}
+
 bool SimExecutor::run_until(std::function<Task<void>()> begin, SimTime limit) {
   world_->check_thread();
   if (closed_) return false;

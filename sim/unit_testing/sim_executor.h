@@ -30,6 +30,7 @@ class SimExecutor final : public detail::Executor,
   Instant now() noexcept override { return env().now(); }
   bool run(std::function<Task<void>()> begin) override;
   bool run_unlimited(std::function<Task<void>()> begin) override;
+  bool run_nothrow(std::function<Task<void>()> begin) override;
   void wait(std::unique_lock<std::mutex>& lock, std::condition_variable& wakeup,
             const std::stop_token& stop, const std::function<Instant()>& deadline) override;
   void notify(detail::Loss loss) override;

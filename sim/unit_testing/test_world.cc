@@ -1,6 +1,7 @@
 #include "sim/unit_testing/test_world.h"
 
 #include <algorithm>
+#include <cstdio>
 #include <stdexcept>
 #include <string>
 #include <utility>
@@ -33,6 +34,16 @@ TestWorld::TestWorld(const ServerOptions& options, std::string_view server_name)
 
   world_.reset(plan, 1);
   world_.process(kTest).start(do_nothing);
+}
+
+TestWorld::~TestWorld() {
+  try {
+    if (postponed_) std::rethrow_exception(postponed_);
+  } catch (const std::exception& error) {
+    std::fprintf(stderr, "FakeRedis: an unlock has failed: %s\n", error.what());
+  } catch (...) {
+    std::fputs("FakeRedis: an unlock has failed with an unknown exception\n", stderr);
+  }
 }
 
 SimTime TestWorld::after(Duration delay) {
@@ -102,11 +113,19 @@ void TestWorld::block(const std::function<SimTime()>& deadline, std::uint64_t ma
   }
 }
 
-void TestWorld::check_thread() const {
-  if (thread_ == &thread_marker) return;
-  throw std::logic_error(
-      "FakeRedis: only the thread that created it may use it or its clients; "
-      "use FakeRedis::after() in place of a second thread");
+void TestWorld::check_thread() {
+  if (thread_ != &thread_marker) {
+    throw std::logic_error(
+        "FakeRedis: only the thread that created it may use it or its clients; "
+        "use FakeRedis::after() in place of a second thread");
+  }
+  const std::lock_guard lock(postponed_mutex_);
+  if (postponed_) std::rethrow_exception(std::exchange(postponed_, nullptr));
+}
+
+void TestWorld::postpone_exception() {
+  const std::lock_guard lock(postponed_mutex_);
+  if (!postponed_) postponed_ = std::current_exception();
 }
 
 }  // namespace holdfast::sim

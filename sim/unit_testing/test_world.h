@@ -3,8 +3,10 @@
 #pragma once
 
 #include <deque>
+#include <exception>
 #include <functional>
 #include <map>
+#include <mutex>
 #include <string_view>
 
 #include "sim/world.h"
@@ -17,6 +19,7 @@ class TestWorld final : ServerObserver, ProcessHooks {
   static constexpr history::ActorId kTest = 1;  // The process of FakeRedis::env().
 
   TestWorld(const ServerOptions& options, std::string_view server_name);
+  ~TestWorld() override;  // Prints an exception that is still postponed.
 
   World& world() { return world_; }
   SimTime now() { return world_.kernel().now(); }
@@ -36,8 +39,11 @@ class TestWorld final : ServerObserver, ProcessHooks {
   // is SimTime::max(), throws std::logic_error if no event is left or `max_events` have run. It
   // counts them from the last action that is scheduled now.
   void block(const std::function<SimTime()>& deadline, std::uint64_t max_events);
-  // Throws std::logic_error unless the calling thread has created this object.
-  void check_thread() const;
+  // Throws std::logic_error unless the calling thread has created this object. Otherwise
+  // throws the postponed exception, if there is one.
+  void check_thread();
+  // Keeps the exception that is being handled, unless one is kept already. Thread-safe.
+  void postpone_exception();
 
  private:
   bool step(SimTime limit);
@@ -50,6 +56,8 @@ class TestWorld final : ServerObserver, ProcessHooks {
   void crashed(history::ActorId) override {}
 
   const void* const thread_;
+  std::mutex postponed_mutex_;
+  std::exception_ptr postponed_;
   World world_{*this, *this};
   std::deque<history::ActorId> unused_processes_;
   std::multimap<SimTime, std::function<void()>> actions_;

@@ -130,6 +130,7 @@ Findings nondeterminism(const SourceFile& file) {
   static constexpr std::array kExemptPaths{
       "lockcore/src/blocking/",  // A simulation has one thread, so no mutex ever blocks.
       "sim/unit_testing/sim_executor.",
+      "sim/unit_testing/test_world.h",  // Its mutex only carries the error of a second thread.
       "lockcore/src/io/",
       "sim/os/",
       "sim/runtime/",

@@ -265,6 +265,7 @@ TEST(AcquireAll, EachKeyGetsItsOwnFencingToken) {
   server.receive(server.open_session(9), Command{"SET", fence_key("y"), "41"});
   MultiKeyPlan plan = {{"x", "y", "z"}};
   plan.options.fencing = true;
+  plan.options.fencing_clock = false;
   Outcome outcome;
   start_keys(fixture, kA, plan, outcome);
   fixture.run();

@@ -11,6 +11,7 @@ UsePlan plan_of(int times) {
   UsePlan plan;
   plan.options.ttl = 10s;
   plan.options.fencing = true;
+  plan.options.fencing_clock = false;
   plan.options.wait = 60s;
   plan.work = 1s;
   plan.times = times;
@@ -96,6 +97,22 @@ TEST(AcquireScript, OverwritesOnlyItsOwnEarlierAttempts) {
   for (std::size_t i = 0; i < expected.size(); ++i) {
     EXPECT_TRUE(replies[i].is_integer(expected[i])) << i << ": " << replies[i].integer;
   }
+}
+
+TEST(TakeOverScript, AcceptsARepairedKeyButNoEarlierAttempt) {
+  const std::string id(32, 'a'), prefix = id + ":";
+  const std::string early = id + ":1", ticket = id + ":2", repaired = id + ":10";
+  const ScriptCall take_over = {&kTakeOverScript, {kLock}, {"b:1", ticket, "10000"}};
+  const std::vector<ScriptCall> calls = {take_over, acquire(early, prefix),
+                                         take_over, acquire(repaired, prefix),
+                                         take_over, take_over};
+  LockFixture fixture(1);
+  std::vector<Reply> replies;
+  fixture.world.process(kA).start([&](Env& env) { return run_scripts(env, calls, replies); });
+  fixture.run();
+  std::vector<Reply> expected;
+  for (const int number : {0, 1, 0, 1, 1, 1}) expected.push_back(Reply::number(number));
+  EXPECT_EQ(replies, expected);
 }
 
 Task<void> ask(Env& env, std::vector<Command> commands, std::vector<Reply>& replies) {

@@ -60,7 +60,7 @@ TEST(QuorumFencing, WritesTokenBackBeforeReturning) {
                                    Kind::quorum_counted, Kind::validity_checked, Kind::acquired};
   EXPECT_EQ(fixture.a.event_kinds(), begin);
   EXPECT_EQ(fixture.executed_count("raise", kA), 3u);
-  EXPECT_EQ(fixture.a.all(Kind::acquired)[0].fence, 1);
+  EXPECT_EQ(fixture.a.all(Kind::acquired)[0].fence, fixture.a.all(Kind::fence_sent)[0].fence);
 }
 
 // Runs `meanwhile` after A's acquire has executed but before its replies arrive at 1.1 s. B uses
@@ -75,6 +75,7 @@ LockFixture& between_set_and_write_back(LockFixture& fixture, Duration wait,
   }
   UsePlan plan = quorum_plan(1);
   plan.work = 100ms;
+  plan.options.fencing_clock = false;  // All nodes then return the same counter.
   fixture.start_client(fixture.b, plan);
   plan.warm = true;
   plan.start = 1s;

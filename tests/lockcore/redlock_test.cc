@@ -89,6 +89,16 @@ TEST(Redlock, UsesUnresponsiveNodesIfNeededForQuorum) {
   EXPECT_TRUE(fixture.a.use(1).ok()) << fixture.a.use(1).acquired->text;
 }
 
+TEST(Redlock, ReleaseIsNotRetriedForLongOnANodeThatNeverGotTheKey) {
+  LockFixture fixture(3);
+  fixture.world.partition(kA, kN3, Direction::both, PartitionMode::refuse);
+  fixture.at(5s, [&fixture] { fixture.world.heal(kA, kN3); });
+  fixture.start_client(fixture.a, {.options = {.durable_nodes = true}, .work = 100ms});
+  fixture.run();
+  ASSERT_TRUE(fixture.a.use().ok());
+  EXPECT_EQ(fixture.executed_count("release", kA), 2u);
+}
+
 TEST(Redlock, CleanupIncludesNodesThatDidNotReply) {
   LockFixture fixture(5);
   for (history::NodeId node : {kN1, kN2, kN3}) fixture.occupy(node);

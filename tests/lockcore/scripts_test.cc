@@ -21,7 +21,8 @@ std::string script_digest(std::string_view source) {
 TEST(Scripts, CarryTheSha1OfTheirSource) {
   for (const Script* script :
        {&kAcquireScript, &kExtendScript, &kReleaseScript, &kPublishingReleaseScript,
-        &kRaiseFenceScript, &kAcquireAllScript, &kHolderScript}) {
+        &kRaiseFenceScript, &kAcquireAllScript, &kHolderScript, &kDequeueScript, &kEnqueueScript,
+        &kTakeOverScript}) {
     EXPECT_EQ(script->sha1, script_digest(script->source)) << script->source;
   }
 }

@@ -343,7 +343,7 @@ TEST_F(SentinelDiscovery, ErrorListsUnreachableSentinels) {
 
 // The only running Sentinel reports the old master, which has restarted as a master.
 TEST_F(SentinelDiscovery, IgnoresOutdatedEpoch) {
-  fixture_.start_client(fixture_.a, busy(100));
+  fixture_.start_client(fixture_.a, busy(300));
   stale_sentinel_from_13s();
   fixture_.run(19s);
   EXPECT_NE(new_master(), 0);

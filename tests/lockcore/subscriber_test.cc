@@ -55,8 +55,35 @@ TEST_F(Subscriptions, AreNotifiedByConfirmation) {
   EXPECT_FALSE(one.notified());
   push("subscribe", "c");
   EXPECT_TRUE(one.notified());
-  Subscription late = listen("c");
-  EXPECT_TRUE(late.notified());
+  EXPECT_FALSE(one.has_turn());
+}
+
+TEST_F(Subscriptions, KeepTheChannelOnlyIfItIsInNoQueue) {
+  Subscription woken = listen("c");
+  push("subscribe", "c");
+  push("message", "c");
+  EXPECT_TRUE(woken.has_turn());
+  pubsub_sent();
+  woken.end();
+
+  Subscription giving_up = listen("c");
+  giving_up.mark_queued();
+  EXPECT_EQ(pubsub_sent(), Commands{});
+  giving_up.end();
+  EXPECT_EQ(pubsub_sent(), (Commands{{"UNSUBSCRIBE", "c"}}));
+}
+
+TEST_F(Subscriptions, KeepOnlyTheLatestIdleChannels) {
+  for (int i = 0; i <= 16; ++i) {
+    const std::string channel = std::to_string(i);
+    Subscription woken = listen(channel.c_str());
+    push("subscribe", channel.c_str());
+    push("message", channel.c_str());
+    pubsub_sent();
+    woken.end();
+  }
+  EXPECT_EQ(pubsub_sent(), (Commands{{"UNSUBSCRIBE", "0"}}));
+  EXPECT_FALSE(connection_->listener->disconnected());
 }
 
 TEST_F(Subscriptions, ResubscribeAfterReconnect) {

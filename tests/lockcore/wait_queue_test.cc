@@ -244,6 +244,21 @@ TEST(WaitQueue, HeadFailuresTriggerOtherWaitersUnavailableTimeout) {
   EXPECT_EQ(group.waiters.front().outcome, AcquireOutcome::acquired);
 }
 
+// Both groups of the first client are woken by the same message, and the loser must not keep its
+// turn.
+TEST(WaitQueue, ClientWithTwoQueuesGetsOneTurn) {
+  LockFixture fixture(1);
+  LockOptions options = waits_for(20s);
+  options.retry = 10s;
+  fixture.start_client(fixture.c, owner_plan(1s));
+  WaiterGroup mixed(fixture, options), other(fixture, options, kB);
+  options.ttl = 20s;
+  for (std::size_t i = 0; i < kWaiters; i += 2) mixed.waiters[i].options = options;
+  fixture.run();
+  EXPECT_LT(other.waiters[3].ended, mixed.waiters[kWaiters - 1].ended);
+  EXPECT_LT(other.waiters[3].ended, mixed.waiters[kWaiters - 2].ended);
+}
+
 // The distant client would lose every race, and a random delay would leave the lock unused.
 TEST(WaitQueue, ClientsTakeTurnsWithoutDelay) {
   LockFixture fixture(1);

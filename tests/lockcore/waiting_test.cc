@@ -162,7 +162,7 @@ TEST(Waiting, AKeyWithoutTtlIsPolled) {
   EXPECT_GE(fixture.a.count(Kind::attempt_sent), 6u);
 }
 
-TEST(Waiting, EveryWaiterTriesOnceForARelease) {
+TEST(Waiting, OnlyOneWaiterTriesForARelease) {
   LockFixture fixture(1);
   fixture.start_client(fixture.a, holder(2s));
   fixture.start_client(fixture.b, waiter(500ms));
@@ -176,7 +176,7 @@ TEST(Waiting, EveryWaiterTriesOnceForARelease) {
   EXPECT_LT(first.use().acquired_at, fixture.a.use().released_at + kAtOnce);
   EXPECT_LT(second.use().acquired_at, first.use().released_at + kAtOnce);
   EXPECT_EQ(first.count(Kind::attempt_sent), 3u);
-  EXPECT_EQ(second.count(Kind::attempt_sent), 4u);
+  EXPECT_EQ(second.count(Kind::attempt_sent), 3u);
 }
 
 // Returns the largest number of grants to `others` during any one wait of `waiter`.
@@ -216,7 +216,7 @@ TEST(Waiting, OwnerYieldsBeforeReacquiring) {
   }
 }
 
-// A yields to the paused subscriber only a few times per second. B still acquires after resuming.
+// A yields to the paused waiter only once. B still acquires after resuming.
 TEST(Waiting, PausedWaiterBarelySlowsOwner) {
   LockFixture fixture(1);
   UsePlan greedy = holder(5ms);
@@ -249,7 +249,6 @@ TEST(Waiting, PatternSubscriberIsNotAWaiter) {
   EXPECT_GT(fixture.a.uses.size(), 300u);  // Yielding after every release would allow only 90.
 }
 
-// With two waiters, the probability of losing k times in a row is 2^-k.
 TEST(Waiting, NoWaiterStarves) {
   LockFixture fixture(1);
   UsePlan plan = waiter(0s, Wake::publish, 200ms);
@@ -257,9 +256,9 @@ TEST(Waiting, NoWaiterStarves) {
   plan.times = 1000;
   for (Client* client : {&fixture.a, &fixture.b, &fixture.c}) fixture.start_client(*client, plan);
   fixture.run(30s);
-  EXPECT_LT(max_overtakes(fixture.a, {&fixture.b, &fixture.c}), 20u);
-  EXPECT_LT(max_overtakes(fixture.b, {&fixture.a, &fixture.c}), 20u);
-  EXPECT_LT(max_overtakes(fixture.c, {&fixture.a, &fixture.b}), 20u);
+  EXPECT_LT(max_overtakes(fixture.a, {&fixture.b, &fixture.c}), 5u);
+  EXPECT_LT(max_overtakes(fixture.b, {&fixture.a, &fixture.c}), 5u);
+  EXPECT_LT(max_overtakes(fixture.c, {&fixture.a, &fixture.b}), 5u);
   EXPECT_GT(fixture.a.uses.size() + fixture.b.uses.size() + fixture.c.uses.size(), 1500u);
 }
 
@@ -281,8 +280,8 @@ TEST(Waiting, EndsAtDeadlineOrStopRequest) {
   EXPECT_LT(fixture.b.use().acquired_at, 1050ms);
 }
 
-TEST(Waiting, SubscribesOnlyWhileWaiting) {
-  const Command query = {"PUBSUB", "CHANNELS"};
+TEST(Waiting, QueueExistsOnlyWhileSomeoneWaits) {
+  const Command query = {"PTTL", "jobs/42:waiters{jobs/42}"};
   for (const Duration when : {1s, 3s}) {
     LockFixture fixture(1);
     fixture.start_client(fixture.a, holder(2s));
@@ -290,8 +289,7 @@ TEST(Waiting, SubscribesOnlyWhileWaiting) {
     Reply answer;
     ask_at(fixture, when, query, answer);
     fixture.run();
-    const Reply waiting = Reply::array({Reply::bulk("jobs/42:released{jobs/42}")});
-    EXPECT_EQ(answer, when == 1s ? waiting : Reply::array({}));
+    EXPECT_TRUE(when == 1s ? answer.integer > 0 : answer.integer == -2) << answer.integer;
   }
 }
 

@@ -168,6 +168,98 @@ TEST_F(BlockingClient, MisuseThrows) {
   EXPECT_TRUE(lock.try_lock());
 }
 
+TEST_F(BlockingClient, LockOnASecondThreadThrows) {
+  std::thread([&] { EXPECT_THROW(Lock(client, "job").lock(), std::logic_error); }).join();
+  EXPECT_TRUE(lock.try_lock());
+}
+
+TEST_F(BlockingClient, UnlockInADestructorThrowsFromTheNextCall) {
+  LockGuard guard(lock);
+  std::thread([&] { const LockGuard moved = std::move(guard); }).join();
+  EXPECT_THROW(redis.advance(1s), std::logic_error);
+
+  {
+    Lock stock(client, "stock");
+    const std::scoped_lock held(stock);
+    redis.after(0s, [] { throw std::range_error("from an action"); });
+  }
+  EXPECT_THROW(redis.advance(1s), std::range_error);
+  EXPECT_NO_THROW(redis.advance(1s));
+}
+
+TEST_F(BlockingClient, TokensContinueACounterAndSurviveItsLoss) {
+  Lock fenced(client, "stock", {.fencing = true});
+  const auto next_token = [&fenced] { return LockGuard(fenced).fencing_token(); };
+  redis.call({"SET", "stock:fence{stock}", "1000"});
+  const std::int64_t first = next_token();
+  EXPECT_GT(first, 1000);
+  EXPECT_LT(first, std::int64_t{1} << 53);
+
+  redis.server().restart(Persistence::none);
+  const std::int64_t second = next_token();
+  EXPECT_GT(second, first);
+  redis.server().step_wall(-1h);
+  EXPECT_EQ(next_token(), second + 1);
+
+  redis.server().step_wall(1h);
+  redis.call({"FLUSHALL"});
+  Lock both = Lock::all_of(client, {"other", "stock"}, {.fencing = true});
+  EXPECT_GT(LockGuard(both).fencing_token("stock"), second + 1);
+}
+
+TEST_F(BlockingClient, ReleaseIsRetriedWhileItsKeyCanExist) {
+  lock.lock();
+  redis.call({"SAVE"});
+  redis.server().crash(CrashKind::kill);
+  lock.unlock();
+  redis.advance(20s);
+  redis.server().restart(Persistence::rdb);
+  EXPECT_EQ(redis.call({"EXISTS", "job"}).integer, 1);
+  redis.advance(2s);
+  EXPECT_TRUE(lock.try_lock()) << lock.last_text();
+}
+
+TEST_F(BlockingClient, ReceiverOfATicketGetsANewLeaseAndTheSameToken) {
+  Client worker = redis.make_client();
+  Lock sender(client, "stock", {.fencing = true}), receiver(worker, "stock", {.fencing = true});
+  LockGuard guard(sender);
+  const std::int64_t token = guard.fencing_token();
+  const std::string ticket = guard.hand_over();
+  EXPECT_FALSE(guard || sender.held());
+  EXPECT_THROW(sender.extend(), LockError);
+  EXPECT_FALSE(sender.try_lock());
+
+  redis.advance(25s);
+  ASSERT_TRUE(receiver.take_over(ticket)) << receiver.last_text();
+  EXPECT_EQ(receiver.fencing_token(), token);
+  EXPECT_GT(receiver.valid_for(), 29s);
+  EXPECT_FALSE(sender.take_over(ticket));
+  redis.advance(60s);
+  EXPECT_EQ(receiver.release(), ReleaseOutcome::released);
+  EXPECT_FALSE(receiver.take_over(ticket));
+  EXPECT_EQ(receiver.last_outcome(), AcquireOutcome::taken);
+}
+
+TEST_F(BlockingClient, HandOverRejectsMisuse) {
+  EXPECT_THROW(static_cast<void>(lock.hand_over()), LockError);
+  EXPECT_THROW(static_cast<void>(Lock::recursive(client, "job").take_over("")), LockError);
+  lock.lock();
+  const std::string ticket = lock.hand_over();
+  for (const std::string& bad :
+       {std::string(), std::string("job"), ticket + "\n", ticket.substr(1)}) {
+    EXPECT_FALSE(lock.take_over(bad));
+    EXPECT_EQ(lock.last_outcome(), AcquireOutcome::invalid) << bad;
+  }
+  EXPECT_FALSE(Lock(client, "job", {.fencing = true}).take_over(ticket));
+  EXPECT_FALSE(Lock(client, "other").take_over(ticket));
+
+  ASSERT_TRUE(lock.take_over(ticket));
+  redis.pause(client, 60s);
+  redis.advance(60s);
+  EXPECT_THROW(static_cast<void>(lock.hand_over()), LockError);
+  EXPECT_TRUE(lock.try_lock());
+}
+
 TEST_F(BlockingClient, NewClientInheritsNoFault) {
   for (int i = 0; i < 250; ++i) {
     Client one = redis.make_client();

@@ -104,6 +104,19 @@ class Lock {
   // sends nothing and returns `released`, or `already_expired` if the lease was lost.
   ReleaseOutcome release();
 
+  // Passes the lock to another process, which gives the returned ticket to take_over(). This Lock
+  // is then unlocked, and nothing renews the key: the receiver has about valid_for() to use the
+  // ticket. Throws LockError:
+  // - operation_not_permitted if the caller is not the owner;
+  // - `invalid` for an all_of() or a recursive() lock, which stays held;
+  // - too_late if the lease was lost. The Lock is then unlocked too.
+  [[nodiscard]] std::string hand_over();
+  // Gets the lock that the ticket stands for, with a full TTL and the sender's fencing token.
+  // Returns false if the ticket is malformed, was used already or has expired; see last_outcome().
+  // While Redis is unavailable, it retries for LockOptions::wait, or for 10 s if that is zero.
+  // Throws LockError (invalid) for an all_of() or a recursive() lock.
+  [[nodiscard]] bool take_over(std::string_view ticket);
+
   // Renews the lease now for a full TTL, with or without LockOptions::watchdog. Returns false if
   // the renewal was not confirmed in time; the old lease may still be valid, so check held().
   // Throws LockError (operation_not_permitted) if the caller is not the owner.
@@ -201,6 +214,8 @@ class LockGuard {
   // Releases the lock like Lock::release() and empties the guard. Throws LockError
   // (operation_not_permitted) if it is already empty.
   ReleaseOutcome release();
+  // Calls Lock::hand_over() and empties the guard. Throws like both that and release().
+  [[nodiscard]] std::string hand_over();
 
   // Like the methods of Lock. An empty guard returns false, 0 or a token that is never stopped.
   bool extend();

@@ -27,6 +27,7 @@ struct ClientOptions {
   // a Sentinel URL they apply to the master. No error or warning contains them.
   //
   // Host names are resolved for each new connection, and a node counts as down until that succeeds.
+  // The client tries each address of a name, and follows a name that moves within about 7 s.
   // A server listed under several addresses is recognized by its run_id and gets one vote.
   //
   // With Sentinel, the client follows the master across failovers. Replication is asynchronous, so

@@ -38,6 +38,7 @@ struct Endpoint {
   // Whether to replace a connection that is silent while the server replies on a new one. Commands
   // on the old connection may then execute after later ones. The lock is designed for that.
   bool replace_stalled = true;
+  bool follows_name = true;  // Whether to leave a server when its host name has moved away.
 };
 
 // The purpose of a connection. Different roles use different connections to a node.

@@ -33,14 +33,13 @@ enum class Wake : std::uint8_t {
   // Retry every `retry` interval. A client that reacquires immediately after each release can
   // starve a polling waiter.
   poll,
-  // Also retry when a release is published on the lock's channel, after subscribing or
-  // reconnecting, and when the key expires. A lost message costs at most one `retry` interval.
+  // Also wait in a queue in Redis. Each release wakes the first client in it through pub/sub, so
+  // clients get the lock in FIFO order, and so do the waiters that share a client and options.
   //
-  // Waiting clients take turns. Of n clients, one that has waited for n releases tries at once. The
-  // others try after a random delay of up to retry/100 (at most 10 ms), and so do all rivals with
-  // Redlock. Waiters that share a client and options are served in FIFO order.
+  // A waiter also retries when the key expires. It still polls, but less often the further back it
+  // is. A lost message or a paused waiter delays the others by about one `retry` interval.
   //
-  // A client that released a lock with waiters leaves it to them for retry/10 (at most 100 ms). An
+  // A client that has woken a waiter leaves the lock to it for retry/10 (at most 100 ms). An
   // acquire without `wait` is delayed by at most request_timeout/2.
   publish,
 };
@@ -68,6 +67,9 @@ struct LockOptions {
   int replicas = 0;
   bool confirm_renewals = true;  // Also WAIT after each renewal.
   bool fencing = false;          // Generate a fencing token. See Lease::fencing_token().
+  // Never issue a token below the server's TIME in microseconds, so that tokens keep rising after
+  // Redis has lost the counter. If false, the tokens of a new counter start at 1.
+  bool fencing_clock = true;
   // Restore the key on nodes that lost it, provided that a quorum has held it continuously.
   // Requires several nodes, and defaults to true for them.
   std::optional<bool> repair = {};
@@ -81,7 +83,7 @@ struct LockOptions {
   std::optional<Duration> max_hold = {};  // Stop renewing and report a loss after this long.
   Duration min_hold = Duration::zero();   // Delay a release until the lock was held this long.
   // How long releases are retried in the background, after a failed attempt or after release() has
-  // returned. Defaults to twice request_timeout.
+  // returned. Defaults to the ttl, after which the key has expired.
   std::optional<Duration> cleanup_budget = {};
 
   friend bool operator==(const LockOptions&, const LockOptions&) = default;
@@ -102,8 +104,11 @@ class Lease {
   virtual Instant valid_until() const = 0;  // Renewals move this, until it has passed.
   // Returns a number that increases with every grant of this key, or 0 without
   // LockOptions::fencing. The protected resource must reject reads and writes whose token is lower
-  // than one it has seen. The counter is a Redis key without a TTL. If a node loses that key
-  // (restart, flush, eviction, failover), tokens can repeat or decrease.
+  // than one it has seen. A token needs 64 bits, and is below 2^53.
+  //
+  // The counter is a Redis key without a TTL. If a node loses it (restart, flush, eviction,
+  // failover), tokens keep rising provided that the clock of the server that issues the next token
+  // is ahead of the last one. See LockOptions::fencing_clock.
   virtual std::int64_t fencing_token() const = 0;
   virtual const std::string& key() const = 0;
   // Returns the value stored in the lock key. Repaired nodes store a later attempt number.
@@ -122,6 +127,11 @@ class Lease {
   // at most the rest of min_hold plus request_timeout. Destroying a Lease without calling this
   // sends nothing: renewals stop and the key expires.
   virtual Task<ReleaseOutcome> release() = 0;
+  // Ends the lease but keeps the key, and returns a ticket for LockClient::take_over(). Sends
+  // nothing, and a later release() returns `not_owner`. The key expires about at valid_until(),
+  // unless the ticket is used before. Returns "" and changes nothing if the lease has ended, or if
+  // it is reentrant.
+  virtual std::string hand_over() { return {}; }
 };
 
 struct AcquireResult {
@@ -166,6 +176,13 @@ class LockClient {
   // `listener` must outlive the call.
   Task<AcquireResult> acquire(std::string key, LockOptions options, std::stop_token stop,
                               AttemptListener* listener = nullptr);
+
+  // Gets a lock that another client has passed on with Lease::hand_over(). The new lease has a full
+  // ttl, and the sender's fencing token. Retries like acquire(), but only while the nodes are
+  // unavailable. The outcome is `taken` if the ticket was used already or its key has expired. It
+  // is `invalid` if the ticket is malformed, or lacks the fencing token that `options` ask for.
+  Task<AcquireResult> take_over(std::string key, std::string ticket, LockOptions options,
+                                std::stop_token stop, AttemptListener* listener = nullptr);
 
   const std::vector<Endpoint>& nodes() const;
 

@@ -248,6 +248,8 @@ class RedisClient {
   virtual bool is_unresponsive() const noexcept { return false; }
   // Returns true if this client has one fixed server and no established connection to it.
   virtual bool is_disconnected() const noexcept { return false; }
+  // Returns true if the server was found through a host name, which may move to another server.
+  virtual bool has_host_name() const noexcept { return false; }
   // Closes the connection and discards unsent commands.
   virtual void close() noexcept = 0;
   // Asks the Sentinels or the cluster for the master again. Does nothing for a fixed address.

@@ -173,9 +173,10 @@ std::int64_t fencing_token_of(const LockState& state, std::string_view key) noex
   return state.fencing_tokens[static_cast<std::size_t>(found - state.keys.begin())];
 }
 
-// Takes local ownership, then acquires the keys in Redis. Both steps share `options.wait`.
+// Takes local ownership, then acquires the keys in Redis. Both steps share `options.wait`. With a
+// `ticket`, takes the key over instead.
 Outcome enter_and_acquire(const std::shared_ptr<LockState>& state, LockOptions options,
-                          const std::stop_token& stop) {
+                          const std::stop_token& stop, std::optional<std::string> ticket = {}) {
   if (state->core->forked()) return forked_outcome();
   AcquireDeadline deadline(*state, options);
   std::unique_lock lock(state->mutex);
@@ -185,7 +186,13 @@ Outcome enter_and_acquire(const std::shared_ptr<LockState>& state, LockOptions o
     options.wait = deadline.wait_left();
     // `deadline` enforces this timeout across all queued threads.
     options.unavailable_timeout.reset();
-    outcome = acquire(state, options, stop, deadline);
+    state->ticket = std::move(ticket);
+    try {
+      outcome = acquire(state, options, stop, deadline);
+    } catch (...) {  // Only a simulated client throws here.
+      leave(*state);
+      throw;
+    }
     if (!outcome->acquired()) leave(*state);
     lock.lock();
     if (outcome->acquired()) {
@@ -249,6 +256,29 @@ Duration validity_of(LockState& state) noexcept {
   return state.core->forked() ? Duration::zero() : state.left();
 }
 
+void require_plain_lock(const LockState& state) {
+  if (state.keys.size() == 1 && !state.recursive) return;
+  throw LockError(
+      LockErrc::invalid,
+      describe_error(state.keys,
+                     "an all_of() or a recursive() lock cannot be passed to another process"));
+}
+
+// Unlocks the Lock, whether or not it throws.
+std::string hand_over_lease(const std::shared_ptr<LockState>& state) {
+  std::string ticket;
+  if (state->left() > Duration::zero()) state->core->hand_over(state, ticket);
+  if (ticket.empty()) {
+    release_leases(state);
+    throw LockError(LockErrc::too_late,
+                    describe_error(state->keys, "the lease was lost before the hand-over"));
+  }
+  state->valid_until = LockState::kReleased;
+  state->fencing_tokens[0] = 0;
+  leave(*state);
+  return ticket;
+}
+
 bool extend_leases(const std::shared_ptr<LockState>& state) {
   bool extended = false;
   return state->core->extend(state, extended) && extended;
@@ -272,6 +302,11 @@ std::shared_ptr<LockState> pass_to_guard(std::shared_ptr<LockState> state) {
   const std::lock_guard lock(state->mutex);
   state->owner = kGuardOwner;
   return state;
+}
+
+[[noreturn]] void throw_empty_guard() {
+  throw LockError(std::make_error_code(std::errc::operation_not_permitted),
+                  "the LockGuard is empty");
 }
 
 void reject_recursive(const LockState& state) {
@@ -365,6 +400,20 @@ ReleaseOutcome Lock::release() {
   return release_leases(state_);
 }
 
+std::string Lock::hand_over() {
+  require_plain_lock(*state_);
+  if (!is_owner(*state_)) throw_not_owner(*state_);
+  return hand_over_lease(state_);
+}
+
+bool Lock::take_over(std::string_view ticket) {
+  require_plain_lock(*state_);
+  LockOptions options = state_->options;
+  if (options.wait == Duration::zero()) options.wait = kDefaultUnavailableTimeout;
+  if (held()) options.wait = Duration::zero();  // No ticket is valid while this Lock has the key.
+  return enter_and_acquire(state_, options, std::stop_token(), std::string(ticket)).acquired();
+}
+
 bool Lock::extend() {
   if (!is_owner(*state_)) throw_not_owner(*state_);
   return extend_leases(state_);
@@ -436,14 +485,18 @@ LockGuard::~LockGuard() {
 }
 
 ReleaseOutcome LockGuard::release() {
-  if (!state_) {
-    throw LockError(std::make_error_code(std::errc::operation_not_permitted),
-                    "the LockGuard is empty");
-  }
+  if (!state_) throw_empty_guard();
   std::shared_ptr<LockState> state = std::exchange(state_, nullptr);
   if (!state->core->forked()) return release_leases(state);
   state->core->executor().leak_after_fork(state);
   return ReleaseOutcome::unknown;
+}
+
+std::string LockGuard::hand_over() {
+  if (!state_) throw_empty_guard();
+  if (state_->core->forked()) throw_not_owner(*state_);
+  require_plain_lock(*state_);
+  return hand_over_lease(std::exchange(state_, nullptr));
 }
 
 bool LockGuard::extend() { return state_ && extend_leases(state_); }

@@ -105,7 +105,11 @@ bool ClientCore::find_holder(const std::string& key, Duration timeout, HolderRes
 }
 
 bool ClientCore::release(const std::shared_ptr<LockState>& state, ReleaseOutcome& outcome) {
-  return executor_->run([&] { return release_leases(state, outcome); });
+  return executor_->run_nothrow([&] { return release_leases(state, outcome); });
+}
+
+bool ClientCore::hand_over(const std::shared_ptr<LockState>& state, std::string& ticket) {
+  return executor_->run([&] { return hand_over_lease(state, ticket); });
 }
 
 bool ClientCore::extend(const std::shared_ptr<LockState>& state, bool& extended) {
@@ -133,7 +137,11 @@ Task<void> ClientCore::acquire_leases(std::shared_ptr<LockState> state, LockOpti
     co_return;
   }
   if (state->keys.size() == 1) {
-    result = co_await locks_->acquire(state->keys.front(), options, stop, &listener);
+    const std::string& key = state->keys.front();
+    Task<AcquireResult> call =
+        state->ticket ? locks_->take_over(key, *state->ticket, options, stop, &listener)
+                      : locks_->acquire(key, options, stop, &listener);
+    result = co_await call;
     if (result.lease) register_leases(state, {std::exchange(result.lease, nullptr)});
     co_return;
   }
@@ -169,12 +177,22 @@ Task<void> ClientCore::release_leases(std::shared_ptr<LockState> state, ReleaseO
     LeaseSet all(executor_->env(), state->leases);
     outcome = co_await all.release();
   }
-  for (std::size_t i = 0; i < state->leases.size(); ++i) {
-    const auto entry = find(state->keys[i], state->leases[i]->acquisition());
+  unregister_leases(*state);
+}
+
+Task<void> ClientCore::hand_over_lease(std::shared_ptr<LockState> state, std::string& ticket) {
+  ticket = state->leases.front()->hand_over();
+  if (!ticket.empty()) unregister_leases(*state);
+  co_return;
+}
+
+void ClientCore::unregister_leases(LockState& state) {
+  for (std::size_t i = 0; i < state.leases.size(); ++i) {
+    const auto entry = find(state.keys[i], state.leases[i]->acquisition());
     HOLDFAST_CHECK(entry != held_.end());
     held_.erase(entry);
   }
-  state->leases.clear();
+  state.leases.clear();
 }
 
 Task<void> ClientCore::extend_leases(std::shared_ptr<LockState> state, bool& extended) {

@@ -87,7 +87,8 @@ struct LockState {
   // Set by acquire() if the calling thread already holds a key through another Lock.
   bool self_deadlock = false;
 
-  int nesting = 0;  // Number of nested lock() calls. Used only by the owner.
+  std::optional<std::string> ticket = {};  // Set while the owner is taking the lock over.
+  int nesting = 0;                         // Number of nested lock() calls. Used only by the owner.
 
   std::mutex mutex;                                   // Guards the fields below.
   std::deque<std::condition_variable*> waiters = {};  // Queued threads, in FIFO order.
@@ -121,6 +122,7 @@ class ClientCore final : public Observer {
                const std::stop_token& stop, AttemptListener& listener, AcquireResult& result);
   bool find_holder(const std::string& key, Duration timeout, HolderResult& result);
   bool release(const std::shared_ptr<LockState>& state, ReleaseOutcome& outcome);
+  bool hand_over(const std::shared_ptr<LockState>& state, std::string& ticket);
   bool extend(const std::shared_ptr<LockState>& state, bool& extended);
   // Returns true if `thread` holds any of `keys`.
   bool has_any(const std::vector<std::string>& keys, std::uint64_t thread);
@@ -144,6 +146,8 @@ class ClientCore final : public Observer {
   void register_leases(const std::shared_ptr<LockState>& state,
                        std::vector<std::shared_ptr<Lease>> leases);
   Task<void> release_leases(std::shared_ptr<LockState> state, ReleaseOutcome& outcome);
+  Task<void> hand_over_lease(std::shared_ptr<LockState> state, std::string& ticket);
+  void unregister_leases(LockState& state);
   Task<void> extend_leases(std::shared_ptr<LockState> state, bool& extended);
   using Held = std::unordered_multimap<std::string_view, std::shared_ptr<LockState>>;
   Held::iterator find(std::string_view key, std::uint64_t acquisition);

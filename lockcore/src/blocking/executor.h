@@ -46,6 +46,8 @@ class Executor {
   virtual bool run(std::function<Task<void>()> begin) = 0;
   // Like run(), for a task without a time limit. A simulation throws if it does not finish.
   virtual bool run_unlimited(std::function<Task<void>()> begin) { return run(std::move(begin)); }
+  // Like run(), for a task that a destructor may start. A simulation throws from a later call.
+  virtual bool run_nothrow(std::function<Task<void>()> begin) { return run(std::move(begin)); }
   // Blocks until `stop` is requested or the time that `deadline` returns has come. Holds `lock`
   // only while it calls `deadline`. Whoever makes that time earlier must notify `wakeup`.
   virtual void wait(std::unique_lock<std::mutex>& lock, std::condition_variable& wakeup,

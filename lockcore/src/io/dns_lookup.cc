@@ -23,23 +23,25 @@ bool is_ip_address(const std::string& host) {
 namespace {
 
 // Resolves `host`, preferring IPv4 as hiredis does. Returns 0 or a getaddrinfo() error code.
-int look_up(const std::string& host, std::string& address) {
+int look_up(const std::string& host, DnsLookup::Addresses& addresses) {
   addrinfo wanted{};
   wanted.ai_socktype = SOCK_STREAM;
   addrinfo* found = nullptr;
   if (const int error = getaddrinfo(host.c_str(), nullptr, &wanted, &found); error != 0) {
     return error;
   }
-  const addrinfo* best = found;
-  while (best != nullptr && best->ai_family != AF_INET) best = best->ai_next;
-  if (best == nullptr) best = found;
-  if (best == nullptr) return EAI_NONAME;
-  std::array<char, NI_MAXHOST> text{};
-  const int error = getnameinfo(best->ai_addr, best->ai_addrlen, text.data(), text.size(), nullptr,
-                                0, NI_NUMERICHOST);
+  for (const bool wants_ipv4 : {true, false}) {
+    for (const addrinfo* one = found; one != nullptr; one = one->ai_next) {
+      std::array<char, NI_MAXHOST> text{};
+      if ((one->ai_family == AF_INET) != wants_ipv4) continue;
+      if (getnameinfo(one->ai_addr, one->ai_addrlen, text.data(), text.size(), nullptr, 0,
+                      NI_NUMERICHOST) == 0) {
+        addresses.emplace_back(text.data());
+      }
+    }
+  }
   freeaddrinfo(found);
-  if (error == 0) address = text.data();
-  return error;
+  return addresses.empty() ? EAI_NONAME : 0;
 }
 
 }  // namespace
@@ -66,10 +68,10 @@ bool DnsLookup::has_recent_lookup() {
 
 // Runs on the lookup thread.
 void DnsLookup::resolve(const std::string& host) {
-  std::string address;
+  Addresses addresses;
   std::string why;
   const auto ask_resolver = [&] {
-    const int error = look_up(host, address);
+    const int error = look_up(host, addresses);
     if (error != 0) why = "'" + host + "': " + gai_strerror(error);
   };
   try {
@@ -80,17 +82,17 @@ void DnsLookup::resolve(const std::string& host) {
     why = error.what();
   }
   const std::lock_guard lock(AtFork::global_mutex());
-  complete(host, address, why);
+  complete(host, addresses, why);
 }
 
 // Posts the result to every loop that is waiting for `host`. Requires AtFork::global_mutex().
-void DnsLookup::complete(const std::string& host, const std::string& address,
+void DnsLookup::complete(const std::string& host, const Addresses& addresses,
                          const std::string& why) {
   const auto waiters = pending().extract(host);
   for (const auto& request : waiters.mapped().requests) {
-    request->core.post([request, address, why] {
+    request->core.post([request, addresses, why] {
       const Done done = std::exchange(request->done, nullptr);
-      if (done) done(address, why);
+      if (done) done(addresses, why);
     });
     request->core.wake();
   }

@@ -11,6 +11,7 @@
 #include <memory>
 #include <set>
 #include <string>
+#include <vector>
 
 #include "lockcore/src/io/loop_core.h"
 
@@ -21,8 +22,9 @@ bool is_ip_address(const std::string& host);
 
 class DnsLookup {
  public:
-  // Receives the IP address, or an empty address and an error message.
-  using Done = std::function<void(const std::string& address, const std::string& why)>;
+  using Addresses = std::vector<std::string>;
+  // Receives the IP addresses, those of IPv4 first, or none and an error message.
+  using Done = std::function<void(const Addresses& addresses, const std::string& why)>;
 
   // Starts the lookup. `done` runs on the loop and may destroy this object. The destructor cancels
   // the callback without waiting for the lookup. `core` must outlive this object.
@@ -43,7 +45,7 @@ class DnsLookup {
   static Lookups& pending();
   static bool has_recent_lookup();
   static void resolve(const std::string& host);
-  static void complete(const std::string& host, const std::string& address, const std::string& why);
+  static void complete(const std::string& host, const Addresses& addresses, const std::string& why);
 
   const std::string host_;
   const std::shared_ptr<Request> request_;

@@ -53,6 +53,7 @@ Endpoint EventLoop::State::resolve(const Endpoint& endpoint) const {
   if (known != names.end()) {
     Endpoint address = known->second;
     address.replace_stalled = address.replace_stalled && endpoint.replace_stalled;
+    address.follows_name = address.follows_name && endpoint.follows_name;
     return address;
   }
   constexpr std::uint16_t kRedisPort = 6379;

@@ -63,11 +63,21 @@ void HiredisTransport::connect(const Endpoint& endpoint) {
   const std::string& path = endpoint.unix_path;
   if (!path.empty()) return adopt(redisConnectUnixNonBlock(path.c_str()));
   if (is_ip_address(host)) return adopt(redisConnectNonBlock(host.c_str(), endpoint.port));
-  const auto resolved = [this, port = endpoint.port](const auto& address, const auto& why) {
+  const auto resolved = [this, port = endpoint.port](const auto& addresses, const auto& why) {
     lookup_ = nullptr;
-    address.empty() ? fail_later(why) : adopt(redisConnectNonBlock(address.c_str(), port));
+    if (addresses.empty()) return fail_later(why);
+    address_ = addresses.at(listener_.choose_address(addresses));
+    adopt(redisConnectNonBlock(address_.c_str(), port));
   };
-  lookup_ = std::make_unique<DnsLookup>(loop_, host, resolved);
+  host_ = host;
+  lookup_ = std::make_unique<DnsLookup>(loop_, host_, resolved);
+}
+
+void HiredisTransport::look_up_again() {
+  lookup_ = std::make_unique<DnsLookup>(loop_, host_, [this](const auto& addresses, const auto&) {
+    lookup_ = nullptr;
+    listener_.looked_up(addresses);
+  });
 }
 
 void HiredisTransport::adopt(redisContext* context) {

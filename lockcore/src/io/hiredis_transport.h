@@ -44,6 +44,8 @@ class HiredisTransport final : public Transport,
   void close() noexcept override;
   std::size_t unwritten() const noexcept override { return unwritten_.size(); }
   bool is_resolving() const noexcept override { return on_credentials_ || lookup_; }
+  std::string resolved_address() const override { return address_; }
+  void look_up_again() override;
   const Credentials* credentials() const noexcept override {
     return credentials_ ? &*credentials_ : nullptr;
   }
@@ -75,6 +77,7 @@ class HiredisTransport final : public Transport,
   std::shared_ptr<CredentialsSource::Done> on_credentials_;  // Set while they are awaited.
   std::optional<Credentials> credentials_;
   std::unique_ptr<DnsLookup> lookup_;  // Set while the host name is being resolved.
+  std::string host_, address_;         // Empty unless the host is a name.
   Alarm failure_;
   redisContext* context_ = nullptr;  // Null before connecting and after close().
   std::unique_ptr<TlsSession> session_ = {};

@@ -7,6 +7,7 @@
 
 #include <holdfast/detail/assert.h>
 
+#include "lockcore/src/async/sleep.h"
 #include "lockcore/src/lock/lease_handle.h"
 #include "lockcore/src/lock/release.h"
 #include "lockcore/src/lock/wait_queue.h"
@@ -67,7 +68,7 @@ Task<AttemptResult> attempt(const LeaseStates& leases) {
 
   // 3. Use the highest counter as the fencing token. With several nodes, write it back to them.
   std::shared_ptr<Round> fence;
-  if (result.tally.reached() && first->options.fencing) {
+  if (result.tally.reached() && first->options.fencing && !first->is_taken_over()) {
     round->assign_fencing_tokens(result.tally);
     if (first->node_count() > 1) {
       fence = detail::make_pooled<Round>(first, Round::Kind::write_back, env.now());
@@ -96,6 +97,7 @@ Task<AttemptResult> attempt(const LeaseStates& leases) {
   // 5. The attempt failed. Release on all nodes, even those that did not reply, and change tokens.
   round->close();
   if (fence) fence->close();
+  if (first->is_taken_over()) co_return result;  // Its next attempt needs the key.
   for (const auto& lease : leases) {
     if (may_have_written) clean_up(lease);
     lease->tokens().next_attempt();
@@ -119,9 +121,18 @@ Task<AttemptResult> retry_loop(const LeaseStates& leases, Instant called, std::s
     waiter.join(leases[i]);
   }
   const Instant limit = std::max(policy.deadline(), called + first.resolved.request_timeout / 2);
-  for (const auto& lease : leases) {
-    if (waiter.is_queued() || !context.fairness().is_active(lease->key, called)) continue;
-    co_await context.yield_to_waiters(lease->key, limit, stop);
+  for (std::size_t i = 0; i < leases.size() && !waiter.is_queued(); ++i) {
+    const Instant until = std::min(limit, context.fairness().until(leases[i]->key));
+    if (until <= called) continue;
+    if (first.options.wait == Duration::zero() || first.queue.empty()) {
+      co_await sleep_until(context.env(), until, stop);
+      continue;
+    }
+    blocked = i;
+    waiter.join(leases[i]);
+    if (waiter.is_head()) {
+      co_await waiter.give_way(until, stop);
+    }
   }
 
   AttemptResult last;
@@ -145,6 +156,39 @@ Task<AttemptResult> retry_loop(const LeaseStates& leases, Instant called, std::s
   }
   waiter.leave(last.outcome == AcquireOutcome::acquired);
   co_return last;
+}
+
+// Repeats the attempt to take a lease over while the nodes are unavailable. All attempts use the
+// same token, so a retry also succeeds if only the reply to an earlier attempt was lost.
+Task<AttemptResult> take_over_loop(const LeaseStates& leases, Instant called, std::stop_token stop,
+                                   AttemptListener* listener) {
+  LeaseState& lease = *leases.front();
+  Env& env = lease.env();
+  RetryPolicy policy(lease.options, called);
+  const Waiter waiter(env, policy, listener);
+
+  AttemptResult last;
+  while (!stop.stop_requested()) {
+    last = co_await attempt(leases);
+    if (last.outcome == AcquireOutcome::acquired) co_return last;
+    if (last.outcome == AcquireOutcome::taken || !waiter.report(last, *lease.context) ||
+        !policy.should_retry(last, env.now())) {
+      break;
+    }
+    const Instant next = next_attempt_time(env, lease.options, policy.deadline());
+    co_await sleep_until(env, next, stop);
+  }
+  if (stop.stop_requested()) last.outcome = AcquireOutcome::cancelled;
+  clean_up(leases.front());
+  co_return last;
+}
+
+// Returns why a lock with these options cannot be taken over with `ticket`, or "".
+std::string validate_ticket(const std::string& ticket, const LockOptions& options) {
+  const std::optional<Ticket> parsed = Ticket::parse(ticket);
+  if (!parsed) return "the ticket is malformed; pass the result of hand_over() unchanged";
+  if (!options.fencing || parsed->fencing_token > 0) return {};
+  return "the ticket has no fencing token; set the option `fencing` in the sender too";
 }
 
 // Reports that the lock was acquired, and returns the caller's handle to the lease. Starts the
@@ -203,11 +247,17 @@ Task<AcquireResult> to_single_result(Task<KeySetResult> task) {
   co_return std::move(result.summary);
 }
 
+Task<KeySetResult> take_key_over(std::shared_ptr<ClientContext> context, Keys keys,
+                                 std::string ticket, LockOptions options, std::stop_token stop,
+                                 AttemptListener* listener) {
+  co_return co_await acquire_keys(context, keys, options, stop, listener, &ticket);
+}
+
 }  // namespace
 
 Task<KeySetResult> acquire_keys(std::shared_ptr<ClientContext> context, Keys keys,
                                 LockOptions options, std::stop_token stop,
-                                AttemptListener* listener) {
+                                AttemptListener* listener, const std::string* ticket) {
   const std::size_t nodes = context->endpoints().size();
   HOLDFAST_CHECK(keys.size() == 1 || (keys.size() > 1 && nodes == 1));
   const Instant called = context->env().now();
@@ -217,6 +267,7 @@ Task<KeySetResult> acquire_keys(std::shared_ptr<ClientContext> context, Keys key
     if (error.empty()) error = validate_options(key, options, nodes);
   }
   if (error.empty()) error = context->config_error();
+  if (error.empty() && ticket != nullptr) error = validate_ticket(*ticket, options);
 
   LeaseStates leases;
   for (std::string& key : keys) {
@@ -232,9 +283,15 @@ Task<KeySetResult> acquire_keys(std::shared_ptr<ClientContext> context, Keys key
   if (!error.empty()) co_return result;
 
   std::size_t blocked = 0;
-  const AttemptResult last =
-      co_await retry_loop(leases, called, std::move(stop), listener, blocked);
+  if (ticket != nullptr) leases.front()->take_over(*Ticket::parse(*ticket));
+  Task<AttemptResult> attempts =
+      ticket != nullptr ? take_over_loop(leases, called, std::move(stop), listener)
+                        : retry_loop(leases, called, std::move(stop), listener, blocked);
+  const AttemptResult last = co_await attempts;
   result.summary = summarize(*context, last);
+  if (ticket != nullptr && last.outcome == AcquireOutcome::taken) {
+    result.summary.text = "the ticket was used already, has expired, or is for another key";
+  }
   const bool acquired = last.outcome == AcquireOutcome::acquired;
   if (!acquired && last.taken_key()) result.failed_key = leases[blocked]->key;
   for (const auto& lease : leases) {
@@ -262,6 +319,14 @@ Task<AcquireResult> LockClient::acquire(std::string key, LockOptions options, st
   keys.push_back(std::move(key));
   return to_single_result(
       acquire_keys(context_, std::move(keys), options, std::move(stop), listener));
+}
+
+Task<AcquireResult> LockClient::take_over(std::string key, std::string ticket, LockOptions options,
+                                          std::stop_token stop, AttemptListener* listener) {
+  Keys keys;
+  keys.push_back(std::move(key));
+  return to_single_result(take_key_over(context_, std::move(keys), std::move(ticket), options,
+                                        std::move(stop), listener));
 }
 
 }  // namespace holdfast

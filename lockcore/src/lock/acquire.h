@@ -14,9 +14,10 @@ struct KeySetResult {
 };
 
 // Acquires all `keys` atomically, retrying like LockClient::acquire(). The keys must be distinct.
-// More than one key requires a single node.
+// More than one key requires a single node. With a `ticket`, which must outlive the call, takes
+// one key over like LockClient::take_over().
 Task<KeySetResult> acquire_keys(std::shared_ptr<ClientContext> context, Keys keys,
                                 LockOptions options, std::stop_token stop,
-                                AttemptListener* listener);
+                                AttemptListener* listener, const std::string* ticket = nullptr);
 
 }  // namespace holdfast

@@ -69,9 +69,14 @@ class NodeTokens {
   bool is_skipped(std::size_t node) const noexcept { return skipped_nodes_[node]; }
   void set_skipped(std::bitset<kMaxNodes> nodes) noexcept { skipped_nodes_ = nodes; }
 
+  // Returns false if the node has refused every attempt, or was sent none, and had no repair.
+  bool may_be_stored(std::size_t node) const noexcept { return written_nodes_[node]; }
+  void mark_written(std::size_t node) noexcept { written_nodes_[node] = true; }
+
   // Returns an unused token for restoring the key on `node`.
   AttemptToken next_repair(std::size_t node) {
     skipped_nodes_.reset(node);
+    mark_written(node);
     AttemptToken token = current_;
     token.next_attempt(++repairs_);
     return token;
@@ -95,6 +100,7 @@ class NodeTokens {
   std::map<std::pair<std::size_t, std::uint64_t>, std::string> superseded_;
   std::map<std::size_t, AttemptToken> repaired_;
   std::bitset<kMaxNodes> skipped_nodes_;
+  std::bitset<kMaxNodes> written_nodes_;
   std::uint32_t repairs_ = 0;
 };
 

@@ -2,6 +2,8 @@
 
 #include <holdfast/detail/assert.h>
 
+#include "lockcore/src/lock/attempt_token.h"
+
 namespace holdfast {
 
 void ClientContext::close() {
@@ -29,6 +31,11 @@ const std::shared_ptr<Subscriber>& ClientContext::subscriber(std::size_t node,
       map ? env_.connect(map->endpoint(map->owner(key)), Role::subscriber)
           : connector_.connect(node, Role::subscriber));
   return entry;
+}
+
+std::string ClientContext::channel_in(const std::string& queue) {
+  if (waiter_id_.empty()) waiter_id_ = AttemptToken(env_).text().substr(0, AttemptToken::kIdDigits);
+  return queue + ":" + waiter_id_;
 }
 
 void ClientContext::add_lease(LeaseEntry& entry) {

@@ -71,9 +71,8 @@ class ClientContext {
   Servers& servers() noexcept { return servers_; }
   Signal& identify_done() noexcept { return identify_done_; }
   FairnessBackoff& fairness() noexcept { return fairness_; }
-  Task<void> yield_to_waiters(const std::string& key, Instant deadline, std::stop_token stop) {
-    return fairness_.yield_to_waiters(env_, connector_, pools_, key, deadline, std::move(stop));
-  }
+  // Returns the channel on which this client is woken when it is first in `queue`.
+  std::string channel_in(const std::string& queue);
   WaitQueues& wait_queues() noexcept { return wait_queues_; }
   RenewalQueue& early_renewals() noexcept { return early_renewals_; }
 
@@ -100,6 +99,7 @@ class ClientContext {
   Signal identify_done_{env_};
   Signal closed_signal_{env_};
   FairnessBackoff fairness_;
+  std::string waiter_id_;  // Drawn when the client first waits.
   WaitQueues wait_queues_;
   RenewalQueue early_renewals_;
   std::set<std::string> warnings_;

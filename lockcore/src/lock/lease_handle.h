@@ -34,6 +34,7 @@ class LeaseHandle final : public Lease {
   Task<bool> wait_lost_until(Instant until) override;
   Task<bool> extend() override;
   Task<ReleaseOutcome> release() override;
+  std::string hand_over() override { return lease_->hand_over(); }
 
  private:
   std::shared_ptr<LeaseState> lease_;

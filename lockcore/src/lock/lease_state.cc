@@ -13,7 +13,7 @@ LeaseState::LeaseState(std::shared_ptr<ClientContext> client, std::string lock_k
       resolved(options, context->endpoints().size()),
       key(std::move(lock_key)),
       counter_key(options.fencing ? fence_key(key) : std::string()),
-      channel(options.wake == Wake::publish ? release_channel(key) : std::string()),
+      queue(options.wake == Wake::publish ? queue_key(key) : std::string()),
       acquisition(id),
       tokens_(env()),
       connections_(*context, options.replicas > 0, leader ? &leader->connections_ : nullptr),
@@ -44,6 +44,11 @@ void LeaseState::emit_if_validity_moved(Instant before, std::size_t node, Instan
 void LeaseState::begin_attempt(Instant now) {
   votes_.clear();
   emit(token_event(LockEvent::Kind::attempt_sent, now));
+}
+
+void LeaseState::take_over(const Ticket& ticket) {
+  previous_token_ = ticket.token;
+  fencing_token_ = ticket.fencing_token;
 }
 
 void LeaseState::mark_acquired(Instant sent, Instant checked) noexcept {
@@ -157,6 +162,15 @@ void LeaseState::notify_loss() {
 void LeaseState::abandon() {
   abandoned_ = end(LossReason::released);
   if (abandoned_ && context->is_env_alive()) changed_.notify();
+}
+
+// Counts as a release that is over, so that neither release() nor a late reply deletes the key.
+std::string LeaseState::hand_over() {
+  if (!check_valid()) return {};
+  begin_release();
+  release_outcome_ = ReleaseOutcome::not_owner;
+  connections_.retire();
+  return Ticket{token().text(), fencing_token_}.text();
 }
 
 void LeaseState::begin_release() {

@@ -2,7 +2,7 @@
 // the release and the owner's Lease.
 //
 // A lease moves through three phases and never goes back: acquiring, active, ended. It ends when it
-// is lost, released or abandoned.
+// is lost, released, handed over or abandoned.
 #pragma once
 
 #include <cstdint>
@@ -17,6 +17,7 @@
 #include "lockcore/src/lock/lease_connections.h"
 #include "lockcore/src/lock/node_votes.h"
 #include "lockcore/src/lock/resolved_options.h"
+#include "lockcore/src/lock/ticket.h"
 
 namespace holdfast {
 
@@ -32,7 +33,7 @@ class LeaseState {
   const ResolvedOptions resolved;
   const std::string key;
   const std::string counter_key;  // Empty without fencing.
-  const std::string channel;      // Empty if releases are not published.
+  const std::string queue;        // The key of the waiters' queue. Empty with Wake::poll.
   const std::uint64_t acquisition;
 
   Env& env() const noexcept { return context->env(); }
@@ -59,6 +60,11 @@ class LeaseState {
   // Discards the votes of the previous attempt and emits attempt_sent.
   void begin_attempt(Instant now);
   void set_fencing_token(std::int64_t number) noexcept { fencing_token_ = number; }
+  bool uses_fencing_clock() const noexcept { return options.fencing && options.fencing_clock; }
+  // Makes the attempts replace the key of the ticket's sender, instead of creating one.
+  void take_over(const Ticket& ticket);
+  bool is_taken_over() const noexcept { return !previous_token_.empty(); }
+  const std::string& previous_token() const noexcept { return previous_token_; }
   // A lease is contended if its previous attempt found the lock taken.
   bool is_contended() const noexcept { return contended_; }
   void set_contended(bool contended) noexcept { contended_ = contended; }
@@ -122,6 +128,9 @@ class LeaseState {
   // a surviving Lease from using the Env.
   void on_watchdog_exit() noexcept { end(LossReason::released); }
 
+  // Implements Lease::hand_over().
+  std::string hand_over();
+
   void begin_release();
   // Stores a node's error. It replaces the `text` of finish_release() if the outcome is unknown.
   void set_release_error(std::string error) { release_error_ = std::move(error); }
@@ -148,6 +157,7 @@ class LeaseState {
   Instant min_hold_until_{};
   Instant max_hold_until_ = Instant::max();
   std::int64_t fencing_token_ = 0;
+  std::string previous_token_;
   std::string release_error_;
   std::optional<ReleaseOutcome> release_outcome_;
   std::optional<LossReason> loss_;

@@ -131,7 +131,7 @@ ResolvedOptions::ResolvedOptions(const LockOptions& options, std::size_t node_co
       request_timeout(
           options.request_timeout.value_or(default_request_timeout(options.ttl, node_count))),
       min_validity(options.min_validity.value_or(2 * drift)),
-      cleanup_budget(options.cleanup_budget.value_or(2 * request_timeout)),
+      cleanup_budget(options.cleanup_budget.value_or(std::max(ttl + drift, 2 * request_timeout))),
       durable_nodes(options.durable_nodes.value_or(node_count == 1)),
       repair(options.repair.value_or(node_count > 1)),
       longest_lease(longest_ttl(options) + drift_allowance(options, longest_ttl(options))),

@@ -1,6 +1,7 @@
 #include "lockcore/src/lock/release.h"
 
 #include <algorithm>
+#include <optional>
 #include <string>
 #include <utility>
 
@@ -11,9 +12,13 @@ namespace holdfast {
 
 namespace {
 
-// Limits the pause before a failed release is retried, so that a long request timeout does not keep
-// the waiters from the lock.
-constexpr Duration kMaxRetryPause = std::chrono::milliseconds(125);
+// Returns the pause before a release is retried that has been failing for `elapsed`. It is at most
+// 125 ms at first, so that a long request timeout does not keep the waiters from the lock. It then
+// adds no more than a sixteenth to the length of an outage, and at most a second.
+Duration pause_before_retry(Duration request_timeout, Duration elapsed) {
+  const Duration first = std::min<Duration>(request_timeout / 2, std::chrono::milliseconds(125));
+  return std::clamp<Duration>(elapsed / 16, first, std::chrono::seconds(1));
+}
 
 // Whether a caller waits for the release, as opposed to background cleanup.
 enum class Awaited : std::uint8_t { no, yes };
@@ -33,37 +38,35 @@ Deletion parse_deletion(const CallResult& result, bool first_request) {
   return Deletion::unknown;
 }
 
-// Marks the call as complete when the reply to a timed-out release arrives.
-class LateRelease final : public LateListener {
+// One release request. It marks its call as complete when the reply arrives after the timeout.
+class ReleaseRequest final : public LateListener {
  public:
-  LateRelease(std::shared_ptr<Link> link, std::uint64_t call)
-      : link_(std::move(link)), call_(call) {}
-  void on_late(std::uint32_t /*tag*/, const CallResult& /*result*/) override {
-    link_->end_call(call_);
+  explicit ReleaseRequest(std::shared_ptr<Link> on)
+      : link(std::move(on)), call(link->begin_call()) {}
+  void on_late(std::uint32_t /*tag*/, const CallResult& result) override {
+    link->end_call(call);
+    late_status = result.status;
   }
 
- private:
-  const std::shared_ptr<Link> link_;
-  const std::uint64_t call_;
+  const std::shared_ptr<Link> link;
+  const std::uint64_t call;
+  std::optional<ExecutionStatus> late_status;
 };
 
 // Sends one release request. Uses EVALSHA only for an awaited release whose script has already run
 // on this connection. A release may execute long after its timeout, when it is too late to recover
 // from NOSCRIPT.
-Task<CallResult> send_release(std::shared_ptr<LeaseState> lease, std::size_t node, ScriptCall call,
+Task<CallResult> send_release(std::shared_ptr<LeaseState> lease,
+                              std::shared_ptr<ReleaseRequest> request, ScriptCall call,
                               Instant until, Awaited awaited) {
-  // Copy the pointer, because the lease may switch to another connection during the call.
-  const std::shared_ptr<Link> link = lease->connections().release_link(node);
+  const std::shared_ptr<Link>& link = request->link;
   RedisClient& client = *link->client;
   const bool publishes = call.script == &kPublishingReleaseScript;
   std::uint64_t& seen = publishes ? link->publishing_release_seen : link->release_seen;
   const Replication no_wait;
   WriteResult written;
-  const std::uint64_t call_id = link->begin_call();
   LateReply late;
-  if (lease->options.replicas > 0) {
-    late.listener = std::make_shared<LateRelease>(link, call_id);
-  }
+  late.listener = request;
   // The script may have run on another cluster node, or on a server that is now restarting.
   const bool cached =
       link->has_run(seen) && !lease->context->is_cluster() && !client.is_disconnected();
@@ -75,9 +78,25 @@ Task<CallResult> send_release(std::shared_ptr<LeaseState> lease, std::size_t nod
     written = co_await write(client, std::move(by_source), no_wait, until, std::move(late),
                              DuringDiscovery::send_in_order);
   }
-  if (written.complete) link->end_call(call_id);
+  if (written.complete) link->end_call(request->call);
   if (written.result.answered()) seen = client.generation();
   co_return std::move(written.result);
+}
+
+// Waits until a request that has timed out gets its reply or loses its connection, but not beyond
+// `until`. A copy on the same connection could not arrive any earlier. Does not wait in a Redis
+// Cluster, where the key may have a new master.
+Task<void> await_late_reply(std::shared_ptr<LeaseState> lease,
+                            std::shared_ptr<ReleaseRequest> request, Instant start, Instant until) {
+  Env& env = lease->env();
+  const RedisClient& client = *request->link->client;
+  const std::uint64_t connection = client.generation();
+  while (!request->late_status && !client.is_disconnected() && client.generation() == connection &&
+         !lease->context->is_cluster() && env.now() < until) {
+    const Duration pause = pause_before_retry(lease->resolved.request_timeout, env.now() - start);
+    const Instant next_check = std::min(until, env.now() + pause);
+    co_await Sleep(env, next_check);
+  }
 }
 
 // Keeps the connection open until the release gets its reply, for up to a minute. Redis discards
@@ -97,12 +116,11 @@ Task<void> drain_connection(std::shared_ptr<LeaseState> lease, std::size_t node,
   --pool.draining;
 }
 
-// Delays this client's next acquire of the key. The delay is ten times the window over which woken
-// waiters spread their attempts, which leaves time for their round trip.
-void begin_handoff(const LeaseState& lease, std::size_t node, std::int64_t subscribers) {
-  const Instant now = lease.env().now();
+// Leaves the lock to the waiter that a release has woken. The time is ten times the window over
+// which other waiters spread their attempts, which is enough for its round trip.
+void begin_backoff(const LeaseState& lease) {
   const Duration delay = std::min<Duration>(lease.options.retry, std::chrono::seconds(1)) / 10;
-  lease.context->fairness().add(lease.key, {now, now + delay, node, subscribers});
+  lease.context->fairness().begin(lease.key, lease.env().now(), delay);
 }
 
 // Runs compare-and-delete on one node, and retries after errors until `until`. The caller must have
@@ -112,30 +130,50 @@ Task<Deletion> delete_on_node(std::shared_ptr<LeaseState> lease, std::size_t nod
   Env& env = lease->env();
   ScriptCall call = {&kReleaseScript, {lease->key}, {token}};
   // Cleanup is not published. Otherwise waiters would wake each other with every failure.
-  if (awaited == Awaited::yes && !lease->channel.empty()) {
-    call = {&kPublishingReleaseScript, {lease->key}, {token, lease->channel}};
-    if (lease->context->is_cluster()) call.arguments[2] = "if-subscribed";
+  if (awaited == Awaited::yes && !lease->queue.empty()) {
+    call = {&kPublishingReleaseScript, {lease->key}, {token, lease->queue}};
   }
-  const Duration pause = std::min(lease->resolved.request_timeout / 2, kMaxRetryPause);
+
+  const Instant start = env.now();
+  const Duration timeout = lease->resolved.request_timeout;
+  // Allow one full request even if the process was paused after `until` was computed.
+  until = std::max(until, start + timeout);
   Deletion deletion = Deletion::unknown;
   bool answered = false;
   bool first_request = true;
-  std::shared_ptr<const Link> link;
-  // Allow one full request even if the process was paused after `until` was computed.
-  until = std::max(until, env.now() + lease->resolved.request_timeout);
+  bool is_draining = false;
+  std::shared_ptr<Link> link;
   for (;;) {
     link = lease->connections().release_link(node);
-    CallResult result = co_await send_release(lease, node, call, until, awaited);
+    const auto request = detail::make_pooled<ReleaseRequest>(link);
+    // The connection is suspected of a stall halfway to this deadline.
+    const Instant deadline = std::min(until, env.now() + 2 * timeout);
+    CallResult result = co_await send_release(lease, request, call, deadline, awaited);
     deletion = parse_deletion(result, first_request);
     answered = result.answered();
-    if (result.reply.integer > 1) begin_handoff(*lease, node, result.reply.integer - 1);
+    if (result.reply.integer > 1) begin_backoff(*lease);
     if (answered) break;
+
     lease->set_release_error(lease->context->endpoints()[node].name + ": " + result.reply.text);
     if (result.status == ExecutionStatus::maybe_executed) first_request = false;
-    const Instant again = env.now() + pause;
+    // Longer retries must have a chance to be of use. Otherwise a Redlock node that refuses
+    // everything would get those of all locks that were released within a TTL.
+    if (env.now() >= std::min(until, start + 2 * timeout)) {
+      if (!lease->tokens().may_be_stored(node) || is_permanent_error(result.reply.text)) break;
+      const bool ties_up_link = lease->options.replicas > 0;
+      if (ties_up_link && !std::exchange(is_draining, true)) ++lease->context->pool(node).draining;
+    }
+    if (result.status == ExecutionStatus::maybe_executed && env.now() >= deadline) {
+      co_await await_late_reply(lease, request, start, until);
+      answered = request->late_status == ExecutionStatus::answered;
+      if (answered) break;
+    }
+    const Instant again = env.now() + pause_before_retry(timeout, env.now() - start);
     if (again >= until) break;
     co_await Sleep(env, again);
   }
+
+  if (is_draining) --lease->context->pool(node).draining;
   if (!answered && lease->options.replicas > 0) {
     co_await drain_connection(lease, node, std::move(link));
   }

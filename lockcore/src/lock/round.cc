@@ -38,6 +38,7 @@ void update_script_cache(Link& link, Round::Kind kind, const CallResult& result)
 std::string required_access(const LeaseState& lease) {
   std::string text = " (the lock must be allowed to run scripts on the key '" + lease.key + "'";
   if (!lease.counter_key.empty()) text += " and on its fencing counter '" + lease.counter_key + "'";
+  if (lease.uses_fencing_clock()) text += ", and to call TIME unless fencing_clock is false";
   return text + ")";
 }
 
@@ -59,6 +60,7 @@ Command acquire_all_command(const LeaseStates& leases, std::string_view verb,
   }
   command.add(leases[0]->resolved.ttl_ms);
   for (const auto& one : leases) command.add(one->token().text()).add(one->token().id_prefix());
+  if (leases[0]->uses_fencing_clock()) command.add(kUsesClock);
   return command;
 }
 
@@ -68,7 +70,7 @@ Round::Round(std::shared_ptr<LeaseState> lease, Kind kind, Instant sent)
     : lease_(std::move(lease)),
       kind_(kind),
       plain_set_(kind == Kind::attempt && lease_->token().attempt() == 1 &&
-                 lease_->counter_key.empty()),
+                 lease_->counter_key.empty() && !lease_->is_taken_over()),
       replication_(kind == Kind::attempt ? lease_->resolved.on_acquire
                                          : lease_->resolved.on_renewal),
       sent_(sent),
@@ -84,10 +86,16 @@ ScriptCall Round::script_call(std::string_view renewed) const {
   if (kind_ == Kind::write_back) {
     return {&kRaiseFenceScript, {lease_->key, lease_->counter_key}, {token_, number_text_}};
   }
+  if (lease_->is_taken_over()) {
+    return {&kTakeOverScript,
+            {lease_->key},
+            {token_, lease_->previous_token(), lease_->resolved.ttl_ms}};
+  }
+  const std::string_view clock = lease_->uses_fencing_clock() ? kUsesClock : "";
   const auto id_prefix = std::string_view(token_).substr(0, AttemptToken::kIdDigits + 1);
   return {&kAcquireScript,
           {lease_->key, lease_->counter_key},
-          {token_, id_prefix, lease_->resolved.ttl_ms}};
+          {token_, id_prefix, lease_->resolved.ttl_ms, clock}};
 }
 
 Task<Tally<NodeReply>> Round::broadcast(const std::shared_ptr<Round>& round, Instant until,
@@ -104,7 +112,7 @@ Task<Tally<NodeReply>> Round::broadcast(const std::shared_ptr<Round>& round, Ins
     if (round->should_identify(node)) {
       const std::shared_ptr<Link>& link = lease.link(node);
       const Duration grace =
-          link->is_identified() ? Duration::zero() : lease.resolved.cleanup_budget;
+          link->is_identified() ? Duration::zero() : 2 * lease.resolved.request_timeout;
       lease.env().spawn(
           identify_in_background(lease.context, node, link, round->deadline() + grace), thread);
     }
@@ -171,6 +179,10 @@ Task<Vote<NodeReply>> Round::request_vote(std::shared_ptr<Round> round, std::siz
   if (written_in_time) link.end_call(call_id);
   update_script_cache(link, round->kind_, written.result);
   vote.value = round->parse(std::move(written));
+  if (round->kind_ == Kind::attempt && !wrote_nothing(vote.value)) {
+    lease.tokens().mark_written(node);
+    for (const auto& other : round->batch_) other->tokens().mark_written(node);
+  }
   if (!lease.context->is_cluster()) {
     add_proxy_hint(lease.context->endpoints()[node], link, vote.value.text);
   }

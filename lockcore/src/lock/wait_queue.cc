@@ -13,7 +13,7 @@ struct WaitQueue {
   LockOptions options;  // From attempt_options().
   ClientContext::WaitQueues::iterator entry;
   std::list<Waiter*> waiters;
-  std::optional<ReleaseWatch> releases;  // Created when an attempt first finds the key taken.
+  std::optional<ReleaseWatch> releases;  // Created when the key is first known to be taken.
   AttemptResult head_result;
   OutageWindow outage;
 };
@@ -57,8 +57,8 @@ void Waiter::join(const std::shared_ptr<LeaseState>& lease) {
 
 void Waiter::leave(bool acquired) {
   if (is_queued() && queue_->releases) {
-    if (acquired) queue_->releases->go_to_back();
-    if (queue_->waiters.size() == 1) queue_->releases->end();
+    if (acquired) queue_->releases->end_turn();
+    if (queue_->waiters.size() == 1) queue_->releases->end(lease_);
   }
   unlink();
 }
@@ -117,10 +117,15 @@ Task<void> Waiter::back_off(const AttemptResult& last, std::stop_token stop) {
     }
   }
   std::optional<ReleaseWatch>& releases = queue_->releases;
-  if (!releases && !lease_->channel.empty() && last.taken_key()) releases.emplace(*lease_);
+  if (!releases && !lease_->queue.empty() && last.taken_key()) releases.emplace(*lease_);
+  if (releases) return releases->wait(lease_, Instant::min(), policy_.deadline(), std::move(stop));
   const Instant next = next_attempt_time(lease_->env(), lease_->options, policy_.deadline());
-  if (releases) return releases->wait(lease_, next, std::move(stop));
   return sleep_until(lease_->env(), next, std::move(stop));
+}
+
+Task<void> Waiter::give_way(Instant until, std::stop_token stop) {
+  HOLDFAST_CHECK(is_head() && !queue_->releases);
+  return queue_->releases.emplace(*lease_).wait(lease_, until, policy_.deadline(), std::move(stop));
 }
 
 }  // namespace holdfast

@@ -25,7 +25,7 @@ class Waiter {
   static bool must_queue(const LeaseState& lease);
   // Moves to the end of the queue for the lease's key, unless already in that queue.
   void join(const std::shared_ptr<LeaseState>& lease);
-  // Leaves the queue, if any. The last waiter to leave unsubscribes.
+  // Leaves the queue, if any. The last waiter to leave ends the ReleaseWatch.
   void leave(bool acquired);
   bool is_queued() const noexcept { return queue_ != nullptr; }
   bool is_head() const noexcept;
@@ -38,6 +38,9 @@ class Waiter {
   Task<bool> wait_for_turn(std::stop_token stop);
   // For the head only. Shares its failed attempt with the queue and waits until it should retry.
   Task<void> back_off(const AttemptResult& last, std::stop_token stop);
+  // For the head of a new queue only. Waits like back_off(), but without an attempt first, because
+  // this client has just woken another. Leaves a free lock to that client until `until`.
+  Task<void> give_way(Instant until, std::stop_token stop);
 
  private:
   void unlink();

@@ -64,6 +64,53 @@ Task<bool> renew(std::shared_ptr<LeaseState> lease, Instant give_up) {
   co_return true;
 }
 
+bool has_host_name(const LeaseState& lease) {
+  for (std::size_t node = 0; node < lease.node_count(); ++node) {
+    if (lease.link(node)->client->has_host_name()) return true;
+  }
+  return false;
+}
+
+// Returns true if the lease has no connection to a node that holds its key. An idle connection does
+// not reconnect by itself.
+bool is_cut_off(const LeaseState& lease) {
+  for (std::size_t node = 0; node < lease.node_count(); ++node) {
+    if (lease.votes().has_confirmed(node) && lease.link(node)->client->is_disconnected())
+      return true;
+  }
+  return false;
+}
+
+// Asks the nodes whether they still have the key, without renewing it. That can end the lease.
+// Returns false if a node did not reply.
+Task<bool> verify_key(std::shared_ptr<LeaseState> lease) {
+  Env& env = lease->env();
+  const Command query = as_eval({&kHolderScript, {lease->key}});
+  const LateReply ignore_late;
+  const Replication no_wait;
+  bool is_complete = true;
+  for (std::size_t node = 0; node < lease->node_count() && lease->check_valid(); ++node) {
+    if (!lease->votes().has_confirmed(node)) continue;
+    const std::shared_ptr<Link> link = lease->link(node);
+    const Instant deadline = std::min({lease->valid_until(), lease->max_hold_until(),
+                                       env.now() + lease->resolved.request_timeout});
+    const std::uint64_t call_id = link->begin_call();
+    const WriteResult written =
+        co_await write(*link->client, query, no_wait, deadline, ignore_late);
+    if (written.complete) link->end_call(call_id);
+
+    const std::vector<Reply>& holder = written.result.reply.elements;
+    if (!written.result.answered()) {
+      is_complete = false;
+    } else if (holder.empty() || holder[0].text != lease->tokens().at(node)) {
+      const Instant before = lease->valid_until();
+      lease->deny(node, !holder.empty(), lease->votes().round(), env.now());
+      lease->emit_if_validity_moved(before, node, env.now());
+    }
+  }
+  co_return is_complete;
+}
+
 // Ends the lease when the watchdog's frame is destroyed. It is passed as a parameter so that this
 // also works if the coroutine never started.
 struct WatchdogGuard {
@@ -84,6 +131,9 @@ Task<void> watchdog_loop(WatchdogGuard guard) {
   Instant next = lease->next_renewal();
   RenewalQueue& queue = lease->context->early_renewals();
   std::optional<RenewalQueue::Ticket> early;  // Set after a reconnect. It never delays `next`.
+  // A lease without renewals has to ask for its key if a host name may have led to another server.
+  const bool verifies = !renews && has_host_name(*lease);
+  Instant next_check = Instant::max();
   while (lease->check_valid()) {
     const Instant now = env.now();
     const Instant give_up = lease->max_hold_until();
@@ -93,6 +143,9 @@ Task<void> watchdog_loop(WatchdogGuard guard) {
       if (queue.is_idle()) lease->context->notify_leases();
       early.emplace(queue, lease->valid_until(), lease->changed());
     }
+    if (verifies && lease->consume_reconnects()) next_check = now;
+    if (verifies && is_cut_off(*lease))
+      next_check = std::min(next_check, now + resolved.poll_interval);
     // A renewal serves only the extend() calls that were made before it started.
     const std::uint64_t ticket = lease->extends().requested;
     const bool requested = ticket != lease->extends().completed;
@@ -118,11 +171,15 @@ Task<void> watchdog_loop(WatchdogGuard guard) {
         lease->extends().succeeded = renewed;
         lease->changed().notify();
       }
+    } else if (now >= next_check) {
+      const bool is_verified = co_await verify_key(lease);
+      next_check = is_verified ? Instant::max() : now + resolved.renew_retry;
     } else if (!renews && lease->server_changed()) {
       lease->revoke_stale_votes(now);
     } else {
       Instant wake = std::min(lease->valid_until(), give_up);
       if (renews) wake = std::min({wake, next, now + resolved.poll_interval});
+      if (verifies) wake = std::min(wake, now + resolved.poll_interval);
       co_await Wait(lease->changed(), wake);
     }
   }

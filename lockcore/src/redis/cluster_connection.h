@@ -36,6 +36,9 @@ class ClusterConnection final : public RedisClient {
   bool is_disconnected() const noexcept override {
     return clients_.empty() || clients_[selected_]->is_disconnected();
   }
+  bool has_host_name() const noexcept override {
+    return !clients_.empty() && clients_[selected_]->has_host_name();
+  }
   void close() noexcept override;
   void rediscover_master() override;
   ClusterConnection* as_cluster() noexcept override { return this; }

@@ -16,20 +16,47 @@ namespace holdfast {
   "if held and held.err then\n" \
   "  held = held.err:find('^WRONGTYPE') and '' or redis.call('GET', KEYS[" index "])\n" \
   "end"
+
+// Lua that defines next_token(), which raises a fencing counter by one, or to the server's time.
+#define HOLDFAST_NEXT_TOKEN \
+  "local function next_token(counter, uses_clock)\n" \
+  "  local token = redis.call('INCR', counter)\n" \
+  "  if not uses_clock then return token end\n" \
+  "  local time = redis.call('TIME')\n" \
+  "  local now = time[1] .. string.format('%06d', time[2])\n" \
+  "  if token >= tonumber(now) then return token end\n" \
+  "  redis.call('SET', counter, now)\n" \
+  "  return tonumber(now)\n" \
+  "end\n"
+
+// Lua that is true if a waiter that has died or given up has left this channel. PUBLISH would also
+// count the subscribers of patterns.
+#define HOLDFAST_IS_GONE(channel) "redis.pcall('PUBSUB', 'NUMSUB', " channel ")[2] == 0"
+
+// Lua that wakes the first live waiter in `queue`, and returns 2 if there was one, or else 1.
+#define HOLDFAST_WAKE_NEXT(queue) \
+  "while true do\n" \
+  "  local waiter = redis.pcall('LPOP', " queue ")\n" \
+  "  if type(waiter) ~= 'string' then return 1 end\n" \
+  "  if not (" HOLDFAST_IS_GONE("waiter") ") then\n" \
+  "    redis.pcall('PUBLISH', waiter, '')\n" \
+  "    return 2\n" \
+  "  end\n" \
+  "end"
 // clang-format on
 
-const Script kAcquireScript = {HOLDFAST_READ_LOCK("1") R"lua(
+const Script kAcquireScript = {HOLDFAST_NEXT_TOKEN HOLDFAST_READ_LOCK("1") R"lua(
 if held then
   local id = ARGV[2]
   if string.sub(held, 1, #id) ~= id then return 0 end
   if tonumber(string.sub(held, #id + 1)) >= tonumber(string.sub(ARGV[1], #id + 1)) then return 0 end
 end
 local fence = 1
-if KEYS[2] then fence = redis.call('INCR', KEYS[2]) end
+if KEYS[2] then fence = next_token(KEYS[2], ARGV[4]) end
 redis.call('SET', KEYS[1], ARGV[1], 'PX', ARGV[3])
 return fence
 )lua",
-                               "cbf4cfd1865e054cf2a2879340b154cc14a71c58"};
+                               "527bfc5c697684e6fbe34ea31c5a745540037993"};
 
 const Script kExtendScript = {HOLDFAST_READ_LOCK("1") R"lua(
 if held == ARGV[1] then return redis.call('PEXPIRE', KEYS[1], ARGV[2]) end
@@ -51,13 +78,45 @@ return 0
 const Script kPublishingReleaseScript = {HOLDFAST_READ_LOCK("1") R"lua(
 if held ~= ARGV[1] then return held and held:sub(1, 32) ~= ARGV[1]:sub(1, 32) and -1 or 0 end
 redis.call('DEL', KEYS[1])
-local waiters = tonumber(redis.pcall('PUBSUB', 'NUMSUB', ARGV[2])[2])
-if waiters ~= 0 or not ARGV[3] then
-  redis.pcall('PUBLISH', ARGV[2], waiters ~= 0 and waiters or '')
+)lua" HOLDFAST_WAKE_NEXT("ARGV[2]"),
+                                         "3c223fc10d773892f229637559d5a59e9a8d82f4"};
+
+const Script kDequeueScript = {
+    R"lua(if redis.pcall('LREM', ARGV[1], 1, ARGV[2]) == 1 then return 0 end
+if redis.call('PTTL', KEYS[1]) ~= -2 then return 0 end
+)lua" HOLDFAST_WAKE_NEXT("ARGV[1]"),
+    "c6499ebf77ed580fc80cdcdd6600f06b34fa5e03"};
+
+// The queue expires an hour after it was created, so that nothing stays for ever if all its waiters
+// die. Those that are alive then join a new one at their next attempt.
+const Script kEnqueueScript = {R"lua(local ttl, queue = redis.call('PTTL', KEYS[1]), ARGV[1]
+local ahead = redis.pcall('LPOS', queue, ARGV[2])
+if type(ahead) == 'number' and ARGV[3] == 'back' then
+  ahead = type(redis.pcall('LREM', queue, 1, ARGV[2])) ~= 'number' and ahead
 end
-return 1 + (waiters or 0)
+if not ahead then
+  ahead = redis.pcall(ARGV[3] == 'front' and 'LPUSH' or 'RPUSH', queue, ARGV[2])
+  if ahead == 1 then redis.call('PEXPIRE', queue, 3600000) end
+  if type(ahead) == 'number' then ahead = ARGV[3] == 'front' and 0 or ahead - 1 end
+end
+if type(ahead) == 'table' then return {ttl, 0, ahead.err} end
+while ahead > 0 and )lua" HOLDFAST_IS_GONE("redis.call('LINDEX', queue, 0)") R"lua( do
+  redis.call('LPOP', queue)
+  ahead = ahead - 1
+end
+return {ttl, ahead}
 )lua",
-                                         "1abba49aef2ad8ed4aefebaf8c36e978e62a0fdb"};
+                               "1f16a28c4626fcd4989346c949252166afc788bc"};
+
+const Script kTakeOverScript = {HOLDFAST_READ_LOCK("1") R"lua(
+local function attempt(token) return tonumber(token:sub(34)) or 0 end
+local is_same_call = held and held:sub(1, 33) == ARGV[2]:sub(1, 33)
+local is_senders = is_same_call and attempt(held) >= attempt(ARGV[2])
+if not is_senders and held ~= ARGV[1] then return 0 end
+redis.call('SET', KEYS[1], ARGV[1], 'PX', ARGV[3])
+return 1
+)lua",
+                                "a581530cf5a0e66212e25d9b3e2a6e35b2a09e99"};
 
 const Script kRaiseFenceScript = {HOLDFAST_READ_LOCK("1") R"lua(
 if held ~= ARGV[1] then return held and -1 or 0 end
@@ -69,7 +128,8 @@ return number
 )lua",
                                   "39e38d154046e97de02a571c54bd8153270f8898"};
 
-const Script kAcquireAllScript = {R"lua(local count = (#ARGV - 1) / 2
+const Script kAcquireAllScript = {HOLDFAST_NEXT_TOKEN
+                                  R"lua(local count = math.floor((#ARGV - 1) / 2)
 for i = 1, count do
 )lua" HOLDFAST_READ_LOCK("i") R"lua(
   if held then
@@ -82,12 +142,12 @@ end
 local fences = {}
 for i = 1, count do
   fences[i] = 1
-  if KEYS[count + i] then fences[i] = redis.call('INCR', KEYS[count + i]) end
+  if KEYS[count + i] then fences[i] = next_token(KEYS[count + i], ARGV[2 * count + 2]) end
   redis.call('SET', KEYS[i], ARGV[2 * i], 'PX', ARGV[1])
 end
 return fences
 )lua",
-                                  "4f21c1fe3b64ec69f0c2b7a63cde4c237bb99b0d"};
+                                  "b3b6e3a3c0de54ff8a0a29786ea72203b0160494"};
 
 const Script kHolderScript = {HOLDFAST_READ_LOCK("1") R"lua(
 return held and {held, redis.call('PTTL', KEYS[1])} or {}
@@ -95,9 +155,12 @@ return held and {held, redis.call('PTTL', KEYS[1])} or {}
                               "26a1718e232f8e07f39d9976bf562b9c0a7f0a1b"};
 
 #undef HOLDFAST_READ_LOCK
+#undef HOLDFAST_NEXT_TOKEN
+#undef HOLDFAST_IS_GONE
+#undef HOLDFAST_WAKE_NEXT
 
 std::string fence_key(std::string_view key) { return name_in_same_slot(key, ":fence"); }
-std::string release_channel(std::string_view key) { return name_in_same_slot(key, ":released"); }
+std::string queue_key(std::string_view key) { return name_in_same_slot(key, ":waiters"); }
 
 namespace {
 

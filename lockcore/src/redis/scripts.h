@@ -20,10 +20,19 @@ struct Script {
 // Every script treats a lock key that is not a string as one that holds another token.
 
 // Sets the lock key if it is missing or holds an earlier attempt of the same id. Returns 1, or the
-// incremented fencing counter if one is given. Returns 0 if the key holds any other token. INCR
-// runs before SET because scripts do not roll back, and an unused number is harmless.
-// KEYS: lock, optional fencing counter. ARGV: token "id:n", "id:", TTL in ms.
+// raised fencing counter if one is given. Returns 0 if the key holds any other token. The counter
+// is raised first because scripts do not roll back, and an unused number is harmless.
+// KEYS: lock, optional fencing counter. ARGV: token "id:n", "id:", TTL in ms, optional kUsesClock.
 extern const Script kAcquireScript;
+// The argument that raises a fencing counter to at least the server's time in microseconds.
+inline constexpr std::string_view kUsesClock = "clock";
+
+// Replaces the previous owner's token, and resets the TTL. Returns 1 on success, also if it runs
+// twice, and 0 if the key is missing or holds another token. A later attempt number of that owner
+// comes from a repair, and counts. An earlier one does not: a delayed attempt can set the key after
+// the receiver has released it.
+// KEYS: lock. ARGV: token, the previous owner's token, TTL in ms.
+extern const Script kTakeOverScript;
 
 // Resets the TTL if the key holds the token. Returns 1 on success, 0 if the key is missing, and -1
 // if it holds another token.
@@ -34,11 +43,25 @@ extern const Script kExtendScript;
 // KEYS: lock. ARGV: token.
 extern const Script kReleaseScript;
 
-// Like kReleaseScript, but also publishes on the channel ARGV[2]. The message is the number of
-// subscribers (not counting patterns) if there are any, and the result is 1 plus that number. The
-// key is deleted even if PUBLISH is denied. With an ARGV[3], it publishes only if this server has a
-// subscriber, because Redis Cluster broadcasts every message to all nodes.
+// A lock's queue is a list of pub/sub channels, one for each waiting client. It is only a hint:
+// whoever finds the lock free may take it, and the scripts work without it if an ACL denies it.
+// They get its name in ARGV, because Redis Cluster refuses a script during a migration if only some
+// of its KEYS exist.
+
+// Like kReleaseScript, but also removes the first live waiter from the queue and wakes it. Returns
+// 2 instead of 1 if there was one.
+// KEYS: lock. ARGV: token, queue.
 extern const Script kPublishingReleaseScript;
+
+// Removes a waiter from the queue. If a release has done that already, and the lock is still free,
+// wakes the next waiter instead.
+// KEYS: lock. ARGV: queue, the waiter's channel.
+extern const Script kDequeueScript;
+
+// Adds a waiter to the queue. One that is there already keeps its place, except with "back".
+// Returns the lock's PTTL, the number of waiters ahead, and the error text if the queue cannot be
+// used. KEYS: lock. ARGV: queue, the waiter's channel, and "front", "back" or "stay".
+extern const Script kEnqueueScript;
 
 // Raises the fencing counter to at least `number` if the key holds the token. Returns the counter,
 // 0 if the key is missing, or -1 if it holds another token.
@@ -47,7 +70,8 @@ extern const Script kRaiseFenceScript;
 
 // Applies kAcquireScript to all locks or to none. Returns an array with one result per lock, or the
 // 1-based index of the first lock that is taken.
-// KEYS: the locks, then optionally their counters. ARGV: TTL in ms, then "id:n" and "id:" per lock.
+// KEYS: the locks, then optionally their counters. ARGV: TTL in ms, then "id:n" and "id:" per lock,
+// then optionally kUsesClock.
 extern const Script kAcquireAllScript;
 
 // Returns the key's value and its PTTL, or an empty array if the key is missing. The value of a key
@@ -58,14 +82,14 @@ extern const Script kHolderScript;
 // Returns the name of a lock's fencing counter, such as "key:fence{key}". See name_in_same_slot().
 std::string fence_key(std::string_view key);
 
-// Returns the channel for a lock's releases. It is named like fence_key(), but with ":released".
-std::string release_channel(std::string_view key);
+// Returns the name of a lock's queue. It is named like fence_key(), but with ":waiters".
+std::string queue_key(std::string_view key);
 
 // A script invocation. Empty keys and arguments are omitted. The strings must outlive the call.
 struct ScriptCall {
   const Script* script = nullptr;
   std::array<std::string_view, 2> keys = {};
-  std::array<std::string_view, 3> arguments = {};
+  std::array<std::string_view, 4> arguments = {};
 };
 Command as_evalsha(const ScriptCall& call);
 Command as_eval(const ScriptCall& call);

@@ -15,6 +15,12 @@ constexpr Duration kMaxReconnectDelay = 250ms;
 constexpr Duration kConnectTimeout = 2s;  // Applies to connecting, and again to the handshake.
 constexpr Duration kReplicaReconnectInterval = 1s;
 constexpr Duration kIdleAfter = 60s;
+// A name that has moved is noticed within 7 s, well before a lease with the default TTL ends. A
+// name server that rotates through its addresses returns to ours within kMaxAbsences answers. If it
+// does not, the mistake costs one reconnect.
+constexpr Duration kLookupInterval = 5s;
+constexpr Duration kRecheckInterval = 250ms;
+constexpr int kMaxAbsences = 8;
 constexpr Duration kRetiredLifetime = 60s;
 constexpr std::size_t kMaxRetired = 4;
 // Limits the commands buffered for a hung server. Retries would otherwise exhaust memory.
@@ -145,20 +151,32 @@ void ServerConnection::establish() {
   socket_->since = env_.now();
   ++generation_;
   last_error_.clear();
+  has_host_name_ = endpoint_.follows_name && !socket_->transport->resolved_address().empty();
+  if (has_host_name_) socket_->set_timer(env_.now() + kLookupInterval);
   send_queued();
   if (listener_ != nullptr) listener_->connected();
 }
 
 void ServerConnection::on_socket_timer(Socket& socket) {
   if (socket.state == Socket::State::verified) return replace_socket();
+  if (socket.state == Socket::State::up) {
+    const std::shared_ptr<Transport> transport =
+        socket.transport;  // The answer may drop the socket.
+    return transport->look_up_again();
+  }
   // Do not time out a name lookup, which takes five seconds if the first name server is down.
-  if (socket.transport->is_resolving()) return socket.set_timer(env_.now() + kConnectTimeout);
+  const bool is_connecting = socket.state == Socket::State::connecting;
+  if (is_connecting && socket.transport->is_resolving())
+    return socket.set_timer(env_.now() + kConnectTimeout);
   drop(socket, socket.pending_step());
 }
 
 // Destroys the socket. If it is the current one, fails its requests and reconnects.
 void ServerConnection::drop(Socket& socket, const std::string& why) {
   const auto self = shared_from_this();  // A listener or the socket may hold the last reference.
+  const std::string address = socket.transport->resolved_address();
+  const bool is_bad_address = socket.state == Socket::State::connecting && !address.empty();
+  if (is_bad_address) failed_addresses_.push_back(address);
   if (&socket == candidate_.get()) return candidate_.reset();
   if (&socket != socket_.get()) {
     std::erase_if(retired_, [&socket](const auto& one) { return one.get() == &socket; });
@@ -167,9 +185,13 @@ void ServerConnection::drop(Socket& socket, const std::string& why) {
   const Instant now = env_.now();
   // Keep the back-off if the socket did not last: a server at maxclients accepts, then closes.
   if (is_up() && now - socket.since > kMaxReconnectDelay) backoff_ = {};
-  next_connect_ = now + backoff_;
-  backoff_ = std::clamp(2 * backoff_, kMinReconnectDelay, kMaxReconnectDelay);
-  last_error_ = why;
+  if (!is_bad_address || !has_other_address_) {
+    next_connect_ = now + backoff_;
+    backoff_ = std::clamp(2 * backoff_, kMinReconnectDelay, kMaxReconnectDelay);
+  }
+  // Report the preferred address. The others may be of a family that this host cannot reach.
+  const bool is_fallback = is_bad_address && failed_addresses_.size() > 1 && !last_error_.empty();
+  if (!is_fallback) last_error_ = why;
   const std::size_t unwritten = socket.transport->unwritten();
   socket_ = candidate_ = nullptr;
   if (!sent_.empty()) fail_all(sent_, unwritten, "connection lost: " + last_error_);
@@ -194,6 +216,33 @@ void ServerConnection::shut_down() noexcept {
   const auto self = shared_from_this();
   close();
   retired_.clear();
+}
+
+// -- Following a host name
+
+// Prefers the first address that has not failed. Once all have, it starts again.
+std::size_t ServerConnection::choose_address(std::span<const std::string> addresses) {
+  const auto is_untried = [this](const std::string& address) {
+    return std::ranges::count(failed_addresses_, address) == 0;
+  };
+  if (std::ranges::none_of(addresses, is_untried)) failed_addresses_.clear();
+  has_other_address_ = std::ranges::count_if(addresses, is_untried) > 1;
+  return static_cast<std::size_t>(std::ranges::find_if(addresses, is_untried) - addresses.begin());
+}
+
+void ServerConnection::on_lookup(Socket& socket, std::span<const std::string> addresses) {
+  if (&socket != socket_.get()) return;
+  // A failed lookup is no reason to leave a server that works.
+  const bool is_absent = !addresses.empty() &&
+                         std::ranges::count(addresses, socket.transport->resolved_address()) == 0;
+  socket.absences = is_absent ? socket.absences + 1 : 0;
+  if (socket.absences < kMaxAbsences) {
+    return socket.set_timer(env_.now() + (is_absent ? kRecheckInterval : kLookupInterval));
+  }
+
+  const auto self = shared_from_this();
+  drop(socket, "the host name has moved to another address");
+  connect();  // Even an idle connection may carry a lease, whose key the new server must have.
 }
 
 // -- Replacing a stalled socket

@@ -9,6 +9,9 @@
 // - Its replies are ignored, because they are out of order and may come from another server.
 // - Later releases are repeated on it, so that a late acquire is followed by its release.
 // - The lock never reuses a token that it has released (see attempt_token.h).
+//
+// An open socket gets no sign if its host name moves to another server. The connection therefore
+// looks the name up from time to time, and reconnects if its address stays absent from the answers.
 #pragma once
 
 #include <cstddef>
@@ -45,6 +48,7 @@ class ServerConnection final : public RedisClient,
   std::uint64_t generation() const noexcept override { return generation_; }
   bool is_unresponsive() const noexcept override { return unresponsive_; }
   bool is_disconnected() const noexcept override { return !is_up(); }
+  bool has_host_name() const noexcept override { return has_host_name_; }
   // Leaves each replaced socket open until a minute after its replacement, even if the last user is
   // gone. Redis would otherwise execute a late acquire on that socket, but discard the release that
   // is queued behind its WAIT.
@@ -65,6 +69,12 @@ class ServerConnection final : public RedisClient,
     void ready() override { owner.begin_handshake(*this); }
     void received(Reply&& reply) override { owner.on_reply(*this, std::move(reply)); }
     void broken(const std::string& why) override { owner.drop(*this, why); }
+    std::size_t choose_address(std::span<const std::string> addresses) override {
+      return owner.choose_address(addresses);
+    }
+    void looked_up(std::span<const std::string> addresses) override {
+      owner.on_lookup(*this, addresses);
+    }
     void send(std::span<Command> commands);
     void set_timer(Instant at);
     const char* pending_step() const;
@@ -72,10 +82,11 @@ class ServerConnection final : public RedisClient,
     ServerConnection& owner;
     std::shared_ptr<ServerConnection> keep_alive;  // Set once the socket is retired.
     const std::shared_ptr<Transport> transport;
-    Timer timer;  // Ends the current state. Not armed while the socket is up.
+    Timer timer;  // Ends the current state or, while the socket is up, starts the next lookup.
     State state = State::connecting;
     Instant since;  // When the socket was opened or, once it is up, established.
     std::size_t unanswered = 0;
+    int absences = 0;         // How many lookups in a row lacked the socket's address.
     bool subscribed = false;  // Unsolicited replies are pub/sub messages.
   };
   // An exchange that is queued or awaits replies. After a timeout, it keeps its place in the order.
@@ -97,6 +108,9 @@ class ServerConnection final : public RedisClient,
   void establish();
   void on_socket_timer(Socket& socket);
   void drop(Socket& socket, const std::string& why);
+
+  std::size_t choose_address(std::span<const std::string> addresses);
+  void on_lookup(Socket& socket, std::span<const std::string> addresses);
 
   void suspect_stall(Instant replace_at);
   void replace_socket();
@@ -128,6 +142,10 @@ class ServerConnection final : public RedisClient,
   bool closed_ = false;
   std::string last_error_;
   Instant last_call_ = Instant::min();
+
+  bool has_host_name_ = false;
+  std::vector<std::string> failed_addresses_;  // Those of the host name that did not accept.
+  bool has_other_address_ = false;             // The latest socket had an untried alternative.
 
   Timer reconnect_;
   Instant next_connect_ = Instant::min();

@@ -10,12 +10,25 @@ Subscription::Subscription(std::shared_ptr<Subscriber> node, std::string channel
 }
 
 Subscription::~Subscription() {
-  if (node_ != nullptr) node_->leave(*this);
+  if (node_ != nullptr) node_->forget(*this);
 }
 
 void Subscription::end() {
-  const auto node = std::exchange(node_, nullptr);
-  if (node != nullptr && node->leave(*this)) node->send("UNSUBSCRIBE", channel_);
+  if (const auto node = std::exchange(node_, nullptr)) node->end(*this);
+}
+
+Subscription::Turn Subscription::turn() const { return node_->channels_.at(channel_).turn; }
+void Subscription::end_turn() { node_->channels_.at(channel_).turn = Turn::over; }
+
+bool Subscription::is_last_with_place() const {
+  const Subscriber::Channel& channel = node_->channels_.at(channel_);
+  return channel.waiters.size() == 1 && (channel.may_be_queued || channel.turn == Turn::now);
+}
+
+void Subscription::mark_queued() {
+  Subscriber::Channel& channel = node_->channels_.at(channel_);
+  channel.turn = Turn::waiting;
+  channel.may_be_queued = true;
 }
 
 Subscriber::Subscriber(std::shared_ptr<RedisClient> connection)
@@ -28,19 +41,35 @@ void Subscriber::send(std::string_view verb, std::string_view channel) {
 }
 
 void Subscriber::join(Subscription& waiter) {
-  Channel& channel = channels_[waiter.channel_];
-  channel.waiters.push_back(&waiter);
-  // On an active channel, the new waiter may have missed a release since its last attempt.
-  waiter.notified_ = channel.confirmed;
-  if (channel.waiters.size() == 1) send("SUBSCRIBE", waiter.channel_);
+  const auto [channel, is_new] = channels_.try_emplace(waiter.channel_);
+  channel->second.waiters.push_back(&waiter);
+  std::erase(idle_, waiter.channel_);
+  if (is_new) send("SUBSCRIBE", waiter.channel_);
 }
 
-bool Subscriber::leave(Subscription& waiter) noexcept {
+void Subscriber::end(Subscription& waiter) {
+  // A client contends for few locks at a time. Any further one costs two more commands per wait.
+  constexpr std::size_t kMaxIdle = 16;
+  Channel& channel = channels_.at(waiter.channel_);
+  std::erase(channel.waiters, &waiter);
+  if (!channel.waiters.empty()) return;
+
+  channel.turn = Subscription::Turn::over;
+  std::string unused = waiter.channel_;
+  if (channel.confirmed && !channel.may_be_queued) {
+    idle_.push_back(std::move(unused));
+    if (idle_.size() <= kMaxIdle) return;
+    unused = std::move(idle_.front());
+    idle_.pop_front();
+  }
+  channels_.erase(unused);
+  send("UNSUBSCRIBE", unused);
+}
+
+void Subscriber::forget(Subscription& waiter) noexcept {
   const auto channel = channels_.find(waiter.channel_);
   std::erase(channel->second.waiters, &waiter);
-  if (!channel->second.waiters.empty()) return false;
-  channels_.erase(channel);
-  return true;
+  if (channel->second.waiters.empty()) channels_.erase(channel);
 }
 
 void Subscriber::connected() {
@@ -48,11 +77,12 @@ void Subscriber::connected() {
 }
 
 bool Subscriber::disconnected() {
+  for (const std::string& name : std::exchange(idle_, {})) channels_.erase(name);
   for (auto& [name, channel] : channels_) channel.confirmed = false;
   return !channels_.empty();
 }
 
-// A confirmation also wakes the waiters, because they missed any release published before it.
+// A confirmation also wakes the waiters, because a release before it has skipped them.
 void Subscriber::pushed(const Reply& message) {
   if (message.elements.size() < 3) return;
   const std::string& kind = message.elements[0].text;
@@ -61,11 +91,11 @@ void Subscriber::pushed(const Reply& message) {
   const auto channel = channels_.find(message.elements[1].text);
   if (channel == channels_.end()) return;  // The last waiter has already left.
   if (confirmation) channel->second.confirmed = true;
+  if (!confirmation) {
+    channel->second.may_be_queued = false;
+    if (!channel->second.waiters.empty()) channel->second.turn = Subscription::Turn::now;
+  }
   for (Subscription* waiter : channel->second.waiters) {
-    if (!confirmation) {
-      waiter->message_ = message.elements[2].text;
-      ++waiter->message_count_;
-    }
     waiter->notified_ = true;
     waiter->changed_.notify();
   }

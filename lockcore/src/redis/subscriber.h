@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstdint>
+#include <deque>
 #include <functional>
 #include <map>
 #include <memory>
@@ -27,19 +28,27 @@ class Subscription {
   // Sends nothing, because it also runs in a simulated crash. Call end() to unsubscribe.
   ~Subscription();
 
-  // Ends the subscription. Sends UNSUBSCRIBE if it was the last one for the channel.
+  // Ends the subscription. The last one for a channel sends UNSUBSCRIBE if the channel may be in a
+  // lock's queue, so that releases skip it. Otherwise the channel stays ready for the next wait.
   void end();
   const std::shared_ptr<Subscriber>& subscriber() const noexcept { return node_; }
   // Returns true if a message or a SUBSCRIBE confirmation has arrived since clear().
   bool notified() const noexcept { return notified_; }
-  void clear() noexcept {
-    notified_ = false;
-    message_.clear();
-  }
-  // Returns the latest message since clear(), or "".
-  const std::string& message() const noexcept { return message_; }
-  // Returns how many messages the subscription has received in all.
-  std::uint64_t message_count() const noexcept { return message_count_; }
+  void clear() noexcept { notified_ = false; }
+
+  // The subscriptions of a channel share one place in a lock's queue.
+  enum class Turn : std::uint8_t {
+    over,     // The client has had its turn, or has not waited yet.
+    waiting,  // It has joined the queue.
+    now,      // A message has taken it out of the queue.
+  };
+  Turn turn() const;
+  bool has_turn() const { return turn() == Turn::now; }
+  // Returns true if the end of this subscription would leave a place in the queue, or a turn,
+  // unused.
+  bool is_last_with_place() const;
+  void mark_queued();
+  void end_turn();
 
  private:
   friend class Subscriber;
@@ -47,8 +56,6 @@ class Subscription {
   std::string channel_;
   Signal& changed_;
   bool notified_ = false;
-  std::string message_;
-  std::uint64_t message_count_ = 0;
 };
 
 class Subscriber final : public PushListener {
@@ -67,13 +74,17 @@ class Subscriber final : public PushListener {
   struct Channel {
     std::vector<Subscription*> waiters = {};
     bool confirmed = false;  // SUBSCRIBE was confirmed on the current connection.
+    bool may_be_queued = true;
+    Subscription::Turn turn = Subscription::Turn::over;
   };
   void join(Subscription& waiter);
-  bool leave(Subscription& waiter) noexcept;  // Returns true if the channel is now unused.
+  void end(Subscription& waiter);
+  void forget(Subscription& waiter) noexcept;
   void send(std::string_view verb, std::string_view channel);
 
   std::shared_ptr<RedisClient> connection_;
-  std::map<std::string, Channel, std::less<>> channels_;  // Only channels that have waiters.
+  std::map<std::string, Channel, std::less<>> channels_;
+  std::deque<std::string> idle_;  // The channels that have no waiters, oldest first.
 };
 
 }  // namespace holdfast

@@ -22,6 +22,11 @@ class TransportListener {
   virtual void received(Reply&& reply) = 0;
   // Called when connecting has failed, or the server or the network has closed the transport.
   virtual void broken(const std::string& why) = 0;
+  // Returns the index of the address to connect to, if the host name has several.
+  virtual std::size_t choose_address(std::span<const std::string> /*addresses*/) { return 0; }
+  // Receives the answer to Transport::look_up_again(), which is empty if the lookup failed. This
+  // one may be called from inside that call.
+  virtual void looked_up(std::span<const std::string> /*addresses*/) {}
 
  protected:
   ~TransportListener() = default;
@@ -42,6 +47,10 @@ class Transport {
   virtual bool is_resolving() const noexcept { return false; }
   // Returns the credentials that replace those of the Endpoint, or null. Requires ready().
   virtual const Credentials* credentials() const noexcept { return nullptr; }
+  // Returns the address that the host name gave, or "" if no name was looked up.
+  virtual std::string resolved_address() const { return {}; }
+  // Looks up the host name, and calls TransportListener::looked_up(). Requires resolved_address().
+  virtual void look_up_again() {}
   // Describes what delays ready(), for error messages.
   virtual const char* pending_step() const noexcept { return "connection timed out"; }
 };

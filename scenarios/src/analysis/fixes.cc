@@ -311,6 +311,33 @@ std::string_view usual_fix(report::Excuse limit) {
   return limit == eviction || limit == abandoned_key ? "" : "fencing";
 }
 
+// Returns the remedy for harm after a host name has moved, which no option of the lock or the
+// servers prevents, or "".
+std::string advice_for_moved_name(const history::History& history, const check::Finding& finding) {
+  bool has_moved = false;
+  std::set<history::NodeId> masters;  // Of the name's group: the running ones.
+  for (const history::Event& e : history.events) {
+    if (e.is(Kind::master_changed) && e.keeps_connections()) masters.insert(e.address());
+  }
+  for (const history::Event& e : history.events) {
+    if (e.at > finding.harmed_at()) break;
+    if (e.is(Kind::master_changed) && e.keeps_connections()) has_moved = true;
+    if (e.is(Kind::node_promoted)) masters.insert(e.node);
+    if (e.is(Kind::node_crashed, Kind::node_demoted)) masters.erase(e.node);
+  }
+
+  if (has_moved && finding.is(report::Excuse::unreachable) && masters.size() == 1) {
+    return "The host name had moved to a new master. Make sure that the client reconnects, and "
+           "looks the name up again, when its server is down or answers READONLY.";
+  }
+  if (has_moved && finding.is(report::Excuse::failover) && masters.size() > 1) {
+    return "The old master still took writes after the host name had moved. Stop or demote it "
+           "before "
+           "the name moves, and make the resource check fencing tokens.";
+  }
+  return "";
+}
+
 bool works(const report::TestedFix& fix) { return fix.outcome <= FixOutcome::protects_data; }
 
 // Adds the options that the driver of the scenario's lock proposes.
@@ -565,7 +592,8 @@ class FixTrial {
     const bool loses_counter = diagnosis_.is(restart, eviction) ||
                                (diagnosis_.is(failover) && fixed.lock.options.replicas == 0);
     if (loses_counter && adds_fencing(fixed)) {
-      return {FixOutcome::inconclusive, "the same fault can set back the counter of the tokens"};
+      return {FixOutcome::inconclusive,
+              "the same fault loses the counter, so the tokens depend on the servers' clocks"};
     }
 
     auto variants = shifted_faults(fixed);
@@ -763,6 +791,10 @@ void advise(const Scenario& scenario, const std::vector<report::TestedFix>& fixe
   if (finding.is(report::Excuse::server_clock) &&
       std::ranges::count(run.history.events, Kind::clock_stepped, &history::Event::kind) == 0) {
     remedy = "Monitor the rate of the servers' clocks, and make the resource check fencing tokens.";
+  }
+  if (std::string advice = advice_for_moved_name(run.history, finding); !advice.empty()) {
+    remedy = std::move(advice);
+    return;
   }
   const std::string_view usual_name = usual_fix(finding.excuse);
   const auto usual = std::ranges::find(fixes, usual_name, &report::TestedFix::name);

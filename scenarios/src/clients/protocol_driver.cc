@@ -204,7 +204,10 @@ class ProtocolLibrary final : public LockLibrary {
                                          ObserverBridge& bridge) override {
     const model::LockSpec& lock = caller.scenario.lock;
     std::vector<Endpoint> nodes = caller.nodes;
-    for (Endpoint& node : nodes) node.replace_stalled = lock.protocol()->reconnect;
+    for (Endpoint& node : nodes) {
+      node.replace_stalled = lock.protocol()->reconnect;
+      node.follows_name = false;  // Most Redis clients look up a name only when they connect.
+    }
     ProtocolContext context{env_, std::move(nodes), *lock.protocol(), caller.client, bridge};
     return std::make_shared<ProtocolDriver>(lock,
                                             std::make_shared<ProtocolContext>(std::move(context)));

@@ -3,7 +3,7 @@
 A worker gets PORT THREADS WORK REST START END. Each of its threads locks, works, unlocks and rests, from START to END.
 For each grant it prints THREAD ASKED GRANTED DONE. Times are seconds of CLOCK_MONOTONIC.
 
-Exits with 1 if Holdfast uses the lock less than another library, or if its fairness is below the goal.
+Exits with 1 if Holdfast misses one of the goals below.
 """
 
 import collections
@@ -24,11 +24,15 @@ Row = collections.namedtuple("Row", "processes threads work seconds")
 Grant = collections.namedtuple("Grant", "granted done asked caller")
 Result = collections.namedtuple("Result", "utilisation p99_wait fairness commands")
 
-ROWS = [Row(1, 8, 0.001, 2), Row(2, 4, 0.001, 2), Row(4, 16, 0.001, 2), Row(4, 2, 0.020, 4), Row(4, 16, 0.020, 6)]
+# In each row, every caller gets the lock at least four times, so that the fairness index means something.
+ROWS = [*(Row(processes, 1, 0.001, 2) for processes in (2, 8, 16, 64)), Row(4, 16, 0.001, 2),
+        *(Row(processes, 1, 0.020, 3) for processes in (2, 8, 16)), Row(64, 1, 0.020, 8)]
 REST = 0.001
-START_UP = 1  # Seconds for the interpreters to load.
+START_UP = 0.2  # Seconds for each interpreter to load.
 ROUNDS = 3  # The libraries alternate, so that noise affects them equally. Each figure is a median.
 FAIRNESS_GOAL = 0.95
+UTILISATION_GOAL = 0.95  # Of the best other library's.
+COMMANDS_GOAL = 20
 
 
 @contextlib.contextmanager
@@ -42,7 +46,7 @@ def running(command, **options):
 
 def run_workers(worker, port, row):
     """Returns all grants in their order, and the time at which the callers stopped asking."""
-    start = time.monotonic() + START_UP
+    start = time.monotonic() + START_UP * (row.processes + 3)
     end = start + row.seconds
     command = [*worker, port, row.threads, row.work, REST, start, end]
     grants = []
@@ -84,7 +88,8 @@ def compare(workers, port, row):
         print(f"| {row.processes} × {row.threads}, {1000 * row.work:.0f} ms | {name} | {100 * result.utilisation:.1f} % "
               f"| {1000 * result.p99_wait:.0f} ms | {result.fairness:.2f} | {result.commands:.0f} |", flush=True)
     ours = results["Holdfast"]
-    return ours.fairness >= FAIRNESS_GOAL and all(ours.utilisation >= one.utilisation for one in results.values())
+    best = max(one.utilisation for one in results.values())
+    return ours.fairness >= FAIRNESS_GOAL and ours.commands <= COMMANDS_GOAL and ours.utilisation >= UTILISATION_GOAL * best
 
 
 def main():

@@ -104,7 +104,8 @@ class Facts(Case):
         self.assertIn("B and C are callers in the same process", run(lock("bare-del"), clients=clients).text)
 
     def test_mistake_that_hits_a_holder_without_a_lease_is_a_weakness(self):
-        stall = {"partition": ["B", "n1"], "on": {"client": "B", "point": "command_sent"}, "for": "2500ms"}
+        stall = {"partition": ["B", "n1"], "mode": "buffer", "on": {"client": "B", "point": "command_sent"},
+                 "for": "2500ms"}
         result = run(lock("token-from-clock", timeout=9.0), faults=[stall],
                      clients={"A": works("3s"), "B": works("1500ms"), "C": turn("3100ms")})
         self.assert_label(result, "shared-token")

@@ -25,7 +25,8 @@ using testing::HasSubstr;
 constexpr const char* kKey = "b";  // Node 0 serves this key, node 1 "c" and node 2 "a".
 const RealCluster::Migration kToNode1{slot_of(kKey), 0, 1};
 const LockOptions kPlain{.ttl = 60s, .request_timeout = 2s};
-const LockOptions kFenced{.ttl = 60s, .request_timeout = 2s, .fencing = true};
+const LockOptions kFenced{
+    .ttl = 60s, .request_timeout = 2s, .fencing = true, .fencing_clock = false};
 
 bool eventually(const std::function<bool()>& holds) {
   const Instant end = os::host_now() + 30s;
@@ -40,10 +41,7 @@ std::int64_t key_count(RealCluster& cluster, std::size_t node) {
 }
 
 bool has_waiter(RealCluster& cluster, std::size_t node, const char* key) {
-  return cluster.nodes[node]
-             .call({"PUBSUB", "NUMSUB", release_channel(key)})
-             .elements.at(1)
-             .integer > 0;
+  return !cluster.nodes[node].call({"PUBSUB", "CHANNELS", queue_key(key) + ":*"}).elements.empty();
 }
 
 std::string lock_error(const ClientOptions& nodes, const LockOptions& options) {
@@ -225,7 +223,7 @@ TEST(RealClusterFaults, FirstCallOfAnIdleClientReachesTheNewMaster) {
 TEST(RealClusterFaults, HeldLockSurvivesTheCrashOfItsMasterAndOnlySeed) {
   RealCluster cluster(1, 1s);
   Client client({.nodes = {cluster.address(0)}});
-  Lock lock(client, kKey, {.ttl = 60s, .fencing = true});
+  Lock lock(client, kKey, {.ttl = 60s, .fencing = true, .fencing_clock = false});
   ASSERT_TRUE(lock.try_lock_for(10s));
   ASSERT_TRUE(eventually([&] { return lock.extend() && key_count(cluster, 3) == 2; }));
   cluster.nodes[0].kill_hard();

@@ -36,6 +36,13 @@ struct ResolverState {
   ~ResolverState() { hold_resolver_lock(); }
 };
 
+// The number of lookups of "rotates.test", and whether "moves.test" has moved.
+std::atomic<int> rotations = 0;
+std::atomic<bool> has_moved = false;
+
+// The same host as 127.0.0.1, but another address to the client.
+constexpr const char* kOtherAddress = "::ffff:127.0.0.1";
+
 }  // namespace
 
 // Overrides the C library's getaddrinfo() for the whole test program.
@@ -57,6 +64,15 @@ extern "C" int getaddrinfo(const char* host, const char* service, const addrinfo
     std::this_thread::sleep_for(std::chrono::milliseconds(2200));
     return system("127.0.0.1", service, wanted, found);
   }
+  if (name == "moves.test")
+    return system(has_moved ? kOtherAddress : "127.0.0.1", service, wanted, found);
+  if (name == "rotates.test") {
+    return system(rotations++ % 3 == 0 ? "127.0.0.1" : kOtherAddress, service, wanted, found);
+  }
+  if (name == "two.test") {  // The servers of the tests do not listen on the first address.
+    const int error = system("127.0.0.2", service, wanted, found);
+    return error != 0 ? error : system("127.0.0.1", service, wanted, &(*found)->ai_next);
+  }
   if (name.ends_with(".test")) return EAI_AGAIN;
   return system(host, service, wanted, found);
 }
@@ -75,6 +91,48 @@ TEST(HostNames, AreResolved) {
   Lock lock(client, "k", relaxed_options());
   EXPECT_TRUE(lock.try_lock()) << lock.last_text();
   lock.unlock();
+}
+
+// Returns the server's id of the connection that uses database 7, or "".
+std::string connection_id(const LiveServer& redis) {
+  const std::string list = "\n" + test::query(redis, {"CLIENT", "LIST"}).text;
+  const std::size_t field = list.find(" db=7 ");
+  if (field == list.npos) return {};
+  const std::size_t line = list.rfind('\n', field);
+  return list.substr(line, list.find(' ', line) - line);
+}
+
+ClientOptions by_name(const std::string& host, const LiveServer& redis) {
+  return {.nodes = {"redis://" + host + ":" + std::to_string(redis.port()) + "/7"}};
+}
+
+TEST(HostNames, EveryAddressIsTried) {
+  LiveServer redis;
+  Client client(by_name("two.test", redis));
+  Lock lock(client, "k", relaxed_options());
+  EXPECT_TRUE(lock.try_lock()) << lock.last_text();
+}
+
+TEST(HostNames, HolderIsToldIfTheNewServerLacksItsKey) {
+  LiveServer redis;
+  Client client(by_name("moves.test", redis));
+  Lock lock(client, "k", {.ttl = 60s, .watchdog = false});
+  lock.lock();
+  test::query(redis, {"FLUSHALL"});
+  has_moved = true;
+  for (int i = 0; i < 300 && lock.held(); ++i) std::this_thread::sleep_for(100ms);
+  EXPECT_FALSE(lock.held());
+}
+
+TEST(HostNames, RotatingAnswersAreNoMove) {
+  LiveServer redis;
+  Client client(by_name("rotates.test", redis));
+  Lock lock(client, "k", relaxed_options());
+  lock.lock();
+  const std::string first = connection_id(redis);
+  while (rotations < 5) std::this_thread::sleep_for(100ms);
+  EXPECT_NE(first, "");
+  EXPECT_EQ(connection_id(redis), first);
 }
 
 TEST(HostNames, ErrorNamesTheUnresolvableHost) {
@@ -124,8 +182,8 @@ TEST(HostNames, ConcurrentLookupsOfOneNameAreShared) {
   for (int i = 0; i < 100; ++i) {
     int& count = notified[i % 2];
     resolutions.emplace_back(loops[i % 2], "waits.test",
-                             [&count](const std::string& address, const std::string& why) {
-                               EXPECT_EQ(address, "");
+                             [&count](const auto& addresses, const std::string& why) {
+                               EXPECT_TRUE(addresses.empty());
                                EXPECT_NE(why.find("'waits.test'"), std::string::npos) << why;
                                ++count;
                              });
@@ -163,7 +221,7 @@ TEST(HostNames, ForkedChildStartsItsOwnLookup) {
   const int before = lookups;
   detail::LoopCore loop;
   bool notified = false;
-  const auto on_done = [&notified](const std::string&, const std::string&) { notified = true; };
+  const auto on_done = [&notified](const auto&, const auto&) { notified = true; };
   const detail::DnsLookup resolution(loop, "waits.test", on_done);
   while (lookups == before) std::this_thread::sleep_for(1ms);
   const int code = test::in_child([&] {

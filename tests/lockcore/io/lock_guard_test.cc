@@ -57,7 +57,7 @@ TEST_F(Guards, OutliveTheirLockAndReleaseOnAssignment) {
     guard = LockGuard(local, std::adopt_lock);
   }
   EXPECT_TRUE(guard.held() && exists("local"));
-  EXPECT_EQ(guard.fencing_token(), 1);
+  EXPECT_GT(guard.fencing_token(), 0);
   guard = LockGuard(lock);
   EXPECT_FALSE(exists("local"));
 

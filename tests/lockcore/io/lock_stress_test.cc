@@ -111,13 +111,16 @@ TEST_P(LockStress, AllCallsReturnAndNoKeyRemains) {
   if (GetParam() > 1) client.reset();  // The threads are still using it.
   stop = true;
   for (auto& thread : threads) thread.join();
+
+  // Fencing counters remain. So may a queue, until it expires, if its waiters lost their client.
+  const auto may_remain = [&](const Reply& key) {
+    return key.text.find(":fence") != std::string::npos ||
+           (!client && key.text.find(":waiters") != std::string::npos);
+  };
   for (const auto& server : servers) {
-    const auto empty = [&] {  // Only fencing counters may remain.
-      return std::ranges::all_of(
-          test::query(server, {"KEYS", "k*"}).elements,
-          [](const Reply& key) { return key.text.find(":fence") != std::string::npos; });
-    };
-    EXPECT_TRUE(test::becomes_true(empty));
+    EXPECT_TRUE(test::becomes_true([&] {
+      return std::ranges::all_of(test::query(server, {"KEYS", "k*"}).elements, may_remain);
+    }));
   }
 }
 

@@ -149,6 +149,7 @@ TEST_F(MultiKeyLock, ValidityIsTheMinimumOverAllKeys) {
 TEST_F(MultiKeyLock, HasOneFencingTokenPerKey) {
   LockOptions fenced = relaxed_options();
   fenced.fencing = true;
+  fenced.fencing_clock = false;
   Lock alone(client, "b", fenced);
   alone.lock();
   alone.unlock();

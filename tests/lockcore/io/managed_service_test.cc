@@ -142,6 +142,18 @@ Command documented_acl() {
   return command;
 }
 
+TEST(Acl, WaitersPollAndWarnIfTheQueueIsDenied) {
+  const LiveServer redis;
+  query(redis, {"ACL", "SETUSER", "default", "-@list"});
+  query(redis, {"SET", "k", "other", "PX", "1000"});
+  Client client({.nodes = {redis.address()}});
+  Lock lock(client, "k", relaxed_options());
+  ASSERT_TRUE(lock.try_lock_for(30s)) << lock.last_text();
+  EXPECT_EQ(lock.release(), ReleaseOutcome::released);
+  ASSERT_EQ(client.warnings().size(), 1U);
+  EXPECT_PRED_FORMAT2(IsSubstring, "denies the queue", client.warnings()[0]);
+}
+
 TEST(Acl, DocumentedRulesAllowFencingAndWakeUps) {
   const LiveServer redis;
   ASSERT_TRUE(query(redis, documented_acl()).is_ok());
@@ -161,7 +173,7 @@ TEST(Acl, DocumentedRulesAllowFencingAndWakeUps) {
   });
   EXPECT_TRUE(becomes_true([&] { return !query(redis, {"PUBSUB", "CHANNELS"}).elements.empty(); }));
   EXPECT_EQ(holder.release(), ReleaseOutcome::released);
-  EXPECT_TRUE(holder.try_lock_for(30s));  // Yields to the waiter, which needs WATCH.
+  EXPECT_TRUE(holder.try_lock_for(30s));  // Queues behind the waiter.
   holder.unlock();
   waiter.join();
   for (const Reply& denied : query(redis, {"ACL", "LOG"}).elements) {
@@ -282,6 +294,7 @@ TEST(Acl, AllOfTakesKeysOneByOneIfInfoIsDenied) {
   query(redis, {"ACL", "SETUSER", "default", "-info"});
   LockOptions options = relaxed_options();
   options.fencing = true;
+  options.fencing_clock = false;  // The tokens then count the grants.
   Client client({.nodes = {redis.address()}});
   Lock both = Lock::all_of(client, {"a", "b"}, options);
   ASSERT_TRUE(both.try_lock()) << both.last_text();

@@ -28,6 +28,7 @@ TEST_F(StalledProxy, SecondTryLockSucceedsAndTheLateAcquireIsCleanedUp) {
   options.ttl = 1h;
   options.request_timeout = 500ms;
   options.fencing = true;
+  options.fencing_clock = false;  // The tokens then count the grants.
   Lock lock(client, "{k}", options);
   lock.lock();
   lock.unlock();

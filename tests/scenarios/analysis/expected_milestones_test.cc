@@ -149,7 +149,7 @@ TEST(ExpectedMilestones, FindsFaultWithoutEffect) {
   };
   const auto found = idle("1s");
   ASSERT_TRUE(found.has_value());
-  EXPECT_TRUE(found->starts_with("any effect of fault 1 (hold back ")) << *found;
+  EXPECT_TRUE(found->starts_with("any effect of fault 1 (drop packets ")) << *found;
   EXPECT_EQ(idle("4500ms"), std::nullopt);
 }
 

@@ -28,7 +28,8 @@ std::vector<history::Message> overdue_messages(const std::string& faults) {
 TEST(RecordedMessages, NoneIsOverdueWithoutFaults) { EXPECT_TRUE(overdue_messages("").empty()); }
 
 TEST(RecordedMessages, HeldCommandArrivesAfterThePartition) {
-  const auto all = overdue_messages(R"({ "partition": ["A", "n1"], "at": "500ms", "for": "1s" })");
+  const auto all = overdue_messages(
+      R"({ "partition": ["A", "n1"], "mode": "buffer", "at": "500ms", "for": "1s" })");
   ASSERT_EQ(all.size(), 1U);
   EXPECT_TRUE(all[0].text.starts_with("SET k ")) << all[0].text;
   EXPECT_EQ(all[0].sent / 10'000'000, 100);

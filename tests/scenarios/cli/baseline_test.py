@@ -125,9 +125,9 @@ class Cases(Locks):
 class Protections(Locks):
     """Each test takes one protection from the lock of ci.md. The log must name the setting."""
 
-    def assert_guarded(self, edits, row, *phrases):
-        self.record(PROTECTED)
-        weaker = PROTECTED
+    def assert_guarded(self, edits, row, *phrases, lock=PROTECTED):
+        self.record(lock)
+        weaker = lock
         for old, new in edits.items():
             weaker = weaker.replace(old, new)
         return self.assert_worse(weaker, row, *phrases)
@@ -157,7 +157,9 @@ class Protections(Locks):
                             "abort_on_loss: true -> false")
 
     def test_fsync(self):
-        self.assert_guarded({"aof_always": "aof_everysec"}, "power loss", '"aof_always" -> "aof_everysec"')
+        # Tokens from the clock would protect the data even if the counter is lost.
+        counter = PROTECTED.replace('"fencing": true', '"fencing": true, "fencing_clock": false')
+        self.assert_guarded({"aof_always": "aof_everysec"}, "power loss", '"aof_always" -> "aof_everysec"', lock=counter)
 
     def test_wait_with_a_slow_failover(self):
         self.assert_guarded({'"replicas": 1': '"replicas": 0', '"down_after": "1s"': '"down_after": "30s"'},
@@ -184,7 +186,7 @@ class Rules(Locks):
         self.write("mylock.json", FENCED | {"servers": REPLICATED})
         log = self.holdfast("test")
         self.assertRegex(log, r"\nGC pause +yes +damaged -> protected .* better\n")
-        self.assertIn("Not yet in the baseline: lost replication and split brain.\nRecord the new results", log)
+        self.assertIn("Not yet in the baseline: lost replication, split brain and name moves.\nRecord the new results", log)
 
     def test_time_is_worse_only_beyond_a_quarter_of_the_ttl(self):
         self.record(PLAIN)
@@ -295,7 +297,7 @@ class Rules(Locks):
         self.edit_baseline(lambda file: file["versions"].update(Holdfast="0.0.1"))
         self.holdfast("test")
         self.assert_worse(with_lock(FENCED, fencing=False) | {"servers": {"n1": {"version": "7.2"}}}, "GC pause",
-                          'Holdfast: "0.0.1" -> ', '"Redis 7.0" -> "Redis 7.2"')
+                          'Holdfast: "0.0.1" -> ', '"Redis 8.0" -> "Redis 7.2"')
 
     def test_damaged_baseline_is_one_error(self):
         self.record(PLAIN)

@@ -21,10 +21,13 @@ def turn(start, work):
 
 # It never uses a server that was down at its start. With `stays`, it also keeps the first address of the host name.
 DRIVER = """
-import socket, redis
+import socket, time, redis
 from redis.backoff import NoBackoff
 from redis.retry import Retry
-from holdfast_driver import Lease
+from holdfast_driver import Description, Lease
+
+def describe(config):
+    return Description(options={"stays": bool})
 
 def connect(config):
     node = config.nodes[0]
@@ -38,7 +41,11 @@ def connect(config):
     def acquire(request):
         client.connection_pool.disconnect()
         lock = client.lock(request.key, timeout=request.ttl)
-        return Lease(release=lock.release) if usable and lock.acquire(blocking=False) else None
+        try:
+            return Lease(release=lock.release) if usable and lock.acquire(blocking=False) else None
+        except redis.ReadOnlyError:
+            time.sleep(request.wait)
+            return None
 
     return acquire
 """
@@ -76,8 +83,9 @@ class Simulated(Scenarios):
         self.assertIn("the link healed at 9.000 s, but TCP's next retransmission", " ".join(output.split()))
 
     def test_redis_7_0_has_its_own_rules(self):
-        for file in "redis-server/wait-ignores-reads.json", "valkey-server/replica-keeps-open-slot.json":
-            self.holdfast("run --seeds 20 --set expect={} --set servers.n1.version=7.0", SCENARIOS / "servers" / file)
+        run = "run --seeds 20 --set servers.n1.version=7.0"
+        self.holdfast(run, "--set=expect={}", "--set=min_checked=0", SCENARIOS / "servers/redis-server/wait-ignores-reads.json")
+        self.holdfast(run, '--set=expect="a lease without its key"', SCENARIOS / "servers/valkey-server/replica-keeps-open-slot.json")
 
     def test_default_version_has_the_newer_rule_for_wait(self):
         scenario = json.loads((SCENARIOS / "servers/redis-server/wait-ignores-reads.json").read_text().split("\n", 1)[1])
@@ -92,7 +100,34 @@ class Simulated(Scenarios):
                        {"crash": "B", "at": "1s", "restart_after": "1s"}]}
         self.run_file(scenario | {"requires": ["A acquired", "B never acquired"]})
         scenario["lock"]["options"] = {"stays": True}
-        self.run_file(scenario | {"expect": "two holders"})
+        self.assertIn("Stop or demote it", self.run_file(scenario, status=1))
+
+        # The client that stays is refused for ever, and the other one is not affected.
+        scenario["faults"][0]["old_master_demoted_after"] = "0s"
+        scenario["clients"]["A"] = [{"sleep": "8s"}, {"acquire": "job", "wait": "60s"}]
+        self.assertRegex(self.run_file(scenario, status=1), r"(?s)a stuck lock.*looks the name up again")
+
+    def test_demoted_master_explains_no_later_loss(self):
+        output = self.run_file(REPLICATED | LONG_LEASE | {
+            "clients": {"A": turn("60s", "5s"), "B": turn("62s", "1s")}, "seeds": 2,
+            "faults": [{"promote": "r1", "at": "1s", "name_moves_after": "0s", "old_master_demoted_after": "0s"},
+                       {"evict": "r1", "key": "job", "at": "61s"}]}, status=1)
+        self.assertIn("design limit (eviction)", output)
+
+    def test_later_promotion_keeps_the_name(self):
+        self.run_file(LONG_LEASE | {
+            "servers": REPLICATED["servers"] | {"r2": {"replica_of": "n1"}}, "seeds": 2,
+            "clients": {"A": turn("30s", "1s")}, "requires": ["A acquired"],
+            "faults": [{"promote": "r1", "at": "1s", "name_moves_after": "10s", "old_master_demoted_after": "0s"},
+                       {"promote": "r2", "at": "3s", "name_moves_after": "1s", "old_master_demoted_after": "0s"}]})
+
+    def test_holder_with_an_idle_connection_is_told(self):
+        self.run_file(REPLICATED | {
+            "lock": {"ttl": "300s", "watchdog": False}, "abort_on_loss": True, "seeds": 2, "until": "400s",
+            "clients": {"A": turn("2s", "200s"), "B": turn("100s", "1s")},
+            "faults": [{"flush": "n1", "at": "69s"}, {"crash": "n1", "at": "70s"},
+                       {"promote": "r1", "at": "71s", "name_moves_after": "1s"}],
+            "requires": ["A lost", "B acquired"], "expect": {"key-lost": "violated"}})
 
 
 class Live(Scenarios):

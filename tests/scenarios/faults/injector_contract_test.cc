@@ -126,7 +126,7 @@ TEST_P(InjectorContract, RestartCancelsAPause) {
 
 TEST_P(InjectorContract, LinkHealsWhenTheLastPartitionEnds) {
   start(R"({ "partition": ["A", "n1"], "mode": "refuse", "at": "1s", "for": "2s" },
-           { "partition": ["A", "n1"], "mode": "hold", "at": "2s", "for": "2s" })");
+           { "partition": ["A", "n1"], "mode": "buffer", "at": "2s", "for": "2s" })");
   EXPECT_EQ(run_until(1s), "link_down n1");
   EXPECT_TRUE(is_silent());
   EXPECT_EQ(run_until(3s), "link_down n1");
@@ -209,7 +209,7 @@ TEST_P(InjectorContract, ServerRestartsInItsLastRole) {
   EXPECT_TRUE(call({"SET", "k", "v"}).starts_with("READONLY"));
 }
 
-TEST_P(InjectorContract, PausedServerTakesFaultsAndStaysPaused) {
+TEST_P(InjectorContract, PausedServerGetsCommandsWhenItResumes) {
   start(R"({ "pause": "n1", "at": "1s", "for": "2s" }, { "evict": "n1", "key": "k", "at": "2s" },
            { "clock": "n1", "step": "1s", "at": "2s" },
            { "pause": "n1r", "at": "4s", "for": "2s" }, { "promote": "n1r", "at": "5s" })");
@@ -218,10 +218,9 @@ TEST_P(InjectorContract, PausedServerTakesFaultsAndStaysPaused) {
   EXPECT_TRUE(is_silent());
   run_until(4s);
   EXPECT_EQ(call({"SET", "k", "a", "NX"}), "OK");
-  EXPECT_EQ(run_until(5s), "node_promoted n1r, master_changed n1r");
-  EXPECT_TRUE(is_silent());
-  run_until(6s);
-  EXPECT_NE(call({"GET", "k"}), "a") << "the paused replica has read its master's stream";
+  EXPECT_EQ(run_until(5s), "");
+  EXPECT_EQ(run_until(6s), "node_resumed n1r, node_promoted n1r, master_changed n1r");
+  EXPECT_EQ(call({"GET", "k"}), "a") << "the replica must first read its master's stream";
   EXPECT_EQ(call({"SET", "k", "b"}), "OK");
 }
 

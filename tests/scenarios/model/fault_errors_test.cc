@@ -101,9 +101,10 @@ TEST(FaultTriggers, RejectUnreachableFailpoints) {
 }
 
 TEST(Faults, RejectInvalidOptions) {
-  EXPECT_EQ(with_fault(R"({ "crash": "A", "at": "1s", "for": "2s" })"),
-            Texts{"unknown key \"for\" in a crash fault; expected one of: crash, power_loss, "
-                  "restart_after, persistence, at, on, after, probability, within, every"});
+  EXPECT_EQ(
+      with_fault(R"({ "crash": "A", "at": "1s", "for": "2s" })"),
+      Texts{"unknown key \"for\" in a crash fault; expected one of: crash, power_loss, "
+            "restart_after, persistence, orderly, at, on, after, probability, within, every"});
   EXPECT_EQ(with_fault(R"({ "crash": "A", "at": "1s", "power_loss": true })"),
             Texts{"\"power_loss\" applies only to Redis servers"});
   EXPECT_EQ(with_fault(R"({ "crash": "n1", "at": "1s", "persistence": "none" })"),
@@ -207,7 +208,8 @@ TEST(Faults, LinkFaultNeedsTwoConnectedEnds) {
   EXPECT_EQ(with_fault(
                 R"({ "partition": ["A", "n1"], "at": "1s",
                "mode": "refuse", "direction": "to_client" })"),
-            Texts{"\"direction\" requires \"mode\": \"hold\"; \"refuse\" blocks both directions"});
+            Texts{"\"direction\" requires \"mode\": \"hold\" or \"buffer\"; "
+                  "\"refuse\" blocks both directions"});
 }
 
 TEST(Faults, LinksBetweenServersSupportPartitionsAndDelays) {
@@ -287,7 +289,7 @@ TEST(Faults, HaveReadableDescriptions) {
   EXPECT_EQ(described(R"({ "partition": ["A", "n1"], "mode": "refuse", "at": "1s" })"),
             "refuse connections between A and n1 at 1 s");
   EXPECT_EQ(described(R"({ "partition": ["n1", "n1r"], "at": "1s" })"),
-            "hold back traffic between n1 and n1r at 1 s");
+            "drop packets between n1 and n1r at 1 s");
   EXPECT_EQ(
       described(R"({ "delay": ["A", "n1"], "by": "400ms", "direction": "to_client", "at": "1s" })"),
       "delay traffic from n1 to A by 400 ms at 1 s");

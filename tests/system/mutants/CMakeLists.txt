@@ -1,5 +1,6 @@
 # Mutation tests. Each mutant puts a known bug into the lock library. Every catalogue scenario that
-# scenarios.json lists for the mutant must detect the bug. A row has the keys of a negative control.
+# scenarios.json lists for the mutant must detect the bug. A row has the keys of a negative control,
+# or names one of the checks in ../random/fleet.h.
 #
 # A *.mutant file starts with a description of the bug. Each change then has the form
 #   --- lockcore/FILE

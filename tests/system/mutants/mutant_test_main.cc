@@ -23,6 +23,7 @@
 #include "scenarios/src/worlds/simulated/sim_run.h"
 #include "tests/support/catalogue.h"
 #include "tests/system/mutants/first_bug.h"
+#include "tests/system/random/fleet.h"
 #include "tests/system/random/retry_progress.h"
 
 namespace {
@@ -92,12 +93,32 @@ nlohmann::json mutant_scenarios() {
       std::ifstream(HOLDFAST_CATALOGUE "/../../tests/system/mutants/scenarios.json"));
 }
 
+// Runs one of the checks in fleet.h. It must fail with the mutant, and pass without it.
+bool check_fleet(const std::string& name, bool mutated) {
+  const std::map<std::string, std::string (*)(std::uint64_t)> checks = {
+      {"contention", random::check_contention},
+      {"departed-waiters", random::check_departed_waiters},
+      {"hand-over", random::check_hand_over}};
+  const std::uint64_t seeds = name == "contention" ? 2 : kSeeds;  // Those runs are long.
+  for (std::uint64_t seed = 1; seed <= seeds; ++seed) {
+    const std::string error = checks.at(name)(seed);
+    if (error.empty()) continue;
+    std::printf("%s: %s\n", name.c_str(), error.c_str());
+    return mutated || fail("that happens without the bug, too");
+  }
+  return !mutated || fail(name + " does not notice the bug");
+}
+
 bool run_all(const std::string& mutant, bool mutated) {
   bool good = true;
   int scenarios = 0;
   for (nlohmann::json& row : mutant_scenarios()) {
     if (row.at("mutant") != mutant) continue;
     ++scenarios;
+    if (row.contains("fleet")) {
+      good = check_fleet(row.at("fleet"), mutated) && good;
+      continue;
+    }
     NegativeControl control{.name = mutant, .violates = row.at("violates")};
     for (const auto& change : row["set"].items()) control.set[change.key()] = change.value().dump();
     const std::string name = row.at("scenario");

@@ -1,10 +1,12 @@
-# A downstream project that uses the installed package, or this repository as a subdirectory
+# A downstream project that uses the installed package, or this repository through FetchContent
 # (HOLDFAST_SUBDIRECTORY). It also compiles each header under HOLDFAST_HEADERS on its own.
 cmake_minimum_required(VERSION 3.25)
 project(consumer LANGUAGES CXX)
 
 if(HOLDFAST_SUBDIRECTORY)
-  add_subdirectory(${HOLDFAST_SUBDIRECTORY} holdfast EXCLUDE_FROM_ALL)
+  include(FetchContent)
+  FetchContent_Declare(holdfast SOURCE_DIR ${HOLDFAST_SUBDIRECTORY})
+  FetchContent_MakeAvailable(holdfast)
 else()
   find_package(holdfast 0.6 REQUIRED COMPONENTS ${CONSUMER_COMPONENTS})
 endif()

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Installs the library and uses it through find_package, pkg-config, add_subdirectory and the steps
+# Installs the library and uses it through find_package, pkg-config, FetchContent and the steps
 # in lockcore/README.md. Also checks that no public header includes hiredis, libuv or OpenSSL.
 # usage: package_test.sh BUILD SOURCE WORK C++-COMPILER
 set -euo pipefail
@@ -103,11 +103,17 @@ if pkg-config --exists holdfast-prometheus; then
   ./metrics_by_pkg_config | grep -c '^# HELP holdfast_'
 fi
 
-echo "== add_subdirectory"
+echo "== FetchContent"
 cmake -S "$source/tests/system/package" -B sub "${cmake_flags[@]}" "-DHOLDFAST_SUBDIRECTORY=$source" \
-  -DCMAKE_UNITY_BUILD=ON >sub.log
-cmake --build sub --target consumer hiredis_plugin >>sub.log || { cat sub.log; exit 1; }
+  -DCMAKE_UNITY_BUILD=ON -DCMAKE_DISABLE_FIND_PACKAGE_{Boost,fmt,nlohmann_json}=ON >sub.log
+cmake --build sub --target consumer hiredis_plugin sim_consumer >>sub.log || { cat sub.log; exit 1; }
 sub/consumer
+sub/sim_consumer
+if ninja -C sub -t commands consumer sim_consumer | grep -F "consumer.cc" | grep -F -- "-I$source "; then
+  echo "the root of the repository is on the include path"; exit 1
+fi
+cmake --install sub --prefix "$work/embedded" >>sub.log
+[ ! -e embedded ] || { echo "the project installs files of Holdfast"; exit 1; }
 if [ -e "$headers/holdfast/metrics_collector.h" ]; then
   cmake --build sub --target prometheus_consumer >>sub.log || { cat sub.log; exit 1; }
   sub/prometheus_consumer | grep -c '^# HELP holdfast_'

@@ -116,6 +116,18 @@ Deployment deployment_of(const Scenario& scenario) {
   return majority && delays ? Deployment::majority : Deployment::one;
 }
 
+bool has_tokens_from_true_time(const Scenario& scenario) {
+  const auto has_wrong_clock = [](const model::ServerSpec& server) {
+    return server.clock_ppm != 0 || server.clock_offset != Duration::zero();
+  };
+  const auto changes_server_clock = [&scenario](const FaultSpec& fault) {
+    return fault.is<ClockChange>() && !is_client(scenario, fault.target);
+  };
+  return scenario.lock.options.fencing && scenario.lock.options.fencing_clock &&
+         std::ranges::none_of(scenario.servers, has_wrong_clock) &&
+         std::ranges::none_of(scenario.faults, changes_server_clock);
+}
+
 FaultClasses fault_classes(const Scenario& scenario, const history::History& history) {
   FaultClasses classes;
   add_class(classes, FaultClass::transient);

@@ -88,6 +88,10 @@ inline constexpr std::array<Row, 8> kGuaranteeTable{{
 // Returns the column of kGuaranteeTable whose guarantees the scenario's lock must meet.
 Deployment deployment_of(const model::Scenario& scenario);
 
+// Returns true if the lock's tokens follow the servers' clocks, and those are all correct. The
+// tokens then increase under every fault, whatever the table says.
+bool has_tokens_from_true_time(const model::Scenario& scenario);
+
 using FaultClasses = std::bitset<kGuaranteeTable.size()>;  // Indexed by FaultClass.
 
 // Classifies the scenario's faults and initial clock errors, and the failovers in `history`.

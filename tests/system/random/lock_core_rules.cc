@@ -62,6 +62,7 @@ class LockCoreRules {
   }
 
   bool is_voided(bool Guarantees::* guarantee) const {
+    if (guarantee == &Guarantees::order && has_tokens_from_true_time(scenario_)) return false;
     const FaultClasses classes = fault_classes(scenario_, history_);
     return std::ranges::any_of(kGuaranteeTable, [&](const Row& row) {
       return classes[static_cast<std::size_t>(row.fault_class)] &&

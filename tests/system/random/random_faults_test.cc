@@ -80,7 +80,14 @@ TEST(GuaranteeTable, EveryOmittedGuaranteeHasACounterexample) {
 TEST(RandomFaults, CatchKnownBrokenLocks) {
   EXPECT_GT(run_random(1, 300, "bare-del").of(Check::non_owner_write).violated, 0U);
   EXPECT_GT(run_random(1, 300, "setnx-expire").of(Check::key_left_behind).violated, 0U);
-  EXPECT_GT(run_random(1, 300, "one-token-for-retries").violation_count, 0U);
+
+  // This bug needs a late reply within a narrow window, which few seeds have.
+  const auto has_bug = [](std::uint64_t seed) {
+    return run_random(seed, 1, "one-token-for-retries").violation_count > 0;
+  };
+  std::uint64_t seed = 1;
+  while (seed < 2'000 && !has_bug(seed)) ++seed;
+  EXPECT_LT(seed, 2'000U);
 }
 
 TEST(RandomFaults, AreAPureFunctionOfTheSeed) {
@@ -94,7 +101,7 @@ TEST(RandomFaults, AreTheSameOnEveryCompiler) {
   for (std::uint64_t seed = 1; seed <= 1'000; ++seed) {
     sum = text_hash(random_scenario(seed, std::nullopt), sum);
   }
-  EXPECT_EQ(sum, 1'921'713'251'767'633'407U);
+  EXPECT_EQ(sum, 2'534'214'066'824'843'781U);
 }
 
 }  // namespace

@@ -81,7 +81,8 @@ class Generator {
     text += fmt::format(R"(, "retry": "{}ms")", retry);
     if (protocol_) return text + " }";
     if (draw_.coin()) text += R"(, "wake": "publish")";
-    if (draw_.coin()) text += R"(, "fencing": true)";
+    if (draw_.coin())
+      text += fmt::format(R"(, "fencing": true, "fencing_clock": {})", draw_.coin());
     if (draw_.one_in(5)) text += R"(, "reentrant": true)";
     if (replicas_ > 0) text += fmt::format(R"(, "replicas": {})", replicas_);
     if (replicas_ > 0 && watchdog_ && draw_.one_in(6)) text += R"(, "confirm_renewals": false)";

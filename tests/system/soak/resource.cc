@@ -17,6 +17,10 @@ constexpr const char* kWriteFenced =
     "if tonumber(ARGV[1]) < tonumber(redis.call('GET', 'fence') or '0') then return 0 end "
     "redis.call('SET', 'fence', ARGV[1]) "
     "return redis.call('RPUSH', 'fenced:log', ARGV[2])";
+constexpr const char* kIncrementTwins =
+    "redis.call('SET', 'unfenced', ARGV[3]) redis.call('INCR', 'unfenced:writes') "
+    "if tonumber(ARGV[1]) < tonumber(redis.call('GET', 'fence') or '0') then return 0 end "
+    "redis.call('SET', 'fenced', ARGV[2]) return redis.call('INCR', 'fenced:writes')";
 
 std::int64_t number(const std::string& text) {
   std::int64_t value = 0;
@@ -43,6 +47,22 @@ void Resource::write_counter(std::int64_t value, const std::string& grant) {
 
 bool Resource::write_fenced(std::int64_t token, const std::string& grant) {
   return call({"EVAL", kWriteFenced, "0", std::to_string(token), grant}).integer > 0;
+}
+
+Twins Resource::read_twins() {
+  const Reply values = call({"MGET", "fenced", "unfenced"});
+  return {number(values.elements.at(0).text), number(values.elements.at(1).text)};
+}
+
+void Resource::increment_twins(std::int64_t token, Twins seen) {
+  Command command = {"EVAL", kIncrementTwins, "0"};
+  call(command.add(token).add(seen.fenced + 1).add(seen.unfenced + 1));
+}
+
+Twins Resource::lost_increments() {
+  const Twins values = read_twins();
+  return {number(call({"GET", "fenced:writes"}).text) - values.fenced,
+          number(call({"GET", "unfenced:writes"}).text) - values.unfenced};
 }
 
 std::vector<std::string> Resource::log(const std::string& key) {

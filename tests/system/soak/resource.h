@@ -17,6 +17,13 @@ struct CounterWrite {
   std::string grant;
 };
 
+// Two copies of a counter that every holder increments, even after its lease has ended. One rejects
+// stale fencing tokens, and the other is the control.
+struct Twins {
+  std::int64_t fenced = 0;
+  std::int64_t unfenced = 0;
+};
+
 class Resource {
  public:
   explicit Resource(std::uint16_t port) : server_("127.0.0.1", port) {}
@@ -26,7 +33,11 @@ class Resource {
   void write_counter(std::int64_t value, const std::string& grant);
   // Returns false if the token is stale.
   bool write_fenced(std::int64_t token, const std::string& grant);
+  // Call write_fenced() first, so that the read is fenced too.
+  Twins read_twins();
+  void increment_twins(std::int64_t token, Twins seen);
 
+  Twins lost_increments();  // Counts the accepted increments that a later write has undone.
   std::vector<CounterWrite> counter_writes();
   std::vector<std::string> fenced_writes();  // Returns the grant name of each accepted write.
   std::int64_t writes_so_far();              // Counts the accepted fenced writes.

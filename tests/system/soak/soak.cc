@@ -49,6 +49,7 @@ class Soak {
     result.interrupted = interrupted;
     result.lock_failure = crash();
     workers_.clear();
+    result.lost_increments = resource_.lost_increments();
     result.kills = topology_->kills();
     result.pauses = topology_->pauses();
     result.failovers = topology_->failovers();
@@ -78,9 +79,8 @@ class Soak {
     config.resource = guard_.port();
     config.ttl = kTtl;
     // The no-wait defect is the normal lock with `replicas` set to zero.
-    const bool waits = options_.broken != Defect::no_wait;
-    config.replicas = waits ? options_.replicas : 0;
-    config.broken = waits ? options_.broken : Defect::none;
+    config.replicas = options_.broken == Defect::no_wait ? 0 : options_.replicas;
+    config.broken = options_.broken;
     config.seed = options_.seed * 1000 + static_cast<std::uint64_t>(number);
     config.records = (folder_.path() / (config.name + ".records")).string();
     config.until = begun_ + options_.length;

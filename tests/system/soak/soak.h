@@ -23,6 +23,7 @@ struct SoakOptions {
 
 struct SoakResult {
   SoakStats stats;
+  Twins lost_increments = {};
   std::uint64_t kills = 0;
   std::uint64_t pauses = 0;
   std::uint64_t failovers = 0;

@@ -132,6 +132,8 @@ void print(const Part& part, const SoakResult& result) {
       part.name, stats.acquisitions, stats.renewed, result.kills, result.pauses, result.failovers,
       stats.losses_notified, stats.lease_overlaps, stats.lost_updates, stats.stale_accepted,
       stats.stale_refused, stats.token_regressions, stats.owner_refused);
+  fmt::print("  writes that ignore the lease: {} updates lost with fencing, {} without\n",
+             result.lost_increments.fenced, result.lost_increments.unfenced);
   for (std::size_t i = 0; i < std::min(kMostLines, stats.lines.size()); ++i) {
     fmt::print("  {}\n", stats.lines[i]);
   }
@@ -157,6 +159,8 @@ json in_json(const Part& part, const SoakResult& result) {
           {"losses_notified", stats.losses_notified},
           {"lease_overlaps", stats.lease_overlaps},
           {"lost_updates", stats.lost_updates},
+          {"lost_with_fencing", result.lost_increments.fenced},
+          {"lost_without_fencing", result.lost_increments.unfenced},
           {"stalled_writes", stats.stalled_writes},
           {"stale_writes_accepted", stats.stale_accepted},
           {"stale_writes_refused", stats.stale_refused},

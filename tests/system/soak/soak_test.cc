@@ -57,13 +57,19 @@ void expect_soon(
 void expect_all_explained(const Json& result) {
   EXPECT_EQ(result.at("lock_failure"), "") << kFinding << result.dump(2);
 }
-void expect_nothing_wrong(const Json& result) {
+void expect_fencing_to_hold(const Json& result) {
   expect_all_explained(result);
-  EXPECT_EQ(result.at("lease_overlaps"), 0) << kFinding << result.dump(2);
-  EXPECT_EQ(result.at("lost_updates"), result.at("stalled_writes")) << kFinding;
   EXPECT_EQ(result.at("stale_writes_accepted"), 0) << kFinding;
   EXPECT_EQ(result.at("token_regressions"), 0) << kFinding;
-  EXPECT_EQ(result.at("owners_writes_refused"), 0) << kFinding;
+  EXPECT_EQ(result.at("lost_with_fencing"), 0) << kFinding;
+  // Of two valid leases, the resource rightly rejects the older.
+  EXPECT_LE(result.at("owners_writes_refused"), 2 * result.at("lease_overlaps").get<int>())
+      << kFinding;
+}
+void expect_nothing_wrong(const Json& result) {
+  expect_fencing_to_hold(result);
+  EXPECT_EQ(result.at("lease_overlaps"), 0) << kFinding << result.dump(2);
+  EXPECT_EQ(result.at("lost_updates"), result.at("stalled_writes")) << kFinding;
 }
 
 bool works(const Json& result) { return result.at("acquisitions") > 100; }
@@ -80,12 +86,14 @@ TEST(Soak, RedlockIsSafeUnderMinorityCrashes) {
   expect_soon({"--topology", "five", "--seconds", "8"}, works_under_kills, expect_nothing_wrong);
 }
 
-// A failover may lose leases and fencing counters, but every violation must be traced to one.
-TEST(Soak, SentinelViolationsAreExplainedByFailovers) {
+// A failover may lose leases and fencing counters, but the tokens must keep rising.
+TEST(Soak, FencingSurvivesSentinelFailovers) {
   expect_soon(
       {"--topology", "sentinel", "--seconds", "12"},
-      [](const Json& result) { return works(result) && result.at("failovers") > 0; },
-      expect_all_explained);
+      [](const Json& result) {
+        return works(result) && result.at("failovers") > 0 && result.at("lost_without_fencing") > 3;
+      },
+      expect_fencing_to_hold);
 }
 
 TEST(Soak, SentinelWithWaitViolationsAreExplainedByFailovers) {

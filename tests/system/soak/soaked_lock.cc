@@ -22,6 +22,8 @@ LockOptions options_of(const WorkerConfig& config, bool watchdog) {
   options.watchdog = watchdog;
   options.retry = 5ms;
   options.fencing = true;
+  options.fencing_clock =
+      config.broken != Defect::no_wait;  // A plain counter shows the lost grants.
   options.replicas = config.replicas;
   return options;
 }

@@ -81,9 +81,10 @@ class Worker {
   void use(GrantRecord& record, bool overruns) {
     write_fenced(record);
     const std::int64_t seen = resource_.read_counter();
+    const Twins twins = resource_.read_twins();
     // With a broken lock, use long critical sections so that a late DEL is likely to hit another
     // owner.
-    const bool broken = config_.broken != Defect::none;
+    const bool broken = config_.broken != Defect::none && config_.broken != Defect::no_wait;
     const Duration longest = broken ? config_.ttl / 4 : Duration(3ms);
     const bool needs_renewals = !broken && random_() % 150 == 0;  // Exercises the watchdog.
     std::this_thread::sleep_for(overruns || needs_renewals ? config_.ttl + config_.ttl / 2
@@ -93,6 +94,7 @@ class Worker {
       resource_.write_counter(seen + 1, record.name);
       record.wrote_late = lock_->valid_for() == Duration::zero();
     }
+    resource_.increment_twins(record.token, twins);
     write_fenced(record);
   }
   void write_fenced(GrantRecord& record) {

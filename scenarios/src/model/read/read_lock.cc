@@ -154,6 +154,7 @@ void read_options(Fields& fields, LockOptions& options) {
   fields.read("replicas", options.replicas, 0, kMaxReplicas);
   fields.read("confirm_renewals", options.confirm_renewals);
   fields.read("fencing", options.fencing);
+  fields.read("fencing_clock", options.fencing_clock);
 
   fields.read("max_hold", options.max_hold, LowerBound::above_zero);
   fields.read("min_hold", options.min_hold, LowerBound::zero);

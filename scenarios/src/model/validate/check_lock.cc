@@ -32,6 +32,7 @@ struct LockCheck {
       check_protocol();
     } else {
       check_replicas();
+      fields.reject_if(!lock.options.fencing, "fencing_clock", "requires \"fencing\": true");
       for (const std::string_view key : {"owner", "left_to_expire"}) {
         fields.reject(key,
                       R"(describes a "driver" or a "protocol", not the built-in lock; remove it)");
@@ -99,8 +100,8 @@ struct LockCheck {
     constexpr std::string_view kReason = R"(is not supported with "protocol"; remove one of them)";
     for (const std::string_view key :
          {"drift_ppm", "drift_fixed", "min_validity", "replicas", "confirm_renewals", "fencing",
-          "max_hold", "durable_nodes", "longest_ttl", "wake", "unavailable_timeout",
-          "cleanup_budget"}) {
+          "fencing_clock", "max_hold", "durable_nodes", "longest_ttl", "wake",
+          "unavailable_timeout", "cleanup_budget"}) {
       fields.reject(key, kReason);
     }
     fields.reject_if(lock.options.repair == true, "repair", kReason);

@@ -48,7 +48,7 @@ TEST(EncodedLocks, AreCheckedAndRemovedOnAnExistingServer) {
 TEST(ServerVersion, BelongsToTheLatestFamilyThatIsNotNewer) {
   using enum model::RedisVersion;
   EXPECT_EQ(live::parse_server_version("redis_version:7.0.15").family, redis_7_0);
-  EXPECT_EQ(live::parse_server_version("redis_version:8.2.1").family, redis_7_2);
+  EXPECT_EQ(live::parse_server_version("redis_version:8.2.1").family, redis_8_0);
   EXPECT_EQ(live::parse_server_version("redis_version:8.10.0").family, redis_8_4);
   const auto valkey = live::parse_server_version("redis_version:7.2.4\r\nvalkey_version:9.1.0\r\n");
   EXPECT_EQ(valkey.family, valkey_9);

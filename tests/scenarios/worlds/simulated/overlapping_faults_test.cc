@@ -84,7 +84,8 @@ TEST(OverlappingFaults, LongestActiveDelayApplies) {
 }
 
 TEST(OverlappingFaults, LinkHealsWhenBothPartitionsEnd) {
-  for (const std::string modes : {"hold refuse", "refuse hold", "hold hold", "refuse refuse"}) {
+  for (const std::string modes :
+       {"buffer refuse", "refuse buffer", "buffer buffer", "refuse refuse"}) {
     const auto first = modes.substr(0, modes.find(' '));
     const auto second = modes.substr(modes.find(' ') + 1);
     const std::string faults = R"({ "partition": ["A", "n1"], "mode": ")" + first +

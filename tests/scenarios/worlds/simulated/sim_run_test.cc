@@ -82,7 +82,7 @@ TEST(SimRun, CrashedMastersDataArrivesAfterHeal) {
     const OneRun run(std::string(R"("clients": {
         "A": [ { "sleep": "1s" }, { "acquire": "k" }, { "work": "1800ms" }, { "release": "k" } ],
         "B": [ { "sleep": "2500ms" }, { "acquire": "k", "wait": "9s" }, { "release": "k" } ] },
-        "faults": [ { "partition": ["n1", "n1r"], "mode": "hold", "at": "500ms" )") +
+        "faults": [ { "partition": ["n1", "n1r"], "mode": "buffer", "at": "500ms" )") +
                          (freed ? R"(, "for": "1500ms")" : "") + R"( },
                     { "crash": "n1", "at": "1500ms" }, { "promote": "n1r", "at": "2200ms" } ])",
                      kLock, R"({}, "n1r": { "replica_of": "n1" })");

@@ -1,0 +1,22 @@
+// Simulated runs of the lock library that no scenario file can describe. Each function returns what
+// went wrong in the run with this seed, or "". The mutants use them too.
+#pragma once
+
+#include <cstdint>
+#include <string>
+
+namespace holdfast::random {
+
+// 64 clients compete for a lock. A grant must cost few attempts, and all must get an equal share.
+std::string check_contention(std::uint64_t seed);
+
+// The first waiters in the queue die, give up, are cancelled or are paused. The next one must get
+// the lock soon after the release.
+std::string check_departed_waiters(std::uint64_t seed);
+
+// A lock is handed over while a rival wants it, and the ticket arrives at two receivers. Three
+// quarters of the seeds add random faults. No two leases may be valid at once, and at most one
+// receiver may succeed, with the sender's fencing token. Without faults, one must.
+std::string check_hand_over(std::uint64_t seed);
+
+}  // namespace holdfast::random
