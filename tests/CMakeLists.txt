@@ -256,7 +256,8 @@ if(NOT HOLDFAST_SANITIZE)  # A sanitizer's own use of ptrace and memory would di
 endif()
 
 holdfast_python_tests(applications unit applications/applications_test.py
-  Applications Patterns NoFalsePass OrdinaryCalls Containers RealRedis Requests)
+  Applications Patterns NoFalsePass OrdinaryCalls Containers RealRedis Requests
+  IdleTests NarrowWindows Guesses Ports)
 holdfast_python_tests(applications long applications/applications_test.py Searches Databases)
 holdfast_command_test("applications: Walkthroughs" long
   ${python} tests/applications/applications_test.py $<TARGET_FILE:holdfast> Walkthroughs)

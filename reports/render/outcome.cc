@@ -189,7 +189,7 @@ std::vector<std::pair<std::string_view, std::string>> location_rows(
     const SourceLocation& location) {
   std::vector<std::pair<std::string_view, std::string>> rows;
   for (const std::string& line : step_lines(location.steps)) {
-    rows.emplace_back(rows.empty() ? "requests" : "", line);
+    rows.emplace_back(rows.empty() ? "run" : "", line);
   }
   if (location.stack.empty()) return rows;
 

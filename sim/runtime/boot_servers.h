@@ -3,6 +3,8 @@
 // Its time passes only while a command blocks.
 #pragma once
 
+#include <algorithm>
+#include <boost/algorithm/string/case_conv.hpp>
 #include <map>
 #include <stdexcept>
 #include <utility>
@@ -41,9 +43,11 @@ class BootServers {
     connection.requests.append(traffic.text);
     using Result = sim::redis::RequestParser::Result;
     for (Command command; connection.requests.next(command) == Result::command; command = {}) {
+      const std::string name = boost::to_upper_copy(std::string(command[0]));
       connection.transport->send({&command, 1});
       connection.server->advance({});
       if (connection.replies.empty()) connection.server->advance(std::chrono::minutes(1));
+      note_error(name, std::exchange(connection.error, {}));
     }
 
     // A subscriber gets messages for the commands of other connections.
@@ -52,20 +56,37 @@ class BootServers {
     }
   }
 
+  // Returns the first error that a command for data has got, with that command's name, or "".
+  const std::string& first_error() const { return first_error_; }
+
  private:
+  // Clients probe for cached scripts and for features, and do without them after an error.
+  void note_error(const std::string& name, const std::string& error) {
+    const bool is_probe = error.starts_with("NOSCRIPT") || name == "CLIENT" || name == "CLUSTER" ||
+                          name == "COMMAND" || name == "CONFIG" || name == "HELLO";
+    if (!is_probe && !error.empty() && first_error_.empty()) first_error_ = name + " -> " + error;
+  }
+
   struct Connection final : TransportListener {
     void ready() override {}
-    void received(Reply&& reply) override { sim::redis::write_reply(replies, reply); }
+    void received(Reply&& reply) override {
+      const auto failed = std::ranges::find(reply.elements, Reply::Type::error, &Reply::type);
+      if (failed != reply.elements.end()) error = failed->text;  // Of a command in a transaction.
+      if (reply.type == Reply::Type::error) error = reply.text;
+      sim::redis::write_reply(replies, reply);
+    }
     void broken(const std::string& /*why*/) override {}
 
     sim::FakeRedis* server = nullptr;
     std::shared_ptr<Transport> transport;
     sim::redis::RequestParser requests;
     std::string replies;  // Those that the program has not got yet.
+    std::string error;    // Of the current command.
   };
 
   std::map<std::string, sim::FakeRedis> servers_;  // By host.
   std::map<int, Connection> connections_;
+  std::string first_error_;
 };
 
 }  // namespace holdfast::runtime

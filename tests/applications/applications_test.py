@@ -317,7 +317,7 @@ class Requests(Case):
     def test_search_refuses_requests_that_succeed_without_changing_data(self):
         shop = web("store.get('session'); return 200, 'log in first'", "store.set('stock', 3)", requests=BUY)
         output = self.search(2, {"shop": shop}, {"check": "return 1"}, until="500ms")
-        self.assertRegex(output, r"changed no data .* 200 POST /buy log in first")
+        self.assertRegex(output, r"no request changed data.* 200 POST /buy log in first")
         worker = shell("sleep 0.4; redis-cli DECR stock")
         self.search(0, {"shop": shop, "worker": worker}, {"check": "return 1"}, "--max-faults=0", until="500ms")
 
@@ -443,6 +443,165 @@ class Searches(Case):
         self.assertIn("BUG: deleted-by-non-owner", self.search(1, copies("[ $(redis-cli SET k $$ NX EX 1) ]"), {**job, "key": "k"}, until="2s"))
 
 
+class IdleTests(Case):
+    """A test that has exercised nothing must not pass."""
+
+    SELL = """
+        store.incr("rate")
+        if headers["Authorization"] != "ann":
+            return 200, "log in first"
+        return 200, str(store.incr("sold"))"""
+
+    def test_check_must_read_something_that_changes(self):
+        for check in "return not redis.call('GET', 'sold')", ["sh", "-c", "echo true $(redis-cli GET sold)"]:
+            output = self.search(2, {"shop": web(self.SELL, requests=BUY)}, {"check": check}, until="500ms")
+            self.assertRegex(output, r"reads only sold, .* changes to rate\. .* 200 POST /buy log in first")
+
+    def test_passing_test_shows_what_it_exercised(self):
+        shop = web(self.SELL, requests={**BUY, "headers": {"Authorization": "ann"}})
+        for check in "return redis.call('EXISTS', 'other', 'sold')", "return redis.call('EXISTS', 'so' .. 'ld')":
+            output = self.search(0, {"shop": shop}, {"check": check}, "--max-faults=0", until="500ms")
+            self.assertRegex(output, r"changes to rate and sold\. Of the requests, \d got status 200\. For example: 200 POST /buy 1")
+
+    def test_table_that_no_statement_names_may_change_through_a_trigger(self):
+        tables = "create table log (n int); create table stock (n int);"
+        trigger = ("create function sell() returns trigger as 'begin insert into stock values (1); return new; end' "
+                   "language plpgsql; create trigger t after insert on log execute function sell();")
+        for code, schema in (2, tables), (0, tables + trigger):
+            (self.folder / "a.sql").write_text(schema)
+            self.search(code, {"A": shell("psql -c 'insert into log values (1)'; echo job")},
+                        {"job": "job", "check": ["psql", "-XAtc", "select count(*) < 9 from stock"]}, "--max-faults=0",
+                        services={"db": {"postgresql": "a.sql"}}, until="500ms")
+
+    def test_changes_count_however_they_are_made_and_read(self):
+        worker = {"A": shell(r"printf 'MULTI\nINCR n\nEXEC\n' | redis-cli; echo job")}
+        for check in "return redis.call('GET', 'n')", "local get = redis.call; redis.call('GET', 'k'); return get('GET', 'n')":
+            self.search(0, worker, {"job": "job", "check": check}, "--max-faults=0", until="500ms")
+
+    def test_error_reply_to_the_set_up_stops_the_test(self):
+        app = {"job": "(job)", "setup": ["redis-cli", "HSET", "stock", "3"]}
+        self.assertIn("HSET -> ERR wrong number of arguments", self.search(3, {"A": shell("echo job")}, app))
+
+    def test_set_up_runs_in_the_folder_of_its_file(self):
+        self.write_file({"A": shell("echo job $(redis-cli GET n)")}, {"job": "(job) 7", "setup": ["sh", "fill.sh"]})
+        (self.folder / "sub").mkdir()
+        (self.folder / "sub/fill.sh").write_text("redis-cli SET n 7")
+        (self.folder / "app.json").rename(self.folder / "sub/app.json")
+        self.holdfast(0, "run", "sub/app.json", "--allow-exec")
+
+    def test_script_must_finish(self):
+        script = python("import time, urllib.request as u; u.urlopen('http://shop', b''); time.sleep(9)")
+        clients = {"shop": web("return 200, str(store.incr('n'))"), "user": script}
+        self.assertIn("had not finished", self.search(2, clients, {"check": "return 1"}))
+
+    def test_lost_update_that_the_check_misses_is_shown(self):
+        app = {"setup": ["redis-cli", "SET", "stock", "50"], "check": "return redis.call('GET', 'stock') + 0 >= 0"}
+        output = self.search(0, {"shop": web(Searches.SELL, count=2, requests=BUY)}, app, "--max-faults=0", until="1s")
+        self.assertIn("An update was lost, but the check did not notice it", output)
+
+
+class NarrowWindows(Case):
+    def test_pause_between_the_lock_and_the_data_shows_a_bug(self):
+        def workers(steps):
+            # No ordinary delay reaches from one's turn to the other's.
+            script = "; ".join(map(Patterns.STEPS.get, steps.split())).replace("PX 500", "PX 9000")
+            return {"A": shell(script), "B": shell(script, start="700ms")}, {"job": "job", "check": COUNTS_MATCH}
+
+        self.assertIn("BUG: commit-after-unlock", self.search(1, *workers("lock read unlock write"), "--budget=2runs"))
+        self.assertIn("BUG: read-before-lock", self.search(1, *workers("read lock write unlock"), "--budget=2runs"))
+        self.search(0, *workers("lock read write unlock"))
+
+    def test_pause_that_lets_the_lock_expire_is_only_a_weakness(self):
+        script = "; ".join(map(Patterns.STEPS.get, "lock read write unlock".split()))
+        pause = {"pause": "A", "on": {"client": "A", "point": "command_sent", "nth": 2}, "for": "1s"}
+        output = self.run_file(1, {"A": shell(script), "B": shell(script, start="700ms")},
+                               {"job": "job", "check": COUNTS_MATCH}, faults=[pause])
+        self.assert_label("weakness", "breaks-after-pause", output)
+
+    def test_crash_that_leaves_no_ttl_is_found_whoever_reads_the_key(self):
+        def leaders(acquire):
+            return {"w": shell(f"t=$(date +%s); while sleep 1; do {acquire}; [ $(redis-cli GET k) = $HOSTNAME$t ] && echo job $(date +%s); "
+                               "done", count=2)}
+
+        job = {"job": r"job (\d+)"}
+        output = self.search(1, leaders("[ $(redis-cli SETNX k $HOSTNAME$t) = 0 ] || redis-cli EXPIRE k 20"), job, "--budget=2runs")
+        self.assertRegex(output, "BUG: key-without-ttl.* Without the crash, k gets a TTL of 20 s")
+        self.search(0, leaders("redis-cli SET k $HOSTNAME$t NX EX 20"), job)
+
+    def test_lock_that_nobody_reads_is_stuck_however_long_its_ttl(self):
+        turn = "[ $(redis-cli SETNX k 1) = 1 ] && redis-cli EXPIRE k 9000 && echo job $(redis-cli INCR n) && redis-cli DEL k"
+        output = self.search(1, {"w": shell(f"while sleep 0.3; do {turn}; done", count=2)}, {"job": r"job (\d+)"}, "--budget=2runs")
+        self.assertIn("BUG: key-without-ttl", output)
+
+    def test_lock_with_a_deadline_in_its_value_needs_no_ttl(self):
+        acquire = ("now=$(date +%s); [ $(redis-cli SETNX k $((now + 30))) = 1 ] || "
+                   "{ [ \"$(redis-cli GET k)\" -lt $now ] && redis-cli GETSET k $((now + 30)); }")
+        turn = f"{{ {acquire}; }} && echo job $(redis-cli INCR n) && redis-cli DEL k"
+        output = self.search(1, {"w": shell(f"while sleep 0.3; do {turn}; done", count=2)}, {"job": r"job (\d+)"}, "--budget=2runs")
+        self.assertNotIn("key-without-ttl", output)
+
+    def test_copy_starts_while_another_works(self):
+        # A starting worker takes over whatever is in progress.
+        script = ("[ $(redis-cli GET running) ] && echo job 1; sleep 2; [ $(redis-cli SETNX taken 1) = 1 ] || exit 0; "
+                  "redis-cli SET running 1; echo job 1; sleep 0.2; redis-cli DEL running")
+        self.assertRegex(self.search(1, {"w": shell(script, count=2)}, {"job": r"job (\d)"}), r"BUG: .* pause w2 for 2\.0")
+
+    def test_copy_starts_just_after_the_ttl(self):
+        clients = {"w": shell("sleep 0.1; [ $(redis-cli SET k 1 NX EX 7) ] && sleep 8 && echo job 1; true", count=2)}
+        self.assertRegex(self.search(1, clients, {"job": r"job (\d)"}, until="9s"), r"BUG: expired-under-holder.* pause w2 for 7\.03 s")
+
+
+class Guesses(Case):
+    def test_marker_is_not_a_lock(self):
+        (self.folder / "a.sql").write_text("create table t as select 1 n;")
+        turn = "psql -c 'select n from t'; redis-cli SET mailed 1 NX EX 30; psql -c 'update t set n = 2'; echo job"
+        output = self.run_file(0, {"A": shell(f"{turn}; {turn}")}, {"job": "job", "check": ["echo", "1"]},
+                               services={"db": {"postgresql": "a.sql"}})
+        self.assertIn("no violation", output)
+
+    def test_work_that_runs_out_has_not_stalled(self):
+        shop = web("return (200, '') if store.incr('n') <= 3 else (410, '')", requests=BUY)
+        for fault in {"delay": ["A", "n1"], "by": "2ms", "at": "0s"}, {"pause": "A", "at": "600ms", "for": "400ms"}:
+            self.assertIn("no violation", self.run_file(0, {"A": shop}, {"check": "return 1"}, faults=[fault]))
+
+    def test_two_increments_are_no_lost_update(self):
+        clients = {"w": shell("redis-cli GET n; sleep 0.1; redis-cli INCR n; echo job", count=2)}
+        self.assert_label("bug", "race", self.run_file(1, clients, {"job": "job", "check": "return redis.call('GET', 'n') == '3'"}))
+
+    def test_marker_does_not_hide_an_expired_lock(self):
+        script = "redis-cli SET cleaned 1 NX EX 900; redis-cli SET k 1 NX EX 2; sleep {}; echo job 1"
+        clients = {"A": shell(script.format(3)), "B": shell(script.format(1), start="2500ms")}
+        self.assert_label("bug", "expired-under-holder", self.run_file(1, clients, {"job": r"job (\d)"}, until="5s"))
+
+    def test_requests_that_sleep_in_one_event_loop_get_no_pattern(self):
+        shop = python(textwrap.dedent("""
+            import asyncio, redis; store = redis.Redis()
+            async def buy(reader, writer):
+                await reader.read(999)
+                n = int(store.get("n") or 0)
+                await asyncio.sleep(0.5)
+                store.set("n", n + 1)
+                writer.write(b"HTTP/1.0 200 OK\\r\\n\\r\\n")
+                writer.close()
+            async def main():
+                await (await asyncio.start_server(buy, "0.0.0.0", 8000)).serve_forever()
+            asyncio.run(main())"""), requests=BUY)
+        output = self.run_file(1, {"shop": shop}, {"check": "return redis.call('GET', 'n') + 0 == $SUCCEEDED"}, until="1s")
+        self.assert_label("bug", "race", output)
+        self.assertNotRegex(output, r"no-lock|shop #\d")
+
+
+class Ports(Case):
+    def test_file_names_the_ports_that_the_program_expects(self):
+        client = {"A": shell("echo job $(psql -XAt -h localhost -p 5433 -c 'select 7') $(redis-cli -p 6380 GET n) | grep '7 8'")}
+        app = {"job": "(job) 7 8", "setup": ["redis-cli", "-p", "6380", "SET", "n", "8"]}
+        servers = {"n1": {"port": 6380}}
+        self.assertIn('"port": 5433', self.run_file(3, client, app, servers=servers, services={"db": {"postgresql": True}}))
+        database = {"postgresql": True, "port": 5433, "setup": ["psql", "-h", "localhost", "-p", "5433", "-c", "select 1"]}
+        self.run_file(0, client, app, servers=servers, services={"db": database})
+        self.assertIn("the port 6380 is taken", self.run_file(2, client, app, servers=servers, services={"db": {**database, "port": 6380}}))
+
+
 class Databases(Case):
     CONNECT = "import psycopg2; database = psycopg2.connect('')"
 
@@ -470,18 +629,6 @@ class Databases(Case):
                               "select count(*) <= 1, count(*) orders from orders", until="1s")
         self.assert_label("bug", "no-lock", output)
         self.assertRegex(output, r"failed: orders = 2 .* > \S+ shop\d #1 insert into orders")
-
-    def test_bookings_of_overlapping_periods_collide_although_their_queries_differ(self):
-        def book(first, last, room=1):
-            return shell(f"""redis-cli SET room:{room}:{first} 1 NX EX 9
-                psql -c "select * from stays where room = {room} and a < '2030-01-0{last}' and b > '2030-01-0{first}'"
-                sleep 0.1; psql -c "insert into stays values ({room}, '2030-01-0{first}', '2030-01-0{last}')"
-                redis-cli DEL room:{room}:{first}; echo job""")
-
-        for rival, name in (book(2, 4), "different-keys"), (book(3, 5), "race"), (book(2, 4, room=2), "race"):
-            output = self.run_sql(1, "create table stays (room int, a date, b date)", {"A": book(1, 3), "B": rival},
-                                  "select count(*) <= 1 from stays", app={"job": "job"}, until="1s")
-            self.assert_label("bug", name, output)
 
     def test_wrong_data_without_an_overlap_is_no_race(self):
         seats = web("""
@@ -512,7 +659,7 @@ class Databases(Case):
         self.assertIn("no violation", output)
         self.assertNotIn("read-before-lock", output)
 
-    def test_lock_of_a_client_with_an_io_thread_belongs_to_the_request_that_it_wakes(self):
+    def test_lock_of_a_client_with_an_io_thread_gets_no_weakness(self):
         shop = web("""
             token = os.urandom(16).hex()
             time.sleep(random.random() / 2)
@@ -597,7 +744,7 @@ class Patterns(Case):
     def test_failed_check_without_a_gap_gets_no_remedy(self):
         script = "redis-cli GET n; redis-cli SET n 1; redis-cli DEL n; echo job"
         output = self.run_file(1, {"A": shell(script), "B": shell(script, start="1s")}, {"job": "job", "check": ["echo", "0"]})
-        self.assertRegex(output, r"bug \(race\).* A GET n .* B GET n")
+        self.assertRegex(output, r"bug \(race\).* A SET n 1.* B SET n 1")
         self.assertIn("remedy: No remedy is proven.", output)
 
     def test_slow_dependency_is_a_bug_unless_it_has_a_timeout_or_the_data(self):

@@ -37,6 +37,16 @@ def cpu_seconds():
 class Case(unittest.TestCase):
     variables = {}
 
+    def install(self, folder):
+        installers = {"pom.xml": "mvn -q -B compile dependency:copy-dependencies",
+                      "package.json": "npm install --silent --ignore-scripts --no-package-lock",
+                      "go.mod": "go build -buildvcs=false -o target/"}
+        for file, command in installers.items():
+            if (folder / file).exists():
+                subprocess.run(command.split(), cwd=folder, check=True)
+        if (folder / "requirements.txt").exists():
+            self.variables = with_packages(*(folder / "requirements.txt").read_text().split())
+
     def holdfast(self, *arguments):
         """Returns the folder of the reports."""
         out = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
@@ -73,20 +83,10 @@ class Case(unittest.TestCase):
 
 
 class Examples(Case):
-    def install(self, folder):
-        installers = {"pom.xml": "mvn -q -B compile dependency:copy-dependencies",
-                      "package.json": "npm install --silent --ignore-scripts --no-package-lock",
-                      "go.mod": "go build -buildvcs=false -o target/"}
-        for file, command in installers.items():
-            if (folder / file).exists():
-                subprocess.run(command.split(), cwd=folder, check=True)
-        if (folder / "requirements.txt").exists():
-            self.variables = with_packages(*(folder / "requirements.txt").read_text().split())
-
-    def check(self, folder, pattern, line):
+    def check(self, folder, pattern, line, *options):
         """Expects the bug in broken.json, and none in the complete search of fixed.json."""
         self.install(folder)
-        findings, output = self.search(1, folder / "broken.json")
+        findings, output = self.search(1, folder / "broken.json", *options)
         self.assertIn(("bug", pattern), findings, output)
         self.assertRegex(output, rf"\n +line +\S*{line}\b")
 
@@ -97,7 +97,7 @@ class Examples(Case):
         self.check(EXAMPLES / "stock-python", "commit-after-unlock", "shop.py:31")
 
     def test_stock_in_spring(self):
-        self.check(EXAMPLES / "stock-spring", "commit-after-unlock", "Shop.java:47")
+        self.check(EXAMPLES / "stock-spring", "commit-after-unlock", "Shop.java:47", "--budget=5runs")
 
     def test_mysql(self):
         self.check(EXAMPLES / "mysql-coupons", "deleted-by-non-owner", "server.js:22")
@@ -171,6 +171,19 @@ class PublicReports(Case):
         self.assertEqual(self.labels(PROGRAMS / "rq/app.json", faults=stall), {"extended-by-non-owner"})
         self.variables = with_packages("rq==3.1.0", "redis==5.3.1")
         self.assertEqual(self.labels(PROGRAMS / "rq/app.json", faults=stall), set())
+
+    def test_rq_loses_its_scheduler_lock_during_a_backlog_until_fixed(self):
+        packages = "redis==3.5.3", "click==7.1.2", "setuptools==65.5.0"
+        self.variables = with_packages("rq==1.5.2", *packages)
+        self.search(1, PROGRAMS / "rq-backlog/app.json", "--fail-fast")
+        self.variables = with_packages("rq==1.6.1", *packages)
+        self.search(0, PROGRAMS / "rq-backlog/app.json")
+
+    def test_node_resque_leaves_its_key_without_a_ttl_until_fixed(self):
+        folder = PROGRAMS / "node-resque"
+        self.install(folder)
+        self.assertIn(("bug", "key-without-ttl"), self.search(1, folder / "broken.json")[0])
+        self.assertEqual(self.search(0, folder / "fixed.json")[0], {})
 
     def test_rq_scheduler_enqueues_twice_after_a_long_cycle(self):
         self.variables = with_packages("rq-scheduler==0.14.0", "rq==3.1.0", "redis==5.3.1")

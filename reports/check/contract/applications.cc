@@ -90,10 +90,17 @@ Property harm_to_application(const Record& record, const check::Finding& finding
   }
 
   // Slow replies from the called service excuse nothing: a dependency may be slow at any time, and
-  // a timeout would have kept the work within the TTL.
+  // a timeout would have kept the work within the TTL. Nor does a pause of a copy whose update
+  // reaches beyond its unexpired lock: that gap is in the order of its calls, and the pause only
+  // widens it.
+  const bool has_gap =
+      finding.check == Check::final_data &&
+      (shows(history::Pattern::after_unlock) || shows(history::Pattern::before_lock));
   std::erase_if(unusual, [&](EventIndex index) {
     const Event& fault = record.event(index);
-    return shows(history::Pattern::slow_call) && fault.is(Kind::fault_fired) &&
+    if (!fault.is(Kind::fault_fired)) return false;
+    if (fault.symptom() == history::Symptom::paused) return has_gap && fault.actor == seen->actor;
+    return shows(history::Pattern::slow_call) &&
            fault.symptom() == history::Symptom::slow_replies && fault.node == seen->node;
   });
   return unusual.empty() ? property_of(finding.check) : Property::none;

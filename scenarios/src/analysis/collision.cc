@@ -115,11 +115,12 @@ report::SourceLocation locate_call(const model::Scenario& scenario, std::uint64_
 }
 
 std::string step_text(const traffic::Call& call) {
-  if (const traffic::Span* const lock = call.acquired) {
+  const auto is_lock = [](const traffic::Span* key) { return key != nullptr && key->is_lock; };
+  if (const traffic::Span* const lock = call.acquired; is_lock(lock)) {
     return "locks " + lock->key +
            (lock->ttl > 0 ? " for " + report::span(lock->ttl) : " without a TTL");
   }
-  if (call.refused != nullptr) return "fails to lock " + call.refused->key;
+  if (is_lock(call.refused)) return "fails to lock " + call.refused->key;
   if (call.released != nullptr) return "unlocks " + call.released->key;
 
   // An ORM lists all columns. The widths keep a step within three lines of a terminal.
@@ -134,7 +135,7 @@ std::string step_text(const traffic::Call& call) {
   }
   if (call.done == traffic::kNever) return text + ", no reply";
   if (call.kind == traffic::Call::Kind::redis && call.commit != &call) return text;  // In a MULTI.
-  if (!call.reads.empty()) {
+  if (!call.reads.empty() || call.acquired || call.refused) {
     return text + " -> " +
            (call.result.empty() ? "nothing"
                                 : report::shortened(traffic::masked(call.result), kResultWidth));
@@ -164,13 +165,14 @@ void show_collision(const model::Scenario& scenario, report::ViolationRun& run) 
   replay.run(run.seed);
 
   std::vector<report::RequestStep> steps;
-  for (const auto& [kind, misuse] : conclude(scenario, replay.history(), replay.traffic())) {
+  for (const auto& [kind, misuse] : replay.conclusions()) {
     if (kind != event->kind || misuse.pattern != event->pattern()) continue;
     const std::vector<const traffic::Call*> calls = calls_of(misuse);
     for (const traffic::Call* const call : calls) {
-      report::RequestStep step{call->sent, run.history.actors[call->request->actor],
-                               static_cast<std::uint32_t>(call->request->number),
-                               traffic::masked(step_text(*call))};
+      report::RequestStep step{
+          call->sent, run.history.actors[call->request->actor],
+          static_cast<std::uint32_t>(call->request->is_guessed ? 0 : call->request->number),
+          traffic::masked(step_text(*call))};
       const traffic::Span* const lock = call->acquired;
       if (lock != nullptr && lock->has_expired && lock->end <= calls.back()->done) {
         steps.push_back({lock->end, step.client, step.request, "(its key expires)"});
@@ -195,6 +197,14 @@ void show_collision(const model::Scenario& scenario, report::ViolationRun& run) 
       }
       steps.push_back(step);
     }
+  }
+
+  std::set<std::size_t> fired;
+  for (const history::Event& one : run.history.events) {
+    if (steps.empty() || !one.is(history::Kind::fault_fired)) continue;
+    const auto index = static_cast<std::size_t>(one.fault_number() - 1);
+    if (fired.insert(index).second)
+      steps.push_back({one.at, "fault", 0, scenario.faults[index].describe()});
   }
   std::ranges::stable_sort(steps, {}, &report::RequestStep::at);
   run.location.steps = steps;

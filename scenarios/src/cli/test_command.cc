@@ -41,7 +41,7 @@ HOLDFAST_SHARD_MEMBERS(Example, trial, finding, rank, first_run, seed, complete,
 HOLDFAST_SHARD_MEMBERS(PlannedRun, site, command, fault, is_large, row, needs_failover,
                        is_row_filtered, state, worst, has_bug, measured, trial, seed)
 HOLDFAST_SHARD_MEMBERS(SearchResult, totals, unfinished, faults, checked, examples, planned,
-                       key_gap, was_planned, lacks_sites, stopped_at_bug, is_replay)
+                       key_gap, exercise, was_planned, lacks_sites, stopped_at_bug, is_replay)
 }  // namespace holdfast::search
 
 namespace holdfast::cli {

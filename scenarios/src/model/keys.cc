@@ -18,7 +18,7 @@ const ObjectKeys server{
     "a server",
     {"version", "persistence", "replica_of", "clock", "sentinels", "quorum", "down_after",
      "failover_timeout", "parallel_syncs", "min_replicas_to_write", "min_replicas_max_lag",
-     "repl_diskless_sync_delay", "synchronous"},
+     "repl_diskless_sync_delay", "synchronous", "port"},
     {}};
 const ObjectKeys cluster{"cluster", "the cluster", {"node_timeout"}, {}};
 const ObjectKeys clock{"clock", "a clock", {"offset", "rate_ppm"}, {}};
@@ -59,13 +59,13 @@ const ObjectKeys program{"program",
 const ObjectKeys requests{
     "requests", "a request", {"send", "every", "headers", "body", "port"}, {"send"}};
 const ObjectKeys service{
-    "service", "a service", {"command", "env", "data", "ready", "user"}, {"command"}};
+    "service", "a service", {"command", "env", "data", "ready", "user", "port"}, {"command"}};
 const ObjectKeys postgresql{"postgresql",
                             "a PostgreSQL service",
-                            {"postgresql", "setup", "env", "user", "database"},
+                            {"postgresql", "setup", "env", "user", "database", "port"},
                             {"postgresql"}};
 const ObjectKeys mysql{
-    "mysql", "a MySQL service", {"mysql", "setup", "env", "user", "database"}, {"mysql"}};
+    "mysql", "a MySQL service", {"mysql", "setup", "env", "user", "database", "port"}, {"mysql"}};
 const ObjectKeys negative_control{
     "negative_control", "a negative control", {"name", "set", "violates"}, {"name", "violates"}};
 

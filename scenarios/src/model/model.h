@@ -81,6 +81,7 @@ struct ServerSpec {
   std::chrono::seconds min_replicas_max_lag{10};
   std::chrono::seconds repl_diskless_sync_delay{5};  // Does not apply to the syncs before the run.
   bool synchronous = false;  // Commits on the PostgreSQL primary wait for this standby.
+  int port = 0;  // If not 0, this port of an application's localhost leads to the server.
   Origin origin = {};
 };
 
@@ -271,6 +272,7 @@ struct ProgramSpec {
   std::string data = {};   // The absolute path of the file or folder that is copied to $DATA.
   std::string ready = {};  // Text in the output line that shows the service to be ready.
   std::string user = {};
+  int port = 0;  // If not 0, this port of each program's localhost leads to the service.
   // "postgresql" or "mysql", if Holdfast supplies the command. `data` is then an SQL file or empty.
   std::string database = {};
   std::string database_name = {}, database_user = {};

@@ -1,14 +1,16 @@
 #include "scenarios/src/search/application_trials.h"
 
 #include <algorithm>
+#include <future>
 #include <map>
+#include <ranges>
 #include <set>
 
 #include "reports/check/contract/applications.h"
 #include "scenarios/src/clients/external/description.h"
 #include "scenarios/src/search/draw.h"
 #include "scenarios/src/search/site_trials.h"
-#include "scenarios/src/traffic/http_tap.h"
+#include "scenarios/src/traffic/exercise.h"
 #include "scenarios/src/traffic/misuse.h"
 #include "scenarios/src/util/memo.h"
 #include "scenarios/src/worlds/simulated/sim_run.h"
@@ -26,7 +28,8 @@ constexpr std::uint64_t kSeeds = 8;
 // sees the state that they leave behind.
 constexpr int kBurst = 3;
 const Trigger kFromStart{.at = Duration()};
-constexpr Ms kLargeOffset(2'000);
+// The search waits out no longer TTL. That would make runs slow, and the key may be a mere marker.
+constexpr Duration kLongestTtl = std::chrono::seconds(60);
 constexpr Ms kLongestOrdinaryDelay(report::kOrdinaryDelay / 2 / 1'000'000);  // In each direction.
 
 // Returns the names of the programs with this role. Takes at most `copies` from each group.
@@ -58,36 +61,70 @@ void add_recovery_time(Trial& trial, Duration ttl) {
   }
 }
 
-// Returns the longest TTL of any lock in `traffic`, or the length of the run if there is no lock.
-Duration longest_ttl(const model::Scenario& scenario, const traffic::Traffic& traffic) {
-  // Ignore longer TTLs, except on the declared lock key. They would make every trial slow, and may
-  // belong to a marker key that only looks like a lock.
-  constexpr Duration kLongestUndeclared = std::chrono::seconds(60);
-  Duration longest{};
+// Returns the TTLs of the keys that may be locks, in rising order.
+std::set<Duration> ttls_of(const model::Scenario& scenario, const traffic::Traffic& traffic) {
+  std::set<Duration> ttls;
   for (const traffic::Span* const lock : traffic.locks) {
-    const Duration ttl(lock->ttl);
-    if (ttl <= kLongestUndeclared || lock->key == scenario.application->key) {
-      longest = std::max(longest, ttl);
-    }
+    const Duration ttl =
+        std::chrono::round<std::chrono::duration<std::int64_t, std::centi>>(Duration(lock->ttl));
+    const bool is_usable = ttl <= kLongestTtl || lock->key == scenario.application->key;
+    if (ttl > Duration() && is_usable) ttls.insert(ttl);
   }
-  return std::max<Duration>(Ms(10), longest > Duration() ? longest : scenario.until);
+  return ttls;
 }
 
-// Adds trials that widen the unprotected gap of the misuse `lead` by the longest ordinary delay: a
-// commit after the unlock arrives later, and a read before the lock returns later. Harm needs a
-// rival to arrive within the gap, so each trial runs twice as long as the one before.
-void add_lead(const Subject& subject, const traffic::Misuse& lead,
-              std::vector<PlannedTrial>& plan) {
-  const traffic::Call& call = *lead.culprit;
-  const model::Delay delay{Duration(report::kOrdinaryDelay), call.reads.empty()
-                                                                 ? model::Direction::to_server
-                                                                 : model::Direction::to_client};
-  const std::string& client = subject.scenario.clients[call.request->actor - 1U].name;
-  Trial trial{*subject.workload,
-              {{delay, client, lead.parts.back().write->host, {.at = Duration()}}}};
-  for (; trial.seed <= kSeeds / 2; ++trial.seed, trial.workload.until_ms *= 2) {
+// Returns the longest interval at which a program repeats a call by itself, or 1 s if there is
+// none. Polling loops and schedulers have such an interval.
+Duration period_of(const traffic::Traffic& traffic) {
+  std::map<std::pair<history::ActorId, std::string>, std::vector<history::Nanos>> times;
+  for (const traffic::Call& call : traffic.calls) {
+    if (call.request->number == 0) times[{call.request->actor, call.name}].push_back(call.sent);
+  }
+
+  Duration longest{};
+  for (const auto& [call, all] : times) {
+    const std::size_t middle = all.size() / 2;  // The first intervals belong to the start-up.
+    if (all.size() > 2) longest = std::max(longest, Duration(all[middle + 1] - all[middle]));
+  }
+  return longest > kLongestOrdinaryDelay ? longest : Ms(1'000);
+}
+
+// Adds trials that let a rival into the gap between an update and its lock. The first stops the
+// copy there. That shows a bug only if the requests can be told apart, so the others widen the gap
+// by the longest ordinary delay, for which a rival must arrive just in time.
+void add_gap(const Subject& subject, const traffic::Work& gap, std::vector<PlannedTrial>& plan) {
+  const bool is_early = gap.read->sent < gap.lock->begin;
+  const traffic::Call& edge = is_early ? *gap.read : *gap.lock->release;
+  const std::string& copy = subject.scenario.clients[edge.request->actor - 1U].name;
+
+  // The copy may hold other locks, which must not expire.
+  const Duration until = subject.scenario.until, ttl(gap.lock->ttl);
+  const Duration hold = std::min(until, ttl > Duration() ? ttl : until) / 2;
+  const Trigger at_edge = at_hit(copy.c_str(), Failpoint::command_sent, edge.hit);
+  plan.push_back({"",
+                  "",
+                  "pause in a gap",
+                  {*subject.workload, {on_process(model::Pause{}, copy, at_edge, hold)}}});
+
+  const model::Delay delay{Duration(report::kOrdinaryDelay),
+                           is_early ? model::Direction::to_client : model::Direction::to_server};
+  Trial trial{*subject.workload, {{delay, copy, gap.write->host, kFromStart}}};
+  for (; trial.seed <= 3; ++trial.seed, trial.workload.until_ms *= 2) {
     plan.push_back({"", "", "latency in a gap", trial});
   }
+}
+
+// Adds a trial that crashes a copy while a key lacks its TTL. If it can, the run lasts for two such
+// TTLs, to show whether the key blocks the others, or whether they repair it. Without requests, a
+// long run costs little.
+void add_crash(const Subject& subject, const Site& site, bool has_requests,
+               std::vector<PlannedTrial>& plan) {
+  Trial trial{*subject.workload,
+              {on_process(model::Crash{.restart_after = kDowntime}, site.process, site.sent)}};
+  if (*site.missing_ttl <= (has_requests ? 1 : 10) * kLongestTtl) {
+    trial.workload.until_ms += to_ms(2 * *site.missing_ttl);
+  }
+  plan.push_back({site.name, site.command, "crash", trial});
 }
 
 // Returns the scenario without `scripts`, the clients that only drive the application. Faults must
@@ -101,25 +138,6 @@ model::Scenario without_scripts(model::Scenario scenario, const std::set<std::st
 }
 
 bool gets_requests(const model::ClientSpec& client) { return !client.program->requests.empty(); }
-
-// Throws if the requests of a run without faults cannot have tested anything.
-void reject_useless_requests(const model::Scenario& scenario, const traffic::Traffic& traffic,
-                             const history::History& history) {
-  const auto server = std::ranges::find_if(scenario.clients, [&](const model::ClientSpec& one) {
-    return gets_requests(one) || (!traffic.scripts.empty() && !traffic.scripts.contains(one.name));
-  });
-  if (server == scenario.clients.end()) return;
-
-  const auto job = std::ranges::find_if(history.events, [](const history::Event& event) {
-    return event.is(history::Kind::job_started, history::Kind::section_printed);
-  });
-  const history::Nanos first_job = job == history.events.end() ? traffic::kNever : job->at;
-  const bool prints_jobs =
-      scenario.application->job.is_set() || scenario.application->begin.is_set();
-  const std::string mistake = mistake_in_requests(traffic, first_job, prints_jobs);
-  if (mistake.empty()) return;
-  throw external::Failure(server->program->launch, external::Failure::kRejected, mistake);
-}
 
 // Returns true if the application can be tested under `load`. Returns false if the file depends on
 // its own load, for example because its check expects an empty stock or exactly two copies. That
@@ -149,15 +167,16 @@ class OrdinaryTrials {
                  std::vector<PlannedTrial>& plan)
       : subject_(subject),
         targets_(without_scripts(subject.scenario, traffic.scripts)),
-        has_requests_(std::ranges::any_of(targets_.clients, gets_requests)),
         has_scripts_(!traffic.scripts.empty()),
+        ttls_(ttls_of(subject.scenario, traffic)),
+        period_(std::chrono::ceil<Ms>(period_of(traffic))),
+        calls_per_copy_(std::ssize(traffic.calls) / std::ssize(programs(targets_, ProgramRole::copy,
+                                                                        model::kMaxDriverClients))),
         plan_(plan) {}
 
-  // Adds trials with bursts of requests. Returns false, and adds nothing, if the application gets
-  // no requests or does not tolerate a burst.
-  bool add_bursts() {
+  void add_bursts() {
     const model::Load burst{kBurst};
-    if (!has_requests_ || !tolerates(subject_, burst)) return false;
+    const std::size_t first = plan_.size();
     burst_ = kBurst;
     plan_.push_back({"", "", "burst", {.workload = *subject_.workload, .load = burst}});
 
@@ -170,7 +189,7 @@ class OrdinaryTrials {
       add("burst with a clock offset", {clock_ahead(copy, Duration(report::kOrdinaryOffset))},
           burst);
     }
-    return true;
+    require_tolerance(burst, first);
   }
 
   // Adds trials with the file's full list of requests. A burst is too short to reach a state such
@@ -194,13 +213,46 @@ class OrdinaryTrials {
     }
     add_clock_offsets(Duration(report::kOrdinaryOffset));
 
-    // The lags are shorter than a request, shorter than a second, and longer than a second.
-    for (const Ms lag : {Ms(30), Ms(370), Ms(1'300)}) {
+    // The lags are shorter than a request, shorter than the period, and longer than it.
+    for (const Ms lag : {Ms(30), period_ * 37 / 100, period_ * 130 / 100}) {
       for (const FaultSpec& one : late_starts(lag)) add("late start", {one});
     }
     for (std::uint64_t seed = kTrialSeed + 1; seed <= kSeeds; ++seed) {
       plan_.push_back({"", "", "no fault", {.workload = *subject_.workload, .seed = seed}});
     }
+  }
+
+  // Adds trials in which a copy starts just after the first key of another would expire. In one of
+  // each pair, latency makes the work as slow as it can ordinarily be, and the run is longer by
+  // that.
+  void add_starts_after_expiry() {
+    constexpr std::size_t kMostTtls = 3;  // A program may draw its TTLs at random.
+    for (const Duration ttl : ttls_ | std::views::take(kMostTtls)) {
+      Faults faults = late_starts(std::chrono::ceil<Ms>(ttl) + Ms(30));
+      if (faults.empty()) return;
+      add("start after a TTL", faults);
+
+      for (const std::string& host : hosts_of(targets_)) {
+        std::ranges::move(slow_links(host, kLongestOrdinaryDelay), std::back_inserter(faults));
+      }
+      add("start after a TTL, with latency", faults);
+      plan_.back().trial.workload.until_ms +=
+          to_ms(std::min<Duration>(kLongestTtl, calls_per_copy_ * 2 * kLongestOrdinaryDelay));
+    }
+  }
+
+  // Adds a trial in which a copy starts just after another has begun its first job.
+  void add_start_during_job(const traffic::Traffic& traffic) {
+    const auto job =
+        std::ranges::find(traffic.calls, traffic::Call::Kind::line, &traffic::Call::kind);
+    if (job == traffic.calls.end()) return;
+    add("start during a job", late_starts(std::chrono::ceil<Ms>(Duration(job->sent)) + Ms(10)));
+  }
+
+  // Adds clock errors that are large for this program.
+  void add_large_offsets() {
+    add_clock_offsets(period_ * 130 / 100);
+    if (!ttls_.empty()) add_clock_offsets(*ttls_.rbegin() * 130 / 100);
   }
 
   void add_clock_offsets(Duration offset) {
@@ -216,7 +268,8 @@ class OrdinaryTrials {
     const model::Load load{burst_, /*extra_copy=*/true};
     const std::size_t declared = targets_.clients.size();
     set_load(targets_, load);
-    if (!has_scripts_ && targets_.clients.size() > declared && tolerates(subject_, load)) {
+    if (!has_scripts_ && targets_.clients.size() > declared) {
+      const std::size_t first = plan_.size();
       plan_.push_back({"", "", "third copy", {.workload = *subject_.workload, .load = load}});
       add("third copy", slow_links(hosts_of(targets_).front(), Ms(10)), load);
 
@@ -225,6 +278,7 @@ class OrdinaryTrials {
       for (const Ms lag : {Ms(30), Ms(130)}) {
         if (has_own_jobs()) add("third copy", late_starts(lag), load);
       }
+      require_tolerance(load, first);
     }
     set_load(targets_, {});
   }
@@ -239,6 +293,21 @@ class OrdinaryTrials {
   }
 
  private:
+  // Makes the trials from `first` on use the file's own load if it does not tolerate `load`.
+  // Finding that out takes a run, so it waits until the first of those trials is due.
+  void require_tolerance(model::Load load, std::size_t first) {
+    const std::shared_future<bool> is_tolerated =
+        std::async(std::launch::deferred, tolerates, std::cref(subject_), load);
+    for (PlannedTrial& one : plan_ | std::views::drop(first)) {
+      one.complete = [is_tolerated, &scenario = subject_.scenario](PlannedTrial& due) {
+        if (is_tolerated.get()) return;
+        due.trial.load = {};
+        std::erase_if(due.trial.faults,
+                      [&](const FaultSpec& fault) { return !is_client(scenario, fault.target); });
+      };
+    }
+  }
+
   void add(std::string name, Faults faults, model::Load load = {}) {
     if (faults.empty()) return;
     plan_.push_back({"",
@@ -279,7 +348,10 @@ class OrdinaryTrials {
 
   const Subject& subject_;
   model::Scenario targets_;
-  const bool has_requests_, has_scripts_;
+  const bool has_scripts_;
+  const std::set<Duration> ttls_;
+  const Ms period_;
+  const std::int64_t calls_per_copy_;
   std::vector<PlannedTrial>& plan_;
   int burst_ = 0;
   std::uint64_t added_ = 0;
@@ -323,31 +395,45 @@ std::vector<PlannedTrial> application_trials(const Subject& subject, const Fault
   std::vector<PlannedTrial> plan{{"", "", "no fault", {*subject.workload}}};
   simulated::SimRun run(subject.scenario);
   const bool had_jobs = run.run(kTrialSeed).jobs > 0;
-  reject_useless_requests(subject.scenario, run.traffic(), run.history());
+  if (const auto [program, reason] =
+          traffic::find_idleness(subject.scenario, {run.history(), run.traffic()});
+      program) {
+    throw external::Failure(program->program->launch, external::Failure::kRejected, reason);
+  }
   if (!had_jobs) return plan;
+  plan.front().exercise = describe_exercise(run.traffic());
 
-  for (const traffic::Misuse& lead : find_leads(run.traffic(), /*had_faults=*/false)) {
-    const std::string& client = subject.scenario.clients[lead.culprit->request->actor - 1U].name;
-    if (!run.traffic().scripts.contains(client)) add_lead(subject, lead, plan);
+  // The narrow windows come first, because a load test does not find them.
+  for (const traffic::Work& gap : find_gaps(run.traffic())) {
+    const std::string& client = subject.scenario.clients[gap.write->request->actor - 1U].name;
+    if (!run.traffic().scripts.contains(client)) add_gap(subject, gap, plan);
+  }
+  const bool has_requests = std::ranges::any_of(subject.scenario.clients, gets_requests);
+  const std::vector<Site> sites = sites_of(subject.scenario, run.traffic());
+  plan.front().has_sites = !sites.empty();
+  for (const Site& site : sites) {
+    if (site.missing_ttl) add_crash(subject, site, has_requests, plan);
   }
 
   // A search that includes weaknesses starts with the trials of a search for bugs only, so that it
   // finds at least the same bugs.
   const bool only_for_bugs = omits_weaknesses(subject, filter);
   OrdinaryTrials ordinary(subject, run.traffic(), plan);
-  const bool is_brief = ordinary.add_bursts() && !ordinary.has_own_jobs();
+  if (has_requests) ordinary.add_bursts();
+  if (ordinary.has_own_jobs()) ordinary.add_starts_after_expiry();
+  ordinary.add_start_during_job(run.traffic());
+  const bool is_brief = has_requests && !ordinary.has_own_jobs();
   is_brief ? ordinary.add_what_bursts_miss() : ordinary.add_all_conditions();
   ordinary.add_third_copy();
   if (is_brief && !only_for_bugs) ordinary.add_all_conditions();
 
   TrialParts parts(subject);
-  parts.ttl = longest_ttl(subject.scenario, run.traffic());
-  const std::vector<Site> sites = sites_of(subject.scenario, run.traffic());
-  plan.front().has_sites = !sites.empty();
+  const std::set<Duration> ttls = ttls_of(subject.scenario, run.traffic());
+  parts.ttl = ttls.empty() ? subject.scenario.until : *ttls.rbegin();
   std::ranges::move(site_trials(subject, parts, sites, only_for_bugs), std::back_inserter(plan));
 
   if (!only_for_bugs) {
-    ordinary.add_clock_offsets(kLargeOffset);
+    ordinary.add_large_offsets();
     const auto in_work = std::ranges::find_if(
         sites, [](const Site& site) { return site.hosts->empty() || site.is_dependency; });
     const Trigger halfway{.at = subject.scenario.until / 2};

@@ -76,7 +76,11 @@ bool supersedes(const Subject& subject, const SearchResult& result, const Exampl
 
 bool is_symptom(const Subject& subject, const SearchResult& result, const Example& example) {
   return std::ranges::any_of(result.examples, [&](const auto& other) {
-    return supersedes(subject, result, other.second, example);
+    // An application's race has no name if its run did not show the pattern that another has shown.
+    const check::Finding &race = example.finding, &named = other.second.finding;
+    const bool is_named = race.is(check::Cause::race) && !named.is(check::Cause::race) &&
+                          named.is_bug() && named.check == race.check && !subject.accepts(named);
+    return is_named || supersedes(subject, result, other.second, example);
   });
 }
 

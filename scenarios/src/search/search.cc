@@ -216,6 +216,7 @@ void SearchResult::add(const SearchResult& other) {
   totals.add(other.totals);
   unfinished += other.unfinished;
   key_gap = std::max(key_gap, other.key_gap);
+  exercise = std::max(exercise, other.exercise);
   lacks_sites |= other.lacks_sites;
   for (const auto& [kind, count] : other.faults) faults[kind] += count;
   for (const auto& [check, count] : other.checked) checked[check] += count;
@@ -326,7 +327,7 @@ SearchResult search(const Subject& subject, const SearchOptions& options) {
   if (!util::run_unless(options.should_stop, make_plan)) return {.was_planned = false};
   options.on_plan(plan.size());
 
-  SearchResult result;
+  SearchResult result{.exercise = plan.empty() ? "" : plan.front().exercise};
   for (const PlannedTrial& one : plan) {
     result.planned.push_back({one.site, one.command, one.fault, one.is_large, one.row,
                               one.needs_failover, one.is_row_filtered});

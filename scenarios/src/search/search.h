@@ -117,6 +117,7 @@ struct SearchResult {
   std::map<std::string, Example> examples = {};       // By Finding::key().
   std::vector<PlannedRun> planned = {};
   std::string key_gap = {};     // Why some run had no evidence about the keys, if one had none.
+  std::string exercise = {};    // What an application did in its run without faults.
   bool was_planned = true;      // False if the search was stopped while planning its trials.
   bool lacks_sites = false;     // The lock sent no command at which a fault could be tried.
   bool stopped_at_bug = false;  // See SearchOptions::ends_search.

@@ -268,16 +268,13 @@ std::vector<PlannedTrial> site_trials(const Subject& subject, const TrialParts& 
   using enum Entry;
   Base base{.name = "call", .workload = *subject.workload, .sites = {std::move(sites)}};
   base.menu = {slow_reply, long_pause, short_pause, late_request, crash, lost_reply};
-  std::vector bases(only_for_bugs ? 2 : 1, base);
   if (only_for_bugs) {
-    bases[0].menu = {slow_reply};
-    std::erase_if(bases[0].sites.all, [](const Site& site) { return site.is_sql; });
-    bases[1].menu = {crash};
-    std::erase_if(bases[1].sites.all, [](const Site& site) { return !site.locks_without_ttl; });
+    base.menu = {slow_reply};
+    std::erase_if(base.sites.all, [](const Site& site) { return site.is_sql; });
   }
 
   std::vector<PlannedTrial> trials;
-  add_menu_trials(subject, parts, bases, /*generates=*/false, trials);
+  add_menu_trials(subject, parts, {base}, /*generates=*/false, trials);
   return trials;
 }
 

@@ -159,7 +159,11 @@ Sites find_sites(const model::Scenario& scenario, SiteDetail detail, Duration pr
 }
 
 std::vector<Site> sites_of(const model::Scenario& scenario, const traffic::Traffic& traffic) {
-  std::map<std::tuple<std::string, std::string, bool>, std::vector<const traffic::Call*>> places;
+  const auto needs_ttl = [](const traffic::Call& call) {
+    return call.exposed != nullptr && (call.exposed->ttl > 0 || call.exposed->is_lock);
+  };
+  std::map<std::tuple<std::string, std::string, bool, bool>, std::vector<const traffic::Call*>>
+      places;
   for (const traffic::Call& call : traffic.calls) {
     const model::ClientSpec& client = scenario.clients[call.request->actor - 1U];
     const model::ProgramSpec& program = *client.program;
@@ -167,8 +171,8 @@ std::vector<Site> sites_of(const model::Scenario& scenario, const traffic::Traff
         traffic.scripts.contains(client.name) || call.sent > scenario.until.count()) {
       continue;
     }
-    places[{program.launch.name, call.name + call.shape, call.acquired != nullptr}].push_back(
-        &call);
+    places[{program.launch.name, call.name + call.shape, call.acquired != nullptr, needs_ttl(call)}]
+        .push_back(&call);
   }
 
   std::vector<Site> sites;
@@ -185,7 +189,7 @@ std::vector<Site> sites_of(const model::Scenario& scenario, const traffic::Traff
     site.hosts.emplace(is_line ? 0 : 1, call.host);
     site.restart_after = kDowntime;
     site.is_sql = call.kind == traffic::Call::Kind::sql;
-    site.locks_without_ttl = call.acquired != nullptr && !call.acquired->began_with_ttl;
+    if (needs_ttl(call)) site.missing_ttl = Duration(call.exposed->ttl);
     if (call.done == traffic::kNever) continue;
 
     site.answered = delayed(site.sent, std::chrono::ceil<Ms>(Duration(call.done - call.sent)));

@@ -40,7 +40,9 @@ struct Site {
   std::optional<Duration> restart_after = {};  // When a supervisor restarts a crashed program.
   bool is_dependency = false;                  // The program calls a service while it holds a lock.
   bool is_sql = false;
-  bool locks_without_ttl = false;
+  // Set if the command leaves a key without a TTL, although the key gets this TTL later, or is a
+  // lock that never gets one. The value is then 0.
+  std::optional<Duration> missing_ttl = {};
 };
 
 struct Sites {

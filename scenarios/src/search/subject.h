@@ -49,6 +49,7 @@ struct PlannedTrial {
   Row row = Row::none;
   bool needs_failover = false;   // Its faults have done their work only if a replica is promoted.
   bool is_row_filtered = false;  // The filter has removed other trials of its row.
+  std::string exercise = {};     // For an application's first trial, what its programs did.
 
   // Returns the trial as it is to be run. Throws like SimRun::run().
   PlannedTrial completed() const {

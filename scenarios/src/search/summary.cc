@@ -61,7 +61,7 @@ struct Tried {
 
 // Returns the rows about what the search could not check, or only with a tolerance.
 std::string render_caveats(const SearchResult& result) {
-  std::string text;
+  std::string text = row("no fault", report::escape_terminal(result.exercise));
   if (!result.checked.contains("key-left-behind") && !result.key_gap.empty()) {
     text += row("keys", "not checked: " + result.key_gap);
   }
@@ -186,10 +186,12 @@ std::string render_overview(const Exploration& search, bool is_verbose) {
       text += paragraph(fmt::format("Weakness {}: {}. It needs: {}.", finding.title(),
                                     example.run.explanation.summary.headline, needs_text(example)));
     } else if (!is_common(finding)) {
-      text += paragraph(fmt::format("{} {}: {}", report::capitalized(name(finding.label())),
-                                    finding.title(), finding.reason()));
+      const bool has_details = finding.check == check::Check::lock_misuse;
+      text += paragraph(
+          fmt::format("{} {}: {}", report::capitalized(name(finding.label())), finding.title(),
+                      has_details ? example.labelled().reason : std::string(finding.reason())));
       for (const auto& [part, line] : report::location_rows(example.run.location)) {
-        if (part != "stack" && !part.empty()) text += row(part, line);
+        if (part != "stack" && part != "run" && !part.empty()) text += row(part, line);
       }
       text += row("remedy", example.labelled().remedy);
     }

@@ -19,12 +19,6 @@ std::string replaced(std::string text, const RE2& pattern, const char* replaceme
   return text;
 }
 
-// Replaces strings, and words with a digit, so that ids do not make one call look like many.
-std::string without_values(const std::string& text) {
-  static const RE2 value(R"('[^']*'|[\w-]*\d[\w-]*)");
-  return replaced(text, value, "?");
-}
-
 std::vector<std::string> all_matches(re2::StringPiece text, const RE2& pattern) {
   std::vector<std::string> found;
   for (std::string one; RE2::FindAndConsume(&text, pattern, &one);) found.push_back(one);
@@ -51,6 +45,11 @@ void inspect_update(const std::string& statement, Call& call) {
 
 }  // namespace
 
+std::string without_values(const std::string& text) {
+  static const RE2 value(R"('[^']*'|[\w-]*\d[\w-]*)");
+  return replaced(text, value, "?");
+}
+
 bool sets_if_absent(const Call& call) {
   const auto is_nx = [](const std::string& word) { return boost::iequals(word, "NX"); };
   if (call.words.empty()) return false;
@@ -64,7 +63,8 @@ bool is_script(const Call& call) {
 
 Call redis_call(const Command& command) {
   static const RE2 housekeeping("AUTH|CLIENT|CLUSTER|COMMAND|HELLO|INFO|MULTI|PING|SCRIPT|SELECT");
-  static const RE2 read("H?GET|HMGET|HGETALL|H?EXISTS|SISMEMBER|SCARD|LLEN");
+  static const RE2 read(
+      "H?GET|HMGET|HGETALL|H?EXISTS|SISMEMBER|SCARD|LLEN|LRANGE|SMEMBERS|[HX]LEN|ZCARD");
   static const RE2 write("SET|P?SETEX|HM?SET|SADD"),
       relative("H?(INCR|DECR)(BY|BYFLOAT)?|[LR]PUSH");
   Call call;
@@ -87,6 +87,7 @@ Call redis_call(const Command& command) {
   call.shape = is_script(call) ? call.words[1] : name_with(key);
   call.is_relative = RE2::FullMatch(verb, relative);
   if (RE2::FullMatch(verb, read)) call.reads = {key};
+  if (verb == "MGET" || verb == "EXISTS") call.reads = {call.words.begin() + 1, call.words.end()};
   if (call.is_relative || (RE2::FullMatch(verb, write) && !sets_if_absent(call))) {
     call.writes = key;
   }

@@ -15,5 +15,7 @@ Call service_call(const std::string& request);
 // Returns true for SETNX, and for SET with NX.
 bool sets_if_absent(const Call& call);
 bool is_script(const Call& call);
+// Replaces strings, and words with a digit, so that ids do not make one call look like many.
+std::string without_values(const std::string& text);
 
 }  // namespace holdfast::traffic

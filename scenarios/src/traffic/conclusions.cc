@@ -6,6 +6,7 @@
 #include <set>
 
 #include "reports/text/plain_text.h"
+#include "scenarios/src/traffic/calls.h"
 
 namespace holdfast::traffic {
 namespace {
@@ -13,57 +14,75 @@ namespace {
 using history::Event;
 using history::Kind;
 
-// Finds a lock that nobody can ever get again: its holder has crashed, its key has no TTL, and the
-// rivals only repeat their SET NX. It does not count if a rival also reads the key, because that
-// rival may be waiting for an expiry time stored in the value.
-std::optional<Misuse> find_stuck_lock(const history::History& history, const Traffic& traffic) {
-  constexpr int kLeastRefusals = 3;  // Fewer do not show that anybody keeps trying.
-  for (const Span* const lock : traffic.locks) {
-    if (lock->end != kNever || lock->ttl > 0) continue;
-    const auto death = std::ranges::find_if(history.events, [&](const Event& event) {
-      return event.is(Kind::process_crashed) && event.at >= lock->acquire->sent &&
-             event.actor == lock->acquire->request->actor;
-    });
-    if (death == history.events.end()) continue;
+bool is_job(const Event& event) { return event.is(Kind::job_started, Kind::section_printed); }
 
-    std::vector<const Call*> later;
-    for (const Call& call : traffic.calls) {
-      const bool is_later = call.sent > std::max(death->at, lock->begin) && call.done != kNever;
-      if (is_later && std::ranges::count(call.words, lock->key) > 0) later.push_back(&call);
-    }
-    if (std::ssize(later) < kLeastRefusals || !std::ranges::all_of(later, &Call::refused)) continue;
+bool works_after(const Run& run, Nanos at) {
+  return std::ranges::any_of(run.history.events,
+                             [&](const Event& event) { return is_job(event) && event.at > at; });
+}
 
-    // The key might instead mark a job as done, and be meant to stay. So require evidence that it
-    // is a lock: another key set by the same kind of command has ended sooner, and it either had a
-    // TTL or was released later in its hold than this holder lived.
-    const auto has_ended_sooner = [&](const Span* other) {
-      const Nanos lifetime = other->end - other->begin;
-      const bool is_released_later =
-          other->release != nullptr && lifetime >= death->at - lock->begin;
-      return other->acquire->shape == lock->acquire->shape &&
-             (other->ttl > 0 || is_released_later) && lifetime < later.back()->sent - lock->begin;
-    };
-    if (std::ranges::none_of(traffic.locks, has_ended_sooner)) continue;
+// Returns true if the key has no TTL, because the process that wrote it crashed before its next
+// job. Other keys that never get a TTL are data.
+bool is_orphan(const history::History& history, const Span& key) {
+  if (key.end != kNever || key.exposer == nullptr) return false;
+  const auto next = std::ranges::find_if(history.events, [&](const Event& event) {
+    const bool ends = event.is(Kind::process_crashed) || (is_job(event) && !key.acquire->acquired);
+    return ends && event.at >= key.exposer->sent && event.actor == key.exposer->request->actor;
+  });
+  return next != history.events.end() && next->is(Kind::process_crashed);
+}
 
-    return Misuse{history::Pattern::no_ttl,
-                  lock->acquire,
-                  fmt::format("After its holder's crash, {} refused all {} attempts.", lock->key,
-                              later.size()),
-                  {{lock->acquire, lock->acquire}, {later.front(), later.back()}}};
+// Compares the orphan `key` with the same key in the `calm` run. If it has a TTL there, or
+// is a lock that is released, returns a lead. That is harm if the programs still asked for the key
+// after it should have been gone, and were refused or did no more work.
+std::optional<Conclusion> judge_orphan(const Run& run, const Run& calm, const Span& key) {
+  const auto usual = std::ranges::find_if(calm.traffic.spans, [&](const Span& one) {
+    return one.key == key.key && one.begin == key.begin;
+  });
+  if (usual == calm.traffic.spans.end() || (usual->ttl == 0 && !usual->is_lock)) return {};
+  const Nanos due = usual->ttl > 0 ? key.exposer->sent + usual->ttl : usual->end;
+
+  std::vector<const Call*> later;
+  for (const Call& call : run.traffic.calls) {
+    const bool is_later = call.sent > key.exposer->sent && call.done != kNever;
+    if (is_later && std::ranges::count(call.words, key.key) > 0) later.push_back(&call);
   }
-  return std::nullopt;
+
+  // If the rivals for a lock only repeat their SET NX, none of them will ever notice how old it is.
+  constexpr int kLeastRefusals = 3;  // Fewer do not show that anybody keeps trying.
+  const auto is_blind = [](const Call* call) { return call->refused && sets_if_absent(*call); };
+  if (!usual->is_lock || std::ssize(later) < kLeastRefusals ||
+      !std::ranges::all_of(later, is_blind) || due == kNever) {
+    if (usual->ttl == 0) return {};  // The rivals may be waiting for a deadline in its value.
+    std::erase_if(later, [&](const Call* call) { return call->sent <= due; });
+  }
+  const auto changes_key = [&](const Call* call) { return call->changed_keys.contains(key.key); };
+  const bool refuses =
+      std::ranges::any_of(later, &Call::refused) && std::ranges::none_of(later, changes_key);
+  const bool blocks = !later.empty() && works_after(calm, due) && !works_after(run, due);
+
+  Misuse misuse{history::Pattern::no_ttl, key.exposer, "", {{key.exposer, key.exposer}}};
+  misuse.detail =
+      fmt::format("Without the crash, {} {}.", key.key,
+                  usual->ttl > 0 ? "gets a TTL of " + report::span(usual->ttl) : "is released");
+  if (refuses || blocks) {
+    misuse.parts.push_back({later.front(), later.back()});
+    return Conclusion{Kind::work_stopped, misuse};
+  }
+  if (usual->ttl == 0 || key.exposer->acquired == nullptr) return {};
+  return Conclusion{Kind::pattern_seen, misuse};
 }
 
 // Finds a stall: jobs ran regularly up to a fault, but not after the fault had healed and the lock
-// keys had expired. The last job must be close to the fault, or else the program may simply have
-// finished its work.
-std::optional<Misuse> find_stall(const model::Scenario& scenario, const history::History& history,
-                                 const Traffic& traffic) {
+// keys had expired, although they do run then without the fault.
+std::optional<Misuse> find_stall(const model::Scenario& scenario, const Run& run,
+                                 const std::function<Run()>& calm) {
+  const auto& [history, traffic] = run;
   Nanos last_job = 0, last_fault = -1, jobs = 0;
   Nanos patience = 1'000'000'000;  // Clients wait about this long before they connect again.
   for (const Event& event : history.events) {
     if (event.is(Kind::fault_fired)) last_fault = event.at;
-    if (!event.is(Kind::job_started, Kind::section_printed)) continue;
+    if (!is_job(event)) continue;
     patience = std::max(patience, 2 * (event.at - std::exchange(last_job, event.at)));
     ++jobs;
   }
@@ -79,7 +98,8 @@ std::optional<Misuse> find_stall(const model::Scenario& scenario, const history:
       unlocked = std::max(unlocked, std::min(lock->end, healed + lock->ttl));
     }
   }
-  if (scenario.until.count() - unlocked < patience) return {};
+  if (scenario.until.count() - unlocked < patience || !works_after(calm(), unlocked + patience / 2))
+    return {};
   return Misuse{.detail = fmt::format("No job ran in the {} after the faults had healed.",
                                       report::span(scenario.until.count() - healed))};
 }
@@ -98,8 +118,9 @@ Nanos healed_at(const model::Scenario& scenario, const history::History& history
   return healed;
 }
 
-std::vector<Conclusion> conclude(const model::Scenario& scenario, const history::History& history,
-                                 const Traffic& traffic) {
+std::vector<Conclusion> conclude(const model::Scenario& scenario, const Run& run,
+                                 const std::function<Run()>& calm) {
+  const auto& [history, traffic] = run;
   bool had_faults = false, had_harm = false;
   std::set<history::TokenId> jobs;
   for (const Event& event : history.events) {
@@ -110,15 +131,25 @@ std::vector<Conclusion> conclude(const model::Scenario& scenario, const history:
   }
 
   std::vector<Conclusion> all;
-  for (const Misuse& lead : find_leads(traffic, had_faults)) {
+  for (Misuse& lead : find_leads(traffic, had_faults)) {
+    if (lead.has_lost_update && !had_harm) {
+      lead.detail +=
+          " An update was lost, but the check did not notice it. If it tests a limit, start one "
+          "step before that limit.";
+    }
     all.push_back({Kind::pattern_seen, lead});
   }
   if (const auto collision = had_harm ? find_collision(traffic) : std::nullopt) {
     all.push_back({Kind::requests_collided, *collision});
   }
-  auto stall = find_stuck_lock(history, traffic);
-  if (!stall) stall = find_stall(scenario, history, traffic);
-  if (stall) all.push_back({Kind::work_stopped, *stall});
+  for (const Span& key : traffic.spans) {
+    if (key.acquire == nullptr || !is_orphan(history, key)) continue;
+    const auto found = judge_orphan(run, calm(), key);
+    if (found) all.push_back(*found);
+    if (found && found->kind == Kind::work_stopped) return all;
+  }
+  if (const auto stall = find_stall(scenario, run, calm))
+    all.push_back({Kind::work_stopped, *stall});
   return all;
 }
 

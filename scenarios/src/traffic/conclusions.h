@@ -2,6 +2,8 @@
 // stored there.
 #pragma once
 
+#include <functional>
+
 #include "reports/history/history.h"
 #include "scenarios/src/model/model.h"
 #include "scenarios/src/traffic/misuse.h"
@@ -14,10 +16,16 @@ struct Conclusion {
   Misuse misuse;
 };
 
+struct Run {
+  const history::History& history;
+  const Traffic& traffic;
+};
+
 // Returns the suspicious uses of a lock (see find_leads()), the colliding requests if the run had
-// harm, and the stall if work stopped.
-std::vector<Conclusion> conclude(const model::Scenario& scenario, const history::History& history,
-                                 const Traffic& traffic);
+// harm, and the stall if work stopped. `calm` returns the same seed's run without the faults that
+// begin after the start. It is called only to confirm a stall or a missing TTL.
+std::vector<Conclusion> conclude(const model::Scenario& scenario, const Run& run,
+                                 const std::function<Run()>& calm);
 
 // Returns the time at which all faults that fired have ended, or kNever if one is permanent.
 // Permanent latency or a permanently wrong clock does not count.

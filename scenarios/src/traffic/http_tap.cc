@@ -33,7 +33,8 @@ std::string body_of(const std::string& response) {
   return body;
 }
 
-// Returns how often each status occurred, and one body. There must be a response.
+}  // namespace
+
 std::string describe_responses(const Responses& responses) {
   std::map<int, int> counts;
   for (const Response& response : responses) ++counts[response.status];
@@ -46,11 +47,13 @@ std::string describe_responses(const Responses& responses) {
 
   const Response& example = *std::ranges::max_element(responses, {}, &Response::status);
   if (example.status == 0) return report::listed(parts);
-  return fmt::format("{}. For example:\n{:.500}", report::listed(parts), masked(line_of(example)));
+
+  static const RE2 token(R"([\w+=-]{20,})");  // A response to a login has a secret.
+  std::string line = masked(line_of(example));
+  RE2::GlobalReplace(&line, token, "***");
+  return fmt::format("{}. For example: {:.300}", report::listed(parts), line);
 }
 
-// Returns the responses of a route (method and path) that always fails with a status that suggests
-// a mistake in the requests. Returns none if there is no such route.
 Responses broken_route(const Traffic& traffic) {
   // Other statuses, such as 403 and 409, may be the refusals that the user wants to test.
   constexpr std::array kMistakes{401, 404, 405, 415, 422, 500};
@@ -72,20 +75,6 @@ Responses broken_route(const Traffic& traffic) {
   }
   return {};
 }
-
-// Returns false if the programs have only read data, not counting what they did at startup.
-bool may_have_changed_data(const Traffic& traffic, Nanos first_job) {
-  static const RE2 plain_read(R"((?i)^select .* from \w+($|[ ,]))");  // Not from a function.
-  return std::ranges::any_of(traffic.calls, [&](const Call& call) {
-    if (call.request->number == 0 && call.sent < first_job) return false;
-    if (call.kind == Call::Kind::redis) return !call.writes.empty() || !call.changed_keys.empty();
-    const bool is_housekeeping = call.name.empty() || call.name == "COMMIT";
-    return call.kind == Call::Kind::service ||
-           (!is_housekeeping && !RE2::PartialMatch(call.exact, plain_read));
-  });
-}
-
-}  // namespace
 
 void HttpTap::received(int socket, const std::string& bytes) {
   static const RE2 start(R"(^([A-Z]+ \S+) HTTP/1)");
@@ -128,26 +117,6 @@ std::string line_of(const Response& response) {
   body.erase(body.find_last_not_of("\r\n") + 1);
   std::ranges::replace_if(body, [](unsigned char byte) { return byte < ' '; }, ' ');
   return fmt::format("{} {} {}", response.status, response.request, body);
-}
-
-std::string mistake_in_requests(const Traffic& traffic, Nanos first_job, bool prints_jobs) {
-  const bool had_jobs = first_job != kNever;
-  if (traffic.responses.empty()) {
-    return had_jobs ? "" : R"(got no request; if it needs more time to listen, increase "until")";
-  }
-  if (!had_jobs) {
-    return "answered no request with a 2xx status; correct the requests. " +
-           describe_responses(traffic.responses);
-  }
-
-  if (const Responses failed = broken_route(traffic); !failed.empty()) {
-    return "answered one request with an error every time; correct it or remove it. " +
-           describe_responses(failed);
-  }
-  if (prints_jobs || may_have_changed_data(traffic, first_job)) return "";
-  return "changed no data for any request, so the check has nothing to judge; correct the "
-         "requests. " +
-         describe_responses(traffic.responses);
 }
 
 }  // namespace holdfast::traffic

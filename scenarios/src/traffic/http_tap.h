@@ -37,9 +37,10 @@ class HttpTap {
 
 // Returns the status, the method, the path and the start of the body, on one line.
 std::string line_of(const Response& response);
-// Returns why the requests of a run without faults have tested nothing, or else an empty text. The
-// text continues a sentence that begins with the program's name. `first_job` is the time of the
-// first job or 2xx response, or kNever. A program that prints its jobs need not change any data.
-std::string mistake_in_requests(const Traffic& traffic, Nanos first_job, bool prints_jobs);
+// Returns how often each status occurred, and one response. There must be one.
+std::string describe_responses(const std::deque<Response>& responses);
+// Returns the responses of a route (method and path) that always fails with a status that suggests
+// a mistake in the requests. Returns none if there is no such route.
+std::deque<Response> broken_route(const Traffic& traffic);
 
 }  // namespace holdfast::traffic

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <set>
+#include <utility>
 
 #include "scenarios/src/traffic/calls.h"
 #include "sim/redis/store/value.h"
@@ -56,10 +57,12 @@ void KeyTap::changed(Traffic& traffic, history::Kind change, const sim::ServerOb
   const bool deletes = change != key_set && change != key_ttl_changed;
   Call* const command = command_behind(traffic, key, host, deletes);
   if (command != nullptr && change != key_expired) command->changed_keys.emplace(key.name);
+  const bool is_set_up = now == 0;
+  if (!is_set_up && change != key_expired) traffic.changed_at[std::string(key.name)] = now;
 
   Span*& span = present_[{key.node, key.database, std::string(key.name)}];
   if (span == nullptr && change == key_set) {
-    span = &spans_.emplace_back(Span{.key = std::string(key.name), .begin = now});
+    span = &traffic.spans.emplace_back(Span{.key = std::string(key.name), .begin = now});
     span->acquire = command;
   }
   if (span == nullptr) return;
@@ -68,7 +71,14 @@ void KeyTap::changed(Traffic& traffic, history::Kind change, const sim::ServerOb
     constexpr Nanos kGrace = 1'000'000;  // Redis expires a key in the millisecond after its TTL.
     if (span->ttl == 0 && key.deadline > now) {
       span->ttl = (key.deadline - now - 1) / kGrace * kGrace;
-      span->began_with_ttl = command == span->acquire && now == span->begin;
+    }
+
+    // No crash can come between two commands that the client has sent together.
+    if (key.deadline != history::kNoTtl) {
+      Call* const exposer = std::exchange(span->exposer, nullptr);
+      if (exposer && command && exposer->sent == command->sent) exposer->exposed = nullptr;
+    } else if (span->exposer == nullptr && command != nullptr) {
+      (span->exposer = command)->exposed = span;
     }
     return;
   }
@@ -79,29 +89,33 @@ void KeyTap::changed(Traffic& traffic, history::Kind change, const sim::ServerOb
 }
 
 void KeyTap::finish(Traffic& traffic, const std::string& declared_key) {
-  std::map<std::string, int> uses{{declared_key, 1}};
+  std::map<std::string, int> uses;
   std::set<const Call*> unlocks;
-  std::set<std::string> released_shapes;  // A program may have a new key for each item.
+  // A program may have a new key for each item. A script may create several keys.
+  const auto kind_of = [](const Span& span) {
+    return span.acquire->shape + without_values(span.key);
+  };
+  std::set<std::string> released;
   for (const Call& call : traffic.calls) {
     if (sets_if_absent(call) && call.words.size() > 1) ++uses[call.words[1]];
   }
-  for (Span& span : spans_) {
+  for (Span& span : traffic.spans) {
     span.acquire = winner_beside(traffic, span.acquire);
     if (span.ttl > 0) unlocks.insert(span.release);
     if (span.acquire == nullptr) continue;
-    if (is_script(*span.acquire)) uses[span.key] += span.release != nullptr ? 2 : 1;
-    if (sets_if_absent(*span.acquire) && span.release != nullptr) {
-      released_shapes.insert(span.acquire->shape);
-    }
+    if (is_script(*span.acquire)) ++uses[span.key];
+    if (span.release != nullptr) released.insert(kind_of(span));
   }
 
   std::map<std::string, const Span*> by_key;
-  for (const Span& span : spans_) {
+  for (Span& span : traffic.spans) {
     if (span.acquire == nullptr) continue;
-    if (uses[span.key] < 2 && !released_shapes.contains(span.acquire->shape)) continue;
+    const bool is_known = span.key == declared_key || released.contains(kind_of(span));
+    if (uses[span.key] < 2 && !is_known) continue;
     const bool is_by_script =
         is_script(*span.acquire) && span.ttl > 0 && !unlocks.contains(span.acquire);
     if (!is_by_script && !sets_if_absent(*span.acquire)) continue;
+    span.is_lock = is_known;
     traffic.locks.push_back(&span);
     by_key[span.key] = span.acquire->acquired = &span;
     if (span.release != nullptr) span.release->released = &span;

@@ -30,31 +30,33 @@ bool covers(const Span& lock, const Work& work) {
   return lock.begin <= work.read->sent && work.end() <= (is_own ? lock.release->sent : lock.end);
 }
 
-// Returns `work` with its `lock` set. Prefers a lock that covers the work. Otherwise takes the
-// request's latest lock, unless that was released before the work began. A lock that a background
-// thread holds for the whole process, as in leader election, also counts.
+// Returns true if the work's own request took the lock, or a background thread of its process did,
+// as in leader election.
+bool is_taken_for(const Span& lock, const Work& work) {
+  const Request *const holder = lock.acquire->request, *const request = work.write->request;
+  return lock.begin <= work.write->sent &&
+         (holder == request || (holder->number == 0 && holder->actor == request->actor));
+}
+
+// Returns `work` with its `lock` set. Prefers a known lock to a possible one, and then one that
+// covers the work. Otherwise takes the request's latest lock, unless that was released before the
+// work began.
 Work with_lock(const Traffic& traffic, Work work) {
   const Request* const request = work.write->request;
   for (const Span* const lock : traffic.locks) {
     if (lock->begin > work.write->sent) break;
     const Request* const holder = lock->acquire->request;
-    const bool is_for_process = holder->number == 0 && holder->actor == request->actor;
-    if (holder != request && !is_for_process) continue;
+    const bool has_known = work.lock != nullptr && work.lock->is_lock;
+    if (!is_taken_for(*lock, work) || (has_known && !lock->is_lock)) continue;
 
     const bool is_over = lock->release != nullptr && lock->release->request == holder &&
                          lock->release->sent < work.read->sent;
-    const bool has_better = work.lock != nullptr && covers(*work.lock, work);
+    const bool has_better = has_known && covers(*work.lock, work);
     if (covers(*lock, work) || (holder == request && !has_better)) {
       work.lock = is_over ? nullptr : lock;
     }
   }
   return work;
-}
-
-// Returns the table or the keys that the call has changed for good.
-std::set<std::string> changed_by(const Call& call) {
-  const bool changes_table = call.kind == Call::Kind::sql && !call.writes.empty() && call.commit;
-  return changes_table ? std::set{call.writes} : call.changed_keys;
 }
 
 // Returns the changed tables and keys that the application's final check mentions.
@@ -70,13 +72,17 @@ std::set<std::string> checked_data(const Traffic& traffic) {
   return names;
 }
 
-// Returns true if the update replaces a number in Redis by another.
+// Returns true if the update replaces a number by another.
 bool changes_counter(const Work& work) {
   static const RE2 number(R"(-?\d{1,9})");  // A time has more digits.
+  static const RE2 assigned(R"((?i)^update \w+ set \w+ ?= ?'?(-?\d{1,9})\b)");
+  const Call& write = *work.write;
   const std::string& old = work.read->result;
-  return work.write->kind == Call::Kind::redis && work.read != work.write &&
-         RE2::FullMatch(old, number) &&
-         (work.write->is_relative || std::ranges::count(work.write->words, old) == 0);
+  if (work.read == &write || !RE2::FullMatch(old, number)) return false;
+  std::string value;
+  if (RE2::PartialMatch(write.exact, assigned, &value)) return value != old;
+  return write.kind == Call::Kind::redis &&
+         (write.is_relative || std::ranges::count(write.words, old) == 0);
 }
 
 // Returns each job and each committed write. If the application also uses SQL, Redis is assumed to
@@ -124,7 +130,8 @@ bool write_same_rows(const Work& one, const Work& other) {
 // been handed over.
 Misuse foreign_unlock(const Span& lock) {
   const Call* const unlock = lock.release;
-  if (unlock == nullptr || unlock->request == lock.acquire->request || is_script(*unlock)) {
+  if (unlock == nullptr || unlock->request == lock.acquire->request || is_script(*unlock) ||
+      unlock->request->is_guessed || lock.acquire->request->is_guessed) {
     return {};
   }
   const Call* const attempt = last_call(*unlock->request, unlock->sent, [&](const Call* one) {
@@ -160,9 +167,11 @@ Misuse gap_of(const Work& work) {
     return one->acquired != nullptr || one->refused != nullptr;
   });
   if (attempt != nullptr && attempt->refused != nullptr && (!lock || lock->end < attempt->sent)) {
+    if (!attempt->refused->is_lock) return {};
     return {Pattern::failed_acquire, attempt, detail(*attempt->refused)};
   }
   if (lock == nullptr) return {Pattern::no_lock, write, "The data is in " + write->writes + "."};
+  if (!lock->is_lock) return {};
   if (read->sent < lock->begin) return {Pattern::before_lock, read, detail(*lock)};
   if (lock->has_expired) return expiry(work);
   if (!lock->release || lock->release->request != write->request) return foreign_unlock(*lock);
@@ -174,8 +183,32 @@ Misuse gap_of(const Work& work) {
   return {Pattern::after_unlock, is_late ? write : write->commit, detail(*lock)};
 }
 
+// Returns a misuse if a key expired before `slow` was done, and `rival` then set the same key for
+// its own work. That is true whether or not the program means the key as a lock.
+Misuse shared_expiry(const Traffic& traffic, Work slow, Work rival) {
+  std::map<std::string, const Span*> latest;  // Of the keys that were set for `slow`.
+  for (const Span* const lock : traffic.locks) {
+    if (is_taken_for(*lock, slow)) latest[lock->key] = lock;
+  }
+  for (const Span* const next : traffic.locks) {
+    const Span* const lock = latest[next->key];
+    if (lock == nullptr || !lock->has_expired || lock->end >= slow.end()) continue;
+    if (next->begin < lock->end || next->begin > slow.end() || !is_taken_for(*next, rival))
+      continue;
+    slow.lock = lock;
+    rival.lock = next;
+    Misuse found = expiry(slow);
+    found.parts = {slow, rival};
+    return found;
+  }
+  return {};
+}
+
 Misuse different_keys(const Work& first, const Work& second) {
-  if (!first.lock || !second.lock || first.lock->key == second.lock->key) return {};
+  const auto is_locked = [](const Work& work) {
+    return work.lock && work.lock->is_lock && covers(*work.lock, work);
+  };
+  if (!is_locked(first) || !is_locked(second) || first.lock->key == second.lock->key) return {};
   return {Pattern::two_keys, second.lock->acquire,
           fmt::format("They are {} and {}.", first.lock->key, second.lock->key)};
 }
@@ -196,7 +229,7 @@ Misuse lost_update(const Work& first, const Work& second) {
 Misuse repeated_job(const Work& first, const Work& second) {
   if (!first.lock || !second.lock || first.lock->end > second.lock->begin) return {};
   const Span& lock = *first.lock;
-  if (lock.key != second.lock->key || !covers(*second.lock, second)) return {};
+  if (!lock.is_lock || lock.key != second.lock->key || !covers(*second.lock, second)) return {};
   if (lock.has_expired) return expiry(first);
   if (!lock.release || lock.release->request->actor != first.write->request->actor) {
     return foreign_unlock(lock);
@@ -205,65 +238,49 @@ Misuse repeated_job(const Work& first, const Work& second) {
           fmt::format("It held {} for {}.", lock.key, report::span(lock.end - lock.begin))};
 }
 
-// Returns true if two queries differ only in their date ranges, and the ranges overlap, as when two
-// bookings check whether the same room is free. Dates in one format can be compared as text.
-bool ask_for_overlapping_periods(const Call& one, const Call& other) {
-  static const RE2 date(R"('(\d{4}-\d\d-\d\d[^']*)')");
-  const auto take_dates = [](std::string& query) {
-    std::set<std::string> dates;
-    for (std::string found; RE2::PartialMatch(query, date, &found);
-         RE2::Replace(&query, date, "?")) {
-      dates.insert(found);
-    }
-    return dates;
-  };
-  if (one.kind != Call::Kind::sql || one.reads.empty() || one.shape != other.shape) return false;
-
-  std::string first = one.exact, second = other.exact;
-  const std::set<std::string> period = take_dates(first), rival = take_dates(second);
-  return first == second && period.size() == 2 && rival.size() == 2 &&
-         *period.begin() < *rival.rbegin() && *rival.begin() < *period.rbegin();
-}
-
-// What links two pieces of work, from the strongest evidence to none.
-enum class Bond : std::uint8_t {
-  lost_update,
-  same_job,
-  same_decision,
-  same_write,
-  same_read,
-  overlap,
-  none
-};
-
-Bond bond_between(const Work& first, const Work& second) {
+// Returns true if both updates changed the same data, and neither saw the other.
+bool is_lost_update(const Work& first, const Work& second) {
   const Call &one = *first.write, &other = *second.write;
-  if (one.kind != other.kind) return Bond::none;
-  if (one.kind == Call::Kind::line) return one.result == other.result ? Bond::same_job : Bond::none;
-  if (one.request == other.request || !write_same_rows(first, second)) return Bond::none;
-
-  const bool is_same_query = first.read->exact == second.read->exact;
-  const bool saw_same = is_same_query && first.read->result == second.read->result;
-  const bool updates_same_rows = !is_same_query && !one.rows.empty() && one.kind == Call::Kind::sql;
-  if (second.read->sent < first.end() && needs_lock(first) && needs_lock(second) &&
-      (saw_same || updates_same_rows ||
-       (first.read->result == second.read->result &&
-        ask_for_overlapping_periods(*first.read, *second.read)))) {
-    return one.is_relative && other.is_relative ? Bond::same_decision : Bond::lost_update;
+  if (one.kind != other.kind || one.request == other.request || !write_same_rows(first, second)) {
+    return false;
   }
-  if (saw_same && first.read != first.write) return Bond::same_read;
+  // Two increments lose nothing. Only a lock shows that the program must not make both.
+  if (one.is_relative && other.is_relative && !first.lock && !second.lock) return false;
 
-  // Two schedulers insert the same row without reading anything first.
-  const auto reads = [](const Call* call) { return !call->reads.empty(); };
-  if (saw_same && other.request->number == 0 && other.name.starts_with("INSERT") &&
-      !last_call(*other.request, other.sent, reads)) {
-    return Bond::same_write;
-  }
-  const Call* const start = other.request->number != 0 ? other.request->calls.front() : second.read;
-  return start->sent < first.end() ? Bond::overlap : Bond::none;
+  const bool has_same_data = first.read->exact == second.read->exact
+                                 ? first.read->result == second.read->result
+                                 : !one.rows.empty() && one.kind == Call::Kind::sql;
+  return has_same_data && second.read->sent < first.end() && needs_lock(first) &&
+         needs_lock(second);
 }
 
-// Returns the two pieces of work with the strongest bond, preferably on `checked` data.
+// Returns true if both print the same job, or if two schedulers insert the same row without reading
+// anything first.
+bool is_repetition(const Work& first, const Work& second) {
+  const Call &one = *first.write, &other = *second.write;
+  if (one.kind == Call::Kind::line) return other.kind == one.kind && one.result == other.result;
+  const auto reads = [](const Call* call) { return !call->reads.empty(); };
+  return one.request != other.request && one.exact == other.exact && other.request->number == 0 &&
+         other.name.starts_with("INSERT") && !last_call(*other.request, other.sent, reads);
+}
+
+// Returns the two pieces of work that are proven to have collided, with their pattern if they have
+// one. Returns nothing if they did not collide.
+std::optional<Misuse> collision_of(const Traffic& traffic, const Work& first, const Work& second) {
+  const bool is_guess = first.write->request->is_guessed || second.write->request->is_guessed;
+  const bool repeats = is_repetition(first, second);
+  if (!repeats && (is_guess || !is_lost_update(first, second))) return std::nullopt;
+  if (is_guess) return Misuse{.parts = {{first.write, first.write}, {second.write, second.write}}};
+
+  for (const auto& [slow, rival] : {std::pair(first, second), std::pair(second, first)}) {
+    if (Misuse found = shared_expiry(traffic, slow, rival); found.culprit) return found;
+  }
+  Misuse found = repeats ? repeated_job(first, second) : lost_update(first, second);
+  found.parts.insert(found.parts.end(), {first, second});
+  return found;
+}
+
+// Returns the collision that best explains the harm, preferably on `checked` data.
 std::optional<Misuse> closest_pair(const Traffic& traffic, const std::set<std::string>& checked) {
   // Only work on the same rows or job can collide. To bound the time, compare each piece with only
   // this many earlier ones. About as many requests pass during a pause of 30 s.
@@ -271,29 +288,28 @@ std::optional<Misuse> closest_pair(const Traffic& traffic, const std::set<std::s
   std::map<std::pair<std::string, std::string>, std::deque<Work>> recent;
   std::optional<Misuse> best, latest;  // The first and the last pair with the best rank.
   bool has_repeated = false;
-  std::tuple best_rank(true, Bond::none, true);
+  std::tuple best_rank(true, true, true, Pattern::none);
   for (const Work& second : all_work(traffic)) {
     const Call& call = *second.write;
-    std::deque<Work>& rivals = recent[{call.writes, call.writes.empty() ? call.result : call.rows}];
+    const bool is_job = call.kind == Call::Kind::line;
+    std::deque<Work>& rivals = recent[{call.writes, is_job ? call.result : call.rows}];
     for (const Work& first : rivals) {
-      const Bond bond = bond_between(first, second);
-      Misuse found;
-      if (bond == Bond::lost_update || bond == Bond::same_decision) {
-        found = lost_update(first, second);
-      }
-      if (bond == Bond::same_job || bond == Bond::same_write) found = repeated_job(first, second);
+      const std::optional<Misuse> found = collision_of(traffic, first, second);
+      if (!found) continue;
+      const bool is_checked = checked.contains(call.writes);
 
       // A pair without any lock is weak evidence: many writes need none, such as a session's
       // timestamp.
-      const bool is_weak = found.pattern == Pattern::none || (!first.lock && !second.lock);
-      const std::tuple rank(is_weak, bond, !checked.contains(call.writes));
+      const bool is_weak = found->pattern == Pattern::none || (!first.lock && !second.lock);
+      const std::tuple rank(is_weak, call.is_relative || is_job, !is_checked, found->pattern);
 
       // The collision just before a repeated job most likely led to it.
-      if (bond == Bond::same_job && !std::exchange(has_repeated, true)) best = latest;
-      if (rank > best_rank || bond == Bond::none) continue;
-      found.parts.insert(found.parts.end(), {first, second});
+      if (is_job && !std::exchange(has_repeated, true)) best = latest;
+      const bool may_matter =
+          !is_weak || is_checked || is_job || checked.empty() || changes_counter(second);
+      if (rank > best_rank || !may_matter) continue;
       latest = found;
-      if (std::exchange(best_rank, rank) != rank) best = found;
+      if (std::exchange(best_rank, rank) != rank || !best) best = found;
     }
     rivals.push_back(second);
     if (rivals.size() > kLookBack) rivals.pop_front();
@@ -301,13 +317,16 @@ std::optional<Misuse> closest_pair(const Traffic& traffic, const std::set<std::s
   return best;
 }
 
-// Returns the last calls up to the time `at` that have changed one of these tables or keys.
+// Returns the last calls up to the time `at` that have changed one of these tables or keys, or any
+// if `names` is empty.
 std::vector<const Call*> last_writes(const Traffic& traffic, const std::set<std::string>& names,
                                      Nanos at) {
   constexpr std::size_t kMostWrites = 6;  // Each costs a replay, for its source line.
   std::vector<const Call*> writes;
   for (const Call& call : traffic.calls) {
-    const auto is_named = [&](const std::string& name) { return names.contains(name); };
+    const auto is_named = [&](const std::string& name) {
+      return names.empty() || names.contains(name);
+    };
     if (call.sent > at || std::ranges::none_of(changed_by(call), is_named)) continue;
     if (writes.size() == kMostWrites) writes.erase(writes.begin());
     writes.push_back(&call);
@@ -317,8 +336,8 @@ std::vector<const Call*> last_writes(const Traffic& traffic, const std::set<std:
 
 // Returns the words of the last Redis commands before `job`, with which the worker took that job.
 std::set<std::string> words_before(const Call& job) {
-  int calls_left =
-      8;  // A queue takes a job with one script, or with a transaction of a few commands.
+  // A queue takes a job with one script, or with a transaction of a few commands.
+  int calls_left = 8;
   std::set<std::string> words;
   last_call(*job.request, job.sent, [&](const Call* call) {
     words.insert(call->words.begin(), call->words.end());
@@ -334,6 +353,7 @@ bool is_sequential(const Traffic& traffic) {
   };
   std::multimap<Nanos, Nanos> periods;
   for (const Request& request : traffic.requests) {
+    if (request.is_guessed) return false;
     if (std::ranges::none_of(request.calls, changes_data)) continue;
     if (request.number == 0) return false;
     periods.emplace(request.calls.front()->sent,
@@ -344,6 +364,22 @@ bool is_sequential(const Traffic& traffic) {
 }
 
 }  // namespace
+
+std::set<std::string> changed_by(const Call& call) {
+  const bool changes_table = call.kind == Call::Kind::sql && !call.writes.empty() && call.commit;
+  return changes_table ? std::set{call.writes} : call.changed_keys;
+}
+
+std::vector<Work> find_gaps(const Traffic& traffic) {
+  std::vector<Work> gaps = all_work(traffic);
+  std::set<std::pair<std::string, bool>> forms;
+  std::erase_if(gaps, [&](const Work& work) {
+    if (work.lock == nullptr || work.read == work.write || covers(*work.lock, work)) return true;
+    const bool is_early = work.read->sent < work.lock->begin;
+    return (!is_early && !work.lock->release) || !forms.emplace(work.write->name, is_early).second;
+  });
+  return gaps;
+}
 
 std::vector<Misuse> find_leads(const Traffic& traffic, bool had_faults) {
   std::vector<Misuse> leads;
@@ -357,30 +393,37 @@ std::vector<Misuse> find_leads(const Traffic& traffic, bool had_faults) {
   }
   if (had_faults) return leads;
 
-  // Consider only SQL updates, because job queues rightly change their state in Redis without a
-  // lock. An unprotected update is a lead only if some update of the same rows has a lock.
+  // A lost update of a counter by two HTTP requests is a lead even if no request uses a lock.
   const std::vector<Work> all = all_work(traffic);
-  std::vector<Work> updates = all;
-  std::erase_if(updates, [](const Work& one) {
-    return one.write->kind != Call::Kind::sql || one.write->is_relative || !needs_lock(one);
-  });
-  for (const Work& work : updates) {
-    const auto locks_rows = [&](const Work& other) {
-      return other.lock && write_same_rows(work, other);
-    };
-    if (std::ranges::any_of(updates, locks_rows)) add(gap_of(work), work);
-  }
-
-  // A lost update of a Redis counter by two HTTP requests is a lead even if no request uses a lock.
   std::map<std::string, Work> latest;  // By the command that writes.
   for (const Work& second : all) {
     if (!changes_counter(second) || second.write->request->number == 0) continue;
     const Work first = std::exchange(latest[second.write->exact], second);
-    if (first.write == nullptr || bond_between(first, second) != Bond::lost_update) continue;
-    Misuse lead = lost_update(first, second);
-    lead.parts.push_back(first);
-    add(lead, second);
+    const auto has_other_value = [&](const Work& one) {  // Otherwise it is only a flag.
+      return write_same_rows(one, second) && one.write->exact != second.write->exact;
+    };
+    if (!first.write || second.write->is_relative || std::ranges::none_of(all, has_other_value))
+      continue;
+    if (std::optional<Misuse> lead = collision_of(traffic, first, second)) {
+      lead->has_lost_update = true;
+      add(*lead, second);
+    }
   }
+
+  // Consider only SQL updates, because job queues rightly change their state in Redis without a
+  // lock. An unprotected update is a lead only if some update of the same rows has a lock.
+  std::vector<Work> updates = all;
+  std::erase_if(updates, [](const Work& one) {
+    return one.write->kind != Call::Kind::sql || one.write->is_relative || !needs_lock(one) ||
+           one.write->request->is_guessed;
+  });
+  for (const Work& work : updates) {
+    const auto locks_rows = [&](const Work& other) {
+      return other.lock && other.lock->is_lock && write_same_rows(work, other);
+    };
+    if (std::ranges::any_of(updates, locks_rows)) add(gap_of(work), work);
+  }
+
   return leads;
 }
 
@@ -399,7 +442,8 @@ std::optional<Misuse> find_collision(const Traffic& traffic) {
   }
 
   const std::vector<const Call*> writes = last_writes(traffic, checked, kNever);
-  if (writes.empty()) return found;
+  if (writes.empty() || (found && checked.empty())) return found;
+  if (checked.empty()) return Misuse{.writes = writes};
   const std::string detail = fmt::format(
       "The check reads {}.", report::listed(std::vector(checked.begin(), checked.end())));
   if (is_sequential(traffic)) return Misuse{Pattern::sequential, writes.back(), detail, {}, writes};
@@ -417,7 +461,7 @@ std::vector<const Call*> calls_of(const Misuse& misuse) {
     if (work.lock != nullptr) show(work.lock->acquire);
     for (const Call* call : {work.read, work.write, work.write->commit}) show(call);
     if (work.lock != nullptr) show(work.lock->release);
-    if (misuse.pattern != Pattern::none) continue;
+    if (misuse.pattern != Pattern::none || work.write->request->is_guessed) continue;
 
     const std::size_t enough = shown.size() + kContext;
     last_call(*work.write->request, work.write->sent, [&](const Call* call) {

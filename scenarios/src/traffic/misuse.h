@@ -3,6 +3,9 @@
 // An *update* is a committed write, with the last read of that table by the same request. A lock
 // must be held from that read until the commit. The network does not show whether the read feeds
 // the write, so a gap is only a lead. Only a failed check or a repeated job shows harm.
+//
+// No pattern and no pair involves a request whose calls are a guess. No pattern calls a key a lock
+// unless it is known to be one.
 #pragma once
 
 #include <optional>
@@ -25,7 +28,15 @@ struct Misuse {
   std::string detail = {};               // A sentence with the key and the table.
   std::vector<Work> parts = {};          // Of the requests that are involved.
   std::vector<const Call*> writes = {};  // Without a pattern: the last writes before the harm.
+  bool has_lost_update = false;  // Of a lead: two requests gave a counter the same new value.
 };
+
+// Returns the first update of each form that reaches beyond its lock at either end. These may rest
+// on guesses, so they must only guide a search.
+std::vector<Work> find_gaps(const Traffic& traffic);
+
+// Returns the table or the keys that the call has changed for good.
+std::set<std::string> changed_by(const Call& call);
 
 // Returns the first example of each pattern of misuse. After faults, even a correct program has
 // unprotected gaps, so then only the unlock of another's key counts.

@@ -43,6 +43,13 @@ const Call* first_call(const Request& request) {
   return found == request.calls.end() ? nullptr : *found;
 }
 
+// Returns true if the request's last call may be an acquire that failed.
+bool was_refused(const Request& request) {
+  const Call* const last = request.calls.empty() ? nullptr : request.calls.back();
+  return last != nullptr && (sets_if_absent(*last) || is_script(*last)) &&
+         last->changed_keys.empty();
+}
+
 bool is_unstarted(const Request& request) {
   return request.number != 0 && request.is_open && first_call(request) == nullptr;
 }
@@ -50,10 +57,7 @@ bool is_unstarted(const Request& request) {
 }  // namespace
 
 void ProcessTap::begin_step(Nanos now, int socket, const std::string& bytes) {
-  // A woken thread may first load code, which takes the runtime a few sleeps of up to 4 ms.
-  constexpr Nanos kTimeToWake = 20'000'000;
   now_ = now;
-  if (guess_ != nullptr && now - guess_->done > kTimeToWake) guess_ = nullptr;
   cause_ = nullptr;
   if (!links_.contains(socket)) return;
   Link& link = links_[socket];
@@ -66,21 +70,16 @@ void ProcessTap::begin_step(Nanos now, int socket, const std::string& bytes) {
 }
 
 void ProcessTap::answer(Link& link, const Answer& reply) {
-  if (link.unanswered.empty()) return;  // It is a published message.
+  if (link.unanswered.empty()) {  // It is a published message.
+    cause_ = nullptr;
+    return;
+  }
   Call* call = nullptr;
   std::tie(call, cause_) = link.unanswered.front();
   link.unanswered.pop_front();
   call->done = now_;
   call->result = reply.result;
   call->columns = reply.columns;
-  const bool may_acquire = sets_if_absent(*call) || !tokens_of(*call).empty();
-  const auto is_certain = [&](const std::string& token) {
-    return certain_tokens_.contains({call->request, token});
-  };
-  if (may_acquire && !call->changed_keys.empty() && !readers_.contains(call->thread) &&
-      std::ranges::none_of(tokens_of(*call), is_certain)) {
-    guess_ = call;
-  }
 
   if (!reply.has_failed) link.uncommitted.push_back(call);
   link.in_transaction = reply.in_transaction;
@@ -99,7 +98,7 @@ void ProcessTap::request_read(int number, int thread) {
   for (const Request* other : open_) {
     has_event_loop_ |= other->number != 0 && other->thread == thread;
   }
-  open_.push_back(&traffic_.requests.emplace_back(Request{actor_, number, thread}));
+  open_.push_back(&traffic_.requests.emplace_back(Request{actor_, number, thread, now_}));
   if (cause_ == nullptr || cause_->thread != thread || !is_unstarted(*cause_)) {
     cause_ = open_.back();
   }
@@ -156,41 +155,31 @@ Request* ProcessTap::request_of(int thread) const {
   return nullptr;
 }
 
-// Corrects the request to which an acquire was assigned. An I/O thread does not show for which
-// request it sends. But the reply to an acquire wakes the new holder's thread, so the acquire and
-// all calls with its token move to the request `woken`.
-void ProcessTap::correct_guess(Request& woken) {
-  if (cause_ == &woken && guess_->request != &woken) return;  // Woken by its own input.
-  const Call* const acquire = std::exchange(guess_, nullptr);
-  const std::vector<std::string> tokens = tokens_of(*acquire);
-  for (const std::string& token : tokens) certain_tokens_.emplace(tokens_[token] = &woken, token);
-
-  if (acquire->request == &woken) return;
-  Request& guessed = *std::ranges::find(traffic_.requests, acquire->request,
-                                        [](const Request& one) { return &one; });
-  cause_ = &woken;
-  for (Call& call : traffic_.calls) {
-    if (call.request != &guessed || call.done == kNever) continue;
-    if (&call != acquire && (tokens.empty() || tokens_of(call) != tokens)) continue;
-    call.request = &woken;
-    std::erase(guessed.calls, &call);
-    woken.calls.insert(std::ranges::upper_bound(woken.calls, call.sent, {}, &Call::sent), &call);
+// Returns `likeliest`. If the current step may have woken other requests instead, marks them all. A
+// timer can wake any request that awaits no reply. So can a reply, by freeing a pooled connection
+// or a mutex, unless that request only sleeps between two attempts to acquire.
+Request& ProcessTap::doubted(Request& likeliest) {
+  if (likeliest.read_at == now_) return likeliest;
+  for (Request* const other : open_) {
+    const bool is_idle =
+        other->number != 0 && other->read_at < now_ && idle_since(*other) != kNever;
+    if (other == &likeliest || !is_idle || (cause_ != nullptr && was_refused(*other))) continue;
+    other->is_guessed = likeliest.is_guessed = true;
   }
+  return likeliest;
 }
 
 // Returns the request on whose behalf `thread` sends on `link`. Tries the strongest evidence first.
 Request& ProcessTap::owner(const Link& link, int thread, const std::vector<std::string>& tokens) {
-  Request* const of_thread = request_of(thread);
-  if (of_thread != nullptr && guess_ != nullptr) correct_guess(*of_thread);
   if (link.in_transaction) return *link.user;
-  if (of_thread != nullptr) return *of_thread;
+  if (Request* const of_thread = request_of(thread)) return *of_thread;
 
   // A retry, a renewal and a release repeat the token of their acquire.
   for (const std::string& token : tokens) {
     const auto known = tokens_.find(token);
     if (known != tokens_.end() && known->second->is_open) return *known->second;
   }
-  if (cause_ != nullptr) return *cause_;
+  if (cause_ != nullptr) return doubted(*cause_);
 
   // No input began this step, so a timer did. Pick the likeliest request that awaits no reply.
   const auto likelihood = [&](const Request* one) {
@@ -199,7 +188,7 @@ Request& ProcessTap::owner(const Link& link, int thread, const std::vector<std::
                       link.is_service && one == link.user, idle_since(*one));
   };
   const auto woken = std::ranges::max_element(open_, {}, likelihood);
-  if (woken != open_.end() && idle_since(**woken) != kNever) return **woken;
+  if (woken != open_.end() && idle_since(**woken) != kNever) return doubted(**woken);
   return *open_.emplace_back(&traffic_.requests.emplace_back(Request{actor_}));
 }
 

@@ -5,6 +5,9 @@
 // *steps*, each started by a single input, so what it sends in a step usually belongs to the
 // request of that input. An event loop may also read several requests at once. It then starts their
 // handlers in that order.
+//
+// If a step may have woken any of several requests, as a timer may, the tap picks the likeliest,
+// and marks them all as Request::is_guessed.
 #pragma once
 
 #include <map>
@@ -48,8 +51,8 @@ class ProcessTap {
   Request& owner(const Link& link, int thread, const std::vector<std::string>& tokens = {});
   Request* next_in_loop(const Request& request) const;
   void notice_next_handler(const Call& call);
+  Request& doubted(Request& likeliest);
   Request* request_of(int thread) const;
-  void correct_guess(Request& woken);
   Call& add(Call call, Request& request);
 
   Traffic& traffic_;
@@ -60,9 +63,6 @@ class ProcessTap {
   std::map<int, Link> links_;
   std::map<std::string, Request*> tokens_;
   std::set<int> readers_;  // The threads that have read a request. The others are I/O threads.
-  // The latest acquire sent by an I/O thread, while its request is a guess.
-  Call* guess_ = nullptr;
-  std::set<std::pair<const Request*, std::string>> certain_tokens_;
   bool has_event_loop_ = false;  // One thread has had two requests at once.
 };
 

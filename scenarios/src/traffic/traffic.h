@@ -4,6 +4,7 @@
 
 #include <deque>
 #include <limits>
+#include <map>
 #include <set>
 #include <string>
 #include <vector>
@@ -48,6 +49,7 @@ struct Call {
   const Span* acquired = nullptr;           // The lock that it took.
   const Span* released = nullptr;           // The lock that it deleted.
   const Span* refused = nullptr;  // If it failed to take a lock, the last Span of that key.
+  const Span* exposed = nullptr;  // The key that it left without a TTL.
 };
 
 // An HTTP request, or else all that one thread or task does by itself.
@@ -55,7 +57,9 @@ struct Request {
   history::ActorId actor = 0;
   int number = 0;  // From 1 in each process. 0 if it is no HTTP request.
   int thread = 0;  // The one that read it.
+  Nanos read_at = -1;
   bool is_open = true;
+  bool is_guessed = false;  // It may have another request's calls, or lack some of its own.
   std::vector<const Call*> calls = {};
 };
 
@@ -69,25 +73,31 @@ struct Response {
   bool is_success() const { return status >= 200 && status < 300; }
 };
 
-// The life of a lock's key on one server.
+// The life of a key on one server.
 struct Span {
   std::string key;
-  Call* acquire = nullptr;
+  Call* acquire = nullptr;  // The call that created the key.
   Call* release = nullptr;
+  Call* exposer = nullptr;  // While the key has no TTL, the call since which it has had none.
   Nanos begin = 0, end = kNever;
   Nanos ttl = 0;  // The first TTL that the key got, or 0.
   bool has_expired = false;
-  bool began_with_ttl = false;
+  // The key is known to be a lock, because the program releases such keys or the scenario names it.
+  // Any other key that is set if absent may also be a marker, such as "mail was sent".
+  bool is_lock = false;
 };
 
 // The elements point to each other, and are in chronological order.
 struct Traffic {
   std::deque<Request> requests;
   std::deque<Call> calls;
-  std::vector<const Span*> locks;
-  std::deque<Response> responses;  // In the order of their requests.
-  std::set<std::string> scripts;   // The clients that call a copy, and do not listen themselves.
-  std::string checked;  // The script or the calls of the final check. SQL is in lower case.
+  std::deque<Span> spans;
+  std::map<std::string, Nanos> changed_at;  // When a program last changed each key.
+  std::vector<const Span*> locks;           // The spans that may be locks. See key_tap.h.
+  std::deque<Response> responses;           // In the order of their requests.
+  std::set<std::string> scripts;  // The clients that call a copy, and do not listen themselves.
+  std::string checked;       // The script or the calls of the final check. SQL is in lower case.
+  std::vector<Call> checks;  // What the final check sent. Their pointers are invalid.
 };
 
 }  // namespace holdfast::traffic

@@ -206,6 +206,8 @@ class Generator:
         first = self.pick([0, 1]) if self.plot == self.no_plot else 1
         retries = {"wait": "250ms"} if self.plot == self.wait_after_retry else {}
         probes = {name: turn(self.time(number, 2), "100ms") for number, name in enumerate(PROBES, 1)}
+        if self.topology == "name":  # This probe connects before the name moves.
+            probes[PROBES[2]][:0] = [{"acquire": "warm-up"}, {"release": "warm-up"}]
         return {"A": turn(self.time(first), self.span(first, len(PROBES) + 1), **retries)} | probes
 
     def groups(self):

@@ -45,6 +45,7 @@ def outcome_of(scenario, events):
         client, node = event.get("actor"), event.get("node")
         match event.get("kind"):
             case "acquire_returned":
+                entered.pop(client, None)  # Only a client's last turn counts.
                 if event.get("a", 0) == 0:
                     entered[client] = event["at"]
                 if client == PROBES[-1]:

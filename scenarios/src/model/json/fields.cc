@@ -38,8 +38,8 @@ std::string misplaced_key_hint(std::string_view key, const ObjectKeys& keys) {
 // Returns how a scenario expresses what a server's unknown key asks for, or "". Such keys come from
 // redis.conf, sentinel.conf, or the settings of a client's connection.
 std::string_view server_key_hint(std::string_view key) {
-  constexpr std::array kOfConnection{"host", "hostname", "ip",       "port", "address",  "addr",
-                                     "url",  "uri",      "password", "user", "username", "db"};
+  constexpr std::array kOfConnection{"host", "hostname", "ip",   "address",  "addr", "url",
+                                     "uri",  "password", "user", "username", "db"};
   if (std::count(kOfConnection.begin(), kOfConnection.end(), key) > 0) {
     return "; remove it, and reach your own server with --world live --redis HOST:PORT";
   }

@@ -5,6 +5,7 @@
 
 #include <algorithm>
 #include <filesystem>
+#include <set>
 #include <stdexcept>
 #include <utility>
 
@@ -122,6 +123,8 @@ ProgramSpec read_database(Fields fields, const std::string& kind, const Scenario
   };
   service.database_name = read_name("database", kind == "mysql" ? "test" : "postgres");
   service.database_user = read_name("user", kind == "mysql" ? "root" : "postgres");
+  service.port = kind == "mysql" ? 3306 : 5432;
+  fields.read("port", service.port, 1, 65'535);
 
   if (!sql.boolean) read_data(fields, kind, /*is_file=*/true, service);
   if (const Value* setup = fields.find("setup")) {
@@ -144,6 +147,7 @@ ProgramSpec read_service(const Value& value, const Scenario& scenario, Errors& e
     read_data(fields, "data", /*is_file=*/false, service);
     fields.read("ready", service.ready);
     fields.read("user", service.user);
+    fields.read("port", service.port, 1, 65'535);
     read_variables(fields, service);
   }
   return service;
@@ -167,6 +171,23 @@ void add_program(std::string name, const Origin& origin, ProgramSpec program, Sc
   }
   scenario.clients.push_back(
       {.name = std::move(name), .steps = {}, .origin = origin, .program = std::move(program)});
+}
+
+// Rejects a "port" that leads to another host too. Databases may share their usual port.
+void check_ports(const Value* services, const Scenario& scenario, Errors& errors) {
+  std::multiset<int> ports;
+  for (const ServerSpec& server : scenario.servers) ports.insert(server.port);
+  for (const ClientSpec& one : scenario.clients) ports.insert(one.program ? one.program->port : 0);
+  const auto check = [&](int port, const Origin& origin) {
+    if (port == 0 || ports.count(port) == 1 || !errors.empty()) return;
+    errors.add(origin, R"(the port {} is taken; set another "port")", port);
+  };
+
+  for (const ServerSpec& server : scenario.servers) check(server.port, server.origin);
+  for (const ClientSpec& one : scenario.clients) {
+    const Value* const service = services == nullptr ? nullptr : services->find(one.name);
+    if (service != nullptr && service->find("port")) check(one.program->port, one.origin);
+  }
 }
 
 // Rejects a file from which no run could conclude anything.
@@ -237,6 +258,8 @@ void read_application(Fields& file, Scenario& scenario) {
     }
   }
 
+  check_ports(services, scenario, errors);
+
   if (const Value* setup = fields.find("setup")) {
     ProgramSpec program{ProgramRole::setup, read_launch(*setup, "setup", scenario, errors)};
     program.setup = std::exchange(program.launch.command, {"/bin/true"});
@@ -262,7 +285,14 @@ void read_application(Fields& file, Scenario& scenario) {
 }
 
 void read_load(Fields& file, Scenario& scenario) {
-  if (!scenario.application) return file.reject("load", R"(requires the key "app")");
+  if (!scenario.application) {
+    for (const ServerSpec& server : scenario.servers) {
+      if (server.port == 0) continue;
+      file.errors().add(server.origin, R"("port" requires the key "app"; remove it, and reach )"
+                                       "your own server with --world live --redis HOST:PORT");
+    }
+    return file.reject("load", R"(requires the key "app")");
+  }
   if (!file.has("load")) return set_load(scenario, {});
 
   constexpr int kLargestBurst = 100;  // More may not fit into the backlog of listen().

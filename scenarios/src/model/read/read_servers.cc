@@ -137,6 +137,7 @@ ServerSpec read_server(const Member& member, Errors& errors) {
   fields.read("persistence", server.persistence, kPersistenceNames);
   fields.read("replica_of", server.replica_of);
   fields.read("synchronous", server.synchronous);
+  fields.read("port", server.port, 1, 65'535);
 
   if (fields.has("synchronous") && !fields.has("replica_of")) {
     fields.error("synchronous", "\"synchronous\" requires \"replica_of\" on the same server");

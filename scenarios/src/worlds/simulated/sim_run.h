@@ -13,7 +13,7 @@
 #include "reports/history/history.h"
 #include "scenarios/src/clients/external/stack_probe.h"
 #include "scenarios/src/model/model.h"
-#include "scenarios/src/traffic/traffic.h"
+#include "scenarios/src/traffic/conclusions.h"
 
 namespace holdfast::simulated {
 
@@ -44,6 +44,7 @@ class SimRun {
   // Returns what its drivers printed.
   std::vector<report::OutputLine> record_messages(std::uint64_t seed, history::Nanos focus);
   const traffic::Traffic& traffic() const;  // Of an application. Valid like history().
+  const std::vector<traffic::Conclusion>& conclusions() const;  // They point into traffic().
   // Simulates one seed up to the probe's time, and fills in its stacks. Leaves history() invalid.
   void probe_stacks(std::uint64_t seed, external::StackProbe& probe);
   // Throws external::Failure if the last run had child processes, and its fingerprint differs from
