@@ -49,7 +49,10 @@ Renewal Timeline::renewal_from(EventIndex called) const {
   HOLDFAST_CHECK(events[called].is(Kind::renewal_sent));
   const Moment start{events[called].at, called};
   for (EventIndex i = called + 1; i < events.size(); ++i) {
-    const bool is_own = events[i].grant == events[called].grant;
+    // The repair of a node's key is a renewal with a token of its own, within another renewal.
+    const TokenId token = events[called].token;
+    const bool has_other_token = token != 0 && events[i].token != 0 && events[i].token != token;
+    const bool is_own = events[i].grant == events[called].grant && !has_other_token;
     if (is_own && events[i].is(Kind::renewed, Kind::renewal_failed, Kind::renewal_sent)) {
       return {start, {events[i].at, i}, events[i].is(Kind::renewed)};
     }

@@ -107,6 +107,15 @@ class Simulated(Scenarios):
         scenario["clients"]["A"] = [{"sleep": "8s"}, {"acquire": "job", "wait": "60s"}]
         self.assertRegex(self.run_file(scenario, status=1), r"(?s)a stuck lock.*looks the name up again")
 
+    def test_repair_does_not_take_the_result_of_its_renewal(self):
+        output = self.run_file({
+            "servers": {"n1": {}, "n2": {}, "n3": {}}, "seeds": 50,
+            "lock": {"algorithm": "redlock", "ttl": "2s", "watchdog": False},
+            "clients": {"A": [{"acquire": "job"}, {"work": "500ms"}, {"extend": "job"}, {"release": "job"}]},
+            "faults": [{"flush": "n1", "at": "100ms"},
+                       {"flush": "n3", "on": {"client": "A", "point": "before_renew"}, "after": "400us"}]}, status=1)
+        self.assertNotIn("false-renewal", output)
+
     def test_demoted_master_explains_no_later_loss(self):
         output = self.run_file(REPLICATED | LONG_LEASE | {
             "clients": {"A": turn("60s", "5s"), "B": turn("62s", "1s")}, "seeds": 2,
