@@ -4,6 +4,7 @@ import json
 import pathlib
 import re
 import shutil
+import subprocess
 import sys
 import tempfile
 import unittest
@@ -13,8 +14,8 @@ import planted
 import tables
 from entries import Decision, Entry, Error, Library, entry_folders, read_entry
 from measure import Row
-from program import Finding, Program
-from score import Outcome, Score, score_scenario, score_search
+from program import Finding, Program, Result, baseline_of, write_baseline
+from score import Outcome, Score, score_search
 
 HOLDFAST = pathlib.Path(sys.argv.pop(1))
 REPORTED = Finding("bug", "deleted-by-non-owner", "release", 7)
@@ -22,9 +23,9 @@ WEAKNESS = Finding("weakness", REPORTED.cause, REPORTED.call, 3)
 OTHER = Finding("bug", "long-ttl", "acquire", 1)
 
 
-def entry(*decisions, call="release", cause="deleted-by-non-owner"):
+def entry(*decisions, cause="deleted-by-non-owner"):
     library = Library(pathlib.Path("library"), "pypi", "library", decisions=list(decisions))
-    return Entry(library, pathlib.Path("bug"), "", "1.0", call, [cause], fixed="1.1")
+    return Entry(library, pathlib.Path("bug"), "", "1.0", [cause], fixed="1.1")
 
 
 def decided(finding, real, versions=("1.0", "1.1")):
@@ -35,95 +36,69 @@ def read_scenario(file):
     return json.loads(re.sub(r"^\s*//.*", "", file.read_text(), flags=re.M))
 
 
+def result(*findings, worse=(), is_complete=True):
+    return Result(list(findings), 1, pathlib.Path(), is_complete, [{"row": row, "change": "worse"} for row in worse])
+
+
 class SearchScore(unittest.TestCase):
-    def expect(self, outcome, subject, broken, fixed):
-        self.assertIs(score_search(subject, broken, fixed).outcome, outcome)
+    def expect(self, outcome, detail, broken, fixed, subject=entry()):
+        score = score_search(subject, broken, fixed)
+        self.assertEqual((score.outcome, score.detail), (outcome, detail))
+        return score
 
-    def test_matching_finding_in_the_broken_version_only_is_right(self):
-        self.assertEqual(score_search(entry(), [REPORTED], []), Score(Outcome.RIGHT, first_run=7, label="bug"))
+    def test_matching_bug_in_the_broken_version_only_is_red(self):
+        self.assertEqual(score_search(entry(), result(WEAKNESS, REPORTED, worse=["restart"]), result()),
+                         Score(Outcome.RED, "`deleted-by-non-owner`"))
 
-    def test_other_cause_is_a_miss(self):
-        self.expect(Outcome.MISSED, entry(), [Finding("bug", "long-ttl", "release")], [])
-
-    def test_reported_harm_in_another_call_is_only_separated(self):
+    def test_bug_with_the_reported_harm_is_red(self):
         harm = Finding("bug", "short-ttl", "acquire", property="mutual-exclusion")
-        self.expect(Outcome.SEPARATED, entry(cause="mutual-exclusion"), [harm], [])
+        self.expect(Outcome.RED, "`short-ttl`", result(harm), result(), entry(cause="mutual-exclusion"))
 
     def test_fixed_version_may_keep_the_cause_as_a_weakness(self):
-        self.expect(Outcome.RIGHT, entry(), [REPORTED], [WEAKNESS])
-        self.expect(Outcome.BOTH_VERSIONS, entry(), [WEAKNESS], [WEAKNESS])
+        self.expect(Outcome.RED, "`deleted-by-non-owner`", result(REPORTED), result(WEAKNESS))
 
-    def test_matching_bug_goes_before_a_weakness_in_the_right_call(self):
-        bug = Finding("bug", REPORTED.cause, "acquire", 9)
-        score = score_search(entry(), [WEAKNESS, bug], [])
-        self.assertEqual((score.outcome, score.label, score.first_run), (Outcome.SEPARATED, "bug", 9))
+    def test_other_bug_is_a_miss(self):
+        self.expect(Outcome.MISSED, "", result(OTHER), result())
 
-    def test_other_bug_does_not_make_a_weakness_red(self):
-        score = score_search(entry(decided(OTHER, True)), [WEAKNESS, OTHER], [])
-        self.assertEqual((score.is_right_as("bug"), score.is_right_as("weakness")), (False, True))
+    def test_weakness_is_a_miss_unless_a_row_got_worse(self):
+        self.expect(Outcome.MISSED, "only a weakness", result(WEAKNESS, OTHER), result())
+        self.expect(Outcome.RED_AGAINST_BASELINE, "restart", result(WEAKNESS, worse=["restart"]), result())
 
-    def test_same_finding_in_the_fixed_version_is_not_right_even_if_it_is_real(self):
-        self.expect(Outcome.BOTH_VERSIONS, entry(decided(REPORTED, True)), [REPORTED], [REPORTED])
+    def test_same_bug_in_the_fixed_version_is_a_miss_even_if_it_is_real(self):
+        self.expect(Outcome.MISSED, "the fixed release gets the same finding", result(REPORTED), result(REPORTED),
+                    entry(decided(REPORTED, True)))
+
+    def test_bug_does_not_count_if_the_test_of_the_fixed_version_was_cut_short(self):
+        self.expect(Outcome.MISSED, "too slow", result(REPORTED), result(is_complete=False))
+
+    def test_false_bug_with_the_right_words_is_a_miss(self):
+        score = self.expect(Outcome.MISSED, "", result(REPORTED), result(), entry(decided(REPORTED, False)))
+        self.assertEqual(score.false, [("1.0", REPORTED)])
+
+    def test_false_bugs_are_counted_apart_from_the_outcome(self):
+        weakness = Finding("weakness", "no-timeout", "acquire")
+        subject = entry(decided(OTHER, False), decided(weakness, False))
+        score = score_search(subject, result(REPORTED, OTHER), result(OTHER, weakness))
+        self.assertEqual((score.outcome, score.false), (Outcome.RED, [("1.0", OTHER), ("1.1", OTHER)]))
 
     def test_other_bug_needs_a_decision_for_its_version(self):
-        self.expect(Outcome.UNDECIDED, entry(), [REPORTED], [OTHER])
-        self.expect(Outcome.UNDECIDED, entry(decided(OTHER, True, ["1.0"])), [REPORTED], [OTHER])
-        self.expect(Outcome.RIGHT, entry(decided(OTHER, True)), [REPORTED, OTHER], [OTHER])
-
-    def test_false_bug_in_either_version_is_not_right(self):
-        self.expect(Outcome.FALSE_BUG, entry(decided(OTHER, False)), [REPORTED, OTHER], [])
-        self.expect(Outcome.FALSE_BUG, entry(decided(OTHER, False)), [REPORTED], [OTHER])
-
-    def test_false_weakness_does_not_change_the_outcome(self):
-        weakness = Finding("weakness", "no-timeout", "acquire")
-        self.expect(Outcome.RIGHT, entry(decided(weakness, False)), [REPORTED], [weakness])
-
-    def test_search_that_was_cut_short_is_not_right(self):
-        for are_complete in ((True, False), (False, True)):
-            self.assertIs(score_search(entry(), [REPORTED], [], are_complete).outcome, Outcome.TOO_SLOW)
-
-    def test_false_finding_with_the_right_words_is_a_miss(self):
-        self.expect(Outcome.MISSED, entry(decided(REPORTED, False)), [REPORTED], [])
-
-
-class ScenarioScore(unittest.TestCase):
-    def expect(self, outcome, subject, broken, fixed):
-        self.assertIs(score_scenario(subject, broken, fixed).outcome, outcome)
-
-    def test_needs_the_cause_in_the_broken_version_only(self):
-        self.expect(Outcome.RIGHT, entry(), [REPORTED], [])
-        self.expect(Outcome.MISSED, entry(), [OTHER], [])
-        self.expect(Outcome.BOTH_VERSIONS, entry(), [REPORTED], [REPORTED])
-
-    def test_bug_in_the_fixed_version_must_be_real(self):
-        self.expect(Outcome.FALSE_BUG, entry(), [REPORTED], [OTHER])
-        self.expect(Outcome.RIGHT, entry(decided(OTHER, True)), [REPORTED], [OTHER])
-
-    def test_label_is_that_of_the_reported_cause(self):
-        self.assertEqual(score_scenario(entry(), [WEAKNESS, REPORTED], []).label, "bug")
-        self.assertEqual(score_scenario(entry(), [WEAKNESS, OTHER], []).label, "weakness")
+        score = score_search(entry(decided(OTHER, True, ["1.0"])), result(REPORTED, OTHER), result(OTHER))
+        self.assertEqual((score.false, score.undecided), ([], [("1.1", OTHER)]))
 
 
 class Tables(unittest.TestCase):
-    RED = Score(Outcome.RIGHT, 7, "bug")
-    RED_IN_ANOTHER_CALL = Score(Outcome.SEPARATED, 7, "bug")
-    WEAK = Score(Outcome.RIGHT, 3, "weakness")
-    IN_BOTH = Score(Outcome.BOTH_VERSIONS, 7, "bug")
+    def row(self, search, group="working"):
+        return Row(entry(), group, search, cpu_seconds=[1, 2])
 
-    def row(self, search, scenario=None, group="working"):
-        return Row(entry(), group, search, scenario, cpu_seconds=[1, 2])
+    def cells(self, table):
+        """Returns the cells of a Markdown table, without its header and its first column."""
+        return [line[2:-2].split(" | ")[1:] for line in table.splitlines()[2:]]
 
-    def cells(self, table, *columns):
-        """Returns the cells of the named columns, for each row of a Markdown table."""
-        header, _, *rows = (line[2:-2].split(" | ") for line in table.splitlines())
-        return [[row[header.index(column)] for column in columns] for row in rows]
-
-    def test_summary_counts_red_results_and_weaknesses_apart(self):
-        table = tables.scores([self.row(self.RED, self.RED), self.row(self.RED_IN_ANOTHER_CALL, self.WEAK),
-                               self.row(self.WEAK, self.WEAK), self.row(self.IN_BOTH, Score(Outcome.MISSED))])
-        self.assertEqual(self.cells(table, "Red", "Only a weakness", "Red and located"),
-                         [["2 of 4", "1 of 4", "1 of 4"]])
-        self.assertEqual(self.cells(table, "Scenario: bug", "Scenario: only a weakness"), [["1 of 4", "2 of 4"]])
+    def test_summary_counts_each_entry_once_and_false_bugs_apart(self):
+        scores = [Score(Outcome.RED, false=[("1.1", OTHER)]), Score(Outcome.RED), Score(Outcome.RED_AGAINST_BASELINE)]
+        rows = [*map(self.row, scores), self.row(Score(Outcome.MISSED, undecided=[("1.1", OTHER)]), "validation")]
+        self.assertEqual(self.cells(tables.scores(rows)),
+                         [["3", "2", "1", "0", "1"], ["1", "0", "0", "1", "0, and 1 not judged"]])
 
     def test_summary_counts_the_weaknesses_of_planted_and_correct_locks_apart(self):
         def row(expected, *findings):
@@ -131,23 +106,14 @@ class Tables(unittest.TestCase):
             return Row(lock, "planted", findings=list(findings), cpu_seconds=[1], problems=lock.problems(findings))
 
         bug, weakness = f"bug {REPORTED.cause}", f"weakness {REPORTED.cause}"
-        table = tables.scores([row(bug, REPORTED), row(bug, REPORTED, WEAKNESS), row(bug), row(weakness, WEAKNESS),
-                               row(""), row("", WEAKNESS), row("", WEAKNESS, REPORTED)])
-        self.assertEqual(self.cells(table, "Red", "Only a weakness"), [["2 of 4", "1 of 4"], ["1 of 3", "1 of 3"]])
+        table = tables.own_locks([row(bug, REPORTED), row(bug, REPORTED, WEAKNESS), row(bug), row(weakness, WEAKNESS),
+                                  row(""), row("", WEAKNESS), row("", WEAKNESS, REPORTED)])
+        self.assertEqual(self.cells(table), [["4", "2", "1"], ["3", "1", "1"]])
 
-    def test_entry_is_either_red_or_only_a_weakness(self):
-        scores = (self.RED, self.RED_IN_ANOTHER_CALL, self.WEAK, self.IN_BOTH)
-        table = tables.fixed_bugs([self.row(score, score) for score in scores])
-        self.assertEqual(self.cells(table, "Red", "Only a weakness", "Scenario"),
-                         [["yes, located", "no", "bug"], ["yes", "no", "bug"], ["no", "yes, located", "weakness"],
-                          ["no: both versions accused", "no", "both versions accused"]])
-
-    def test_validation_row_does_not_say_why_it_is_wrong(self):
-        def line(search, scenario):
-            return tables.terminal_line(self.row(search, scenario, "validation"))
-
-        self.assertEqual(line(Score(Outcome.FALSE_BUG, 7, "bug"), self.IN_BOTH),
-                         line(Score(Outcome.MISSED), Score(Outcome.MISSED)))
+    def test_only_a_working_entry_says_why_it_was_missed(self):
+        score = Score(Outcome.MISSED, "too slow")
+        self.assertEqual(tables.result_cell(self.row(score)), "missed: too slow")
+        self.assertEqual(tables.result_cell(self.row(score, "validation")), "missed")
 
     def test_only_a_replaced_table_gets_the_new_version(self):
         def section(name, version, table):
@@ -155,8 +121,7 @@ class Tables(unittest.TestCase):
 
         page = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory())) / "page.md"
         page.write_text(section("one", "1.0", "| old |\n") + section("two", "1.0", "| old |\n"))
-        with mock.patch("tables.PAGE", page):
-            tables.replace_tables({"one": "| new |\n"}, "1.1")
+        tables.replace_tables(page, {"one": "| new |\n"}, "1.1")
         self.assertEqual(page.read_text(), section("one", "1.1", "| new |\n") + section("two", "1.0", "| old |\n"))
 
 
@@ -180,6 +145,25 @@ class RealProgram(unittest.TestCase):
         self.assertEqual(search("set-nx-px").findings, [])
         with mock.patch("program.timed", side_effect=AssertionError):
             self.assertEqual(search("bare-del"), first)
+
+    def test_written_baseline_judges_as_the_one_that_holdfast_records(self):
+        def lock_file(name, fencing):
+            file = self.folder / f"{name}.json"
+            file.write_text(json.dumps({"servers": {"n1": {}}, "lock": {"ttl": "2s", "fencing": fencing}}))
+            return file
+
+        fenced = lock_file("fenced", True)
+        table = self.program.search(fenced, None).table
+        written, recorded = lock_file("written", False), lock_file("recorded", False)
+        write_baseline(written, table)
+        subprocess.run([HOLDFAST, "test", fenced, "--update", "--out", self.folder / "out"], check=True,
+                       stdout=subprocess.DEVNULL)
+        shutil.copy(baseline_of(fenced), baseline_of(recorded))
+
+        self.assertIn("GC pause", self.program.search(written, None).worse_rows)
+        self.assertEqual(self.program.search(written, None).worse_rows, self.program.search(recorded, None).worse_rows)
+        write_baseline(fenced, table)
+        self.assertEqual({row["change"] for row in self.program.search(fenced, None).table}, {"none"})
 
     def test_cpu_limit_ends_a_search_and_keeps_its_findings(self):
         lock = planted.protocol("bare-del")

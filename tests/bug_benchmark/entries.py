@@ -8,7 +8,6 @@ import re
 
 HERE = pathlib.Path(__file__).resolve().parent
 ROOT = HERE.parents[1]
-CALLS = ("acquire", "renewal", "release")
 LANGUAGES = {"pypi": "Python", "npm": "Node.js", "go": "Go", "maven": "Java", "crates": "Rust"}
 JSON_TYPES = {str: "a string", bool: "true or false", list: "an array", dict: "an object"}
 
@@ -50,7 +49,6 @@ class Entry:
     folder: pathlib.Path
     mistake: str
     broken: str
-    call: str
     causes: list
     harm: list = dataclasses.field(default_factory=list)
     report: str = ""
@@ -119,7 +117,6 @@ def read_entry(folder):
     """Returns the entry in `folder`. Raises Error if one of its files is missing or invalid."""
     file = folder / "entry.json"
     entry = make(Entry, file, read_object(file), library=read_library(folder.parent), folder=folder)
-    check_choice(file, "call", entry.call, CALLS)
     check_choice(file, "set", entry.set, ("working", "validation"))
     for cause in entry.causes:
         check_choice(file, "causes", cause, known_causes())

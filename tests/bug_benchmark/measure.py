@@ -4,8 +4,8 @@ import dataclasses
 
 from entries import Error
 from install import install, install_host
-from program import Result
-from score import Outcome, Score, score_scenario, score_search
+from program import Result, write_baseline
+from score import Score, score_search
 
 # The planted locks also get random runs. The real libraries get none. A budget must exceed the
 # planned runs, of which a driver on three servers has about 900.
@@ -17,10 +17,8 @@ class Row:
     subject: object  # An Entry or a planted Lock.
     group: str
     search: Score = None
-    scenario: Score = None
     findings: list = dataclasses.field(default_factory=list)  # Of a planted lock or a current bug.
     cpu_seconds: list = dataclasses.field(default_factory=list)  # Of each search.
-    share_after_search: float = None  # Of the search of a broken lock.
     problems: list = dataclasses.field(default_factory=list)  # These fail the command.
     details: list = dataclasses.field(default_factory=list)  # Lines for --details.
     broken_run: Result = None  # The scenario with the broken version.
@@ -48,28 +46,27 @@ def run_scenario(program, entry, world, row):
         if not result.has_grant:
             row.problems.append(f"no client gets the lock with {entry.fixed}; see {result.folder}")
     row.findings, row.broken_run = broken.findings, broken
-    row.scenario = score_scenario(entry, broken.findings, fixed[0].findings if fixed else [])
 
 
 def run_searches(program, entry, row):
-    results = []
-    for version in entry.versions:
+    def search(version, baseline=None):
         installed = install(entry, version)
-        result = program.search(installed.folder / entry.folder.name / "lock.json", None,
-                                installed.identity, installed.environment)
-        results.append(result)
-        row.cpu_seconds.append(result.cpu_seconds)
+        file = installed.folder / entry.folder.name / "lock.json"
+        if baseline is not None:
+            write_baseline(file, baseline)
+        result = program.search(file, None, installed.identity, installed.environment)
         row.details.append(describe(f"search, {version}", result))
+        return result
 
-    row.share_after_search = results[0].share_after_search
+    fixed = search(entry.fixed)
+    broken = search(entry.broken, baseline=fixed.table)
+    row.cpu_seconds = [broken.cpu_seconds, fixed.cpu_seconds]
+    row.search = score_search(entry, broken, fixed)
 
-    # The other findings of a validation entry stay unread, unless its score depends on them.
-    row.search = score_search(entry, *(result.findings for result in results),
-                              are_complete=[result.is_complete for result in results])
-    if entry.group == "working" or row.search.outcome is Outcome.UNDECIDED:
+    # The other findings of a validation entry stay unread.
+    if entry.group == "working":
         row.problems += [f"{version} has the {finding}; add a decision to library.json"
-                         for version, finding in row.search.undecided
-                         if finding.label == "bug"]
+                         for version, finding in row.search.undecided]
 
 
 def measure_entry(program, entry, parts, world):
@@ -98,7 +95,6 @@ def measure_planted(program, lock):
 
     row.findings = [finding for finding in result.findings if not finding.is_symptom or lock.is_expected(finding)]
     row.cpu_seconds = [result.cpu_seconds]
-    row.share_after_search = result.share_after_search if lock.expected else None
     row.problems = lock.problems(row.findings)
     if not result.is_complete:
         row.problems.append("the CPU limit ended the search")

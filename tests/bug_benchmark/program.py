@@ -46,11 +46,15 @@ class Result:
     cpu_seconds: float  # Of the whole command, including its drivers.
     folder: pathlib.Path  # Has the reports and output.txt.
     is_complete: bool = True  # False if CPU_LIMIT ended a search before its last run.
-    share_after_search: float = 0  # Of a search's time: shrinking, explaining and fixes.
+    table: list = dataclasses.field(default_factory=list)  # Of a complete search, as in findings.json.
     # Only for a scenario: how many runs had all facts, and whether a client got the lock.
     runs_with_facts: int = 0
     has_grant: bool = False
     trace: dict = None  # The first run, as in report.json.
+
+    @property
+    def worse_rows(self):
+        return [row["row"] for row in self.table if row["change"] == "worse"]
 
 
 class Program:
@@ -71,6 +75,8 @@ class Program:
     def search(self, file, runs, identity="", environment=None, arguments=()):
         """Returns the result of `holdfast test`. If `runs` is None, it has no random phase.
         `identity` stands for the file's driver."""
+        if baseline_of(file).exists():
+            identity += baseline_of(file).read_text()
         options = [*arguments,
                    *([f"--budget={runs}runs", f"--seed={self.seed}"] if runs else [])]
         folder, seconds = self.execute("test", file, options, identity, environment)
@@ -84,7 +90,7 @@ class Program:
         findings = [Finding(part["label"], part["cause"], part["call"], one["first_run"], part is not one, part["property"])
                     for one in search["findings"] for part in [one, *one["also"]] if part["label"] != "design limit"]
         return Result(findings, seconds, folder, is_complete=not search["interrupted"] and search["runs"] >= (runs or 0),
-                      share_after_search=search["seconds_after_search"] / search["seconds"])
+                      table=search["table"])
 
     def run(self, file, facts, world, identity, environment):
         """Returns the result of `holdfast run` with `facts` as the required facts."""
@@ -126,6 +132,25 @@ class Program:
         for file, known in self.change_times.items():
             if file.stat().st_mtime_ns != known:
                 raise Error(f"{file} has changed during the measurement; start it again")
+
+
+def baseline_of(lock_file):
+    return lock_file.with_suffix(".baseline.json")
+
+
+def write_baseline(lock_file, table):
+    """Records the table of a Result as the lock file's baseline.
+
+    `holdfast test --update` cannot do that here. Many fixed versions have another bug, which a user
+    would accept first, and a second test of each would make the benchmark half as long again.
+    """
+    def cells(row):
+        unused = "for ever" if row["unused"] is None else f"{round(row['unused'] * 1000)}ms"
+        return {"two_holders": row["two_holders"], "data": row["data"], "unused": unused}
+
+    baseline = {"holdfast_baseline": 1, "ttl": json.loads(lock_file.read_text())["lock"]["ttl"],
+                "rows": {row["row"]: cells(row) for row in table if row["tested"]}, "settings": {}, "versions": {}}
+    baseline_of(lock_file).write_text(json.dumps(baseline))
 
 
 def build_holdfast():

@@ -111,7 +111,7 @@ def main():
 
     rows = measure_all(options, program, entries, locks)
     if not options.live:
-        print("", tables.scores(rows), tables.costs(rows), sep="\n")
+        print("", tables.scores(rows), tables.own_locks(rows), tables.costs(rows), sep="\n")
     failures = [row.subject.name for row in rows if row.problems]
     if not options.pattern and planted.has_too_many_weaknesses(rows):
         failures.append("more than a quarter of the correct locks have a weakness")

@@ -1,5 +1,6 @@
 """Formats rows for the terminal and for the results page."""
 
+import collections
 import re
 import statistics
 
@@ -7,21 +8,12 @@ from entries import LANGUAGES, ROOT
 from score import Outcome
 
 PAGE = ROOT / "scenarios/docs/benchmark.md"
-LINE = "{:<50} {:<11} {:<28} {:<15} {:>9} {:>9}  {}"
-LABELS = ("bug", "weakness")  # In the order of the columns "Red" and "Only a weakness".
+LINE = "{:<50} {:<11} {:>10}  {}"
+LABELS = ("bug", "weakness")
 MAX_EVENTS = 50  # One screen. The timeline has the others.
 MINOR_EVENTS = ("node_started", "process_started", "held_called", "held_returned", "command_executed",
                 "read_sent", "write_sent", "access_returned", "client_done")
-HEADER = LINE.format("entry", "group", "red", "only a weakness", "first run", "CPU s", "scenario")
-
-
-def is_right(score):
-    return any(map(score.is_right_as, LABELS))
-
-
-def is_sealed(row, score):
-    """Returns true if the tables must not say why Holdfast was wrong, because that would teach us the entry."""
-    return row.group == "validation" and not is_right(score) and score.outcome is not Outcome.UNDECIDED
+HEADER = LINE.format("entry", "group", "CPU s", "result")
 
 
 def planted_label(row):
@@ -31,35 +23,29 @@ def planted_label(row):
     return next((label for label in LABELS if any(one.label == label for one in row.findings)), "")
 
 
-def search_cells(row):
-    """Returns the cells "Red", "Only a weakness", "First run" and "CPU s" of the row's searches."""
-    seconds = ", ".join(f"{one:.0f}" for one in row.cpu_seconds) or "-"
-    if not row.cpu_seconds or (row.group != "planted" and row.search is None):
-        return "-", "-", "-", seconds
+def result_cell(row):
+    """Returns what the row's searches have found, or "-" if there were none."""
     if row.group == "planted":
-        runs = [one.first_run for one in row.findings if row.subject.is_expected(one)]
-        return *("yes" if planted_label(row) == label else "no" for label in LABELS), min(runs, default="-"), seconds
-
-    score = row.search
-    if is_sealed(row, score):
-        return "no", "no", "-", seconds
-    if not is_right(score):
-        return f"no: {score.outcome.value}", "no", score.first_run or "-", seconds
-    yes = "yes, located" if score.outcome is Outcome.RIGHT else "yes"
-    return *(yes if score.label == label else "no" for label in LABELS), score.first_run or "-", seconds
-
-
-def scenario_cell(row):
-    """Returns "bug" or "weakness" if the hand-written scenario was judged rightly, and else what went wrong."""
-    if row.scenario is None:
+        return (planted_label(row) or "no finding") if row.cpu_seconds else "-"
+    if row.search is None:
         return "-"
-    if is_right(row.scenario):
-        return row.scenario.label
-    return "not right" if is_sealed(row, row.scenario) else row.scenario.outcome.value
+    # If we knew why a validation entry was missed, we could tune Holdfast to it.
+    is_sealed = row.group == "validation" and row.search.outcome is Outcome.MISSED
+    outcome = row.search.outcome.value
+    return f"{outcome}: {row.search.detail}" if row.search.detail and not is_sealed else outcome
+
+
+def false_bugs_cell(scores):
+    false, undecided = sum(len(one.false) for one in scores), sum(len(one.undecided) for one in scores)
+    return f"{false}, and {undecided} not judged" if undecided else false
+
+
+def seconds_cell(row):
+    return ", ".join(f"{one:.0f}" for one in row.cpu_seconds) or "-"
 
 
 def terminal_line(row):
-    return LINE.format(row.subject.name, row.group, *search_cells(row), scenario_cell(row))
+    return LINE.format(row.subject.name, row.group, seconds_cell(row), result_cell(row))
 
 
 def live_account(row):
@@ -80,54 +66,41 @@ def live_account(row):
                       f"scenario  {scenario}", f"timeline  {run.folder / run.trace['page']}"])
 
 
-def true_of(values):
-    """Returns how many of the values are true, as in "3 of 10", or "-" if there are none."""
-    return f"{sum(values)} of {len(values)}" if values else "-"
-
-
 def table(header, rows):
     lines = [header, ["---"] * len(header), *rows]
     return "".join("| " + " | ".join(map(str, line)) + " |\n" for line in lines)
 
 
 def scores(rows):
-    """Returns the scores of the groups that have rows. No column adds weaknesses to red results."""
-    def by_label(measured):
-        return [true_of([one.is_right_as(label) for one in measured]) for label in LABELS]
-
+    """Returns how many real bugs of each group had each outcome."""
     lines = []
     for group in ("working", "validation"):
-        if members := [row for row in rows if row.group == group]:
-            searches = [row.search for row in members if row.search]
-            located = true_of([one.is_right_as("bug") and one.outcome is Outcome.RIGHT for one in searches])
-            lines.append([f"Real bugs, {group} set", *by_label(searches), located,
-                          *by_label([row.scenario for row in members if row.scenario])])
-
-    for title, is_broken in (("Locks with a planted mistake", True), ("Correct locks, which must not be red", False)):
-        labels = [planted_label(row) for row in rows
-                  if row.group == "planted" and row.cpu_seconds and bool(row.subject.expected) == is_broken]
-        if labels:
-            lines.append([title, *(true_of([one == label for one in labels]) for label in LABELS), "-", "-", "-"])
-
-    header = ["Locks", "Red", "Only a weakness", "Red and located", "Scenario: bug", "Scenario: only a weakness"]
+        if found := [row.search for row in rows if row.group == group and row.search]:
+            counts = [sum(one.outcome is outcome for one in found) for outcome in Outcome]
+            lines.append([f"The {group} set", len(found), *counts, false_bugs_cell(found)])
+    header = ["Real bugs", "Entries", *(outcome.value.capitalize() for outcome in Outcome), "False bugs"]
     return table(header, lines) if lines else ""
 
 
-def costs(rows):
-    """Returns the median CPU seconds of a command, and the share that follows the search."""
-    def kind(row):
-        if row.group == "planted":
-            return "Planted and correct, with random runs"
-        return "Java libraries" if row.subject.library.registry == "maven" else "Other libraries"
-
-    searched = [row for row in rows if row.cpu_seconds]
+def own_locks(rows):
+    """Returns how many of the planted and of the correct locks were red, and how many got only a weakness."""
     lines = []
-    for title in sorted(set(map(kind, searched))):
-        members = [row for row in searched if kind(row) == title]
-        seconds = statistics.median(one for row in members for one in row.cpu_seconds)
-        shares = [row.share_after_search for row in members if row.share_after_search is not None] or [0]
-        lines.append([title, f"{seconds:.0f}", f"{statistics.median(shares):.0%}, at most {max(shares):.0%}"])
-    return table(["Locks", "Median CPU s", "Time after the search, if broken"], lines) if lines else ""
+    for title, is_broken in (("With a planted mistake", True), ("Correct", False)):
+        labels = [planted_label(row) for row in rows
+                  if row.group == "planted" and row.cpu_seconds and bool(row.subject.expected) == is_broken]
+        if labels:
+            lines.append([title, len(labels), *map(labels.count, LABELS)])
+    return table(["Our own locks", "Locks", "Red", "Only a weakness"], lines) if lines else ""
+
+
+def costs(rows):
+    """Returns the CPU seconds of one test of a library, for each language."""
+    seconds = collections.defaultdict(list)
+    for row in filter(lambda row: row.search, rows):
+        seconds[LANGUAGES[row.subject.library.registry]] += row.cpu_seconds
+    lines = [[language, f"{statistics.median(values):.0f}", f"{max(values):.0f}"]
+             for language, values in sorted(seconds.items())]
+    return table(["Language", "Median CPU s", "Most CPU s"], lines) if lines else ""
 
 
 def link(entry):
@@ -135,11 +108,9 @@ def link(entry):
 
 
 def fixed_bugs(rows):
-    return table(["Entry", "Language", "Broken, fixed", "Mistake", "Red", "Only a weakness", "First run", "CPU s",
-                  "Scenario"],
-                 [[link(row.subject), LANGUAGES[row.subject.library.registry],
-                   ", ".join(row.subject.versions), row.subject.mistake, *search_cells(row),
-                   scenario_cell(row)] for row in rows])
+    return table(["Entry", "Language", "Broken, fixed", "Mistake", "Result", "False bugs"],
+                 [[link(row.subject), LANGUAGES[row.subject.library.registry], ", ".join(row.subject.versions),
+                   row.subject.mistake, result_cell(row), false_bugs_cell([row.search])] for row in rows])
 
 
 def current_bugs(rows):
@@ -148,20 +119,21 @@ def current_bugs(rows):
                    ", ".join(map(str, row.findings)) or "none"] for row in rows])
 
 
-def replace_tables(tables, version):
+def replace_tables(page, tables, version):
     """Replaces the caption and the table that follow the comment <!-- NAME -->, for each name in `tables`.
 
     The caption names the Holdfast `version`, because the page's tables can be from different ones.
     """
     pattern = rf"(<!-- ({'|'.join(tables)}) -->\n)(\*Measured with [^*]*\*\n\n)?(\|.*\n)*"
     caption = f"*Measured with Holdfast {version}.*\n\n"
-    PAGE.write_text(re.sub(pattern, lambda match: match[1] + caption + tables[match[2]], PAGE.read_text()))
+    page.write_text(re.sub(pattern, lambda match: match[1] + caption + tables[match[2]], page.read_text()))
 
 
 def publish(rows, version):
     def members(group):
         return [row for row in rows if row.group == group]
 
-    replace_tables({"scores": scores(rows), "costs": costs(rows), "working": fixed_bugs(members("working")),
-                    "validation": fixed_bugs(members("validation")),
-                    "current": current_bugs(members("current"))}, version)
+    tables = {"scores": scores(rows), "own": own_locks(rows), "costs": costs(rows),
+              "working": fixed_bugs(members("working")), "validation": fixed_bugs(members("validation")),
+              "current": current_bugs(members("current"))}
+    replace_tables(PAGE, tables, version)

@@ -104,16 +104,6 @@ def score_table(results):
     return tables.table(["Half", *map(str.title, columns), "Red, of the harmful"], rows)
 
 
-def survivor_table(survivors, verdicts):
-    def lines(mutant, sign):
-        changed = [line[1:].strip() for line in mutant.diff.splitlines() if line.startswith(sign)]
-        return "`" + " ".join(changed).replace("|", r"\|") + "`" if changed else ""
-
-    return tables.table(["Half", "Mutant", "Original", "Mutated", "Verdict", "Reason"],
-                        [[half.title(), one.name, lines(one, "-"), lines(one, "+"),
-                          verdicts[one.name]["verdict"], verdicts[one.name]["reason"]] for half, one in survivors])
-
-
 def main():
     options, verdicts, pins = parse_options(), read_verdicts(), install()
     program = Program(options.holdfast or build_holdfast(), seed=None)
@@ -139,7 +129,7 @@ def main():
             if outcome not in ("red", "broken"):
                 entry = verdicts.get(mutant.name, {"verdict": "undecided", "reason": "add it to survivors.json"})
                 outcome = entry["verdict"]
-                survivors.append((half, mutant))
+                survivors.append(mutant)
                 print(f"{mutant.diff}\n{outcome}: {entry['reason']}\n", flush=True)
             results[half][mutant.name] = outcome
     finally:
@@ -147,11 +137,10 @@ def main():
 
     if results:
         print("", score_table(results), sep="\n")
-    if undecided := [mutant.name for _, mutant in survivors if mutant.name not in verdicts]:
+    if undecided := [mutant.name for mutant in survivors if mutant.name not in verdicts]:
         raise Error(f"these survivors have no verdict: {', '.join(undecided)}; add them to survivors.json")
     if options.publish:
-        tables.replace_tables({"mutants": score_table(results), "survivors": survivor_table(survivors, verdicts)},
-                              program.version())
+        tables.replace_tables(HERE / "README.md", {"mutants": score_table(results)}, program.version())
 
 
 if __name__ == "__main__":
