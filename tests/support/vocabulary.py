@@ -66,7 +66,7 @@ def updated_schema(text):
 
 
 if __name__ == "__main__":
-    for path, update in (("scenarios/docs/findings.md", updated_page), ("scenarios/scenario.schema.json", updated_schema)):
+    for path, update in (("scenarios/docs/contract.md", updated_page), ("scenarios/scenario.schema.json", updated_schema)):
         current = (ROOT / path).read_text()
         if sys.argv[1:] == ["--write"]:
             (ROOT / path).write_text(update(current))

@@ -234,7 +234,8 @@ ScenarioResult conclude(const Scenario& scenario, history::World world, std::uin
     result.description = "The default workload";
   }
   if (!scenario.overrides.empty()) {
-    result.description += fmt::format(" (with{})", model::as_options(scenario.overrides));
+    result.description += fmt::format("{}(with{})", result.description.empty() ? "" : " ",
+                                      model::as_options(scenario.overrides));
   }
   result.file = scenario.file;
   result.source = scenario.source;

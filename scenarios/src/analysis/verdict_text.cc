@@ -152,7 +152,7 @@ std::string expectation_text(const Scenario& scenario) {
     }
   }
 
-  if (violated.empty() && possible.empty()) return "all hold";
+  if (violated.empty() && possible.empty()) return "no violation";
   std::string text = violated.empty() ? "" : "violated: " + violated;
   if (!possible.empty()) text += (text.empty() ? "" : "; ") + ("can be violated: " + possible);
   return text;

@@ -9,7 +9,7 @@
 
 namespace holdfast::analysis {
 
-// Returns, for example, "all hold" or "violated: mutual-exclusion".
+// Returns, for example, "no violation" or "violated: mutual-exclusion".
 std::string expectation_text(const model::Scenario& scenario);
 
 // Returns, for example, "violated in 3 of 1,000". The counts and `met` in `result` must already be

@@ -172,8 +172,7 @@ void note_compiling(const std::string& driver) {
 void note_slow_start(const std::string& driver, std::optional<Duration> took) {
   static util::Memo<std::string, bool> noted;
   noted.get((took ? "started " : "starting ") + driver, [&] {
-    print_note(took ? fmt::format("{} took {:.1f} s to start. Each client's process needs one such "
-                                  "start for each job; a test has about 5 processes.",
+    print_note(took ? fmt::format("{} took {:.1f} s to start. Each job of a test starts it again.",
                                   driver, std::chrono::duration<double>(*took).count())
                     : "Starting " + driver + "...");
     return true;

@@ -62,7 +62,7 @@ po::options_description run_options_description() {
       "sim (simulated), live (real Redis) or both");
   add("set", po::value<Arguments>(), kSetHelp);
   add("allow-exec", kAllowExecHelp);
-  add("seeds", po::value<Count>(), "runs per scenario (default: 1000 sim, 1 live)");
+  add("seeds", po::value<Count>(), "runs per scenario (default: the file's \"seeds\", or 1 live)");
   add("seed", po::value<Count>(), "first random seed (default: 1)");
   add("jobs", po::value<Count>(), "parallel jobs (default: one per core; 3 live)");
   add("out", po::value<std::string>()->default_value("reports-out"), "folder for the reports");

@@ -197,7 +197,7 @@ std::string render_annotations(const std::vector<Exploration>& explorations) {
   return text;
 }
 
-// Returns the searches and their findings for other programs. test.md lists the keys.
+// Returns the searches and their findings for other programs. reports.md lists the keys.
 std::string render_findings_json(const std::vector<Exploration>& explorations) {
   const auto describe = [](const check::Finding& one) {
     return Json{

@@ -198,7 +198,8 @@ std::string render_overview(const Exploration& search, bool is_verbose) {
   }
   limits.erase(std::ranges::unique(limits).begin(), limits.end());
   if (!limits.empty()) {
-    text += paragraph("Like a correct lock, it has no protection against " +
+    // A row of the table can still be safe: such a run may have had two faults, or one holder.
+    text += paragraph("Some runs met a design limit, as they would with a correct lock: " +
                       report::listed(limits) + ".");
   }
   if (search.result.stopped_at_bug) text += "Stopped at the first bug, because of --fail-fast.\n";

@@ -28,7 +28,8 @@ def section(title):
 
 
 LIBRARY_SECTION = section("Bugs in published libraries")
-SCENARIO_SECTIONS = section("Write a scenario") + section("Keep a safety suite in CI")
+SCENARIO_SECTION = section("Run scenario files")
+CI_SECTION = section("Keep a safety suite in CI")
 # Matches a fenced block, or inline code with the words that make it a new file.
 PARTS = re.compile(r"^```(\w*)\n(.*?)^```|([Ss]ave\s+this\s+as\s+)?`([^`]+)`", re.M | re.S)
 ENVIRONMENT = os.environ | {
@@ -135,10 +136,10 @@ class Reader(unittest.TestCase):
 
 class Default(Reader):
     def test_readme_goes_from_red_to_green(self):
-        self.follow(README.replace(LIBRARY_SECTION, "").replace(SCENARIO_SECTIONS, ""), commands=5)
+        self.follow(README.replace(LIBRARY_SECTION, "").replace(SCENARIO_SECTION, "").replace(CI_SECTION, ""), commands=5)
 
-    def test_page_of_findings_has_real_output(self):
-        page = (ROOT / "scenarios/docs/findings.md").read_text()
+    def test_page_of_reports_has_real_output(self):
+        page = (ROOT / "scenarios/docs/reports.md").read_text()
         self.follow(page, commands=1)
 
 
@@ -149,13 +150,16 @@ class Live(Reader):
         output = self.execute(f"holdfast run {' '.join(names)} --world both")
         self.assertCountEqual(map(normalized, shown), map(normalized, re.findall("^ok .*", output, re.M)))
 
-    def test_scenario_runs_in_both_worlds_and_in_ci(self):
-        self.follow(SCENARIO_SECTIONS, commands=3)
+    def test_scenario_runs_in_both_worlds(self):
+        self.follow(SCENARIO_SECTION, commands=2)
 
 
 class Drivers(Reader):
     def test_tutorial_goes_from_red_to_green(self):
         self.follow(TUTORIAL, commands=6)
+
+    def test_readme_goes_from_a_baseline_to_a_worse_row(self):
+        self.follow(CI_SECTION, commands=3)
 
     def test_readme_finds_the_bug_in_redsync(self):
         self.follow(LIBRARY_SECTION, commands=1)

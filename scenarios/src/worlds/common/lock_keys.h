@@ -1,6 +1,5 @@
 // LockKeys turns what happened to the keys on the servers into the key events of a history, in both
-// worlds. scenarios/docs/properties.md has the rules. They use only the history, not the lock's
-// code.
+// worlds. The rules use only the history, not the lock's code.
 //
 // During a run, key events and command_executed events carry ids from this class in `resource` and
 // `token`, and name the process that sent the command. resolve() replaces those once all calls and

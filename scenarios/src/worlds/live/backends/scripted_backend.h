@@ -1,5 +1,5 @@
 // Runs etcd, ZooKeeper or PostgreSQL through its script in scenarios/drivers/servers. See
-// scenarios/drivers/servers/README.md for what a script must do.
+// "Add a backend" in scenarios/docs/architecture.md for what a script must do.
 #pragma once
 
 #include <atomic>
