@@ -157,7 +157,9 @@ std::shared_ptr<RedisClient> EventLoop::connect(const Endpoint& endpoint, Role r
 bool EventLoop::hit_failpoint(Failpoint point) {
   if (!state_->on_failpoint) return true;
   state_->core.flush();
-  return state_->on_failpoint(point);
+  if (state_->on_failpoint(point)) return true;
+  state_->core.poll_now();  // The loop would resume the coroutine before it polls again.
+  return false;
 }
 
 void EventLoop::add_endpoint(Endpoint endpoint) {

@@ -86,6 +86,9 @@ class LoopCore {
   void cancel_hook(BeforeSleepHook& hook) noexcept;
   void flush();
 
+  // Handles the descriptors that are ready, without waiting. A socket's watcher must not call this.
+  void poll_now() { wait(/*block=*/false); }
+
   // Reports `events` of `socket` to `watcher` from now on. Zero stops that, and is required before
   // the socket is closed. Returns false and sets errno if the kernel refuses.
   bool watch(int socket, std::uint32_t events, SocketWatcher& watcher) noexcept;

@@ -55,11 +55,15 @@ class Locks(Project):
         edit(baseline)
         self.write(BASELINE, baseline)
 
-    def assert_separates_twins(self, name, row, faults):
+    def record_correct_twin(self, name):
+        """Returns the lock file of the broken twin."""
         shutil.copy(HERE / f"twins/{name}.py", self.work)
         twin = json.loads((HERE / f"twins/{name}.json").read_text())
         self.record(twin)
-        self.assert_worse(with_lock(twin, options={"broken": True}), row, "lock.options.broken: false -> true",
+        return with_lock(twin, options={"broken": True})
+
+    def assert_separates_twins(self, name, row, faults):
+        self.assert_worse(self.record_correct_twin(name), row, "lock.options.broken: false -> true",
                           options=faults.split())
 
 
@@ -375,7 +379,7 @@ class Evidence(Locks):
 
 
 class Twins(Locks):
-    """Each broken lock has no bug by the contract, and is worse than its correct twin. Cases has one more."""
+    """Each broken lock is worse than its correct twin, even if the contract finds no bug in it. Cases has one more."""
 
     def test_missed_wake_up(self):
         self.assert_separates_twins("missed_wake_up", "short pause", "--faults pause")
@@ -386,8 +390,11 @@ class Twins(Locks):
     def test_redlock_that_cleans_up_the_first_masters(self):
         self.assert_separates_twins("redlock_cleans_first", "lost reply", "--faults drop_reply")
 
-    def test_failed_try_that_keeps_its_first_key(self):
-        self.assert_separates_twins("two_keys", "no fault", "--max-faults 0")
+    def test_failed_try_that_keeps_its_first_key_is_a_bug_too(self):
+        self.write("mylock.json", self.record_correct_twin("two_keys"))
+        log = self.holdfast("test mylock.json --max-faults 0", status=1)
+        self.assertIn("BUG: progress", log)  # It needs no fault, so nothing excuses it.
+        self.assertIn("no fault", self.rows_that_are("worse"), log)
 
 
 class Stability(Locks):

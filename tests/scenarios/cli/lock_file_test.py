@@ -85,7 +85,8 @@ class Advice(Project):
             ("jepsen-split", "replicas: 2, abort_on_loss: true", "WAIT"),
             ("min-replicas", "^WAIT.*replicas: 1", "fencing"),
             ("fast-restart", "appendfsync always", "fencing"),
-            ("migration-failover", "^No tested setting", "WAIT"),
+            # The promoted replica has no replica of its own, so with WAIT it grants no lock.
+            ("migration-failover", "^WAIT.*no lock is granted", "longer TTL"),
         ]:
             with self.subTest(name):
                 run = results[name]["violations"][0]
@@ -99,11 +100,13 @@ class Advice(Project):
     def test_printed_remedies_remove_the_harm(self):
         for name, settings in {
             "flash-sale": ['lock={"ttl":"1s","watchdog":true}'],
-            "jepsen-split": ["lock.replicas=2", "abort_on_loss=true"],
+            # The remedy has a price: the minority's side gets no lock.
+            "jepsen-split": ["lock.replicas=2", "abort_on_loss=true", "expect=sometimes a stuck lock"],
             "min-replicas": ["lock.replicas=1"],
             "fast-restart": ["servers.n1.persistence=aof_always"],
         }.items():
-            self.holdfast("run --seed 500 --set expect=null", INCIDENTS / f"{name}.json", *(f"--set={one}" for one in settings))
+            options = (f"--set={one}" for one in ["expect=null", *settings])
+            self.holdfast("run --seed 500", INCIDENTS / f"{name}.json", *options)
 
     def test_fix_that_depends_on_the_time_of_the_fault_gets_no_credit(self):
         # The clock gains 7 s. The key survives only if a renewal falls into that second.

@@ -155,7 +155,7 @@ class FailpointHandler {
 
   // Counts a hit of `point` and reports it if a fault waits for this hit or a later one. If the hit
   // triggers a fault, pauses or kills this process, or blocks until the runner has injected the
-  // fault. Always returns true, which lets the lock continue.
+  // fault. Returns false if the lock must yield to the event loop before it continues.
   bool hit_failpoint(Failpoint point) {
     const std::uint64_t nth = ++hits_[point];
     bool awaited = false;  // A fault waits for this hit or a later one.
@@ -184,7 +184,10 @@ class FailpointHandler {
       while (read_cancellation(program_, recorder_)) {
       }
     }
-    return true;
+
+    // As in the simulator, a protocol learns of a connection that was closed during its pause
+    // before it sends its next command.
+    return signal_to_self == 0 || point != Failpoint::protocol_step;
   }
 
  private:
