@@ -98,14 +98,14 @@ class Advice(Project):
             self.assertNotIn(str(INCIDENTS), page.read_text())
 
     def test_printed_remedies_remove_the_harm(self):
-        for name, settings in {
-            "flash-sale": ['lock={"ttl":"1s","watchdog":true}'],
-            # The remedy has a price: the minority's side gets no lock.
-            "jepsen-split": ["lock.replicas=2", "abort_on_loss=true", "expect=sometimes a stuck lock"],
-            "min-replicas": ["lock.replicas=1"],
-            "fast-restart": ["servers.n1.persistence=aof_always"],
-        }.items():
-            options = (f"--set={one}" for one in ["expect=null", *settings])
+        for name, expect, settings in [
+            ("flash-sale", "no violation", ['lock={"ttl":"1s","watchdog":true}']),
+            # This remedy has a price: the minority's side gets no lock.
+            ("jepsen-split", "sometimes a stuck lock", ["lock.replicas=2", "abort_on_loss=true"]),
+            ("min-replicas", "no violation", ["lock.replicas=1"]),
+            ("fast-restart", "no violation", ["servers.n1.persistence=aof_always"]),
+        ]:
+            options = (f"--set={one}" for one in [f"expect={expect}", *settings])
             self.holdfast("run --seed 500", INCIDENTS / f"{name}.json", *options)
 
     def test_fix_that_depends_on_the_time_of_the_fault_gets_no_credit(self):
