@@ -94,7 +94,7 @@ class Job:
             "GITHUB_PATH": self.home / "path",
             "GITHUB_STEP_SUMMARY": self.home / "summary",
             "GITHUB_RUN_NUMBER": "7",
-            "BUDGET": "500runs",  # A search fails unless it finishes its planned runs.
+            "BUDGET": "1500runs",  # A search fails unless it finishes its planned runs.
         }
         script = re.sub(r"tests/run\.sh.*", r"\g<0> --help", script)
         result = subprocess.run(
