@@ -148,8 +148,15 @@ def write_baseline(lock_file, table):
         unused = "for ever" if row["unused"] is None else f"{round(row['unused'] * 1000)}ms"
         return {"two_holders": row["two_holders"], "data": row["data"], "unused": unused}
 
-    baseline = {"holdfast_baseline": 1, "ttl": json.loads(lock_file.read_text())["lock"]["ttl"],
-                "rows": {row["row"]: cells(row) for row in table if row["tested"]}, "settings": {}, "versions": {}}
+    rows = {row["row"]: cells(row) for row in table if row["tested"]}
+    if not rows:  # The CPU limit ended the search.
+        baseline_of(lock_file).unlink(missing_ok=True)
+        return
+
+    # The settings and the versions only explain a change, but the file must have some.
+    ttl = json.loads(lock_file.read_text())["lock"]["ttl"]
+    baseline = {"holdfast_baseline": 1, "ttl": ttl, "rows": rows, "settings": {"lock.ttl": ttl},
+                "versions": {"library": "the fixed one"}}
     baseline_of(lock_file).write_text(json.dumps(baseline))
 
 

@@ -40,7 +40,7 @@ TEST_F(TestCommand, PrintsTheBugBeforeItFinishesAndSavesOnlyThat) {
   EXPECT_EQ(found.code, 1) << found.err;
   EXPECT_LT(found.out.find("BUG: deleted-by-non-owner"), found.out.find("Some runs met"));
   EXPECT_TRUE(has_text(found.out, "Compare the caller's own token and delete"));
-  EXPECT_TRUE(has_text(found.out, "a correct lock: a long pause and work that outlasts the TTL."));
+  EXPECT_TRUE(has_text(found.out, "a correct lock: a long pause and work that outlasts\nthe TTL."));
   EXPECT_TRUE(has_text(contents(sandbox.work() / "reports-out/test/junit.xml"),
                        R"(<failure message="bug (deleted-by-non-owner))"));
   EXPECT_EQ(take_findings().size(), 1U);
