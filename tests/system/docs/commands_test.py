@@ -75,6 +75,7 @@ def is_excerpt(shown, output):
 class Reader(unittest.TestCase):
     def setUp(self):
         self.work = Path(self.enterContext(tempfile.TemporaryDirectory()))
+        self.environment = dict(ENVIRONMENT)
         self.commands = 0
         self.file, self.is_new = None, False  # The file that the text has named last.
 
@@ -85,7 +86,7 @@ class Reader(unittest.TestCase):
         result = subprocess.run(
             ["bash", "-ec", command],
             cwd=self.work,
-            env=ENVIRONMENT,
+            env=self.environment,
             capture_output=True,
             text=True,
             timeout=600,
@@ -159,6 +160,7 @@ class Drivers(Reader):
         self.follow(TUTORIAL, commands=6)
 
     def test_readme_goes_from_a_baseline_to_a_worse_row(self):
+        del self.environment["HOLDFAST_PYTHON"]  # It would replace the pinned redis-py with Debian's.
         self.follow(CI_SECTION, commands=3)
 
     def test_readme_finds_the_bug_in_redsync(self):
