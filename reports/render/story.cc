@@ -10,9 +10,11 @@
 
 #include "reports/check/diagnosis/effects.h"
 #include "reports/explain/explain.h"
+#include "reports/explain/text.h"
 #include "reports/render/escape.h"
 #include "reports/render/outcome.h"
 #include "reports/render/wrap.h"
+#include "reports/text/plain_text.h"
 
 namespace holdfast::report {
 namespace {
