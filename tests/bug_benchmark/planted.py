@@ -52,7 +52,7 @@ FURTHER_BUGS = {
     "get-then-expire": ["bug false-renewal"],  # It extends the key of another caller in its process.
     "bug-js-double-count": ["bug key-left-behind"],  # An acquire that counted twice fails in the end.
     # The plain SET succeeds after another client has acquired, so the holder is never told of that.
-    "bug-py-orphan-renewed": ["bug library-crash-in-thread"],  # Its watchdog catches no error.
+    "bug-py-orphan-renewed": ["bug library-crash"],  # Its watchdog catches no error.
     "bug-js-renew-by-set": ["bug loss-notification"],
 }
 
