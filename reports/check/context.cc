@@ -8,6 +8,25 @@
 #include "reports/check/contract_input.h"
 
 namespace holdfast::check {
+namespace {
+
+// Makes the error of a `library-crash` the finding's last event, which gives the finding its name.
+// In the same instant, the call that the error ends may return, and other processes may fail.
+void add_uncaught_error(const history::History& history, const contract::Breach& breach,
+                        Finding& finding) {
+  for (const Event& one :
+       std::ranges::equal_range(history.events, breach.time.end, {}, &Event::at)) {
+    const bool is_of_process = breach.turn == nullptr || one.actor == breach.turn->process;
+    if (!one.is_uncaught_error() || !is_of_process) continue;
+
+    const auto error = static_cast<EventIndex>(&one - history.events.data());
+    std::erase_if(finding.events, [&](EventIndex index) { return index > error; });
+    add_event(finding, error);
+    finding.first_actor = one.actor;
+  }
+}
+
+}  // namespace
 
 void CheckContext::apply_contract() {
   read_contract_input(history, timeline, workspace.calls);
@@ -55,6 +74,10 @@ void CheckContext::add_breach(const contract::Breach& breach) {
 
   // Add the events of the call, or else those at the time of the harm.
   if (harmed.returned.at > breach.time.end) finding.events.clear();
+  if (breach.check == Check::library_crash) {
+    add_uncaught_error(history, breach, finding);
+    return;
+  }
   for (const Nanos at : {call == nullptr ? breach.time.begin : call->begin, breach.time.end}) {
     for (const Event& one : std::ranges::equal_range(history.events, at, {}, &Event::at)) {
       using enum Kind;
@@ -65,7 +88,6 @@ void CheckContext::add_breach(const contract::Breach& breach) {
                                (one.reentry_failed() || breach.seen == Cause::held_after_loss));
       if (!is_crash && !(is_of_call && one.grant == harmed.id)) continue;
       add_event(finding, static_cast<EventIndex>(&one - history.events.data()));
-      if (breach.check == Check::library_crash) finding.first_actor = one.actor;
     }
   }
 }

@@ -112,6 +112,13 @@ class Watchdogs(Case):
         result = Result("test --faults error,drop_reply --max-faults 1", lock("error-escapes-watchdog", watchdog=True))
         self.assertEqual({bug for bug in result.bugs if "crash" in bug}, {"library-crash-in-thread"}, result.text)
 
+    def test_error_in_a_thread_keeps_its_name_if_the_call_fails_with_it(self):
+        acquires_in_thread = {"driver": str(HERE.parent / "locks/bug-py-orphan-renewed.py"), "watchdog": True}
+        last_try = {"client": "B", "point": "command_sent", "command": "acquire SET", "nth": 3}
+        result = run(acquires_in_thread, clients={"A": turn("0s", "8s", {"work": "3s"}), "B": turn("200ms", "400ms")},
+                     faults=[{"restart": "n1", "on": last_try}])
+        self.assertEqual(result.bugs, {"library-crash-in-thread"}, result.text)
+
     def test_watchdog_that_retries_passes(self):
         result = search("", "--faults error,drop_reply", watchdog=True)
         self.assertEqual(result.status, 0, result.text)
