@@ -59,7 +59,7 @@ def run_searches(program, entry, row):
         return result
 
     fixed = search(entry.fixed)
-    broken = search(entry.broken, baseline=fixed.table)
+    broken = search(entry.broken, baseline=fixed.table if fixed.is_complete else [])
     row.cpu_seconds = [broken.cpu_seconds, fixed.cpu_seconds]
     row.search = score_search(entry, broken, fixed)
 
@@ -97,6 +97,6 @@ def measure_planted(program, lock):
     row.cpu_seconds = [result.cpu_seconds]
     row.problems = lock.problems(row.findings)
     if not result.is_complete:
-        row.problems.append("the CPU limit ended the search")
+        row.problems.append("the search is incomplete")
     row.details.append(describe("search", result))
     return row

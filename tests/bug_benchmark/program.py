@@ -45,7 +45,7 @@ class Result:
     findings: list  # Without design limits.
     cpu_seconds: float  # Of the whole command, including its drivers.
     folder: pathlib.Path  # Has the reports and output.txt.
-    is_complete: bool = True  # False if CPU_LIMIT ended a search before its last run.
+    is_complete: bool = True  # False if a run of a search was too long, or CPU_LIMIT ended the search.
     table: list = dataclasses.field(default_factory=list)  # Of a complete search, as in findings.json.
     # Only for a scenario: how many runs had all facts, and whether a client got the lock.
     runs_with_facts: int = 0
@@ -54,7 +54,7 @@ class Result:
 
     @property
     def worse_rows(self):
-        return [row["row"] for row in self.table if row["change"] == "worse"]
+        return [row["row"] for row in self.table if row["tested"] and row["change"] == "worse"]
 
 
 class Program:
@@ -89,8 +89,8 @@ class Program:
             raise Error(f"the search tested nothing; see {folder}/output.txt")
         findings = [Finding(part["label"], part["cause"], part["call"], one["first_run"], part is not one, part["property"])
                     for one in search["findings"] for part in [one, *one["also"]] if part["label"] != "design limit"]
-        return Result(findings, seconds, folder, is_complete=not search["interrupted"] and search["runs"] >= (runs or 0),
-                      table=search["table"])
+        is_complete = search["complete"] and not search["interrupted"] and search["runs"] >= (runs or 0)
+        return Result(findings, seconds, folder, is_complete, search["table"])
 
     def run(self, file, facts, world, identity, environment):
         """Returns the result of `holdfast run` with `facts` as the required facts."""
@@ -149,7 +149,7 @@ def write_baseline(lock_file, table):
         return {"two_holders": row["two_holders"], "data": row["data"], "unused": unused}
 
     rows = {row["row"]: cells(row) for row in table if row["tested"]}
-    if not rows:  # The CPU limit ended the search.
+    if not rows:  # The search was incomplete.
         baseline_of(lock_file).unlink(missing_ok=True)
         return
 
