@@ -18,7 +18,7 @@
 namespace holdfast::search {
 
 // Returns the trials that the lock supports and the filter allows, the most useful first. A fault
-// counts as one, even if it hits several servers. Simulates up to ten runs to find the
+// counts as one, even if it hits several servers. Simulates about a dozen runs to find the
 // sites, and throws like SimRun::run(). The trials refer to `subject`, which must outlive them.
 std::vector<PlannedTrial> plan_trials(const Subject& subject, const FaultFilter& filter);
 

@@ -24,6 +24,7 @@ struct Base {
   std::vector<Entry> menu = {};  // Empty means all of it.
   bool has_error_paths = false;  // Also inject faults at commands sent only after a first fault.
   bool is_warmed_up = false;     // A takes the lock once before its real turn.
+  bool is_only_release = false;  // Skip the sites of the other calls.
   SiteDetail detail = SiteDetail::command;
   Sites sites = {};
 };
@@ -106,6 +107,15 @@ std::vector<Base> generated_bases(const TrialParts& parts) {
                    parts.workload({followed_by(parts.holder(60), parts.holder(kContendersWork)),
                                    parts.client("B", parts.percent(125), {}, parts.percent(10))}),
                    {one_error}});
+
+  // A release that fails leaves the key for the rest of its TTL, which is longest after a short
+  // hold.
+  bases.push_back({.name = "short hold",
+                   .workload = parts.workload(
+                       {parts.holder(2),
+                        parts.client("B", parts.percent(1), parts.long_wait, parts.percent(10))}),
+                   .menu = {restart, error, one_error},
+                   .is_only_release = true});
 
   // Two clients alone show other bugs: a third could wake a stalled waiter, or hold the lock when A
   // comes back. A outlasts its first renewal by a TTL, in case a lost reply ends its watchdog.
@@ -256,6 +266,9 @@ std::vector<PlannedTrial> site_trials(const Subject& subject, const TrialParts& 
     if (scenario) {
       base.sites = find_sites(*scenario, base.detail, has_warm_up ? kAfterWarmUp : Ms());
     }
+    std::erase_if(base.sites.all, [&](const Site& site) {
+      return base.is_only_release && site.call != history::Call::release;
+    });
   }
 
   add_menu_trials(subject, parts, bases, generates, trials);

@@ -43,6 +43,35 @@ void heal_during_hold(const Subject& subject, Trial& trial) {
       std::chrono::ceil<Ms>(Duration(hold->at) + 2 * margin);
 }
 
+// The longest time for which a holder leaves its keys unchanged, counted from its grant.
+struct RenewalGap {
+  Duration begin{}, end{};
+};
+
+// Simulates `holder` alone for `length`. Returns none if it never renews a key in that time.
+std::optional<RenewalGap> longest_renewal_gap(const model::Scenario& scenario,
+                                              const ClientSpec& holder, Duration length) {
+  const auto probe = with_workload(scenario, {holder}, {}, length);
+  if (!probe) return std::nullopt;
+  simulated::SimRun run(*probe);
+  run.run(kTrialSeed);
+
+  const auto& events = run.history().events;
+  const auto grant =
+      std::ranges::find(events, history::Kind::acquire_returned, &history::Event::kind);
+  std::optional<RenewalGap> longest;
+  Duration renewed{};
+  for (const history::Event& event : std::ranges::subrange(grant, events.end())) {
+    if (!event.is(history::Kind::key_set, history::Kind::key_ttl_changed)) continue;
+    const RenewalGap gap{renewed, Duration(event.at - grant->at)};
+    // Of gaps that differ only by jitter, keep the first.
+    const auto length_of = [](const RenewalGap& one) { return one.end - one.begin; };
+    if (!longest || length_of(gap) > length_of(*longest) + length / 100) longest = gap;
+    renewed = gap.end;
+  }
+  return longest;
+}
+
 class Situations : TrialParts {
  public:
   Situations(const Subject& subject, const TrialParts& parts)
@@ -58,6 +87,7 @@ class Situations : TrialParts {
   std::vector<PlannedTrial> situations() {
     add_failovers();
     add_faults_on_holder();
+    add_pause_before_renewal();
     add_abandoned_attempts();
     add_restarts();
     add_former_holders();
@@ -398,6 +428,24 @@ class Situations : TrialParts {
     add(Row::slow_network, "late replies to a holder", load,
         on_link({PartitionMode::buffer, Direction::to_client}));
     add(Row::slow_network, "late requests of a holder", load, on_link({PartitionMode::stall}));
+  }
+
+  // Adds a short pause at the time when A's key has the least time left. The faults at sites come
+  // only after a renewal has been sent. B asks just after the key would expire, and then waits.
+  void add_pause_before_renewal() {
+    if (!has_watchdog) return;
+    const auto gap = longest_renewal_gap(scenario, holder(300), percent(150));
+    if (!gap) return;
+
+    const Ms margin = percent(2);  // For the renewal's way to the server, and for jitter.
+    const Ms before_renewal = std::chrono::floor<Ms>(gap->end) - margin;
+    if (before_renewal <= Ms()) return;
+    const Ms expiry = std::chrono::ceil<Ms>(gap->begin) + percent(100);
+    add(Row::short_pause, "short pause before a renewal",
+        contended({client("A", {}, long_wait, expiry + percent(50)),
+                   client("B", expiry + margin, long_wait, percent(75))}),
+        {on_process(model::Pause{}, "A", at_hit("A", Failpoint::acquired, 1, before_renewal),
+                    percent(50))});
   }
 
   // Adds trials in which an attempt succeeds after A may have given up on it. Its key then keeps B

@@ -44,6 +44,14 @@ std::optional<check::Check> damage_in(const check::CheckResult& result) {
   return std::nullopt;
 }
 
+// Shortens each `work` among `steps` to at most `limit`.
+void limit_work(std::vector<model::Step>& steps, Duration limit) {
+  for (model::Step& step : steps) {
+    limit_work(step.steps, limit);
+    if (step.kind == model::Step::Kind::work) step.duration = std::min(step.duration, limit);
+  }
+}
+
 // Finds the worst run for each cell of one row.
 class RowBuilder {
  public:
@@ -61,6 +69,7 @@ class RowBuilder {
 
   TableRow build() && {
     if (std::ranges::none_of(candidates_, is_tested)) return std::move(row_);
+    add_write_before_notice();
 
     // The time comes first. It differs most between runs, so its run often serves all three cells.
     const Measurement unused = choose(Column::unused);
@@ -76,6 +85,44 @@ class RowBuilder {
  private:
   static bool is_tested(const Candidate& one) {
     return one.planned.state == PlannedRun::State::tested;
+  }
+
+  // If the row has two holders but safe data, the first holder learned of its loss before it wrote.
+  // With less work, it may write between the loss and that notice. Bisects the length of its work,
+  // and adds the run that does so, if there is one.
+  void add_write_before_notice() {
+    const Candidate& worst = *std::ranges::max_element(candidates_, {}, [](const Candidate& one) {
+      const Measurement& measured = one.planned.measured;
+      return std::tuple(measured.data, measured.two_holders, one.planned.site.empty());
+    });
+    const auto is_noticed = [](const Candidate& one) {
+      return one.planned.measured.two_holders && one.planned.measured.data == DataState::safe;
+    };
+    Candidate whole{worst.planned};
+    if (!is_noticed(whole) || !repeat(whole) || !is_noticed(whole)) return;
+
+    const check::Finding& overlap =
+        whole.record.check_result[check::Check::mutual_exclusion].findings.front();
+    const std::string& holder = whole.record.history.actors[overlap.first_actor];
+
+    // A hold lasts a few TTLs, so six steps find a gap of about a twentieth of the TTL.
+    Duration too_short{}, too_long(overlap.first.end - overlap.first.begin);
+    for (int step = 0; step < 6; ++step) {
+      const Duration work = std::chrono::ceil<Ms>((too_short + too_long) / 2);
+      model::Scenario scenario = *whole.scenario;
+      for (model::ClientSpec& client : scenario.clients) {
+        if (client.name == holder) limit_work(client.steps, work);
+      }
+
+      Candidate shorter{whole.planned};
+      shorter.planned.trial = trial_text(scenario);
+      if (!repeat(shorter)) return;
+      if (shorter.planned.measured.data > DataState::safe) {
+        candidates_.push_back({shorter.planned});
+        return;
+      }
+      (is_noticed(shorter) ? too_long : too_short) = work;
+    }
   }
 
   // Chooses the evidence of a cell, and returns its measurement. The search may have measured a run

@@ -117,6 +117,24 @@ class Cases(Locks):
         self.assert_separates_twins("own_key", "lost reply", "--faults drop_reply")
         self.assertAlmostEqual(self.table()["lost reply"]["unused"], 5, delta=0.5)  # The TTL.
 
+    def test_watchdog_that_renews_after_half_the_ttl_does_not_survive_a_short_pause(self):
+        driver = HERE.parents[1] / "drivers/verdicts/locks/shared_state.py"
+        often = {"servers": ONE_SERVER, "lock": {"driver": str(driver), "ttl": "2s", "watchdog": True}}
+        for lock, two_holders in ((often, False), (with_lock(often, options={"mistake": "renews-rarely"}), True)):
+            self.write("mylock.json", lock)
+            self.holdfast("test mylock.json --faults pause --max-faults 1")
+            self.assertEqual(self.table()["short pause"]["two_holders"], two_holders)
+
+    def test_holder_that_stops_on_loss_can_write_before_it_learns_of_the_loss(self):
+        for fencing, data in ((False, "damaged"), (True, "protected")):
+            self.write("mylock.json", with_lock(FENCED, fencing=fencing) | {"abort_on_loss": True})
+            self.holdfast("test mylock.json --faults clock")
+            self.assertEqual(self.table()["clock jump"]["data"], data)
+
+    def test_rejected_release_leaves_the_lock_unused_for_a_whole_ttl(self):
+        self.record(PLAIN)
+        self.assertAlmostEqual(self.table()["server errors"]["unused"], 10, delta=0.3)
+
     def test_row_that_no_longer_applies_is_worse(self):
         self.record(FENCED | {"servers": REPLICATED})
         log = self.assert_worse(FENCED, "lost replication", "no longer applies", 'servers.n2.replica_of: "n1" -> not set')
