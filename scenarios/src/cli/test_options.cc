@@ -40,7 +40,7 @@ po::options_description test_options_description() {
   add("update", po::bool_switch(), "record the table as NAME.baseline.json");
   add("fail-fast", po::bool_switch(), "stop at the first bug, without a table");
   add("budget", po::value<std::string>(),
-      "add further runs, up to this time (5m) or count (1000runs) per file");
+      "time (5m) or runs (2000runs) per file: first the planned runs, then further ones");
   add("seed", po::value<Count>(), "selects the random runs (default: 1)");
   add("strict", po::bool_switch(), "also fail on weaknesses and design limits");
   add("explain", po::bool_switch(),
