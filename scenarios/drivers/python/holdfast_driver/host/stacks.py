@@ -39,7 +39,9 @@ def _frames_of_task(task):
     """Follows the awaits, innermost first. Task.get_stack() has only the outermost coroutine."""
     frames, awaited = [], task.get_coro()
     while awaited is not None:
-        frames[:0] = filter(None, (getattr(awaited, name, None) for name in ("cr_frame", "gi_frame", "ag_frame")))
+        frames[:0] = filter(
+            None, (getattr(awaited, name, None) for name in ("cr_frame", "gi_frame", "ag_frame"))
+        )
         awaited = _awaited_by(awaited)
     return frames
 
