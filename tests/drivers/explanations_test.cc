@@ -33,7 +33,11 @@ report::FaultyCommand command_of(const std::string& name, check::Check check) {
 
 TEST(LibraryCommands, ExplanationNamesTheCallAndTheCommand) {
   using enum check::Check;
-  EXPECT_EQ(command_of("waiter-oversleeps", progress).id, "acquire BLPOP");
+  // No cause is proven here, so the explanation says only where the waiter is blocked.
+  const report::FaultyCommand unproven = command_of("waiter-oversleeps", progress);
+  EXPECT_EQ(unproven.id, "");
+  EXPECT_TRUE(unproven.blocked_at.has_value());
+
   EXPECT_EQ(command_of("gives-up-early", progress).id, "acquire SET");
   EXPECT_EQ(command_of("renewal-recreates-key", loss_notification).id, "renewal script");
   EXPECT_EQ(command_of("cancelled-watchdog", zombie_renewal).id, "background script");

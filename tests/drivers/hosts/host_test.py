@@ -595,8 +595,8 @@ class GoCallbackLock(DriverTest):
         self.start()
         for ending in ({}, dict(throws=True), dict(throws=True, cancelled=True)):
             self.assertTrue(self.acquire("free")["ok"])
-            if "cancelled" in ending:
-                self.driver.send("cancel", id=1)
+            if "cancelled" in ending:  # The body's context ends, and with it the lease.
+                self.assertEqual(self.driver.request("cancel", id=1)["type"], "lost")
             self.assertTrue(self.driver.request("release", id=2, lock=1, **ending)["ok"])
         results = "[<nil> the protected code has failed context canceled]"
         self.assertEqual(self.acquire("free")["token"], results)
