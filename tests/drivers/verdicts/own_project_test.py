@@ -171,7 +171,8 @@ class Composer(Project):
                     'options' => ['prefix' => 'shop_'], 'default' => ['url' => 'redis://production.invalid']]];"""})
             self.holdfast(RUN, 0, {"ttl": "5s"}, clients=TURNS, requires=BOTH)
             self.edit("$lock->release(...)", "fn () => $lock->get() || $lock->forceRelease()")
-            self.assert_line("forceRelease")
+            self.assertRegex(self.holdfast("run --seeds 1 --explain", 1, **PAUSE),
+                             r"\nstack +Illuminate/Cache/\w*Lock.php:\d+ in forceRelease, from tests/job.php:\d+")
 
     def test_semaphore_declares_its_permits(self):
         self.start("php")
