@@ -151,8 +151,9 @@ class FaultReader {
       read_only_ = faults_.size();
       add(Type::errors, {.at = event.at, .node = group}).end = kNever;
     }
-    if (group == 0 && read_only_)
+    if (group == 0 && read_only_) {
       faults_[*std::exchange(read_only_, std::nullopt)].end = limited(event.at);
+    }
   }
 
   void read_clock(const Event& event) {

@@ -77,8 +77,9 @@ Explanation explain_safe_run(const Record& record) {
 
   Explanation explanation{.sentence = "Nothing was violated.", .causes = chain.build().causes};
   explanation.summary.headline = explanation.sentence;
-  if (!record.history.setup.is_application())
+  if (!record.history.setup.is_application()) {
     explanation.transcript = transcribe(record, nullptr, {});
+  }
   return explanation;
 }
 

@@ -102,8 +102,9 @@ void trace_leftover_keys(Chain& chain, const Record& record, const check::Findin
   for (const history::NodeSetup& node : record.history.setup.nodes) {
     if (is_leak && node.node != finding.node) continue;
     for (const StoredKey* key : record.keys_at(node.node, lock, index_after(record, until))) {
-      if (key->grant == chain.diagnosis.grant && !chain.blames(Cause::none))
+      if (key->grant == chain.diagnosis.grant && !chain.blames(Cause::none)) {
         add_leftover_key(chain, record, *key, until);
+      }
     }
   }
 }

@@ -35,8 +35,9 @@ std::string acquired_text(const Record& record, const Grant& grant) {
     const std::vector<NodeId> nodes = voters(record, grant);
     if (!nodes.empty()) text += " on " + listed_nodes(record.history, nodes);
   }
-  if (grant.fencing_token != 0)
+  if (grant.fencing_token != 0) {
     text += fmt::format(" with token {}", token_number(grant.fencing_token));
+  }
   return text;
 }
 
@@ -275,8 +276,9 @@ void trace_two_holders(Chain& chain, const Record& record, const Finding& findin
   add_early_votes(chain, record, *first);
   add_early_votes(chain, record, *second);
   for (const Grant* holder : holders_of(record, finding)) {
-    if (holder != second && second->setup->is_shared())
+    if (holder != second && second->setup->is_shared()) {
       add_acquired(chain, record, *holder, weight::kAccess);
+    }
   }
   if (first->resource != second->resource) chain.mark_decisive(entered);
 

@@ -49,7 +49,7 @@ struct Call {
 // Returns the result of the call that `e` ends, or "" if it ends none.
 std::string result_text(const Record& record, const Event& e) {
   const std::string& note = record.history.notes[e.note < record.history.notes.size() ? e.note : 0];
-  const std::string failed = note.empty() ? "failed" : "failed: " + brief(note);
+  std::string failed = note.empty() ? "failed" : "failed: " + brief(note);
   switch (e.kind) {
     case Kind::acquire_returned:
       if (!e.acquired()) return failed;
@@ -63,8 +63,9 @@ std::string result_text(const Record& record, const Event& e) {
     case Kind::renewal_failed:
       return failed;
     case Kind::held_returned:
-      if (e.held_source() == history::HeldSource::reentry)
+      if (e.held_source() == history::HeldSource::reentry) {
         return e.reentry_failed() ? failed : "ok";
+      }
       return e.held() ? "true" : "false";
     default:
       return "";
@@ -256,8 +257,9 @@ class Transcriber {
   void add_calls() {
     for (Call& call : calls_) {
       if (call.name.empty() || !is_shown(call.actor)) continue;
-      if (call.first == &call)
+      if (call.first == &call) {
         entries_.push_back({{time_of(call.begin), Row::Kind::call}, call.begin, &call});
+      }
       if (call.first->last == &call && call.end != kNoEvent) {
         entries_.push_back(
             {{time_of(call.end), Row::Kind::call, call.result}, call.end, call.first});
@@ -270,8 +272,9 @@ class Transcriber {
 
     // A watchdog may rest for most of a TTL.
     for (const Grant& grant : record_.all_grants()) {
-      if (!grant.acquired || !grant.watchdog || grant.records_requests || !is_shown(grant.actor))
+      if (!grant.acquired || !grant.watchdog || grant.records_requests || !is_shown(grant.actor)) {
         continue;
+      }
       add_silences(background_of(grant.actor), grant,
                    {grant.returned.at, std::min(grant.section.end, end_)}, grant.lease);
     }
@@ -313,8 +316,9 @@ class Transcriber {
     const Message& command = *sent.message;
     std::vector<Call*> own, begun;
     for (Call* const call : open) {
-      if (process_of(call->actor) == command.client)
+      if (process_of(call->actor) == command.client) {
         (time_of(call->begin) == command.sent ? begun : own).push_back(call);
+      }
     }
     if (!begun.empty()) {
       // A call that returns at once has usually sent nothing.
@@ -337,8 +341,9 @@ class Transcriber {
     });
     if (own.size() == 1 && !has_watchdog) return *own.front()->first;
     for (Call* const call : own) {
-      if (sent_before_.contains({call->first, shape_of(record_, command.text) + command.script}))
+      if (sent_before_.contains({call->first, shape_of(record_, command.text) + command.script})) {
         return *call->first;
+      }
     }
     // A call may first have to open a connection.
     std::erase_if(own, [&](const Call* call) {
@@ -421,8 +426,9 @@ class Transcriber {
     if (e.is(Kind::key_expired, Kind::key_dropped) && record_.history.setup.evidence.server_keys) {
       const StoredKey* const key = record_.changed_by(index);
       const history::LockSetup* const lock = record_.lock(e.resource);
-      if (key == nullptr || lock == nullptr || !contains(record_.masters(*lock, index), e.node))
+      if (key == nullptr || lock == nullptr || !contains(record_.masters(*lock, index), e.node)) {
         return "";
+      }
       // The simulator drops a key at a crash, also if the server loads it again.
       const auto is_copy = [&](const StoredKey& one) {
         return one.node == e.node && one.token == key->token && one.set.event > index &&
@@ -483,8 +489,9 @@ class Transcriber {
           continue;
         }
         // Something new ends a loop.
-        if (std::ranges::any_of(loop, [&](const auto& one) { return all[one.second].count > 1; }))
+        if (std::ranges::any_of(loop, [&](const auto& one) { return all[one.second].count > 1; })) {
           loop.clear();
+        }
         loop[shape] = all.size();
       }
       all.push_back(std::move(entry));
@@ -494,8 +501,9 @@ class Transcriber {
 
   // Returns the call's first heading. The wait of an acquire matters only if it got no lock.
   std::string heading_of(const Call& call) const {
-    if (call.begin == kNoEvent || !record_.event(call.begin).is(Kind::acquire_called))
+    if (call.begin == kNoEvent || !record_.event(call.begin).is(Kind::acquire_called)) {
       return call.name;
+    }
     const Grant* const grant = record_.grant(record_.event(call.begin).grant);
     const bool shows_wait = grant != nullptr && grant->wait > 0 && !grant->acquired &&
                             grant->waiting == history::Waiting::limited;
@@ -519,11 +527,15 @@ class Transcriber {
       }
       current = call;
 
-      if (entry.count > 1)
+      if (entry.count > 1) {
         row.text +=
             fmt::format(" ({} times, the last at {})", grouped(entry.count), seconds(entry.last));
-      if (row.kind != Row::Kind::call) all.push_back(std::move(row));
-      if (row.kind != Row::Kind::call || row.text.empty()) continue;
+      }
+      if (row.kind != Row::Kind::call) {
+        all.push_back(std::move(row));
+        continue;
+      }
+      if (row.text.empty()) continue;
       all[heading].text += " -> " + row.text;
       if (call->count > 1) {
         all[heading].text +=
@@ -552,8 +564,9 @@ class Transcriber {
                                      [](const Row& one) { return one.kind == Row::Kind::call; }));
       }
       if (is_wanted) kept.push_back(*row);
-      if (!is_wanted && !is_skipping)
+      if (!is_wanted && !is_skipping) {
         kept.push_back({row->at, Row::Kind::event, "... (rows are left out)"});
+      }
       is_skipping = !is_wanted;
     }
     return kept;
@@ -562,8 +575,9 @@ class Transcriber {
   // Says which callers share a process, and whether clients are left out.
   std::string notes() const {
     std::map<ActorId, std::set<std::string>> processes;
-    for (const Call& call : calls_)
+    for (const Call& call : calls_) {
       processes[process_of(call.actor)].insert(record_.actor(call.actor));
+    }
 
     std::vector<std::string> all;
     for (const auto& [process, callers] : processes) {

@@ -108,8 +108,9 @@ Html transcript_items(const Explanation& why) {
                  seconds(row.at), row.text, row.line);
   }
   Html out = html("<dt>Run</dt><dd class=\"transcript\">{}</dd>\n", rows);
-  if (!why.command.script.empty())
+  if (!why.command.script.empty()) {
     out += html("<dt>Script</dt><dd><code>{}</code></dd>\n", why.command.script);
+  }
   return out;
 }
 

@@ -65,8 +65,9 @@ std::string details(const ScenarioResult& scenario) {
     for (const auto& [part, line] : location_rows(run.location)) {
       text += fmt::format("{}{}{}\n", part, part.empty() ? "" : ": ", line);
     }
-    for (const std::string& line : transcript_lines(run.explanation.transcript, 100))
+    for (const std::string& line : transcript_lines(run.explanation.transcript, 100)) {
       text += line + "\n";
+    }
     if (!run.reproduce.empty()) {
       text += fmt::format("{}: {}\n", rerun_hint(scenario, run).label, run.reproduce);
     }

@@ -228,8 +228,9 @@ void add_key(Lane& lane, const Record& record, const StoredKey& key) {
 
 // Returns the fault's number and a word or two, such as "F1: pause".
 std::string fault_label(const Record& record, const Event& fired) {
-  if (record.is_split(fired.fault_number()))
+  if (record.is_split(fired.fault_number())) {
     return fmt::format("F{}: network split", fired.fault_number());
+  }
 
   using enum history::Symptom;
   static const std::map<history::Symptom, std::string_view> words{
@@ -383,8 +384,9 @@ void separate_sides(Picture& picture, const Record& record) {
   std::set<std::set<std::string>> cut_links;
   std::set<std::string> hosts;
   for (const Event& e : record.history.events) {
-    if (!e.is(Kind::hosts_separated) || e.fault_number() != record.event(split).fault_number())
+    if (!e.is(Kind::hosts_separated) || e.fault_number() != record.event(split).fault_number()) {
       continue;
+    }
     const std::set<std::string> ends{record.node(e.node),
                                      e.actor != 0 ? record.actor(e.actor) : record.node(e.peer())};
     cut_links.insert(ends);

@@ -127,8 +127,9 @@ std::string render_violation(const ScenarioResult& scenario, const ViolationRun&
   }
 
   if (!why.transcript.rows.empty()) lines.emplace_back("run");
-  for (const std::string& line : transcript_lines(why.transcript, columns - 2))
+  for (const std::string& line : transcript_lines(why.transcript, columns - 2)) {
     lines.push_back("  " + line);
+  }
   if (!why.other_faults.empty()) lines.push_back("     " + escape_terminal(why.other_faults));
   if (!why.command.script.empty()) append_labelled(lines, "script", why.command.script, columns);
   lines.insert(lines.end(), violates.begin(), violates.end());

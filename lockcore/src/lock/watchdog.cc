@@ -75,8 +75,9 @@ bool has_host_name(const LeaseState& lease) {
 // not reconnect by itself.
 bool is_cut_off(const LeaseState& lease) {
   for (std::size_t node = 0; node < lease.node_count(); ++node) {
-    if (lease.votes().has_confirmed(node) && lease.link(node)->client->is_disconnected())
+    if (lease.votes().has_confirmed(node) && lease.link(node)->client->is_disconnected()) {
       return true;
+    }
   }
   return false;
 }
@@ -144,8 +145,9 @@ Task<void> watchdog_loop(WatchdogGuard guard) {
       early.emplace(queue, lease->valid_until(), lease->changed());
     }
     if (verifies && lease->consume_reconnects()) next_check = now;
-    if (verifies && is_cut_off(*lease))
+    if (verifies && is_cut_off(*lease)) {
       next_check = std::min(next_check, now + resolved.poll_interval);
+    }
     // A renewal serves only the extend() calls that were made before it started.
     const std::uint64_t ticket = lease->extends().requested;
     const bool requested = ticket != lease->extends().completed;

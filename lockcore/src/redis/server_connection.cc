@@ -166,8 +166,9 @@ void ServerConnection::on_socket_timer(Socket& socket) {
   }
   // Do not time out a name lookup, which takes five seconds if the first name server is down.
   const bool is_connecting = socket.state == Socket::State::connecting;
-  if (is_connecting && socket.transport->is_resolving())
+  if (is_connecting && socket.transport->is_resolving()) {
     return socket.set_timer(env_.now() + kConnectTimeout);
+  }
   drop(socket, socket.pending_step());
 }
 

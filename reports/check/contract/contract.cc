@@ -246,8 +246,9 @@ class HolderRules {
     Nanos refused = kNever, granted = kNever;
     for (const Turn& other : run_.turns) {
       const Call& call = other.acquire;
-      if (other.lock != holder.lock || call.end < holder.release.begin || &other == &holder)
+      if (other.lock != holder.lock || call.end < holder.release.begin || &other == &holder) {
         continue;
+      }
       const bool is_refusal = has_failed(run_, other, call) &&
                               call.begin >= holder.release.end + check::kBackgroundGrace &&
                               all_.of(other).hold(kUndisturbed, {call.begin, call.end});

@@ -51,8 +51,9 @@ bool knows_of_loss(const Run& run, const Turn& holder) {
 bool has_watchdog_ended(const Run& run, const Turn& holder, Interval hold) {
   const Conditions own = Conditions(run).of(holder);
   const std::optional<Nanos> fault = own.first_lapse(kUndisturbed, hold);
-  if (!run.exchanges || run.exchanges->empty() || !fault || knows_of_loss(run, holder))
+  if (!run.exchanges || run.exchanges->empty() || !fault || knows_of_loss(run, holder)) {
     return false;
+  }
   const Nanos longest_silence = holder.ttl + check::kLongestRecovery;
 
   // A live run's list may be cut short.

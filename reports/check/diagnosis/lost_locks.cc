@@ -165,8 +165,9 @@ Diagnosis LostLock::cause_of(const Loss& loss) const {
       return other.actor != holder_.actor && record_.same_process(other.actor, holder_.actor) &&
              other.section.begin <= holder_.returned.at && holder_.called.at < other.section.end;
     });
-    if (cause == Cause::granted_without_quorum && holder_.setup->is_shared() && has_neighbour)
+    if (cause == Cause::granted_without_quorum && holder_.setup->is_shared() && has_neighbour) {
       cause = Cause::none;
+    }
     return unless_excused({cause, holder_.returned.event}, holder_.returned.at);
   }
 
@@ -402,8 +403,9 @@ Diagnosis diagnose_foreign_write(const Record& record, EventIndex index) {
   if (owner == 0 || !record.grants[owner].setup->is_shared()) return found;
 
   // A shared lock may hand out numbered slots. The mistake is then whatever made a slot look free.
-  if (write.is(Kind::key_set) && found.call == LockCall::acquire)
+  if (write.is(Kind::key_set) && found.call == LockCall::acquire) {
     return {.event = index, .grant = owner};
+  }
   if (write.is(Kind::key_deleted)) {
     found.remedy = "Remove only the caller's own entry, or one whose lease has really ended.";
   }

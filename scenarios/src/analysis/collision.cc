@@ -203,8 +203,9 @@ void show_collision(const model::Scenario& scenario, report::ViolationRun& run) 
   for (const history::Event& one : run.history.events) {
     if (steps.empty() || !one.is(history::Kind::fault_fired)) continue;
     const auto index = static_cast<std::size_t>(one.fault_number() - 1);
-    if (fired.insert(index).second)
+    if (fired.insert(index).second) {
       steps.push_back({one.at, "fault", 0, scenario.faults[index].describe()});
+    }
   }
   std::ranges::stable_sort(steps, {}, &report::RequestStep::at);
   run.location.steps = steps;

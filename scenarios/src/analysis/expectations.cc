@@ -189,8 +189,9 @@ std::string fitting_expect(Scenario scenario, history::World world, Tally tally)
     std::vector<std::string> bugs, harms_of_bugs, other_harms;
     std::string text() const {
       std::string all = report::listed(bugs);
-      if (!harms_of_bugs.empty())
+      if (!harms_of_bugs.empty()) {
         all += (all.empty() ? "" : " causes ") + report::listed(harms_of_bugs);
+      }
       if (!other_harms.empty()) all += (all.empty() ? "" : ", and ") + report::listed(other_harms);
       return all;
     }

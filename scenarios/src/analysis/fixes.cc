@@ -211,13 +211,15 @@ std::string use_redlock(Scenario& scenario) {
       continue;
     }
     const std::string& peer = fault.target == first.name ? fault.peer : fault.target;
-    if (fault.group || fault.is<model::Promote>() || !(peer.empty() || is_client(scenario, peer)))
+    if (fault.group || fault.is<model::Promote>() || !(peer.empty() || is_client(scenario, peer))) {
       continue;
+    }
     for (const std::string& added : lock.nodes | std::views::drop(1)) {
       model::FaultSpec& copy = copies.emplace_back(fault);
       (copy.target == first.name ? copy.target : copy.peer) = added;
-      if (auto* const restart = std::get_if<model::Restart>(&copy.effect))
+      if (auto* const restart = std::get_if<model::Restart>(&copy.effect)) {
         restart->replica_of.clear();
+      }
     }
   }
   scenario.faults.insert(scenario.faults.end(), copies.begin(), copies.end());

@@ -179,8 +179,9 @@ void locate_source(const model::Scenario& scenario, report::ViolationRun& run) {
   }
 
   // Each line costs a replay, which only a bug is worth.
-  if (std::ranges::count(run.labels, report::Label::bug, &report::LabelledCause::label) == 0)
+  if (std::ranges::count(run.labels, report::Label::bug, &report::LabelledCause::label) == 0) {
     return;
+  }
   for (report::Transcript::Row& row : run.explanation.transcript.rows) {
     const report::SourceLocation place =
         locate_command(scenario, run, {.message = row.message, .is_in_call = row.is_in_call});

@@ -78,8 +78,8 @@ bool run_seeds(const model::Scenario& scenario, Seeds seeds, const RunnerOptions
     const check::CheckResult& result = run->run(seeds.first + number);
     return observe(std::as_const(*run), result);
   };
-  return run_trials(seeds.count, options, simulate, [&](std::uint64_t number, auto observed) {
-    return add(seeds.first + number, std::move(observed));
+  return run_trials(seeds.count, options, simulate, [&](std::uint64_t number, auto&& observed) {
+    return add(seeds.first + number, std::forward<decltype(observed)>(observed));
   });
 }
 

@@ -170,8 +170,9 @@ Tally tally_run(const model::Scenario& scenario, const history::History& history
     const std::string reason = unserved_in_run_text(history, result);
     run.first_vacuous_seed = history.setup.seed;
     run.vacuous_reason = result.vacuous_reason + reason;
-    if (!result.unmet_requirement.empty())
+    if (!result.unmet_requirement.empty()) {
       run.unmet_requirement = result.unmet_requirement + reason;
+    }
   }
   run.vacuous = result.verdict == RunVerdict::vacuous;
   if (run.vacuous > 0) return run;
@@ -181,8 +182,9 @@ Tally tally_run(const model::Scenario& scenario, const history::History& history
   run.runs_violated = result.verdict == RunVerdict::violated;
   run.violated_vacuous = run.first_vacuous_seed.has_value();
   for (const std::size_t fault : result.random_faults) run.random_faults[fault - 1] = 1;
-  for (const auto node : promoted_with_lock(history))
+  for (const auto node : promoted_with_lock(history)) {
     run.promoted_with_key[history.nodes[node]] = 1;
+  }
   count_unserved(history, result, run);
   count_checks(scenario, history, result, run);
   return run;

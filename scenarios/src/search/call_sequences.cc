@@ -342,8 +342,9 @@ void overlap_calls(const Subject& subject, const Schedule::Place& first,
     const bool is_of_call =
         history.actors[one.process] == process && Duration(one.begin) >= first.at;
     const bool is_for_lock = find_server(*scenario, history.nodes[one.node]) != nullptr;
-    if (is_of_call && is_for_lock && one.outcome == history::Exchange::Outcome::answered)
+    if (is_of_call && is_for_lock && one.outcome == history::Exchange::Outcome::answered) {
       last = &one;
+    }
   }
   if (last == nullptr) return;
 

@@ -67,8 +67,9 @@ std::string fitting_shape(const model::Scenario& found, const Example& bug) {
   }
 
   // A key that the author meant to leave would also stay without a fault or an exception.
-  if (!finding.needs_no_fault || std::ranges::any_of(all_steps(found), &model::Step::throws))
+  if (!finding.needs_no_fault || std::ranges::any_of(all_steps(found), &model::Step::throws)) {
     return "";
+  }
   model::Scenario expiring = found;
   expiring.lock.is_left_to_expire = true;
   if (bug.finding.is(report::Cause::key_left_behind) && !has_any_bug(expiring, bug.seed)) {

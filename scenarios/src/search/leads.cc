@@ -112,8 +112,9 @@ std::optional<model::Scenario> follow_lead(const model::Scenario& scenario,
                                            const check::Finding& lead, const FaultFilter& filter) {
   using enum report::Cause;
   if (lead.is(report::Excuse::slow_recovery)) return with_patient_waiter(scenario, lead, filter);
-  if (lead.is(report::Excuse::watchdog_gives_up) && lead.first_actor != 0)
+  if (lead.is(report::Excuse::watchdog_gives_up) && lead.first_actor != 0) {
     return with_longer_hold(scenario, lead);
+  }
 
   // No rival can harm a holder whose lease is over.
   const bool is_lead = lead.cause != none && !lead.is(unchecked_validity, wait_ignored, busy_loop);

@@ -89,7 +89,7 @@ std::vector<PlannedTrial> plan_trials(const Subject& subject, const FaultFilter&
 FurtherTrials further_trials(const Subject& subject, const FaultFilter& filter,
                              std::uint64_t seed) {
   const auto draw = subject.scenario.application ? random_application_trial : random_trial;
-  const auto random = [&subject, filter, seed, draw](std::uint64_t number) {
+  auto random = [&subject, filter, seed, draw](std::uint64_t number) {
     return draw(subject, filter, seed, number);
   };
   if (subject.scenario.application || !can_generate_clients(subject.scenario)) return random;

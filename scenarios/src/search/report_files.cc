@@ -79,8 +79,9 @@ report::Report as_report(const std::vector<Exploration>& explorations) {
         one.why_untested().empty() && one.result.why_incomplete().empty() && !one.was_interrupted;
     search.expectation_text = "all planned runs test the lock";
     search.verdict_text = one.headline();
-    for (const auto& warning : one.result.totals.version_warnings)
+    for (const auto& warning : one.result.totals.version_warnings) {
       search.verdict_text += "; " + warning;
+    }
     if (one.table) add_rows(one, all);
 
     for (const ExplainedExample& example : one.findings) {
@@ -108,8 +109,9 @@ std::string render_test_markdown(const std::vector<Exploration>& explorations) {
     const bool has_passed = one.has_passed() && !one.was_interrupted;
     verdicts += fmt::format("- **{}** {}: {}.\n", has_passed ? "passed" : "failed", md(one.name),
                             md(one.headline()));
-    for (const auto& warning : one.result.totals.version_warnings)
+    for (const auto& warning : one.result.totals.version_warnings) {
       verdicts += "  - " + md(warning) + "\n";
+    }
 
     for (const ExplainedExample& example : one.findings) {
       if (example.finding.is_limit() && !example.fails) continue;

@@ -254,8 +254,9 @@ std::optional<model::Scenario> Subject::scenario_of(const Trial& trial) const {
   if (!scenario.application) {
     std::vector<model::ClientSpec> clients = load.clients;
     for (model::ClientSpec& client : clients) {
-      if (wait_per_call && !load.keeps_long_waits)
+      if (wait_per_call && !load.keeps_long_waits) {
         divide_waits(client.steps, *wait_per_call, scenario);
+      }
     }
     return with_workload(scenario, std::move(clients), trial.faults, Ms(load.until_ms));
   }

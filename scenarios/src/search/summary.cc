@@ -75,8 +75,9 @@ std::string render_caveats(const SearchResult& result) {
       check != result.checked.end() && check->second < result.totals.runs) {
     text += row("check", "gave no result in " + counted(result.totals.runs - check->second, "run"));
   }
-  if (result.totals.ttl_margin > 0)
+  if (result.totals.ttl_margin > 0) {
     text += row("TTL", analysis::ttl_margin_text(result.totals.ttl_margin));
+  }
   for (const std::string& warning : result.totals.version_warnings) text += row("warning", warning);
 
   if (result.unfinished == 0) return text;
@@ -231,8 +232,9 @@ std::string render_finding(const ExplainedExample& example) {
   const report::Explanation& why = example.run.explanation;
   if (!example.finding.is_limit() && !why.transcript.rows.empty()) {
     text += "  run\n";
-    for (const std::string& line : report::transcript_lines(why.transcript, kWidth - 4))
+    for (const std::string& line : report::transcript_lines(why.transcript, kWidth - 4)) {
       text += "    " + line + "\n";
+    }
   }
   text += row("script", why.command.script);
 

@@ -86,8 +86,9 @@ void divide_waits(std::vector<Step>& steps, Duration per_call, const Scenario& s
 std::vector<Step> reads_of_all(const Scenario& scenario) {
   std::vector<Step> reads;
   reads.reserve(scenario.guarded.size());
-  for (const model::GuardedSpec& one : scenario.guarded)
+  for (const model::GuardedSpec& one : scenario.guarded) {
     reads.push_back({StepKind::read, one.name});
+  }
   return reads;
 }
 

@@ -98,8 +98,10 @@ std::optional<Misuse> find_stall(const model::Scenario& scenario, const Run& run
       unlocked = std::max(unlocked, std::min(lock->end, healed + lock->ttl));
     }
   }
-  if (scenario.until.count() - unlocked < patience || !works_after(calm(), unlocked + patience / 2))
+  if (scenario.until.count() - unlocked < patience ||
+      !works_after(calm(), unlocked + patience / 2)) {
     return {};
+  }
   return Misuse{.detail = fmt::format("No job ran in the {} after the faults had healed.",
                                       report::span(scenario.until.count() - healed))};
 }
@@ -148,8 +150,9 @@ std::vector<Conclusion> conclude(const model::Scenario& scenario, const Run& run
     if (found) all.push_back(*found);
     if (found && found->kind == Kind::work_stopped) return all;
   }
-  if (const auto stall = find_stall(scenario, run, calm))
+  if (const auto stall = find_stall(scenario, run, calm)) {
     all.push_back({Kind::work_stopped, *stall});
+  }
   return all;
 }
 

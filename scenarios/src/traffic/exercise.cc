@@ -127,8 +127,9 @@ std::string why_check_is_idle(const model::Scenario& scenario, const Traffic& tr
 std::string describe_exercise(const Traffic& traffic) {
   constexpr std::size_t kMostNames = 8;  // They fill about one line.
   std::map<std::string, std::string> by_form;
-  for (const std::string& name : changes_in(traffic).names)
+  for (const std::string& name : changes_in(traffic).names) {
     by_form.emplace(without_values(name), name);
+  }
   std::vector<std::string> names;
   for (const auto& [form, name] : by_form) {
     constexpr std::size_t kLongestPlainName = 16;  // A longer one may contain a session's token.
@@ -172,8 +173,9 @@ Idleness find_idleness(const model::Scenario& scenario, const Run& run) {
   const bool had_jobs = has_event(
       [](const Event& event) { return event.is(Kind::job_started, Kind::section_printed); });
   if (server != nullptr) {
-    if (unfinished != nullptr)
+    if (unfinished != nullptr) {
       return {unfinished, R"(had not finished in time; increase "until", or make it exit)"};
+    }
     if (!had_jobs && traffic.responses.empty()) {
       return {server, R"(got no request; if it needs more time to listen, increase "until")"};
     }

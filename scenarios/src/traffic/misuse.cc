@@ -193,8 +193,9 @@ Misuse shared_expiry(const Traffic& traffic, Work slow, Work rival) {
   for (const Span* const next : traffic.locks) {
     const Span* const lock = latest[next->key];
     if (lock == nullptr || !lock->has_expired || lock->end >= slow.end()) continue;
-    if (next->begin < lock->end || next->begin > slow.end() || !is_taken_for(*next, rival))
+    if (next->begin < lock->end || next->begin > slow.end() || !is_taken_for(*next, rival)) {
       continue;
+    }
     slow.lock = lock;
     rival.lock = next;
     Misuse found = expiry(slow);
@@ -402,8 +403,9 @@ std::vector<Misuse> find_leads(const Traffic& traffic, bool had_faults) {
     const auto has_other_value = [&](const Work& one) {  // Otherwise it is only a flag.
       return write_same_rows(one, second) && one.write->exact != second.write->exact;
     };
-    if (!first.write || second.write->is_relative || std::ranges::none_of(all, has_other_value))
+    if (!first.write || second.write->is_relative || std::ranges::none_of(all, has_other_value)) {
       continue;
+    }
     if (std::optional<Misuse> lead = collision_of(traffic, first, second)) {
       lead->has_lost_update = true;
       add(*lead, second);

@@ -238,8 +238,9 @@ void aim_at_processes(FaultSpec& fault, const Scenario& scenario) {
 // Adds the fault and what it implies to the scenario.
 void add_fault(FaultSpec fault, Scenario& scenario, Errors& errors) {
   aim_at_processes(fault, scenario);
-  if (scenario.has_recorded_faults && fault.when.at && !fault.is_optional())
+  if (scenario.has_recorded_faults && fault.when.at && !fault.is_optional()) {
     fault.is_recorded = true;
+  }
 
   // The guarded resources must survive a crash, unless the fault sets "persistence".
   if (fault.is<Crash, Restart>() && fault.target == scenario.guarded_server.name) {

@@ -206,8 +206,9 @@ void read_servers(const Value& servers, Scenario& scenario, Errors& errors) {
   const auto has_version = [](const ServerSpec& server) { return server.version.has_value(); };
   const auto first = std::ranges::find_if(scenario.servers, has_version);
   if (first == scenario.servers.end()) return;
-  for (ServerSpec& server : scenario.servers)
+  for (ServerSpec& server : scenario.servers) {
     server.version = server.version.value_or(*first->version);
+  }
 }
 
 void read_network(const Value& network, Scenario& scenario, Errors& errors) {

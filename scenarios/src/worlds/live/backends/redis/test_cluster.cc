@@ -157,8 +157,9 @@ TestCluster::~TestCluster() {
 void TestCluster::open_later_replication_links() {
   for (const model::FaultSpec& fault : scenario_.faults) {
     const auto* const restart = fault.as<model::Restart>();
-    if (restart && !restart->replica_of.empty())
+    if (restart && !restart->replica_of.empty()) {
       replication_link(fault.target, restart->replica_of);
+    }
 
     const auto* const promotion = fault.as<model::Promote>();
     if (promotion == nullptr || !promotion->old_master_demoted_after) continue;
