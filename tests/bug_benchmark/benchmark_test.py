@@ -37,7 +37,7 @@ def read_scenario(file):
 
 
 def result(*findings, worse=(), is_complete=True):
-    return Result(list(findings), 1, pathlib.Path(), is_complete, [{"row": row, "change": "worse"} for row in worse])
+    return Result(list(findings), 1, pathlib.Path(), is_complete, [{"row": row, "tested": True, "change": "worse"} for row in worse])
 
 
 class SearchScore(unittest.TestCase):
@@ -63,6 +63,11 @@ class SearchScore(unittest.TestCase):
     def test_weakness_is_a_miss_unless_a_row_got_worse(self):
         self.expect(Outcome.MISSED, "only a weakness", result(WEAKNESS, OTHER), result())
         self.expect(Outcome.RED_AGAINST_BASELINE, "restart", result(WEAKNESS, worse=["restart"]), result())
+
+    def test_row_that_was_not_tested_has_found_nothing(self):
+        broken = result(worse=["restart"])
+        broken.table[0]["tested"] = False
+        self.expect(Outcome.MISSED, "", broken, result())
 
     def test_same_bug_in_the_fixed_version_is_a_miss_even_if_it_is_real(self):
         self.expect(Outcome.MISSED, "the fixed release gets the same finding", result(REPORTED), result(REPORTED),
@@ -141,7 +146,7 @@ class RealProgram(unittest.TestCase):
 
         first = search("bare-del")
         self.assertEqual([str(one) for one in first.findings], ["bug deleted-by-non-owner in release"])
-        self.assertEqual(first.findings[0].first_run, 8)  # The first work beyond the TTL.
+        self.assertEqual(first.findings[0].first_run, 9)  # The first work beyond the TTL.
         self.assertEqual(search("set-nx-px").findings, [])
         with mock.patch("program.timed", side_effect=AssertionError):
             self.assertEqual(search("bare-del"), first)
