@@ -95,12 +95,12 @@ FurtherTrials further_trials(const Subject& subject, const FaultFilter& filter,
   if (subject.scenario.application || !can_generate_clients(subject.scenario)) return random;
 
   const TrialParts parts(subject);
-  const std::array lists{all_pairs(subject, parts, filter, seed), longer_sequences(subject, parts)};
-  return [random, lists, filter](std::uint64_t number) {
+  return [random, filter, pairs = all_pairs(subject, parts, filter, seed),
+          sequences = longer_sequences(subject, parts)](std::uint64_t number) {
     // Every other trial is random, and the two lists share the rest. Where a list has nothing to
     // offer, a random trial from far beyond any budget takes its place.
     if (number % 2 == 0) return random(number / 2);
-    const std::optional<Trial> listed = lists[number / 2 % 2](number / 4);
+    const std::optional<Trial> listed = (number % 4 == 1 ? pairs : sequences)(number / 4);
     return listed && filter.allows_all(listed->faults) ? *listed : random(UINT64_MAX - number);
   };
 }
