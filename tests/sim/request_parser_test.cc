@@ -53,7 +53,7 @@ const std::string kRequests =
     "PING\r\n*0\r\n*-1\r\n\r\n  GET   \"a \\x41\\n\\\"b\" 'c\\'d' \n*1\r\n$0\r\n\r\n";
 
 TEST(RequestParser, ParsesMultibulkAndInlineRequests) {
-  const std::string text("*2\r\n$3\r\nGET\r\n$4\r\na\r\nb\r\nPING\r\n", 32);
+  const std::string text = "*2\r\n$3\r\nGET\r\n$4\r\na\r\nb\r\nPING\r\n";
   EXPECT_EQ(whole(text), "[GET|a\r\nb][PING]");
   EXPECT_EQ(whole("  GET   \"a \\x41\\n\\\"b\" 'c\\'d' \n"), "[GET|a A\n\"b|c'd]");
   EXPECT_EQ(whole("\r\n*0\r\n*-1\r\n\nPING\n"), "[PING]");
