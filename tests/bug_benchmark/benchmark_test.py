@@ -120,6 +120,11 @@ class Tables(unittest.TestCase):
         self.assertEqual(tables.result_cell(self.row(score)), "missed: too slow")
         self.assertEqual(tables.result_cell(self.row(score, "validation")), "missed")
 
+    def test_summary_is_not_published_from_one_set(self):
+        working, validation = (self.row(Score(Outcome.RED), group) for group in ("working", "validation"))
+        self.assertEqual(set(tables.page_tables([working])), {"working"})
+        self.assertEqual(set(tables.page_tables([working, validation])), {"working", "validation", "scores", "costs"})
+
     def test_only_a_replaced_table_gets_the_new_version(self):
         def section(name, version, table):
             return f"<!-- {name} -->\n*Measured with Holdfast {version}.*\n\n{table}\nText.\n\n"

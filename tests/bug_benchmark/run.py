@@ -40,13 +40,13 @@ def parse_options():
     mode = parser.add_mutually_exclusive_group().add_argument
     mode("--live", action="store_true", help="run only the scenarios, on real Redis")
     mode("--command", action="store_true", help="install, and print the commands that run the scenarios")
-    mode("--publish", action="store_true", help="run everything, and update the results page")
+    mode("--publish", action="store_true", help="also update the tables of the results page")
 
     options = parser.parse_args()
     if options.jobs < 1:
         parser.error(f"--jobs is {options.jobs}; use at least 1")
-    if options.publish and (options.pattern or options.group or options.only or options.seed != 1):
-        parser.error("--publish needs the whole benchmark; remove the selection and --seed")
+    if options.publish and (options.pattern or options.only or options.seed != 1):
+        parser.error("--publish needs whole groups; remove the pattern, --only and --seed")
     if options.live or options.command:
         if options.only == "search":
             parser.error("--live and --command are for the scenarios; remove --only search")
@@ -122,7 +122,7 @@ def main():
     if entries and options.only != "search" and not options.live:
         print("Each scenario shows its harm, and none does with a fixed version.")
     if options.publish:
-        tables.publish(rows, program.version())
+        tables.replace_tables(tables.PAGE, tables.page_tables(rows), program.version())
     return 0
 
 

@@ -129,11 +129,12 @@ def replace_tables(page, tables, version):
     page.write_text(re.sub(pattern, lambda match: match[1] + caption + tables[match[2]], page.read_text()))
 
 
-def publish(rows, version):
-    def members(group):
-        return [row for row in rows if row.group == group]
-
-    tables = {"scores": scores(rows), "own": own_locks(rows), "costs": costs(rows),
-              "working": fixed_bugs(members("working")), "validation": fixed_bugs(members("validation")),
-              "current": current_bugs(members("current"))}
-    replace_tables(PAGE, tables, version)
+def page_tables(rows):
+    """Returns the tables of the results page by name, except those that need a group without rows."""
+    both_sets = {"working", "validation"}
+    sources = {"scores": (scores, both_sets), "costs": (costs, both_sets), "own": (own_locks, {"planted"}),
+               "working": (fixed_bugs, {"working"}), "validation": (fixed_bugs, {"validation"}),
+               "current": (current_bugs, {"current"})}
+    measured = {row.group for row in rows}
+    return {name: make([row for row in rows if row.group in groups])
+            for name, (make, groups) in sources.items() if groups <= measured}
