@@ -293,6 +293,36 @@ TEST(Contract, WatchdogThatAShortFaultEndsSilentlyIsABug) {
   EXPECT_EQ(verdict(unknown), "watchdog-gives-up");
 }
 
+TEST(Contract, OnlyARenewalMovesTheTimeByWhichAWatchdogMustHaveEnded) {
+  // The holder sends a command at `earlier`, and its last one at 10.5 s, after the first TTL.
+  const auto sends_at = [](Nanos earlier) {
+    Calls calls = watchdog_that_sends_at({10'500});
+    std::vector<history::Exchange>& exchanges = *calls.run.exchanges;
+    exchanges.insert(exchanges.begin() + 1, {kA, 1, in_ms(earlier), in_ms(earlier + 1)});
+    calls.run.turns[1].acquire = {in_ms(12'000), in_ms(12'001), true};
+    calls.run.turns[1].left = in_ms(12'100);
+    calls.run.turns[1].release = {in_ms(12'100), in_ms(12'101), true};
+    return calls;
+  };
+  const auto verdict = [](const Calls& calls) {
+    return calls.with(FaultType::errors, 3'000, 3'100, kA, 1).verdict();
+  };
+  EXPECT_EQ(verdict(sends_at(1'900)), "mutual-exclusion");
+
+  // The command is the GET of the renewal whose PEXPIRE fails.
+  EXPECT_EQ(verdict(sends_at(2'998)), "watchdog-gives-up");
+
+  Calls asked = sends_at(1'900);
+  asked.run.turns[0].checks = {{in_ms(1'900), in_ms(1'901), true}};
+  EXPECT_EQ(verdict(asked), "watchdog-gives-up");
+
+  Calls contended = sends_at(1'900);
+  contended.fails(kC, 1'900, 1'901).process = kA;
+  std::swap(contended.run.turns[1], contended.run.turns[2]);
+  std::swap(contended.run.turns[1].id, contended.run.turns[2].id);
+  EXPECT_EQ(verdict(contended), "watchdog-gives-up");
+}
+
 TEST(Contract, FaultThatOutlastsTheLeaseIsNotShort) {
   Calls calls = rival_at(10'500);
   calls.run.turns[0].watchdog = true;

@@ -44,6 +44,20 @@ bool knows_of_loss(const Run& run, const Turn& holder) {
   });
 }
 
+// Returns the time before which each exchange of the holder's process is part of a renewal that
+// succeeded. Later ones may be the first steps of the renewal that the `fault` then broke, such as
+// the GET before a PEXPIRE. They may also come from held(), or from another turn of the process.
+Nanos only_renews_until(const Run& run, const Turn& holder, Nanos fault) {
+  Nanos until = fault - check::lease_margin(holder.ttl);
+  for (const Call& check : holder.checks) until = std::min(until, check.begin);
+  for (const Turn& other : run.turns) {
+    if (other.id == holder.id || other.process != holder.process) continue;
+    const Call& last = other.acquire.ok ? other.release : other.acquire;
+    if (run.end_of(other, last) > holder.acquire.end) until = std::min(until, other.acquire.begin);
+  }
+  return until;
+}
+
 // Returns true if a short fault during `hold` has ended the holder's watchdog, and the holder was
 // not told. The evidence is that the process then sends nothing for longer than any client backs
 // off. That silence must begin within the lease, because a watchdog may stop once it has found its
@@ -58,7 +72,8 @@ bool has_watchdog_ended(const Run& run, const Turn& holder, Interval hold) {
 
   // A live run's list may be cut short.
   const Nanos until = std::min({holder.left, holder.told, run.exchanges->back().begin});
-  Nanos renewed = hold.begin;  // The last undisturbed renewal was no later.
+  const Nanos renews_until = only_renews_until(run, holder, *fault);
+  Nanos renewed = hold.begin;  // The key lives for at least one TTL from then.
   Interval silence{hold.begin, until};
   for (const history::Exchange& exchange : *run.exchanges) {
     const bool is_traffic = exchange.process == holder.process && exchange.node != 0;
@@ -67,7 +82,7 @@ bool has_watchdog_ended(const Run& run, const Turn& holder, Interval hold) {
       silence.end = exchange.begin;
       break;
     }
-    if (exchange.end < *fault) renewed = std::max(renewed, exchange.begin);
+    if (exchange.end < renews_until) renewed = std::max(renewed, exchange.begin);
     silence.begin = std::max(silence.begin, exchange.end <= until ? exchange.end : exchange.begin);
   }
 
