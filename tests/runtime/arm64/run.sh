@@ -48,7 +48,7 @@ pack_files() {
 boot() {  # Linux version, processor, suites of init...
   echo "Linux $1 on $2"
   local log=$work/linux-$1.log
-  # The limit only ends a hang. The first machine needs about 1,800 s of an idle core.
+  # The limit only ends a hang. The first machine needs about 2,400 s of an idle core.
   timeout --foreground 5400 qemu-system-aarch64 -machine virt -cpu "$2" -smp 1 -m 4G \
     -nodefaults -nic none -display none -serial stdio -no-reboot -kernel "$root/boot/vmlinuz-$1".* \
     -initrd "$work/initrd" -append "console=ttyAMA0 quiet panic=-1 -- ${*:3}" </dev/null | tee "$log"
