@@ -77,7 +77,7 @@ class Facts(Case):
     def test_call_that_sent_nothing_shows_the_earlier_failure(self):
         scenario = {"clients": {"A": works("3s") + turn("6s", "0s"), "B": turn("1s", "0s")}}
         self.assert_label(run(lock("busy-after-failed-release"), **scenario), "progress",
-                          r"A: release job -> failed 3.001 s script [^(]*\(home_made.py:\d+\) 9.001 s A: acquire job -> failed Page")
+                          r"A: release job -> failed 3\.00\d s script [^(]*\(home_made.py:\d+\) 9\.00\d s A: acquire job -> failed Page")
         self.assert_no_bug(run(lock(""), **scenario))
 
     def test_error_that_is_taken_for_success_has_its_own_cause(self):

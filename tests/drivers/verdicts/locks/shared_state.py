@@ -16,7 +16,8 @@ RENEW = IF_OWNER + "redis.call('PEXPIRE', KEYS[1], ARGV[2])"
 
 class Locks:
     def __init__(self, config):
-        self.redis = redis.Redis(config.nodes[0]["host"], config.nodes[0]["port"], socket_timeout=0.25)
+        # Since version 6, redis-py retries by default, and a short fault would not reach the lock.
+        self.redis = redis.Redis(config.nodes[0]["host"], config.nodes[0]["port"], socket_timeout=0.25, retry=None)
         self.config, self.mistake = config, config.options.get("mistake")
         self.tokens = {}  # The latest token of each key.
         self.holders = {}  # The caller that holds each stripe of the keys.
