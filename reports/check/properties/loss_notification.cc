@@ -18,7 +18,7 @@
 //
 // The contract adds what needs no keys: see check_honesty() in contract.cc.
 //
-// Not checked if no lease was lost and no held() call came after a window.
+// Not checked if no lease was lost and nobody called held() after a validity window had ended.
 #include <algorithm>
 
 #include "reports/check/backing.h"
