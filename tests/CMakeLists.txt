@@ -314,6 +314,7 @@ endif()
 
 holdfast_python_tests(engine unit scenarios/cli/engine_test.py Gate)
 holdfast_python_tests(engine live scenarios/cli/engine_test.py Live)
+holdfast_python_tests(limits unit scenarios/cli/limits_test.py Keys)
 holdfast_python_tests(deployments unit scenarios/cli/deployments_test.py Simulated)
 holdfast_python_tests(deployments live scenarios/cli/deployments_test.py Live)
 holdfast_python_tests(baseline unit scenarios/cli/baseline_test.py Cases Protections Rules Evidence)

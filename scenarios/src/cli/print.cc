@@ -104,6 +104,13 @@ bool print_all(const std::vector<model::ParseError>& messages) {
 
 void print_warnings(const model::Scenario& scenario) {
   print_all(scenario.warnings);
+  const auto warn_of_unread = [&](const std::string& key) {
+    print_note(report::escape_terminal(scenario.file) + ": warning: \"" + key +
+               "\" has no effect here; only holdfast test reads it");
+  };
+  if (scenario.work && !scenario.has_default_clients) warn_of_unread("work");
+  if (!scenario.survives.empty()) warn_of_unread("survives");
+
   if (!scenario.has_default_clients) return;
   print_note(report::escape_terminal(scenario.file) +
              " has no \"clients\", so it runs the default workload: " +

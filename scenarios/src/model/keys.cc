@@ -10,7 +10,7 @@ const ObjectKeys scenario{
      "backend", "servers",       "cluster",   "network",     "guarded",        "lock",
      "clients", "abort_on_loss", "faults",    "requires",    "until",          "negative_controls",
      "expect",  "min_checked",   "seeds",     "live_scale",  "finding",        "accept",
-     "app",     "services",      "lock_file", "load",        "recorded_faults"},
+     "app",     "services",      "lock_file", "load",        "recorded_faults", "work", "survives", "max_unused"},
     {"servers"}};
 const ObjectKeys finding{"finding", "the finding", {"file", "set", "cause", "command"}, {"file"}};
 const ObjectKeys server{

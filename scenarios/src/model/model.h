@@ -503,6 +503,13 @@ struct Accepted {
   check::FindingName name{written};
 };
 
+// An entry of "survives": a row of the table that the lock must survive.
+struct Requirement {
+  std::string row;                    // The parser does not check this name.
+  std::optional<Duration> size = {};  // The size of the fault. Not set for `true`.
+  Origin origin = {};                 // The position of the name.
+};
+
 struct Scenario {
   std::string name;
   std::string description;
@@ -536,6 +543,9 @@ struct Scenario {
   // Set if "expect" is a phrase. That also allows related violations; see related_violations.h.
   std::string outcome_text = {};
   std::vector<Accepted> accepted = {};
+  std::optional<Duration> work = {};  // How long the user's job holds the lock.
+  std::vector<Requirement> survives = {};
+  std::optional<Duration> max_unused = {};  // The limit for check::Measurement::unused.
   bool has_recorded_faults = false;       // The file's "recorded_faults".
   bool checks_handover = false;           // Set by commands that look for weaknesses.
   double min_checked = 0.9;               // The fraction of runs that must be checked.

@@ -88,6 +88,53 @@ void read_head(Fields& fields, Scenario& scenario) {
   if (const Value* value = fields.find("accept")) read_accept(*value, scenario, fields.errors());
 }
 
+// Reads a positive duration that must stay the same when the TTL changes, or reports an error.
+std::optional<Duration> fixed_duration_of(const Value& value, std::string_view what, Errors& errors) {
+  if (!value.text.ends_with("ttl")) return duration_of(value, what, LowerBound::above_zero, errors);
+  errors.add(value.origin, "{} is {}, but it must not change with the TTL; write a time such as 2s",
+             what, value.text);
+  return std::nullopt;
+}
+
+void read_survives(const Value& rows, Scenario& scenario, Errors& errors) {
+  if (rows.type != Value::Type::object) {
+    errors.add(rows.origin, R"("survives" must be an object such as {{ "pause": "2s" }}, not {})",
+               describe(rows));
+    return;
+  }
+  for (const auto& [row, origin, value] : rows.members) {
+    const std::string what = fmt::format(R"("{}" in "survives")", row);
+    if (value.type == Value::Type::string) {
+      scenario.survives.push_back({row, fixed_duration_of(value, what, errors), origin});
+    } else if (value.type == Value::Type::boolean && value.boolean) {
+      scenario.survives.push_back({row, std::nullopt, origin});
+    } else {
+      errors.add(value.origin, R"({} must be true or a duration such as "2s", not {})", what,
+                 describe(value));
+    }
+  }
+}
+
+// Reads the length of the user's job, and what the file requires of the lock.
+void read_requirements(Fields& fields, Scenario& scenario) {
+  if (fields.has("app")) {
+    for (const char* key : {"work", "survives", "max_unused"}) {
+      fields.reject(key, "does not apply to an application; remove it");
+    }
+    return;
+  }
+
+  if (const Value* value = fields.find("work")) {
+    scenario.work = fixed_duration_of(*value, R"("work")", fields.errors());
+    // Generated clients count in whole milliseconds.
+    if (scenario.work && *scenario.work < std::chrono::milliseconds(1)) {
+      fields.error("work", R"("work" must be 1ms or longer, not {})", value->text);
+    }
+  }
+  if (const Value* value = fields.find("survives")) read_survives(*value, scenario, fields.errors());
+  fields.read("max_unused", scenario.max_unused, LowerBound::above_zero);
+}
+
 constexpr Duration kLongestDefault = std::chrono::hours(24);
 
 // Returns the total work and sleep time of the steps, capped at one day.
@@ -159,9 +206,11 @@ void add_default_keys(Value& document, Errors& errors) {
 void add_default_clients(const Fields& fields, bool abort_on_loss, Scenario& scenario,
                          Errors& errors) {
   const LockSpec& lock = scenario.lock;
-  // A hold ends well within the lease. A wait outlasts a dead holder's key and a default failover.
-  const Duration work = lock.options.ttl / 4;
-  const Duration wait = std::min(3 * lock.options.ttl + std::chrono::minutes(1), kMaxDuration);
+  // By default, a hold ends well within the lease. A wait outlasts a dead holder's key, a default
+  // failover, and the four jobs of the two extra workers.
+  const Duration work = scenario.work.value_or(lock.options.ttl / 4);
+  const Duration jobs = 4 * scenario.work.value_or(Duration());
+  const Duration wait = std::min(3 * lock.options.ttl + std::chrono::minutes(1) + jobs, kMaxDuration);
   const bool has_wait = fields.find("lock")->find("wait") != nullptr;
   const std::string write = scenario.guarded.empty()
                                 ? ""
@@ -287,6 +336,7 @@ ParseResult parse_text(std::string_view text, const std::string& file,
   Fields fields(*document, keys::scenario, errors);
   if (fields.is_object()) {
     read_head(fields, scenario);
+    read_requirements(fields, scenario);
     if (!read_backend(fields, scenario, worlds)) return errors.sorted();
     read_sections(fields, scenario, errors);
     if (uses_drivers(scenario) && !fields.has("seeds")) {

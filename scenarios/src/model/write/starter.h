@@ -73,6 +73,13 @@ inline constexpr const char* kStarterLockFile = R"({
     "watchdog": false   // Set to true if your lock renews itself. Otherwise that is not tested.
   },
 
+  // How long your job holds the lock.
+  "work": "2s",
+
+  // The faults that the lock must survive, and how long it may stay unused while a caller waits.
+  // "survives": { "pause": "2s" },
+  // "max_unused": "10s",
+
   // The findings that must not fail the test, each by its id: "ID": "The reason".
   "accept": {}
 }
