@@ -171,6 +171,7 @@ struct ScenarioResult {
   std::string fitting_expect = {};
   // The largest Measurement::unused of the runs, or 0 if it is negligible.
   history::Nanos unused = 0;
+  bool is_unused_too_long = false;  // It exceeds "max_unused". `replay` then shows that run.
   std::string vacuous_reason = {};
   // Set if `vacuous_reason` is about an entry of `requires`.
   std::string unmet_requirement = {};

@@ -27,6 +27,7 @@ std::string short_verdict(const ScenarioResult& scenario) {
     if (!count.met) unmet.push_back(count.check);
     if (count.expected == "holds") unexpected.push_back(count.check);
   }
+  if (scenario.is_unused_too_long && unmet.empty()) return "the lock was unused for too long";
   if (violated.empty()) {
     if (scenario.checked == 0) return "not checked";
     if (scenario.met) return "no violation";
@@ -65,6 +66,11 @@ std::string failure_rows(const ScenarioResult& scenario, bool is_alone) {
                          std::ranges::any_of(scenario.checks, [](const CheckCount& count) {
                            return !count.met && count.expected != "holds";
                          });
+  if (scenario.is_unused_too_long) {
+    out += row("what:", R"(The lock was unused for longer than "max_unused".)") +
+           row("replay:", scenario.replay);
+    if (!is_worse) return out;
+  }
   if (is_better) {
     out += row("what:", "An expected violation is missing, and there is no new one.") +
            row("replay:", scenario.replay);

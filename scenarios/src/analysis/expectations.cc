@@ -18,6 +18,7 @@
 #include "scenarios/src/model/files/file_text.h"
 #include "scenarios/src/model/json/overrides.h"
 #include "scenarios/src/model/read/lock_file.h"
+#include "scenarios/src/model/text/duration.h"
 
 namespace holdfast::analysis {
 
@@ -106,6 +107,12 @@ std::string too_few_runs_text(const Scenario& scenario, const Tally& tally) {
                     tally.out_of_budget, grouped(scenario.max_events));
 }
 
+std::string unused_too_long_text(const Scenario& scenario, const Tally& tally) {
+  return fmt::format(R"(the lock was unused for {} (seed {}), but "max_unused" is {})",
+                     tally.unused == check::kForEver ? "ever" : report::seconds(tally.unused),
+                     tally.unused_seed, model::display_duration(*scenario.max_unused));
+}
+
 // Returns all reasons for which the scenario fails, or "".
 std::string failures_text(const Scenario& scenario, const Tally& tally,
                           const std::vector<Failure>& failures) {
@@ -128,6 +135,9 @@ std::string failures_text(const Scenario& scenario, const Tally& tally,
         break;
       case uncaught_control:
         clauses.push_back(tally.uncaught_control);
+        break;
+      case unused_too_long:
+        clauses.push_back(unused_too_long_text(scenario, tally));
         break;
       case unnamed_bug:
         mismatches.add(Mismatch::bug, fmt::format("seed {}", *count.first_unnamed_bug_seed), check);
@@ -271,6 +281,8 @@ ScenarioResult conclude(const Scenario& scenario, history::World world, std::uin
     result.checks.push_back(count_of(scenario, check, tally, failures));
   }
   result.met = failures.empty();
+  result.is_unused_too_long =
+      std::ranges::count(failures, Failure::Reason::unused_too_long, &Failure::reason) > 0;
   result.not_met_reason = failures_text(scenario, tally, failures);
   result.unnamed_bugs.assign(tally.unnamed_bugs.begin(), tally.unnamed_bugs.end());
   if (!result.met) result.fitting_expect = fitting_expect(scenario, world, tally);

@@ -114,7 +114,8 @@ report::ScenarioResult simulated_result(const model::Scenario& scenario, const R
     advise(scenario, run.fixes, run);
   }
 
-  if (!result.met && result.violations.empty() && result.out_of_budget == 0 && !stop) {
+  if (!result.met && result.replay.empty() && result.violations.empty() &&
+      result.out_of_budget == 0 && !stop) {
     const std::uint64_t seed = tally.first_vacuous_seed.value_or(plan.first_seed);
     result.replay = plan.rerun_command(seed) + " --trace";
     if (!result.unmet_requirement.empty()) {
@@ -159,6 +160,7 @@ report::ScenarioResult conclude_with_controls(const model::Scenario& scenario, h
   }
 
   report::ScenarioResult result = conclude(scenario, world, plan.first_seed, tally);
+  if (result.is_unused_too_long) result.replay = plan.rerun_command(tally.unused_seed) + " --trace";
   if (!is_complete) mark_interrupted(result);
   for (const model::NegativeControl& control : scenario.negative_controls) {
     if (!runs_controls || !result.met || control.set.empty()) continue;

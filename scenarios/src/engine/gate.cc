@@ -161,6 +161,9 @@ std::vector<Failure> judge_scenario(const Scenario& scenario, history::World wor
       failures.push_back({.reason = Reason::wrong_cause, .cause = cause});
     }
   }
+  if (scenario.max_unused && Duration(tally.unused) > *scenario.max_unused) {
+    failures.push_back({Reason::unused_too_long});
+  }
   if (!tally.uncaught_control.empty()) failures.push_back({Reason::uncaught_control});
   return failures;
 }

@@ -6,7 +6,8 @@
 //      it only if a correct lock cannot have that harm there, so "two holders" never does.
 //   2. Other harm fails a scenario, unless "expect" names it. It fails a test if a cell, and so a
 //      row, of the table is worse than the baseline, or with --strict.
-//   3. A scenario also fails if something that it expects did not occur.
+//   3. A scenario also fails if something that it expects did not occur, or if a run leaves the
+//      lock unused for longer than "max_unused".
 //   4. A file fails if its runs tested nothing. So does a scenario with too few runs that went as
 //      it intends, and a test that did not finish its plan, as with a small --budget.
 //   5. A sweep counts violations, and they do not fail it. If the user has passed --target, it
@@ -60,6 +61,7 @@ struct Failure {
     rarely_checked,    //
     wrong_cause,       // `cause` occurred more or less often than "expect" says.
     uncaught_control,  // A negative control did not violate what it must.
+    unused_too_long,   // A run exceeded "max_unused".
   };
   Reason reason = Reason::environment;
   std::optional<check::Check> check = {};

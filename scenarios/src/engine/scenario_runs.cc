@@ -158,6 +158,7 @@ Tally tally_run(const model::Scenario& scenario, const history::History& history
                 const check::CheckResult& result) {
   Tally run{.totals = Totals::of_run(history, result),
             .unused = result.measured.unused,
+            .unused_seed = history.setup.seed,
             .kernel_events = history.kernel_events,
             .fingerprints = history.fingerprint * 0x9e3779b97f4a7c15ULL + history.setup.seed};
 

@@ -73,7 +73,10 @@ void Tally::add(const Tally& other) {
   add_by_key(promoted_with_key, other.promoted_with_key);
   add_by_key(random_faults, other.random_faults);
 
-  unused = std::max(unused, other.unused);
+  if (other.unused > unused || (other.unused == unused && other.unused_seed < unused_seed)) {
+    unused = other.unused;
+    unused_seed = other.unused_seed;
+  }
   kernel_events += other.kernel_events;
   fingerprints += other.fingerprints;
   seconds += other.seconds;

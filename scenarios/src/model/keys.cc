@@ -3,15 +3,20 @@
 namespace holdfast::model {
 namespace keys {
 
-const ObjectKeys scenario{
-    "scenario",
-    "a scenario file",
-    {"$schema", "holdfast",      "name",      "description", "source",         "worlds",
-     "backend", "servers",       "cluster",   "network",     "guarded",        "lock",
-     "clients", "abort_on_loss", "faults",    "requires",    "until",          "negative_controls",
-     "expect",  "min_checked",   "seeds",     "live_scale",  "finding",        "accept",
-     "app",     "services",      "lock_file", "load",        "recorded_faults", "work", "survives", "max_unused"},
-    {"servers"}};
+const ObjectKeys scenario{"scenario",
+                          "a scenario file",
+                          {"$schema",     "holdfast",        "name",
+                           "description", "source",          "worlds",
+                           "backend",     "servers",         "cluster",
+                           "network",     "guarded",         "lock",
+                           "clients",     "abort_on_loss",   "faults",
+                           "requires",    "until",           "negative_controls",
+                           "expect",      "min_checked",     "seeds",
+                           "live_scale",  "finding",         "accept",
+                           "app",         "services",        "lock_file",
+                           "load",        "recorded_faults", "work",
+                           "survives",    "max_unused"},
+                          {"servers"}};
 const ObjectKeys finding{"finding", "the finding", {"file", "set", "cause", "command"}, {"file"}};
 const ObjectKeys server{
     "server",

@@ -546,11 +546,11 @@ struct Scenario {
   std::optional<Duration> work = {};  // How long the user's job holds the lock.
   std::vector<Requirement> survives = {};
   std::optional<Duration> max_unused = {};  // The limit for check::Measurement::unused.
-  bool has_recorded_faults = false;       // The file's "recorded_faults".
-  bool checks_handover = false;           // Set by commands that look for weaknesses.
-  double min_checked = 0.9;               // The fraction of runs that must be checked.
-  std::uint64_t seeds = 1000;             // The default --seeds for simulated runs.
-  std::optional<double> live_scale = {};  // The default --scale for live runs.
+  bool has_recorded_faults = false;         // The file's "recorded_faults".
+  bool checks_handover = false;             // Set by commands that look for weaknesses.
+  double min_checked = 0.9;                 // The fraction of runs that must be checked.
+  std::uint64_t seeds = 1000;               // The default --seeds for simulated runs.
+  std::optional<double> live_scale = {};    // The default --scale for live runs.
   std::optional<FindingSource> finding = {};
   std::string file = {};
   std::string text = {};                         // The file's contents, for reports.

@@ -90,8 +90,9 @@ void keep_shared_keys(Subject& subject, Json document) {
   if (has_limit && !subject.workload) subject.ignored.emplace_back("until");
   subject.aborts_on_loss = document.value("abort_on_loss", false);
   document.erase("abort_on_loss");
-  for (const char* key : {"$schema", "source", "worlds", "live_scale", "min_checked",
-                          "recorded_faults", "finding", "accept", "work", "survives", "max_unused"}) {
+  for (const char* key :
+       {"$schema", "source", "worlds", "live_scale", "min_checked", "recorded_faults", "finding",
+        "accept", "work", "survives", "max_unused"}) {
     document.erase(key);
   }
   if (!subject.scenario.application) document.erase("clients");

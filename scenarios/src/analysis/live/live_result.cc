@@ -163,7 +163,10 @@ report::ScenarioResult live_result(const model::Scenario& scenario, const RunPla
     }
   }
 
-  auto result = conclude_with_controls(scenario, history::World::live, plan, tally, stop);
+  // The runs have measured scaled times.
+  model::Scenario judged = scenario;
+  judged.max_unused = model::scaled(scenario, options.scale).max_unused;
+  auto result = conclude_with_controls(judged, history::World::live, plan, tally, stop);
   result.server = server;
   if (lateness > model::kShortestWindow) result.lateness = lateness.count();
   result.traces = std::move(traces);

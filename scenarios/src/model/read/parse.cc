@@ -89,7 +89,8 @@ void read_head(Fields& fields, Scenario& scenario) {
 }
 
 // Reads a positive duration that must stay the same when the TTL changes, or reports an error.
-std::optional<Duration> fixed_duration_of(const Value& value, std::string_view what, Errors& errors) {
+std::optional<Duration> fixed_duration_of(const Value& value, std::string_view what,
+                                          Errors& errors) {
   if (!value.text.ends_with("ttl")) return duration_of(value, what, LowerBound::above_zero, errors);
   errors.add(value.origin, "{} is {}, but it must not change with the TTL; write a time such as 2s",
              what, value.text);
@@ -131,7 +132,8 @@ void read_requirements(Fields& fields, Scenario& scenario) {
       fields.error("work", R"("work" must be 1ms or longer, not {})", value->text);
     }
   }
-  if (const Value* value = fields.find("survives")) read_survives(*value, scenario, fields.errors());
+  if (const Value* value = fields.find("survives"))
+    read_survives(*value, scenario, fields.errors());
   fields.read("max_unused", scenario.max_unused, LowerBound::above_zero);
 }
 
@@ -210,7 +212,8 @@ void add_default_clients(const Fields& fields, bool abort_on_loss, Scenario& sce
   // failover, and the four jobs of the two extra workers.
   const Duration work = scenario.work.value_or(lock.options.ttl / 4);
   const Duration jobs = 4 * scenario.work.value_or(Duration());
-  const Duration wait = std::min(3 * lock.options.ttl + std::chrono::minutes(1) + jobs, kMaxDuration);
+  const Duration wait =
+      std::min(3 * lock.options.ttl + std::chrono::minutes(1) + jobs, kMaxDuration);
   const bool has_wait = fields.find("lock")->find("wait") != nullptr;
   const std::string write = scenario.guarded.empty()
                                 ? ""
