@@ -1,7 +1,6 @@
 #include "scenarios/src/search/plan.h"
 
 #include <algorithm>
-#include <array>
 #include <set>
 
 #include "scenarios/src/model/guarding_keys.h"
@@ -16,22 +15,6 @@
 namespace holdfast::search {
 namespace {
 
-// A semaphore needs a client for each permit, and each driver client is a process.
-constexpr int kMostPermits = 8;
-
-// Returns false if only the file's own clients can be used.
-bool can_generate_clients(const model::Scenario& scenario) {
-  // Below this TTL, a tenth of it is no longer a whole number of milliseconds.
-  const bool is_too_short = scenario.lock.options.ttl < Ms(10);
-  const bool mixes_locks = std::ranges::any_of(
-      scenario.clients, [](const model::ClientSpec& client) { return client.driver.has_value(); });
-  const auto is_taken = [&](const char* name) {
-    return find_server(scenario, name) != nullptr || is_sentinel(scenario, name);
-  };
-  return !mixes_locks && !is_too_short && scenario.lock.permits <= kMostPermits &&
-         std::ranges::none_of(std::array{"A", "B", "C", "D", "N"}, is_taken);
-}
-
 // Returns true if a caller works for longer than a lease that nothing renews.
 bool has_long_work(const model::Scenario& scenario, const Workload& workload) {
   const LockOptions& lock = scenario.lock.options;
@@ -44,20 +27,17 @@ bool has_long_work(const model::Scenario& scenario, const Workload& workload) {
 }
 
 std::vector<PlannedTrial> lock_trials(const Subject& subject, const FaultFilter& filter) {
-  const bool generates = can_generate_clients(subject.scenario);
   const TrialParts parts(subject);
-  std::vector<PlannedTrial> plan = site_trials(subject, parts, generates);
-  if (generates) {
-    const auto workloads = workload_trials(subject, parts);
-    const auto situations = situation_trials(subject, parts);
-    const auto first_site =
-        std::ranges::find_if(plan, [](const PlannedTrial& one) { return !one.site.empty(); });
-    plan.insert(first_site, workloads.begin(), workloads.end());
-    plan.insert(plan.end(), situations.begin(), situations.end());
-    std::ranges::move(sequence_trials(subject, parts), std::back_inserter(plan));
-    std::ranges::move(many_keys_trials(subject, parts), std::back_inserter(plan));
-    std::ranges::move(pair_trials(subject, parts, filter), std::back_inserter(plan));
-  }
+  std::vector<PlannedTrial> plan = site_trials(subject, parts);
+  const auto workloads = workload_trials(subject, parts);
+  const auto situations = situation_trials(subject, parts);
+  const auto first_site =
+      std::ranges::find_if(plan, [](const PlannedTrial& one) { return !one.site.empty(); });
+  plan.insert(first_site, workloads.begin(), workloads.end());
+  plan.insert(plan.end(), situations.begin(), situations.end());
+  std::ranges::move(sequence_trials(subject, parts), std::back_inserter(plan));
+  std::ranges::move(many_keys_trials(subject, parts), std::back_inserter(plan));
+  std::ranges::move(pair_trials(subject, parts, filter), std::back_inserter(plan));
 
   // Long work does harm by itself, for which the table must not blame the trial's fault.
   for (PlannedTrial& one : plan) {
@@ -92,7 +72,7 @@ FurtherTrials further_trials(const Subject& subject, const FaultFilter& filter,
   auto random = [&subject, filter, seed, draw](std::uint64_t number) {
     return draw(subject, filter, seed, number);
   };
-  if (subject.scenario.application || !can_generate_clients(subject.scenario)) return random;
+  if (subject.scenario.application) return random;
 
   const TrialParts parts(subject);
   return [random, filter, pairs = all_pairs(subject, parts, filter, seed),

@@ -257,7 +257,9 @@ Workload random_workload(const Subject& subject, Draw& draw) {
   std::int64_t count = lock.permits + draw.between(1, 3);
   if (lock.driver()) count = std::min(count, std::int64_t{model::kMaxDriverClients});
   for (std::int64_t i = 0; i < count; ++i) {
-    model::ClientSpec client{.name = client_name(i), .abort_on_loss = abort_on_loss, .steps = {}};
+    model::ClientSpec client{.name = unused_name(scenario, {}, client_name(i)),
+                             .abort_on_loss = abort_on_loss,
+                             .steps = {}};
     client.steps = generator.caller(start_at_once);
     if (has_callers && i > 0 && (i == 1 || draw.coin())) client.process = client_name(0);
     workload.clients.push_back(std::move(client));

@@ -285,7 +285,7 @@ std::string SearchResult::gap_text(engine::Gap gap) const {
       return fmt::format(R"(no run had evidence for {}; correct "app")", unchecked->first);
     }
     case empty_plan:
-      return R"(no runs can be planned for this lock; give the file "clients")";
+      return "no runs can be planned for this file";
   }
   HOLDFAST_UNREACHABLE();
 }

@@ -187,8 +187,8 @@ std::vector<Trial> error_path_trials(const Subject& subject, const TrialParts& p
 
 // Adds each entry of a base's menu at each of its sites.
 void add_menu_trials(const Subject& subject, const TrialParts& parts,
-                     const std::vector<Base>& bases, bool generates,
-                     std::vector<PlannedTrial>& trials) {
+                     const std::vector<Base>& bases, std::vector<PlannedTrial>& trials) {
+  const bool is_lock = !subject.scenario.application;
   for (std::size_t index = 0; index < kEntries.size(); ++index) {
     const auto entry = static_cast<Entry>(index);
     for (const Base& base : bases) {
@@ -198,11 +198,11 @@ void add_menu_trials(const Subject& subject, const TrialParts& parts,
         Trial trial{.workload = base.workload,
                     .faults = faults_at(parts, site, entry),
                     .exact_timers_until = site.at};
-        const bool releases = entry == Entry::release_now && generates && &base == &bases.front() &&
+        const bool releases = entry == Entry::release_now && &base == &bases.front() &&
                               site.client == "A" && site.renews_after;
         if (releases) trial.workload = releasing_at(parts, site);
         if (!releases && trial.faults.empty()) continue;
-        if (generates && base.sites.slowest_handover > parts.percent(kLongFault - 110)) {
+        if (is_lock && base.sites.slowest_handover > parts.percent(kLongFault - 110)) {
           add_punctual_contender(parts, site, entry, trial.workload);
         }
         trials.push_back({fmt::format("{} {}. {}", base.name, i + 1, site.name), site.command,
@@ -245,9 +245,8 @@ void add_shorter_errors(std::vector<PlannedTrial>& trials) {
 
 }  // namespace
 
-std::vector<PlannedTrial> site_trials(const Subject& subject, const TrialParts& parts,
-                                      bool generates) {
-  std::vector<Base> bases = generates ? generated_bases(parts) : std::vector<Base>();
+std::vector<PlannedTrial> site_trials(const Subject& subject, const TrialParts& parts) {
+  std::vector<Base> bases = generated_bases(parts);
   if (subject.workload) {
     bases.push_back({"the file's clients", *subject.workload});
     bases.back().detail = SiteDetail::full;
@@ -262,7 +261,7 @@ std::vector<PlannedTrial> site_trials(const Subject& subject, const TrialParts& 
                       /*has_sites=*/true});
     trials.back().row = Row::no_fault;
     const auto scenario = subject.scenario_of({base.workload});
-    const bool has_warm_up = generates && (base.menu.empty() || base.is_warmed_up);
+    const bool has_warm_up = base.menu.empty() || base.is_warmed_up;
     if (scenario) {
       base.sites = find_sites(*scenario, base.detail, has_warm_up ? kAfterWarmUp : Ms());
     }
@@ -271,7 +270,7 @@ std::vector<PlannedTrial> site_trials(const Subject& subject, const TrialParts& 
     });
   }
 
-  add_menu_trials(subject, parts, bases, generates, trials);
+  add_menu_trials(subject, parts, bases, trials);
   add_shorter_errors(trials);
   return trials;
 }
@@ -287,7 +286,7 @@ std::vector<PlannedTrial> site_trials(const Subject& subject, const TrialParts& 
   }
 
   std::vector<PlannedTrial> trials;
-  add_menu_trials(subject, parts, {base}, /*generates=*/false, trials);
+  add_menu_trials(subject, parts, {base}, trials);
   return trials;
 }
 

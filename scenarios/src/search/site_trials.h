@@ -9,9 +9,8 @@
 namespace holdfast::search {
 
 // Returns a trial without faults for each workload, and then a trial for each fault at each site,
-// ordered by fault. Uses the file's own clients, if it has any, and generated ones if `generates`.
-std::vector<PlannedTrial> site_trials(const Subject& subject, const TrialParts& parts,
-                                      bool generates);
+// ordered by fault. Uses generated clients, and also the file's own if it has any.
+std::vector<PlannedTrial> site_trials(const Subject& subject, const TrialParts& parts);
 
 // Returns the trials for the sites of an application, with the faults that a program must expect.
 // If `only_for_bugs`, keeps the only two that can show a bug: a slow reply from a service other

@@ -5,6 +5,7 @@
 
 #include "reports/check/diagnosis/messages.h"
 #include "reports/check/thresholds.h"
+#include "reports/text/plain_text.h"
 #include "scenarios/src/clients/external/capabilities.h"
 #include "scenarios/src/engine/classify.h"
 #include "scenarios/src/model/distribution.h"
@@ -35,6 +36,79 @@ void remove_faults_and_expectations(model::Scenario& scenario) {
   scenario.guarded_server.persistence = model::Persistence::none;
   scenario.live = false;
   scenario.checks_handover = true;
+}
+
+// Reports the settings of a lock for which the plan cannot be made in full.
+void check_plan_limits(const model::LockSpec& lock, const model::Value& written,
+                       model::Errors& errors) {
+  const auto origin = [&](const char* key) {
+    return written.find(key) != nullptr ? written.find(key)->origin : written.origin;
+  };
+
+  // A run has a holder and a rival for each permit, and two more clients. A protocol has the limit
+  // of a driver, so that both get the same test.
+  constexpr int kMostPermits = (model::kMaxDriverClients - 2) / 2;
+  if (lock.permits > kMostPermits) {
+    errors.add(origin("permits"),
+               R"("permits" is {}, but holdfast test supports at most {}, because a run needs two )"
+               "clients for each; test the same code with fewer permits",
+               lock.permits, kMostPermits);
+  }
+
+  // The plan needs a tenth of the TTL in whole milliseconds.
+  constexpr Ms kShortestTtl(10);
+  if (lock.options.ttl < kShortestTtl) {
+    errors.add(origin("ttl"), R"("ttl" is {}, but holdfast test needs at least {}; raise it)",
+               model::duration_literal(lock.options.ttl), model::duration_literal(kShortestTtl));
+  }
+}
+
+// Returns true for the names that planned clients have: A, B, C, D, N or Z, and any digits.
+bool is_planned_client(std::string_view name) {
+  return name.find_first_of("ABCDNZ") == 0 && name.find_first_not_of("0123456789", 1) == name.npos;
+}
+
+// Renames a server or Sentinel in the scenario and in its document. Leaves the faults as they are.
+void rename_host(const std::string& from, const std::string& to, model::Scenario& scenario,
+                 model::Value& document) {
+  for (model::ServerSpec& server : scenario.servers) {
+    if (server.name == from) server.name = to;
+    if (server.replica_of == from) server.replica_of = to;
+    std::ranges::replace(server.monitor.sentinels, from, to);
+  }
+  std::ranges::replace(scenario.sentinels, from, to);
+  std::ranges::replace(scenario.lock.nodes, from, to);
+
+  const auto rename_in = [&](model::Value* names) {
+    if (names == nullptr) return;
+    if (names->text == from) names->text = to;
+    for (model::Value& item : names->items) {
+      if (item.text == from) item.text = to;
+    }
+  };
+  for (model::Member& server : document.find("servers")->members) {
+    if (server.key == from) server.key = to;
+    rename_in(server.value.find("replica_of"));
+    rename_in(server.value.find("sentinels"));
+  }
+  rename_in(document.find("lock")->find("nodes"));
+}
+
+// Renames the servers and Sentinels that have the name of a planned client, and adds a warning.
+void free_client_names(model::Scenario& scenario, model::Value& document) {
+  std::vector<std::string> hosts = server_names(scenario), changes;
+  hosts.insert(hosts.end(), scenario.sentinels.begin(), scenario.sentinels.end());
+  for (const std::string& host : hosts) {
+    if (!is_planned_client(host)) continue;
+    const char* const kind = is_sentinel(scenario, host) ? "sentinel-" : "server-";
+    const std::string name = unused_name(scenario, scenario.clients, kind + host);
+    rename_host(host, name, scenario, document);
+    changes.push_back(fmt::format("{} to {}", host, name));
+  }
+  if (changes.empty()) return;
+  scenario.warnings.push_back(
+      {document.find("servers")->origin, "warning: the test renames " + report::listed(changes) +
+                                             ", because its clients have such names"});
 }
 
 // Returns false if a check of the resource assumes values that only the file's own clients write.
@@ -319,6 +393,10 @@ std::variant<Subject, std::vector<model::ParseError>> parse_subject(
   if (auto* problems = std::get_if<std::vector<model::ParseError>>(&parsed)) return *problems;
   subject.scenario = std::get<model::Scenario>(std::move(parsed));
   remove_faults_and_expectations(subject.scenario);
+  if (!subject.scenario.application) {
+    check_plan_limits(subject.scenario.lock, *located->find("lock"), errors);
+    free_client_names(subject.scenario, *located);
+  }
   if (!errors.empty()) return errors.sorted();
 
   const model::Scenario& scenario = subject.scenario;
