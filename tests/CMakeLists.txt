@@ -314,7 +314,7 @@ endif()
 
 holdfast_python_tests(engine unit scenarios/cli/engine_test.py Gate)
 holdfast_python_tests(engine live scenarios/cli/engine_test.py Live)
-holdfast_python_tests(plan unit scenarios/cli/plan_test.py FullPlan)
+holdfast_python_tests(plan unit scenarios/cli/plan_test.py LeakedPermits FullPlan)
 holdfast_python_tests(limits unit scenarios/cli/limits_test.py UnusedTime Keys)
 holdfast_python_tests(limits live scenarios/cli/limits_test.py Live)
 holdfast_python_tests(deployments unit scenarios/cli/deployments_test.py Simulated)

@@ -65,6 +65,24 @@ Diagnosis wrong_ttl(const Record& record, const KeySpan& key) {
   return found;
 }
 
+// Returns the command that gave a permit its TTL, if that was an attempt of another process that
+// was still refused at the time `at`. Otherwise returns kNoEvent. All permits in a key share its
+// TTL, so the change itself names no client. The command follows it in the history.
+EventIndex renewing_attempt(const Record& record, const KeySpan& key, Nanos at) {
+  const Event& change = record.event(key.opened);
+  if (!change.is(Kind::key_ttl_changed)) return kNoEvent;
+
+  for (EventIndex i = key.opened, end = index_after(record, change.at); i < end; ++i) {
+    const Event& command = record.event(i);
+    if (!command.is(Kind::command_executed) || command.node != key.node) continue;
+    if (command.actor == 0 || record.same_process(command.actor, key.setter)) break;
+    const Grant& attempt = record.grants[record.find(command.actor, command.grant)];
+    const bool is_refused = !attempt.acquired || attempt.returned.at > at;
+    return command.call() == Call::acquire && is_refused ? i : kNoEvent;
+  }
+  return kNoEvent;
+}
+
 // Diagnoses a key that still existed at the time `at`, when its owner had no use for it.
 Diagnosis leftover_key(const Record& record, const KeySpan& key, Nanos at) {
   const Grant& owner = record.grants[key.grant];
@@ -126,7 +144,9 @@ Diagnosis diagnose_leak(const Record& record, const Grant& owner, const check::F
   return leftover_key(record, *key, finding.overlap.begin);
 }
 
-Diagnosis diagnose_blocked_waiter(const Record& record, const Grant& waiter, check::Interval time) {
+Diagnosis diagnose_blocked_waiter(const Record& record, const Grant& waiter,
+                                  const check::Finding& finding) {
+  check::Interval time = finding.overlap;
   if (!record.history.setup.evidence.server_keys) return {.grant = waiter.index};
 
   // Look at the keys shortly before the end of the wait, because a waiter that polls may not yet
@@ -169,7 +189,20 @@ Diagnosis diagnose_blocked_waiter(const Record& record, const Grant& waiter, che
     }
     return {Cause::renewal_recreates_key, oldest->set.event, oldest->grant};
   }
-  return leftover_key(record, record.deadline_before(*oldest, end), time.end);
+
+  const KeySpan& key = record.deadline_before(*oldest, end);
+  Diagnosis found = leftover_key(record, key, time.end);
+
+  // A correct semaphore may renew its key in a refused attempt, if it removes old permits in
+  // another way. So blame that renewal only for a wait that nothing else explains or excuses.
+  const bool is_unexplained =
+      found.is(Cause::none) && found.excuse == Excuse::none && finding.excuse == Excuse::none;
+  const EventIndex attempt = is_unexplained ? renewing_attempt(record, key, time.end) : kNoEvent;
+  if (attempt == kNoEvent) return found;
+  found = {Cause::extended_by_non_owner, attempt, key.grant, LockCall::acquire};
+  found.remedy =
+      "Give each permit its own expiry time, and do not renew the key in a refused attempt.";
+  return found;
 }
 
 }  // namespace holdfast::report

@@ -12,6 +12,7 @@ Diagnosis diagnose_leak(const Record& record, const Grant& owner, const check::F
 
 // Diagnoses the keys that kept `waiter` out during `time`. Names no cause unless they blocked so
 // many masters that no quorum was left.
-Diagnosis diagnose_blocked_waiter(const Record& record, const Grant& waiter, check::Interval time);
+Diagnosis diagnose_blocked_waiter(const Record& record, const Grant& waiter,
+                                  const check::Finding& finding);
 
 }  // namespace holdfast::report

@@ -300,7 +300,7 @@ Diagnosis diagnose_deadline(const Record& record, const Grant& holder, const Fin
 // behind, and make the waiter's retries renew that key. It cannot cause another mistake, such as a
 // key without a TTL.
 Diagnosis diagnose_wait(const Record& record, const Grant& waiter, const Finding& finding) {
-  Diagnosis found = diagnose_blocked_waiter(record, waiter, finding.overlap);
+  Diagnosis found = diagnose_blocked_waiter(record, waiter, finding);
   const bool is_own_retry = found.is(Cause::zombie_renewal) && found.grant == waiter.index;
   const bool is_excused =
       is_design_limit(finding.excuse) && (found.is(Cause::key_left_behind) || is_own_retry);

@@ -95,6 +95,7 @@ class Situations : TrialParts {
     add_faults_on_waiter();
     add_long_outages();
     add_wrong_clocks();
+    add_crash_of_all_holders();
     return std::exchange(trials_, {});
   }
 
@@ -215,6 +216,19 @@ class Situations : TrialParts {
         workload(
             {unaware, waiter(90, percent(150)), client("C", percent(220), long_wait, percent(10))}),
         {pause, on_process(model::Crash{}, "B", {.at = percent(215)})});
+  }
+
+  // Adds a trial in which every holder of a semaphore crashes while B keeps trying. If only some
+  // permits never returned, B would still get one of the others.
+  void add_crash_of_all_holders() {
+    if (scenario.lock.permits == 1) return;
+    Faults crashes;
+    for (int permit = 1; permit <= scenario.lock.permits; ++permit) {
+      const std::string name = permit == 1 ? "A" : "A" + std::to_string(permit);
+      crashes.push_back(on_process(model::Crash{}, name,
+                                   at_hit(name.c_str(), Failpoint::acquired, 1, percent(10))));
+    }
+    add(Row::none, "all holders crash", workload({holder(50), waiter(25)}), crashes);
   }
 
   // A server evicts one of the lock's keys and keeps the others. C comes after A's release.

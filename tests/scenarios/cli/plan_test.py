@@ -47,5 +47,34 @@ class FullPlan(Project):
         self.assertIn("BUG", test(self, {"protocol": "get-then-del"}, "--fail-fast", status=1, clients=clients))
 
 
+class LeakedPermits(Project):
+    def semaphore(self, script, remove, permits, status):
+        protocol = {"holdfast-protocol": 1, "name": "semaphore",
+                    "acquire": [{"script": script, "args": ["$token", "$permits", "$lease_ms"], "expect": 1}],
+                    "release": [{"send": [remove, "$key", "$token"]}]}
+        return test(self, {"protocol": protocol, "permits": permits}, "--faults=crash", status=status)
+
+    def test_waiter_that_renews_dead_permits_is_blamed(self):
+        for count, add, remove, permits in (("SCARD", "'SADD', KEYS[1], ARGV[1]", "SREM", 4),
+                                            ("HLEN", "'HSET', KEYS[1], ARGV[1], 1", "HDEL", 10)):
+            self.setUp()
+            output = self.semaphore(f"""
+                local got = redis.call('{count}', KEYS[1]) < tonumber(ARGV[2]) and redis.call({add})
+                redis.call('PEXPIRE', KEYS[1], ARGV[3])
+                return got""", remove, permits, status=1)
+            self.assertIn("extended-by-non-owner-in-acquire", output)
+            self.assertIn("PEXPIRE", output)
+
+    def test_waiter_may_renew_the_key_if_each_permit_expires(self):
+        self.semaphore("""
+            local time = redis.call('TIME')
+            local now = time[1] * 1000 + math.floor(time[2] / 1000)
+            redis.call('ZREMRANGEBYSCORE', KEYS[1], '-inf', now)
+            local got = redis.call('ZCARD', KEYS[1]) < tonumber(ARGV[2])
+                and redis.call('ZADD', KEYS[1], now + ARGV[3], ARGV[1])
+            redis.call('PEXPIRE', KEYS[1], ARGV[3])
+            return got""", "ZREM", 10, status=0)
+
+
 if __name__ == "__main__":
     unittest.main()
