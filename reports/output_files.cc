@@ -3,9 +3,12 @@
 #include <fmt/format.h>
 #include <unistd.h>
 
+#include <algorithm>
+#include <array>
 #include <cerrno>
 #include <cstdio>
 #include <cstdlib>
+#include <fstream>
 #include <system_error>
 
 namespace holdfast::report {
@@ -69,6 +72,45 @@ std::optional<std::string> write_file(const fs::path& path, std::string_view tex
   unlink(part.c_str());
   if (error == 0) return std::nullopt;
   return cannot("write", path, error);
+}
+
+bool is_report(const fs::path& path) {
+  if (std::error_code missing; !fs::is_regular_file(path, missing)) return false;
+  std::string head(200, ' ');  // Each marker is in the first five lines.
+  std::ifstream(path).read(head.data(), std::ssize(head));
+  const auto has = [&](std::string_view marker) { return head.find(marker) != head.npos; };
+
+  constexpr std::array kMarkers{R"("holdfast_report":)", R"("holdfast_findings":)",
+                                R"("holdfast-history":)", R"(<testsuites name="holdfast")",
+                                R"(<meta name="generator" content="Holdfast">)"};
+  if (std::ranges::any_of(kMarkers, has)) return true;
+
+  // The other markers could also be in a file of the user, so each counts only in its own place.
+  const std::string name = path.filename();
+  if (path.parent_path().extension() == ".evidence") return head.starts_with(kEvidenceMarker);
+  if (name == "report.md")
+    return head.starts_with("# Holdfast report\n") || head.starts_with("# Holdfast test\n");
+  if (name == "annotations.txt") return head.starts_with("::error file=");
+  if (name == "sweep.csv") return has(",runs,simulated_s,");
+  if (name.ends_with(".trace.json")) return head.starts_with(R"({"traceEvents":[)");
+  return name.starts_with("shard-") && head.starts_with(R"({"checksum":)");
+}
+
+std::optional<std::string> check_replaceable(const fs::path& path) {
+  std::error_code ignored;
+  if (!is_plain_file(path) || fs::is_empty(path, ignored) || is_report(path)) return std::nullopt;
+  return path.string() +
+         " is not a report of Holdfast, and would be replaced; move it, or choose another output "
+         "path";
+}
+
+std::optional<std::string> write_report(const fs::path& path, std::string_view text) {
+  if (auto problem = check_replaceable(path)) return problem;
+  return write_file(path, text);
+}
+
+void remove_report(const fs::path& path) {
+  if (!check_replaceable(path)) unlink(path.c_str());
 }
 
 bool is_plain_file(const fs::path& path) {

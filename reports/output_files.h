@@ -25,6 +25,22 @@ enum class IfExists : bool { replace, keep };
 std::optional<std::string> write_file(const std::filesystem::path& path, std::string_view text,
                                       IfExists if_exists = IfExists::replace);
 
+// The first words of each scenario in a folder NAME.evidence.
+inline constexpr std::string_view kEvidenceMarker = "// From the row ";
+
+// Returns true for a file whose head shows that Holdfast wrote it as a report. Follows links.
+bool is_report(const std::filesystem::path& path);
+
+// Fails if replacing `path` would lose the user's data: it is a regular file that is neither empty
+// nor a report.
+std::optional<std::string> check_replaceable(const std::filesystem::path& path);
+
+// Like write_file(), but first calls check_replaceable(). is_report() must recognize `text`.
+std::optional<std::string> write_report(const std::filesystem::path& path, std::string_view text);
+
+// Deletes the file, unless check_replaceable() fails. Ignores errors.
+void remove_report(const std::filesystem::path& path);
+
 // Returns true for a regular file, and false for a symbolic link to one.
 bool is_plain_file(const std::filesystem::path& path);
 

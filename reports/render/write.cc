@@ -55,14 +55,14 @@ class Files {
   explicit Files(fs::path dir) : dir_(std::move(dir)) {}
 
   bool write(const std::string& name, const std::string& contents) {
-    const auto problem = write_file(dir_ / name, contents);
+    const auto problem = write_report(dir_ / name, contents);
     if (!problem_) problem_ = problem;
     return !problem;
   }
 
   void remove(const std::string& name) {
     std::error_code error;
-    if (fs::is_directory(dir_ / name, error)) return;
+    if (fs::is_directory(dir_ / name, error) || check_replaceable(dir_ / name)) return;
     fs::remove(dir_ / name, error);
     if (error && !problem_) {
       problem_ = fmt::format("cannot remove {}: {}", (dir_ / name).string(), error.message());

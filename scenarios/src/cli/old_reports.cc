@@ -1,14 +1,13 @@
 #include "scenarios/src/cli/old_reports.h"
 
 #include <fcntl.h>
+#include <fmt/format.h>
 #include <sys/file.h>
 #include <unistd.h>
 
 #include <algorithm>
-#include <array>
 #include <cerrno>
 #include <filesystem>
-#include <fstream>
 #include <vector>
 
 #include "reports/output_files.h"
@@ -20,24 +19,14 @@ namespace {
 
 namespace fs = std::filesystem;
 
-// Returns true for a file whose head shows that Holdfast wrote it. A mistyped option may name the
-// user's own files instead, or a device.
-bool is_report(const fs::path& file) {
-  constexpr std::array kMarkers{R"("holdfast_report")", R"("holdfast_findings")",
-                                R"(<testsuites name="holdfast")",
-                                R"(<meta name="generator" content="Holdfast">)"};
-  if (std::error_code missing; !fs::is_regular_file(file, missing)) return false;
-  std::string head(200, ' ');  // Each marker is in the first five lines.
-  std::ifstream(file).read(head.data(), std::ssize(head));
-  return std::ranges::any_of(kMarkers,
-                             [&](const char* one) { return head.find(one) != head.npos; });
-}
+using report::is_report;
 
-// Removes the files of one report, if any of them is recognized.
-void remove_files(const fs::path& out, const char* folder, const std::vector<const char*>& names) {
-  const auto is_ours = [&](const char* name) { return is_report(out / folder / name); };
-  if (report::check_no_links(out, folder) || std::ranges::none_of(names, is_ours)) return;
-  for (const char* name : names) unlink((out / folder / name).c_str());
+// Returns the files that the command writes whatever its inputs are, relative to --out.
+std::vector<fs::path> summaries_of(std::string_view command) {
+  if (command == "run") return {"index.html", "junit.xml", "report.md", "report.json"};
+  if (command == "sweep") return {"sweep.csv", "sweep.html", "sweep-junit.xml"};
+  return {"test/index.html", "test/junit.xml", "test/report.md", "test/findings.json",
+          "test/annotations.txt"};
 }
 
 }  // namespace
@@ -65,13 +54,31 @@ FolderReservation::~FolderReservation() {
 }
 
 void remove_old_reports(std::string_view command, const std::string& out) {
-  if (command == "test") {
-    remove_files(out, "test",
-                 {"index.html", "junit.xml", "report.md", "findings.json", "annotations.txt"});
-  } else if (command == "sweep") {
-    remove_files(out, ".", {"sweep.csv", "sweep.html", "sweep-junit.xml"});
-  } else if (is_report(fs::path(out) / "report.json")) {
-    report::remove_reports(out);
+  const std::vector<fs::path> files = summaries_of(command);
+  if (report::check_no_links(out, files.front().parent_path())) return;
+  if (std::ranges::none_of(files, [&](const fs::path& one) { return is_report(out / one); }))
+    return;
+
+  if (command == "run") return report::remove_reports(out);
+  for (const fs::path& file : files) report::remove_report(out / file);
+}
+
+void protect_other_files(std::string_view command, const std::string& out,
+                         const po::variables_map& values) {
+  for (const std::string option : {"junit", "json"}) {
+    const std::string path = values.contains(option) ? values[option].as<std::string>() : "";
+    // The shell may have redirected a stream to a log. A copy is written through any other link.
+    if (path == "/dev/stdout" || path == "/dev/stderr" || path.starts_with("/dev/fd/")) continue;
+    std::error_code missing;
+    if (const auto problem = report::check_replaceable(fs::canonical(path, missing))) {
+      bad_input(fmt::format("--{}: {}", option, *problem));
+    }
+  }
+
+  if (values.contains("shard")) return;  // A shard writes no summaries.
+  for (const fs::path& file : summaries_of(command)) {
+    if (report::check_no_links(out, file)) continue;
+    if (const auto problem = report::check_replaceable(out / file)) bad_input("--out: " + *problem);
   }
 }
 

@@ -32,4 +32,8 @@ class FolderReservation {
 void remove_old_reports(std::string_view command, const std::string& out);
 void remove_old_copies(const std::string& out, const po::variables_map& values);
 
+// Throws Exit if one of those summaries or copies would replace a file that Holdfast did not write.
+void protect_other_files(std::string_view command, const std::string& out,
+                         const po::variables_map& values);
+
 }  // namespace holdfast::cli

@@ -108,6 +108,10 @@ std::string shard_mismatch(const ShardFile& a, const ShardFile& b) {
   return a.scenarios == b.scenarios && a.inputs == b.inputs ? "" : "the input files differ";
 }
 
+std::string shard_path(const std::string& out, engine::Share share) {
+  return fmt::format("{}/shard-{}-of-{}.json", out, share.first + 1, share.stride);
+}
+
 struct ShardSet {
   std::map<std::uint64_t, std::pair<std::string, ShardFile>> by_number;  // With their paths.
 
@@ -146,6 +150,7 @@ void Sharding::take_output_folder(const std::string& command, const po::variable
   remove_old_copies(out, values);
   output_ = std::make_unique<FolderReservation>(command, out, values.contains("shard"));
   remove_old_reports(command, out);
+  protect_other_files(command, out, values);
 }
 
 ParsedArguments Sharding::parse(const std::string& command, Arguments arguments,
@@ -173,6 +178,10 @@ ParsedArguments Sharding::parse(const std::string& command, Arguments arguments,
 
   // A shard records the options and files that the merge will need.
   shard_ = read_shard_option(parsed.values["shard"].as<std::string>());
+  if (const auto problem =
+          report::check_replaceable(shard_path(read_out(parsed.values), *shard_))) {
+    bad_input("--out: " + *problem);
+  }
   command_ = {command};
   for (const std::string& option : parsed.options) {
     if (is_among(option, kSavedOptions)) {
@@ -253,8 +262,8 @@ void Sharding::save_and_exit(nlohmann::json results, std::size_t inputs,
       ShardFile{number, count, command_, scenarios_, program_hash(), inputs, std::move(results)};
   json["checksum"] = hash_of(json.dump());
 
-  const std::string path = fmt::format("{}/shard-{}-of-{}.json", out, number, count);
-  exit_on_error(report::write_file(path, json.dump() + '\n'));
+  const std::string path = shard_path(out, *shard_);
+  exit_on_error(report::write_report(path, json.dump() + '\n'));
   print(fmt::format("shard {} of {}: {}\n", number, count, path));
   throw Exit{kOk};
 }

@@ -265,12 +265,12 @@ int sweep_command(const Arguments& arguments, Sharding& sharding) {
   sweep::Table table = tabulate(sweep, program_name);
   if (interrupted) table.notes.emplace_back("Interrupted: these are the results so far.");
   print(render_text(table));
-  exit_on_error(report::write_file(out + "/sweep.csv", render_csv(table)));
+  exit_on_error(report::write_report(out + "/sweep.csv", render_csv(table)));
   exit_on_error(
-      report::write_file(out + "/sweep.html", render_html(table, sweep.scenarios.front().text)));
+      report::write_report(out + "/sweep.html", render_html(table, sweep.scenarios.front().text)));
   if (sweep.target) {
-    exit_on_error(report::write_file(out + "/sweep-junit.xml",
-                                     render_junit(table, sweep.scenarios.front(), interrupted)));
+    exit_on_error(report::write_report(out + "/sweep-junit.xml",
+                                       render_junit(table, sweep.scenarios.front(), interrupted)));
   }
   print("report: " + out + "/sweep.html\n");
 

@@ -1,7 +1,6 @@
 #include "scenarios/src/cli/table_files.h"
 
 #include <fmt/format.h>
-#include <unistd.h>
 
 #include <filesystem>
 
@@ -104,12 +103,12 @@ std::optional<std::string> write_evidence(const std::string& out, const search::
 
   for (const std::string& old : model::json_files(out / folder)) {
     const search::Evidence gone{.name = model::stem(old)};
-    unlink(old.c_str());
-    unlink((fs::path(out) / "test" / (page_name(done, gone) + ".html")).c_str());
+    report::remove_report(old);
+    report::remove_report(fs::path(out) / "test" / (page_name(done, gone) + ".html"));
   }
   for (const search::TableRow& row : done.table->rows) {
     for (const search::Evidence& one : row.evidence) {
-      if (auto problem = report::write_file(one.file, one.text)) return problem;
+      if (auto problem = report::write_report(one.file, one.text)) return problem;
     }
   }
   return std::nullopt;

@@ -104,7 +104,7 @@ std::optional<std::string> write_pages(const TestOptions& options,
 
   const std::map<std::string, std::string> pages = render_pages(explorations);
   for (const auto& [file, page] : pages) {
-    if (auto problem = report::write_file(folder / file, page)) return problem;
+    if (auto problem = report::write_report(folder / file, page)) return problem;
   }
   return options.junit.empty() ? std::nullopt : write_copy(options.junit, pages.at("junit.xml"));
 }
@@ -421,7 +421,7 @@ void prepare_output(const TestOptions& options) {
   exit_on_error(report::create_folder(options.out, "test"));
   if (!options.junit.empty()) exit_on_error(check_copy_path(options.junit, options.out));
   if (options.out == "reports-out") {
-    exit_on_error(report::write_file("reports-out/.gitignore", "*\n"));
+    exit_on_error(report::write_file("reports-out/.gitignore", "*\n", report::IfExists::keep));
   }
 }
 
