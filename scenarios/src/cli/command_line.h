@@ -56,7 +56,8 @@ void exit_on_error(const std::optional<std::string>& problem);
 std::vector<std::string> scenario_files(const std::vector<std::string>& paths);
 
 // Sorts the files at `path` by the command that takes them. In a folder, skips dependencies, saved
-// findings and the JSON files of other tools. Throws Exit if the path matches nothing.
+// findings and the JSON files of other tools. Throws Exit if the path matches nothing, or if a
+// baseline in the folder has no lock file.
 struct ProjectFiles {
   Arguments lock_files, scenarios;
 };

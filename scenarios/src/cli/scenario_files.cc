@@ -2,6 +2,7 @@
 #include <algorithm>
 #include <array>
 #include <filesystem>
+#include <set>
 #include <sstream>
 
 #include "reports/text/plain_text.h"
@@ -128,6 +129,27 @@ bool resembles_lock_file(const std::string& text) {
   return std::ranges::count(signs, true) >= 2;
 }
 
+// Returns the lock file of each baseline below `folder`. Throws Exit if a baseline has none.
+Arguments files_with_baselines(const std::string& folder) {
+  Arguments files;
+  std::error_code error;
+  fs::recursive_directory_iterator it(folder, fs::directory_options::skip_permission_denied, error);
+  for (; !error && it != fs::recursive_directory_iterator(); it.increment(error)) {
+    const fs::path& path = it->path();
+    const std::string name = path.filename();
+    if (name.starts_with('.') || name == "node_modules" || is_foreign_folder(path))
+      it.disable_recursion_pending();
+    if (!model::is_baseline(path)) continue;
+
+    files.push_back(model::lock_file_beside(path, model::kBaselineSuffix));
+    if (!files.back().empty()) continue;
+    bad_input(path.lexically_normal().string() +
+              ": its lock file is missing, so nothing would be compared with it; keep "
+              "NAME.baseline.json beside NAME.json, or delete it");
+  }
+  return files;
+}
+
 Arguments lock_files_in(const std::string& folder) {
   const auto [files, scenarios] = project_files(folder);
   if (!scenarios.empty()) {
@@ -146,7 +168,12 @@ Arguments lock_files_in(const std::string& folder) {
 ProjectFiles project_files(const std::string& path) {
   ProjectFiles found;
   const bool is_folder = fs::is_directory(path);
-  for (const fs::path file : is_folder ? model::catalogue_files(path) : scenario_files({path})) {
+  std::set<std::string> files;
+  for (const auto& file : is_folder ? model::catalogue_files(path) : scenario_files({path}))
+    files.insert(file);
+  for (const auto& file : files_with_baselines(path)) files.insert(file);
+
+  for (const fs::path file : files) {
     const bool is_saved = file.parent_path().extension() == ".findings";
     if (is_folder && (is_saved || is_foreign_file(file, path))) continue;
 
@@ -164,10 +191,15 @@ ProjectFiles project_files(const std::string& path) {
         std::ranges::count_if(std::array{"lock_file", "clients", "faults", "requires", "expect"},
                               mentions) >= 2;
     const bool has_lock = document ? resembles_lock_file(*document) : resembles_lock_file(text);
-    if (is_folder && !is_in_suite && !has_lock) continue;
+
+    // A file that has a baseline is a lock file, whatever its keys are.
+    const std::string baseline = model::beside_lock_file(file, model::kBaselineSuffix);
+    const bool has_baseline = has_lock ? model::is_file(baseline) : model::is_baseline(baseline);
+    if (is_folder && !is_in_suite && !has_lock && !has_baseline) continue;
 
     const bool is_scenario = is_in_suite || (!is_saved && (has("faults") || has("expect")));
-    (is_scenario ? found.scenarios : found.lock_files).push_back(file.lexically_normal());
+    (is_scenario && !has_baseline ? found.scenarios : found.lock_files)
+        .push_back(file.lexically_normal());
   }
   return found;
 }

@@ -30,9 +30,9 @@ void reject_orphan_beside(const std::string& path) {
   std::error_code ignored;
   for (const auto& entry : fs::directory_iterator(folder.empty() ? "." : folder, ignored)) {
     const std::string other = folder / entry.path().filename();
-    if (!other.ends_with(suffix)) continue;
+    if (!model::is_baseline(other)) continue;
     const std::string lock_file = other.substr(0, other.size() - suffix.size()) + ".json";
-    if (fs::exists(lock_file, ignored)) continue;
+    if (!model::lock_file_beside(other, model::kBaselineSuffix).empty()) continue;
     bad_input(
         fmt::format("{}: its lock file {} is missing; rename the baseline to {}, or delete it",
                     other, lock_file, path));

@@ -169,7 +169,7 @@ void compare_row(const Baseline& baseline, Duration ttl, TableRow& row) {
 }  // namespace
 
 std::string baseline_path(const Subject& subject) {
-  return std::filesystem::path(subject.scenario.file).replace_extension(model::kBaselineSuffix);
+  return model::beside_lock_file(subject.scenario.file, model::kBaselineSuffix);
 }
 
 Baseline make_baseline(const Subject& subject, const Table& table) {

@@ -54,5 +54,29 @@ class Outputs(Project):
         self.assertEqual({self.read(file) for file in mine}, {"mine"})
 
 
+class Baselines(Project):
+    def setUp(self):
+        super().setUp()
+        self.write("sub/a.json", GOOD | {"servers": {"n1": {"persistence": "aof_always"}}})
+        self.write("b.json", GOOD)
+        self.holdfast("test --update")
+
+    def test_file_with_a_baseline_is_tested_whatever_its_keys(self):
+        for content, status in ((GOOD | {"faults": []}, 1), (GOOD | {"expect": "no violation"}, 1), ({}, 2), ("", 2)):
+            self.write("sub/a.json", content)
+            self.assertIn("sub/a.json", self.holdfast("test", status=status))
+            self.assertEqual(self.holdfast("list --files ."), "test b.json\ntest sub/a.json\n")
+
+    def test_baseline_without_a_lock_file_is_an_error(self):
+        (self.work / "sub/a.json").unlink()
+        for command in ("test", "test --update", "list --files ."):
+            self.assertIn("sub/a.baseline.json: its lock file is missing", self.holdfast(command, status=2))
+
+    def test_baselines_of_other_tools_and_of_dependencies_are_ignored(self):
+        self.write("lint.baseline.json", {"warnings": 3})
+        self.write("vendor/c.baseline.json", self.read("b.baseline.json"))
+        self.holdfast("test")
+
+
 if __name__ == "__main__":
     unittest.main()

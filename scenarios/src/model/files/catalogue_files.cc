@@ -1,6 +1,8 @@
 #include "scenarios/src/model/files/catalogue_files.h"
 
 #include <algorithm>
+#include <boost/crc.hpp>
+#include <climits>
 #include <filesystem>
 #include <nlohmann/json.hpp>
 #include <system_error>
@@ -19,6 +21,35 @@ bool is_protocol_or_report(const std::string& file) {
 }
 
 }  // namespace
+
+std::string beside_lock_file(const std::string& lock_file, const std::string& suffix) {
+  std::string name = stem(lock_file);
+  if (name.size() + suffix.size() > NAME_MAX) {
+    boost::crc_32_type hash;
+    hash.process_bytes(name.data(), name.size());
+    const std::string end = "-" + std::to_string(hash.checksum());
+
+    // Do not cut within a UTF-8 character.
+    std::size_t kept = NAME_MAX - suffix.size() - end.size();
+    while (kept > 0 && (static_cast<unsigned char>(name[kept]) & 0xC0U) == 0x80U) --kept;
+    name = name.substr(0, kept) + end;
+  }
+  return folder_of(lock_file) + name + suffix;
+}
+
+std::string lock_file_beside(const std::string& path, const std::string& suffix) {
+  const std::string folder = folder_of(path);
+  for (const std::filesystem::path file : json_files(folder)) {
+    std::string lock_file = folder + file.filename().string();
+    if (beside_lock_file(lock_file, suffix) == path) return lock_file;
+  }
+  return "";
+}
+
+bool is_baseline(const std::string& path) {
+  return path.ends_with(kBaselineSuffix) && is_file(path) &&
+         read_text_file(path).value_or("").find("holdfast") != std::string::npos;
+}
 
 std::vector<std::string> catalogue_files(const std::string& folder) {
   namespace fs = std::filesystem;
