@@ -60,8 +60,9 @@ std::optional<std::string> create_folder(const fs::path& out, const fs::path& be
 
 std::optional<std::string> write_file(const fs::path& path, std::string_view text,
                                       IfExists if_exists) {
+  // The file's own name may already be as long as a name can be.
   const fs::path part =
-      path.parent_path() / fmt::format(".{}.{}.part", path.filename().string(), getpid());
+      path.parent_path() / fmt::format(".{:x}.{}.part", hash_value(path), getpid());
   unlink(part.c_str());
   int error = write_new_file(part, text);
 

@@ -11,8 +11,6 @@
 namespace holdfast::report {
 namespace {
 
-// Leaves room for a suffix under the 255 bytes of common file systems.
-constexpr std::size_t kLongestFileName = 200;
 constexpr std::string_view kReplacement = "\xEF\xBF\xBD";
 
 // Decodes the first UTF-8 sequence of the non-empty `text` into `point`. Returns its length, or 0
@@ -158,15 +156,18 @@ std::string without_local_paths(std::string_view text) {
   return out;
 }
 
-std::string file_name(std::string_view text) {
-  std::string out;
-  for (const char c : text) {
+std::string file_name(std::string_view text, std::size_t longest) {
+  std::string out = text.empty() || text.front() == '.' ? "_" : "";
+  bool is_full = false;
+  each(text, [&](std::string_view character, std::uint32_t) {
+    const char c = character.front();
     const bool plain = (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9') ||
-                       c == '.' || c == '_' || c == '-';
-    out += plain ? c : '-';
-  }
-  if (out.empty() || out.front() == '.') out.insert(0, "_");
-  out.resize(std::min(out.size(), kLongestFileName));
+                       c == '.' || c == '_';
+    const bool is_other_script = character.size() > 1 && escape_terminal(character) == character;
+    const std::string_view kept = plain || is_other_script ? character : "-";
+    is_full |= out.size() + kept.size() > longest;
+    if (!is_full) out += kept;
+  });
   return out;
 }
 

@@ -20,9 +20,10 @@ std::string escape_terminal(std::string_view text);
 // to its file name. A scenario of the catalogue becomes its name, which `run` accepts. Text that
 // only looks like a path, such as the key "/locks/job", stays. `text` may be HTML.
 std::string without_local_paths(std::string_view text);
-// Returns a safe file name of 1 to 200 bytes that does not start with a dot. Bytes other than
-// letters, digits, '.', '_' and '-' become '-'.
-std::string file_name(std::string_view text);
+// Returns a file name of 1 to `longest` bytes that does not start with a dot, and needs no escaping
+// in a link. It keeps letters, digits, '.', '_' and the printable characters beyond ASCII. The
+// others become '-'. The default length leaves room for a suffix.
+std::string file_name(std::string_view text, std::size_t longest = 200);
 // Replaces each invalid UTF-8 byte with U+FFFD.
 std::string valid_utf8(std::string_view text);
 // Returns the number of code points in valid UTF-8.

@@ -80,7 +80,7 @@ class Files {
 std::string page_name(const ScenarioResult& scenario, const ViolationRun& run,
                       const std::vector<std::string>& taken) {
   const std::string stem =
-      file_name(fmt::format("{}-{}-seed-{}", scenario.name, world_name(scenario.world), run.seed));
+      fmt::format("{}-{}-seed-{}", file_name(scenario.name), world_name(scenario.world), run.seed);
   const char* const ending = run.is_trace ? ".trace.html" : ".html";
   std::string name = stem + ending;
   for (int copy = 2; std::find(taken.begin(), taken.end(), name) != taken.end(); ++copy) {

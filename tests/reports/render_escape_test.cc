@@ -55,7 +55,7 @@ TEST(EscapeMarkdown, EscapesSyntaxAndRemovesLineBreaks) {
 
 TEST(FileName, CannotLeaveItsFolder) {
   EXPECT_EQ(file_name("../../etc/passwd"), "_..-..-etc-passwd");
-  EXPECT_EQ(file_name("gc pause \u2713"), "gc-pause----");
+  EXPECT_EQ(file_name("gc pause \u2713"), "gc-pause-\u2713");
   EXPECT_EQ(file_name(""), "_");
   EXPECT_EQ(file_name(std::string(1'000, 'x')).size(), 200u);
 }

@@ -32,6 +32,9 @@ int new_command(const Arguments& arguments);
 // The value of argv[0], used in the commands that reports suggest.
 extern std::string program_name;
 
+// Returns `path` as an argument of such a command.
+std::string path_word(const std::string& path);
+
 // Set by SIGINT and SIGTERM. Long-running work polls this flag.
 extern std::atomic<bool> interrupted;
 

@@ -14,9 +14,9 @@ using model::Scenario;
 namespace {
 
 std::string command(const Scenario& scenario) {
-  return fmt::format("{} run {}", program_name,
-                     model::shell_word(scenario.file) + model::as_options(scenario.overrides) +
-                         allow_exec_option());
+  return fmt::format(
+      "{} run {}", program_name,
+      path_word(scenario.file) + model::as_options(scenario.overrides) + allow_exec_option());
 }
 
 std::string reproduce_simulated(const Scenario& scenario, std::uint64_t seed) {

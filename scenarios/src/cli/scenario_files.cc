@@ -11,12 +11,18 @@
 #include "scenarios/src/model/files/file_text.h"
 #include "scenarios/src/model/files/trust.h"
 #include "scenarios/src/model/json/document.h"
+#include "scenarios/src/model/json/overrides.h"
 #include "scenarios/src/model/text/nearest_name.h"
 
 namespace holdfast::cli {
 namespace {
 
 namespace fs = std::filesystem;
+
+// Returns the path in a form that no command takes for an option.
+std::string as_argument(const std::string& path) {
+  return path.starts_with('-') ? "./" + path : path;
+}
 
 // Returns the error for an argument that matches nothing. Suggests a similar catalogue name.
 std::string unknown_scenario(const std::string& name) {
@@ -165,6 +171,8 @@ Arguments lock_files_in(const std::string& folder) {
 
 }  // namespace
 
+std::string path_word(const std::string& path) { return model::shell_word(as_argument(path)); }
+
 ProjectFiles project_files(const std::string& path) {
   ProjectFiles found;
   const bool is_folder = fs::is_directory(path);
@@ -199,7 +207,7 @@ ProjectFiles project_files(const std::string& path) {
 
     const bool is_scenario = is_in_suite || (!is_saved && (has("faults") || has("expect")));
     (is_scenario && !has_baseline ? found.scenarios : found.lock_files)
-        .push_back(file.lexically_normal());
+        .push_back(as_argument(file.lexically_normal()));
   }
   return found;
 }
@@ -217,7 +225,7 @@ std::vector<std::string> scenario_files(const std::vector<std::string>& paths) {
     std::error_code error;
     const bool is_folder = fs::is_directory(path, error);
     auto found = model::catalogue_files(path);
-    if (!is_folder && fs::exists(path, error)) found = {path};
+    if (!is_folder && fs::exists(path, error)) found = {as_argument(path)};
     if (!is_folder && found.empty()) found = catalogue_matches(path);
 
     if (found.empty() && !is_folder) bad_input(unknown_scenario(path));

@@ -192,7 +192,7 @@ void print_built_in_command(const sweep::Sweep& sweep, const ParsedArguments& pa
     return;
   }
 
-  std::string command = fmt::format("{} sweep {}", program_name, model::shell_word(scenario.file));
+  std::string command = fmt::format("{} sweep {}", program_name, path_word(scenario.file));
   for (const std::string& option : parsed.options) {
     const bool is_for_driver =
         option.starts_with("--set=lock.driver") || option.starts_with("--set=lock.options");

@@ -18,8 +18,8 @@ namespace {
 namespace fs = std::filesystem;
 
 // Returns the folder for the evidence of a lock file, relative to the report folder.
-fs::path evidence_folder(const std::string& lock_file) {
-  return fs::path("test") / (report::file_name(model::stem(lock_file)) + model::kEvidenceSuffix);
+fs::path evidence_folder(const std::string& output_name) {
+  return fs::path("test") / (output_name + model::kEvidenceSuffix);
 }
 
 // Throws Exit if the folder of the missing baseline `path` has one without a lock file. The user
@@ -85,10 +85,10 @@ void name_evidence(const std::string& out, const search::Subject& subject, searc
   const bool runs_own_code = driver != nullptr && !driver->folder.empty();
   for (search::TableRow& row : table.rows) {
     for (search::Evidence& one : row.evidence) {
-      one.file = out / evidence_folder(subject.scenario.file) / (one.name + ".json");
+      one.file = out / evidence_folder(subject.output_name) / (one.name + ".json");
       const std::uint64_t seed = one.run.seed;
       one.run.reproduce =
-          fmt::format("{} run {}{}{} {}", program_name, model::shell_word(one.file),
+          fmt::format("{} run {}{}{} {}", program_name, path_word(one.file),
                       runs_own_code ? " --allow-exec" : "",
                       seed == search::kTrialSeed ? "" : fmt::format(" --seed {} --seeds 1", seed),
                       one.run.is_trace ? "--trace" : "--explain");
@@ -98,7 +98,7 @@ void name_evidence(const std::string& out, const search::Subject& subject, searc
 
 std::optional<std::string> write_evidence(const std::string& out, const search::Exploration& done) {
   if (!done.table) return std::nullopt;
-  const fs::path folder = evidence_folder(done.file);
+  const fs::path folder = evidence_folder(done.output_name);
   if (auto problem = report::create_folder(out, folder)) return problem;
 
   for (const std::string& old : model::json_files(out / folder)) {

@@ -157,6 +157,7 @@ class LockTest {
                              .result = std::move(result),
                              .findings = {},
                              .file = subject_.scenario.file,
+                             .output_name = subject_.output_name,
                              .lacks_watchdog = lock.driver() != nullptr && !lock.options.watchdog,
                              .unchecked = list_unchecked(subject_),
                              .updates_baseline = options_.updates_baseline};
@@ -293,7 +294,7 @@ class LockTest {
     if (!example.fails) return;
 
     try {
-      example.run.reproduce = program_name + " test " + model::shell_word(saved_.save(example)) +
+      example.run.reproduce = program_name + " test " + path_word(saved_.save(example)) +
                               model::as_options(subject_.scenario.overrides);
     } catch (const std::runtime_error& error) {
       if (std::exchange(has_failed_to_save_, true)) return;

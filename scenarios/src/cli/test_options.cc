@@ -13,6 +13,7 @@
 #include "scenarios/src/cli/sharding.h"
 #include "scenarios/src/clients/external/capabilities.h"
 #include "scenarios/src/model/fault_kinds.h"
+#include "scenarios/src/model/files/checkout.h"
 #include "scenarios/src/model/files/file_text.h"
 #include "scenarios/src/model/files/trust.h"
 #include "scenarios/src/model/json/document.h"
@@ -140,7 +141,7 @@ auto parse_within_budget(const std::string& text, const std::string& file,
 // Parses the lock files, or prints their errors and throws Exit.
 void read_subjects(const ParsedArguments& parsed, TestOptions& options) {
   bool failed = false;
-  std::map<std::string, std::string> files_by_prefix;
+  std::set<std::string> files;
   for (std::string file : parsed.positional) {
     std::map<std::string, std::string> set = read_overrides(parsed.values);
 
@@ -164,14 +165,12 @@ void read_subjects(const ParsedArguments& parsed, TestOptions& options) {
     const auto& subject =
         options.subjects.emplace_back(std::get<search::Subject>(std::move(result)));
     print_all(subject.scenario.warnings);
-    const auto [other, is_first] = files_by_prefix.emplace(finding_prefix(subject), file);
-    if (!is_first) {
-      bad_input("the findings of " + other->second + " and " + file +
-                " would have the same names; rename one file");
-    }
+    if (!files.insert(model::path_in_checkout(file)).second)
+      bad_input(file + " is given twice; remove one");
   }
 
   if (failed) throw Exit{kBadInput};
+  make_names_unique(options.subjects);
 
   // Find a missing driver before the first search, not after it.
   for (const search::Subject& subject : options.subjects) {

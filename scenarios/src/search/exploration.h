@@ -19,7 +19,8 @@ struct Exploration {
   std::vector<ExplainedExample> findings;
   bool was_interrupted = false;
   std::string file = {};
-  bool lacks_watchdog = false;  // The lock has a driver, and its file declares no watchdog.
+  std::string output_name = {};  // As in Subject.
+  bool lacks_watchdog = false;   // The lock has a driver, and its file declares no watchdog.
   std::vector<Unchecked> unchecked = {};
   // Wall-clock time: the total, and the part spent on shrinking, explaining and testing fixes.
   double seconds = 0, seconds_after_search = 0;

@@ -192,7 +192,7 @@ void shrink_and_explain(const Subject& subject, const SearchResult& result,
 
 // Returns the "finding" object of a saved scenario: the lock file, its overrides and the cause.
 Json source_of(const Subject& subject, const std::string& cause) {
-  Json keys = {{"file", model::path_in_checkout(subject.scenario.file)}};
+  Json keys = {{"file", report::valid_utf8(model::path_in_checkout(subject.scenario.file))}};
   for (const auto& [pointer, json] : subject.scenario.overrides) {
     keys["set"][pointer] =
         Json::parse(json, nullptr, /*allow_exceptions=*/true, /*ignore_comments=*/true);
@@ -293,7 +293,7 @@ std::vector<ExplainedExample> make_findings(const Subject& subject, const Search
   for (ExplainedExample& one : findings) {
     const int number = ++counts[one.finding.slug()];
     one.name =
-        report::file_name(finding_prefix(subject) +
+        report::file_name(subject.output_name + "-" +
                           (number == 1 ? "" : fmt::format("{}-", number)) + one.finding.slug());
   }
 
@@ -312,10 +312,6 @@ std::vector<ExplainedExample> make_findings(const Subject& subject, const Search
                      tests_fixes, findings[i]);
   });
   return findings;
-}
-
-std::string finding_prefix(const Subject& subject) {
-  return report::file_name(model::stem(subject.scenario.file)) + "-";
 }
 
 }  // namespace holdfast::search

@@ -33,7 +33,4 @@ std::vector<ExplainedExample> make_findings(const Subject& subject, const Search
                                             Depth depth = Depth::design_limits,
                                             AnalysedExamples* earlier = nullptr);
 
-// Returns the prefix of the names of the subject's findings, such as "mylock-".
-std::string finding_prefix(const Subject& subject);
-
 }  // namespace holdfast::search

@@ -8,6 +8,8 @@
 
 #include "reports/output_files.h"
 #include "scenarios/src/clients/external/capabilities.h"
+#include "scenarios/src/model/files/catalogue_files.h"
+#include "scenarios/src/model/files/checkout.h"
 #include "scenarios/src/model/files/file_text.h"
 #include "scenarios/src/model/json/document.h"
 #include "scenarios/src/model/read/parse.h"
@@ -26,6 +28,16 @@ std::optional<model::Scenario> with_current_lock(const Subject& subject, model::
   });
   auto scenario = subject.parse(to_json(saved));
   return scenario && external::drivers_accept(*scenario) ? scenario : std::nullopt;
+}
+
+// Returns true if the finding in `file` names a lock file that exists, and is not the subject's.
+bool is_of_other_lock(const Subject& subject, const model::Value& saved, const std::string& file) {
+  const model::Value* const source = saved.find("finding")->find("file");
+  if (source == nullptr) return false;
+  const std::string lock_file = model::find_in_checkout(source->text, file);
+  std::error_code ignored;
+  return model::is_file(lock_file) &&
+         !std::filesystem::equivalent(lock_file, subject.scenario.file, ignored);
 }
 
 // Returns true if an edit of the lock can make the fault hit another command than it once did.
@@ -51,9 +63,10 @@ bool still_fits(const model::Scenario& scenario) {
 
 SavedFindings::SavedFindings(const Subject& subject, const std::string& parent,
                              const std::string& only)
-    : folder(
-          std::filesystem::path(parent.empty() ? model::folder_of(subject.scenario.file) : parent) /
-          (model::stem(subject.scenario.file) + ".findings")) {
+    : folder(parent.empty()
+                 ? std::filesystem::path(
+                       model::beside_lock_file(subject.scenario.file, model::kFindingsSuffix))
+                 : std::filesystem::path(parent) / (subject.output_name + model::kFindingsSuffix)) {
   model::Errors problems;
   for (const std::string& file : only.empty() ? model::json_files(folder) : std::vector{only}) {
     const auto document =
@@ -64,6 +77,9 @@ SavedFindings::SavedFindings(const Subject& subject, const std::string& parent,
                    R"(a saved finding needs "finding"; move or delete this file)");
       continue;
     }
+
+    // Separate tests of two files with the same name share a folder in `parent`.
+    if (only.empty() && !parent.empty() && is_of_other_lock(subject, *document, file)) continue;
 
     // Check the fit only for a single file. After a whole folder is replayed, a search follows
     // anyway.

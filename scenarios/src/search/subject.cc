@@ -1,14 +1,18 @@
 #include "scenarios/src/search/subject.h"
 
+#include <filesystem>
 #include <nlohmann/json.hpp>
+#include <set>
 #include <utility>
 
 #include "reports/check/diagnosis/messages.h"
 #include "reports/check/thresholds.h"
+#include "reports/render/escape.h"
 #include "reports/text/plain_text.h"
 #include "scenarios/src/clients/external/capabilities.h"
 #include "scenarios/src/engine/classify.h"
 #include "scenarios/src/model/distribution.h"
+#include "scenarios/src/model/files/checkout.h"
 #include "scenarios/src/model/files/file_text.h"
 #include "scenarios/src/model/json/overrides.h"
 #include "scenarios/src/model/read/parse.h"
@@ -23,6 +27,9 @@ namespace holdfast::search {
 namespace {
 
 using Json = nlohmann::ordered_json;
+
+// Half of what report::file_name() allows. The rest is for the name of a finding or a row.
+constexpr std::size_t kLongestOutputName = 100;
 
 // Removes the file's faults, and everything that assumes them.
 void remove_faults_and_expectations(model::Scenario& scenario) {
@@ -386,6 +393,7 @@ std::variant<Subject, std::vector<model::ParseError>> parse_subject(
   }
   Subject subject;
   subject.scenario.file = file;
+  subject.output_name = report::file_name(model::stem(file), kLongestOutputName);
   include_sample_files(*located, subject.scenario, errors);
   if (!errors.empty()) return errors.sorted();
 
@@ -417,11 +425,39 @@ std::variant<Subject, std::vector<model::ParseError>> parse_subject(
   if (!scenario.application && scenario.lock.driver()) probe_polling(subject);
 
   // A finding lists these keys first.
-  Json document = {{"holdfast", 1}, {"name", subject.scenario.name}, {"description", "Explored"}};
+  Json document = {
+      {"holdfast", 1}, {"name", report::valid_utf8(scenario.name)}, {"description", "Explored"}};
   document.update(Json::parse(model::to_json(*located)));
   if (!scenario.application) add_unchecked_copy(subject.scenario, document);
   keep_shared_keys(subject, std::move(document));
   return subject;
+}
+
+void make_names_unique(std::vector<Subject>& subjects) {
+  std::multiset<std::string> stems{"index"}, titles;
+  for (const Subject& subject : subjects) {
+    stems.insert(subject.output_name);
+    titles.insert(subject.scenario.name);
+  }
+
+  std::set<std::string> taken{"index"};
+  for (const auto* names : {&stems, &titles}) {
+    std::ranges::copy_if(*names, std::inserter(taken, taken.end()),
+                         [&](const std::string& one) { return names->count(one) == 1; });
+  }
+
+  for (Subject& subject : subjects) {
+    std::string& name = subject.output_name;
+    if (stems.count(name) > 1) {
+      std::filesystem::path path = model::path_in_checkout(subject.scenario.file);
+      const std::string start =
+          report::file_name(path.replace_extension().string(), kLongestOutputName);
+      name = start;
+      for (int number = 2; !taken.insert(name).second; ++number)
+        name = fmt::format("{}_{}", start, number);
+    }
+    if (titles.count(subject.scenario.name) > 1) subject.scenario.name = name;
+  }
 }
 
 }  // namespace holdfast::search

@@ -74,6 +74,9 @@ struct Subject {
   // callers then wait only this long in one call, and sleep between their calls.
   std::optional<Duration> wait_per_call = {};
   bool aborts_on_loss = false;  // The file's "abort_on_loss", which the planned callers follow.
+  // Names the pages, the evidence and the findings. It is safe in a path and in a link, and has at
+  // most about 100 bytes. See make_names_unique().
+  std::string output_name = {};
 
   bool accepts(const check::Finding& finding) const { return scenario.accepts(finding); }
 
@@ -97,5 +100,9 @@ struct Subject {
 std::variant<Subject, std::vector<model::ParseError>> parse_subject(
     const std::string& text, const std::string& file,
     const std::map<std::string, std::string>& set = {});
+
+// Gives each subject an output name and a scenario name that no other has. Equal stems get their
+// folders, as in "orders-lock", and then a number if they need one. No output name is "index".
+void make_names_unique(std::vector<Subject>& subjects);
 
 }  // namespace holdfast::search

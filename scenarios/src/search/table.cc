@@ -212,7 +212,7 @@ class RowBuilder {
   std::string scenario_text(const Candidate& one, const Evidence& evidence) const {
     const model::Scenario& scenario = *one.scenario;
     const check::CheckResult& result = evidence.run.check_result;
-    Json keys = {{"name", report::file_name(model::stem(scenario.file)) + "-" + evidence.name},
+    Json keys = {{"name", subject_.output_name + "-" + evidence.name},
                  {"description", row_.meaning.substr(0, row_.meaning.size() - 1)},
                  {"seeds", one.planned.seed}};
 

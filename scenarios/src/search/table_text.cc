@@ -202,7 +202,7 @@ report::Html tables_as_html(const std::vector<Exploration>& explorations) {
 }
 
 std::string page_name(const Exploration& search, const Evidence& evidence) {
-  return report::file_name(model::stem(search.file)) + "." + evidence.name;
+  return search.output_name + "." + evidence.name;
 }
 
 std::vector<std::pair<std::string_view, std::string>> regression_details(const TableRow& row) {

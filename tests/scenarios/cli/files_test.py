@@ -78,5 +78,51 @@ class Baselines(Project):
         self.holdfast("test")
 
 
+class Names(Project):
+    NAMES = ("orders/lock", "billing/lock", "orders-lock", "订单", "账单", "замок", "склад", "a b", "a#b", "a%41", "a?b",
+             "it's \"$x\" & <y>", "-x", "-d/y", "index", "x" * 249 + "1", "x" * 249 + "2", "锁" * 83, "a long name " * 12)
+
+    def write_all(self, lock):
+        for name in self.NAMES:
+            self.write(name + ".json", lock)
+
+    def check_links(self):
+        for page in (self.work / "reports-out").rglob("*.html"):
+            for link in re.findall(r'<a [^>]*href="([^"#][^"]*)"', page.read_text()):
+                self.assertTrue((page.parent / unquote(urlsplit(html.unescape(link)).path)).is_file(), link)
+
+    def test_each_file_gets_its_own_reports_and_replay(self):
+        self.write_all(BROKEN)
+        for options in ([], ["--save-in=saved"]):
+            output = self.holdfast("test --max-faults 0", *options, status=1)
+            self.check_links()
+            self.assertEqual(len(list(self.work.glob("reports-out/test/*.evidence"))), len(self.NAMES))
+            cases = [one.get("name") for one in ElementTree.XML(self.read("reports-out/test/junit.xml")).iter("testcase")]
+            self.assertCountEqual(cases, set(cases))
+
+            tested = {re.search(r"Testing (.*)\.json", self.holdfast("test", *words, status=1))[1]
+                      for words in replays(output)}
+            self.assertCountEqual(tested, self.NAMES)
+
+    def test_each_file_gets_its_own_baseline(self):
+        for name in ("a/lock", "b/lock", "-x", "锁" * 83, "锁" * 82 + "钥"):
+            self.write(name + ".json", GOOD)
+        self.holdfast("test --update")
+        self.assertEqual(len(list(self.work.rglob("*.baseline.json"))), 5)
+        self.holdfast("test", *re.findall("test (.*)", self.holdfast("list --files .")))
+
+    def test_each_scenario_gets_its_own_page(self):
+        self.write_all(GOOD)
+        self.holdfast("run . --seeds 1")
+        self.check_links()
+        self.assertEqual(len(list(self.work.glob("reports-out/*-seed-*.html"))), len(self.NAMES))
+
+    def test_separate_tests_can_save_in_one_folder(self):
+        for file in ("orders/lock.json", "billing/lock.json"):
+            self.write(file, BROKEN)
+            output = self.holdfast("test --fail-fast --save-in saved", file, status=1)
+            self.assertIn("Testing " + file, self.holdfast("test", *replays(output)[0], status=1))
+
+
 if __name__ == "__main__":
     unittest.main()

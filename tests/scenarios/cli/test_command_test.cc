@@ -184,7 +184,7 @@ TEST_F(TestCommand, BadInputGetsOneErrorBeforeAnythingRuns) {
       {"--keep-going", "a test now goes on after a bug"},
       {"--shard 1/2 --fail-fast", "remove --fail-fast"},
       {"--set servers=null", "lock.json:1:1: "},
-      {"lock.json", "would have the same names"}};
+      {"lock.json", "is given twice"}};
   for (const auto& [options, message] : errors) {
     const Outcome outcome = test(options);
     EXPECT_EQ(outcome.code, 2) << options;

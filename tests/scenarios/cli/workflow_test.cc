@@ -214,10 +214,6 @@ TEST_F(Workflow, TestSearchesEachLockOfAFolderButNoFinding) {
   fs::remove(sandbox.work() / "reports-out/test/report.md");
   expect("merge reports-out", 1, "failed: broken.json: deleted-by-non-owner\n");
   EXPECT_EQ(contents(sandbox.work() / "reports-out/test/report.md"), markdown);
-
-  fs::create_directory(sandbox.work() / "more");
-  write_lock("bare-del", "more/broken.json");
-  expect("test .", 2, "would have the same names");
 }
 
 TEST_F(Workflow, ReachesLiveServersWithoutFurtherSettings) {
