@@ -29,10 +29,14 @@ int test_command(const Arguments& arguments, Sharding& sharding);
 int list_command(const Arguments& arguments);
 int new_command(const Arguments& arguments);
 
-// The value of argv[0], used in the commands that reports suggest.
+// Returns true if the environment variable CI is set, and is not "", "0" or "false".
+bool is_in_ci();
+
+// The program in the commands that reports suggest. It is argv[0], or "holdfast" in CI, because the
+// reader of a CI log runs them on another machine.
 extern std::string program_name;
 
-// Returns `path` as an argument of such a command.
+// Returns `path` as an argument of such a command. In CI, a path in the checkout becomes relative.
 std::string path_word(const std::string& path);
 
 // Set by SIGINT and SIGTERM. Long-running work polls this flag.

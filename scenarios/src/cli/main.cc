@@ -29,6 +29,12 @@
 namespace holdfast::cli {
 
 std::atomic<bool> interrupted{false};
+bool is_in_ci() {
+  const char* const set = std::getenv("CI");  // NOLINT(concurrency-mt-unsafe): nothing changes it
+  const std::string_view value = set == nullptr ? "" : set;
+  return !value.empty() && value != "0" && value != "false";
+}
+
 std::string program_name = "holdfast";
 
 engine::RunnerOptions runner_options(unsigned jobs, engine::Share share, Progress& progress,
@@ -287,7 +293,7 @@ int main(int argc, char** argv) {
   std::signal(SIGTERM, on_signal);
   if (std::signal(SIGHUP, on_signal) == SIG_IGN) std::signal(SIGHUP, SIG_IGN);  // As with nohup.
   std::signal(SIGPIPE, SIG_IGN);
-  if (argc > 0) program_name = argv[0];
+  if (argc > 0 && !is_in_ci()) program_name = holdfast::model::shell_word(argv[0]);
   holdfast::external::on_compiling = note_compiling;
   holdfast::external::on_slow_start = note_slow_start;
 

@@ -8,6 +8,7 @@
 #include "reports/text/plain_text.h"
 #include "scenarios/src/cli/command_line.h"
 #include "scenarios/src/model/files/catalogue_files.h"
+#include "scenarios/src/model/files/checkout.h"
 #include "scenarios/src/model/files/file_text.h"
 #include "scenarios/src/model/files/trust.h"
 #include "scenarios/src/model/json/document.h"
@@ -156,6 +157,17 @@ Arguments files_with_baselines(const std::string& folder) {
   return files;
 }
 
+// Returns the lock file of a finding that does not exist, as when another machine has saved it.
+// Returns any other path as it is.
+std::string replace_missing_finding(const std::string& path) {
+  const fs::path folder = fs::path(path).parent_path();
+  if (folder.extension() != model::kFindingsSuffix || model::is_file(path)) return path;
+  std::string lock_file = model::lock_file_beside(folder, model::kFindingsSuffix);
+  if (lock_file.empty()) return path;
+  print_escaped_line(path + " does not exist, so a search of " + lock_file + " takes its place.");
+  return lock_file;
+}
+
 Arguments lock_files_in(const std::string& folder) {
   const auto [files, scenarios] = project_files(folder);
   if (!scenarios.empty()) {
@@ -171,7 +183,12 @@ Arguments lock_files_in(const std::string& folder) {
 
 }  // namespace
 
-std::string path_word(const std::string& path) { return model::shell_word(as_argument(path)); }
+std::string path_word(const std::string& path) {
+  const bool is_of_runner =
+      is_in_ci() && path.starts_with('/') && model::is_below(path, model::checkout_root());
+  return model::shell_word(as_argument(
+      is_of_runner ? fs::path(path).lexically_proximate(fs::current_path()).string() : path));
+}
 
 ProjectFiles project_files(const std::string& path) {
   ProjectFiles found;
@@ -239,7 +256,8 @@ std::vector<std::string> scenario_files(const std::vector<std::string>& paths) {
 Arguments lock_files(const Arguments& paths) {
   Arguments all;
   for (const std::string& path : paths.empty() ? Arguments{"."} : paths) {
-    const auto files = fs::is_directory(path) ? lock_files_in(path) : scenario_files({path});
+    const auto files = fs::is_directory(path) ? lock_files_in(path)
+                                              : scenario_files({replace_missing_finding(path)});
     all.insert(all.end(), files.begin(), files.end());
   }
   return all;

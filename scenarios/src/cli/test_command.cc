@@ -294,8 +294,12 @@ class LockTest {
     if (!example.fails) return;
 
     try {
-      example.run.reproduce = program_name + " test " + path_word(saved_.save(example)) +
-                              model::as_options(subject_.scenario.overrides);
+      // The reader of a CI log lacks the saved file, but the same search saves it again.
+      std::string words = path_word(saved_.save(example));
+      if (is_in_ci() && options_.finding.empty())
+        words = path_word(subject_.scenario.file) + options_.search_words;
+      example.run.reproduce =
+          program_name + " test " + words + model::as_options(subject_.scenario.overrides);
     } catch (const std::runtime_error& error) {
       if (std::exchange(has_failed_to_save_, true)) return;
       has_environment_failure =

@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <array>
 #include <filesystem>
 #include <map>
 #include <set>
@@ -17,6 +18,7 @@
 #include "scenarios/src/model/files/file_text.h"
 #include "scenarios/src/model/files/trust.h"
 #include "scenarios/src/model/json/document.h"
+#include "scenarios/src/model/json/overrides.h"
 #include "scenarios/src/model/read/read.h"
 #include "scenarios/src/model/text/nearest_name.h"
 #include "scenarios/src/search/first_calls.h"
@@ -77,6 +79,17 @@ void read_search_options(const po::variables_map& values, bool sharded, TestOpti
   most = read_count(values, "max-faults", 0, most).value_or(most);
   search.jobs = read_jobs(values);
   if (values.contains("jobs")) options.live_jobs = search.jobs;
+}
+
+// Returns the options, other than --set, that decide what a search finds.
+std::string search_words(const Arguments& options) {
+  constexpr std::array kNames{"--budget", "--seed", "--faults", "--max-faults", "--strict"};
+  std::string words;
+  for (const std::string& option : options) {
+    if (std::ranges::count(kNames, option.substr(0, option.find('='))) == 0) continue;
+    words += " " + model::shell_word(option);
+  }
+  return words;
 }
 
 // Returns the lock file and the overrides from which a finding comes, or nullopt for another file.
@@ -227,6 +240,7 @@ TestOptions parse_test_options(const Arguments& arguments, Sharding& sharding) {
   const po::variables_map& values = parsed.values;
 
   TestOptions options;
+  options.search_words = search_words(parsed.options);
   options.out = read_out(values);
   options.save_in = read_path(values, "save-in");
   options.junit = read_path(values, "junit");

@@ -14,6 +14,7 @@ struct TestOptions {
   std::vector<search::Subject> subjects;
   std::string finding;  // If set, only this saved finding of the one subject is replayed.
   search::SearchOptions search;
+  std::string search_words;      // The options that repeat this search, each after a space.
   std::optional<Duration> time;  // The budget of each subject, unless it is a number of runs.
   bool strict = false;           // Weaknesses and design limits also fail the test.
   bool confirm_live = false;

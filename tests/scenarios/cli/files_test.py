@@ -124,5 +124,25 @@ class Names(Project):
             self.assertIn("Testing " + file, self.holdfast("test", *replays(output)[0], status=1))
 
 
+class Replays(Project):
+    def test_replay_of_a_ci_log_works_in_another_checkout(self):
+        runner = self.work / "runner"
+        for checkout in (".", "runner"):
+            self.write(checkout + "/my app/lock.json", GOOD)
+        options = ["--budget=900runs", "--seed=7", "--set", "lock.protocol=bare-del"]
+        log = subprocess.run([PROGRAM, "test", runner, "--fail-fast", "--save-in", runner / "saved", *options],
+                             cwd=runner, env=ENVIRONMENT | {"CI": "true"}, text=True, capture_output=True).stdout
+        shutil.rmtree(runner)
+        self.assertEqual(replays(log), [["my app/lock.json", *options]], log)
+        self.assertIn("deleted-by-non-owner", self.holdfast("test", *replays(log)[0], status=1))
+
+    def test_search_takes_the_place_of_a_missing_finding(self):
+        self.write("lock.json", BROKEN)
+        command = "test lock.findings/deleted-by-non-owner.json"
+        self.assertIn("a search of lock.json takes its place", self.holdfast(command, status=1))
+        self.assertIn("VIOLATED", self.holdfast(command, status=1))
+        self.holdfast("test other.findings/deleted-by-non-owner.json", status=2)
+
+
 if __name__ == "__main__":
     unittest.main()
