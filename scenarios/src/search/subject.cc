@@ -52,14 +52,15 @@ void check_plan_limits(const model::LockSpec& lock, const model::Value& written,
     return written.find(key) != nullptr ? written.find(key)->origin : written.origin;
   };
 
-  // A run has a holder and a rival for each permit, and two more clients. A protocol has the limit
-  // of a driver, so that both get the same test.
-  constexpr int kMostPermits = (model::kMaxDriverClients - 2) / 2;
+  // A run has two clients, and up to three for each permit: a holder, a waiter, and the rival that
+  // follow_lead() adds. A protocol has the limit of a driver, so that both get the same test.
+  constexpr int kMostPermits = (model::kMaxDriverClients - 2) / 3;
   if (lock.permits > kMostPermits) {
-    errors.add(origin("permits"),
-               R"("permits" is {}, but holdfast test supports at most {}, because a run needs two )"
-               "clients for each; test the same code with fewer permits",
-               lock.permits, kMostPermits);
+    errors.add(
+        origin("permits"),
+        R"("permits" is {}, but holdfast test supports at most {}, because a run needs three )"
+        "clients for each; test the same code with fewer permits",
+        lock.permits, kMostPermits);
   }
 
   // The plan needs a tenth of the TTL in whole milliseconds.

@@ -32,13 +32,13 @@ class FullPlan(Project):
         self.holdfast("run lock.findings", status=1)
 
     def test_race_of_a_large_semaphore_is_found(self):
-        for permits, keys in ((10, {}), (10, {"clients": staggered(11)}), (15, {})):
+        for permits, keys in ((10, {}), (10, {"clients": staggered(11)}), (9, {})):
             self.setUp()
             lock = {"protocol": "semaphore-count-then-add", "permits": permits}
             self.assertIn("BUG", test(self, lock, "--fail-fast", status=1, **keys))
 
     def test_lock_beyond_a_limit_is_an_error(self):
-        self.assertIn("at most 15", test(self, {"protocol": "semaphore-count-then-add", "permits": 16}, status=2))
+        self.assertIn("at most 10", test(self, {"protocol": "semaphore-count-then-add", "permits": 11}, status=2))
         self.assertIn("at least 10ms", test(self, {"protocol": "set-nx-px", "ttl": "9ms"}, status=2))
 
     def test_client_with_another_driver_does_not_reduce_the_plan(self):
